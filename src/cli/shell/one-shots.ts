@@ -27,7 +27,7 @@ interface OneShotHost {
 /** Runs a one-shot command in the shell's session, and resolves to its exit code. */
 export function runOneShot(
   words: readonly string[],
-  { terminal, stdout, session }: OneShotHost,
+  { terminal: target, stdout, session }: OneShotHost,
   maxRequestBytes: number,
 ): Promise<number> {
   const stdin = new Readable({
@@ -35,7 +35,7 @@ export function runOneShot(
       this.destroy(new Error('the shell reads its commands from it; name a file'));
     },
   });
-  return runProgram(terminal, (setExitCode) => {
+  return runProgram(target, words, (terminal, setExitCode) => {
     const context: CommandContext = { terminal, stdio: { stdin, stdout }, session, setExitCode };
     const program = newProgram(terminal);
     for (const register of [registerZnodes, registerEditing, registerLock, registerBench]) {
@@ -44,6 +44,6 @@ export function runOneShot(
     const inherit = (command: Command): Command =>
       command.setOptionValueWithSource('maxRequestBytes', maxRequestBytes, 'default');
     program.commands.forEach(inherit);
-    return program.parseAsync(words, { from: 'user' });
+    return program;
   });
 }

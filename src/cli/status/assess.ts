@@ -4,6 +4,7 @@ import { Quorums } from '../../paxos/quorum.ts';
 import { REASONS } from '../../server/service/reasons.ts';
 import { type Reason, reasonText } from '../../server/service/state.ts';
 import { featureLevelOf } from './feature-level.ts';
+import { recoveryAdvice, withRecovery } from './recovery-advice.ts';
 import type { Member, Survey } from './survey.ts';
 import { failureTolerance } from './tolerance.ts';
 
@@ -12,10 +13,7 @@ export const LAG_MAX = 10_000;
 /** Severity and advice by finding. A note does not affect the exit code. */
 const FINDINGS = {
   'no-service': ['error', 'Check --server and the TLS options, and start the stopped servers.'],
-  'no-quorum': [
-    'error',
-    'Start or reconnect the missing voters. If their data is lost, run quoll recover on a survivor.',
-  ],
+  'no-quorum': ['error', 'Start or reconnect the missing voters.'],
   'no-writes': ['error', 'Free disk space, or repair the disks. Writes resume without a restart.'],
   'several-leaders': [
     'warning',
@@ -38,6 +36,10 @@ const FINDINGS = {
   'other-ensemble': [
     'warning',
     'Check --server, DNS and the server lines, and that this server has its own volume. Do not empty it before you know whose data it has.',
+  ],
+  'other-member': [
+    'warning',
+    'Check its volume and its myid file, and that DNS and the server lines are right. Do not empty a volume before you know whose data it has.',
   ],
   lagging: ['warning', 'If this lasts, check its disk latency, CPU and network.'],
   'archive-settings-differ': [
@@ -103,15 +105,18 @@ export function assess({ members, quorum }: Survey): Assessment {
   const isQuorum = (some: Member[]): boolean =>
     quorum !== null && new Quorums(quorum).isWriteQuorum(idsOf(some));
 
-  const findings = members.flatMap((member) => [...memberFindings(member, linkOf(member))]);
+  const recovery = recoveryAdvice({ members, quorum });
+  const findings = members
+    .flatMap((member) => [...memberFindings(member, linkOf(member))])
+    .map((one) => ({ ...one, advice: withRecovery(one.advice, one.reason ?? '', recovery) }));
   findings.push(...ensembleFindings({ members, quorum }));
   if (quorum !== null && !isQuorum(up)) {
     const count = quorum.voters.filter(({ id }) => idsOf(up).has(id)).length;
     const message = `no quorum: ${count} of ${quorum.voters.length} voters are known to be serving`;
     const general = finding('no-quorum', message);
-    const advice = members.find((one) => !isActive(one) && one.health?.diagnosis)?.health?.diagnosis
-      ?.advice;
-    findings.unshift({ ...general, advice: advice ?? general.advice });
+    const { advice = general.advice, cause = 'no-quorum' } =
+      members.find((one) => !isActive(one) && one.health?.diagnosis)?.health?.diagnosis ?? {};
+    findings.unshift({ ...general, advice: withRecovery(advice, cause, recovery) });
   } else if (up.length === 0) {
     const general = finding('no-service', 'no server is known to be serving requests');
     // A server that turns this command away may be serving all others.
@@ -154,6 +159,7 @@ function* memberFindings(member: Member, link?: FollowerStatus): Generator<Findi
         'not-inspected',
         `${name} is up according to its peers, but did not answer: ${error}`,
       );
+    else if (obstacle === 'other-member') yield finding(obstacle, `${name}: ${error}`);
     else if (obstacle !== undefined) yield finding(obstacle, `${name} did not answer: ${error}`);
     else yield finding('unreachable', `${name} is unreachable: ${error}`);
     return;

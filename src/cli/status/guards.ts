@@ -1,32 +1,82 @@
+import type { SessionList } from '../../admin/activity/report.ts';
 import { printable } from '../../base/printable.ts';
 import type { GuardInfo } from '../../protocol/exact.ts';
 import { connectOnce } from '../connect-once.ts';
 import type { Connection } from '../connection/load.ts';
+import { knownSessions } from '../known-sessions.ts';
+import type { Target } from '../operator-options.ts';
 import { clientTree } from '../znodes/client-tree.ts';
 import type { Report } from './report.ts';
 
 const CODES: readonly string[] = ['subtree-guarded', 'guard-abandoned'];
 const TIMEOUTS = { connectTimeoutMs: 5_000, requestTimeoutMs: 5_000 };
 
+export interface Guard extends GuardInfo {
+  /** Whether its command has a connection to a server. Null if that is unknown. */
+  readonly isConnected: boolean | null;
+}
+
 /** `hlth` is open to anyone and has no paths, so this opens a session if there are guards. */
 export async function readGuards(
   { findings }: Report,
-  servers: string,
+  { server, token }: { readonly server: string; readonly token: string | null },
   connection: Connection,
-): Promise<readonly GuardInfo[]> {
+  target: Target,
+): Promise<readonly Guard[]> {
   if (!findings.some(({ code }) => CODES.includes(code))) return [];
   // The finding stands without the names.
-  const zk = await connectOnce(servers, connection, TIMEOUTS).catch(() => null);
+  const zk = await connectOnce(server, connection, TIMEOUTS).catch(() => null);
   if (zk === null) return [];
-  const announcement = await clientTree(zk, 0)
-    .announcement()
-    .catch(() => null);
-  await zk.close();
-  return announcement?.guards ?? [];
+  try {
+    if (token !== null) await zk.addAuth('local', token);
+    const guards = (await clientTree(zk, 0).announcement())?.guards ?? [];
+    const isAnyOpen = guards.some(({ isSessionOpen }) => isSessionOpen);
+    const list = isAnyOpen ? await knownSessions(zk, target) : null;
+    return guards.map((guard) => ({ ...guard, isConnected: isConnected(guard, list) }));
+  } catch {
+    return [];
+  } finally {
+    await zk.close();
+  }
 }
 
-export function guardLine({ path, label, sinceMs, session, isSessionOpen }: GuardInfo): string {
-  const holder = isSessionOpen ? `session ${session}` : 'which has ended';
-  const since = new Date(sinceMs).toISOString();
-  return `${printable(`guard: ${path}, since ${since}, by ${label}, ${holder}`)}\n`;
+function isConnected(
+  { session, isSessionOpen }: GuardInfo,
+  list: SessionList | null,
+): boolean | null {
+  if (!isSessionOpen) return false;
+  const row = list?.sessions.find(({ id }) => id === session);
+  if (row?.client) return true;
+  return row !== undefined && list?.missing.length === 0 ? false : null;
+}
+
+/** Whether the findings show a guard whose path the ACLs or the tenant policy hide. */
+export function hasHiddenGuard({ findings }: Report, guards: readonly GuardInfo[]): boolean {
+  return findings.some(({ code }) =>
+    code === 'guard-abandoned'
+      ? guards.every(({ isSessionOpen }) => isSessionOpen)
+      : CODES.includes(code) && guards.length === 0,
+  );
+}
+
+function holderText({ path, session, isSessionOpen, isConnected }: Guard): string {
+  const cure = `Run it again, or "quoll undo --release ${path}".`;
+  if (!isSessionOpen) return `Abandoned: the command has ended. ${cure}`;
+  if (isConnected === false) return `Abandoned, unless the command is reconnecting. ${cure}`;
+  if (isConnected) return `Running: its session ${session} is connected.`;
+  return `Running, or killed in the last 30 s: its session ${session} is open.`;
+}
+
+export function guardsText(guards: readonly Guard[], hasHidden: boolean): string {
+  const lines = guards.flatMap((guard) => [
+    `guard: ${guard.path}, since ${new Date(guard.sinceMs).toISOString()}, by ${guard.label}`,
+    `  ${holderText(guard)}`,
+  ]);
+  if (hasHidden)
+    lines.push(
+      'guard: an ACL or the tenant policy hides its path from this client',
+      "  Run quoll status with --data-dir DIR on a server's machine, or with the",
+      '  credentials of the super user or of the tenant.',
+    );
+  return lines.map((line) => `${printable(line)}\n`).join('');
 }

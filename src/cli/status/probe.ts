@@ -24,7 +24,8 @@ export interface Probe {
     | 'connection-limit'
     | 'certificate-expired'
     | 'tls-mismatch'
-    | 'other-ensemble';
+    | 'other-ensemble'
+    | 'other-member';
   readonly id?: number | undefined;
   /** As in `srvr`; undefined while the server neither serves nor counts for a quorum. */
   readonly mode?: string | undefined;

@@ -70,7 +70,8 @@ function httpGet(name: string, status: unknown): { code: number; body: string } 
 describe.each(Object.entries(REASONS))('the reason %s', (name, row) => {
   const code = name as ReasonCode;
   const status = statusOf([code]);
-  const acceptsSessions = row.clients === 'served';
+  const isServed = row.clients === 'served';
+  const acceptsSessions = isServed && row.delaysSessions !== true;
   const servesReads = ['served', 'existing-only', 'read-only'].includes(row.clients);
   const isWarning = row.severity === 'warning';
 
@@ -83,14 +84,12 @@ describe.each(Object.entries(REASONS))('the reason %s', (name, row) => {
       return peer.closed;
     };
     // The test server has a leader, so a handshake that may wait succeeds.
-    const mayWait = acceptsSessions || row.clients === 'waiting';
+    const mayWait = isServed || row.clients === 'waiting';
     expect([isClosed(false), isClosed(true)]).toEqual([
       !mayWait,
       !mayWait && row.clients !== 'read-only',
     ]);
-    expect(ask(server, 'srvr').includes('Mode:')).toBe(
-      acceptsSessions || row.clients === 'read-only',
-    );
+    expect(ask(server, 'srvr').includes('Mode:')).toBe(isServed || row.clients === 'read-only');
     expect(ask(server, 'isro') === 'null').toBe(!servesReads);
     expect(ask(server, 'mntr').includes(`zk_quoll_warnings\t${Number(isWarning)}`)).toBe(
       servesReads,
@@ -124,7 +123,9 @@ describe.each(Object.entries(REASONS))('the reason %s', (name, row) => {
     expect(report.status).toBe(isDegraded ? 'degraded' : 'healthy');
     expect(report.failuresTolerated).toBe(Number(row.countsForQuorum));
     const message = expect.stringContaining(row.message);
-    expect(report.findings).toMatchObject([{ reason: code, message, advice: row.advice }]);
+    // Status does not refer its reader to itself.
+    const advice = row.advice.replace(/ If that does not help, run "quoll status".*/, '');
+    expect(report.findings).toMatchObject([{ reason: code, message, advice }]);
     expect((await stopVerdict(host, second)).safe).toBe(row.countsForQuorum);
   });
 });

@@ -74,19 +74,28 @@ async function expand(host: StatusHost, seeds: readonly Probe[], source?: Probe)
           id !== undefined &&
           id === (one.id ?? (one === source ? hereId : null)) &&
           !isOtherEnsemble(one, source),
-      ) ?? seeds.find((one) => peer && one.peer && formatAddress(one.peer) === formatAddress(peer));
+      ) ?? seeds.find((one) => isSameAddress(one.peer, peer));
     if (seed !== undefined) unmatched.delete(seed);
     if (seed === undefined && peer !== undefined) return probe(host, peer);
     return seed ?? { error: 'its client port is unknown; add its address to --server' };
   };
   const isSecure = health?.securePort === origin.port;
+  const addressOf = (server: NamedServer): Peer | undefined =>
+    clientAddress(server, { servers, rows, origin, isSecure });
   const named = await mapInBatches(servers, async (server): Promise<Member> => {
     const { id } = server;
-    const found = await ask(clientAddress(server, { servers, rows, origin, isSecure }), id);
+    const address = addressOf(server);
+    const found = await ask(address, id);
     if (isOtherEnsemble(found, source)) return { ...asOtherEnsemble(found), id };
     const isExpected = found.id === undefined ? found.mode !== 'standalone' : found.id === id;
     if (isExpected) return { ...found, id };
-    return { id, error: 'another server answers at its client address' };
+    // A guessed address may be the other member's own.
+    const isOwnAddress = servers.some(
+      (other) => other.id === found.id && isSameAddress(addressOf(other), address),
+    );
+    if (isOwnAddress) return { id, error: 'another server answers at its client address' };
+    const other = found.id === undefined ? 'a standalone server' : `server ${found.id}`;
+    return { id, error: `${other} answers at its client address`, obstacle: 'other-member' };
   });
   const dynamic = await mapInBatches(joinedIn(mbrs), async (peer): Promise<Member> => {
     const found = await ask(isSecure ? { ...peer, port: origin.port } : peer);
@@ -101,6 +110,10 @@ async function expand(host: StatusHost, seeds: readonly Probe[], source?: Probe)
     members: [...named, ...dynamic, ...others],
     quorum: { voters: servers.filter(isVoter), hierarchical, electionSize, writeSize },
   };
+}
+
+function isSameAddress(a: Peer | undefined, b: Peer | undefined): boolean {
+  return a !== undefined && b !== undefined && formatAddress(a) === formatAddress(b);
 }
 
 function isOtherEnsemble({ health }: Probe, source: Probe): boolean {

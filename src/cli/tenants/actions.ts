@@ -4,26 +4,31 @@ import type { Client } from '../../client/client.ts';
 import { ZooKeeperError } from '../../client/errors.ts';
 import { readFile } from '../../io/node/machine.ts';
 import { Err } from '../../protocol/constants.ts';
-import type { PolicyDocument, PolicySurvey } from '../../protocol/policy.ts';
+import type { PolicyDocument, PolicyStatus } from '../../protocol/policy.ts';
+import { Level } from '../../state/ensemble.ts';
 import { isSystemSubtree } from '../../state/policy/places.ts';
 import { resolveTarget } from '../admin-target.ts';
 import { loadConnection } from '../connection/load.ts';
 import { CommandError, ExitCode, InvocationError } from '../exit-code.ts';
+import { needsFeatureLevel } from '../feature-level.ts';
 import { confirm } from '../operator.ts';
 import type { Target } from '../operator-options.ts';
-import { parseServer } from '../server-address.ts';
 import type { Stdio } from '../stdio.ts';
 import { printJson, printWarning, type Terminal } from '../terminal.ts';
 import { readInput } from '../znodes/input.ts';
 import { PolicyClient } from './policy-client.ts';
 import { parsePolicyFile } from './policy-file.ts';
-import { impactText, mayCutOff, statusText, versionText, warningsOf } from './report.ts';
+import { mayCutOff, reviewText, statusText, versionText, warningsOf } from './report.ts';
+import { type Review, reviewOf } from './review.ts';
+import { SECRET, suggestion } from './suggest.ts';
+import { recordWarnings } from './use-report.ts';
 
 const FILE_LIMIT = { bytes: 4_194_304, problem: 'a policy file has at most 4 MiB' };
 
 export interface TenantsArguments extends Target {
   readonly json?: boolean;
   readonly yes?: boolean;
+  readonly previous?: boolean;
   readonly offline?: boolean;
   readonly ifVersion?: number;
 }
@@ -36,7 +41,6 @@ export interface Streams {
 async function asOperator<T>(args: Target, use: (client: PolicyClient) => Promise<T>): Promise<T> {
   const connection = await loadConnection(args);
   const { server, token } = resolveTarget(args, { ...connection, readFile });
-  parseServer(server);
   return PolicyClient.with(server, token, connection, use);
 }
 
@@ -46,8 +50,30 @@ async function readPolicy(file: string, stdin: Stdio['stdin']): Promise<PolicyDo
 }
 
 export async function show(args: TenantsArguments, { terminal }: Streams): Promise<number> {
-  const status = await asOperator(args, (client) => client.status());
-  terminal.out(args.json ? `${JSON.stringify(status.document, null, 2)}\n` : statusText(status));
+  const isFile = args.json || args.previous;
+  const status = await asOperator(args, (client) =>
+    client.status(isFile ? undefined : 'restrictions'),
+  );
+  const document = args.previous ? previousOf(status) : status.document;
+  terminal.out(isFile ? `${JSON.stringify(document, null, 2)}\n` : statusText(status));
+  if (status.use !== undefined && document !== null)
+    for (const warning of recordWarnings(status.use)) printWarning(terminal, warning);
+  return ExitCode.ok;
+}
+
+export async function suggest(args: TenantsArguments, { terminal }: Streams): Promise<number> {
+  const { use, sizes = [], level = 0 } = await asOperator(args, (client) => client.status('all'));
+  if (use === undefined)
+    throw new CommandError('the server keeps no record of use; upgrade it to 0.4.0 or later');
+  if (use.clients.length === 0) {
+    const advice = 'let the applications run first; requests of the super user are not recorded';
+    throw new CommandError(
+      `the record of use is empty, so a draft would refuse every client; ${advice}`,
+    );
+  }
+  const { text, warnings } = suggestion(use, sizes, level);
+  terminal.out(text);
+  for (const warning of [...warnings, SECRET]) printWarning(terminal, warning);
   return ExitCode.ok;
 }
 
@@ -63,9 +89,11 @@ export async function check(
     else terminal.out('The policy is valid.\n');
     return ExitCode.ok;
   }
-  const survey = await asOperator(args, (client) => surveyOf(client, document, terminal));
+  const survey = await asOperator(args, async (client) =>
+    reviewWith(client, document, await client.status('all'), terminal),
+  );
   if (args.json) printJson(terminal, survey);
-  else terminal.out(impactText(survey));
+  else terminal.out(reviewText(survey));
   const isExceeded = survey.impacts.some(({ exceeded }) => exceeded.length > 0);
   return mayCutOff(survey) || isExceeded ? ExitCode.unexpected : ExitCode.ok;
 }
@@ -75,44 +103,103 @@ export async function apply(
   args: TenantsArguments,
   streams: Streams,
 ): Promise<number> {
-  const { terminal, stdin } = streams;
-  const document = await readPolicy(file, stdin);
+  const document = await readPolicy(file, streams.stdin);
   return asOperator(args, async (client) => {
-    const { version } = await client.status();
-    const survey = await surveyOf(client, document, terminal);
-    terminal.out(impactText(survey));
-    if (mayCutOff(survey) && !args.yes) {
-      if (file === '-') throw new InvocationError('pass --yes to apply the policy anyway');
-      await confirm('Apply the policy anyway?', terminal, stdin);
-    }
-    await client.set(document, args.ifVersion ?? version);
-    terminal.out(`Applied policy version ${versionText((await client.status()).version)}.\n`);
-    await createAncestors(client.zk, document, terminal);
-    return ExitCode.ok;
+    const change = { document, status: await client.status('all'), canAsk: file !== '-' };
+    return replace(client, change, args, streams);
+  });
+}
+
+export function rollback(args: TenantsArguments, streams: Streams): Promise<number> {
+  return asOperator(args, async (client) => {
+    const status = await client.status('all');
+    const document = previousOf(status);
+    if (document !== null)
+      return replace(client, { document, status, canAsk: true }, args, streams);
+    const { terminal, stdin } = streams;
+    terminal.out('There was no policy before this one, so every path becomes open.\n');
+    if (stdin.isTTY === true && !args.yes) await confirm('Remove the policy?', terminal, stdin);
+    return remove(client, status, args, terminal);
   });
 }
 
 export function off(args: TenantsArguments, { terminal }: Streams): Promise<number> {
-  return asOperator(args, async (client) => {
-    const { version, document } = await client.status();
-    if (document !== null) await client.set(null, args.ifVersion ?? version);
-    terminal.out(
-      document === null
-        ? 'There is no tenant policy.\n'
-        : `Removed policy version ${versionText(version)}. Only ACLs restrict clients now.\n`,
-    );
-    return ExitCode.ok;
-  });
+  return asOperator(args, async (client) => remove(client, await client.status(), args, terminal));
 }
 
-async function surveyOf(
+function previousOf({ previous, level = 0 }: PolicyStatus): PolicyDocument | null {
+  if (previous !== undefined) return previous;
+  throw new CommandError(
+    level < Level.previousPolicy
+      ? needsFeatureLevel('keeping the previous policy', Level.previousPolicy)
+      : `there is no previous policy: it has not changed since the ensemble has feature level ${Level.previousPolicy}`,
+  );
+}
+
+interface Change {
+  readonly document: PolicyDocument;
+  /** With the whole record of use. */
+  readonly status: PolicyStatus;
+  /** False if standard input was the file. */
+  readonly canAsk: boolean;
+}
+
+async function replace(
+  client: PolicyClient,
+  { document, status, canAsk }: Change,
+  args: TenantsArguments,
+  { terminal, stdin }: Streams,
+): Promise<number> {
+  const review = await reviewWith(client, document, status, terminal);
+  terminal.out(reviewText(review));
+  // Every new grant opens a path, so a script that adds one must not be stopped.
+  const isDoubtful = review.openings.length + review.recent.length > 0;
+  if ((mayCutOff(review) || (isDoubtful && canAsk && stdin.isTTY === true)) && !args.yes) {
+    if (!canAsk) throw new InvocationError('pass --yes to apply the policy anyway');
+    await confirm('Apply the policy anyway?', terminal, stdin);
+  }
+  await client.set(document, args.ifVersion ?? status.version);
+  terminal.out(`Applied policy version ${versionText((await client.status()).version)}.\n`);
+  if (review.differences.length > 0) printWayBack(status, terminal);
+  await createAncestors(client.zk, document, terminal);
+  return ExitCode.ok;
+}
+
+async function remove(
+  client: PolicyClient,
+  status: PolicyStatus,
+  args: TenantsArguments,
+  terminal: Terminal,
+): Promise<number> {
+  const { version, document } = status;
+  if (document === null) {
+    terminal.out('There is no tenant policy.\n');
+    return ExitCode.ok;
+  }
+  await client.set(null, args.ifVersion ?? version);
+  terminal.out(`Removed policy version ${versionText(version)}. Only ACLs restrict clients now.\n`);
+  printWayBack(status, terminal);
+  return ExitCode.ok;
+}
+
+function printWayBack({ document, level = 0 }: PolicyStatus, terminal: Terminal): void {
+  if (level >= Level.previousPolicy) terminal.out('To go back, run "quoll tenants rollback".\n');
+  else if (document === null) terminal.out('To go back, run "quoll tenants off".\n');
+  else {
+    const reason = `the ensemble keeps the previous policy only from feature level ${Level.previousPolicy}`;
+    printWarning(terminal, `${reason}; to go back, apply its file again`);
+  }
+}
+
+async function reviewWith(
   client: PolicyClient,
   document: PolicyDocument,
+  status: PolicyStatus,
   terminal: Terminal,
-): Promise<PolicySurvey> {
-  const survey = await client.check(document);
-  for (const warning of warningsOf(document, survey)) printWarning(terminal, warning);
-  return survey;
+): Promise<Review> {
+  const review = reviewOf(document, status, await client.check(document, status.level));
+  for (const warning of warningsOf(document, review)) printWarning(terminal, warning);
+  return review;
 }
 
 /** A tenant may create its own path, but nothing above it. */

@@ -5,12 +5,14 @@ import { ZooKeeperError } from '../../client/errors.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import {
   encodePolicy,
+  levelOfPolicy,
   OP_CHECK_POLICY,
   OP_GET_POLICY,
   type PolicyDocument,
   type PolicyStatus,
   type PolicySurvey,
 } from '../../protocol/policy.ts';
+import type { UseDetail } from '../../protocol/use.ts';
 import { ConnectError, connectOnce } from '../connect-once.ts';
 import type { Connection } from '../connection/load.ts';
 import { REPLY_BYTES_MAX } from '../connection/servers.ts';
@@ -43,19 +45,27 @@ export class PolicyClient {
         await zk.close();
       }
     } catch (error) {
-      if (error instanceof ConnectError) throw new CommandError(`${server}: ${error.message}`);
-      if (error instanceof ZooKeeperError) throw new CommandError(`${server}: ${explain(error)}`);
+      if (error instanceof ConnectError)
+        throw new CommandError(`${server}: ${error.message}`, { cause: error });
+      if (error instanceof ZooKeeperError)
+        throw new CommandError(`${server}: ${explain(error)}`, { cause: error });
       throw error;
     }
   }
 
   /** It includes every policy that was acknowledged on any server. */
-  async status(): Promise<PolicyStatus> {
+  async status(detail?: UseDetail): Promise<PolicyStatus> {
     await this.zk.sync('/');
-    return this.ask(OP_GET_POLICY, new Writer());
+    const body = new Writer();
+    if (detail !== undefined) body.ustring(detail);
+    return this.ask(OP_GET_POLICY, body);
   }
 
-  check(document: PolicyDocument): Promise<PolicySurvey> {
+  /** `level` is the ensemble's. A server of 0.3.0, which does not report it, has at most level 4. */
+  check(document: PolicyDocument, level: number = POLICY_LEVEL): Promise<PolicySurvey> {
+    const needed = levelOfPolicy(document);
+    if (needed > Math.max(level, POLICY_LEVEL))
+      throw new CommandError(needsFeatureLevel('slowFrom', needed));
     const body = new Writer();
     body.buffer(encodePolicy(document));
     return this.ask(OP_CHECK_POLICY, body);

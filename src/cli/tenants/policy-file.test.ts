@@ -107,7 +107,10 @@ it.each([
   [path('/a:\n    access:'), 'p:7: access: expected keys and values'],
   [path('/a:\n    access:\n      a: r\n      b: r'), 'p:9: b: no tenant has this name'],
   [path('/a: { access: { a: rx } }'), 'p:6: a: expected letters'],
-  [path('/a: { bytes: 5MB }'), 'p:6: bytes: expected a number without a unit'],
+  [path('/a: { bytes: 5 parsecs }'), 'p:6: bytes: expected a size such as 256MiB'],
+  [path('/a: { znodes: 5k }'), 'p:6: znodes: expected a number without a unit'],
+  [path('/a: { znodes: 5, slowFrom: 80 }'), 'p:6: slowFrom: expected a share'],
+  [path('/a: { slowFrom: 0.8 }'), 'p:6: slowFrom: it needs znodes or bytes'],
   [path('/a: { znodes: -1 }'), 'omit it for no limit'],
   [path('/a: { protect: true }\n  /a/b: { protect: false }'), 'p:7: protect: /a protects'],
   [path('/zookeeper: { access: { a: rw } }'), 'may only read'],
@@ -119,4 +122,15 @@ it('refuses a password in place of a hash, without printing it', async () => {
   const error = await parse(tenant('members: ["digest:a:hunter2"]')).catch(String);
   expect(error).toContain('p:3: members: expected digest:USER:HASH');
   expect(error).not.toContain('hunter2');
+});
+
+it.each([
+  ['256MiB', 268_435_456],
+  ['512m', 536_870_912],
+  ['1.5 GiB', 1_610_612_736],
+  ['4Ki', 4_096],
+  ['5MB', 5_000_000],
+])('reads the size %s as %d bytes', async (size, bytes) => {
+  const { paths } = await parsePolicyFile('p', Buffer.from(`paths: { /a: { bytes: ${size} } }`));
+  expect(paths).toEqual({ '/a': { bytes } });
 });

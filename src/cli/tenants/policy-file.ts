@@ -5,7 +5,7 @@ import { decodeTextFile } from '../../base/text-file.ts';
 import {
   encodePolicy,
   PATH_FLAGS,
-  PATH_LIMITS,
+  PATH_NUMBERS,
   POLICY_BYTES_MAX,
   type PolicyDocument,
   TENANT_FLAGS,
@@ -23,6 +23,7 @@ const STARTS_AS_JSON = /^\s*(\{\s*)?(\/[/*]\s|\/\*)|^\s*\{\s*("|\/\/)/;
 const STRING_OR_COMMENT = /"(?:[^"\\\n]|\\.)*"|\/\/.*|\/\*[\s\S]*?(?:\*\/|$)/g;
 /** Parsing takes time and stack for each level, and a policy has five. */
 const NESTING_MAX = 16;
+const SIZE = /^(\d+(?:\.\d+)?) ?([kmgt])(ib|i|b|)$/i;
 
 class ShapeError extends Error implements Mistake {
   readonly at: At;
@@ -118,6 +119,8 @@ function checkTenant(value: unknown, at: At): void {
   const tenant = fieldsOf(value, at, ['name', 'members', ...TENANT_LIMITS, ...TENANT_FLAGS]);
   if (tenant.name === undefined) throw new ShapeError(at, 'a tenant needs a name');
   expectType(tenant.name, [...at, 'name'], 'string');
+  // That is a list whose items are all commented out.
+  if (tenant.members === null) Object.assign(tenant, { members: [] });
   for (const [i, member] of listOf(tenant.members, [...at, 'members']).entries()) {
     const where = [...at, 'members', i];
     expectType(member, where, 'string');
@@ -131,14 +134,24 @@ function checkTenant(value: unknown, at: At): void {
 }
 
 function checkPath(value: unknown, at: At): void {
-  const entry = fieldsOf(value, at, ['access', ...PATH_LIMITS, ...PATH_FLAGS]);
+  const entry = fieldsOf(value, at, ['access', ...PATH_NUMBERS, ...PATH_FLAGS]);
   if (entry.access !== undefined) {
     const access = fieldsOf(entry.access, [...at, 'access'], null);
     for (const [name, letters] of Object.entries(access)) {
       expectType(letters, [...at, 'access', name], 'string');
     }
   }
-  checkScalars(entry, at, PATH_LIMITS, PATH_FLAGS);
+  if (typeof entry.bytes === 'string')
+    Object.assign(entry, { bytes: parseSize(entry.bytes, [...at, 'bytes']) });
+  checkScalars(entry, at, PATH_NUMBERS, PATH_FLAGS);
+}
+
+/** `512m` is binary, as in the server's settings and for Java. Only `kB`, `MB` and `GB` are decimal. */
+function parseSize(text: string, at: At): number {
+  const [, number, prefix = '', suffix = ''] = SIZE.exec(text) ?? [];
+  if (number === undefined) throw new ShapeError(at, 'expected a size such as 256MiB or 512m');
+  const base = suffix.toLowerCase() === 'b' ? 1_000 : 1_024;
+  return Math.round(Number(number) * base ** (1 + 'kmgt'.indexOf(prefix.toLowerCase())));
 }
 
 /** `protect: false` looks like an exception to an entry above, but there are none. */

@@ -1,27 +1,41 @@
 import { printable } from '../../base/printable.ts';
 import {
   type AffectedClients,
+  aliasOf,
   DEFAULT_TENANT,
   type PathEntry,
   type PolicyDocument,
   type PolicyStatus,
   type PolicySurvey,
 } from '../../protocol/policy.ts';
-import { bytesText, columns } from '../terminal.ts';
+import type { EnsembleUse } from '../../protocol/use.ts';
+import { bytesText } from '../terminal.ts';
+import { accessText, type Opening } from './changes.ts';
+import { withoutHash } from './recent-use.ts';
+import type { Review } from './review.ts';
+import {
+  listText,
+  lossTable,
+  recordText,
+  recordWarnings,
+  restrictionTable,
+  table,
+} from './use-report.ts';
 
 const OTHERS_SHOWN = 10;
+const RESTRICTIONS_SHOWN = 50;
 
 export function versionText(version: number): string {
   return `0x${version.toString(16)}`;
 }
 
-export function statusText({ version, document, paths, tenants }: PolicyStatus): string {
+export function statusText({ version, document, paths, tenants, use }: PolicyStatus): string {
   if (document === null) return 'There is no tenant policy.\n';
   const entries = document.tenants.some(({ name }) => name === DEFAULT_TENANT)
     ? document.tenants
     : [...document.tenants, { name: DEFAULT_TENANT }];
   const used = new Map(tenants.map((usage) => [usage.name, usage]));
-  const tenantRows = entries.map((tenant) => [
+  const tenantRows = entries.map((tenant, i) => [
     tenant.name + (tenant.dryRun ? ' (dry run)' : ''),
     share(used.get(tenant.name)?.sessions ?? 0, tenant.sessions),
     share(used.get(tenant.name)?.watches ?? 0, tenant.watches),
@@ -29,22 +43,46 @@ export function statusText({ version, document, paths, tenants }: PolicyStatus):
       tenant[key] === undefined ? '-' : share(used.get(tenant.name)?.[key] ?? 0, tenant[key]),
     ),
     tenant.members?.map(withoutHash).join(' ') ?? '-',
+    tenant.name === DEFAULT_TENANT ? '-' : aliasOf('tenant', i),
   ]);
-  const pathRows = paths.map(({ path, znodes, bytes }) => {
+  const pathRows = paths.map(({ path, znodes, bytes }, i) => {
     const entry = document.paths[path] as PathEntry;
     return [
       path + (entry.dryRun ? ' (dry run)' : ''),
       share(znodes, entry.znodes),
       share(bytes, entry.bytes, bytesText),
       entry.protect ? 'yes' : '-',
-      accessText(entry),
+      entry.access === undefined ? '-' : accessText(entry.access),
+      slowFromText(entry, znodes, bytes),
+      path === '/' ? '-' : aliasOf('path', i),
     ];
   });
   return [
     `Policy version ${versionText(version)}. Sessions, watches and rates are those of this server.\n`,
-    table(['TENANT', 'SESSIONS', 'WATCHES', 'READS/S', 'WRITES/S', 'MEMBERS'], tenantRows),
-    table(['PATH', 'ZNODES', 'BYTES', 'PROTECT', 'ACCESS'], pathRows),
+    table(
+      ['TENANT', 'SESSIONS', 'WATCHES', 'READS/S', 'WRITES/S', 'MEMBERS', 'METRICS'],
+      tenantRows,
+    ),
+    table(['PATH', 'ZNODES', 'BYTES', 'PROTECT', 'ACCESS', 'SLOW FROM', 'METRICS'], pathRows),
+    ...(use === undefined ? [] : [restrictionsText(use)]),
   ].join('\n');
+}
+
+function slowFromText({ slowFrom, ...limits }: PathEntry, znodes: number, bytes: number): string {
+  if (slowFrom === undefined) return '-';
+  const isBeyond = (used: number, limit = Number.POSITIVE_INFINITY): boolean =>
+    used > Math.round(slowFrom * limit);
+  const isReached = isBeyond(znodes, limits.znodes) || isBeyond(bytes, limits.bytes);
+  return `${slowFrom}${isReached ? ' (reached)' : ''}`;
+}
+
+function restrictionsText(use: EnsembleUse): string {
+  const { restrictions } = use;
+  if (restrictions.length === 0) return `${recordText(use)} It has no refusal or delay.\n`;
+  const more = restrictions.length - RESTRICTIONS_SHOWN;
+  const rows = restrictionTable(restrictions.slice(0, RESTRICTIONS_SHOWN));
+  const rest = more > 0 ? `${more} earlier ones are not shown.\n` : '';
+  return `${recordText(use)} Its refusals and delays:\n${rows}${rest}`;
 }
 
 function share(
@@ -55,32 +93,45 @@ function share(
   return max === undefined ? text(used) : `${text(used)} of ${text(max)}`;
 }
 
-function withoutHash(member: string): string {
-  return member.replace(/^(digest:[^:]*):.*/, '$1');
-}
-
-function accessText({ access }: PathEntry): string {
-  if (access === undefined) return '-';
-  const grants = Object.entries(access).map(([name, letters]) => `${name}:${letters}`);
-  return grants.join(' ') || 'nobody';
-}
-
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  return columns([head, ...rows.map((row) => row.map(printable))]);
-}
-
 /** A server that is down has no clients, so it matters only while some sessions are not found. */
 function isIncomplete({ missing, uncheckedSessions }: PolicySurvey): boolean {
   return missing.length > 0 && uncheckedSessions > 0;
 }
 
-export function mayCutOff(survey: PolicySurvey): boolean {
+/** A client that has gone does not count, since scripts create znodes and then apply a policy. */
+export function mayCutOff(survey: Review): boolean {
   const clients = survey.impacts.flatMap((impact) => impact.clients);
-  return isIncomplete(survey) || clients.some(({ isCutOff }) => isCutOff);
+  return isIncomplete(survey) || hasActiveLoss(survey) || clients.some(({ isCutOff }) => isCutOff);
 }
 
-export function impactText(survey: PolicySurvey): string {
-  const { impacts } = survey;
+function hasActiveLoss({ recent }: Review): boolean {
+  return recent.some(({ isActive }) => isActive);
+}
+
+export function reviewText(review: Review): string {
+  const { differences, openings, record } = review;
+  return [
+    differences.length === 0
+      ? 'The policy is the same as the current one.\n'
+      : `Changes to the current policy:\n${differences.map((line) => `${printable(line)}\n`).join('')}`,
+    openings.length > 0 && `These paths become more open:\n${openingTable(openings)}`,
+    impactText(review) + (record === null ? '' : `${recordText(record)}\n`),
+  ]
+    .filter(Boolean)
+    .join('\n');
+}
+
+function openingTable(openings: readonly Opening[]): string {
+  const rows = openings.map(({ path, gains, losesProtect }) => [
+    path,
+    losesProtect ? 'lost' : '-',
+    listText(Object.entries(gains).map(([name, letters]) => `${name}:${letters}`)) || '-',
+  ]);
+  return table(['PATH', 'PROTECT', 'NEW ACCESS'], rows);
+}
+
+function impactText(survey: Review): string {
+  const { impacts, recent } = survey;
   const clients = impacts.flatMap(({ server, clients }) =>
     clients.map((one) => ({ ...one, server })),
   );
@@ -97,9 +148,12 @@ export function impactText(survey: PolicySurvey): string {
       }),
   );
   return [
-    cutOff.length === 0
-      ? `No connected client would be cut off${isIncomplete(survey) ? ' on the servers that answered' : ''}.\n`
-      : `These clients would be cut off:\n${clientsTable(cutOff)}`,
+    cutOff.length === 0 &&
+      !hasActiveLoss(survey) &&
+      `No connected client would be cut off${isIncomplete(survey) ? ' on the servers that answered' : ''}.\n`,
+    cutOff.length > 0 && `These clients would be cut off:\n${clientsTable(cutOff)}`,
+    recent.length > 0 &&
+      `The policy would refuse recent requests of these clients:\n${lossTable(recent)}`,
     others.length > 0 &&
       `These clients lose open paths in which they have no watch or ephemeral znode:\n${clientsTable(others.slice(0, OTHERS_SHOWN))}`,
     unshown > 0 && `${unshown} more groups of clients lose access.\n`,
@@ -123,9 +177,16 @@ function clientsTable(clients: readonly (AffectedClients & { server: string })[]
 }
 
 /** What the check could not see, and what a valid policy leaves exposed. */
-export function warningsOf({ paths }: PolicyDocument, survey: PolicySurvey): string[] {
-  const { importedSessions, uncheckedSessions, missing } = survey;
+export function warningsOf({ paths }: PolicyDocument, survey: Review): string[] {
+  const { importedSessions, uncheckedSessions, missing, record, recent } = survey;
   return [
+    ...(record === null
+      ? [
+          'the server keeps no record of use before version 0.4.0, so clients that only poll are missed',
+        ]
+      : recordWarnings(record)),
+    recent.some(({ isActive }) => !isActive) &&
+      'the policy would refuse the clients that are marked "gone" if they come back',
     isIncomplete(survey) &&
       `${uncheckedSessions} sessions were not checked, and may be connected to a server that did not answer: ${printable(missing.slice(0, OTHERS_SHOWN).join(', '))}`,
     importedSessions > 0 &&

@@ -1,0 +1,78 @@
+import { expect, it } from 'vitest';
+import { healthText } from '../../admin/four-letter/health.ts';
+import { STATUS, statusWith } from '../../admin/four-letter/words.test-helper.ts';
+import { REASONS } from '../../server/service/reasons.ts';
+import { withRecovery } from './recovery-advice.ts';
+import { reportOf } from './report.ts';
+import { survey } from './survey.ts';
+
+const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`).join('\n');
+
+/** Each server is down, serves, or is leaderless with the given reasons. */
+async function findingsOf(servers: string[], ids = [1, 2, 3]) {
+  const ask = async ({ host }: { host: string }, word: string) => {
+    const at = Number(host.at(-1)) - 1;
+    const state = servers[at] as string;
+    if (state === 'down') throw new Error('refused');
+    const hasLeader = state === 'leader' || state === 'follower';
+    if (word === 'srvr') return `Zookeeper version: ${STATUS.version}\n`;
+    if (word !== 'hlth') return '';
+    const conditions = hasLeader ? [] : state.split(' ').map((code) => ({ code }));
+    return healthText({
+      ...STATUS,
+      conf: { ...STATUS.conf, serverId: ids[at] },
+      ...statusWith({ hasLeader, conditions }),
+      mode: () => state,
+      ensemble: {
+        membershipText: () => LINES,
+        hasMembershipMismatch: () => false,
+        followers: () => null,
+      },
+    });
+  };
+  const readConfig = () => Promise.reject(new Error('not needed'));
+  return reportOf(await survey({ ask, readConfig }, [{ host: 'zk1', port: 2181 }])).findings;
+}
+
+const CONDITIONAL =
+  /Only if a majority of the voters has permanently lost its data, run "quoll rec/;
+const ESTABLISHED = /report lost or corrupt data\. Unless .* run "quoll recover"/;
+
+it.each([
+  [['no-quorum', 'down', 'down'], CONDITIONAL],
+  [['no-quorum', 'corrupt-log', 'down'], CONDITIONAL],
+  [['no-election', 'corrupt-log', 'rolled-back'], ESTABLISHED],
+  [['no-quorum disk-full', 'awaiting-admission', 'awaiting-admission'], ESTABLISHED],
+])('with %j, status suggests a recovery after its condition', async (servers, expected) => {
+  const [general, first] = await findingsOf(servers);
+  expect([general.advice, first.advice]).toEqual(Array(2).fill(expect.stringMatching(expected)));
+});
+
+it.each([
+  [['no-election', 'no-election', 'no-election']],
+  [['no-election', 'down', 'down']],
+  [['no-quorum', 'no-quorum', 'down']],
+  [['no-quorum disk-full', 'down', 'down']],
+  [['no-quorum', 'leader', 'follower']],
+  [['corrupt-log', 'leader', 'down']],
+])('with %j, status does not suggest a recovery', async (servers) => {
+  const findings = await findingsOf(servers);
+  expect(findings).not.toEqual([]);
+  expect(JSON.stringify(findings)).not.toMatch(/quoll recover|for the next step/);
+});
+
+it('no server suggests a recovery by itself', () => {
+  expect(JSON.stringify(REASONS)).not.toMatch(/quoll (recover|rescue)/);
+});
+
+it('removes the suggestion of a 0.3.0 server', () => {
+  const released =
+    'Start all voters. If the intact ones are no quorum, run "quoll recover" on a running survivor, or "quoll recover DIR --into NEW" on a stopped one.';
+  expect(withRecovery(released, 'corrupt-log', null)).toBe('Start all voters.');
+});
+
+it("names the member whose volume runs at another member's address", async () => {
+  expect(await findingsOf(['leader', 'no-quorum', 'follower'], [1, 3, 3])).toMatchObject([
+    { code: 'other-member', message: 'server 2: server 3 answers at its client address' },
+  ]);
+});
