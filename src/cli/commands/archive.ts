@@ -57,11 +57,13 @@ export function registerArchive(program: Command, { terminal }: CommandContext):
     .requiredOption('--history <id>', 'the history to delete')
     .action(async (url: string, options: ArchiveArguments) => {
       const { id, count } = await withProgress((onProgress) =>
-        withArchive(url, options, onProgress, async (read) => {
+        withArchive(url, options, { onProgress, terminal }, async (read) => {
           const history = read.choose(options.history);
           return {
             id: history.id,
-            count: await removeHistory(read, history, Date.now(), onProgress),
+            count: await removeHistory(read, history, Date.now(), onProgress, (text) =>
+              printWarning(terminal, printable(text)),
+            ),
           };
         }),
       );
@@ -78,7 +80,7 @@ export function registerArchive(program: Command, { terminal }: CommandContext):
 
 async function runList(url: string, options: ReportArguments, terminal: Terminal): Promise<void> {
   const archive = await withProgress((onProgress) =>
-    withArchive(url, options, onProgress, (read) => Promise.resolve(read)),
+    withArchive(url, options, { onProgress, terminal }, (read) => Promise.resolve(read)),
   );
   const { histories, name } = archive;
   if (options.json) terminal.out(`${JSON.stringify(histories.map((h) => describe(archive, h)))}\n`);
@@ -104,6 +106,7 @@ function describe(archive: Archive, history: History) {
     clusterId: history.cluster,
     active: archive.isExtended(history, Date.now()),
     replacedBy: archive.successorOf(history)?.id ?? null,
+    removed: archive.isWithdrawn(history),
     hosts: [...new Set(history.hosts.map(({ name }) => name))].sort(),
     lastUpload: new Date(history.writtenMs).toISOString(),
     bytes: history.objects.reduce((sum, { bytes }) => sum + bytes, 0),
@@ -120,8 +123,9 @@ function describe(archive: Archive, history: History) {
 function historyText(archive: Archive, history: History): string {
   const facts = describe(archive, history);
   const { id, active, replacedBy, hosts, lastUpload, bytes, keys, ranges } = facts;
-  const state =
-    replacedBy === null ? (active ? 'active' : 'inactive') : `replaced by ${replacedBy}`;
+  const running = active ? 'active' : 'inactive';
+  const kept = replacedBy === null ? running : `replaced by ${replacedBy}`;
+  const state = facts.removed ? 'removed' : kept;
   const text = ({ zxid, time }: { zxid: string; time: string | null }): string =>
     time === null ? `zxid ${zxid}` : `zxid ${zxid} (${time})`;
   return columns([
@@ -140,7 +144,7 @@ function historyText(archive: Archive, history: History): string {
 
 async function runVerify(url: string, options: ReportArguments, terminal: Terminal): Promise<void> {
   const { name, history, replayed, comparisons, problems } = await withProgress((onProgress) =>
-    withArchive(url, options, onProgress, async (archive) => {
+    withArchive(url, options, { onProgress, terminal }, async (archive) => {
       const chosen = archive.choose(options.history);
       const result = await verifyHistory(archive, chosen, onProgress);
       return { name: archive.name, history: chosen, ...result };

@@ -24,7 +24,7 @@ export function registerBackup(program: Command, { terminal, setExitCode }: Comm
     .option('--data-dir <dir>', 'the dataDir of a server that runs on this machine')
     .option(
       '--server <host:port>',
-      'client address of any server (default: that of --data-dir, or the first in QUOLL_SERVER)',
+      'one or more servers, as a connect string (default: that of --data-dir, or QUOLL_SERVER)',
     )
     .option('--max-rate <MiB/s>', 'limit of the transfer rate; 0: no limit', '32')
     .option('--force', 'replace an existing file')

@@ -14,7 +14,7 @@ fence, and refuses if any server may have served. It needs no network and loads 
 Examples:
   quoll cancel-take-over /etc/zookeeper/conf/zoo.cfg
 
-Exit codes: 0 ZooKeeper can start, 2 invalid configuration, 3 refused.`;
+Exit codes: 0 ZooKeeper can start, 1 failed, 2 invalid configuration, 3 refused.`;
 
 export function registerCancelTakeOver(
   program: Command,

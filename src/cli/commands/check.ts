@@ -10,7 +10,7 @@ Examples:
 
 Stop the server first. If its ensemble still has a quorum, no manual repair is needed: start the
 server and it recovers from its peers.
-Exit codes: 0 intact, 2 invalid arguments, 3 corrupt or no data.`;
+Exit codes: 0 intact, 1 failed, 2 invalid arguments, 3 corrupt or no data.`;
 
 export function registerCheck(program: Command, { terminal, setExitCode }: CommandContext): void {
   program

@@ -14,13 +14,22 @@ import { integerParser } from '../connection/servers.ts';
 import { CommandError, ExitCode } from '../exit-code.ts';
 import { confirm } from '../operator.ts';
 import { AUTHORIZATION, addTargetOptions, clientOf, type Target } from '../operator-options.ts';
-import { bytesText, columns, printJson, printWarning, type Terminal } from '../terminal.ts';
+import { restrictionTable } from '../tenants/use-report.ts';
+import {
+  bytesText,
+  columns,
+  fittedColumns,
+  printJson,
+  printWarning,
+  type Terminal,
+} from '../terminal.ts';
 
 const WATCH_PAUSE_MS = 1_000;
 
 const TOP_HELP = `
 Every server measures its clients for one second. Subtrees, down to three levels, are estimated from
-samples. The command exits with 1 if a server did not answer.
+samples. The last table has the clients that a tenant policy has refused or delayed in the last two
+minutes. The command exits with 1 if a server did not answer.
 ${AUTHORIZATION}`;
 
 const END_HELP = `
@@ -54,10 +63,14 @@ export function registerTop(program: Command, { terminal, setExitCode }: Command
           (name) => [name, top[name].slice(0, args.limit)] as const,
         );
         const texts = tables.filter(([, rows]) => rows.length > 0).map(loadTable);
-        if (args.json) printJson(terminal, { servers, missing, ...Object.fromEntries(tables) });
+        const restrictions =
+          args.by === undefined ? top.restrictions?.slice(0, args.limit) : undefined;
+        if (restrictions?.length) texts.push(restrictionTable(restrictions));
+        if (args.json)
+          printJson(terminal, { servers, missing, ...Object.fromEntries(tables), restrictions });
         else terminal.out(`${texts.join('\n') || 'Nothing to show.\n'}${args.watch ? '\n' : ''}`);
         const code = reportMissing(top, terminal);
-        if (!args.watch) return setExitCode(code);
+        if (!args.watch || terminal.outFailure?.()) return setExitCode(code);
       }
     });
 }
@@ -76,7 +89,7 @@ export function registerSessions(program: Command, context: CommandContext): voi
       const client = await clientOf(args);
       const list = await client.send({ command: 'sessions', match: args.match ?? '' });
       if (args.json) printJson(terminal, list);
-      else terminal.out(sessionTable(list.sessions, list));
+      else terminal.out(sessionTable(terminal, list.sessions, list));
       if (list.isTruncated) printWarning(terminal, 'there are more sessions; narrow with --match');
       setExitCode(reportMissing(list, terminal));
     });
@@ -91,7 +104,7 @@ export function registerSessions(program: Command, context: CommandContext): voi
         const list = await client.send({ command: 'sessions', match: id });
         const row = list.sessions.find((one) => one.id === id);
         if (row === undefined) throw new CommandError(`there is no session ${id}`);
-        terminal.err(sessionTable([row], list));
+        terminal.err(sessionTable(terminal, [row], list));
         await confirm('End this session?', terminal, (context.stdio ?? process).stdin);
       }
       await client.send({ command: 'end-session', id });
@@ -120,9 +133,13 @@ function loadTable([dimension, rows]: readonly [Dimension, readonly LoadRow[]]):
   ]);
 }
 
-function sessionTable(rows: readonly SessionRow[], { missing }: Coverage): string {
+function sessionTable(
+  terminal: Terminal,
+  rows: readonly SessionRow[],
+  { missing }: Coverage,
+): string {
   if (rows.length === 0) return 'No sessions.\n';
-  return columns([
+  const table = [
     'SESSION SERVER ADDRESS TENANT TIMEOUT EPHEMERALS WATCHES REQUESTS IDENTITY'.split(' '),
     ...rows.map(({ id, timeoutMs, ephemerals, client }) => {
       const { server, address, tenant, watches, requests, identity } = client ?? {};
@@ -130,7 +147,8 @@ function sessionTable(rows: readonly SessionRow[], { missing }: Coverage): strin
       const name = identity ?? (missing.length === 0 ? '(not connected)' : '(unknown)');
       return [id, server, address, tenant, timeout, ephemerals, watches, requests, name].map(cell);
     }),
-  ]);
+  ];
+  return fittedColumns(terminal, table, ['REQUESTS', 'TIMEOUT', 'WATCHES', 'SERVER', 'TENANT']);
 }
 
 function cell(value: string | number | null | undefined): string {

@@ -8,14 +8,15 @@ const HELP = `
 Takes the same arguments as 'quoll serve', without starting a server.
 
 Examples:
-  quoll config zoo.cfg
+  quoll config zoo.cfg --only-set
   quoll config zoo.cfg --tick-time 1000 --json
   quoll config --keys                         list every key and whether Quoll supports it
 
-Exit codes: 0 valid, 2 invalid arguments or configuration.`;
+Exit codes: 0 valid, 1 failed, 2 invalid arguments or configuration.`;
 
 interface ConfigOptions {
   readonly json?: boolean;
+  readonly onlySet?: boolean;
   readonly keys?: boolean;
   readonly markdown?: boolean;
 }
@@ -31,12 +32,13 @@ export function registerConfig(program: Command, { terminal, setExitCode }: Comm
     .description('print the effective configuration, or list all keys')
     .argument('[zoo.cfg]', 'ZooKeeper configuration file')
     .option('--json', 'print JSON')
+    .option('--only-set', 'leave out the keys that are not set, and so have their default')
     .option('--keys', 'list all keys with status, default and description')
     .option('--markdown', 'with --keys: print Markdown')
     .addHelpText('after', HELP);
   const typed = addConfigFlags(command);
   command.action((file: string | undefined, options: ConfigOptions) => {
     if (options.keys === true) printKeys(keysFormat(options), terminal);
-    else setExitCode(printConfig(loadProcessConfig(file, typed), options.json === true, terminal));
+    else setExitCode(printConfig(loadProcessConfig(file, typed), options, terminal));
   });
 }

@@ -14,7 +14,7 @@ Restarting the Quoll server withdraws the request.
 Examples:
   quoll cutover /etc/zookeeper/conf/zoo.cfg
 
-Exit codes: 0 requested, 2 invalid arguments or configuration, 3 no server is ready.`;
+Exit codes: 0 requested, 1 failed, 2 invalid arguments or configuration, 3 no server is ready.`;
 
 export function registerCutover(program: Command, { terminal, setExitCode }: CommandContext): void {
   program

@@ -43,8 +43,8 @@ describe('cp, mv, dump, load and diff', () => {
     const diff = (option: string) =>
       quoll(`diff /private ${there} --auth digest:old:one ${option}`);
     expect(await diff('--to-auth digest:old:one')).toMatchObject({ code: 0, out: '' });
-    expect(await diff('--to-auth digest:new:two')).toMatchObject(failure(2, 'the ACL denies it'));
-    expect(await diff('--to-plain')).toMatchObject(failure(2, 'the ACL denies it'));
+    expect(await diff('--to-auth digest:new:two')).toMatchObject(failure(2, 'policy denies it'));
+    expect(await diff('--to-plain')).toMatchObject(failure(2, 'policy denies it'));
   });
 
   it('refuses a move onto itself through a chroot', async () => {
@@ -82,11 +82,11 @@ describe('cp, mv, dump, load and diff', () => {
     expect(await zk.exists('/bad')).toBeNull();
   });
 
-  it('says that a move is partly done if it may not delete the source', async () => {
+  it('moves nothing if it may not delete the source', async () => {
     await build(zk, '/held/x', DATA);
     await quoll('acl /held --remove world:anyone:d');
-    expect(await quoll('mv /held/x /freed')).toMatchObject(failure(1, 'it is partly done'));
-    expect(await contents(zk, '/freed')).toEqual(DATA);
+    expect(await quoll('mv /held/x /freed')).toMatchObject(failure(1, 'nothing was moved'));
+    expect(await zk.exists('/freed')).toBeNull();
   });
 });
 

@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { addDestinationOptions } from '../connection/options.ts';
 import { maxRequestOption } from '../connection/servers.ts';
+import { durationOption } from '../durations.ts';
 import { ExitCode } from '../exit-code.ts';
 import { aclOption, digestOption, showOrChangeAcl } from '../znodes/acl.ts';
 import { copy, load, move } from '../znodes/copy.ts';
@@ -21,7 +22,9 @@ Copies keep data, ACLs and sequence counters. With --exact they also keep versio
 kind of containers and TTL znodes. What the destination cannot keep is reported first.
 
 --follow copies exactly, and then keeps the destination current, deletions included. On Ctrl-C or
-SIGTERM it compares both sides, and exits with 0 only if they are equal.
+SIGTERM it waits until the source has no ephemeral znodes, compares both sides, and exits with 0
+only if they are equal. SIGHUP never finishes it: on a terminal it fails, and under nohup it
+continues.
 `;
 
 const MOVED = `
@@ -50,7 +53,7 @@ Examples:
   quoll diff /app zk-staging:2181/app
   quoll diff app.json /app
 
-Exit codes: 0 no differences, 1 differences, 2 failed.`;
+Exit codes: 0 no differences, 1 differences, 2 failed or invalid arguments.`;
 
 export function registerEditing(program: Command, context: CommandContext): void {
   registerTransfers(program, context);
@@ -97,9 +100,16 @@ function registerTransfers(program: Command, context: CommandContext): void {
         'merge',
         'skipExisting',
         'persistEphemerals',
-        'dryRun',
       ]),
     )
+    .option('--leave-ephemerals', 'with --follow, finish although the source has ephemeral znodes')
+    .addOption(
+      durationOption(
+        '--finish-timeout',
+        "with --follow, how long a finish waits for the source's ephemeral znodes to go (default: 1m)",
+      ),
+    )
+    .option('-y, --yes', 'with --follow --overwrite, do not ask before deleting')
     .addOption(new Option('-r, --recursive').hideHelp())
     .addHelpText(
       'after',

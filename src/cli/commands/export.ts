@@ -21,8 +21,8 @@ the highest reported position (configuration, ballot, slot) to all ZooKeeper ser
 Example:
   quoll export /var/lib/quoll --into /var/lib/zookeeper-new
 
-Exit codes: 0 success, 2 invalid arguments, 3 source in use, corrupt or with a tenant policy, or
-target not empty.`;
+Exit codes: 0 success, 1 failed, 2 invalid arguments, 3 source in use, corrupt or with a tenant
+policy, or target not empty.`;
 
 interface ExportArguments {
   readonly into: string;

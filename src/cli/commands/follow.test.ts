@@ -1,8 +1,9 @@
+import { PassThrough, Readable } from 'node:stream';
 import { afterAll, expect, it, vi } from 'vitest';
 import { Prng } from '../../base/prng.ts';
 import { connect } from '../../entry/client.ts';
 import { startServer } from '../../entry/testing.ts';
-import { build, exactly, raise } from '../../subtree/subtree.test-helper.ts';
+import { build, contents, exactly, raise } from '../../subtree/subtree.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 import { Kept } from '../terminal.test-helper.ts';
 
@@ -21,13 +22,13 @@ afterAll(async () => {
 
 async function follow(server: typeof target, from: string, to: string, ...flags: string[]) {
   const kept = new Kept();
-  const others = process.listeners('SIGHUP');
+  const others = process.listeners('SIGTERM');
   const args = ['cp', server.connectString + from, target.connectString + to, '--follow', ...flags];
   const ended = runWithStdio(args, { kept });
-  await vi.waitFor(() => expect(kept.out + kept.err).toMatch(/following|error: /), WAIT);
-  const stop = () => {
-    for (const listener of process.listeners('SIGHUP'))
-      if (!others.includes(listener)) listener('SIGHUP');
+  await vi.waitFor(() => expect(kept.out + kept.err).toMatch(/following|error: |dry run/), WAIT);
+  const stop = (signal: NodeJS.Signals = 'SIGTERM') => {
+    for (const listener of process.listeners('SIGTERM'))
+      if (!others.includes(listener)) listener(signal);
     return ended;
   };
   return { kept, ended, stop };
@@ -44,7 +45,80 @@ it('replaces a destination only with --overwrite, and warns of lower zxids', asy
   expect(result).toMatchObject({ code: 0, err: expect.stringContaining('fencing tokens') });
   expect(await exactly(there, '/again/a')).toEqual(await exactly(zk, '/again/a'));
   expect(await there.getChildren('/again')).toEqual(['a']);
+  expect(result.out).toContain('deleted /again/extra (2 znodes)');
   await zk.close();
+});
+
+it('shows what --overwrite deletes in a dry run, and asks on a terminal', async () => {
+  const zk = await connect(streaming.connectString);
+  await build(zk, '/shop', { '/config': '1' });
+  await zk.close();
+  await build(there, '/tenants', { '/billing/invoices': 'precious' });
+  const before = await contents(there, '/tenants');
+  const dry = await (await follow(streaming, '/shop', '/tenants', '--overwrite', '-n')).ended;
+  expect([dry.code, dry.out]).toEqual([
+    0,
+    'create /tenants/config\ndelete /tenants/billing\ndelete /tenants/billing/invoices\n' +
+      'dry run: 1 znode created, 1 unchanged, 2 deleted from the destination\n',
+  ]);
+  const sides = [`${streaming.connectString}/shop`, `${target.connectString}/tenants`];
+  const input = Object.assign(Readable.from(['no\n']), { isTTY: true });
+  const asked = await runWithStdio(['cp', ...sides, '--follow', '--overwrite'], { input });
+  expect(asked.code).toBe(1);
+  expect(asked.err).toContain('  /tenants/billing (2 znodes)\nDelete 2 znodes?');
+  const line = [
+    'shell',
+    '--server',
+    target.connectString,
+    'cp',
+    ...sides,
+    '--follow',
+    '--overwrite',
+  ];
+  expect((await runWithStdio(line, { isTTY: true })).err).toContain('add --yes');
+  const [kept, others] = [new Kept(), process.listeners('SIGINT')];
+  const silent = Object.assign(new PassThrough(), { isTTY: true });
+  const waiting = runWithStdio(['cp', ...sides, '--follow', '--overwrite'], {
+    input: silent,
+    kept,
+  });
+  await vi.waitFor(() => expect(kept.err).toContain('Type "yes"'), WAIT);
+  for (const one of process.listeners('SIGINT')) if (!others.includes(one)) one('SIGINT');
+  expect(await waiting).toMatchObject({ code: 1, err: expect.stringContaining('interrupted') });
+  expect(await contents(there, '/tenants')).toEqual(before);
+});
+
+it.each([
+  ['a change stream', streaming, '/held'],
+  ['watches', watching, '/held-watched'],
+])('keeps following by %s until the ephemeral znodes are gone', async (_, server, to) => {
+  const zk = await connect(server.connectString);
+  await build(zk, '/held', { '/orders': '1' });
+  await zk.create('/held/member', '', { ephemeral: true });
+  const impatient = await follow(server, '/held', to, '--finish-timeout', '0');
+  expect(await impatient.stop()).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('ephemeral znodes /held/member'),
+    out: expect.not.stringContaining('equals'),
+  });
+  const { stop, kept } = await follow(server, '/held', to, '--overwrite');
+  const ended = stop();
+  await vi.waitFor(() => expect(kept.err).toContain('still following'), WAIT);
+  await zk.setData('/held/orders', '2');
+  await zk.close();
+  expect(await ended).toMatchObject({ code: 0 });
+  expect(await contents(there, to)).toEqual({ '': '', '/orders': '2' });
+});
+
+it('fails when its terminal hangs up', async () => {
+  const zk = await connect(streaming.connectString);
+  await zk.create('/hangup');
+  await zk.close();
+  expect(await (await follow(streaming, '/hangup', '/hangup')).stop('SIGHUP')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('the copy is not current'),
+    out: expect.not.stringContaining('equals'),
+  });
 });
 
 it.each([
@@ -55,7 +129,7 @@ it.each([
   await build(zk, '/app', { '/a/b': '1', '/queue': '' });
   await raise(zk, '/app/queue', 300_000);
   await zk.setQuota('/app', { count: 500 });
-  const { stop } = await follow(server, '/app', to);
+  const { stop } = await follow(server, '/app', to, '--leave-ephemerals');
   const prng = new Prng(7);
   const paths = ['/app/a', '/app/a/b', '/app/a/b/c', '/app/d', '/app/d/e'];
   for (let i = 0; i < 400; i++) {

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { printable } from '../../base/printable.ts';
+import { formatAddress } from '../../client/connect-string.ts';
 import type { CommandContext } from '../command.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { loadConnection } from '../connection/load.ts';
@@ -47,7 +48,9 @@ export function registerFourLetterWord(program: Command, context: CommandContext
         const text = checkResponse(await askWord(network, server, word));
         context.terminal.out(text.replace(/[^\t\n]+/g, printable));
       } catch (error) {
-        context.terminal.err(`error: ${address}: ${printable((error as Error).message)}\n`);
+        context.terminal.err(
+          `error: ${formatAddress(server)}: ${printable((error as Error).message)}\n`,
+        );
         context.setExitCode(1);
       }
     });

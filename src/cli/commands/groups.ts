@@ -5,7 +5,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   'Run a server:': 'serve ensemble config certs',
   'Check health:': 'status members sessions top 4lw bench',
   'Restart and maintain:': 'safe-to-stop wait transfer-leadership shed pre-stop tenants',
-  'Read znodes:': 'shell ls get stat watch tree find du diff',
+  'Read znodes:': 'shell ls get exists stat watch tree find du diff',
   'Change znodes:': 'create set edit rm txn acl cp mv dump load lock',
   'Back up and inspect:': 'backup archive log check',
   'Recover:': 'undo replace recover rescue restore resolve',

@@ -22,7 +22,8 @@ Examples:
   quoll import /etc/zookeeper/conf/zoo.cfg --dry-run
   quoll import /var/lib/zookeeper --into /var/lib/quoll
 
-Exit codes: 0 success, 2 invalid arguments, 3 source corrupt or incomplete, or target not empty.`;
+Exit codes: 0 success, 1 failed, 2 invalid arguments, 3 source corrupt or incomplete, or
+target not empty.`;
 
 interface ImportArguments {
   readonly into?: string;

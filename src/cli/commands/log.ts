@@ -29,7 +29,7 @@ import { formatRecord, type RecordFormat } from '../log-records.ts';
 import { offlineIo } from '../offline.ts';
 import { withProgress } from '../progress.ts';
 import { Output } from '../stdio.ts';
-import { printWarning } from '../terminal.ts';
+import { printWarning, type Terminal } from '../terminal.ts';
 
 const OUTPUT_CHARS = 16_384;
 
@@ -46,7 +46,7 @@ Examples:
   quoll log s3://backups/quoll --since 3d --path /app
   quoll log /var/lib/zookeeper --session 0x100001194de0000
 
-Exit codes: 0 success, 1 output failed, 2 invalid arguments, 3 no log or a corrupt log.`;
+Exit codes: 0 success, 1 failed, 2 invalid arguments, 3 no log or a corrupt log.`;
 
 interface LogArguments extends LogFilter, RecordFormat, ArchiveArguments {
   readonly dataLogDir?: string;
@@ -90,7 +90,7 @@ async function runLog(
     lines = '';
   };
   try {
-    await visit(source, options, {
+    await visit(source, options, terminal, {
       fromZxid: firstZxidOf(options),
       // A pager or filter at the end of a pipe writes to the same terminal.
       onProgress: output.isTerminal ? onProgress : () => {},
@@ -115,9 +115,14 @@ async function runLog(
   }
 }
 
-async function visit(source: string, options: LogArguments, visitor: RecordVisitor): Promise<void> {
+async function visit(
+  source: string,
+  options: LogArguments,
+  terminal: Terminal,
+  visitor: RecordVisitor,
+): Promise<void> {
   if (isArchiveSource(source, options)) {
-    return withArchive(source, options, visitor.onProgress, (archive) =>
+    return withArchive(source, options, { onProgress: visitor.onProgress, terminal }, (archive) =>
       visitLineage(archive, options.history, options, visitor),
     );
   }

@@ -15,7 +15,7 @@ It takes the pod's name from QUOLL_POD_NAME. Server ids must be the pods' ordina
 the headless Service must have the StatefulSet's name with "-headless". The service account needs
 "get" on the StatefulSet, its pods and the namespace.
 
-Exit codes: 0 the pod may stop, 2 invalid arguments.`;
+Exit codes: 0 the pod may stop, 1 failed, 2 invalid arguments.`;
 
 export function registerPreStop(program: Command, { terminal }: CommandContext): void {
   program
@@ -50,9 +50,9 @@ async function waitForTurn(pod: PodName, port: number, log: (fields: object) => 
   for (;;) {
     const { stop, reason } = plan.next(await observer.observe());
     const fields = { reason, apiError: observer.apiError ?? undefined };
-    if (stop) return log({ level: 'info', msg: 'the stop guard lets the pod stop', ...fields });
+    if (stop) return log({ level: 'info', msg: 'the preStop hook lets the pod stop', ...fields });
     if (logged !== JSON.stringify(fields)) {
-      log({ level: 'info', msg: 'the stop guard is waiting', ...fields });
+      log({ level: 'info', msg: 'the preStop hook is waiting', ...fields });
       logged = JSON.stringify(fields);
     }
     await sleep(1_000);

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { KEEP_CHOICES } from '../../runtime/operator/messages.ts';
 import type { CommandContext } from '../command.ts';
 import { InvocationError } from '../exit-code.ts';
 import { AUTHORIZATION, addTargetOptions, clientOf, type Target } from '../operator-options.ts';
@@ -12,7 +13,7 @@ server, which keeps running. It compares the reachable servers, says which write
 asks for confirmation. The server then sets its data aside and starts a new ensemble from it, which
 the other survivors and the empty servers join.
 
-It refuses if a quorum is alive, or if another survivor has a more complete log. If histories
+It refuses if a quorum is alive, or if another survivor has a more complete log. If the logs
 conflict, it shows each side and needs --keep this on a server of the side that you want.
 
 With a directory, it turns a stopped server's data into that of a single server, in --into. If
@@ -29,21 +30,25 @@ ${AUTHORIZATION}`;
 
 const RESOLVE_HELP = `
 After a recovery or a restore, servers of the old ensemble may come back with writes that the new
-one lacks, or may never have stopped. Two servers may also have been recovered separately. Run this
-against a server that the new ensemble lists. It shows both sides, and refuses one without a
-reachable quorum. The servers that you do not keep set their data aside, where "quoll log" and
-"quoll restore" can read it, and join the other.
+one lacks, or may never have stopped. Two servers may also have been recovered separately. This
+command shows both sides, and refuses to keep one without a reachable quorum. The servers shown for
+the other side set their data aside, where "quoll log" and "quoll restore" can read it, and join.
+
+It acts once and stores no choice: if another old server returns later, run it again. Unless the
+server lines of both ensembles have an address in common, run it on a server of the ensemble that
+you give up. If a stale DNS record has connected the two, correct the record instead.
 
 Examples:
   quoll resolve --keep new --data-dir /var/lib/quoll      the recovery was right
   quoll resolve --keep old --data-dir /var/lib/quoll      the recovery was a mistake
   quoll resolve --keep this --data-dir /var/lib/quoll     the ensemble of this server
+  quoll resolve --keep other --data-dir /var/lib/quoll    give up the ensemble of this server
 ${AUTHORIZATION}`;
 
 type Arguments = RecoverArguments & Target & Partial<RescueArguments>;
 
 export function registerRecover(program: Command, { terminal, stdio }: CommandContext): void {
-  const keep = new Option('--keep <side>', "of conflicting histories, keep this server's");
+  const keep = new Option('--keep <side>', "of conflicting logs, keep this server's");
   const command = program
     .command('recover')
     .description('recover from permanent quorum loss, on a running or a stopped survivor')
@@ -78,7 +83,7 @@ export function registerResolve(program: Command, { terminal, stdio }: CommandCo
   const command = program
     .command('resolve')
     .description('choose between an ensemble and its recovered or restored successor')
-    .addOption(keep.choices(['old', 'new', 'this']).makeOptionMandatory());
+    .addOption(keep.choices(KEEP_CHOICES).makeOptionMandatory());
   addTargetOptions(command.option('-y, --yes', 'do not ask for confirmation'))
     .addHelpText('after', RESOLVE_HELP)
     .action(async (options: ResolveArguments & Target) => {

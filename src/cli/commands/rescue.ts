@@ -4,7 +4,8 @@ import { type RescueArguments, runRescue } from '../rescue.ts';
 
 const HELP = `
 See "quoll recover --help". Stop the server first.
-Exit codes: 0 success, 2 invalid arguments, 3 source corrupt or empty, or target not empty.`;
+Exit codes: 0 success, 1 failed, 2 invalid arguments, 3 source corrupt or empty, or
+target not empty.`;
 
 export function registerRescue(program: Command, { terminal, setExitCode }: CommandContext): void {
   program

@@ -47,7 +47,7 @@ export function registerRestore(program: Command, { terminal }: CommandContext):
       const into = options.dryRun ? null : options.into;
       if (into === undefined || into === '')
         throw new InvocationError('specify --into <dir> or --dry-run');
-      const restored = await restoreFrom(source, into, options);
+      const restored = await restoreFrom(source, into, options, terminal);
       const { zxid, timeMs, state, expiredSessions, warnings } = restored;
       for (const warning of warnings) printWarning(terminal, warning);
       const { until } = options;

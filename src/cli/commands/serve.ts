@@ -18,7 +18,9 @@ Examples:
   quoll serve zoo.cfg --take-over                                 replace a stopped ZooKeeper
   quoll serve zoo.cfg -DmaxCnxns=1000 -Djute.maxbuffer=4194304
 
-SIGTERM or SIGINT starts a graceful shutdown. A second signal exits immediately.`;
+SIGTERM or SIGINT starts a graceful shutdown. A second signal exits immediately.
+Exit codes: 0 stopped on request, 1 failed, 2 invalid arguments or configuration, 3 data directory
+error, 14 cannot bind the quorum port, 20 state diverged from the majority.`;
 
 export function registerServe(program: Command, { terminal, setExitCode }: CommandContext): void {
   const command = program

@@ -21,7 +21,7 @@ async function start(size: number) {
     await ensemble.until(async () => (await ensemble.run(id).figure('quoll_feature_level')) >= 4);
   }
   const leader = ensemble.run(await ensemble.leader());
-  expect(await (await RawSession.open(leader, null)).create('/shop')).toBe(Err.ok);
+  expect(await (await RawSession.open(leader, 'shop')).create('/shop')).toBe(Err.ok);
   const file = `${leader.directory}/policy.json`;
   writeFileSync(file, JSON.stringify(POLICY));
   const target = ['--server', `127.0.0.1:${leader.server.port}`, '--auth', 'digest:super:pw'];
@@ -48,12 +48,18 @@ it('checks the clients of every server, and observers enforce the policy', async
 
   const local = ['tenants', 'check', file, '--data-dir', `${ensemble.directory(1)}/data`];
   // Gossip needs a moment to find the dynamic observer.
-  const rows = async () => (await runWithStdio(local)).out.split('digest:forgotten').length - 1;
+  const rows = async () =>
+    (await runWithStdio(local)).out.split('digest:forgotten  default').length - 1;
   await ensemble.until(async () => (await rows()) === runs.length);
   const { code, out } = await runWithStdio(local);
   expect(code).toBe(1);
   for (const name of [...ensemble.ids, 'observer-\\w{8}'])
     expect(out).toMatch(new RegExp(`digest:forgotten +default +1 +${name} +/shop`));
+
+  expect(out).toMatch(
+    /recent requests.*\n.*\ndigest:forgotten +127.0.0.1 +default +r .* \/shop\n\w/,
+  );
+  expect(out).toContain('on 5 servers');
 
   expect((await tenants('apply', file, '--yes')).code).toBe(0);
   await Promise.all(watchers.map(({ client }) => client.closed));
@@ -62,7 +68,9 @@ it('checks the clients of every server, and observers enforce the policy', async
   for (const run of [...runs, late]) {
     expect(await readAs(run, 'shop', 'forgotten')).toEqual([Err.ok, Err.noAuth]);
   }
-}, 60_000);
+  const refusal = /^\/shop +access \(r\) +refuses +default +digest:forgotten +127.0.0.1 +6 /m;
+  await ensemble.until(async () => refusal.test((await tenants('show')).out));
+});
 
 it('does not call a policy harmless while a server that may have clients is silent', async () => {
   const { ensemble, file, tenants } = await start(3);
@@ -84,4 +92,4 @@ it('does not call a policy harmless while a server that may have clients is sile
   expect((await tenants('apply', file)).code).toBe(2);
   expect((await tenants('show')).out).toContain('no tenant policy');
   expect((await tenants('apply', file, '--yes')).code).toBe(0);
-}, 60_000);
+});

@@ -1,16 +1,18 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { PassThrough } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
 import { startHttp } from '../../entry/http.test-helper.ts';
-import { memberOf, RawSession } from '../../entry/tenants.test-helper.ts';
+import { httpAs, memberOf, RawSession } from '../../entry/tenants.test-helper.ts';
 import { CreateMode, Err, Op } from '../../protocol/constants.ts';
 import type { PolicyDocument } from '../../protocol/policy.ts';
 import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
+import { pathBody } from '../../server/server.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const TENANTS = [{ name: 'shop', members: [memberOf('shop')] }];
 
 async function start(...lines: string[]) {
-  const { run } = await startHttp(...lines);
+  const { run, http } = await startHttp(...lines);
   const dataDir = `${run.directory}/data`;
   const server = ['--server', `127.0.0.1:${run.server.port}`];
   const operator = await RawSession.open(run, 'super');
@@ -20,6 +22,7 @@ async function start(...lines: string[]) {
   };
   return {
     run,
+    http,
     dataDir,
     operator,
     file,
@@ -60,6 +63,128 @@ it('lists the clients that a file cuts off and the exceeded limits, and asks fir
   expect((await tenants('apply', policy)).code).toBe(2);
   expect((await tenants('show')).out).toContain('no tenant policy');
   expect((await tenants('apply', policy, '--yes')).code).toBe(0);
+});
+
+/** A terminal on which the user types this text. */
+function typing(text: string) {
+  const input = Object.assign(new PassThrough(), { isTTY: true });
+  input.write(text);
+  return { input };
+}
+
+it('names a client that only polls, and stops no script for one that has gone', async () => {
+  const { run, tenants, file, operator, dataDir } = await start();
+  await operator.create('/shop');
+  const poller = await RawSession.open(run, 'poller');
+  await poller.call(Op.getData, pathBody('/shop', false));
+  const policy = file({ '/shop': { access: { shop: 'cdrwa' } } });
+  const { code, out } = await tenants('check', policy);
+  expect(code).toBe(1);
+  expect(out).toMatch(/^digest:poller +127.0.0.1 +default +r +\d+ s ago +\/shop$/m);
+  expect(out).toMatch(/covers the last \d+ (s|min) on 1 server/);
+  expect(out).not.toContain('No connected client');
+  const json = (await tenants('check', policy, '--json')).out;
+  expect(JSON.parse(json).recent).toMatchObject([{ identities: ['digest:poller'] }]);
+  for (const user of ['poller', 'shop']) expect(out + json).not.toContain(memberOf(user));
+  expect((await tenants('apply', policy)).code).toBe(2);
+
+  await poller.call(Op.closeSession);
+  const gone = await tenants('check', policy);
+  expect([gone.code, gone.err]).toEqual([0, expect.stringContaining('if they come back')]);
+  expect(gone.out).toMatch(/^digest:poller .* ago \(gone\) +\/shop$/m);
+  const apply = ['tenants', 'apply', policy, '--data-dir', dataDir];
+  expect((await runWithStdio(apply, typing('no\n'))).code).toBe(1);
+  expect((await runWithStdio(apply)).code).toBe(0);
+});
+
+it('names the paths that a stale file opens, asks on a terminal, and rolls back', async () => {
+  const { tenants, file, dataDir } = await start();
+  const stale = { '/shop': { access: { shop: 'cdrwa' }, znodes: 5 } };
+  const current = {
+    '/shop': { ...stale['/shop'], znodes: 9 },
+    '/billing': { access: {}, protect: true },
+  };
+  const paths = async (...args: string[]) =>
+    JSON.parse((await tenants('show', ...args)).out)?.paths;
+  expect((await tenants('rollback')).err).toContain('there is no previous policy');
+  await tenants('apply', file(current));
+  const apply = ['tenants', 'apply', file(stale), '--data-dir', dataDir];
+  const declined = await runWithStdio(apply, typing('no\n'));
+  expect(declined.out).toContain('~ /shop: znodes 9 -> 5\n- /billing: access nobody, protect\n');
+  expect(declined.out).toMatch(/more open:\n.*\n\/billing +lost +default:cdrwa shop:cdrwa\n\n/);
+  expect([declined.code, await paths('--json')]).toEqual([1, current]);
+  // The second time changes nothing, and keeps the way back.
+  expect((await runWithStdio(apply)).out).toMatch(/\/billing[\s\S]*quoll tenants rollback/);
+  expect((await runWithStdio(apply)).out).toContain('the same as the current one');
+  expect([await paths('--json'), await paths('--previous')]).toEqual([stale, current]);
+  expect((await tenants('rollback')).code).toBe(0);
+  expect(await paths('--json')).toEqual(current);
+  await tenants('off');
+  await tenants('rollback');
+  expect(await paths('--json')).toEqual(current);
+  await tenants('rollback');
+  expect(await paths('--json')).toBeUndefined();
+});
+
+it('suggests a policy that isolates the clients and refuses none of their requests', async () => {
+  const { run, tenants, quoll, dataDir } = await start();
+  expect((await tenants('suggest')).err).toContain('the record of use is empty');
+  const [shop, other] = [await RawSession.open(run, 'shop'), await RawSession.open(run, null)];
+  for (const path of ['/shop', '/shop/a']) await shop.create(path);
+  await other.create('/other');
+  const { code, out, err } = await tenants('suggest');
+  expect([code, err]).toEqual([0, expect.stringContaining('the draft is secret')]);
+  expect(out).toContain(memberOf('shop'));
+  expect((await quoll('tenants', 'suggest', '--auth', 'digest:shop:pw')).out).toBe('');
+  const applied = await runWithStdio(['tenants', 'apply', '-', '--data-dir', dataDir], {
+    input: out,
+  });
+  expect(applied).toMatchObject({ code: 0, out: expect.stringContaining('No connected client') });
+  const errors = [await shop.create('/shop/b'), await shop.create('/other/b')];
+  errors.push(await other.create('/other/b'), await other.create('/shop/c'));
+  expect(errors).toEqual([Err.ok, Err.noAuth, Err.ok, Err.noAuth]);
+});
+
+it('shows everywhere which entry refuses whom, and hides its name from strangers', async () => {
+  const { run, http, tenants, quoll, file, dataDir } = await start();
+  const shop = { access: { shop: 'cdrwa' }, znodes: 0, slowFrom: 0.5 };
+  await tenants('apply', file({ '/': { access: {} }, '/shop': shop }));
+  expect(await (await RawSession.open(run, 'shop')).create('/shop')).toBe(Err.quotaExceeded);
+  const row = /^\/shop +znodes +refuses +shop +digest:shop +127.0.0.1 +1 /m;
+  const { out } = await tenants('show');
+  expect(out).toMatch(row);
+  expect(out).toMatch(/^\/shop .* 0.5 +path#2$/m);
+  expect(out).toMatch(/^shop .* tenant#1$/m);
+  expect((await runWithStdio(['top', '--data-dir', dataDir])).out).toMatch(row);
+  await expect
+    .poll(async () => (await quoll('status')).out, { timeout: 20_000 })
+    .toContain('tenant#1 by znodes of path#2');
+  expect((await httpAs(http, 'shop').get('restrictions')).json.items).toMatchObject([
+    { entry: '/shop', reason: 'znodes', effect: 'refuses', identity: 'digest:shop', count: 1 },
+  ]);
+  expect((await http.get('restrictions')).json.items).toEqual([]);
+  const metrics = await (await fetch(new URL('/metrics', run.server.httpUrl ?? ''))).text();
+  expect(metrics).toContain(
+    'quoll_policy_refusing{entry="path#2",reason="znodes",tenant="tenant#1",dry_run="false"} 1',
+  );
+  expect(metrics).toContain(
+    'quoll_policy_slow_from{entry="path#2",resource="znodes",dry_run="false"} 0',
+  );
+});
+
+it('digest prompts on a terminal, without an echo', async () => {
+  const { out, err } = await runWithStdio(['tenants', 'digest', 'shop'], typing('pw\r'));
+  expect([out, err]).toEqual([`${memberOf('shop')}\n`, 'Password: \n']);
+});
+
+it('keeps slowFrom and the previous policy out of the log below feature level 5', async () => {
+  const { tenants, file, operator } = await start('quoll.maxFeatureLevel=4');
+  const paths = { '/a': { znodes: 10, slowFrom: 0.8 } };
+  const { code, err } = await tenants('apply', file(paths));
+  expect([code, err]).toEqual([1, expect.stringContaining('slowFrom needs feature level 5')]);
+  expect(await operator.setPolicy({ tenants: [], paths })).toBe(Err.unimplemented);
+  expect((await tenants('apply', file({ '/a': { znodes: 10 } }))).code).toBe(0);
+  expect((await tenants('rollback')).err).toContain('needs feature level 5');
 });
 
 it('ends a lock-out in which no other client gets a session or a token', async () => {

@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
 import { type Command, InvalidArgumentError } from 'commander';
-import { decodeTextFile } from '../../base/text-file.ts';
 import type { CommandContext } from '../command.ts';
 import { InvocationError } from '../exit-code.ts';
 import { addTargetOptions } from '../operator-options.ts';
@@ -8,12 +7,14 @@ import {
   apply,
   check,
   off,
+  rollback,
   type Streams,
   show,
+  suggest,
   type TenantsArguments,
 } from '../tenants/actions.ts';
+import { readPassword } from '../tenants/password.ts';
 import { digestOption } from '../znodes/acl.ts';
-import { readInput } from '../znodes/input.ts';
 
 const HELP = `
 A policy assigns clients to tenants by identity or address, and gives each path inherited access,
@@ -22,7 +23,7 @@ protection from deletion, and limits. The file is JSON or YAML:
   tenants:
     - { name: kafka, members: ["sasl:kafka", "ip:10.1.0.0/16"] }
   paths:
-    /kafka: { access: { kafka: cdrwa }, znodes: 500000 }
+    /kafka: { access: { kafka: cdrwa }, bytes: 256MiB, slowFrom: 0.8 }
 
 Locally, read access to the server's data directory authorizes the command. Remotely, it requires
 the super user.
@@ -33,7 +34,7 @@ const IF_VERSION = [
   '--if-version <version>',
   'fail if the policy has another version; 0 for none',
 ] as const;
-const PASSWORD_LIMIT = { bytes: 4_096, problem: 'a password has at most 4096 bytes' };
+const YES = ['-y, --yes', 'do not ask before cutting off clients or opening paths'] as const;
 
 export function registerTenants(program: Command, context: CommandContext): void {
   const { terminal, setExitCode } = context;
@@ -44,10 +45,15 @@ export function registerTenants(program: Command, context: CommandContext): void
     .addHelpText('after', HELP);
   const add = (name: string, description: string): Command =>
     addTargetOptions(tenants.command(name).description(description));
-  add('show', 'print the policy, with usage against its limits')
+  add('show', 'print the policy, its usage, and the clients that it refuses or delays')
     .option('--json', 'print it as a file for apply')
+    .option('--previous', 'print the policy that rollback would restore, as a file for apply')
     .action(async (args: TenantsArguments) => setExitCode(await show(args, streams())));
-  add('check', 'list the clients that a policy would cut off, and the limits already exceeded')
+  add(
+    'suggest',
+    'print a draft policy from recent use; it is secret, because it has password hashes',
+  ).action(async (args: TenantsArguments) => setExitCode(await suggest(args, streams())));
+  add('check', 'list what a policy changes, the clients that it would cut off, and exceeded limits')
     .argument('<file>', FILE)
     .option('--offline', 'only validate the file')
     .option('--json', 'print the result as JSON')
@@ -56,22 +62,27 @@ export function registerTenants(program: Command, context: CommandContext): void
     );
   add('apply', 'check a policy, replace the current one, and create missing ancestors')
     .argument('<file>', FILE)
-    .option('-y, --yes', 'do not ask before cutting off clients')
+    .option(...YES)
     .option(...IF_VERSION, parseVersion)
     .action(async (file: string, args: TenantsArguments) =>
       setExitCode(await apply(file, args, streams())),
     );
+  add('rollback', 'go back to the previous policy, with the checks of apply')
+    .option(...YES)
+    .option(...IF_VERSION, parseVersion)
+    .action(async (args: TenantsArguments) => setExitCode(await rollback(args, streams())));
   add('off', 'remove the policy')
     .option(...IF_VERSION, parseVersion)
     .action(async (args: TenantsArguments) => setExitCode(await off(args, streams())));
   tenants
     .command('digest')
-    .description('print the member for a digest user, whose password is on standard input')
+    .description('print the member for a digest user, whose password is typed or on standard input')
     .argument('<user>')
     .addOption(digestOption())
     .action(async (user: string, { digestAlg = 'SHA1' }: { digestAlg?: string }) => {
-      const input = await readInput('-', streams().stdin, PASSWORD_LIMIT);
-      terminal.out(`${digestMember(user, decodeTextFile(input).replace(/\n$/, ''), digestAlg)}\n`);
+      if (!/^[^:\p{Cc}]+$/u.test(user)) throw new InvocationError('pass only the user name');
+      const password = await readPassword(terminal, streams().stdin);
+      terminal.out(`${digestMember(user, password, digestAlg)}\n`);
     });
 }
 
@@ -81,7 +92,6 @@ function parseVersion(text: string): number {
 }
 
 function digestMember(user: string, password: string, algorithm: string): string {
-  if (!/^[^:\p{Cc}]+$/u.test(user)) throw new InvocationError('pass only the user name');
   if (password === '') throw new InvocationError('no password on standard input');
   const hash = createHash(algorithm.replace(/^sha-/i, 'sha').replace('/', '-'));
   return `digest:${user}:${hash.update(`${user}:${password}`).digest('base64')}`;

@@ -38,6 +38,21 @@ function undo(path: string, to: string, args: string[] = ['--yes'], streams = {}
   return runWithStdio(['undo', path, ...source, ...args], streams);
 }
 
+/** Calls `meanwhile` between the plan and the first write. */
+async function undoAfter(
+  meanwhile: () => Promise<unknown>,
+  path: string,
+  to: string,
+  args: string[],
+) {
+  const [input, kept] = [new PassThrough(), new Kept()];
+  const undone = undo(path, to, args, { input, kept });
+  await vi.waitFor(() => expect(kept.err).toContain('Type "yes"'), { timeout: 30_000 });
+  await meanwhile();
+  input.write('yes\n');
+  return undone;
+}
+
 it.each([
   ['/one', []],
   ['/many', ['--max-request-bytes', '200']],
@@ -142,6 +157,39 @@ it('keeps what another client changes while it asks', async () => {
   expect(await contents(zk, '/race')).toMatchObject({ '/new': 'important', '/b': 'wrong' });
 });
 
+it.each([
+  ['/busy', []],
+  ['/busy-in-batches', ['--max-request-bytes', '300']],
+])('only recreates the missing znodes of %s, while a client changes it', async (root, limit) => {
+  await build(zk, root, { ...DATA, '/c': '4', '/done': '', '/gone/child': '' });
+  const to = await now();
+  for (const path of ['/a', '/c', '/gone/child']) await zk.deleteRecursive(root + path);
+  await zk.setData(`${root}/b`, 'later');
+  await zk.create(`${root}/new`);
+  const work = async () => {
+    await zk.setData(`${root}/b`, 'latest');
+    await zk.create(`${root}/c`, 'theirs');
+    for (const path of ['/done', '/gone']) await zk.delete(root + path);
+  };
+  const { code, out, err } = await undoAfter(work, root, to, ['--only-missing', ...limit]);
+  const shown = ['/a', '/a/x', '/c', '/gone/child'].map((path) => `+ ${root}${path}\n`).join('');
+  expect([code, out], err).toEqual([0, `${shown}2 znodes changed\n`]);
+  expect(err).not.toContain('guarded');
+  expect(await contents(zk, root)).toEqual({ ...DATA, '/b': 'latest', '/c': 'theirs', '/new': '' });
+  expect((await zk.exists(`${root}/b`))?.version).toBe(2);
+  await zk.create(`${root}/a/unguarded`);
+});
+
+it('deletes first if a full quota has no room otherwise', async () => {
+  await build(zk, '/full', DATA);
+  const to = await now();
+  await zk.deleteRecursive('/full/a');
+  await build(zk, '/full', { '/c': '', '/d': '' });
+  await zk.setQuota('/full', { hardCount: 4 });
+  expect(await undo('/full', to)).toMatchObject({ code: 0 });
+  expect(await contents(zk, '/full')).toEqual(DATA);
+});
+
 it('reads a backup, the archive and a time, also below a chroot', async () => {
   await build(zk, '/sources', DATA);
   const file = `${run.directory}/b.qsnap`;
@@ -205,10 +253,9 @@ it('keeps a half-restored subtree guarded until a second run or --release', asyn
   const to = await now();
   const interrupt = async () => {
     await zk.deleteRecursive('/half');
-    await zk.setQuota('/half', { hardCount: 3 });
-    expect((await undo('/half', to, ['--yes', '--max-request-bytes', '300'])).err).toContain(
-      '/half stays guarded',
-    );
+    const limit = () => zk.setQuota('/half', { hardCount: 3 });
+    const { err } = await undoAfter(limit, '/half', to, ['--max-request-bytes', '300']);
+    expect(err).toContain('/half stays guarded');
     await zk.removeQuota('/half');
   };
   await interrupt();

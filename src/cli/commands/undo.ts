@@ -9,13 +9,15 @@ import { releaseOption } from './editing.ts';
 
 const HELP = `
 Shows the difference and asks, then restores the data and ACLs of the subtree, and deletes the
-znodes that were created since. Ephemeral znodes and the rest of the tree stay as they are.
+znodes that were created since. Ephemeral znodes and the rest of the tree stay as they are;
+the command names the clients that must be restarted to register again.
 Sequence numbers and versions are not issued twice. Other clients cannot use a half-restored
 subtree: after an interruption, run the command again with the same zxid, or with --release.
 
 Examples:
   quoll undo /app --from /var/lib/quoll --until 0x200000a41
   quoll undo /app/config --from s3://backups/quoll --until 15m --dry-run
+  quoll undo /clickhouse/tables/t --from /var/lib/quoll --until 0x200000a41 --only-missing
   quoll undo /app --from monday.qsnap --keep-new
 
 Exit codes: 0 success, 1 failed, 2 invalid arguments, 3 source corrupt or incomplete.`;
@@ -28,6 +30,7 @@ export function registerUndo(program: Command, context: CommandContext): void {
     .option('--to, --until <zxid|time>', 'the last transaction to keep', parseLogPosition)
     .option('--data-log-dir <dir>', "the source's dataLogDir, when the log is kept elsewhere")
     .option('--keep-new', 'keep the znodes that were created since')
+    .option('--only-missing', 'only recreate missing znodes, while clients go on using the others')
     .option(
       '--force',
       "accept another ensemble's source, unknown writes between its end and --until, or a sequence counter that stays too low",

@@ -3,11 +3,20 @@ import type { CommandContext } from '../command.ts';
 import { integerParser, maxRequestOption } from '../connection/servers.ts';
 import { durationOption } from '../durations.ts';
 import { aclOption, digestOption } from '../znodes/acl.ts';
-import { get, list, showStat } from '../znodes/read.ts';
+import { exists, get, list, showStat } from '../znodes/read.ts';
 import { znodeAction } from '../znodes/run.ts';
 import { dataUsage, find, tree } from '../znodes/subtree.ts';
 import { positionParser, watchChanges } from '../znodes/watch-changes.ts';
 import { create, remove, set } from '../znodes/write.ts';
+import { USUAL_EXIT_CODES } from './exit-codes-help.ts';
+
+const EXISTS_HELP = `
+Prints nothing without --json.
+
+Examples:
+  quoll exists /app/maintenance; case $? in 0) echo on;; 4) echo off;; *) exit 1;; esac
+
+Exit codes: 0 exists, 1 cannot tell, 2 invalid arguments, 4 does not exist.`;
 
 export function registerZnodes(program: Command, context: CommandContext): void {
   registerReads(program, context);
@@ -16,7 +25,7 @@ export function registerZnodes(program: Command, context: CommandContext): void 
 }
 
 export function examples(...lines: string[]): string {
-  return `\nExamples:\n  ${lines.join('\n  ')}\n\nExit codes: 0 success, 1 failed, 2 invalid arguments.`;
+  return `\nExamples:\n  ${lines.join('\n  ')}\n\n${USUAL_EXIT_CODES}`;
 }
 
 function registerReads(program: Command, context: CommandContext): void {
@@ -31,8 +40,18 @@ function registerReads(program: Command, context: CommandContext): void {
     .command('get <path>')
     .description('print the data of a znode')
     .addOption(new Option('-x, --hex', 'print a hex dump').conflicts('json'))
-    .addHelpText('after', examples('quoll get /app/config > config.bin'));
+    .option('--default <data>', 'print this if the znode does not exist; an outage still fails')
+    .addHelpText(
+      'after',
+      examples('quoll get /app/config > config.bin', 'pool=$(quoll get /app/pool --default 10)'),
+    );
   znodeAction(getCommand, context, get);
+
+  const existsCommand = program
+    .command('exists <path>')
+    .description('test whether a znode exists')
+    .addHelpText('after', EXISTS_HELP);
+  znodeAction(existsCommand, context, exists);
 
   const statCommand = program
     .command('stat <path>')

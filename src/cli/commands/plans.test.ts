@@ -1,0 +1,167 @@
+/** Copies, moves and undos under a tenant policy. */
+import { writeFileSync } from 'node:fs';
+import { afterAll, expect, it, vi } from 'vitest';
+import { connect } from '../../entry/client.ts';
+import { memberOf, RawSession } from '../../entry/tenants.test-helper.ts';
+import { Op } from '../../protocol/constants.ts';
+import { GuardAction } from '../../protocol/exact.ts';
+import { TestRun } from '../../runtime/running-server.test-helper.ts';
+import { rulesOf } from '../../subtree/policy.ts';
+import { build, contents, treeOf } from '../../subtree/subtree.test-helper.ts';
+import { runWithStdio } from '../stdio.test-helper.ts';
+
+const SUPER = 'DigestAuthenticationProvider.superDigest=super:xQJmxLMiHGwaqBvst5y6rkB6HQs=';
+const AS_SUPER = ['--auth', 'digest:super:admin'];
+const AS_SHOP = ['--auth', 'digest:shop:pw'];
+const IN_BATCHES = ['--max-request-bytes', '300'];
+const DATA = { '': '', '/a': '1', '/b': '2', '/secret': '3' };
+const ALL = { shop: 'cdrwa' };
+
+const run = await TestRun.start([SUPER]);
+const server = `127.0.0.1:${run.server.port}`;
+const dataDir = `${run.directory}/data`;
+const zk = await connect(server, { auth: [{ scheme: 'digest', auth: 'super:admin' }] });
+const quoll = (...args: string[]) => runWithStdio([...args, '--server', server]);
+const paths = {
+  '/': { access: {} },
+  '/source': { access: ALL },
+  '/undo': { access: ALL, znodes: 6 },
+  '/small': { access: ALL, znodes: 4 },
+  '/bytes': { access: ALL, bytes: 20 },
+  '/nested': { access: ALL },
+  '/nested/app/secret': { access: {} },
+  '/moving': { access: ALL, znodes: 7 },
+  '/kept': { access: ALL, protect: true },
+  '/shared': { access: {}, znodes: 50 },
+  '/shared/reads': { access: { shop: 'r' }, znodes: 20 },
+  '/shared/writes': { access: ALL },
+  '/others': { access: {}, znodes: 50 },
+  '/others/reads': { access: { shop: 'r' } },
+};
+const policy = `${run.directory}/policy.json`;
+const tenants = [{ name: 'shop', members: [memberOf('shop')] }];
+writeFileSync(policy, JSON.stringify({ tenants, paths }));
+await runWithStdio(['tenants', 'apply', policy, '--data-dir', dataDir, '--yes']);
+await build(zk, '/source', DATA);
+await zk.delete('/nested/app');
+
+afterAll(async () => {
+  await zk.close();
+  await run.end();
+});
+
+it.each([
+  ['one multi', []],
+  ['batches', IN_BATCHES],
+])('undoes in %s by deleting first, if only that fits the limit', async (_, flags) => {
+  await build(zk, '/undo/v1', DATA);
+  const until = String(zk.lastZxid);
+  await zk.deleteRecursive('/undo/v1');
+  await build(zk, '/undo/v2', DATA);
+  const source = ['--from', dataDir, '--until', until, '-y'];
+  const { code, err } = await quoll('undo', '/undo', ...source, ...AS_SHOP, ...flags);
+  expect([code, await zk.getChildren('/undo')], err).toEqual([0, ['v1']]);
+  expect(err).not.toContain('policy');
+  await zk.deleteRecursive('/undo');
+});
+
+it.each([
+  ['/small', '/small would reach 5 znodes, but its tenant limit is 4 (0 are in use)'],
+  ['/bytes', '/bytes would reach 21 bytes, but its tenant limit is 20'],
+  ['/nested', 'cannot create /nested/app/secret: the tenant policy denies it'],
+])('refuses a copy, a load and a follow into %s before they write', async (root, why) => {
+  const to = root === '/bytes' ? `${root}/apple` : `${root}/app`;
+  const dump = `${run.directory}/dump.json`;
+  await quoll('dump', '/source', dump, ...AS_SHOP);
+  const before = await contents(zk, root);
+  for (const command of [
+    ['cp', '/source'],
+    ['load', dump],
+    ['cp', '--follow', '/source'],
+  ]) {
+    const result = await quoll(...command, to, '--overwrite', ...AS_SHOP, ...IN_BATCHES);
+    expect(result).toMatchObject({ code: 1, err: expect.stringContaining(why) });
+    expect(await contents(zk, root)).toEqual(before);
+  }
+});
+
+it('refuses a move whose peak exceeds the limit, and warns the super user of the result', async () => {
+  await build(zk, '/moving/old', DATA);
+  const refused = await quoll('mv', '/moving/old', '/moving/new', ...AS_SHOP);
+  expect(refused).toMatchObject({ code: 1, err: expect.stringContaining('would reach 10 znodes') });
+  expect(await zk.getChildren('/moving')).toEqual(['old']);
+  const moved = await quoll('mv', '/moving/old', '/moving/new', ...AS_SUPER);
+  expect(moved).toMatchObject({ code: 0, err: '' });
+  expect(await quoll('cp', '/source', '/moving/more', ...AS_SUPER)).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('/moving ends with 9 znodes, and its tenant limit is 7'),
+  });
+});
+
+it('refuses a follow that must delete protected znodes, and warns of later deletions', async () => {
+  await build(zk, '/kept/app', { '/extra': '' });
+  const refused = await quoll('cp', '/source', '/kept/app', '--follow', '--overwrite', ...AS_SUPER);
+  expect(refused).toMatchObject({ code: 1, err: expect.stringContaining('protects /kept') });
+  expect(await contents(zk, '/kept/app')).toEqual({ '': '', '/extra': '' });
+  const fresh = await quoll('cp', '/source', '/kept/new', '--follow', '--dry-run', ...AS_SHOP);
+  expect(fresh).toMatchObject({ code: 0, err: expect.stringContaining('set protect after') });
+});
+
+it('leads from status to a hidden guard, and says whether its command runs', async () => {
+  const holder = await connect(server, { auth: [{ scheme: 'digest', auth: 'shop:pw' }] });
+  await treeOf(holder).guard('/source', GuardAction.blockWrites, 'cp');
+  expect((await quoll('status', ...AS_SHOP)).out).toMatch(/guard: \/source.*\n {2}Running/);
+  const asLocal = async () => (await runWithStdio(['status', '--data-dir', dataDir])).out;
+  expect(await asLocal()).toMatch(/Running: its session 0x\w+ is connected/);
+  await holder.close();
+  const hidden = await quoll('status');
+  expect(hidden.out).toMatch(/hides its path.*\n.*--data-dir/);
+  expect(hidden.out).not.toContain('/source');
+  const local = await asLocal();
+  expect(local).toMatch(/Abandoned.*undo --release \/source/);
+  expect(local).not.toContain('hides');
+  await quoll('undo', '/source', '--release', ...AS_SHOP);
+});
+
+it('reports the guard of a killed command before its session expires', async () => {
+  const killed = await RawSession.open(run, 'shop');
+  await killed.write({ opcode: Op.guard, path: '/source', label: 'cp', action: 0 });
+  killed.client.destroy();
+  const status = async () => (await quoll('status', ...AS_SUPER)).out;
+  await vi.waitFor(async () => expect(await status()).toContain('Abandoned, unless'), 30_000);
+  await quoll('undo', '/source', '--release', ...AS_SHOP);
+});
+
+it('names the running clients whose ephemeral znodes an undo cannot bring back', async () => {
+  const open = () => connect(server, { auth: [{ scheme: 'digest', auth: 'shop:pw' }] });
+  const [running, stopped, recovered] = [await open(), await open(), await open()];
+  await zk.createRecursive('/nested/kafka');
+  await running.create('/nested/kafka/controller', '', { ephemeral: true });
+  await stopped.create('/nested/kafka/stopped', '', { ephemeral: true });
+  await recovered.create('/nested/kafka/recovered', '', { ephemeral: true });
+  const source = ['--from', dataDir, '--until', String(recovered.lastZxid), '-y'];
+  await zk.deleteRecursive('/nested/kafka');
+  await stopped.close();
+  await zk.create('/nested/kafka');
+  await recovered.create('/nested/kafka/recovered', '', { ephemeral: true });
+  const session = `0x${running.sessionId.toString(16)}`;
+  const paths = ['/nested/kafka/controller'];
+  const asTenant = await quoll('undo', '/nested/kafka', ...source, ...AS_SHOP);
+  expect(asTenant.err.match(/session 0x.*/g)).toEqual([`session ${session}: ${paths}`]);
+  const asSuper = await quoll('undo', '/nested/kafka', ...source, ...AS_SUPER, '--json');
+  expect(JSON.parse(asSuper.out).lostEphemerals).toMatchObject([
+    { session, paths, isRunning: true, identity: expect.stringContaining('shop') },
+  ]);
+  await Promise.all([running.close(), recovered.close()]);
+});
+
+it('tells a tenant the usage of a limit only if it may read or fill that subtree', async () => {
+  const shop = await connect(server, { auth: [{ scheme: 'digest', auth: 'shop:pw' }] });
+  const limitsAt = async (path: string) =>
+    (await rulesOf(treeOf(shop), path))?.writes?.limits.map((limit) => limit.path);
+  expect(await limitsAt('/shared/reads')).toEqual(['/shared/reads']);
+  expect(await limitsAt('/shared/writes')).toEqual(['/shared']);
+  expect(await limitsAt('/others')).toEqual([]);
+  expect(await limitsAt('/')).not.toContain('/others');
+  await shop.close();
+});
