@@ -1,11 +1,11 @@
 import { type LocalAccess, localAccessPath, parseLocalAccess } from '../runtime/local-access.ts';
 import type { Connection } from './connection/load.ts';
 import { InvocationError } from './exit-code.ts';
-import { environmentServer } from './server-address.ts';
+import { addressesOf } from './server-address.ts';
 
 /** The server to which a privileged command connects. */
 export interface AdminTarget {
-  /** host:port of any server of the ensemble; undefined: the one of `dataDir`. */
+  /** A connect string; undefined: the one of `dataDir`. */
   readonly server: string | undefined;
   /** Of a server that runs on this machine. Read access to it authorizes the command. */
   readonly dataDir: string | undefined;
@@ -18,6 +18,7 @@ export interface AdminHost extends Connection {
 /** The server is stopped, or belongs to another user. */
 export class NoLocalAccessError extends InvocationError {}
 
+/** The result's `server` may list several addresses. A command about one server takes the first. */
 export function resolveTarget(
   { server, dataDir }: AdminTarget,
   host: AdminHost,
@@ -25,11 +26,15 @@ export function resolveTarget(
   if (dataDir !== undefined) {
     const local = readLocalAccess(dataDir, host);
     const token = host.authentication.auth?.length ? null : local.token;
-    return { server: server ?? local.server, token };
+    // Only one server accepts the token.
+    return {
+      server: server === undefined ? local.server : (addressesOf(server)[0] as string),
+      token,
+    };
   }
   // Only without dataDir: the local token must not go to a server that the user did not name.
-  const remote = server ?? environmentServer();
-  if (remote !== undefined) return { server: remote, token: null };
+  const remote = addressesOf(server);
+  if (remote.length > 0) return { server: remote.join(','), token: null };
   throw new InvocationError(
     'no server given: pass --data-dir DIR of a server that runs on this machine, or --server host:port',
   );

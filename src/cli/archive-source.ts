@@ -2,18 +2,23 @@ import { existsSync, readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { Archive } from '../archive/archive.ts';
 import { DirectoryStore } from '../archive/directory-store.ts';
+import { findHidden, hiddenText, reveal } from '../archive/hidden.ts';
 import { NEXT_ROOT, ROOT } from '../archive/names.ts';
 import { type ArchiveKeys, NO_ENCRYPTION, Objects } from '../archive/objects.ts';
+import { RetryingStore } from '../archive/retrying-store.ts';
 import { errorOf } from '../base/error-of.ts';
 import { parseKeyLines } from '../base/key-lines.ts';
+import { printable } from '../base/printable.ts';
 import { decodeTextFile } from '../base/text-file.ts';
 import { type ArchiveLocation, isUrl, parseLocation } from '../config/archive-location.ts';
 import type { OnProgress } from '../datadir/progress.ts';
+import { unusable } from '../datadir/unusable.ts';
 import { NodeCiphers } from '../io/node/ciphers.ts';
 import { S3Store } from '../io/node/s3-store.ts';
 import { ObjectStoreError } from '../io/object-store.ts';
 import { CommandError, InvocationError } from './exit-code.ts';
 import { offlineIo } from './offline.ts';
+import { printWarning, type Terminal } from './terminal.ts';
 
 export interface ArchiveArguments {
   readonly history?: string;
@@ -21,6 +26,7 @@ export interface ArchiveArguments {
   readonly region?: string;
   readonly pathStyle?: boolean;
   readonly keyFile?: string;
+  readonly hidden?: boolean;
 }
 
 const FLAGS = {
@@ -29,6 +35,7 @@ const FLAGS = {
   region: '--region',
   pathStyle: '--no-path-style',
   keyFile: '--key-file',
+  hidden: '--hidden',
 } as const;
 
 export function addStoreOptions(command: Command): Command {
@@ -36,7 +43,8 @@ export function addStoreOptions(command: Command): Command {
     .option('--endpoint <url>', 'the S3-compatible store of the archive')
     .option('--region <region>', "the region of the archive's bucket")
     .option('--no-path-style', 'with --endpoint, put the bucket in the host name')
-    .option('--key-file <file>', 'the keys of an encrypted archive');
+    .option('--key-file <file>', 'the keys of an encrypted archive')
+    .option('--hidden', 'include the deleted objects that a versioned bucket has kept');
 }
 
 export function addArchiveOptions(command: Command): Command {
@@ -61,26 +69,55 @@ export function isArchiveSource(
   return false;
 }
 
+export interface Reporting {
+  readonly onProgress: OnProgress;
+  readonly terminal: Terminal;
+}
+
 /** Lists the archive, and closes its connections when `use` has ended. */
 export async function withArchive<T>(
   url: string,
   options: ArchiveArguments,
-  onProgress: OnProgress,
+  { onProgress, terminal }: Reporting,
   use: (archive: Archive) => Promise<T>,
 ): Promise<T> {
   const io = { ...offlineIo(), ciphers: new NodeCiphers() };
   const location = locationOf(url, options);
   const keys = keysOf(options.keyFile);
-  const store =
-    location.kind === 's3' ? new S3Store(location) : new DirectoryStore(io.disk, location.path);
+  const warn = (text: string): void => {
+    onProgress({ step: '', done: 0, total: 0 });
+    printWarning(terminal, printable(text));
+  };
+  const store = new RetryingStore(
+    location.kind === 's3' ? new S3Store(location) : new DirectoryStore(io.disk, location.path),
+    io.clock,
+    ({ message }) => warn(`${message}; trying again`),
+  );
   try {
     onProgress({ step: `listing ${store.name}`, done: 0, total: 0 });
-    return await use(await Archive.read(new Objects(store, keys, io), Date.now()));
+    const visible = await Archive.read(new Objects(store, keys, io), Date.now());
+    if (options.hidden) return await use(await withHidden(visible));
+    await warnOfHidden(visible, warn);
+    return await use(visible);
   } catch (error) {
     throw error instanceof ObjectStoreError ? new CommandError(error.message) : error;
   } finally {
     store.close();
   }
+}
+
+async function withHidden(visible: Archive): Promise<Archive> {
+  const revealed = await reveal(visible, Date.now());
+  if (revealed !== null) return revealed;
+  throw unusable(visible.name, 'the store keeps no deleted objects', 'Omit --hidden');
+}
+
+async function warnOfHidden(visible: Archive, warn: (text: string) => void): Promise<void> {
+  const hidden = await findHidden(visible, Date.now());
+  if (hidden.kind === 'found')
+    warn(`${hiddenText(hidden.histories)}. Add --hidden to read those objects too.`);
+  if (hidden.kind === 'unknown')
+    warn(`cannot check whether delete markers hide objects: ${hidden.reason}`);
 }
 
 /** Commander gives a negatable option the value true if it is absent. */

@@ -138,7 +138,7 @@ it('uses the first server in QUOLL_SERVER, unless a flag names one', async () =>
   expect((await runWithStdio(['4lw', 'srvr'])).out).toContain('Mode: standalone');
   vi.stubEnv('QUOLL_SERVER', '127.0.0.1:port');
   for (const args of [['members'], ['replace', '1']]) {
-    expect((await runWithStdio(args)).err).toContain('QUOLL_SERVER is invalid');
+    expect((await runWithStdio(args)).err).toContain('QUOLL_SERVER must be host:port');
   }
   expect(await runWithStdio(['4lw', 'srvr', '--server', server])).toMatchObject({ code: 0 });
   expect(await backUp(file)).toMatchObject({ code: 0 });

@@ -17,7 +17,6 @@ import { ConnectError, connectOnce } from './connect-once.ts';
 import { ExitCode, InvocationError } from './exit-code.ts';
 import { withProgress } from './progress.ts';
 import { openRemoteSnapshot } from './remote-snapshot.ts';
-import { parseServer } from './server-address.ts';
 import { withTemporaryDirectory } from './temporary-directory.ts';
 import { bytesText, printFailure, printJson, type Terminal } from './terminal.ts';
 
@@ -48,7 +47,6 @@ export async function runBackup(
     throw new InvocationError('--max-rate must be a number of MiB per second');
   checkOutput(args, host);
   const { server, token } = resolveTarget(args, host);
-  parseServer(server);
   try {
     const client = await connectOnce(server, host);
     try {
@@ -88,6 +86,7 @@ export async function runBackup(
     printFailure(
       terminal,
       `backup of ${server} failed: ${error instanceof ZooKeeperError ? advice(error) : error.message}`,
+      error,
     );
     return ExitCode.unexpected;
   }

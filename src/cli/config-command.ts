@@ -1,25 +1,37 @@
-import { effectiveSettings } from '../config/describe.ts';
+import { type EffectiveSetting, effectiveSettings } from '../config/describe.ts';
 import { KEY_SECTIONS } from '../config/keys.ts';
 import type { LoadedConfig } from '../config/load.ts';
 import { configurationMarkdown } from '../config/markdown.ts';
 import { formatSource } from '../config/problem.ts';
 import { ExitCode } from './exit-code.ts';
-import { columns, paint, printProblems, type Terminal } from './terminal.ts';
+import { columns, paint, printProblems, type Terminal, wrapped } from './terminal.ts';
+
+const WIDTH = 80;
+/** These leave room for the source. */
+const KEY_WIDTH_MAX = 36;
+const VALUE_WIDTH_MAX = 20;
 
 /** Prints what a server would run with; an error in it shows in the exit code. */
-export function printConfig(loaded: LoadedConfig, isJson: boolean, terminal: Terminal): number {
-  if (isJson) terminal.out(`${JSON.stringify(configAsJson(loaded), null, 2)}\n`);
+export function printConfig(
+  loaded: LoadedConfig,
+  { json, onlySet }: { readonly json?: boolean; readonly onlySet?: boolean },
+  terminal: Terminal,
+): number {
+  const settings = effectiveSettings(loaded).filter(
+    ({ source }) => !onlySet || source !== 'default',
+  );
+  if (json) terminal.out(`${JSON.stringify(configAsJson(loaded, settings), null, 2)}\n`);
   else {
-    printSettings(loaded, terminal);
+    printSettings(settings, terminal);
     printProblems(terminal, loaded.problems);
   }
   return loaded.config === null ? ExitCode.invocation : ExitCode.ok;
 }
 
-function configAsJson(loaded: LoadedConfig): unknown {
+function configAsJson(loaded: LoadedConfig, settings: readonly EffectiveSetting[]): unknown {
   return {
     valid: loaded.config !== null,
-    settings: effectiveSettings(loaded).map(({ key, value, source }) => ({ key, value, source })),
+    settings: settings.map(({ key, value, source }) => ({ key, value, source })),
     problems: loaded.problems.map(({ severity, source, key, message }) => ({
       severity,
       source: formatSource(source),
@@ -29,9 +41,9 @@ function configAsJson(loaded: LoadedConfig): unknown {
   };
 }
 
-function printSettings(loaded: LoadedConfig, terminal: Terminal): void {
-  const settings = effectiveSettings(loaded);
-  const lines = columns(settings.map(({ key, value, source }) => [key, value, source])).split('\n');
+function printSettings(settings: readonly EffectiveSetting[], terminal: Terminal): void {
+  const rows = settings.map(({ key, value, source }) => [key, value, source]);
+  const lines = columns(rows, [KEY_WIDTH_MAX, VALUE_WIDTH_MAX]).split('\n');
   let section = '';
   settings.forEach((setting, i) => {
     if (setting.section !== section) {
@@ -53,15 +65,12 @@ export function printKeys(format: 'text' | 'json' | 'markdown', terminal: Termin
 
 function printSection(section: (typeof KEY_SECTIONS)[number], terminal: Terminal): void {
   terminal.out(`${paint(terminal.outColours, 'bold', section.title)}\n`);
-  terminal.out(
-    columns(
-      section.keys.map((key) => [
-        `  ${key.name}`,
-        key.status,
-        key.defaultNote ?? key.default ?? '',
-        key.reason === null ? key.help : `${key.help} (${key.reason})`,
-      ]),
-    ),
-  );
+  const rows = section.keys.map((key) => [`  ${key.name}`, key.status, key.default ?? '']);
+  const heads = columns(rows, [KEY_WIDTH_MAX]).split('\n');
+  section.keys.forEach(({ help, reason, defaultNote }, i) => {
+    const notes = [reason && `(${reason})`, defaultNote && `Default: ${defaultNote}`];
+    const text = [help, ...notes.filter(Boolean)].join(' ');
+    terminal.out(`${heads[i]}\n${wrapped(text, '      ', WIDTH)}`);
+  });
   terminal.out('\n');
 }

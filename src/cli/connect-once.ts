@@ -1,8 +1,8 @@
-import { LoginError } from '../client/async-sasl.ts';
 import type { Client } from '../client/client.ts';
 import { parseConnectString } from '../client/connect-string.ts';
+import { LoginError } from '../client/connection-error.ts';
 import { AuthFailedError } from '../client/errors.ts';
-import { type ClientOptions, connectClient, type World } from '../client/open.ts';
+import { type ClientOptions, openClient, type World } from '../client/open.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import type { Connection } from './connection/load.ts';
 
@@ -21,13 +21,17 @@ export async function connectOnce(
   connection: Connection,
   { retry = false, ...overrides }: ClientOptions & { readonly retry?: boolean } = {},
 ): Promise<Client> {
-  const attemptsMax = retry ? Number.POSITIVE_INFINITY : parseConnectString(server).hosts.length;
+  let attemptsMax = retry ? Number.POSITIVE_INFINITY : parseConnectString(server).hosts.length;
   const abort = new AbortController();
   let attempts = 0;
   let reason =
     'the server closed the connection without granting a session; it may have no leader, be at its connection limit, or require --tls-ca and --tls-cert. "quoll status" tells which';
+  let opened: Client | null = null;
   const network: World['network'] = {
     connect: (peer, open, failed) => {
+      // After a refused Kerberos ticket, the client limits its own attempts and reports why.
+      if (opened?.connectionError?.kind === 'authentication')
+        attemptsMax = Number.POSITIVE_INFINITY;
       // The abort has no effect once the client has a session.
       if (++attempts > attemptsMax) queueMicrotask(() => abort.abort(new ConnectError(reason)));
       return connection.network.connect(peer, open, (error) => {
@@ -46,15 +50,19 @@ export async function connectOnce(
     ...overrides,
   };
   const seed = Math.floor(Math.random() * Number.MAX_SAFE_INTEGER);
-  const client = await connectClient(server, options, {
+  const client = openClient(server, options, {
     network,
     clock: new NodeClock(),
     diagnostics: null,
     seed,
-  }).catch((error: unknown) => {
+  });
+  opened = client;
+  const limits = { signal: options.signal, timeoutMs: options.connectTimeoutMs };
+  await client.connected(limits).catch(async (error: unknown) => {
+    await client.close();
     if (hint === undefined || !(error instanceof AuthFailedError)) throw error;
     const why = error.cause instanceof LoginError ? error.cause.message : hint;
-    throw new ConnectError(`authentication failed; ${why}`);
+    throw new ConnectError(`authentication failed; ${why}`, { cause: error });
   });
   try {
     // Unlike the `auth` option, this waits for the result before the command sends anything.

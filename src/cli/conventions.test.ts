@@ -40,11 +40,11 @@ const BARE_NUMBERS: Readonly<Record<string, number>> = {
 
 /** The commands that take no `--json`, by reason. */
 const WITHOUT_JSON = {
-  'runs until it is stopped, or is interactive': 'serve, ensemble, shell, edit, lock',
-  'prints a format of its own': '4lw, dump, completion, version, tenants digest',
+  'runs until it is stopped, or is interactive': 'serve, shell, edit, lock',
+  'prints a format of its own': '4lw, dump, completion, version, tenants digest, tenants suggest',
   'has no result but its exit code':
     'wait, pre-stop, shed, transfer-leadership, replace, resolve, certs, cutover, cancel-take-over, ' +
-    'tenants apply, tenants off, sessions end, archive remove, archive begin',
+    'tenants apply, tenants off, tenants rollback, sessions end, archive remove, archive begin',
 };
 
 describe('every command', () => {
@@ -81,6 +81,15 @@ describe('every command', () => {
     const without = commands.filter(([, one]) => one.commands.length === 0 && !hasJson(one));
     const excused = Object.values(WITHOUT_JSON).flatMap((names) => names.split(', '));
     expect(without.map(([name]) => name).sort()).toEqual(excused.sort());
+  });
+
+  it('lists its exit codes in --help', () => {
+    const lists = (command: Command) => {
+      const help = new Kept();
+      command.configureOutput({ writeOut: help.terminal.out }).outputHelp();
+      return /^(Exit codes:|The exit code)/m.test(help.out);
+    };
+    expect(commands.filter(([, one]) => !lists(one)).map(([name]) => name)).toEqual([]);
   });
 
   it('takes a zxid, a time or an age for --since and --until', () => {

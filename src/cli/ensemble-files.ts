@@ -15,6 +15,8 @@ export interface LocalServer {
   readonly id: number;
   readonly configFile: string;
   readonly clientAddress: string;
+  /** Of the console and the metrics. Null if its zoo.cfg names no port. */
+  readonly httpAddress: string | null;
 }
 
 /** The file system, as far as laying out an ensemble needs it. */
@@ -61,7 +63,9 @@ export function layOut(wanted: EnsembleArguments, files: EnsembleFiles): LocalEn
       );
     }
     if (files.read(`${dataDir}/myid`) === null) files.write(`${dataDir}/myid`, `${id}\n`);
-    return { id, configFile, clientAddress: clientAddress(id, wanted.clientPortBase) };
+    const [, port] = /^admin\.serverPort=([1-9]\d*)/m.exec(files.read(configFile) ?? '') ?? [];
+    const httpAddress = port === undefined ? null : `${HOST}:${port}`;
+    return { id, configFile, clientAddress: clientAddress(id, wanted.clientPortBase), httpAddress };
   });
   const connectString = servers.map((server) => server.clientAddress).join(',');
   return { servers, connectString, ...(wanted.tls ? { certsDir } : {}) };
@@ -78,6 +82,13 @@ export function plannedPorts(
     quorumPorts: ids.map((id) => quorumPortOf(id, wanted.clientPortBase)),
     isNew: files.read(`${dir}/server-1/zoo.cfg`) === null,
   };
+}
+
+/** The base port that the directory was created with; null for a new one. */
+export function storedPortBase(dir: string, files: EnsembleFiles): number | null {
+  const [, port] =
+    /^server\.1=[^:]*:(\d+)/m.exec(files.read(`${dir}/server-1/zoo.cfg`) ?? '') ?? [];
+  return port === undefined ? null : Number(port) - QUORUM_PORTS_ABOVE;
 }
 
 function checkedPlan(
@@ -112,7 +123,9 @@ function checkArguments({ size, clientPortBase }: EnsembleArguments): void {
   }
   const isPort = Number.isSafeInteger(clientPortBase) && clientPortBase >= 1;
   if (!isPort || clientPortBase > CLIENT_PORT_MAX) {
-    throw new InvocationError(`--client-port-base must be a port from 1 to ${CLIENT_PORT_MAX}`);
+    throw new InvocationError(
+      `--client-port-base must be a port from 1 to ${CLIENT_PORT_MAX}, or 0`,
+    );
   }
 }
 

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import type { EnsembleHost, ServerProcess } from './ensemble.ts';
 import type { EnsembleFiles } from './ensemble-files.ts';
-import { isDetached, type Terminal } from './terminal.ts';
+import type { Terminal } from './terminal.ts';
 
 /** Servers as children of this process, by the very program that runs it. */
 export function processEnsembleHost(
@@ -18,7 +18,6 @@ export function processEnsembleHost(
     startServer: (configFile) => startServer([...program, 'serve', configFile]),
     onSignal: (callback) => {
       for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, callback);
-      if (isDetached()) process.on('SIGHUP', () => {});
     },
   };
 }

@@ -1,11 +1,38 @@
+import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 import {
   type EnsembleArguments,
   type EnsembleFiles,
   HOST,
   plannedPorts,
+  storedPortBase,
 } from './ensemble-files.ts';
-import { ExitCode, type Failure } from './exit-code.ts';
+import { CommandError, ExitCode, type Failure } from './exit-code.ts';
+
+/** Below the ports that systems give to outgoing connections, also with the peer ports. */
+const FREE_BASES = [10_000, 31_000] as const;
+const FREE_ATTEMPTS = 100;
+
+/**
+ * The base for `--client-port-base 0`. It is random, so that ensembles that start at the same time
+ * are unlikely to meet. A directory that is in use keeps its ports.
+ */
+export async function freePortBase(
+  wanted: EnsembleArguments,
+  files: EnsembleFiles,
+): Promise<number> {
+  const stored = storedPortBase(wanted.dir, files);
+  if (stored !== null) return stored;
+  for (let attempt = 0; attempt < FREE_ATTEMPTS; attempt++) {
+    const clientPortBase = randomInt(...FREE_BASES);
+    const { clientPorts, quorumPorts } = plannedPorts({ ...wanted, clientPortBase }, files);
+    const httpPorts = clientPorts.map((_, i) => clientPortBase - 1 - i);
+    const ports = [...clientPorts, ...httpPorts, ...quorumPorts.flatMap((one) => [one, one + 1])];
+    const errors = await Promise.all(ports.map(listenError));
+    if (errors.every((error) => error === null)) return clientPortBase;
+  }
+  throw new CommandError(`cannot find free ports on ${HOST}`);
+}
 
 /**
  * Finds a port that the ensemble could not listen on. This runs before any file is written, because

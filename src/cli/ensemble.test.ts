@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { loadConfig } from '../config/load.ts';
 import { type EnsembleHost, runEnsemble, type ServerProcess } from './ensemble.ts';
+import { freePortBase } from './ensemble-ports.ts';
 import { InvocationError } from './exit-code.ts';
 import { Kept } from './terminal.test-helper.ts';
 
@@ -122,6 +123,32 @@ describe('quoll ensemble', () => {
       `3 servers serve ${CONNECT}. Press Ctrl-C to stop.\nConnect: zkCli.sh -server ${CONNECT}\n`,
     );
     expect(stage.err).toBe(PIDS);
+  });
+
+  it('shows a terminal only warnings and errors, and those of the start once', () => {
+    const stage = new Stage();
+    void runEnsemble({ size: 3, dir: 'e', clientPortBase: 2181, logs: 'problems' }, stage.host);
+    for (const id of [1, 2, 3]) {
+      stage.server(id).log(`{"level":"info","time":${id},"msg":"elected"}`);
+      stage.server(id).log(`{"level":"warn","time":${id},"port":1,"msg":"open"}`);
+    }
+    stage.server(2).log('error: cannot start');
+    expect(stage.err).toBe('server.1 warning: open port=1\nserver.2 error: cannot start\n');
+  });
+
+  it('prints the addresses as JSON, and keeps the free ports that it has chosen', async () => {
+    const stage = new Stage();
+    const wanted = { size: 1, dir: 'e', clientPortBase: 0, json: true };
+    const base = await freePortBase(wanted, stage.host.files);
+    void runEnsemble({ ...wanted, clientPortBase: base }, stage.host);
+    stage.allServe();
+    const clientAddress = `127.0.0.1:${base}`;
+    const httpAddress = `127.0.0.1:${base - 1}`;
+    expect(JSON.parse(stage.out)).toEqual({
+      connectString: clientAddress,
+      servers: [{ id: 1, pid: 4241, configFile: 'e/server-1/zoo.cfg', clientAddress, httpAddress }],
+    });
+    expect(await freePortBase(wanted, stage.host.files)).toBe(base);
   });
 
   it('puts the name of the server before each line of a log', () => {

@@ -6,8 +6,9 @@ import {
   type LocalServer,
   layOut,
 } from './ensemble-files.ts';
+import { readableLine } from './ensemble-log.ts';
 import { ExitCode } from './exit-code.ts';
-import { type Colour, paint, printFailure, type Terminal } from './terminal.ts';
+import { type Colour, paint, printFailure, printJson, type Terminal } from './terminal.ts';
 
 /** A server in a process of its own. */
 export interface ServerProcess {
@@ -30,13 +31,23 @@ export interface EnsembleHost {
   onSignal(callback: (signal: string) => void): void;
 }
 
+export interface EnsembleOutput {
+  /** Prints the addresses as one line of JSON. */
+  readonly json?: boolean | undefined;
+  /** `records`, the default, passes the servers' logs on unchanged. The others are for people. */
+  readonly logs?: 'records' | 'problems' | 'all';
+}
+
 const PREFIX_COLOURS: readonly Colour[] = ['cyan', 'green', 'yellow'];
 
 /** Runs servers until a signal stops them or none is left. Returns the exit code. */
-export function runEnsemble(wanted: EnsembleArguments, host: EnsembleHost): Promise<number> {
+export function runEnsemble(
+  wanted: EnsembleArguments & EnsembleOutput,
+  host: EnsembleHost,
+): Promise<number> {
   const ensemble = layOut(wanted, host.files);
   const run = (): Promise<number> =>
-    new Promise((resolve) => new Runner(ensemble, host, resolve).start());
+    new Promise((resolve) => new Runner(ensemble, wanted, host, resolve).start());
   const dir = ensemble.certsDir;
   if (dir === undefined) return run();
   const servers = ensemble.servers.map(() => ['localhost', '127.0.0.1']);
@@ -46,16 +57,25 @@ export function runEnsemble(wanted: EnsembleArguments, host: EnsembleHost): Prom
 
 class Runner {
   private readonly ensemble: LocalEnsemble;
+  private readonly output: EnsembleOutput;
   private readonly host: EnsembleHost;
   private readonly resolve: (code: number) => void;
   private readonly running = new Map<number, ServerProcess>();
   private readonly serving = new Set<number>();
+  /** What has been logged during the start. */
+  private readonly shown = new Set<string>();
   private isComplete = false;
   private isStopping = false;
   private code: number = ExitCode.ok;
 
-  constructor(ensemble: LocalEnsemble, host: EnsembleHost, resolve: (code: number) => void) {
+  constructor(
+    ensemble: LocalEnsemble,
+    output: EnsembleOutput,
+    host: EnsembleHost,
+    resolve: (code: number) => void,
+  ) {
     this.ensemble = ensemble;
+    this.output = output;
     this.host = host;
     this.resolve = resolve;
   }
@@ -72,12 +92,26 @@ class Runner {
     this.running.set(server.id, child);
     const colour = PREFIX_COLOURS[(server.id - 1) % PREFIX_COLOURS.length] as Colour;
     const prefix = paint(terminal.errColours, colour, `server.${server.id}`);
-    child.onLog((line) => terminal.err(`${prefix} ${line}\n`));
+    child.onLog((line) => this.log(prefix, line));
     child.onOutput((line) => {
       if (line.startsWith('Console: ')) terminal.err(`${prefix} ${line}\n`);
       else this.served(server);
     });
     child.onExit((code) => this.ended(server, code));
+  }
+
+  private log(prefix: string, line: string): void {
+    const { terminal } = this.host;
+    const { logs = 'records' } = this.output;
+    const text =
+      logs === 'records' ? line : readableLine(line, logs === 'all', terminal.errColours);
+    if (text === null) return;
+    // The servers have the same settings, and so warn of the same things when they start.
+    if (logs === 'problems' && !this.isComplete && text !== line) {
+      if (this.shown.has(text)) return;
+      this.shown.add(text);
+    }
+    terminal.err(`${prefix} ${text}\n`);
   }
 
   private served(server: LocalServer): void {
@@ -86,6 +120,11 @@ class Runner {
     if (this.isComplete || this.serving.size < servers.length) return;
     this.isComplete = true;
     const { terminal } = this.host;
+    if (this.output.json) {
+      const all = servers.map((one) => ({ ...one, pid: this.running.get(one.id)?.pid }));
+      printJson(terminal, { connectString, servers: all, certsDir });
+      return;
+    }
     const where = paint(terminal.outColours, 'green', connectString);
     const who = servers.length === 1 ? 'One server serves' : `${servers.length} servers serve`;
     terminal.out(`${who} ${where}. Press Ctrl-C to stop.\n`);

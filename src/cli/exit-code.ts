@@ -1,6 +1,7 @@
 import { isDiskError } from '../io/disk.ts';
 import { adviceOn, QuorumPortError } from '../runtime/system-errors.ts';
 import { StorageError } from '../storage/errors.ts';
+import type { SubtreeErrorCode } from '../subtree/errors.ts';
 
 /** Those of ZooKeeper's server process, for scripts that tell them apart, and one of Quoll's own. */
 export const ExitCode = {
@@ -21,9 +22,27 @@ export class InvocationError extends Error {
   override readonly name = 'InvocationError';
 }
 
+/** Names a failure under `--json`. Scripts rely on these, so none may change. */
+export type FailureCode =
+  | SubtreeErrorCode
+  | 'invalidArguments'
+  | 'unreachable'
+  | 'dataDirectory'
+  | 'interrupted'
+  | 'cancelled'
+  | 'outputFailed'
+  | 'failed';
+
 /** An expected failure, whose message needs no stack trace. */
 export class CommandError extends Error {
   override readonly name = 'CommandError';
+  /** Without it, the failure has the code of its cause. */
+  readonly code: FailureCode | undefined;
+
+  constructor(message: string, options: ErrorOptions & { readonly code?: FailureCode } = {}) {
+    super(message, options);
+    this.code = options.code;
+  }
 }
 
 export interface Failure {

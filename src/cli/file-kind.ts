@@ -19,7 +19,7 @@ export type FileKind = 'backup' | 'zookeeper-log' | 'configuration';
 /** Tells a source file's kind from its content. Throws for a kind that has no history. */
 export function kindOfFile(path: string, name: string = path): FileKind {
   const [head, tail] = endsOf(path);
-  if (head.slice(0, 8).includes('QSNP')) return 'backup';
+  if (isBackupHead(head)) return 'backup';
   if (head.startsWith('ZKLG') || /^log\.[0-9a-f]+\b/.test(basename(path))) return 'zookeeper-log';
   const other = OTHER_KINDS.find(([pattern]) => pattern.test(head));
   if (other !== undefined) throw new InvocationError(`${name} ${other[1]}`);
@@ -29,6 +29,11 @@ export function kindOfFile(path: string, name: string = path): FileKind {
   if (isUtf16 || !head.includes('\0')) return 'configuration';
   if (path.endsWith('.qsnap')) return 'backup';
   throw new InvocationError(`${name} is not a backup from "quoll backup", or a zoo.cfg`);
+}
+
+/** `head` is the start of a file, in Latin-1. */
+export function isBackupHead(head: string): boolean {
+  return head.slice(0, 8).includes('QSNP');
 }
 
 function endsOf(path: string): [head: string, tail: string] {

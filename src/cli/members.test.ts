@@ -109,7 +109,7 @@ describe('quoll members', () => {
   });
 
   it('wants an address', async () => {
-    await expect(shown([], { server: 'zk1' })).rejects.toThrow(InvocationError);
+    await expect(shown([], { server: 'zk1:0' })).rejects.toThrow(InvocationError);
     expect((await shown([ANSWER], { server: '[::1]:2181' })).asked).toEqual(['::1 2181 mbrs']);
   });
 });

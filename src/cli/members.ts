@@ -1,6 +1,7 @@
+import { formatAddress } from '../client/connect-string.ts';
 import { ExitCode } from './exit-code.ts';
 import { parseServer } from './server-address.ts';
-import { type Colour, columns, paint, printFailure, type Terminal } from './terminal.ts';
+import { type Colour, fittedColumns, paint, printFailure, type Terminal } from './terminal.ts';
 
 export interface MembersArguments {
   /** host:port of any server. */
@@ -25,6 +26,7 @@ const SHOWN = [
   ...['status', 'role', 'server', 'gossip', 'client'],
   ...['incarnation', 'zxid', 'lag', 'load', 'version', 'here'],
 ];
+const OPTIONAL = ['incarnation', 'gossip', 'zxid', 'load'];
 const NUMBERS = new Set(['server', 'incarnation', 'slot', 'lag', 'load']);
 const COLOURS: Readonly<Record<string, Colour>> = {
   alive: 'green',
@@ -44,7 +46,7 @@ export async function showMembers(args: MembersArguments, host: MembersHost): Pr
       rows = parseMembers(await host.ask(name, port, 'mbrs'));
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      printFailure(host.terminal, `${args.server}: ${reason}`);
+      printFailure(host.terminal, `${formatAddress({ host: name, port })}: ${reason}`, error);
       if (!args.watch || !(await host.wait(WATCH_EVERY_MS))) return ExitCode.unexpected;
       continue;
     }
@@ -61,13 +63,14 @@ function print(rows: readonly Row[], { watch, json }: MembersArguments, terminal
     return;
   }
   if (watch && terminal.outColours) terminal.out(CLEAR);
-  terminal.out(table(rows, terminal.outColours));
+  terminal.out(table(rows, terminal));
 }
 
 /** Colours change no width, so they come last. */
-function table(rows: readonly Row[], colours: boolean): string {
+function table(rows: readonly Row[], terminal: Terminal): string {
+  const colours = terminal.outColours;
   const cells = rows.map((row) => SHOWN.map((name) => row[name] ?? '-'));
-  const [head = '', ...lines] = columns([SHOWN, ...cells])
+  const [head = '', ...lines] = fittedColumns(terminal, [SHOWN, ...cells], OPTIONAL)
     .trimEnd()
     .split('\n');
   const painted = lines.map((line, i) => {

@@ -13,7 +13,7 @@ import { encodeOperatorRequest } from '../server/operator-request.ts';
 import { type AdminHost, type AdminTarget, resolveTarget } from './admin-target.ts';
 import { askWord } from './connection/ask-word.ts';
 import { CommandError, InvocationError } from './exit-code.ts';
-import { parseServer } from './server-address.ts';
+import { addressesOf, parseServer } from './server-address.ts';
 import type { Stdio } from './stdio.ts';
 import type { Terminal } from './terminal.ts';
 
@@ -22,7 +22,9 @@ const POLL_MS = 200;
 const SILENCE_MS_MAX = 15_000;
 
 /** The server could not be reached, or closed the connection without an answer. */
-export class NoAnswerError extends CommandError {}
+export class NoAnswerError extends CommandError {
+  override readonly code = 'unreachable';
+}
 
 /** Sends the requests that need no session to one server. */
 export class OperatorClient {
@@ -32,8 +34,7 @@ export class OperatorClient {
 
   constructor(target: AdminTarget, host: AdminHost) {
     const { server, token } = resolveTarget(target, host);
-    parseServer(server);
-    this.server = server;
+    this.server = addressesOf(server)[0] as string;
     this.host = host;
     const given = (host.authentication.auth ?? []).map(({ scheme, auth }) => ({
       scheme,
@@ -95,5 +96,6 @@ export async function confirm(
     terminal.err('\n');
     throw new InvocationError('no answer on standard input; pass --yes, or use "kubectl exec -it"');
   }
-  if (answer.trim().toLowerCase() !== 'yes') throw new CommandError('cancelled; nothing changed');
+  if (answer.trim().toLowerCase() !== 'yes')
+    throw new CommandError('cancelled; nothing changed', { code: 'cancelled' });
 }

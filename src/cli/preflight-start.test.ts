@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:tls';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { History, writeFiles } from '../datadir/zookeeper/testing/history.ts';
 import { startServer } from '../entry/server.ts';
 import { silentLogger } from '../io/logger.ts';
@@ -213,4 +213,18 @@ it('fails for an unknown security key, with which a server starts and reports it
   const run = await TestRun.start([line, '4lw.commands.whitelist=*']);
   onTestFinished(() => run.end());
   expect(await run.word('hlth')).toContain('ignored-security-key');
+});
+
+it('warns about the JMX settings that will have no effect', async () => {
+  const { file, preflight } = await site();
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const rules = file('rules.yaml', 'rules:\n- pattern: a(?!b)');
+  vi.stubEnv('KAFKA_OPTS', `-javaagent:jmx_prometheus_javaagent.jar=7070:${rules}`);
+  vi.stubEnv('KAFKA_JMX_PORT', '9101');
+  expect(await preflight([])).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(/KAFKA_JMX_PORT: has no effect.*rule 1 \(a.*no series of the JVM/s),
+  });
+  file('rules.yaml', 'httpServer: {authentication: {}}');
+  expect((await preflight([])).err).toContain('port 7070 will stay closed');
 });

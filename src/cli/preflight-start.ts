@@ -1,7 +1,10 @@
 import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { parseRules, readRulesFile } from '../admin/http/jmx/rules.ts';
 import { errorOf } from '../base/error-of.ts';
 import type { Finding } from '../base/finding.ts';
+import { printable } from '../base/printable.ts';
+import type { HttpConfig } from '../config/http-config.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { LogFields, Logger } from '../io/logger.ts';
 import { NodeClock } from '../io/node/clock.ts';
@@ -16,6 +19,9 @@ import { TlsContext } from '../security/tls/tls-context.ts';
 import { openTransportSecurity } from '../security/transport-security.ts';
 import { InvocationError } from './exit-code.ts';
 import { printWarning, type Terminal } from './terminal.ts';
+
+const NO_JVM_SERIES =
+  "the JMX exporter's port will have no series of the JVM or of single connections";
 
 /** Throws as a start would, or returns what the start would not notice by itself. */
 export type Check = () => Promise<readonly Finding[] | undefined>;
@@ -53,6 +59,7 @@ export function startChecks(
       await (await network.listen(options, () => null)).close();
     },
     () => rehearseQuorumPort(config, network, true),
+    () => checkJmxExporter(http, terminal),
     // A server continues without its HTTP port.
     ...[http.admin, http.secureMetrics].map((port) => async () => {
       if (port?.tls == null) return;
@@ -62,6 +69,17 @@ export function startChecks(
     }),
   ];
   return [...checks, ...steps.map((step) => () => step().then(() => undefined))];
+}
+
+async function checkJmxExporter({ jmxExporter }: HttpConfig, terminal: Terminal): Promise<void> {
+  if (jmxExporter === null) return;
+  const { file, port } = jmxExporter;
+  const rules = await readRulesFile(file).then(parseRules).catch(errorOf);
+  const warnings =
+    rules instanceof Error
+      ? [`the JMX exporter's port ${port} will stay closed: ${rules.message}`]
+      : [...rules.warnings, NO_JVM_SERIES];
+  for (const warning of warnings) printWarning(terminal, printable(`${file}: ${warning}`));
 }
 
 function checkAuditFile(path: string): void {

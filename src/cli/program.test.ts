@@ -158,7 +158,13 @@ describe('quoll config', () => {
   });
 
   it('--keys lists every key, for people, scripts and the documentation', async () => {
-    expect((await run('config', '--keys')).out).toMatch(/^ {2}snapCount +accepted +100000 /m);
+    expect((await run('config', '--keys')).out).toMatch(
+      /^ {2}snapCount +accepted +100000\n {6}\S/m,
+    );
+    expect((await run('config', '--keys')).out).not.toMatch(/^ {6}(?=.{75})\S+ /m);
+    const set = (await run('config', '--tick-time', '500', '--only-set')).out;
+    expect(set).toMatch(/^tickTime +500 /m);
+    expect(set).not.toMatch(/default$/m);
     expect(JSON.parse((await run('config', '--keys', '--json')).out)).toHaveLength(14);
     expect((await run('config', '--keys', '--markdown')).out).toContain('| `snapCount` |');
   });

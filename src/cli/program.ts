@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { CommandContext } from './command.ts';
+import { listExitCodes } from './commands/exit-codes-help.ts';
 import { groupCommands } from './commands/groups.ts';
 import { COMMANDS } from './commands/index.ts';
 import { registerServe } from './commands/serve.ts';
@@ -24,21 +25,25 @@ Examples:
 
 A duration takes a unit: 250ms, 90s, 5m, 2h, 7d. -n is --dry-run, and -y is --yes.
 Connect with any ZooKeeper client, for example: zkCli.sh -server 127.0.0.1:2181
-Exit codes: 0 success, 1 unexpected error, 2 invalid arguments or configuration, 3 data directory
-error, 14 cannot bind the quorum port, 20 state diverged from the majority.`;
+With --json, the last line on standard error after a failure is a JSON object with a code.
+Exit codes: 0 success, 1 failed, 2 invalid arguments or configuration, 3 data directory error,
+4 a negative answer, as from status or exists, 14 cannot bind the quorum port, 20 state diverged
+from the majority. The help of each command lists its own.`;
 
 /** Runs one command line; the result is the exit code. */
 export function runCommandLine(
   args: readonly string[],
-  terminal: Terminal,
+  target: Terminal,
   stdio: Stdio = process,
 ): Promise<number> {
-  return runProgram(terminal, (setExitCode) => {
-    // Defining the other commands would take a tenth of an empty server's start.
-    const commands = args[0] === 'serve' ? [registerServe] : COMMANDS;
-    const program = createProgram({ terminal, stdio, setExitCode }, commands);
-    return program.parseAsync(translateShellArguments(program, args), { from: 'user' });
-  });
+  // Defining the other commands would take a tenth of an empty server's start.
+  const commands = args[0] === 'serve' ? [registerServe] : COMMANDS;
+  return runProgram(
+    target,
+    args,
+    (terminal, setExitCode) => createProgram({ terminal, stdio, setExitCode }, commands),
+    (program) => translateShellArguments(program, args),
+  );
 }
 
 export function createProgram(
@@ -54,5 +59,6 @@ export function createProgram(
     .showHelpAfterError("(see 'quoll --help')");
   for (const register of commands) register(program, context);
   groupCommands(program);
+  listExitCodes(program);
   return program;
 }

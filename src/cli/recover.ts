@@ -16,7 +16,7 @@ const SERVING_WAIT_MS = 15_000;
 const STATES: Readonly<Record<SurvivorState, string>> = {
   intact: 'intact log',
   corrupt: 'corrupt or incomplete log',
-  conflicting: 'conflicting history',
+  conflicting: 'conflicting log',
   empty: 'empty',
   unreachable: 'unreachable',
   serving: 'has a leader',

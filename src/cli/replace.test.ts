@@ -231,7 +231,6 @@ describe('quoll replace', () => {
   it.each([
     [{ member: 'server.3' }],
     [{ member: '2147483648' }],
-    [{ server: 'zk1' }],
     [{ server: 'zk1:0' }],
     [{ server: '::1:2181' }],
     [{ auth: 'super' }],

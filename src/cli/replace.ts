@@ -5,7 +5,6 @@ import { type AdminHost, type AdminTarget, resolveTarget } from './admin-target.
 import { ConnectError, connectOnce } from './connect-once.ts';
 import type { Connection } from './connection/load.ts';
 import { ExitCode, InvocationError } from './exit-code.ts';
-import { parseServer } from './server-address.ts';
 import { printFailure, type Terminal } from './terminal.ts';
 
 export interface ReplaceArguments extends AdminTarget {
@@ -24,7 +23,6 @@ export async function replaceMember(
     throw new InvocationError(`"${member}" is not a server id; pass the N of a server.N line`);
   }
   const { server, token } = resolveTarget(args, host);
-  parseServer(server);
   try {
     const client = await connectOnce(server, host);
     try {

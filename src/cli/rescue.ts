@@ -49,12 +49,12 @@ export async function runRescue(
   }
   terminal.out(`${into}: ${znodes} znodes recovered from ${dataDir}\n`);
   terminal.out(
-    `Position: configuration ${configurationId}, ballot ${ballot.round}.${ballot.replica}, slot ${slot}. Of survivors with one history, use the highest.\n`,
+    `Position: configuration ${configurationId}, ballot ${ballot.round}.${ballot.replica}, slot ${slot}. Of survivors whose logs do not conflict, use the highest.\n`,
   );
   terminal.out(`The data ends at zxid ${zxidText(zxid)}${time === null ? '' : ` (${time})`}.\n`);
   if (addresses.length > 0) terminal.out(`Last used with ${printable(addresses.join(', '))}.\n`);
   terminal.out(
-    'The position of a clone or of a rolled-back server cannot be compared. Only "quoll recover" on a running server checks the histories.\n',
+    'The position of a clone or of a rolled-back server cannot be compared. Only "quoll recover" on a running server checks the logs for conflicts.\n',
   );
   if (isDamaged) {
     terminal.out(

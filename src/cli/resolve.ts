@@ -1,4 +1,4 @@
-import type { OperatorStatus } from '../runtime/operator/messages.ts';
+import type { Keep, OperatorStatus } from '../runtime/operator/messages.ts';
 import { CommandError } from './exit-code.ts';
 import { confirm, NoAnswerError, type OperatorClient } from './operator.ts';
 import { sidesText } from './sides.ts';
@@ -6,9 +6,15 @@ import type { Stdio } from './stdio.ts';
 import type { Terminal } from './terminal.ts';
 
 const RESOLVED_WAIT_MS = 15_000;
+/** By the side of the server: its own ensemble, and the other one. */
+const SIDE_NAMES = {
+  old: ['the old', 'the new'],
+  new: ['the new', 'the old'],
+  sibling: ['this', 'the other'],
+} as const;
 
 export interface ResolveArguments {
-  readonly keep: 'old' | 'new' | 'this';
+  readonly keep: Keep;
   readonly yes?: boolean;
 }
 
@@ -19,29 +25,36 @@ export async function resolveConflict(
   terminal: Terminal,
   stdin: Stdio['stdin'],
 ): Promise<void> {
-  const { serverId, conflict, sides = [] } = await client.send({ command: 'status' });
+  const before = await client.send({ command: 'status' });
+  const { serverId, conflict, sides = [], fingerprint } = before;
   if (conflict === null) throw new CommandError(`${client.server} knows of no second ensemble`);
-  const own = conflict.side === 'old' || conflict.side === 'new' ? conflict.side : 'chosen';
-  const winner = keep === 'this' ? own : keep;
-  const loser = { old: 'new', new: 'old', chosen: 'other' }[winner];
+  const [own, other] = SIDE_NAMES[conflict.side] ?? SIDE_NAMES.sibling;
+  const keepsOwn = keep === 'this' || keep === conflict.side;
+  const [winner, loser] = keepsOwn ? [own, other] : [other, own];
   if (sides.length > 0) terminal.out(`${sidesText(sides)}\n`);
-  if (sides.length === 1) terminal.out('No server of the other ensemble answers.\n');
+  terminal.out(`Server ${Number(serverId)} belongs to ${own} ensemble.\n`);
   terminal.out(
-    `Server ${Number(serverId)} belongs to the ${own} ensemble.\n` +
-      `The servers of the ${loser} ensemble will set their data aside and join the ${winner} one.\n` +
-      `Writes that only the ${loser} ensemble has will no longer be served.\n`,
+    keepsOwn && sides.length === 1
+      ? `No server of ${loser} ensemble answers, so none will set its data aside.\n`
+      : `The servers shown for ${loser} ensemble will set their data aside and join ${winner} one.\n` +
+          `Writes that only ${loser} ensemble has will no longer be served.\n`,
   );
-  if (!yes) await confirm(`Keep the ${winner} ensemble?`, terminal, stdin);
-  await client.send({ command: 'resolve', keep }).catch((error: unknown) => {
-    // A server that gives way may close the connection first. Its status tells.
-    if (!(error instanceof NoAnswerError)) throw error;
-  });
-  // An old server that cannot give way, such as an earlier version, leaves only an alert.
-  const isResolved = (now: OperatorStatus): boolean =>
+  if (!yes) await confirm(`Keep ${winner} ensemble?`, terminal, stdin);
+  await client
+    .send({ command: 'resolve', keep, confirmed: fingerprint })
+    .catch((error: unknown) => {
+      // A server that gives way may close the connection first. Its status tells.
+      if (!(error instanceof NoAnswerError)) throw error;
+    });
+  // An old server that was not shown leaves only an alert.
+  const hasEnded = (now: OperatorStatus): boolean =>
     now.conflict === null || (conflict.code !== 'old-server' && now.conflict.code === 'old-server');
+  // A server that fails to move its files restarts on them, and at first knows of no conflict.
+  const isResolved = (now: OperatorStatus): boolean =>
+    hasEnded(now) && (keepsOwn || now.clusterId !== before.clusterId);
   if (!isResolved(await client.until(isResolved, RESOLVED_WAIT_MS)))
     throw new CommandError('the conflict persists; check the logs of the servers, and retry');
   terminal.out(
-    `Kept the ${winner} ensemble. Check with "quoll status". Stop any server of the ${loser} ensemble that is a dynamic observer or runs an earlier version.\n`,
+    `Kept ${winner} ensemble. Check with "quoll status". Stop the dynamic observers of ${loser} ensemble. If another of its servers returns, run this command again.\n`,
   );
 }

@@ -28,6 +28,7 @@ import { kindOfFile } from './file-kind.ts';
 import { offlineIo, offlineTreeBytes } from './offline.ts';
 import { withProgress } from './progress.ts';
 import { withTemporaryDirectory } from './temporary-directory.ts';
+import type { Terminal } from './terminal.ts';
 
 export interface SourceArguments extends ArchiveArguments {
   readonly until?: LogPosition;
@@ -69,8 +70,9 @@ export function restoreFrom(
   source: string,
   into: string | null,
   options: SourceArguments,
+  terminal: Terminal,
 ): Promise<Restored> {
-  return withSource(source, options, ({ from, onProgress, highestEpoch }) => {
+  return withSource(source, options, terminal, ({ from, onProgress, highestEpoch }) => {
     const above = Math.max(epochOf(options.above ?? 0), highestEpoch);
     return restore({ ...offlineIo(), from, into, onProgress, above });
   });
@@ -79,12 +81,13 @@ export function restoreFrom(
 export async function withSource<T>(
   source: string,
   options: SourceArguments,
+  terminal: Terminal,
   use: (opened: OpenSource) => Promise<T>,
 ): Promise<T> {
   const { until, dataLogDir } = options;
   if (isArchiveSource(source, options)) {
     return withProgress((onProgress) =>
-      withArchive(source, options, onProgress, (archive) => {
+      withArchive(source, options, { onProgress, terminal }, (archive) => {
         const lineage = lineageOf(archive, options.history);
         const histories = lineage.slice(until === undefined ? -1 : indexAt(lineage, until));
         return use({

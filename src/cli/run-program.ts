@@ -1,7 +1,12 @@
+import { setImmediate } from 'node:timers/promises';
 import { Command, CommanderError } from 'commander';
 import { withoutPasswords } from '../subtree/digest.ts';
-import { ExitCode, explain } from './exit-code.ts';
+import { CommandError, ExitCode, explain } from './exit-code.ts';
+import { JsonFailures } from './json-failures.ts';
 import { printFailure, type Terminal } from './terminal.ts';
+
+/** Their output is only a notice, and their exit code says how the servers ended. */
+const SERVER_COMMANDS: readonly string[] = ['serve', 'ensemble'];
 
 /** A program without commands that writes to `terminal`, and throws instead of exiting. */
 export function newProgram(terminal: Terminal): Command {
@@ -17,24 +22,52 @@ export function newProgram(terminal: Terminal): Command {
     });
 }
 
-/** Prints the error that ends `run`, if any, and resolves to the exit code. */
+/**
+ * Parses the arguments with the program that `build` makes. Prints the error that ends the command,
+ * if any, and resolves to the exit code.
+ */
 export async function runProgram(
-  terminal: Terminal,
-  run: (setExitCode: (code: number) => void) => Promise<unknown>,
+  target: Terminal,
+  args: readonly string[],
+  build: (terminal: Terminal, setExitCode: (code: number) => void) => Command,
+  translate: (program: Command) => readonly string[] = () => args,
 ): Promise<number> {
+  // A guess, for arguments that cannot be parsed.
+  const failures = new JsonFailures(target, args.includes('--json'));
+  const { terminal } = failures;
   let code: number = ExitCode.ok;
   try {
-    await run((result) => {
+    const program = build(terminal, (result) => {
       code = result;
     });
-    return code;
+    let runsServers = false;
+    program.hook('preAction', (_, command) => {
+      failures.isEnabled = command.opts().json === true;
+      runsServers = SERVER_COMMANDS.includes(command.name());
+    });
+    await program.parseAsync(translate(program), { from: 'user' });
+    if (code === ExitCode.ok && !runsServers) await checkOutput(terminal);
   } catch (error) {
     // Commander has printed its own errors, and throws for --help and --version too.
     if (error instanceof CommanderError) {
-      return error.exitCode === 0 ? ExitCode.ok : ExitCode.invocation;
+      code = error.exitCode === 0 ? ExitCode.ok : ExitCode.invocation;
+    } else {
+      const failure = explain(error);
+      printFailure(terminal, failure.message, error);
+      code = failure.code;
     }
-    const failure = explain(error);
-    printFailure(terminal, failure.message);
-    return failure.code;
   }
+  failures.end(code);
+  return code;
+}
+
+/** A result that a full disk has cut off is no success. A reader such as `head` may leave early. */
+async function checkOutput({ outFailure }: Terminal): Promise<void> {
+  if (outFailure === undefined) return;
+  // A stream reports a failed write in a later tick.
+  await setImmediate();
+  const failure = outFailure();
+  if (failure === null || failure.code === 'EPIPE') return;
+  const message = `cannot write to standard output: ${failure.message}`;
+  throw new CommandError(message, { code: 'outputFailed' });
 }

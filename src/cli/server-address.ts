@@ -1,25 +1,33 @@
 import { errorOf } from '../base/error-of.ts';
 import { parseConnectString } from '../client/connect-string.ts';
 import { addressText } from '../cluster/gossip/address.ts';
+import type { Peer } from '../io/network.ts';
 import { InvocationError } from './exit-code.ts';
 
-/** Parses the value of `--server`. */
-export function parseServer(text: string): { host: string; port: number } {
-  const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(text);
-  const port = Number(match?.[3] ?? 0);
-  if (match === null || port < 1 || port > 65_535) {
-    throw new InvocationError('--server must be host:port, such as 127.0.0.1:2181');
+/** The addresses of a connect string, without its chroot. */
+function parseServers(text: string, name: string): Peer[] {
+  try {
+    return parseConnectString(text).hosts.map(({ host, port }) => ({ host, port }));
+  } catch (error) {
+    throw new InvocationError(
+      `${name} must be host:port, or several of them with commas: ${errorOf(error).message}`,
+    );
   }
-  return { host: match[1] ?? match[2] ?? '', port };
 }
 
-/** The first server in QUOLL_SERVER, for the commands that contact only one. */
+/** The first address in the value of `--server`, for a command about one server. */
+export function parseServer(text: string): Peer {
+  return parseServers(text, '--server')[0] as Peer;
+}
+
+/** The first server in QUOLL_SERVER, for a command about one server. */
 export function environmentServer(): string | undefined {
-  const { QUOLL_SERVER } = process.env;
-  if (QUOLL_SERVER === undefined || QUOLL_SERVER === '') return undefined;
-  try {
-    return parseConnectString(QUOLL_SERVER).hosts.map(addressText)[0];
-  } catch (error) {
-    throw new InvocationError(`QUOLL_SERVER is invalid: ${errorOf(error).message}`);
-  }
+  return addressesOf(undefined)[0];
+}
+
+/** The addresses in `--server`, or else in QUOLL_SERVER. Empty if neither is set. */
+export function addressesOf(server: string | undefined): string[] {
+  if (server !== undefined) return parseServers(server, '--server').map(addressText);
+  const { QUOLL_SERVER = '' } = process.env;
+  return QUOLL_SERVER === '' ? [] : parseServers(QUOLL_SERVER, 'QUOLL_SERVER').map(addressText);
 }

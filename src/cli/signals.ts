@@ -1,6 +1,18 @@
 import { CommandError } from './exit-code.ts';
+import { isDetached } from './terminal.ts';
 
-export const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP'];
+/** As of the start: a terminal that has hung up no longer counts as one. */
+const IGNORES_HANGUP = isDetached();
+
+/** SIGHUP stops a command on a terminal, but not one under nohup. */
+export const STOP_SIGNALS: readonly NodeJS.Signals[] = IGNORES_HANGUP
+  ? ['SIGINT', 'SIGTERM']
+  : ['SIGINT', 'SIGTERM', 'SIGHUP'];
+
+/** Lets a process without a terminal outlive the SSH connection that started it. */
+export function restoreNohup(): void {
+  if (IGNORES_HANGUP) process.on('SIGHUP', () => {});
+}
 
 /** While `work` runs, the signals call `listener` instead of ending the process. */
 export async function withSignals<T>(
@@ -16,9 +28,9 @@ export async function withSignals<T>(
   }
 }
 
-/** Ctrl-C or SIGTERM aborts the signal, so that `work` can stop cleanly. */
+/** A stop signal aborts the signal, so that `work` can stop cleanly. */
 export function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const abort = new AbortController();
-  const stop = (): void => abort.abort(new CommandError('interrupted'));
+  const stop = (): void => abort.abort(new CommandError('interrupted', { code: 'interrupted' }));
   return withSignals(STOP_SIGNALS, stop, () => work(abort.signal));
 }

@@ -62,6 +62,14 @@ export class Output {
     await this.written;
     if (this.failure === null) return true;
     if (this.failure.code === 'EPIPE') return false;
-    throw new CommandError(`cannot write to standard output: ${this.failure.message}`);
+    throw new CommandError(`cannot write to standard output: ${this.failure.message}`, {
+      code: 'outputFailed',
+    });
+  }
+
+  /** Like `flush`, for a command that has failed if its reader has gone. */
+  async require(outcome: string): Promise<void> {
+    if (await this.flush()) return;
+    throw new CommandError(`standard output was closed; ${outcome}`, { code: 'outputFailed' });
   }
 }

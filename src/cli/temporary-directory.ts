@@ -1,6 +1,5 @@
 import { mkdtempSync, rmSync } from 'node:fs';
-
-const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+import { STOP_SIGNALS } from './signals.ts';
 
 /** Runs `use` with a private directory, and removes it even if a signal ends the process. */
 export async function withTemporaryDirectory<T>(
@@ -11,13 +10,13 @@ export async function withTemporaryDirectory<T>(
   const remove = (): void => {
     rmSync(directory, { recursive: true, force: true });
     // Last, because timeout(1) sends its signal twice.
-    for (const signal of SIGNALS) process.off(signal, onSignal);
+    for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
   };
   const onSignal = (signal: NodeJS.Signals): void => {
     remove();
     process.kill(process.pid, signal);
   };
-  for (const signal of SIGNALS) process.on(signal, onSignal);
+  for (const signal of STOP_SIGNALS) process.on(signal, onSignal);
   try {
     return await use(directory);
   } finally {

@@ -1,5 +1,13 @@
 import { expect, it } from 'vitest';
-import { bytesText, columns, paint, printProblems, wantsColours } from './terminal.ts';
+import { Kept } from './terminal.test-helper.ts';
+import {
+  bytesText,
+  columns,
+  fittedColumns,
+  paint,
+  printProblems,
+  wantsColours,
+} from './terminal.ts';
 
 it('colours are for terminals, unless the environment says otherwise', () => {
   expect(wantsColours(true, {})).toBe(true);
@@ -53,4 +61,15 @@ it('bytes are shown in the unit that people would take', () => {
     '3.0 GiB',
     '5000.0 GiB',
   ]);
+});
+
+it('leaves out optional columns only on a terminal that is too narrow', () => {
+  const rows = [
+    ['name', 'first', 'second'],
+    ['a', '1', '2'],
+  ];
+  const table = (width?: number) =>
+    fittedColumns({ ...new Kept().terminal, outColumns: () => width }, rows, ['first', 'second']);
+  expect([table(), table(19)]).toEqual([columns(rows), columns(rows)]);
+  expect(table(18)).toBe('name  second\na     2\nNot shown: first. Use --json or a pipe.\n');
 });

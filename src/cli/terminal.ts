@@ -8,13 +8,25 @@ export interface Terminal {
   err(text: string): void;
   readonly outColours: boolean;
   readonly errColours: boolean;
+  /** The width of standard output; undefined if that is not a terminal. */
+  outColumns?(): number | undefined;
+  /** True if it has printed the failure in a form of its own. */
+  reportsFailure?(message: string, cause: unknown): boolean;
+  /** Why the last write to standard output failed, such as EPIPE; null if none has. */
+  outFailure?(): NodeJS.ErrnoException | null;
 }
 
 export function processTerminal(): Terminal {
   // The reader may exit at any time, as `head` does. That is not an error, least of all for a
   // server.
-  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
+  let outFailure: Error | null = null;
+  process.stdout.on('error', (error) => {
+    outFailure = error;
+  });
+  process.stderr.on('error', () => {});
   return {
+    outFailure: () => outFailure,
+    outColumns: () => process.stdout.columns || undefined,
     out: (text) => void process.stdout.write(text),
     err: (text) => void process.stderr.write(text),
     outColours: wantsColours(process.stdout.isTTY, process.env),
@@ -76,16 +88,25 @@ export function printWarning(terminal: Terminal, message: string): void {
   terminal.err(`${paint(terminal.errColours, 'yellow', 'warning')}: ${message}\n`);
 }
 
-export function printFailure(terminal: Terminal, message: string): void {
+/** `cause` gives the failure its code under `--json`. */
+export function printFailure(terminal: Terminal, message: string, cause?: unknown): void {
+  if (terminal.reportsFailure?.(message, cause)) return;
   terminal.err(`${paint(terminal.errColours, 'red', 'error')}: ${message}\n`);
 }
 
-/** Columns wide enough for what they hold; the last one is left ragged. */
-export function columns(rows: readonly (readonly string[])[]): string {
+/**
+ * Columns wide enough for what they hold; the last one is left ragged. A cell that exceeds its
+ * column's `widthsMax` shifts the rest of its own row, instead of widening every row.
+ */
+export function columns(
+  rows: readonly (readonly string[])[],
+  widthsMax: readonly number[] = [],
+): string {
   const widths: number[] = [];
   for (const row of rows) {
     row.forEach((cell, i) => {
-      widths[i] = Math.max(widths[i] ?? 0, cell.length);
+      if (cell.length <= (widthsMax[i] ?? cell.length))
+        widths[i] = Math.max(widths[i] ?? 0, cell.length);
     });
   }
   return rows
@@ -97,6 +118,31 @@ export function columns(rows: readonly (readonly string[])[]): string {
     )
     .map((line) => `${line}\n`)
     .join('');
+}
+
+/**
+ * A table whose first row is its head. On a terminal that is too narrow, it leaves out `optional`
+ * columns in the given order, and says so. A pipe gets every column.
+ */
+export function fittedColumns(
+  { outColumns }: Terminal,
+  rows: readonly (readonly string[])[],
+  optional: readonly string[],
+): string {
+  const [head = []] = rows;
+  const width = outColumns?.() ?? Number.POSITIVE_INFINITY;
+  for (let count = 0; ; count++) {
+    const hidden = optional.slice(0, count);
+    const text = columns(rows.map((row) => row.filter((_, i) => !hidden.includes(head[i] ?? ''))));
+    if (count < optional.length && text.split('\n').some((line) => line.length > width)) continue;
+    return count === 0 ? text : `${text}Not shown: ${hidden.join(', ')}. Use --json or a pipe.\n`;
+  }
+}
+
+/** Breaks text between words into indented lines of at most `width` columns. */
+export function wrapped(text: string, indent: string, width: number): string {
+  const lines = text.match(new RegExp(`\\S.{0,${width - indent.length - 1}}(?=\\s|$)|\\S+`, 'g'));
+  return (lines ?? []).map((line) => `${indent}${line.trimEnd()}\n`).join('');
 }
 
 /** A number of bytes as people say it. */

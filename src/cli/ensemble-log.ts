@@ -1,0 +1,28 @@
+/** Turns the servers' JSON log records into lines for a terminal. */
+import { printable } from '../base/printable.ts';
+import { type Colour, paint } from './terminal.ts';
+
+const LABELS: Readonly<Record<string, readonly [label: string, colour: Colour]>> = {
+  warn: ['warning', 'yellow'],
+  error: ['error', 'red'],
+};
+
+/** Null for a record below a warning, unless `isVerbose`. Any other line is returned as it is. */
+export function readableLine(line: string, isVerbose: boolean, colours: boolean): string | null {
+  const { level, msg, time: _, ...fields } = recordOf(line);
+  if (typeof level !== 'string' || typeof msg !== 'string') return line;
+  if (!(level in LABELS || isVerbose)) return null;
+  const [label, colour] = LABELS[level] ?? [level, 'dim'];
+  const details = Object.entries(fields).map(
+    ([key, value]) => ` ${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
+  );
+  return `${paint(colours, colour, label)}: ${printable(msg + details.join(''))}`;
+}
+
+function recordOf(line: string): Record<string, unknown> {
+  try {
+    return Object(JSON.parse(line));
+  } catch {
+    return {};
+  }
+}
