@@ -1,6 +1,7 @@
 import { errorOf } from '../base/error-of.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Network } from '../io/network.ts';
+import { LoginError } from './connection-error.ts';
 import type { Session } from './core/session.ts';
 import type { SaslResult, SessionExchange } from './core/sign-in.ts';
 import { warnOfRetry } from './warnings.ts';
@@ -18,13 +19,13 @@ export interface AsyncSaslExchange {
   start(): Promise<Uint8Array>;
   /** The reply to a token of the server. */
   step(challenge: Uint8Array): Promise<Uint8Array>;
+  /**
+   * Called when the server has refused the exchange. Returns true if a new one may succeed, and
+   * the client then tries each server once more before it closes.
+   */
+  refused?(): boolean;
   /** May be called at any time, and more than once. */
   dispose(): void;
-}
-
-/** The client could not produce a token, for example because it has no ticket. */
-export class LoginError extends Error {
-  override readonly name = 'LoginError';
 }
 
 interface Driver {
@@ -45,6 +46,8 @@ export class AsyncLogin implements Pick<Network, 'connect'> {
   private current: SessionExchange | null = null;
   private hasSucceeded = false;
   private failures = 0;
+  /** The consecutive refusals. Only the first can be due to a cached ticket. */
+  private refusals = 0;
 
   constructor(
     mechanism: AsyncSaslMechanism,
@@ -89,6 +92,7 @@ export class AsyncLogin implements Pick<Network, 'connect'> {
     const finish = (): SaslResult => {
       if (isBusy || !exchange.isComplete) return 'refused';
       this.hasSucceeded = true;
+      this.refusals = 0;
       exchange.dispose();
       return 'proved';
     };
@@ -104,7 +108,9 @@ export class AsyncLogin implements Pick<Network, 'connect'> {
       });
       return 'later';
     };
-    return { start: () => first, step, finish };
+    const mayRetry = (): boolean =>
+      exchange.refused?.() === true && ++this.refusals <= this.driver().session.hosts.count;
+    return { start: () => first, step, finish, mayRetry };
   }
 
   /**
@@ -115,8 +121,11 @@ export class AsyncLogin implements Pick<Network, 'connect'> {
     const error = new LoginError(cause.message, { cause });
     const driver = this.driver();
     failed(error);
-    if (this.hasSucceeded) warnOfRetry('SASL', error);
-    else if (++this.failures >= driver.session.options.hosts.length) {
+    if (this.hasSucceeded) {
+      // The next refusal is that of a ticket which could not be renewed.
+      this.refusals = 0;
+      warnOfRetry(driver, 'SASL', error);
+    } else if (++this.failures >= driver.session.options.hosts.length) {
       driver.session.failAuthentication();
       driver.perform();
     }

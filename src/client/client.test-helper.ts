@@ -8,6 +8,8 @@ export class CuttingProxy {
   /** Returns whether to forward the bytes to the server. */
   private onBytes: (bytes: Uint8Array) => boolean = () => true;
   accepted = 0;
+  /** The bytes that the server has sent. */
+  replyBytes = 0;
 
   private constructor(target: () => number) {
     this.server = createServer((near) => {
@@ -103,6 +105,7 @@ export class CuttingProxy {
       if (this.onBytes(bytes)) far.write(bytes);
     });
     far.on('data', (bytes) => {
+      this.replyBytes += bytes.length;
       if (this.mode !== 'stall') near.write(bytes);
     });
   }

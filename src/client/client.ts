@@ -2,7 +2,6 @@ import type { Prng } from '../base/prng.ts';
 import type { Clock } from '../io/clock.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { onAbort } from './abort.ts';
-import { LoginError } from './async-sasl.ts';
 import { isByteStream, readStream, type Sendable } from './byte-stream.ts';
 import {
   CREATE_RECURSIVE_RULES,
@@ -15,22 +14,25 @@ import { FEEDS, Feeds, probe } from './changes/feed.ts';
 import { ChangeStream } from './changes/stream.ts';
 import type { ChangesOptions } from './changes/types.ts';
 import { formatAddress } from './connect-string.ts';
+import { type ConnectionError, LoginError } from './connection-error.ts';
 import { Call, ERR_CLOSING } from './core/call.ts';
-import type { SessionState, StateChange } from './core/deliveries.ts';
+import type { SessionState } from './core/deliveries.ts';
 import { createIfAbsent } from './create-if-absent.ts';
 import type { As, Decoded } from './data.ts';
 import type { CallOptions, Engine } from './engine.ts';
 import { errorOf, type ZooKeeperError } from './errors.ts';
 import { Escape } from './escape.ts';
 import { Extensions } from './extensions.ts';
-import { Listeners } from './listeners.ts';
+import { Listeners, type ListenOptions } from './listeners.ts';
 import { type ChildrenWithData, getChildrenWithData, type Listing } from './listing.ts';
 import { Following, type FollowOptions } from './members.ts';
 import { OPEN_ACL } from './node-options.ts';
+import { OBSERVERS } from './observers.ts';
 import { type CreateOptions, type GetDataOptions, Operations } from './operations.ts';
 import { CALL_RULES, checkOptions, limitsOf } from './options.ts';
 import { getQuota, type Quota, type QuotaLimits, removeQuota, setQuota } from './quota.ts';
 import { type AclEntry, type NodeData, nothing } from './reply.ts';
+import type { StateChange } from './state-change.ts';
 import { StateStream } from './state-stream.ts';
 import {
   type CreateRecursiveOptions,
@@ -70,6 +72,7 @@ export class Client extends Operations {
     this.feeds = new Feeds(engine);
     FEEDS.set(this, this.feeds);
     this.extensions = new Extensions(engine);
+    OBSERVERS.set(this, engine.observers);
     engine.onState = (change) => this.changed(change);
     engine.start();
   }
@@ -91,8 +94,12 @@ export class Client extends Operations {
 
   /** The server that the client is connected or connecting to; null between attempts. */
   get server(): string | null {
-    const { server } = this.engine.session;
-    return server === null ? null : formatAddress(server);
+    return this.engine.server;
+  }
+
+  /** Why the last connection or attempt failed; null while the client is connected. */
+  get connectionError(): ConnectionError | null {
+    return this.engine.connectionError;
   }
 
   /** Whether the server has lost its quorum and serves only reads, which may be stale. */
@@ -139,13 +146,13 @@ export class Client extends Operations {
   }
 
   /** Reports each change of state. Returns a function that unsubscribes. */
-  onState(listener: (change: StateChange) => void): () => void {
-    return this.states.listen(listener);
+  onState(listener: (change: StateChange) => void, options?: ListenOptions): () => void {
+    return this.states.listen(listener, options);
   }
 
   /** The state changes from now on. The last one is `closed`. */
-  stateChanges(): AsyncGenerator<StateChange, void, undefined> {
-    return this.states.iterate();
+  stateChanges(options?: ListenOptions): AsyncGenerator<StateChange, void, undefined> {
+    return this.states.iterate(options);
   }
 
   /** Resolves when there is a session on a server. Rejects when the client closes instead. */
@@ -299,6 +306,11 @@ export class Client extends Operations {
     return this.close();
   }
 
+  /** The state, the session id as a decimal string, and the server. */
+  toJSON(): object {
+    return this.engine.toJSON();
+  }
+
   /** One deadline for all requests of a method. */
   private deadlineOf(options: CallOptions): CallOptions {
     return withOneDeadline(this.engine, limitsOf(options));
@@ -311,8 +323,7 @@ export class Client extends Operations {
 
   private changed(change: StateChange): void {
     if (change.state === 'closed' && change.code !== 0) {
-      const { connectionError } = this.engine;
-      const cause = connectionError instanceof LoginError ? connectionError : undefined;
+      const cause = change.cause?.cause instanceof LoginError ? change.cause.cause : undefined;
       const why = cause?.message ?? 'check the auth and sasl options';
       const note = `authentication with ${serversOf(this.engine)} failed; ${why}`;
       this.reason = errorOf({ code: change.code, operation: 'connect', path: null, note, cause });
@@ -368,6 +379,6 @@ function serversOf({ session }: Engine): string {
 function connectTimeout(engine: Engine, timeoutMs: number): ZooKeeperError {
   const problem = `no session with ${serversOf(engine)} after ${Math.round(timeoutMs)} ms`;
   const note = `${problem}; ${engine.describeConnection()}`;
-  const cause = engine.connectionError;
+  const cause = engine.connectionError?.cause;
   return errorOf({ code: Err.operationTimeout, operation: 'connect', path: null, note, cause });
 }

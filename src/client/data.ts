@@ -12,17 +12,17 @@ export interface Codec<T> {
  * The format in which data is read and written:
  * - `bytes`, the default: a Uint8Array, which is empty for null data
  * - `nullable`: like `bytes`, but null for null data
- * - `string`: UTF-8
+ * - `string`, or `utf8`: UTF-8 text
  * - `json`: the result of JSON.parse; for a typed one use {@link json}
  * - a codec of your own
  */
-export type As = 'bytes' | 'nullable' | 'string' | 'json' | Codec<unknown>;
+export type As = 'bytes' | 'nullable' | 'string' | 'utf8' | 'json' | Codec<unknown>;
 
 /** The type that a read returns. */
 export type Decoded<A> =
   A extends Codec<infer T>
     ? T
-    : A extends 'string'
+    : A extends 'string' | 'utf8'
       ? string
       : A extends 'nullable'
         ? Uint8Array | null
@@ -88,7 +88,7 @@ export function decodeData(reader: Reader, as: As | undefined): unknown {
   const { length } = reader;
   if (as === 'nullable' && length < 0) return null;
   const to = from + Math.max(length, 0);
-  const isText = as === 'string' || as === 'json';
+  const isText = as === 'string' || as === 'utf8' || as === 'json';
   return decodeBytes(isText ? reader.bytes.subarray(from, to) : reader.bytes.slice(from, to), as);
 }
 

@@ -1,18 +1,28 @@
 import { DecodeError } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import type { Clock } from '../io/clock.ts';
-import type { Diagnostics } from '../io/diagnostics.ts';
+import type { Diagnostics, Tracer } from '../io/diagnostics.ts';
 import type { Network, Peer, Stream, StreamHandler } from '../io/network.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { onAbort } from './abort.ts';
 import { detailsOf, failureOf, unreadable } from './call-errors.ts';
 import { withOptions } from './call-rules.ts';
 import { formatAddress } from './connect-string.ts';
+import {
+  ConnectionError,
+  type ConnectionErrorKind,
+  DROPS,
+  isTlsAlert,
+  kindOf,
+} from './connection-error.ts';
 import type { Call } from './core/call.ts';
-import type { StateChange } from './core/deliveries.ts';
+import type { StateChange as Transition } from './core/deliveries.ts';
 import type { Session } from './core/session.ts';
 import type { WatchEvent, WatchTarget } from './core/watch-table.ts';
+import type { ClientLog } from './log.ts';
+import { OBSERVERS, type Observers } from './observers.ts';
 import { CALL_RULES, type CallOptions, checkValue, Option } from './options.ts';
+import { loggable, type StateChange } from './state-change.ts';
 import { SuspendDetector } from './suspend.ts';
 
 export type { CallOptions };
@@ -25,6 +35,7 @@ export interface EngineDeps {
   readonly sessionNetwork?: Pick<Network, 'connect'> | undefined;
   readonly clock: Clock;
   readonly diagnostics: Diagnostics | null;
+  readonly log: ClientLog | null;
   /** The default timeout of a call. */
   readonly timeoutMs: number;
 }
@@ -46,12 +57,15 @@ export class Engine {
   /** Called on each state change, before any code that awaits it resumes. */
   onState: (change: StateChange) => void = () => {};
   readonly usesTls: boolean;
+  readonly observers: Observers;
   private readonly network: Pick<Network, 'connect'>;
   private readonly sessionNetwork: Pick<Network, 'connect'>;
   private readonly diagnostics: Diagnostics | null;
+  private readonly tracer: Tracer | undefined;
   private readonly suspend: SuspendDetector;
-  /** The address and cause of the last connection failure. */
-  private lastFailure: { readonly address: string; readonly cause: Error } | null = null;
+  private lastFailure: ConnectionError | null = null;
+  /** The last state change that was delivered. */
+  private told: Pick<StateChange, 'state' | 'sessionId'> = { state: 'connecting', sessionId: 0n };
   /** The address of the current connection or attempt, until it fails. */
   private address: string | null = null;
   /** Counts dials, so that events of an abandoned connection are ignored. */
@@ -86,20 +100,35 @@ export class Engine {
     this.clock = deps.clock;
     this.suspend = new SuspendDetector(deps.clock);
     this.diagnostics = deps.diagnostics;
+    this.tracer = deps.diagnostics?.callTracer;
     this.timeoutMs = deps.timeoutMs;
+    this.observers = { log: deps.log, waitTracer: deps.diagnostics?.waitTracer };
+    OBSERVERS.set(this, this.observers);
   }
 
   /** Why the last connection or attempt failed. */
-  get connectionError(): Error | undefined {
-    return this.lastFailure?.cause;
+  get connectionError(): ConnectionError | null {
+    return this.lastFailure;
+  }
+
+  /** The server of the current connection or attempt. */
+  get server(): string | null {
+    const { server } = this.session;
+    return server === null ? null : formatAddress(server);
+  }
+
+  /** Every recipe and watch refers to its engine, whose fields include bigints and credentials. */
+  toJSON(): object {
+    const { state, sessionId } = this.session;
+    return { state, sessionId: String(sessionId), server: this.server };
   }
 
   /** For error messages: the server in use, or why there is none. */
   describeConnection(): string {
     const { lastFailure, address } = this;
     if (this.session.state === 'connected') return `connected to ${address}`;
-    if (lastFailure === null) return `no response from ${address}`;
-    return `last attempt: ${lastFailure.address}: ${lastFailure.cause.message}`;
+    if (lastFailure === null) return `no response from ${address ?? 'any server'}`;
+    return `last attempt: ${lastFailure.message}`;
   }
 
   /** Reads the monotonic clock, and tells the session of any machine suspend since last time. */
@@ -131,6 +160,26 @@ export class Engine {
 
   /** Like `submit`, for options that have been checked. */
   enqueue<T>(call: Call, options: CallOptions): Promise<T> {
+    if (this.tracer?.hasSubscribers === true) return this.trace(call, options, this.send<T>);
+    return this.send(call, options);
+  }
+
+  submitCredential(call: Call, options: CallOptions = {}): Promise<void> {
+    if (this.tracer?.hasSubscribers === true) return this.trace(call, options, this.authenticate);
+    return this.authenticate(call, options);
+  }
+
+  /** Runs in the caller's context, where a subscriber finds the caller's span. */
+  private trace<T>(
+    call: Call,
+    options: CallOptions,
+    send: (call: Call, options: CallOptions) => Promise<T>,
+  ): Promise<T> {
+    const record = { ...detailsOf(call), server: this.server };
+    return (this.tracer as Tracer).tracePromise(() => send.call(this, call, options), record);
+  }
+
+  private send<T>(call: Call, options: CallOptions): Promise<T> {
     const promise = this.prepare<T>(call, options);
     if (call.isSettled) return promise;
     try {
@@ -146,7 +195,7 @@ export class Engine {
     return promise;
   }
 
-  submitCredential(call: Call, options: CallOptions | undefined): Promise<void> {
+  private authenticate(call: Call, options: CallOptions): Promise<void> {
     const promise = this.prepare<void>(call, options);
     if (call.isSettled) return promise;
     this.session.submitCredential(call, this.turnMs);
@@ -264,14 +313,19 @@ export class Engine {
     this.diagnostics?.call({ operation, path, durationMs, code: call.err });
   }
 
-  private tellState(change: StateChange): void {
-    const { server } = this.session;
-    this.diagnostics?.state({
-      state: change.state,
-      sessionId: change.sessionId,
-      server: server === null ? null : `${server.host}:${server.port}`,
-      code: change.code,
-    });
+  private tellState({ state, sessionId, code }: Transition): void {
+    const { session } = this;
+    if (session.hangsUp) this.recordDrop();
+    if (state === 'connected') this.lastFailure = null;
+    const cause = code === 0 ? null : this.lastFailure;
+    const server = cause?.server ?? this.server;
+    const change = loggable({ kind: 'state' as const, state, sessionId, code, server, cause });
+    const before = this.told;
+    this.told = change;
+    const peer = session.server === null ? null : `${session.server.host}:${session.server.port}`;
+    const record = { state, sessionId, server: peer, code };
+    this.diagnostics?.state(loggable(cause === null ? record : { ...record, cause }));
+    this.observers.log?.changed(change, state === 'lost' ? before.sessionId : sessionId);
     this.onState(change);
   }
 
@@ -279,19 +333,21 @@ export class Engine {
     const connection = ++this.connection;
     const isCurrent = (): boolean => connection === this.connection;
     this.address = formatAddress(peer);
-    const lost = (cause: Error): void => {
+    const lost = (kind: ConnectionErrorKind, cause: Error): void => {
       if (!isCurrent()) return;
-      this.recordFailure(cause);
+      this.recordFailure(kind, cause);
       this.session.lostConnection(this.clock.monotonicMs());
       this.perform();
     };
     const handler: StreamHandler = {
       onData: (bytes) => isCurrent() && this.receive(bytes),
       onDrain: () => isCurrent() && this.drained(),
-      onClose: () =>
-        lost(
-          new Error(this.session.state === 'connected' ? 'connection closed' : HANDSHAKE_CLOSED),
-        ),
+      onClose: (error) => {
+        // With TLS 1.3, a server rejects the client's certificate after the handshake.
+        if (error !== undefined && isTlsAlert(error)) return lost('tls', error);
+        const message = this.session.state === 'connected' ? 'connection closed' : HANDSHAKE_CLOSED;
+        lost('closed', new Error(message, error === undefined ? {} : { cause: error }));
+      },
     };
     this.giveUpDial = this.sessionNetwork.connect(
       peer,
@@ -301,17 +357,27 @@ export class Engine {
         this.flush();
         return handler;
       },
-      lost,
+      (error) => lost(kindOf(error, this.usesTls), error),
     );
   }
 
-  private recordFailure(cause: Error): void {
-    if (this.address !== null) this.lastFailure = { address: this.address, cause };
+  /** Only the first failure of a connection counts, because the later ones follow from it. */
+  private recordFailure(kind: ConnectionErrorKind, cause: Error): void {
+    if (this.address === null) return;
+    this.lastFailure = new ConnectionError(kind, this.address, cause);
     this.address = null;
+    // The end of an established connection is logged with its state change.
+    if (this.told.state !== 'connected') this.observers.log?.attemptFailed(this.lastFailure);
+  }
+
+  private recordDrop(): void {
+    const { dropReason } = this.session;
+    if (dropReason === null) this.address = null;
+    else this.recordFailure(DROPS[dropReason][0], new Error(DROPS[dropReason][1]));
   }
 
   private hangUp(): void {
-    this.recordFailure(new Error('no usable response from the server'));
+    this.recordDrop();
     this.connection += 1;
     this.giveUpDial();
     this.giveUpDial = () => {};
@@ -328,7 +394,7 @@ export class Engine {
       while (session.step(nowMs)) if (session.deliveries.length > 0) this.deliver();
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      this.recordFailure(new Error(`invalid ZooKeeper response: ${error.message}`));
+      this.recordFailure('protocol', new Error(`invalid ZooKeeper response: ${error.message}`));
       session.lostConnection(nowMs);
     }
     this.perform();

@@ -98,6 +98,13 @@ class KerberosClient implements AsyncSaslExchange {
     return choice;
   }
 
+  /** The ticket may be for a key that has been replaced, or this server may lack the new key. */
+  refused(): boolean {
+    if (this.isServerProved) return false;
+    this.context?.refused?.();
+    return true;
+  }
+
   dispose(): void {
     this.isDisposed = true;
     this.context?.dispose();

@@ -98,7 +98,8 @@ export class Following {
   /** After a failure, the timer or the next connection triggers another lookup. */
   private lookAgain(): void {
     this.look().catch((error: unknown) => {
-      if (this.engine.session.state === 'connected') warnOfRetry('followMembers', error);
+      if (this.engine.session.state === 'connected')
+        warnOfRetry(this.engine, 'followMembers', error);
     });
   }
 

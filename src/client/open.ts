@@ -9,8 +9,9 @@ import { parseConnectString } from './connect-string.ts';
 import { Session } from './core/session.ts';
 import type { SaslMechanism } from './core/sign-in.ts';
 import { Engine } from './engine.ts';
+import { ClientLog, LOGGER_RULE, type Logger } from './log.ts';
 import { credentialCall } from './operations.ts';
-import { checkOptions, Option, type Rules, satisfying } from './options.ts';
+import { checkOptions, type Given, Option, type Rules, satisfying } from './options.ts';
 import type { AclEntry } from './reply.ts';
 
 export interface Credential {
@@ -47,7 +48,14 @@ export interface ClientOptions {
   readonly backOff?: { readonly minMs: number; readonly maxMs: number };
   /** How long `close` waits for the server. Default: 5,000. */
   readonly closeTimeoutMs?: number;
+  /** Receives state changes, failed connection attempts and background failures. */
+  readonly logger?: Logger;
 }
+
+/** {@link ClientOptions} as `connect` accepts them; see {@link Given}. */
+export type GivenOptions = Given<Omit<ClientOptions, 'backOff'>> & {
+  readonly backOff?: Given<Partial<NonNullable<ClientOptions['backOff']>>> | null | undefined;
+};
 
 /** The network, clocks and randomness that a client runs on. */
 export interface World {
@@ -82,6 +90,7 @@ const RULES: Rules = {
   maxFrameBytes: Option.number(1),
   maxRequestBytes: Option.number(1),
   backOff: Option.object,
+  logger: LOGGER_RULE,
   // The transport checks it.
   tls: Option.any,
 };
@@ -90,8 +99,8 @@ const BACK_OFF_RULES: Rules = { minMs: Option.duration, maxMs: Option.duration }
 const SESSION_TIMEOUT_MAX_MS = 2 ** 31 - 1;
 
 /** Returns a client that is connecting. Its calls wait until it is connected. */
-export function openClient(servers: string, given: ClientOptions, world: World): Client {
-  const options = checkOptions('connect', given, RULES);
+export function openClient(servers: string, given: GivenOptions, world: World): Client {
+  const options = checkOptions('connect', given as ClientOptions, RULES);
   const { hosts, chroot } = parseConnectString(servers);
   const backOff = checkOptions('connect backOff', options.backOff, BACK_OFF_RULES);
   const { minMs = BACK_OFF.minMs, maxMs = BACK_OFF.maxMs } = backOff;
@@ -123,6 +132,7 @@ export function openClient(servers: string, given: ClientOptions, world: World):
     usesTls: 'tls' in options && Boolean(options.tls),
     clock,
     diagnostics,
+    log: options.logger === undefined ? null : new ClientLog(options.logger, clock),
     timeoutMs,
   });
   return new Client(engine, chroot, prng, options.acl, world.clock);
@@ -131,13 +141,13 @@ export function openClient(servers: string, given: ClientOptions, world: World):
 /** Resolves with a connected client. On a timeout or failure the client is closed. */
 export async function connectClient(
   servers: string,
-  options: ClientOptions,
+  options: GivenOptions,
   world: World,
 ): Promise<Client> {
   const client = openClient(servers, options, world);
   const { signal, connectTimeoutMs: timeoutMs = CONNECT_TIMEOUT_MS } = checkOptions(
     'connect',
-    options,
+    options as ClientOptions,
     RULES,
   );
   try {

@@ -301,7 +301,7 @@ export class Operations {
     this.removeOnServer(path, WatcherType.any).catch((error: unknown) => {
       // The timeout of an outage, after which the server has no watch.
       if (error instanceof OperationTimeoutError) return;
-      warnOfRefusal('unwatch', error, 'the server keeps the watch until it fires');
+      warnOfRefusal(this.engine, 'unwatch', error, 'the server keeps the watch until it fires');
     });
   }
 

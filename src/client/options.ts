@@ -9,6 +9,16 @@ export interface CallOptions {
   readonly timeoutMs?: number;
 }
 
+/**
+ * Options as a program may pass them: a number or a boolean may be the text of an environment
+ * variable, and null or undefined means "not set".
+ */
+export type Given<T> = {
+  readonly [K in keyof T]: undefined extends T[K] ? OrText<T[K]> | null | undefined : OrText<T[K]>;
+};
+
+type OrText<V> = V extends number | boolean ? V | string : V;
+
 export interface Rule {
   /** Follows the option's name in an error message. */
   readonly requirement: string;

@@ -1,13 +1,18 @@
 import { expect, it } from 'vitest';
-import { StateChange } from './core/deliveries.ts';
+import type { SessionState } from './core/deliveries.ts';
+import type { StateChange } from './state-change.ts';
 import { StateStream } from './state-stream.ts';
+
+function changeTo(state: SessionState): StateChange {
+  return { kind: 'state', state, sessionId: 1n, code: 0, server: null, cause: null };
+}
 
 it('a state iterator gets the changes from its creation, not from its first next', async () => {
   const states = new StateStream();
-  states.tell(new StateChange('connected', 1n, 0));
+  states.tell(changeTo('connected'));
   const changes = states.iterate();
-  states.tell(new StateChange('suspended', 1n, 0));
-  states.tell(new StateChange('closed', 1n, 0));
+  states.tell(changeTo('suspended'));
+  states.tell(changeTo('closed'));
   const heard: string[] = [];
   for await (const { state } of changes) heard.push(state);
   expect(heard).toEqual(['suspended', 'closed']);

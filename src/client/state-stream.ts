@@ -1,32 +1,43 @@
-import type { StateChange } from './core/deliveries.ts';
-import { Listeners } from './listeners.ts';
+import { isImmediate, Listeners, type ListenOptions } from './listeners.ts';
+import { loggable, type StateChange } from './state-change.ts';
 
 /** Delivers every state change to listeners and iterators. */
 export class StateStream {
   private readonly listeners: Listeners<StateChange> = new Listeners();
-  private isEnded = false;
+  /** The last change that was delivered. The session itself may be a step ahead. */
+  private last: StateChange = loggable({
+    kind: 'state',
+    state: 'connecting',
+    sessionId: 0n,
+    code: 0,
+    server: null,
+    cause: null,
+  });
+
+  private get isEnded(): boolean {
+    return this.last.state === 'closed';
+  }
 
   /** Returns a function that unsubscribes. */
-  listen(listener: (change: StateChange) => void): () => void {
-    return this.listeners.add(listener);
+  listen(listener: (change: StateChange) => void, options?: ListenOptions): () => void {
+    return this.listeners.follow(listener, options, () => this.last);
   }
 
   tell(change: StateChange): void {
-    if (change.state === 'closed') this.isEnded = true;
+    this.last = change;
     this.listeners.tell(change);
     if (this.isEnded) this.listeners.clear();
   }
 
   /** The changes from now on. The last one is `closed`. */
-  iterate(): AsyncGenerator<StateChange, void, undefined> {
-    const changes = this.follow();
+  iterate(options?: ListenOptions): AsyncGenerator<StateChange, void, undefined> {
+    const changes = this.follow(isImmediate('stateChanges', options) ? [this.last] : []);
     // A generator does not run before its first `next`, and would miss changes until then.
     void changes.next();
     return changes;
   }
 
-  private async *follow(): AsyncGenerator<StateChange, void, undefined> {
-    const changes: StateChange[] = [];
+  private async *follow(changes: StateChange[]): AsyncGenerator<StateChange, void, undefined> {
     let wake: () => void = () => {};
     const stop = this.listen((change) => {
       changes.push(change);

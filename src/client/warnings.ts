@@ -2,6 +2,7 @@
 import { Err } from '../protocol/constants.ts';
 import { ERR_CLOSING } from './core/call.ts';
 import { ZooKeeperError } from './errors.ts';
+import { OBSERVERS } from './observers.ts';
 import { warnOnce } from './options.ts';
 
 const CONNECTION_CODES: readonly number[] = [
@@ -16,21 +17,34 @@ export function isConnectionError(error: unknown): boolean {
   return error instanceof ZooKeeperError && CONNECTION_CODES.includes(error.code);
 }
 
+/** Reports to the logger of `zk`, a client or its engine, and without one by a single warning. */
+export function warnOf(zk: object, code: string, problem: string, key: string = problem): void {
+  const log = OBSERVERS.get(zk)?.log ?? null;
+  if (log === null) warnOnce(code, problem, key);
+  else log.warn(code, problem, key);
+}
+
 /**
  * Warns once for each `subject` and class of error, however many znodes or attempts fail. A subject
  * must not be a unique name such as a lock's znode.
  */
-export function warnOfFailure(code: string, subject: string, error: unknown, effect: string): void {
+export function warnOfFailure(
+  zk: object,
+  code: string,
+  subject: string,
+  error: unknown,
+  effect: string,
+): void {
   if (isConnectionError(error)) return;
   const key = `${code} ${subject} ${(error as Error | null)?.name}`;
-  warnOnce(code, `${subject}: ${error}; ${effect}`, key);
+  warnOf(zk, code, `${subject}: ${error}; ${effect}`, key);
 }
 
-export function warnOfRetry(subject: string, error: unknown): void {
-  warnOfFailure('QUOLL_RETRYING', subject, error, 'retrying');
+export function warnOfRetry(zk: object, subject: string, error: unknown): void {
+  warnOfFailure(zk, 'QUOLL_RETRYING', subject, error, 'retrying');
 }
 
 /** For a request that the client can do without. */
-export function warnOfRefusal(subject: string, error: unknown, effect: string): void {
-  warnOfFailure('QUOLL_REQUEST_FAILED', subject, error, effect);
+export function warnOfRefusal(zk: object, subject: string, error: unknown, effect: string): void {
+  warnOfFailure(zk, 'QUOLL_REQUEST_FAILED', subject, error, effect);
 }

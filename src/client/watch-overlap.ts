@@ -33,7 +33,7 @@ function setAgain(engine: Engine, path: string, call: Call | null): void {
   const retry = (error: unknown): void => {
     // If the connection is lost, the next one sets all watches and reports `resync`.
     if (isConnectionError(error) || watching.hasSeparateModes) return;
-    warnOfRetry(path, error);
+    warnOfRetry(engine, path, error);
     engine.clock.after(RETRY_MS, () => setAgain(engine, path, null));
   };
   engine.enqueue(restore, { timeoutMs: Number.POSITIVE_INFINITY }).then(reportGap, retry);

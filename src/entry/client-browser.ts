@@ -9,7 +9,8 @@ export type { ChangeBatch, ChangesOptions, ZnodeChange } from '../client/changes
 export type { ServerChoice } from '../client/choice.ts';
 export { Client } from '../client/client.ts';
 export { parseConnectString } from '../client/connect-string.ts';
-export type { SessionState, StateChange } from '../client/core/deliveries.ts';
+export { ConnectionError, type ConnectionErrorKind } from '../client/connection-error.ts';
+export type { SessionState } from '../client/core/deliveries.ts';
 export type { SaslExchange, SaslMechanism } from '../client/core/sign-in.ts';
 export type { WatchEvent, WatchEventType } from '../client/core/watch-table.ts';
 export { type As, type Codec, type Decoded, type Encodable, json } from '../client/data.ts';
@@ -43,7 +44,9 @@ export {
   UnimplementedError,
   ZooKeeperError,
 } from '../client/errors.ts';
+export type { ListenOptions } from '../client/listeners.ts';
 export type { ChildrenWithData } from '../client/listing.ts';
+export type { Logger } from '../client/log.ts';
 export type { MemberServer } from '../client/member-list.ts';
 export type { FollowOptions } from '../client/members.ts';
 export type { Multi, MultiCreated, MultiVersion } from '../client/multi.ts';
@@ -76,10 +79,17 @@ export type {
   NodeData,
 } from '../client/reply.ts';
 export { type DigestMd5Options, digestMd5 } from '../client/sasl.ts';
+export type { StateChange } from '../client/state-change.ts';
 export type { CreateRecursiveOptions } from '../client/tree.ts';
 export { Watch, type Watcher, WatchQueue } from '../client/watch.ts';
 export type { Clock } from '../io/clock.ts';
-export type { CallRecord, Diagnostics, StateRecord } from '../io/diagnostics.ts';
+export type {
+  CallRecord,
+  Diagnostics,
+  StateRecord,
+  TraceRecord,
+  Tracer,
+} from '../io/diagnostics.ts';
 export type { Network, Peer, Stream, StreamHandler } from '../io/network.ts';
 export { Perm } from '../protocol/constants.ts';
 export type { Stat } from '../protocol/records.ts';

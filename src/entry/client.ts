@@ -2,10 +2,11 @@ import type { Client } from '../client/client.ts';
 import {
   type ClientOptions as CommonOptions,
   connectClient,
+  type GivenOptions,
   openClient,
   type World,
 } from '../client/open.ts';
-import { setWarningHandler } from '../client/options.ts';
+import { type Given, setWarningHandler } from '../client/options.ts';
 import { ClientClock, SessionClock } from '../io/node/client-clock.ts';
 import { ChannelDiagnostics } from '../io/node/diagnostics.ts';
 import { Dialer, type DialerTls } from '../io/node/dialer.ts';
@@ -22,24 +23,27 @@ export interface ClientOptions extends CommonOptions {
   readonly tls?: DialerTls | boolean;
 }
 
+/** {@link ClientOptions} as `connect` accepts them, also from environment variables. */
+export type ConnectOptions = GivenOptions & Given<{ readonly tls?: Given<DialerTls> | boolean }>;
+
 /**
  * Connects to an ensemble and resolves with a client that has a session. `servers` is ZooKeeper's
  * connect string: `host1:2181,host2:2181/chroot`. Rejects with AuthFailedError, with
  * OperationTimeoutError after `connectTimeoutMs`, with the reason of `signal`, and with TypeError
  * for an invalid connect string.
  */
-export async function connect(servers: string, options: ClientOptions = {}): Promise<Client> {
+export async function connect(servers: string, options: ConnectOptions = {}): Promise<Client> {
   return connectClient(servers, options, nodeWorld(options));
 }
 
 /** As {@link connect}, without waiting: calls wait until there is a session. */
-export function open(servers: string, options: ClientOptions = {}): Client {
+export function open(servers: string, options: ConnectOptions = {}): Client {
   return openClient(servers, options, nodeWorld(options));
 }
 
-function nodeWorld(options: ClientOptions | null): World {
+function nodeWorld(options: ConnectOptions | null): World {
   return {
-    network: new Dialer(readTlsOption(options?.tls)),
+    network: new Dialer(readTlsOption(options?.tls as ClientOptions['tls'])),
     clock: new ClientClock(),
     sessionClock: new SessionClock(),
     diagnostics: new ChannelDiagnostics(),

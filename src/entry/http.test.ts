@@ -287,6 +287,7 @@ it('counts operations, TTL znodes and traffic by namespace', async () => {
   expect((await http.get('/metrics')).text.split('\n')).toEqual(
     expect.arrayContaining([
       'op_count_create 2',
+      'op_count_create_total 2',
       'op_count_delete 1',
       'ttl_node_created_count 1',
       'ttl_node_deleted_count 1',
@@ -296,4 +297,13 @@ it('counts operations, TTL znodes and traffic by namespace', async () => {
       expect.stringMatching(/^nodejs_heap_size_used_bytes \d+$/),
     ]),
   );
+});
+
+it('answers a probe that has closed its output', async () => {
+  const { http } = await startHttp();
+  for (const path of ['/commands/ruok', '/metrics', '/readyz']) {
+    const socket = dial(http).end(`GET ${path} HTTP/1.1\r\nhost: localhost\r\n\r\n`);
+    expect(await text(socket), path).toMatch(/^HTTP\/1.1 200 /);
+  }
+  expect(await text(dial(http).end())).toBe('');
 });

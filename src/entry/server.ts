@@ -31,6 +31,7 @@ import { rewriteFile } from '../io/node/rewrite-file.ts';
 import { S3Store } from '../io/node/s3-store.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
 import { IoThreads } from '../io/node/threads/io-threads.ts';
+import { keepWildcardsToIpv4 } from '../io/node/wildcard.ts';
 import { createAuditLog } from '../runtime/audit.ts';
 import { generateToken, writeLocalAccess } from '../runtime/local-access.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
@@ -64,6 +65,7 @@ export interface ServerDeps {
 
 /** Serves the data directory of the configuration by this process. */
 export async function startServer(config: ServerConfig, deps: ServerDeps): Promise<RunningServer> {
+  if (config.prefersIpv4Stack) keepWildcardsToIpv4();
   const threads = await startIoThreads(config, deps);
   deps.tuneHeap?.();
   if (threads === null) return startWith(config, deps, null);

@@ -202,11 +202,13 @@ const ROUTES: Readonly<Record<string, Requests | 'metrics' | 'commands' | 'strea
   'GET /api/v1/whoami': PLAIN,
   'GET /api/v1/sessions': PLAIN,
   'GET /api/v1/session': [['id=SESSION']],
+  'DELETE /api/v1/session': [['id=SESSION']],
   'GET /api/v1/locks': PLAIN,
   'GET /api/v1/busiest': PLAIN,
   'GET /api/v1/top': PLAIN,
   'GET /api/v1/tenants': PLAIN,
   'GET /api/v1/rights': BY_PATH,
+  'GET /api/v1/restrictions': PLAIN,
 };
 
 /** They take no path, so each is simply sent. */

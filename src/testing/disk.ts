@@ -39,6 +39,7 @@ export class ProgramDisk implements Disk {
       read: (target, position) => this.hear(file.value.read(target, position)),
       sync: () => this.hear(file.value.sync()),
       size: () => this.hear(file.value.size()),
+      isAtPath: () => this.hear(file.value.isAtPath()),
       close: () => this.hear(file.release()),
     };
   }
@@ -65,6 +66,10 @@ export class ProgramDisk implements Disk {
 
   space(directory: string): Promise<DiskSpace> {
     return this.hear(this.inner.space(directory));
+  }
+
+  idOf(path: string): Promise<string | null> {
+    return this.hear(this.inner.idOf(path));
   }
 
   async lock(directory: string): Promise<DirectoryLock> {

@@ -13,6 +13,19 @@ import type { WatchEvent, WatchTarget } from './watch-table.ts';
  */
 export type SessionState = 'connecting' | 'connected' | 'suspended' | 'lost' | 'closed';
 
+/** Why a session drops its connection by itself. */
+export type DropReason =
+  /** An established connection has timed out. */
+  | 'silent'
+  /** A connection attempt has timed out. */
+  | 'slow'
+  | 'declined'
+  | 'watchesRefused'
+  | 'sessionMoved'
+  | 'expired'
+  | 'authentication'
+  | 'preference';
+
 export class StateChange {
   readonly kind = 'state';
   readonly state: SessionState;

@@ -70,8 +70,9 @@ export class Handshake {
     return true;
   }
 
-  continueSasl(reader: Reader): 'proved' | 'refused' | 'pending' {
+  continueSasl(reader: Reader): 'proved' | 'refused' | 'retry' | 'pending' {
     const next = this.sasl === null ? 'refused' : judge(this.sasl, reader);
+    if (next === 'refused' && this.sasl?.mayRetry?.() === true) return 'retry';
     if (next === 'proved' || next === 'refused') return next;
     if (next !== 'later') this.sendSasl(next);
     return 'pending';

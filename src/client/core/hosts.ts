@@ -59,6 +59,10 @@ export class Hosts {
     return host;
   }
 
+  get count(): number {
+    return this.hosts.length;
+  }
+
   /** Makes the last host the next one too. */
   again(): void {
     this.index = Math.max(this.index - 1, 0);

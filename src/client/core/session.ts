@@ -5,7 +5,13 @@ import type { Peer } from '../../io/network.ts';
 import { Err, Op, Xid } from '../../protocol/constants.ts';
 import { encodeRequest } from '../../protocol/frames.ts';
 import { type Call, ERR_CLOSING } from './call.ts';
-import { type Delivery, Ending, type SessionState, StateChange } from './deliveries.ts';
+import {
+  type Delivery,
+  type DropReason,
+  Ending,
+  type SessionState,
+  StateChange,
+} from './deliveries.ts';
 import { FrameInput } from './frame-input.ts';
 import { Handshake } from './handshake.ts';
 import { Hosts, isAmong } from './hosts.ts';
@@ -46,6 +52,8 @@ export class Session {
   readonly deliveries: Delivery[] = [];
   /** The driver must close the connection or cancel the attempt. */
   hangsUp = false;
+  /** Why `hangsUp` was last set. Null if the driver reported the loss, or nothing has failed. */
+  dropReason: DropReason | null = null;
   /** The server that the driver must dial. */
   dial: Peer | null = null;
   /** The latest time at which the driver must call `tick`. */
@@ -149,11 +157,12 @@ export class Session {
   }
 
   /** The connection was lost, could not be established, or must be dropped. */
-  lostConnection(nowMs: number): void {
+  lostConnection(nowMs: number, reason: DropReason | null = null): void {
     if (this.phase === 'waiting' || this.phase === 'closed') return;
     const wasClosing = this.phase === 'closing';
     this.phase = 'waiting';
     this.hangsUp = true;
+    this.dropReason = wasClosing ? null : reason;
     this.dial = null;
     this.server = null;
     const wasResuming = this.watching.isResuming;
@@ -184,7 +193,7 @@ export class Session {
     if (phase !== 'attached' || server === null) return;
     if (this.pendingCalls > 0 && !this.isReadOnly) return;
     if (preferred.length === 0 || isAmong(preferred, server)) return;
-    this.dialAgain(nowMs);
+    this.dialAgain(nowMs, 'preference');
   }
 
   /** Submits a call. A delivery settles it, now or later. */
@@ -293,7 +302,7 @@ export class Session {
     const verdict = this.liveness.check(nowMs);
     const isOver = this.phase === 'closing' && nowMs >= this.closeUntilMs;
     if (verdict === 'dead' || isOver) {
-      this.lostConnection(nowMs);
+      this.lostConnection(nowMs, 'silent');
       return;
     }
     if (verdict === 'ping') {
@@ -313,7 +322,7 @@ export class Session {
     // A handshake in flight resumes the abandoned session. If it succeeded, that session's
     // forgotten ephemerals would last as long as this client.
     if (isLost || (this.phase !== 'waiting' && nowMs >= this.attemptUntilMs)) {
-      this.lostConnection(nowMs);
+      this.lostConnection(nowMs, isLost ? null : 'slow');
     }
     if (this.phase === 'waiting' && nowMs >= this.dialAtMs) {
       this.phase = 'dialling';
@@ -324,8 +333,8 @@ export class Session {
     this.planDetached();
   }
 
-  private dialAgain(nowMs: number): void {
-    this.lostConnection(nowMs);
+  private dialAgain(nowMs: number, reason: DropReason | null = null): void {
+    this.lostConnection(nowMs, reason);
     this.dialAtMs = nowMs;
     this.planDetached();
   }
@@ -345,7 +354,7 @@ export class Session {
       else this.dialAgain(nowMs);
     } else {
       if (result === 'expired' && this.sessionId !== 0n) this.loseSession(nowMs);
-      this.lostConnection(nowMs);
+      this.lostConnection(nowMs, result === 'expired' ? 'expired' : 'declined');
     }
   }
 
@@ -379,6 +388,7 @@ export class Session {
   private continueSasl(nowMs: number): void {
     const result = this.handshake.continueSasl(this.reader);
     if (result === 'refused') this.finish(Err.authFailed);
+    else if (result === 'retry') this.lostConnection(nowMs, 'authentication');
     else if (result === 'proved') this.resume(nowMs);
   }
 
@@ -388,7 +398,8 @@ export class Session {
     if (effect === 'closed') this.finish(0);
     else if (effect === 'authFailed') this.finish(Err.authFailed);
     // A client without its watches would wait forever; another server may have capacity for them.
-    else if (effect !== 'watchesRefused' || this.phase === 'attached') this.lostConnection(nowMs);
+    else if (effect !== 'watchesRefused' || this.phase === 'attached')
+      this.lostConnection(nowMs, effect === 'moved' ? 'sessionMoved' : effect);
     if (effect !== 'expired' || this.isClosed) return;
     this.loseSession(nowMs);
     this.planDetached();
@@ -420,6 +431,7 @@ export class Session {
   private finish(code: number): void {
     this.phase = 'closed';
     this.hangsUp = true;
+    this.dropReason = code === 0 ? null : 'authentication';
     this.dial = null;
     this.server = null;
     this.wakeAtMs = Number.POSITIVE_INFINITY;

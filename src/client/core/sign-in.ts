@@ -21,6 +21,8 @@ export interface SessionExchange {
   step(challenge: Uint8Array): SaslResult | 'later';
   /** Handles a reply without a token, with which GSSAPI ends. */
   finish?(): SaslResult;
+  /** Called once after a refusal. Whether a new exchange may succeed. */
+  mayRetry?(): boolean;
 }
 
 /** Passes the server's reply, which `reader` points at, to the exchange. */
