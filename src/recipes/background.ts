@@ -41,7 +41,7 @@ export class Background {
     zk: Client,
     path: string,
     step: () => Promise<unknown>,
-    { undo = async () => {}, report = (error) => warnOfRetry(path, error) }: Hooks = {},
+    { undo = async () => {}, report = (error) => warnOfRetry(zk, path, error) }: Hooks = {},
   ) {
     this.ended = new Promise((resolve) => {
       this.resolveEnded = resolve;
@@ -93,7 +93,12 @@ export class Background {
         await this.repeat().catch(reject);
         if (this.lifecycle.isClosed) return;
         await this.undo().catch((error: unknown) => {
-          warnOfRefusal(this.path, error, 'the failed start may have left a znode; call close()');
+          warnOfRefusal(
+            this.zk,
+            this.path,
+            error,
+            'the failed start may have left a znode; call close()',
+          );
         });
       };
       this.running = this.running?.then(run) ?? run();

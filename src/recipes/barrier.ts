@@ -2,7 +2,7 @@ import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { NodeExistsError, NoNodeError } from '../client/errors.ts';
 import { withOneDeadline } from '../client/within.ts';
-import { tooLate, withinLimits } from './deadline.ts';
+import { waitWithinLimits } from './deadline.ts';
 import type { EphemeralOptions } from './ephemeral.ts';
 import { NODE_KEYS, recipeOptions } from './options.ts';
 import { acrossSessions, isSo, UNLIMITED } from './waiting.ts';
@@ -48,10 +48,10 @@ export class Barrier {
   wait(options: CallOptions = {}): Promise<void> {
     const { zk, path } = this;
     const question = { path, ask: (how: CallOptions) => zk.exists(path, how) };
-    return withinLimits(
+    return waitWithinLimits(
       zk,
       options,
-      () => tooLate(zk, 'wait', path, 'the barrier is still set'),
+      { operation: 'wait', path, why: 'the barrier is still set' },
       async (signal) => {
         do {
           // Our server may not have applied the write that set the barrier yet.

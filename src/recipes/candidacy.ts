@@ -35,7 +35,7 @@ export function candidacy(
       await leadership.release().catch((error: unknown) => {
         // There may be no next term to retry it.
         void cleanUp(zk, leadership.path, () => leadership.release());
-        if (closing.aborted) warnOfRetry(contest.directory, error);
+        if (closing.aborted) warnOfRetry(zk, contest.directory, error);
         throw error;
       });
     }

@@ -19,7 +19,7 @@ export async function cleanUp(
       return;
     } catch (error) {
       if (zk.state === 'closed') return;
-      warnOfRetry(parentPath(path), error);
+      warnOfRetry(zk, parentPath(path), error);
       await pause(zk);
     }
   } while (zk.sessionId === session);

@@ -1,7 +1,7 @@
 import type { Client } from '../client/client.ts';
 import { type As, decodeBytes, type Encodable } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
-import { Listeners } from '../client/listeners.ts';
+import { Listeners, type ListenOptions } from '../client/listeners.ts';
 import type { NodeData } from '../client/reply.ts';
 import { withOneDeadline } from '../client/within.ts';
 import { cleanUp } from './cleanup.ts';
@@ -27,15 +27,15 @@ export class Cluster<const A extends As = 'string'> extends Group<A> {
   /** The candidates in the election. */
   private readonly line: Candidates;
   private readonly leaderListeners: Listeners<string | null> = new Listeners();
+  private toldLeader: string | null = null;
 
   constructor(zk: Client, path: string, options: GroupOptions<A> = {}) {
     super(zk, childPath(path, 'members'), options);
     this.line = new Candidates(zk, childPath(path, 'leader'));
-    let told: string | null = null;
     this.line.onChange(() => {
       const { leader } = this.line;
-      if (leader === told) return;
-      told = leader;
+      if (leader === this.toldLeader) return;
+      this.toldLeader = leader;
       this.leaderListeners.tell(leader);
     });
   }
@@ -51,8 +51,8 @@ export class Cluster<const A extends As = 'string'> extends Group<A> {
   }
 
   /** Reports each change of `leader`. Returns a function that unsubscribes. */
-  onLeader(listener: (id: string | null) => void): () => void {
-    return this.leaderListeners.add(listener);
+  onLeader(listener: (id: string | null) => void, options?: ListenOptions): () => void {
+    return this.leaderListeners.follow(listener, options, () => this.toldLeader);
   }
 
   override get isCurrent(): boolean {

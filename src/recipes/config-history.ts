@@ -180,7 +180,8 @@ export class ConfigHistory {
     // The server hides password hashes from a client without ADMIN.
     if (!acl.some(({ scheme, id }) => scheme === 'digest' && id.endsWith(':x'))) return { acl };
     if (this.acl.acl !== undefined) return this.acl;
-    const note = "copying the document's ACL to its history needs ADMIN; or set the `acl` option";
+    const note =
+      "copying the document's ACL to its recorded versions needs ADMIN; or set the `acl` option";
     throw errorOf({ code: Err.noAuth, operation: 'getACL', path, note });
   }
 

@@ -4,42 +4,31 @@ import { SessionExpiredError } from '../client/errors.ts';
 import type { CreatedNode } from '../client/reply.ts';
 import { unlessAborted } from '../client/within.ts';
 import { createOnce, discard, type EphemeralOptions, removeEphemeral } from './ephemeral.ts';
-import { inFrontOf, type LineNames } from './line.ts';
-import { childPath, nameOf } from './paths.ts';
-import { changeOf, childrenOf, persistently, UNLIMITED } from './waiting.ts';
+import { nameOf } from './paths.ts';
+import { childrenOf, persistently, UNLIMITED } from './waiting.ts';
 
-/**
- * Decides from the directory's children whether the contender with this sequence number is granted.
- * Returns null if so, and otherwise a function that waits until that may have changed.
- */
-export type Gate = (
-  number: number,
-  names: readonly string[],
-) => ((signal: AbortSignal) => Promise<unknown>) | null;
+/** `taken`: a rival is ahead, and the caller does not wait. `lost`: our znode or session is gone. */
+export type Outcome = 'first' | 'taken' | 'lost';
+
+/** Decides when one contender is granted. */
+export interface Gate {
+  pass(place: CreatedNode, waits: boolean, signal: AbortSignal): Promise<Outcome>;
+  /** Called once, when the contender has stopped waiting for any reason. */
+  leave?(): void;
+}
 
 export interface Contest extends EphemeralOptions {
   /** The parent of the contenders' znodes. It is created if it is missing. */
   readonly directory: string;
   /** Our znode's name without the sequence number, given a unique id. */
   readonly own: (id: string) => string;
-  readonly gate: Gate;
+  /**
+   * Called right after each create is sent. A read that it sends is pipelined after the create, so
+   * that an uncontended lock takes one round trip.
+   */
+  readonly gate: () => Gate;
   /** Called with each znode that the contender creates. */
   readonly onPlace?: (created: CreatedNode) => void;
-}
-
-/** A contest in which each contender watches only the nearest rival ahead of it. */
-export function lineAt(
-  zk: Client,
-  directory: string,
-  { own, rivals }: LineNames,
-  options: EphemeralOptions,
-): Contest {
-  const gate: Gate = (number, names) => {
-    const { nearest } = inFrontOf(number, names, rivals);
-    if (nearest === null) return null;
-    return (signal) => changeOf(zk, childPath(directory, nearest), signal);
-  };
-  return { directory, own, gate, ...options };
 }
 
 /**
@@ -76,78 +65,68 @@ async function takePlaces(
   for (;;) {
     // A create that is queued while disconnected would still be sent after the caller gives up.
     if (zk.state !== 'connected') await zk.connected({ signal });
-    const turn = await new Contender(zk, contest, signal).contend(waits);
+    const turn = await contend(zk, contest, signal, waits);
     if (turn === 'taken') return null;
     if (turn !== 'lost') return turn;
   }
 }
 
-/** One znode in the wait queue. */
-class Contender {
-  private readonly zk: Client;
-  private readonly contest: Contest;
-  private readonly signal: AbortSignal;
-  /** Our name without the sequence number. */
-  private readonly prefix: string;
-  private readonly creation: Promise<CreatedNode>;
-  private firstList: Promise<readonly string[]> | null;
-
-  constructor(zk: Client, contest: Contest, signal: AbortSignal) {
-    const { directory, own } = contest;
-    this.zk = zk;
-    this.contest = contest;
-    this.signal = signal;
-    this.prefix = own(zk.newId());
-    this.creation = createOnce(zk, directory, this.prefix, contest, signal);
-    // Pipelined after the create, so that an uncontended lock takes one round trip.
-    this.firstList = this.list();
-    // It is never awaited if the create fails.
-    this.firstList.catch(() => {});
+/** Waits with one znode. */
+async function contend(
+  zk: Client,
+  contest: Contest,
+  signal: AbortSignal,
+  waits: boolean,
+): Promise<CreatedNode | 'taken' | 'lost'> {
+  const creation = createOnce(zk, contest.directory, contest.own(zk.newId()), contest, signal);
+  const gate = contest.gate();
+  try {
+    const created = await unlessAborted(creation, signal);
+    contest.onPlace?.(created);
+    const outcome = await gate.pass(created, waits, signal);
+    if (outcome === 'taken') await unlessAborted(removeEphemeral(zk, created), signal);
+    if (outcome === 'lost') discard(zk, creation);
+    return outcome === 'first' ? created : outcome;
+  } catch (error) {
+    discard(zk, creation);
+    if (error instanceof SessionExpiredError) return 'lost';
+    throw error;
+  } finally {
+    gate.leave?.();
   }
+}
 
-  /** `taken`: a rival is ahead, and `waits` is false. `lost`: our znode or session is gone. */
-  async contend(waits: boolean): Promise<CreatedNode | 'taken' | 'lost'> {
-    try {
-      const created = await unlessAborted(this.creation, this.signal);
-      this.contest.onPlace?.(created);
-      const outcome = await this.advance(created, waits);
-      if (outcome === 'taken') {
-        await unlessAborted(removeEphemeral(this.zk, created), this.signal);
-      }
-      if (outcome === 'lost') discard(this.zk, this.creation);
-      return outcome === 'first' ? created : outcome;
-    } catch (error) {
-      discard(this.zk, this.creation);
-      if (error instanceof SessionExpiredError) return 'lost';
-      throw error;
-    }
-  }
+/**
+ * Decides from the directory's children whether a contender is granted. Returns null if so, and
+ * otherwise a function that waits until that may have changed.
+ */
+export type Decide = (
+  place: CreatedNode,
+  names: readonly string[],
+) => Promise<((signal: AbortSignal) => Promise<unknown>) | null>;
 
-  private async advance(
-    { path, stat }: CreatedNode,
-    waits: boolean,
-  ): Promise<'first' | 'taken' | 'lost'> {
-    const name = nameOf(path);
-    const number = Number(name.slice(this.prefix.length));
-    for (;;) {
-      const list = await this.listWith(name);
+/** A gate that lists the directory before each decision. */
+export function listingGate(zk: Client, directory: string, decide: Decide): Gate {
+  const list = (): Promise<readonly string[]> =>
+    persistently(() => childrenOf(zk, directory, UNLIMITED));
+  const firstList = list();
+  // It is never awaited if the create fails.
+  firstList.catch(() => {});
+  const pass: Gate['pass'] = async (place, waits, signal) => {
+    const name = nameOf(place.path);
+    let names = await unlessAborted(firstList, signal);
+    // The first list lacks our name if the create only succeeded on a retry.
+    if (!names.includes(name)) names = await unlessAborted(list(), signal);
+    while (names.includes(name)) {
+      const wait = await unlessAborted(decide(place, names), signal);
       // The znode of a lost session can remain for a while.
-      if (stat.ephemeralOwner !== this.zk.sessionId || !list.includes(name)) return 'lost';
-      const wait = this.contest.gate(number, list);
+      if (place.stat.ephemeralOwner !== zk.sessionId) break;
       if (wait === null) return 'first';
       if (!waits) return 'taken';
-      await wait(this.signal);
+      await wait(signal);
+      names = await unlessAborted(list(), signal);
     }
-  }
-
-  /** The first list lacks our name if the create only succeeded on a retry. */
-  private async listWith(name: string): Promise<readonly string[]> {
-    const first = await unlessAborted(Promise.resolve(this.firstList), this.signal);
-    this.firstList = null;
-    return first?.includes(name) === true ? first : unlessAborted(this.list(), this.signal);
-  }
-
-  private list(): Promise<readonly string[]> {
-    return persistently(() => childrenOf(this.zk, this.contest.directory, UNLIMITED));
-  }
+    return 'lost';
+  };
+  return { pass };
 }

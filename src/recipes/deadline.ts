@@ -1,6 +1,7 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { errorOf, type ZooKeeperError } from '../client/errors.ts';
+import { tracedWait } from '../client/observers.ts';
 import { CALL_RULES, checkOptions } from '../client/options.ts';
 import { warnOfRefusal } from '../client/warnings.ts';
 import { unlessAborted, within } from '../client/within.ts';
@@ -28,6 +29,25 @@ export async function withinLimits<T>(
   return await within(zk, checkOptions('recipe call', options, CALL_RULES), late, task);
 }
 
+/** A method that waits for other clients. */
+export interface Wait {
+  readonly operation: string;
+  readonly path: string;
+  /** The cause to report after a timeout. */
+  readonly why: string;
+}
+
+/** {@link withinLimits} for a wait, which is also traced. */
+export function waitWithinLimits<T>(
+  zk: Client,
+  options: CallOptions,
+  { operation, path, why }: Wait,
+  task: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const late = (): Error => tooLate(zk, operation, path, why);
+  return tracedWait(zk, operation, path, () => withinLimits(zk, options, late, task));
+}
+
 /**
  * Waits for a release or a close. `signal` and `timeoutMs` end only the wait: other clients depend
  * on the cleanup, so it continues in the background.
@@ -48,6 +68,7 @@ export function awaitCleanup(
     void failure.then((error) => {
       if (error === undefined || error === reported) return;
       warnOfRefusal(
+        zk,
         parentPath(path),
         error,
         `${operation} failed after its caller stopped waiting`,

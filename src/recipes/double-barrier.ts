@@ -2,10 +2,10 @@ import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import type { ReadOptions } from '../client/operations.ts';
 import type { CreatedNode } from '../client/reply.ts';
-import { unlessAborted, within } from '../client/within.ts';
+import { unlessAborted } from '../client/within.ts';
 import type { Stat } from '../protocol/records.ts';
-import { awaitTurn, type Contest } from './contender.ts';
-import { tooLate, withinLimits } from './deadline.ts';
+import { awaitTurn, type Contest, listingGate } from './contender.ts';
+import { waitWithinLimits } from './deadline.ts';
 import { Departure, READY, unlessOvertaken } from './departure.ts';
 import { type EphemeralOptions, removeInBackground } from './ephemeral.ts';
 import { NODE_KEYS, numberArgument, recipeOptions } from './options.ts';
@@ -41,7 +41,10 @@ export class DoubleBarrier {
     this.contest = {
       directory: path,
       own: (id) => `${id}-`,
-      gate: () => (this.isInside ? null : (signal) => this.approach(signal)),
+      gate: () =>
+        listingGate(zk, path, async () =>
+          this.isInside ? null : (signal) => this.approach(signal),
+        ),
       onPlace: ({ stat }) => {
         this.czxid = stat.czxid;
         this.isInside = false;
@@ -52,10 +55,10 @@ export class DoubleBarrier {
 
   /** A member that gives up, by `timeoutMs` or `signal`, no longer counts. */
   enter(options: CallOptions = {}): Promise<void> {
-    return within(
+    return waitWithinLimits(
       this.zk,
       options,
-      this.late('enter', 'not all members have entered'),
+      { operation: 'enter', path: this.path, why: 'not all members have entered' },
       async (signal) => {
         this.place = await awaitTurn(this.zk, this.contest, signal);
       },
@@ -67,7 +70,8 @@ export class DoubleBarrier {
     const { zk, path, place } = this;
     if (place === null) return Promise.reject(new Error(`${path}: call enter() before leave()`));
     this.place = null;
-    return withinLimits(zk, options, this.late('leave', 'not all members have left'), (signal) =>
+    const wait = { operation: 'leave', path, why: 'not all members have left' };
+    return waitWithinLimits(zk, options, wait, (signal) =>
       unlessAborted(new Departure(zk, path, place, signal).run(), signal),
     ).catch((error: unknown) => {
       removeInBackground(zk, place);
@@ -126,9 +130,5 @@ export class DoubleBarrier {
       await unlessOvertaken(addVersionBump(zk, multi, path, limits));
     }
     await unlessOvertaken(multi.commit(limits));
-  }
-
-  private late(operation: string, why: string): () => Error {
-    return () => tooLate(this.zk, operation, this.path, why);
   }
 }

@@ -135,7 +135,7 @@ export class FollowedMap<V> extends LiveMap<V> {
 
   private warnOfEntry(path: string, error: unknown): void {
     const effect = `${path} is left out; the onError option reports every such znode`;
-    warnOfFailure('QUOLL_INVALID_DATA', this.path, error, effect);
+    warnOfFailure(this.zk, 'QUOLL_INVALID_DATA', this.path, error, effect);
   }
 
   /** Starts a znode that is an entry of this map, and waits until the map shows it. */

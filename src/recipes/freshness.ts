@@ -26,7 +26,8 @@ export async function syncServer(zk: Client, path: string): Promise<void> {
   try {
     await zk.sync(path, UNLIMITED);
   } catch (error) {
-    if (!zk.isReadOnly) warnOfRefusal(path, error, 'the local copy may briefly show older values');
+    if (!zk.isReadOnly)
+      warnOfRefusal(zk, path, error, 'the local copy may briefly show older values');
   }
 }
 

@@ -100,6 +100,11 @@ export class HeldNode implements Grant {
     return this.release();
   }
 
+  toJSON(): object {
+    const { path, fencingToken, isHeld } = this;
+    return { path, fencingToken, isHeld };
+  }
+
   private async giveBack(remove: () => Promise<void>): Promise<void> {
     this.guard.stop();
     this.stopTimer();
@@ -129,7 +134,7 @@ export class HeldNode implements Grant {
    */
   private async poll(refusal: unknown): Promise<void> {
     const { zk, path } = this;
-    warnOfRetry(parentPath(path), refusal);
+    warnOfRetry(zk, parentPath(path), refusal);
     try {
       const stat = await persistently(() => zk.exists(path, UNLIMITED));
       if (stat === null) this.noticed({ type: 'deleted' });

@@ -85,6 +85,10 @@ export class Member<A extends As> implements AsyncDisposable {
     return awaitCleanup(zk, 'leave', node.path, left, options);
   }
 
+  toJSON(): object {
+    return { id: this.id, path: this.node.path };
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.leave();
   }

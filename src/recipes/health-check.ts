@@ -24,9 +24,9 @@ export function checkOnce(
 ): Promise<boolean> {
   const timeoutMs = Math.min(everyMs, limits.timeoutMs ?? everyMs);
   return within(zk, { ...limits, timeoutMs }, timedOut, (signal) =>
-    unlessAborted(passes(check, signal), signal),
+    unlessAborted(passes(zk, check, signal), signal),
   ).catch((error: unknown) => {
-    if (timeoutMs === everyMs && !limits.signal?.aborted) warnOfCheck(error);
+    if (timeoutMs === everyMs && !limits.signal?.aborted) warnOfCheck(zk, error);
     return false;
   });
 }
@@ -42,7 +42,7 @@ export function checkPeriodically(
   const run = async (): Promise<void> => {
     const current = new AbortController();
     running = current;
-    const isHealthy = await passes(check, current.signal);
+    const isHealthy = await passes(zk, check, current.signal);
     if (running !== current) return;
     running = null;
     report(isHealthy);
@@ -53,7 +53,7 @@ export function checkPeriodically(
   };
   const stopTimer = zk.clock.every(everyMs, () => {
     if (running !== null) {
-      warnOfCheck(timedOut());
+      warnOfCheck(zk, timedOut());
       report(false);
     }
     cancel();
@@ -69,12 +69,12 @@ function timedOut(): Error {
   return new Error('the health check timed out');
 }
 
-function warnOfCheck(error: unknown): void {
+function warnOfCheck(zk: Client, error: unknown): void {
   const effect = 'the instance is disabled until a check passes';
-  warnOfFailure('QUOLL_UNHEALTHY', 'health check', error, effect);
+  warnOfFailure(zk, 'QUOLL_UNHEALTHY', 'health check', error, effect);
 }
 
-async function passes(check: HealthCheck, signal: AbortSignal): Promise<boolean> {
+async function passes(zk: Client, check: HealthCheck, signal: AbortSignal): Promise<boolean> {
   try {
     const result = await check({ signal });
     const response = (result ?? {}) as HttpResponse;
@@ -83,7 +83,7 @@ async function passes(check: HealthCheck, signal: AbortSignal): Promise<boolean>
     releaseConnection(response).catch(() => {});
     return status < FIRST_HTTP_ERROR;
   } catch (error) {
-    if (!signal.aborted) warnOfCheck(error);
+    if (!signal.aborted) warnOfCheck(zk, error);
     return false;
   }
 }

@@ -1,16 +1,16 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
-import { Listeners } from '../client/listeners.ts';
+import { Listeners, type ListenOptions } from '../client/listeners.ts';
 import { unlessAborted } from '../client/within.ts';
 import type { Background } from './background.ts';
 import { candidacy } from './candidacy.ts';
-import { lineAt } from './contender.ts';
-import { awaitCleanup, tooLate, withinLimits } from './deadline.ts';
+import { awaitCleanup, waitWithinLimits } from './deadline.ts';
 import type { Holding } from './grant.ts';
 import { curatorName, kazooName } from './line.ts';
 import type { LockOptions } from './mutex.ts';
 import { LOCK_KEYS, recipeOptions } from './options.ts';
 import { type Participant, participantsOf } from './participants.ts';
+import { lineAt } from './shared-line.ts';
 import { firstOf } from './waiting.ts';
 
 export const LATCH_NAMES: RegExp = /(?:latch-|__lock__)(-?\d{10})$/;
@@ -63,9 +63,8 @@ export class LeaderLatch {
 
   /** Waits until this latch leads, with no default timeout. Rejects if it or its client closes. */
   leading(options: CallOptions = {}): Promise<Holding> {
-    const late = (): Error =>
-      tooLate(this.zk, 'leading', this.path, 'another candidate is the leader');
-    return withinLimits(this.zk, options, late, async (signal) => {
+    const wait = { operation: 'leading', path: this.path, why: 'another candidate is the leader' };
+    return waitWithinLimits(this.zk, options, wait, async (signal) => {
       while (this.held?.isHeld !== true) {
         this.candidacy.throwIfStopped('leading');
         let stop = (): void => {};
@@ -78,9 +77,12 @@ export class LeaderLatch {
     });
   }
 
-  /** Reports true when this latch becomes the leader, and false when it stops leading. */
-  onChange(listener: (isLeader: boolean) => void): () => void {
-    return this.listeners.add(listener);
+  /**
+   * Reports true when this latch becomes the leader, and false when it stops leading. Pass
+   * `immediate` unless you subscribe before `start`, because the latch may lead already.
+   */
+  onChange(listener: (isLeader: boolean) => void, options?: ListenOptions): () => void {
+    return this.listeners.follow(listener, options, () => this.isLeader);
   }
 
   /** The leader, then the waiting candidates in order. */
@@ -95,6 +97,10 @@ export class LeaderLatch {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  toJSON(): object {
+    return { path: this.path, state: this.candidacy.state, isLeader: this.isLeader };
   }
 
   private changed(held: Holding | null): void {

@@ -2,12 +2,12 @@ import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import type { Background } from './background.ts';
 import { candidacy, isAbortOf } from './candidacy.ts';
-import { lineAt } from './contender.ts';
 import { awaitCleanup } from './deadline.ts';
 import type { Holding } from './grant.ts';
 import { type LockOptions, MUTEX_NAMES } from './mutex.ts';
 import { LOCK_KEYS, recipeOptions } from './options.ts';
 import { type Participant, participantsOf } from './participants.ts';
+import { lineAt } from './shared-line.ts';
 
 /**
  * Runs a task in one process at a time. The leader runs it, steps down when it returns, and queues
@@ -61,6 +61,10 @@ export class LeaderSelector {
   /** Leaves the election. If it leads, the signal fires and this waits for the task to return. */
   close(options?: CallOptions): Promise<void> {
     return awaitCleanup(this.zk, 'close', this.path, this.candidacy.close(), options);
+  }
+
+  toJSON(): object {
+    return { path: this.path, state: this.candidacy.state };
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -2,9 +2,9 @@ import type { Client } from '../client/client.ts';
 import type { Codec } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { BadVersionError, errorOf, NodeExistsError, NoNodeError } from '../client/errors.ts';
-import { warnOnce } from '../client/options.ts';
+import type { ListenOptions } from '../client/listeners.ts';
 import type { NodeData } from '../client/reply.ts';
-import { warnOfRefusal } from '../client/warnings.ts';
+import { warnOf, warnOfRefusal } from '../client/warnings.ts';
 import { unlessAborted, within, withOneDeadline } from '../client/within.ts';
 import { Err } from '../protocol/constants.ts';
 import type { Stat } from '../protocol/records.ts';
@@ -28,7 +28,7 @@ export interface LiveConfigOptions<Output> extends AclOptions {
   /** The value until a valid document exists. Without it, `start` throws if there is none. */
   readonly fallback?: Output;
   /** The document's format. Default: JSON. */
-  readonly as?: Codec<unknown> | 'json' | 'string' | 'bytes';
+  readonly as?: Codec<unknown> | 'json' | 'string' | 'utf8' | 'bytes';
   /**
    * Called when a document is rejected, with an {@link InvalidConfigError} or a client error.
    * Default: a warning.
@@ -184,13 +184,13 @@ export class LiveConfig<Input, Output = Input> {
   }
 
   /** Reports each new configuration. Returns a function that unsubscribes. */
-  onChange(listener: (change: Change<Output>) => void): () => void {
-    return this.inForce.onChange(listener);
+  onChange(listener: (change: Change<Output>) => void, options?: ListenOptions): () => void {
+    return this.inForce.onChange(listener, options);
   }
 
   /** The changes from now on. A slow loop gets them merged. */
-  changes(): AsyncIterableIterator<Change<Output>, undefined> {
-    return this.inForce.changes();
+  changes(options?: ListenOptions): AsyncIterableIterator<Change<Output>, undefined> {
+    return this.inForce.changes(options);
   }
 
   /** Validates a document and writes it unconditionally. `value` shows it afterwards. */
@@ -249,6 +249,11 @@ export class LiveConfig<Input, Output = Input> {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  toJSON(): object {
+    const { path, state, version } = this;
+    return { path, state, version, value: this.inForce.get(path) };
   }
 
   private async write(make: Make, options: CallOptions | undefined): Promise<void> {
@@ -347,7 +352,7 @@ export class LiveConfig<Input, Output = Input> {
     const { failure, path, version } = this;
     if (failure === null || this.onError !== undefined) return;
     const inEffect = version === -1 ? 'the fallback' : `version ${version}`;
-    warnOnce('QUOLL_INVALID_DATA', `${failure.message}; ${path} uses ${inEffect}`);
+    warnOf(this.zk, 'QUOLL_INVALID_DATA', `${failure.message}; ${path} uses ${inEffect}`);
   }
 
   /** Puts the newest valid recorded document into effect, as running clients have kept it. */
@@ -370,7 +375,12 @@ export class LiveConfig<Input, Output = Input> {
       await acrossSessions(() => insistently(zk, search));
     } catch (error) {
       signal.throwIfAborted();
-      warnOfRefusal(this.path, error, 'its history cannot supply the last valid document');
+      warnOfRefusal(
+        this.zk,
+        this.path,
+        error,
+        'its recorded versions cannot supply the last valid document',
+      );
     }
     await this.validated();
   }

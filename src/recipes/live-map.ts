@@ -1,4 +1,4 @@
-import { Listeners } from '../client/listeners.ts';
+import { isImmediate, Listeners, type ListenOptions, notify } from '../client/listeners.ts';
 import { type Change, ChangeQueue, changeOf } from './change-queue.ts';
 import { Guarded } from './copies.ts';
 
@@ -45,17 +45,35 @@ export class LiveMap<V> implements ReadonlyMap<string, V> {
     for (const [key, value] of this) visit(value, key, this);
   }
 
-  /** Reports each change after the map shows it. Returns a function that unsubscribes. */
-  onChange(listener: (change: Change<V>) => void): () => void {
-    return this.listeners.add(listener);
+  /** The entries as an object. Logging a map that is not started neither throws nor warns. */
+  toJSON(): Record<string, V> {
+    return Object.fromEntries(mapped(this.content, ([key, entry]) => [key, entry.read()] as const));
+  }
+
+  /**
+   * Reports each change after the map shows it, and with `immediate` first each entry as `added`.
+   * Returns a function that unsubscribes.
+   */
+  onChange(listener: (change: Change<V>) => void, options?: ListenOptions): () => void {
+    const present = isImmediate('onChange', options) ? [...this.content] : [];
+    const remove = this.listeners.add(listener);
+    this.notifying(() => {
+      for (const [key, entry] of present) {
+        notify(listener, () => changeOf(key, undefined, entry) as Change<V>);
+      }
+    });
+    return remove;
   }
 
   /**
    * The changes from this call until the map is closed. A slow loop gets one merged change per key,
    * so its backlog never exceeds the number of keys.
    */
-  changes(): AsyncIterableIterator<Change<V>, undefined> {
+  changes(options?: ListenOptions): AsyncIterableIterator<Change<V>, undefined> {
     const queue = new ChangeQueue<V>(this.content, (left) => this.queues.delete(left));
+    if (isImmediate('changes', options)) {
+      for (const key of this.content.keys()) queue.note(key, undefined);
+    }
     if (this.isEnded) queue.end();
     else this.queues.add(queue);
     return queue;
@@ -94,9 +112,15 @@ export class LiveMap<V> implements ReadonlyMap<string, V> {
 
   private tell(key: string, before: Guarded<V> | undefined, now: Guarded<V> | undefined): void {
     for (const queue of this.queues) queue.note(key, before);
+    this.notifying(() => this.listeners.tellEach(() => changeOf(key, before, now) as Change<V>));
+  }
+
+  /** A listener may subscribe another, so these calls can nest. */
+  private notifying(run: () => void): void {
+    const before = this.isNotifying;
     this.isNotifying = true;
-    this.listeners.tellEach(() => changeOf(key, before, now) as Change<V>);
-    this.isNotifying = false;
+    run();
+    this.isNotifying = before;
   }
 }
 

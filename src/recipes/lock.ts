@@ -1,9 +1,8 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
-import type { ZooKeeperError } from '../client/errors.ts';
 import type { CreatedNode } from '../client/reply.ts';
 import { awaitTurn, type Contest, tryTurn } from './contender.ts';
-import { tooLate, withinLimits } from './deadline.ts';
+import { type Wait, waitWithinLimits } from './deadline.ts';
 import { type Grant, runWith } from './grant.ts';
 
 /** A lock with a wait queue: a Mutex, or one side of a ReadWriteLock. */
@@ -25,14 +24,14 @@ export class Lock<G extends Grant = Grant> {
    * the reason of `signal`, and then leaves the queue.
    */
   acquire(options: CallOptions = {}): Promise<G> {
-    return withinLimits(this.zk, options, this.late, async (signal) => {
+    return waitWithinLimits(this.zk, options, acquiring(this.path), async (signal) => {
       return this.grantOf(await awaitTurn(this.zk, this.contest, signal));
     });
   }
 
   /** Like {@link acquire}, but returns null instead of waiting. */
   tryAcquire(options: CallOptions = {}): Promise<G | null> {
-    return withinLimits(this.zk, options, this.late, async (signal) => {
+    return waitWithinLimits(this.zk, options, acquiring(this.path), async (signal) => {
       const turn = await tryTurn(this.zk, this.contest, signal);
       return turn === null ? null : this.grantOf(turn);
     });
@@ -42,7 +41,8 @@ export class Lock<G extends Grant = Grant> {
   async run<T>(task: (grant: G) => Promise<T> | T, options?: CallOptions): Promise<T> {
     return runWith(await this.acquire(options), task);
   }
+}
 
-  private readonly late = (): ZooKeeperError =>
-    tooLate(this.zk, 'acquire', this.path, 'it is held by another owner');
+export function acquiring(path: string): Wait {
+  return { operation: 'acquire', path, why: 'it is held by another owner' };
 }

@@ -162,7 +162,12 @@ export class Mirror {
 
   private async removeWatch(): Promise<void> {
     await this.watch?.close().catch((error: unknown) => {
-      warnOfRefusal(this.path, error, 'the server keeps the watch until the connection closes');
+      warnOfRefusal(
+        this.zk,
+        this.path,
+        error,
+        'the server keeps the watch until the connection closes',
+      );
     });
   }
 
@@ -181,7 +186,7 @@ export class Mirror {
   }
 
   private pauseAfter(refusal: unknown): Promise<void> {
-    warnOfRetry(this.path, refusal);
+    warnOfRetry(this.zk, this.path, refusal);
     return sleep(this.zk.clock, PAUSE_MS);
   }
 

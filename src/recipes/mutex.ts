@@ -1,12 +1,12 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
-import { lineAt } from './contender.ts';
 import type { EphemeralOptions } from './ephemeral.ts';
 import { HeldNode } from './grant.ts';
 import { curatorName, kazooName, type LineNames } from './line.ts';
 import { Lock } from './lock.ts';
 import { LOCK_KEYS, recipeOptions } from './options.ts';
 import { type Participant, participantsOf } from './participants.ts';
+import { lineAt } from './shared-line.ts';
 
 export interface LockOptions extends EphemeralOptions {
   /**

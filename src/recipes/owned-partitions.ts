@@ -1,11 +1,11 @@
 import { warnOfRetry } from '../client/warnings.ts';
 import type { Background } from './background.ts';
 import { candidacy, isAbortOf } from './candidacy.ts';
-import { lineAt } from './contender.ts';
 import type { OnNodeError } from './followed-map.ts';
 import type { Holding } from './grant.ts';
 import { MUTEX_NAMES } from './mutex.ts';
 import type { PartitionStore } from './partition-store.ts';
+import { lineAt } from './shared-line.ts';
 import { firstOf, pause } from './waiting.ts';
 
 /** A partition, for as long as this member owns it. */
@@ -67,7 +67,7 @@ export class OwnedPartitions {
 
   /** Reports a failure that will be retried. */
   report(error: unknown, path: string): void {
-    if (this.onError === undefined) warnOfRetry(this.store.path, error);
+    if (this.onError === undefined) warnOfRetry(this.store.zk, this.store.path, error);
     else queueMicrotask(() => this.onError?.(error, path));
   }
 

@@ -2,6 +2,7 @@ import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { NoNodeError } from '../client/errors.ts';
 import { withOneDeadline } from '../client/within.ts';
+import { tokenOf } from './arrival-order.ts';
 import { childPath } from './paths.ts';
 import { childrenOf } from './waiting.ts';
 
@@ -12,13 +13,6 @@ export interface Participant {
   readonly data: string;
   /** The token that its grant has or will have. */
   readonly fencingToken: number;
-}
-
-const INHERITED_TOKEN = /token(\d+)-?__(?:READ|rlock)__-?\d{10}$/;
-
-/** An id for the znode of a downgraded lock, whose fencing token is not its own czxid. */
-export function withToken(id: string, fencingToken: number): string {
-  return `${id}-token${fencingToken}`;
 }
 
 /** The children whose names match, oldest first. They are not read at one moment. */
@@ -45,7 +39,7 @@ export async function contendersOf(
       const path = childPath(directory, name);
       try {
         const { data, stat } = await zk.getData(path, { ...limits, as: 'string' });
-        const fencingToken = Number(INHERITED_TOKEN.exec(name)?.[1] ?? stat.czxid);
+        const fencingToken = tokenOf(name, stat.czxid);
         return [{ participant: { path, data, fencingToken }, session: stat.ephemeralOwner }];
       } catch (error) {
         if (error instanceof NoNodeError) return [];

@@ -67,6 +67,10 @@ export class PlanFollower implements PartitionMember {
     return awaitCleanup(this.store.zk, 'leave', this.node.path, left, options);
   }
 
+  toJSON(): object {
+    return { id: this.id, path: this.node.path, owned: [...this.owned.keys()] };
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.leave();
   }

@@ -115,6 +115,10 @@ export class PersistentNode {
     return awaitCleanup(this.zk, 'close', this.path, closed, options);
   }
 
+  toJSON(): object {
+    return { path: this.path, state: this.background.state };
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
@@ -256,12 +260,13 @@ export class PersistentNode {
       if (!isShown) throw error;
     } else if (content !== this.taken) {
       content.refusal = error as Error;
-      if (!content.isAwaited) warnOfRefusal(this.path, error, 'the znode keeps its old data');
+      if (!content.isAwaited)
+        warnOfRefusal(this.zk, this.path, error, 'the znode keeps its old data');
       this.superseded = this.superseded.filter((one) => one !== content);
       if (this.wanted === content) this.wanted = this.superseded.pop() ?? this.taken;
     } else if (this.isOurs) {
       // The znode exists but cannot be written, for example under its ACL.
-      warnOfRefusal(this.path, error, 'the znode keeps its old data');
+      warnOfRefusal(this.zk, this.path, error, 'the znode keeps its old data');
       this.isInDoubt = false;
     } else throw error;
   }

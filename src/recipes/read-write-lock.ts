@@ -1,12 +1,12 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
-import { lineAt } from './contender.ts';
 import { type Grant, HeldNode } from './grant.ts';
 import { curatorName, kazooName, type LineNames } from './line.ts';
 import { Lock } from './lock.ts';
 import type { LockOptions } from './mutex.ts';
 import { LOCK_KEYS, recipeOptions } from './options.ts';
 import { type Participant, participantsOf } from './participants.ts';
+import { lineAt } from './shared-line.ts';
 import { HeldWriteNode, type WriteGrant } from './write-grant.ts';
 
 const WRITERS = /(?:__WRIT__|__lock__)(-?\d{10})$/;
@@ -15,11 +15,11 @@ const ALL = /(?:__READ__|__WRIT__|__lock__|__rlock__)(-?\d{10})$/;
 const OWN: Readonly<Record<'curator' | 'kazoo', { read: LineNames; write: LineNames }>> = {
   curator: {
     read: { own: curatorName('__READ__'), rivals: WRITERS },
-    write: { own: curatorName('__WRIT__'), rivals: ALL },
+    write: { own: curatorName('__WRIT__'), rivals: ALL, replaceable: WRITERS },
   },
   kazoo: {
     read: { own: kazooName('__rlock__'), rivals: WRITERS },
-    write: { own: kazooName('__lock__'), rivals: ALL },
+    write: { own: kazooName('__lock__'), rivals: ALL, replaceable: WRITERS },
   },
 };
 

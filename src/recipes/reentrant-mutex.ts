@@ -116,6 +116,11 @@ class Share implements Grant {
     return this.giveBack(options);
   }
 
+  toJSON(): object {
+    const { path, fencingToken, isHeld } = this;
+    return { path, fencingToken, isHeld };
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }

@@ -76,6 +76,10 @@ export class Registration<P> implements AsyncDisposable {
     return awaitCleanup(zk, 'close', publication.path, closed, options);
   }
 
+  toJSON(): object {
+    return { path: this.publication.path, ...this.accepted };
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
@@ -110,7 +114,7 @@ export class Registration<P> implements AsyncDisposable {
     this.isHealthy = isHealthy;
     // If the write is rejected, the next check repeats it.
     this.update({}).catch((error: unknown) => {
-      warnOfRetry(parentPath(this.publication.path), error);
+      warnOfRetry(this.zk, parentPath(this.publication.path), error);
       this.isHealthy = !isHealthy;
     });
   }

@@ -3,18 +3,24 @@ import type { CallOptions } from '../client/engine.ts';
 import type { ReadOptions } from '../client/operations.ts';
 import type { CreatedNode } from '../client/reply.ts';
 import { withOneDeadline } from '../client/within.ts';
-import { awaitTurn, type Contest, type Gate, lineAt, tryTurn } from './contender.ts';
-import { tooLate, withinLimits } from './deadline.ts';
+import { rankOfOwn, ranksOf } from './arrival-order.ts';
+import { awaitTurn, type Contest, type Decide, listingGate, tryTurn } from './contender.ts';
+import { waitWithinLimits } from './deadline.ts';
 import { type EphemeralOptions, removeInBackground } from './ephemeral.ts';
 import { type Grant, HeldNode, runWith } from './grant.ts';
-import { curatorName, inFrontOf } from './line.ts';
+import { curatorName } from './line.ts';
+import { acquiring } from './lock.ts';
 import { NODE_KEYS, numberArgument, recipeOptions } from './options.ts';
 import { contendersOf, type Participant } from './participants.ts';
 import { childPath } from './paths.ts';
+import { lineAt } from './shared-line.ts';
 import { acrossSessions, childrenOf, isSo, UNLIMITED } from './waiting.ts';
 
 const DOOR = { own: curatorName('lock-'), rivals: /lock-(-?\d{10})$/ };
 const LEASES = /lease-(-?\d{10})$/;
+
+/** How many `tryAcquire` calls are trying with a lease znode, by client and directory. */
+const ATTEMPTS = new WeakMap<Client, Map<string, number>>();
 
 /** A number of leases that may change, such as a started SharedCount. */
 export interface LeaseCount {
@@ -54,14 +60,14 @@ export class Semaphore {
     this.leases = {
       directory,
       own: curatorName('lease-'),
-      gate: leaseGate(zk, directory, count),
+      gate: () => listingGate(zk, directory, whenFree(zk, directory, count)),
       ...node,
     };
   }
 
   /** Waits for a lease, with no default timeout. Throws like a lock's `acquire`. */
   acquire(options: CallOptions = {}): Promise<Grant> {
-    return withinLimits(this.zk, options, this.late, async (signal) => {
+    return waitWithinLimits(this.zk, options, acquiring(this.path), async (signal) => {
       const door = await awaitTurn(this.zk, this.door, signal);
       const lease = awaitTurn(this.zk, this.leases, signal);
       return new HeldNode(this.zk, await lease.finally(() => this.leave(door)));
@@ -74,14 +80,14 @@ export class Semaphore {
    */
   tryAcquire(options: CallOptions = {}): Promise<Grant | null> {
     const { zk, leases } = this;
-    return withinLimits(zk, options, this.late, async (signal) => {
+    return waitWithinLimits(zk, options, acquiring(this.path), async (signal) => {
       // A caller that is certain to fail creates no znode, which would count against others.
       const names = await acrossSessions(async () => {
         await zk.sync(leases.directory, { signal, ...UNLIMITED });
         return childrenOf(zk, leases.directory, { signal, ...UNLIMITED });
       });
       if (names.filter((name) => LEASES.test(name)).length >= this.count.value) return null;
-      const turn = await tryTurn(zk, leases, signal);
+      const turn = await tryUnlessCrowded(zk, leases, this.count.value, signal);
       return turn === null ? null : new HeldNode(zk, turn);
     });
   }
@@ -112,9 +118,30 @@ export class Semaphore {
   private leave(door: CreatedNode): void {
     removeInBackground(this.zk, door);
   }
+}
 
-  private readonly late = (): Error =>
-    tooLate(this.zk, 'acquire', this.path, 'it is held by another owner');
+/**
+ * The calls of a burst all find the leases free. Those after the first `count` would queue behind
+ * them and fail, each after listing all the others.
+ */
+async function tryUnlessCrowded(
+  zk: Client,
+  leases: Contest,
+  count: number,
+  signal: AbortSignal,
+): Promise<CreatedNode | null> {
+  const { directory } = leases;
+  const attempts = ATTEMPTS.get(zk) ?? new Map<string, number>();
+  const ahead = attempts.get(directory) ?? 0;
+  if (ahead >= count) return null;
+  ATTEMPTS.set(zk, attempts.set(directory, ahead + 1));
+  try {
+    return await tryTurn(zk, leases, signal);
+  } finally {
+    const left = (attempts.get(directory) ?? 1) - 1;
+    if (left === 0) attempts.delete(directory);
+    else attempts.set(directory, left);
+  }
 }
 
 function leaseCountOf(leases: number | LeaseCount): LeaseCount {
@@ -123,13 +150,18 @@ function leaseCountOf(leases: number | LeaseCount): LeaseCount {
 }
 
 /** Watches all leases and the count, because any lease may be released, or the count raised. */
-function leaseGate(zk: Client, path: string, leases: LeaseCount): Gate {
+function whenFree(zk: Client, path: string, leases: LeaseCount): Decide {
   const listen = (wake: () => void): (() => void) => leases.onChange(wake);
-  const ask = (options: ReadOptions): Promise<string[]> => zk.getChildren(path, options);
-  return (number, names) => {
-    const isFree = (list: readonly string[]): boolean =>
-      inFrontOf(number, list, LEASES).count < leases.value;
-    if (isFree(names)) return null;
+  return async (place, names) => {
+    const own = rankOfOwn(place);
+    const countAhead = async (list: readonly string[]): Promise<number> => {
+      const ranks = await ranksOf(zk, path, list, LEASES);
+      return [...ranks.values()].filter((rank) => rank !== null && rank < own).length;
+    };
+    const isFree = (ahead: number): boolean => ahead < leases.value;
+    if (isFree(await countAhead(names))) return null;
+    const ask = async (options: ReadOptions): Promise<number> =>
+      countAhead(await zk.getChildren(path, options));
     return (signal) => isSo(zk, { path, ask, listen }, isFree, signal);
   };
 }

@@ -1,6 +1,6 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
-import { warnOnce } from '../client/options.ts';
+import { type Given, warnOnce } from '../client/options.ts';
 import { withOneDeadline } from '../client/within.ts';
 import { dubboLayout } from './dubbo-layout.ts';
 import { FollowedMap, type OnNodeError, type View } from './followed-map.ts';
@@ -32,6 +32,9 @@ export interface HealthOptions {
   /** Default: 5,000. */
   readonly everyMs?: number;
 }
+
+type GivenInstance<P> = Given<Omit<InstanceOptions<P>, 'payload'>> &
+  Pick<InstanceOptions<P>, 'payload'>;
 
 const LAYOUTS = { curator: curatorLayout, dubbo: dubboLayout };
 /** The spellings of 0.0.0.0 and ::, which `server.address()` returns after `listen(port)`. */
@@ -74,11 +77,11 @@ export class Service<P = unknown> extends FollowedMap<ServiceInstance<P>> {
    * disabled while that fails.
    */
   async register(
-    instance: InstanceOptions<P>,
+    instance: GivenInstance<P>,
     options: HealthOptions & CallOptions = {},
   ): Promise<Registration<P>> {
     const { check, everyMs = 5_000, ...rest } = recipeOptions('register', options, REGISTER_KEYS);
-    const record = this.recordOf(instance);
+    const record = this.recordOf(instance as InstanceOptions<P>);
     const limits = withOneDeadline(this.zk, rest);
     const isHealthy = check === undefined || (await checkOnce(this.zk, check, everyMs, limits));
     const isEnabled = record.isEnabled && isHealthy;

@@ -2,7 +2,7 @@ import type { Client } from '../client/client.ts';
 import type { Codec } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { ClosedError } from '../client/errors.ts';
-import { Listeners } from '../client/listeners.ts';
+import { isImmediate, Listeners, type ListenOptions, notify } from '../client/listeners.ts';
 import type { ReadOptions } from '../client/operations.ts';
 import { warnOfRetry } from '../client/warnings.ts';
 import { unlessAborted, within, withOneDeadline } from '../client/within.ts';
@@ -31,9 +31,11 @@ export interface SharedValueOptions extends ValueOptions {
 /** An atomic value with a live local copy in `value`: Curator's SharedValue. */
 export class SharedValue<T> extends AtomicValue<T> {
   private readonly listeners = new Listeners<T>();
+  /** These also get the value that the start loads. */
+  private readonly immediateListeners = new Listeners<T>();
   private readonly background = new Background(this.zk, this.path, () => this.follow(), {
     report: (error) => {
-      if (this.onError === undefined) warnOfRetry(this.path, error);
+      if (this.onError === undefined) warnOfRetry(this.zk, this.path, error);
     },
   });
   private latest: (Versioned<Guarded<T>> & { readonly data: Uint8Array | null }) | null = null;
@@ -116,9 +118,21 @@ export class SharedValue<T> extends AtomicValue<T> {
     return this.showing(options, (limits) => super.update(change, limits));
   }
 
-  /** Reports each new value. Short-lived values may be skipped. */
-  onChange(listener: (value: T) => void): () => void {
-    return this.listeners.add(listener);
+  /**
+   * Reports each new value. Short-lived values may be skipped. With `immediate` it first reports
+   * the current value, as soon as that is loaded.
+   */
+  onChange(listener: (value: T) => void, options?: ListenOptions): () => void {
+    if (!isImmediate('onChange', options)) return this.listeners.add(listener);
+    const { latest } = this;
+    const remove = this.immediateListeners.add(listener);
+    if (latest !== null) notify(listener, () => latest.value.read());
+    return remove;
+  }
+
+  toJSON(): object {
+    const { path, state, version } = this;
+    return { path, state, version, value: this.latest?.value.read() };
   }
 
   /** Stops updating `value`. */
@@ -185,6 +199,8 @@ export class SharedValue<T> extends AtomicValue<T> {
       this.failure = null;
       this.isWatching = true;
       background.up();
+      const { latest } = this;
+      if (!isSame && latest !== null) this.immediateListeners.tellEach(() => latest.value.read());
       if (isNews) this.listeners.tellEach(() => this.value);
       this.resume(waiters);
       return false;

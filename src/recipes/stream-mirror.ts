@@ -74,7 +74,8 @@ export class StreamMirror {
     // The client forgets its last zxid when it loses its session.
     if (zk.lastZxid === 0) {
       await acrossSessions(() => zk.sync('/', UNLIMITED)).catch((error: unknown) => {
-        if (!zk.isReadOnly) warnOfRefusal(this.path, error, 'the local copy may lag briefly');
+        if (!zk.isReadOnly)
+          warnOfRefusal(this.zk, this.path, error, 'the local copy may lag briefly');
       });
     }
     this.wantedZxid = Math.max(this.wantedZxid, zk.lastZxid);

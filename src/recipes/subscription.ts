@@ -112,7 +112,7 @@ export class Subscription {
         return;
       }
       const effect = 'the local copy is closed; create a new one';
-      if (error !== null) warnOfFailure('QUOLL_NOT_FOLLOWING', path, error, effect);
+      if (error !== null) warnOfFailure(zk, 'QUOLL_NOT_FOLLOWING', path, error, effect);
       this.end(error);
     };
     const follower = new Follower(zk, path, reach, { ...subscriber, ended });

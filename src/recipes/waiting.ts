@@ -1,4 +1,5 @@
 import type { Client } from '../client/client.ts';
+import type { WatchEvent } from '../client/core/watch-table.ts';
 import {
   ConnectionLossError,
   errorOf,
@@ -108,6 +109,7 @@ export interface Question<T> {
   readonly ask: (options: ReadOptions) => Promise<T>;
   /** Subscribes to another reason to read again, and returns a function that unsubscribes. */
   readonly listen?: (wake: () => void) => () => void;
+  readonly onEvent?: (event: WatchEvent) => void;
 }
 
 /**
@@ -117,7 +119,7 @@ export interface Question<T> {
  */
 export async function isSo<T>(
   zk: Client,
-  { path, ask, listen }: Question<T>,
+  { path, ask, listen, onEvent }: Question<T>,
   isGood: (answer: T) => boolean,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -125,7 +127,10 @@ export async function isSo<T>(
   const changed = new Promise<void>((resolve) => {
     wake = resolve;
   });
-  const watch = (): void => wake();
+  const watch = (event?: WatchEvent): void => {
+    if (event !== undefined) onEvent?.(event);
+    wake();
+  };
   const options = { watch, signal, ...UNLIMITED };
   const stopListening = listen?.(watch);
   const stopStates = zk.onState(({ state }) => {
@@ -145,13 +150,23 @@ export async function isSo<T>(
   }
 }
 
-/** Resolves when the znode changes, is missing, or the session is lost. */
-export async function changeOf(zk: Client, path: string, signal: AbortSignal): Promise<void> {
+/** Waits until the znode changes or the session is lost. Returns true if the znode is gone. */
+export async function isGoneAfterChange(
+  zk: Client,
+  path: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  let isDeleted = false;
+  const onEvent = ({ type }: WatchEvent): void => {
+    isDeleted = type === 'deleted';
+  };
   try {
     const ask = (options: ReadOptions): Promise<unknown> => zk.getData(path, options);
-    await isSo(zk, { path, ask }, () => false, signal);
+    await isSo(zk, { path, ask, onEvent }, () => false, signal);
+    return isDeleted;
   } catch (error) {
-    if (!(error instanceof NoNodeError)) throw error;
+    if (error instanceof NoNodeError) return true;
+    throw error;
   }
 }
 

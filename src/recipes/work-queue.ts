@@ -1,13 +1,15 @@
 import type { Client } from '../client/client.ts';
 import type { Codec } from '../client/data.ts';
 import type { CallOptions } from '../client/engine.ts';
-import { NoNodeError, SessionExpiredError } from '../client/errors.ts';
+import { errorOf, NodeExistsError, NoNodeError, SessionExpiredError } from '../client/errors.ts';
 import type { ReadOptions } from '../client/operations.ts';
 import type { AclEntry, CreatedNode } from '../client/reply.ts';
 import { unlessAborted, withOneDeadline } from '../client/within.ts';
+import { Err } from '../protocol/constants.ts';
+import { ranksOf } from './arrival-order.ts';
 import { codecOf } from './codecs.ts';
-import { awaitTurn, type Contest, lineAt } from './contender.ts';
-import { awaitCleanup, tooLate, withinLimits } from './deadline.ts';
+import { awaitTurn, type Contest } from './contender.ts';
+import { awaitCleanup, waitWithinLimits } from './deadline.ts';
 import { createOnce, discard, makeDirectory, removeInBackground } from './ephemeral.ts';
 import type { OnNodeError } from './followed-map.ts';
 import { HeldNode, type Holding } from './grant.ts';
@@ -15,6 +17,7 @@ import { MUTEX_NAMES } from './mutex.ts';
 import { recipeOptions } from './options.ts';
 import { childPath } from './paths.ts';
 import { LockLostError } from './session-guard.ts';
+import { lineAt } from './shared-line.ts';
 import { childrenOf, insistently, isSo, persistently, UNLIMITED } from './waiting.ts';
 
 export interface QueueOptions {
@@ -28,6 +31,7 @@ export interface QueueOptions {
 }
 
 const ITEM = /^item-(\d{16})-(-?\d{10})$/;
+const ITEM_NUMBER = /^item-\d{16}-(-?\d{10})$/;
 const ITEM_AT = 'item-'.length;
 const TAKEN = /^taken-(\d{16}--?\d{10})-/;
 const KEY_DIGITS = 16;
@@ -64,8 +68,8 @@ export abstract class WorkQueue<T> {
    * `done`, so another consumer gets it if this process crashes.
    */
   take(options: CallOptions = {}): Promise<Job<T>> {
-    const late = (): Error => tooLate(this.zk, 'take', this.path, 'no item was available');
-    return withinLimits(this.zk, options, late, async (signal) => {
+    const wait = { operation: 'take', path: this.path, why: 'no item was available' };
+    return waitWithinLimits(this.zk, options, wait, async (signal) => {
       for (;;) {
         const job = await this.takeOne(signal);
         if (job !== null) return job;
@@ -90,6 +94,7 @@ export abstract class WorkQueue<T> {
         await this.zk.create(childPath(this.items, name), encoded, { ...how, ...limits });
         return;
       } catch (error) {
+        if (error instanceof NodeExistsError) throw outOfNumbers(this.items);
         if (!(error instanceof NoNodeError)) throw error;
       }
       await makeDirectory(this.zk, this.items, { ...this.options, ...limits });
@@ -125,10 +130,14 @@ export abstract class WorkQueue<T> {
       wake = ring;
       return () => stopTimer();
     };
-    const ask = (how: ReadOptions): Promise<string[]> => this.names(how);
-    const choose = (names: readonly string[]): boolean => {
+    const ask = async (how: ReadOptions): Promise<Item | null> => {
+      const names = await this.names(how);
       this.forget(names);
-      const first = firstFree(names, this.unreadable);
+      // At the end of the sequence counter, each rank costs a request.
+      const candidates = withLowestKey(freeItems(names, this.unreadable));
+      return firstOf(await ranksOf(zk, path, candidates, ITEM_NUMBER));
+    };
+    const choose = (first: Item | null): boolean => {
       if (first === null) return false;
       const delayMs = this.delayMs(first.key);
       if (delayMs <= 0) found = first.name;
@@ -217,16 +226,40 @@ function refuse(cause: unknown, path: string): never {
   throw new Error(`queue item ${path} cannot be decoded and is skipped: ${cause}`, { cause });
 }
 
-function firstFree(
-  names: readonly string[],
-  unreadable: ReadonlySet<string>,
-): { readonly name: string; readonly key: number } | null {
+/** At the end of the sequence counter, every item with the same key would get the same name. */
+function outOfNumbers(path: string): Error {
+  const note =
+    'the sequence counter of the queue has reached 2147483647; ' +
+    'let the queue run empty and delete this znode, or use another path';
+  return errorOf({ code: Err.nodeExists, operation: 'put', path, note });
+}
+
+interface Item {
+  readonly name: string;
+  readonly key: number;
+  readonly rank: number;
+}
+
+function freeItems(names: readonly string[], unreadable: ReadonlySet<string>): string[] {
   const taken = new Set(names.map((name) => TAKEN.exec(name)?.[1]));
-  const isFree = (name: string): boolean =>
-    ITEM.test(name) && !taken.has(name.slice(ITEM_AT)) && !unreadable.has(name);
-  const free = names.filter(isFree);
-  const name = free.reduce((first, one) => (one < first ? one : first), free[0] ?? '');
-  return name === '' ? null : { name, key: Number(ITEM.exec(name)?.[1]) };
+  return names.filter(
+    (name) => ITEM.test(name) && !taken.has(name.slice(ITEM_AT)) && !unreadable.has(name),
+  );
+}
+
+function withLowestKey(items: readonly string[]): string[] {
+  const lowest = items.reduce((first, one) => (one < first ? one : first), items[0] ?? '');
+  const prefix = lowest.slice(0, ITEM_AT + KEY_DIGITS);
+  return items.filter((name) => name.startsWith(prefix));
+}
+
+function firstOf(ranks: ReadonlyMap<string, number | null>): Item | null {
+  let first: Item | null = null;
+  for (const [name, rank] of ranks) {
+    if (rank === null || (first !== null && first.rank <= rank)) continue;
+    first = { name, key: Number(ITEM.exec(name)?.[1]), rank };
+  }
+  return first;
 }
 
 /** A claimed item. No other consumer gets it unless it is released or the session is lost. */
@@ -280,6 +313,11 @@ export class Job<T> implements Pick<Holding, 'signal' | 'isHeld' | 'fencingToken
       if (!this.isRemoved) throw new LockLostError(held.path, 'the job was released');
     });
     return awaitCleanup(zk, 'done', item, done, options);
+  }
+
+  toJSON(): object {
+    const { item: path, data, fencingToken, isHeld } = this;
+    return { path, data, fencingToken, isHeld };
   }
 
   /** Makes the item available again. Does nothing after `done`. */

@@ -3,14 +3,15 @@ import type { CallOptions } from '../client/engine.ts';
 import { NodeExistsError, NoNodeError, SessionExpiredError } from '../client/errors.ts';
 import type { CreatedNode } from '../client/reply.ts';
 import { unlessAborted } from '../client/within.ts';
+import { withToken } from './arrival-order.ts';
 import { cleanUp } from './cleanup.ts';
 import type { Contest } from './contender.ts';
 import { tooLate, withinLimits } from './deadline.ts';
 import { removeEphemeral } from './ephemeral.ts';
 import { type Grant, HeldNode } from './grant.ts';
-import { withToken } from './participants.ts';
 import { childPath } from './paths.ts';
 import { LockLostError } from './session-guard.ts';
+import { announceReplacement } from './shared-line.ts';
 import { insistently, UNLIMITED } from './waiting.ts';
 
 export interface WriteGrant extends Grant {
@@ -48,6 +49,7 @@ export class HeldWriteNode extends HeldNode implements WriteGrant {
     const sequence = /-?\d{10}$/.exec(path)?.[0];
     const name = readers.own(withToken(zk.newId(), fencingToken)) + sequence;
     const reader = { path: childPath(readers.directory, name), stat: this.created.stat };
+    announceReplacement(zk, path);
     const swapped = this.releaseBy(() => this.swap(reader.path));
     try {
       await unlessAborted(swapped, signal);
