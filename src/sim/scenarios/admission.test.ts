@@ -47,7 +47,7 @@ it.each([
     machine.start();
     scene.start(lagging, files(THREE));
     await scene.world.run(8_000_000);
-    expect(logged(scene, 'conflicting history')).toBe(false);
+    expect(logged(scene, 'conflicting log')).toBe(false);
     expect(THREE.map((id) => scene.isServing(id))).toEqual([true, true, true]);
   },
 );
@@ -78,7 +78,67 @@ it.each([
   expect(scene.ensemble(back)?.admission?.()?.isRolledBack).toBe(true);
   scene.start(leader, [...files(THREE), ...more]);
   await scene.until(() => THREE.every((id) => scene.isServing(id)));
-  expect(logged(scene, 'conflicting history')).toBe(false);
+  expect(logged(scene, 'conflicting log')).toBe(false);
+});
+
+describe('a leader that thaws after it was deposed', () => {
+  /** The followers take a write while the leader is frozen. Then one of them is rolled back. */
+  async function frozen(leaderKnowsMore: boolean) {
+    // The leader's timers must not end its term before the voters have met.
+    const lines = [...files(THREE), 'quoll.electionTimeoutMs=3000'];
+    const scene = await ensemble(THREE, 1, lines.slice(-1));
+    const leader = scene.leaders.at(-1) ?? 0;
+    const [back = 0, intact = 0] = THREE.filter((id) => id !== leader);
+    const rollBack = scene.snapshot(back);
+    if (leaderKnowsMore) await write(scene, leader);
+    // A leader that had heard this voter lately would start a new ballot with it, and stall.
+    scene.kill(intact);
+    await scene.world.run(3_500_000);
+    scene.machine(leader).pause();
+    scene.network.links.split([`s${leader}`], [`s${back}`, `s${intact}`]);
+    scene.start(intact, lines);
+    await scene.until(() => scene.leaders.at(-1) !== leader);
+    await write(scene, intact);
+    scene.machine(back).powerOff();
+    rollBack();
+    scene.network.links.heal();
+    scene.network.links.split([`s${leader}`], [`s${intact}`]);
+    return { scene, leader, back, intact, lines };
+  }
+
+  async function expectNoLoss(scene: Scene, intact: number): Promise<void> {
+    scene.network.links.heal();
+    await scene.until(() => THREE.every((id) => scene.isServing(id)));
+    await write(scene, intact);
+    await scene.follow(...THREE);
+    expect(logged(scene, 'conflicting log')).toBe(false);
+  }
+
+  it('forms no quorum with a voter that knows of its rollback', async () => {
+    const { scene, leader, back, intact, lines } = await frozen(true);
+    scene.kill(intact);
+    scene.machine(leader).resume();
+    scene.start(back, lines);
+    await scene.until(() => logged(scene, 'was rolled back'));
+    const before = scene.appliedBy(leader);
+    scene.connect(leader);
+    await scene.world.run(8_000_000);
+    expect(scene.appliedBy(leader)).toBe(before);
+    scene.start(intact, lines);
+    await expectNoLoss(scene, intact);
+  });
+
+  it('forms no quorum with a starting voter before a slower peer has answered it', async () => {
+    const { scene, leader, back, intact, lines } = await frozen(false);
+    const { links } = scene.network;
+    links.change([`s${intact}`], [`s${back}`], { latencyUs: 150_000 });
+    scene.start(back, lines);
+    await scene.world.run(10_000);
+    scene.machine(leader).resume();
+    scene.connect(leader);
+    await scene.until(() => logged(scene, 'was rolled back'));
+    await expectNoLoss(scene, intact);
+  });
 });
 
 describe('a voter that fetches from an observer while no other voter is reachable', () => {

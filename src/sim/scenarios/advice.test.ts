@@ -85,7 +85,7 @@ const CASES: Record<Cause, Case[]> = {
         site.run([1, 3], ALL);
       },
       at: 2,
-      advice: '"quoll recover" on a running survivor',
+      advice: 'run "quoll status" for the next step',
       follow: (site) => site.recover(2),
     },
     {
@@ -93,7 +93,7 @@ const CASES: Record<Cause, Case[]> = {
         for (const id of [2, 3]) site.server(id).wipe();
       },
       at: 1,
-      advice: '"quoll recover DIR --into NEW" on a stopped one',
+      advice: 'run "quoll status" for the next step',
       follow: async (site) => {
         site.kill(1);
         await site.succeed(1);
@@ -186,7 +186,7 @@ const CASES: Record<Cause, Case[]> = {
         site.run(ALL, ALL);
       },
       at: 3,
-      advice: '"quoll recover" on a running survivor',
+      advice: 'Run "quoll status"',
       follow: (site) => site.recover(3),
     },
   ],

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { type IndexObject, indexObject } from '../../archive/names.ts';
 import { removeHistory } from '../../archive/remove.ts';
 import { TUNING } from '../../archive/tuning.ts';
 import type { Archiver } from '../../archive/upload/archiver.ts';
@@ -21,6 +22,21 @@ function reasons({ servers, statuses }: Ensemble): string[] {
         .reasons.map(({ code }) => code) ?? [],
   );
 }
+
+test('retention that a mark holds back is reported, until the mark is gone', async () => {
+  const { site, ensemble } = await writing(1, [SHORT]);
+  const { cluster, objects } = (await site.read()).choose();
+  const first = objects.find(({ kind }) => kind === 'log') as IndexObject;
+  // Its writer's clock was a day ahead.
+  const fields = { from: first.to, writer: 'aaaaaaaa', writtenMs: first.writtenMs + 86_400_000 };
+  const { key } = indexObject(cluster, { ...first, ...fields, kind: 'mark' });
+  site.bucket.objects.set(key, new Uint8Array(0));
+  await site.until(() => reasons(ensemble).includes('archive-retention-overdue'), 120);
+  site.bucket.objects.delete(key);
+  await site.until(() => reasons(ensemble).length === 0);
+  await site.wait(10);
+  expect((await ensemble.ranges())[0]?.from).toBeGreaterThan(first.to.slot);
+});
 
 async function restartEach(ensemble: Ensemble) {
   for (const server of ensemble.servers) {
@@ -189,13 +205,15 @@ describe('an archive that', () => {
   });
 });
 
-test('an uploader that has lost its log reports the failure, and warns seldom', async () => {
+test('an uploader that has lost its log reports the failure once, and recovers', async () => {
   const { site, ensemble } = await writing(1);
   const { disk } = ensemble.servers[0] as SimServer;
   for (const path of disk.paths()) if (path.endsWith('.qlog')) void disk.remove(path);
-  await site.wait(6);
+  await site.until(() => reasons(ensemble).includes('archive-failing'), 6);
+  // The server replaces the log, and the archive continues from a snapshot.
+  await site.until(() => reasons(ensemble).length === 0);
   expect(site.said.filter((line) => line.includes('transaction log is corrupt'))).toHaveLength(1);
-  expect(reasons(ensemble)).toContain('archive-failing');
+  await drain(site, ensemble);
 });
 
 describe('standby servers', () => {

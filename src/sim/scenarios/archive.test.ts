@@ -281,6 +281,21 @@ describe('a failing store', () => {
 });
 
 describe('retention', () => {
+  test('expires and merges objects while the uploader keeps changing', async () => {
+    const { site, ensemble } = await writing(3, [SHORT]);
+    for (let round = 0; round < 16; round++) {
+      await site.until(() => ensemble.uploaders.length > 0);
+      await site.wait(2);
+      ensemble.uploaders[0]?.kill();
+      await site.wait(3);
+      await ensemble.start();
+    }
+    const [range, ...others] = await ensemble.ranges();
+    expect(others).toEqual([]);
+    expect(range?.from).toBeGreaterThan(ensemble.slotBefore(60));
+    expect(range?.from).toBeLessThanOrEqual(ensemble.slotBefore(20));
+  });
+
   test('keeps the window, removes what is older, and merges small objects', async () => {
     const { site, ensemble } = await writing(1, [SHORT, 'quoll.archive.intervalMs=200']);
     await site.wait(100);

@@ -124,6 +124,9 @@ it('voters 0, 255 and 2^31-1 each lead, and are replaced after losing their data
     scene.wipe(leader);
     scene.start(leader, file(...ids));
     await scene.follow(...ids);
+    await scene.electedMeanwhile();
+    // After a failover the highest id leads. Only a start of all voters gives each the same chance.
+    for (const id of ids) scene.start(id, file(...ids));
   }
   expect(new Set(scene.leaders)).toEqual(new Set(ids));
 });

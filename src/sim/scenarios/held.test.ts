@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { Writer } from '../../base/writer.ts';
 import type { Client } from '../../client/client.ts';
 import { Call } from '../../client/core/call.ts';
-import { Op } from '../../protocol/constants.ts';
-import { encodePolicy, type TenantEntry } from '../../protocol/policy.ts';
+import { Err, Op } from '../../protocol/constants.ts';
+import { encodePolicy, type PolicyDocument, type TenantEntry } from '../../protocol/policy.ts';
 import { SUPER_AUTH } from '../config.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 
@@ -21,8 +21,8 @@ async function start(seed: number, limits: Omit<TenantEntry, 'name'>) {
   await ensemble.until(
     Promise.all(flooders.map((zk, i) => zk.create(`/${FLOODERS[i]}`, '', { ephemeral: true }))),
   );
-  const apply = (next: typeof limits) =>
-    ensemble.until(setPolicy(operator, { name: 'flood', members, ...next }));
+  const apply = (next: typeof limits, paths: PolicyDocument['paths'] = {}, then?: () => unknown) =>
+    ensemble.until(setPolicy(operator, { name: 'flood', members, ...next }, paths).then(then));
   await apply(limits);
   await ensemble.pass(200);
   const alive = async (): Promise<string[]> => {
@@ -30,12 +30,16 @@ async function start(seed: number, limits: Omit<TenantEntry, 'name'>) {
     const names = await ensemble.until(operator.getChildren('/'));
     return FLOODERS.filter((name) => names.includes(name));
   };
-  return { ensemble, flooders, apply, alive };
+  return { ensemble, flooders, apply, alive, operator };
 }
 
-function setPolicy(zk: Client, tenant: TenantEntry): Promise<unknown> {
+function setPolicy(
+  zk: Client,
+  tenant: TenantEntry,
+  paths: PolicyDocument['paths'],
+): Promise<unknown> {
   const body = new Writer();
-  body.buffer(encodePolicy({ tenants: [tenant], paths: {} }));
+  body.buffer(encodePolicy({ tenants: [tenant], paths }));
   body.i64(-1);
   const call = new Call(Op.setPolicy, '', () => undefined);
   call.body = body.written();
@@ -78,5 +82,47 @@ it.each([1, 2, 3])(
     expect(await alive()).toEqual(FLOODERS.slice(1));
     await ensemble.pass(TIMEOUT_MS);
     expect(await alive()).toEqual(FLOODERS.slice(2));
+  },
+);
+
+const BRAKED = { '/q': { znodes: 1_000, slowFrom: 0.8 } };
+
+it.each([1, 2])(
+  'runaway writers on all servers share one allowance, and others still lock (seed %d)',
+  async (seed) => {
+    const { ensemble, flooders, apply, alive, operator } = await start(seed, {});
+    await ensemble.until(operator.create('/q'));
+    await apply({}, BRAKED);
+    const [locker, ...runaways] = flooders as [Client, ...Client[]];
+    for (const zk of runaways) {
+      for (let i = 0; i < 300; i++) zk.create('/q/item-', '', { sequential: true }).catch(() => {});
+    }
+    await ensemble.pass(3 * TIMEOUT_MS);
+    const { length } = await ensemble.until(operator.getChildren('/q'));
+    expect(length).toBeGreaterThanOrEqual(799);
+    expect(length).toBeLessThan(825);
+    for (let i = 0; i < 10; i++) {
+      await ensemble.until(locker.create('/q/lock', '', { ephemeral: true }));
+      await ensemble.until(locker.delete('/q/lock'));
+    }
+    const now = await ensemble.until(operator.getChildren('/q'));
+    expect(now.length - length).toBeLessThan(2);
+    expect(await alive()).toEqual(FLOODERS);
+  },
+);
+
+it.each([1, 2, 3])(
+  'a large write is not refused by a server that has yet to apply its grant (seed %d)',
+  async (seed) => {
+    const { ensemble, flooders, apply, operator } = await start(seed, {});
+    await ensemble.until(operator.create('/big'));
+    const write = () => flooders.map((zk) => zk.setData('/big', new Uint8Array(5_000)));
+    for (let i = 0; i < 5; i++) {
+      await apply({}, { '/big': { access: { flood: 'r' } } });
+      const refused = await ensemble.until(Promise.allSettled(write()));
+      expect(refused).toMatchObject(FLOODERS.map(() => ({ reason: { code: Err.noAuth } })));
+      // The writes leave in the instant in which the operator has its reply.
+      await apply({}, { '/big': { access: { flood: 'rw' } } }, () => Promise.all(write()));
+    }
   },
 );

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import {
   ALL,
   expectRefusal,
@@ -194,7 +195,7 @@ export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
     },
   },
   3: {
-    'of two siblings, the one with a quorum of the listed servers continues': async (site) => {
+    'of two siblings, the one with several voters continues': async (site) => {
       await site.recoverTwice();
       site.network.links.heal();
       await site.wait(10);
@@ -204,14 +205,29 @@ export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
       await site.ask(1, { command: 'resolve', keep: 'this' });
       await site.expectTree('data first', ...ALL);
     },
-    'two siblings without such a quorum both wait for the choice': async (site) => {
+    'the operator can keep either of two siblings that have one voter each': async (site) => {
       await site.recoverTwice();
       site.kill(2);
+      await site.wait(5);
       site.network.links.heal();
       await site.wait(10);
-      expectSame(site.serving(), [], 'serving');
+      expectSame(site.serving().length, 1, 'the number of serving servers');
       await site.ask(3, { command: 'resolve', keep: 'this' });
       await site.expectTree('data third', 1, 3);
+    },
+    'of two equal siblings, exactly one serves': async (site) => {
+      site.kill(...ALL);
+      for (const id of [1, 3]) await site.succeed(id);
+      site.server(2).wipe();
+      site.network.links.split(['s1', 's2'], ['s3', 's4']);
+      site.run([1, 2], [1, 2]);
+      site.run([3, 4], [3, 4]);
+      for (const id of [1, 3]) await site.untilVoters(id, 2);
+      site.run([1], ALL);
+      site.network.links.heal();
+      await site.wait(10);
+      const serving = site.serving().join();
+      assert(serving === '1,2' || serving === '3,4', `serving: ${serving}`);
     },
     'a sibling that has grown by reconfig outranks a single stray one': async (site) => {
       site.copy(1, 4);
@@ -243,13 +259,10 @@ export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
       site.runByAddress(1, [1]);
       await site.wait(10);
       expectSame(site.serving(), [2, 3], 'serving');
-      site.kill(2, 3);
-      await site.ask(1, { command: 'resolve', keep: 'new' });
-      await site.create(1, '/new');
-      site.run([2, 3], ALL);
-      await site.wait(10);
-      expectSame(await site.names(1), ['data new'], 'the tree of the successor');
-      expectSame(site.setAside(2, 3), ['replaced', 'replaced'], 'set aside');
+      await expectRefusal(site.ask(1, { command: 'resolve', keep: 'new' }), 'one of its servers');
+      await site.ask(2, { command: 'resolve', keep: 'new' });
+      await site.expectTree('data', 1);
+      await site.until(() => site.setAside(2, 3).join() === 'replaced,replaced');
     },
     'nor is a successor with several such lines, for which the old quorum waits': async (site) => {
       site.kill(1);
@@ -279,7 +292,8 @@ export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
       site.network.links.heal();
       await site.wait(10);
       expectSame(site.serving(), [2, 3], 'serving');
-      await site.ask(1, { command: 'resolve', keep: 'new' });
+      await site.ask(2, { command: 'resolve', keep: 'new' });
+      await site.expectTree('data', 1, 4, 5);
       await site.until(() => site.setAside(2, 3).join() === 'replaced,replaced');
     },
     'old servers join such a successor if it lists them': async (site) => {
@@ -287,6 +301,7 @@ export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
       await site.succeed(1);
       site.runByAddress(1, [1]);
       await site.create(1, '/new');
+      await site.wait(2);
       site.runByAddress(1, ALL);
       site.run([2, 3], ALL);
       await site.expectTree('data new', ...ALL);

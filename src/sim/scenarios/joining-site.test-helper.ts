@@ -73,10 +73,13 @@ export class Site extends Generations {
     await this.wait(2);
   }
 
-  /** From now on, the name of machine `name` leads to `machine`. */
-  misdirect(name: number, machine: number): void {
+  /** The name of machine `name` leads to `machine`, until the result is called. */
+  misdirect(name: number, machine: number): () => void {
     const find = this.network.find.bind(this.network);
     this.network.find = (host) => find(host === `s${name}` ? `s${machine}` : host);
+    return () => {
+      this.network.find = find;
+    };
   }
 
   copy(from: number, to: number): void {
@@ -138,5 +141,6 @@ export class Site extends Generations {
     await this.recover(1);
     await this.create(1, '/first');
     await this.create(3, '/third');
+    await this.wait(3);
   }
 }

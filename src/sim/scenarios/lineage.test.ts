@@ -1,7 +1,6 @@
-import { describe, expect, it } from 'vitest';
-import { Purpose } from '../../cluster/transport/hello.ts';
-import { PeerListener } from '../../cluster/transport/listener.ts';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { restore } from '../../datadir/restore.ts';
+import { ReplicaInstance } from '../../runtime/instance/replica-instance.ts';
 import { serverLine, simulatedConfig } from '../config.ts';
 import type { SimServer } from '../server.ts';
 import { Generations } from './lineage.test-helper.ts';
@@ -67,24 +66,73 @@ describe('old volumes that return after a rescue', { timeout: 120_000 }, () => {
     expect(await all.names(...ALL)).toEqual(times(3, 'data rescued'));
   });
 
-  it('keep later writes, and the successor refuses clients also after they have gone', async () => {
+  it('KEEPS_LATER_WRITES: keep later writes, and the successor refuses clients until it restarts', async () => {
     const all = await contested();
     await all.wait(10);
     expect(all.serving()).toEqual([2, 3]);
     expect(all.setAside(...ALL)).toEqual(times(3, ''));
     all.kill(2, 3);
-    all.run([1], [1]);
-    await all.wait(10);
+    await all.wait(20);
     expect(all.serving()).toEqual([]);
-    await all.ask(1, { command: 'resolve', keep: 'new' });
+    all.run([1], [1]);
     expect(await all.names(1)).toEqual(['data rescued']);
-    // The choice covers what they held when it was made.
-    await all.wait(5);
-    all.run([1]);
-    await all.wait(1);
+  });
+
+  it('are not bound by a choice that was made while they were stopped', async () => {
+    const all = await contested();
+    all.kill(2, 3);
+    await all.wait(3);
+    await all.ask(1, { command: 'resolve', keep: 'new' });
+    await all.until(() => all.sides(1)[0] === undefined);
     all.run([2, 3]);
-    await all.until(() => all.setAside(2, 3).join() === 'replaced,replaced');
+    await all.until(() => all.sides(...ALL).join() === 'new,old,old');
+    await all.wait(10);
+    expect([all.serving(), all.setAside(2, 3)]).toEqual([[], ['', '']]);
+    await all.ask(1, { command: 'resolve', keep: 'new' });
     expect(await all.names(...ALL)).toEqual(times(3, 'data rescued'));
+  });
+
+  it('keep their data if one has restarted since the operator saw them', async () => {
+    const all = await contested();
+    const { fingerprint: confirmed } = await all.ask(1, { command: 'status' });
+    all.run([3]);
+    await all.wait(5);
+    const resolved = all.ask(1, { command: 'resolve', keep: 'new', confirmed });
+    await expect(resolved).rejects.toThrow('have changed');
+    expect(all.setAside(...ALL)).toEqual(times(3, ''));
+  });
+
+  it('elect a leader again after a restart beside the successor that they have stopped', async () => {
+    const all = await contested();
+    all.run([2, 3]);
+    expect(await all.names(2, 3)).toEqual(times(2, 'data late'));
+    expect(all.serving()).toEqual([2, 3]);
+  });
+
+  it('COMPARES_AGAIN: keep a write that they acknowledge after comparing their log', async () => {
+    const all = await shrunk();
+    all.run([2, 3]);
+    const client = all.client(2);
+    await all.settle(client.sync('/'));
+    // Both have found no later write, and stop only after the next one.
+    const { startOver } = ReplicaInstance.prototype;
+    const stops: (() => void)[] = [];
+    const spy = vi.spyOn(ReplicaInstance.prototype, 'startOver');
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementation(async function (this: ReplicaInstance, request) {
+      await new Promise<void>((stop) => stops.push(stop));
+      return startOver.call(this, request);
+    });
+    all.run([1]);
+    await all.until(() => stops.length === 2);
+    await all.settle(client.create('/late'));
+    await all.wait(0.1);
+    spy.mockRestore();
+    for (const stop of stops) stop();
+    await all.settle(Promise.resolve());
+    await all.wait(10);
+    expect(all.count('restarting the server in place')).toBe(2);
+    expect(all.setAside(2, 3)).toEqual(['', '']);
   });
 
   it.each([
@@ -120,7 +168,7 @@ describe('old volumes that return after a rescue', { timeout: 120_000 }, () => {
     );
     // Only server 1 is in contact with the old ensemble.
     await expect(all.ask(4, { command: 'resolve', keep: 'old' })).rejects.toThrow(
-      'no reachable quorum',
+      'run the command on server 1',
     );
     await all.ask(1, { command: 'resolve', keep: 'old' });
     await all.until(() => all.setAside(1, 4, 5).join() === times(3, 'abandoned').join());
@@ -146,6 +194,10 @@ describe('old volumes that return after a rescue', { timeout: 120_000 }, () => {
     all.kill(...ALL);
     all.server(3).disk = old.copy();
     all.run([2, 3]);
+    await all.until(() => all.sides(3)[0] === 'old');
+    // A successor without a quorum could not admit it.
+    expect(all.setAside(3)).toEqual(['']);
+    all.run([1]);
     await all.until(() => all.setAside(3)[0] === 'replaced');
   });
 
@@ -165,29 +217,19 @@ describe('old volumes that return after a rescue', { timeout: 120_000 }, () => {
     all.run(ALL);
     expect(await all.names(...ALL)).toEqual(times(3, 'data restored'));
   });
-
-  it('stop the successor if their version does not know about lineage', async () => {
-    const all = await shrunk();
-    all.run([1], [1]);
-    await all.until(() => all.serving().length === 1);
-    // The successor then hears only their consensus connections, as from an earlier version.
-    const { serve } = PeerListener.prototype;
-    const purposes: number[] = [Purpose.lineage, Purpose.contest];
-    PeerListener.prototype.serve = function (purpose, acceptance) {
-      if (!purposes.includes(purpose)) serve.call(this, purpose, acceptance);
-    };
-    try {
-      all.run([1], [1]);
-      all.run([2, 3]);
-      await all.until(() => all.sides(1)[0] === 'new');
-    } finally {
-      PeerListener.prototype.serve = serve;
-    }
-    expect(all.serving()).toEqual([2, 3]);
-  });
 });
 
 describe('a mistaken rescue', { timeout: 120_000 }, () => {
+  it('of one voter stops nobody when all start together', async () => {
+    const all = await Generations.serving();
+    all.kill(...ALL);
+    await all.succeed(1);
+    all.run(ALL);
+    await all.create(2, '/after');
+    await all.until(() => all.sides(...ALL).join() === 'new,old,old');
+    expect([all.serving(), all.setAside(...ALL)]).toEqual([[2, 3], times(3, '')]);
+  });
+
   it.each([[[1]], [ALL]])('with the lines of %j leaves the ensemble serving', async (listed) => {
     const all = await Generations.serving();
     all.kill(1);
@@ -275,7 +317,7 @@ describe('a mistaken rescue', { timeout: 120_000 }, () => {
     if (how === 'restarted') all.run([2, 3], ALL);
     await all.until(() => all.sides(...ALL).join() === 'new,old,old');
     await all.wait(10);
-    expect(all.serving()).toEqual(how === 'serving' ? [2, 3] : []);
+    expect(all.serving()).toEqual([2, 3]);
     await all.ask(2, { command: 'resolve', keep: 'old' });
     await all.until(() => all.setAside(1)[0] === 'abandoned');
     expect(await all.names(2, 3)).toEqual(times(2, 'data production'));

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { RECONNECT_MS_MAX } from '../../cluster/observers/level-limit.ts';
+import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import { Err } from '../../protocol/constants.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { Scene } from './scene.test-helper.ts';
@@ -72,7 +72,7 @@ describe('a voter with an empty data directory', () => {
     scene.wipe(3);
     const elections = scene.leaders.length;
     scene.start(3, files(THREE));
-    await scene.until(() => count(scene, 'quoll recover') > 0);
+    await scene.until(() => count(scene, 'for the next step') > 0);
     expect(scene.leaders).toHaveLength(elections);
     scene.start(2, files(THREE));
     await scene.follow(...THREE);
@@ -266,7 +266,7 @@ it('quoll.maxFeatureLevel below the level of the ensemble warns, and stops no se
 
 it('a new ensemble raises the feature level without waiting for observers', async () => {
   const scene = await ensemble(THREE);
-  await scene.world.run(RECONNECT_MS_MAX * 500);
+  await scene.world.run(DEFAULT_TIMEOUTS.observerReconnectMs * 500);
   expect(THREE.map((id) => scene.featureLevel(id))).toEqual(THREE.map(() => LEVEL_SUPPORTED));
 });
 

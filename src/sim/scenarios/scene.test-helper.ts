@@ -90,6 +90,18 @@ export class Scene {
     return this.statuses.get(id)?.serving() === true;
   }
 
+  appliedBy(id: number): number | undefined {
+    return this.reached.get(id);
+  }
+
+  /** Has a client open a session, which is a write, and does not wait for the result. */
+  connect(id: number): void {
+    const servers = [{ host: `s${id}`, port: CLIENT_PORT }];
+    const process = new SimProcess(this.world, 'client');
+    const client = plainClient(process, this.network, { servers, timeoutMs: 4_000, auth: null });
+    void client.call(Op.sync, { path: '/' });
+  }
+
   wipe(id: number): void {
     this.servers.get(id)?.wipe();
     this.reached.delete(id);

@@ -1,0 +1,154 @@
+import { expect, it } from 'vitest';
+import { Err } from '../../protocol/constants.ts';
+import { stall } from '../disk-timing.ts';
+import type { SimServer } from '../server.ts';
+import { DiskBench, reasonsOf } from './disks.test-helper.ts';
+
+const VALUE = 'x'.repeat(1_000);
+const HISTORY = '/data/quoll/change-history';
+
+function fill(...servers: SimServer[]) {
+  for (const { disk } of servers) disk.capacityBytes = disk.usedBytes();
+}
+
+function free(...servers: SimServer[]) {
+  for (const { disk } of servers) disk.capacityBytes = Number.POSITIVE_INFINITY;
+}
+
+/** Creates znodes until one is refused, or `count` of them. Returns the last error code. */
+async function grow(bench: DiskBench, server: SimServer, count = 400) {
+  const client = bench.connect(server);
+  for (let i = 0; i < count; i++) {
+    const err = await bench.answer(client.create(`/${client.freshValue()}`, VALUE));
+    if (err !== Err.ok) return err;
+    await bench.wait(0.05);
+  }
+  return Err.ok;
+}
+
+const electionsOf = ({ leader }: DiskBench) => leader.status?.ensemble?.ballotRound();
+
+it('when all disks are full, one leader stays, and reads and sessions go on', async () => {
+  const bench = await DiskBench.formed(3);
+  const { servers } = bench.cluster;
+  fill(...servers);
+  expect(await grow(bench, bench.leader)).toBe(Err.systemError);
+  await bench.wait(5);
+  const elections = electionsOf(bench);
+  await bench.wait(60);
+  expect(electionsOf(bench)).toBe(elections);
+  for (const server of servers) {
+    expect(await bench.answer(bench.connect(server).exists('/'))).toBe(Err.ok);
+    expect(reasonsOf(server)).toContain('disk-full');
+  }
+  free(...servers);
+  await bench.until(() => servers.every((server) => reasonsOf(server).length === 0), 60);
+  expect(await grow(bench, bench.leader, 3)).toBe(Err.ok);
+});
+
+it('when all reserves are used up, the leader stays and connected clients read', async () => {
+  const bench = await DiskBench.formed(3);
+  const { servers } = bench.cluster;
+  const readers = servers.map((server) => bench.connect(server));
+  let failed = 0;
+  for (const reader of readers) {
+    const read = async () => {
+      if ((await reader.exists('/')).outcome !== 'answered') failed++;
+      bench.world.schedule(1_000_000, () => void read());
+    };
+    void read();
+  }
+  await bench.wait(1);
+  const elections = electionsOf(bench);
+  // As on a copy-on-write file system, where an append needs space too.
+  for (const { disk } of servers) disk.fault = (kind) => (kind === 'write' ? 'ENOSPC' : null);
+  expect(await bench.answer(bench.connect(bench.leader).exists('/'))).toBeNull();
+  await bench.wait(40);
+  expect(servers.map(({ status }) => status?.service().acceptsSessions)).not.toContain(true);
+  expect([electionsOf(bench), failed]).toEqual([elections, 0]);
+  for (const { disk } of servers) disk.fault = () => null;
+  await bench.until(() => servers.every((server) => reasonsOf(server).length === 0), 60);
+});
+
+it('a full leader hands over to the follower that has space, and to no other', async () => {
+  const bench = await DiskBench.formed(3);
+  const [roomy, full] = bench.followers as [SimServer, SimServer];
+  fill(bench.leader, full);
+  await grow(bench, roomy);
+  await bench.wait(10);
+  expect(bench.leader).toBe(roomy);
+});
+
+it('when most disks are full, the server with space refuses writes and keeps serving', async () => {
+  const bench = await DiskBench.formed(3);
+  const { leader, followers } = bench;
+  fill(...followers);
+  expect(await grow(bench, leader)).toBe(Err.systemError);
+  expect(reasonsOf(leader)).toEqual(['quorum-disks-full']);
+  for (const server of bench.cluster.servers)
+    expect(await bench.answer(bench.connect(server).exists('/'))).toBe(Err.ok);
+  free(followers[0] as SimServer);
+  await bench.wait(3);
+  expect(await grow(bench, leader, 3)).toBe(Err.ok);
+});
+
+it('one full follower stops no write', async () => {
+  const bench = await DiskBench.formed(3);
+  fill(bench.followers[0] as SimServer);
+  expect(await grow(bench, bench.leader, 250)).toBe(Err.ok);
+});
+
+it('a failed snapshot is repeated once there is space, without any write', async () => {
+  const bench = await DiskBench.formed(1);
+  const server = bench.leader;
+  await grow(bench, server, 40);
+  fill(server);
+  server.status?.clients?.controls.requestSnapshot();
+  await bench.wait(70);
+  expect(reasonsOf(server)).toContain('snapshot-failed');
+  free(server);
+  await bench.until(() => reasonsOf(server).length === 0, 15);
+});
+
+it('the saved change history takes an eighth of a small volume, until a snapshot', async () => {
+  const bench = await DiskBench.formed(1);
+  const server = bench.leader;
+  const client = bench.connect(server);
+  const path = `/${'p'.repeat(1_000)}`;
+  await bench.answer(client.create(path));
+  for (let i = 0; i < 600; i++) await bench.answer(client.set(path, ''));
+  server.disk.capacityBytes = server.disk.usedBytes() + 2_400_000;
+  server.shutDown();
+  await bench.until(() => !server.isServing);
+  const savedBytes = server.disk.contentOf(HISTORY).length;
+  expect(savedBytes).toBeGreaterThan(150_000);
+  expect(savedBytes).toBeLessThan(310_000);
+  await bench.until(() => server.isServing);
+  expect(server.status?.clients?.context.subscriptions?.history.usedBytes).toBeGreaterThan(150_000);
+  await grow(bench, server, 1);
+  server.status?.clients?.controls.requestSnapshot();
+  await bench.until(() => !server.disk.paths().includes(HISTORY));
+});
+
+it.each([1, 3])('%i servers with stalled disks are not ready, until they respond', async (size) => {
+  const bench = await DiskBench.formed(size);
+  const { servers } = bench.cluster;
+  const readiness = () => servers.map(({ status }) => status?.service().acceptsSessions);
+  const resumes = servers.map(({ speed }) => stall(speed));
+  expect(await bench.answer(bench.connect(bench.leader).exists('/'), 7)).toBeNull();
+  expect(readiness()).not.toContain(true);
+  for (const resume of resumes) resume();
+  await bench.until(() => !readiness().includes(false), 5);
+});
+
+it('a slow disk is named with its latency, until it is fast again', async () => {
+  const bench = await DiskBench.formed(1);
+  const server = bench.leader;
+  server.speed.slowness = 9_500;
+  await grow(bench, server, 3);
+  const slow = server.status?.service().reasons.find(({ code }) => code === 'slow-disk');
+  expect(slow?.detail).toMatch(/^\d{3,4} ms for a write$/);
+  server.speed.slowness = 1;
+  await grow(bench, server, 3);
+  expect(reasonsOf(server)).toEqual([]);
+});

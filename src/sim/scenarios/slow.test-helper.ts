@@ -1,0 +1,183 @@
+import type { ServerStatus } from '../../admin/status.ts';
+import { assert } from '../../base/assert.ts';
+import type { Prng } from '../../base/prng.ts';
+import type { Client } from '../../client/client.ts';
+import { ConnectionLossError } from '../../client/errors.ts';
+import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
+import type { SimServer } from '../server.ts';
+
+const CONDITIONS = ['bandwidth', 'latency', 'loss', 'cpu', 'disk'] as const;
+type Condition = (typeof CONDITIONS)[number];
+/** Each condition alone, then each pair. Consecutive seeds go through them in order. */
+export const MIXES: readonly (readonly Condition[])[] = [
+  ...CONDITIONS.map((one) => [one]),
+  ...CONDITIONS.flatMap((one, i) => CONDITIONS.slice(i + 1).map((other) => [one, other])),
+];
+
+const TICK_MS = 2_000;
+/** The leader may change while the timeouts adapt. */
+const SETTLING_MS = 40_000;
+const SETTLED_MS = 40_000;
+const BACK_TO_NORMAL_MS = 60_000;
+
+/** Voters with ZooKeeper's usual tick, whose links, CPUs and disks can be made slow. */
+export class SlowEnsemble extends SimulatedEnsemble {
+  elections = 0;
+  lostSessions = 0;
+  private isStarved = false;
+
+  constructor(seed: number, lines: readonly string[] = [], joined = 0, servers = 3) {
+    const said = {
+      ...{ servers, faults: [], deploys: false, accidents: false, archive: false },
+      ...{ retainBytes: 16_777_216, chunkBytes: 1_048_576, gossip: joined > 0, joined },
+      lines: [`tickTime=${TICK_MS}`, 'maxSessionTimeout=600000', ...lines],
+    };
+    super(seed, said);
+    const count = (): void => {
+      this.elections++;
+      this.cluster.whenSomebodyLeads(count);
+    };
+    this.cluster.whenSomebodyLeads(count);
+  }
+
+  get names(): string[] {
+    return this.cluster.everyone.map(({ name }) => name);
+  }
+
+  get nowMs(): number {
+    return this.world.nowUs / 1_000;
+  }
+
+  private get statuses(): ServerStatus[] {
+    return this.cluster.everyone.map(({ name, status }) => {
+      assert(status !== null, `${name} has no status`);
+      return status;
+    });
+  }
+
+  /** The codes of what the servers report. */
+  get reasons(): string[] {
+    return this.statuses.flatMap((status) => status.service().reasons.map(({ code }) => code));
+  }
+
+  get isBackedOff(): boolean {
+    return this.statuses.some((status) => status.isBackedOff?.());
+  }
+
+  /** A client that knows only this server. */
+  clientAt({ name }: SimServer, sessionTimeoutMs: number): Client {
+    const options = { sessionTimeoutMs, requestTimeoutMs: 2 * sessionTimeoutMs };
+    const client = this.client(`client ${this.processes.length}`, options, 1, [name]);
+    client.onState(({ state }) => {
+      if (state === 'lost') this.lostSessions++;
+    });
+    return client;
+  }
+
+  /** Limits what each of `senders` can send to all other servers together. */
+  narrow(mbit: number, senders: readonly string[] = this.names): void {
+    for (const name of senders) {
+      const uplink = { bytesPerMs: 125 * mbit, busyUntilUs: 0 };
+      this.network.links.change([name], this.names, { uplink });
+    }
+  }
+
+  /** As under a small CPU quota: every event is slow, and garbage collections stop the process. */
+  starve(prng: Prng): void {
+    this.isStarved = true;
+    const stop = (server: SimServer): void => {
+      if (server.process !== null) server.process.eventCostUs = this.isStarved ? 1_000 : 0;
+      if (!this.isStarved) return;
+      server.pause();
+      this.world.schedule(Math.min(prng.exponential(400_000), 1_500_000), () => {
+        server.resume();
+        this.world.schedule(prng.exponential(700_000), () => stop(server));
+      });
+    };
+    for (const server of this.cluster.everyone) stop(server);
+  }
+
+  heal(): void {
+    this.isStarved = false;
+    this.network.links.heal();
+    for (const { speed } of this.cluster.everyone) speed.slowness = 1;
+  }
+
+  assertSafe(): void {
+    const [failure] = this.cluster.failures;
+    assert(failure === undefined, `${failure?.server.name} ended: ${failure?.error}`);
+  }
+}
+
+function impose(ensemble: SlowEnsemble, mix: readonly Condition[], mbit: number): void {
+  const { names, network, cluster, world } = ensemble;
+  const prng = world.prng.fork();
+  if (mix.includes('loss') || mix.includes('bandwidth')) ensemble.narrow(mbit);
+  if (mix.includes('loss')) network.links.change(names, names, { loss: 0.05 });
+  if (mix.includes('latency'))
+    network.links.change(names, names, { latencyUs: prng.pick([150_000, 300_000, 300_000]) });
+  if (mix.includes('cpu')) ensemble.starve(prng);
+  if (mix.includes('disk'))
+    for (const { speed } of cluster.everyone) speed.slowness = prng.between(300, 2_000);
+}
+
+/**
+ * Slow but working: under lasting conditions every write and sync completes, the leader settles and
+ * no session is lost. A minute after they end, the timeouts are normal. Throws if not.
+ */
+export async function runSlow(seed: number): Promise<void> {
+  const mix = MIXES[(seed - 1) % MIXES.length] as readonly Condition[];
+  const round = Math.floor((seed - 1) / MIXES.length);
+  const mbit = mix.includes('bandwidth') ? 1 + ((3 + 7 * round) % 10) : 1_000;
+  const valueBytes = mix.includes('bandwidth') ? 1_000_000 : 2_000;
+  const joined = Number(seed % 4 === 0);
+  // Each server has one value in flight, which the leader sends to all the others.
+  // A dynamic observer may get it twice, by gossip and from its voter.
+  const backlogMs = ((3 + joined) * (2 + 2 * joined) * valueBytes) / (125 * mbit);
+  const syncLimit = Math.max(5, Math.ceil(backlogMs / TICK_MS) + 1);
+  const sessionTimeoutMs = Math.max(30_000, 4 * syncLimit * TICK_MS);
+  const ensemble = new SlowEnsemble(seed, [`syncLimit=${syncLimit}`], joined);
+  const what = `slow but working: ${mix.join(' and ')}`;
+  // In every other round, the ensemble has to form under the conditions.
+  if (round % 2 === 0) await ensemble.pass(3_000);
+  else await ensemble.pass(1);
+  impose(ensemble, mix, mbit);
+  const { everyone } = ensemble.cluster;
+  const connect = (): Client[] => everyone.map((one) => ensemble.clientAt(one, sessionTimeoutMs));
+  const [writers, bystanders] = [connect(), connect()];
+  // A server whose leader is silent for over 2 s must disconnect its clients, which then try again.
+  const mayFallSilent = mix.includes('loss') || mix.includes('cpu');
+  const call = (
+    request: () => Promise<unknown>,
+    retries = mayFallSilent ? 2 : 0,
+  ): Promise<unknown> =>
+    request().catch((error) => {
+      if (!(error instanceof ConnectionLossError) || retries === 0) throw error;
+      return call(request, retries - 1);
+    });
+  const work = async (client: Client, untilMs: number): Promise<void> => {
+    while (ensemble.nowMs < untilMs) {
+      await call(() => client.setData('/', new Uint8Array(valueBytes)));
+      await call(() => client.sync('/'));
+      await new Promise<void>((resolve) => ensemble.world.schedule(2_000_000, resolve));
+    }
+  };
+  const complete = (calls: readonly Promise<unknown>[]): Promise<unknown> =>
+    ensemble.until(Promise.all(calls), 10 * sessionTimeoutMs).catch((cause) => {
+      throw new Error(`${what}: ${cause.message}`, { cause });
+    });
+  const workFor = (ms: number): Promise<unknown> =>
+    complete(writers.map((client) => work(client, ensemble.nowMs + ms)));
+  await complete(bystanders.map((client) => call(() => client.sync('/'))));
+  await workFor(SETTLING_MS);
+  const { elections } = ensemble;
+  await workFor(SETTLED_MS);
+  const changes = ensemble.elections - elections;
+  assert(changes === 0, `${what}: the leader changed ${changes} more times`);
+  assert(ensemble.lostSessions === 0, `${what}: ${ensemble.lostSessions} sessions were lost`);
+  ensemble.heal();
+  await ensemble.pass(BACK_TO_NORMAL_MS);
+  assert(!ensemble.isBackedOff, `${what}: the timeouts stay raised`);
+  assert(ensemble.reasons.length === 0, `${what}: ${ensemble.reasons} remains`);
+  ensemble.assertSafe();
+}

@@ -1,0 +1,183 @@
+import { describe, expect, it } from 'vitest';
+import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
+import type { SimServer } from '../server.ts';
+import { MIXES, runSlow, SlowEnsemble } from './slow.test-helper.ts';
+
+const FIRST = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
+const COUNT = fuzzCount(2 * MIXES.length);
+const VALUE = new Uint8Array(900_000);
+
+it.each(Array.from({ length: COUNT }, (_, i) => FIRST + i))('slow but working: seed %i', runSlow);
+
+async function formed(lines: readonly string[] = [], servers = 3) {
+  const ensemble = new SlowEnsemble(1, lines, 0, servers);
+  await ensemble.pass(3_000);
+  const leader = ensemble.cluster.leader as SimServer;
+  const follower = ensemble.cluster.servers.find((one) => one !== leader) as SimServer;
+  const [atLeader, atFollower] = [leader, follower].map((one) => ensemble.clientAt(one, 120_000));
+  await ensemble.until(Promise.all([atLeader.create('/a'), atFollower.create('/b')]));
+  ensemble.elections = 0;
+  const msUntil = async (isDone: () => boolean): Promise<number> => {
+    const fromMs = ensemble.nowMs;
+    await ensemble.world.run(120_000_000, isDone);
+    return ensemble.nowMs - fromMs;
+  };
+  return { ensemble, leader, follower, atLeader, atFollower, msUntil };
+}
+
+describe('a slow link', () => {
+  it('keeps its leader while large values travel in either direction, and is named', async () => {
+    const { ensemble, atLeader, atFollower } = await formed();
+    ensemble.narrow(4);
+    const writes = [atLeader, atLeader, atLeader, atFollower].map((zk) => zk.setData('/a', VALUE));
+    await ensemble.until(Promise.all(writes));
+    expect(ensemble.elections).toBe(0);
+    expect(new Set(ensemble.reasons)).toContain('slow-link');
+  });
+
+  it.each([
+    [[], 10_000],
+    [['syncLimit=2'], 4_000],
+    [['syncLimit=10'], 20_000],
+    [['syncLimit=1', 'quoll.electionTimeoutMs=6000'], 6_000],
+  ])('costs the leader its place with %j after %i ms', async (lines, limitMs) => {
+    const { ensemble, leader, atLeader, atFollower, msUntil } = await formed(lines);
+    ensemble.narrow(0.5, [leader.name]);
+    void atLeader.setData('/a', VALUE).catch(() => {});
+    const tookMs = await msUntil(() => ensemble.cluster.leader !== leader);
+    expect(tookMs).toBeGreaterThan(0.9 * limitMs);
+    expect(tookMs).toBeLessThan(1.1 * limitMs + 1_000);
+    await ensemble.until(atFollower.create('/c'));
+  });
+
+  it('gets more than syncLimit if replacing the leader does not help', async () => {
+    const { ensemble, atFollower } = await formed();
+    ensemble.narrow(1);
+    await ensemble.until(atFollower.setData('/a', VALUE), 240_000);
+    expect(ensemble.elections).toBeGreaterThan(0);
+    expect(ensemble.lostSessions).toBe(0);
+  });
+
+  it('answers no sync from bytes alone', async () => {
+    const { ensemble, leader, atLeader, msUntil } = await formed();
+    const reader = ensemble.clientAt(leader, 120_000);
+    await ensemble.until(reader.sync('/'));
+    ensemble.narrow(2, [leader.name]);
+    void atLeader.setData('/a', VALUE);
+    await ensemble.pass(200);
+    let isAnswered = false;
+    void reader.sync('/').then(() => {
+      isAnswered = true;
+    });
+    // The heartbeat waits behind two copies of the value, which take 7.2 s.
+    expect(await msUntil(() => isAnswered)).toBeGreaterThan(6_000);
+    expect(ensemble.elections).toBe(0);
+  });
+});
+
+it('with an election timeout of 15 s, a pause of 5 s keeps the leader', async () => {
+  const { ensemble, leader, atFollower } = await formed(['quoll.electionTimeoutMs=15000']);
+  leader.pause();
+  await ensemble.pass(5_000);
+  leader.resume();
+  await ensemble.until(atFollower.create('/c'));
+  await ensemble.pass(5_000);
+  expect(ensemble.elections).toBe(0);
+});
+
+it('elects a leader although a round trip takes longer than the election timeout', async () => {
+  const { ensemble, leader, atFollower } = await formed();
+  ensemble.network.links.change(ensemble.names, ensemble.names, { latencyUs: 600_000 });
+  leader.kill();
+  await ensemble.pass(30_000);
+  const { elections } = ensemble;
+  await ensemble.until(atFollower.create('/c'));
+  await ensemble.pass(60_000);
+  expect(ensemble.elections).toBe(elections);
+});
+
+it('replaces each hung leader in the normal time on a healthy network', async () => {
+  const { ensemble, msUntil } = await formed();
+  for (let round = 0; round < 6; round++) {
+    const leader = ensemble.cluster.leader as SimServer;
+    leader.pause();
+    expect(await msUntil(() => ensemble.cluster.leader !== leader)).toBeLessThan(1_300);
+    leader.resume();
+    await ensemble.pass(2_000);
+  }
+});
+
+it('the leader settles if every server freezes for 1.5 s again and again', async () => {
+  const { ensemble } = await formed();
+  const freeze = async (rounds: number): Promise<number> => {
+    const { elections } = ensemble;
+    for (let i = 0; i < 3 * rounds; i++) {
+      const server = ensemble.cluster.servers[i % 3];
+      server.pause();
+      await ensemble.pass(1_500);
+      server.resume();
+      await ensemble.pass(200);
+    }
+    return ensemble.elections - elections;
+  };
+  expect(await freeze(12)).toBeGreaterThan(0);
+  expect(await freeze(8)).toBe(0);
+});
+
+it.each(['leader', 'follower'] as const)(
+  'a %s with raised timeouts disconnects its clients within 3 s of a silent partition',
+  async (role) => {
+    const scene = await formed();
+    const { ensemble, leader, follower, msUntil } = scene;
+    const [server, client] =
+      role === 'leader' ? [leader, scene.atLeader] : [follower, scene.atFollower];
+    const others = ensemble.names.filter((name) => name !== server.name);
+    // Delays below the election timeout raise it, and a longer one then raises it further.
+    for (const pauseMs of [600, 600, 600, 1_200]) {
+      const paused =
+        role === 'leader' ? ensemble.cluster.servers.filter((one) => one !== leader) : [leader];
+      for (const one of paused) one.pause();
+      await ensemble.pass(pauseMs);
+      for (const one of paused) one.resume();
+      await ensemble.pass(500);
+    }
+    expect([ensemble.elections, client.state]).toEqual([0, 'connected']);
+    expect(ensemble.reasons).toContain('slow-peers');
+    ensemble.network.links.split([server.name], others);
+    expect(await msUntil(() => client.state !== 'connected')).toBeLessThan(3_000);
+  },
+);
+
+describe('a leader whose followers have been late', () => {
+  async function raised(servers: number) {
+    const scene = await formed([], servers);
+    const { ensemble, leader } = scene;
+    const followers = ensemble.cluster.servers.filter((one) => one !== leader);
+    for (const pauseMs of [600, 600, 600, 1_200, 2_000]) {
+      for (const one of followers) one.pause();
+      await ensemble.pass(pauseMs);
+      for (const one of followers) one.resume();
+      await ensemble.pass(500);
+    }
+    expect(ensemble.elections).toBe(0);
+    expect(ensemble.reasons).toContain('slow-peers');
+    return { ...scene, others: followers.map(({ name }) => name) };
+  }
+
+  it('is replaced in the normal time if nothing reaches it', async () => {
+    const { ensemble, leader, others, atFollower, msUntil } = await raised(3);
+    const states: string[] = [];
+    atFollower.onState(({ state }) => states.push(state));
+    ensemble.network.links.change(others, [leader.name], { isCut: true });
+    expect(await msUntil(() => ensemble.elections > 0)).toBeLessThan(2_300);
+    await ensemble.until(atFollower.create('/c'));
+    expect(states.filter((state) => state !== 'connected')).toEqual([]);
+  });
+
+  it('does not keep the clients of a follower that is cut off with it', async () => {
+    const { ensemble, leader, follower, others, atFollower, msUntil } = await raised(5);
+    const majority = others.filter((name) => name !== follower.name);
+    ensemble.network.links.split([leader.name, follower.name], majority);
+    expect(await msUntil(() => atFollower.state !== 'connected')).toBeLessThan(3_500);
+  });
+});
