@@ -201,6 +201,15 @@ export class Cluster {
     return server;
   }
 
+  get checksums(): Surroundings['checksums'] {
+    return this.surroundings.checksums;
+  }
+
+  /** True while the server knows of a rollback that no leader has repaired. */
+  isMarkedRolledBack({ status }: SimServer): boolean {
+    return status?.ensemble?.admission?.()?.isRolledBack === true;
+  }
+
   /** Prevents restarts of the server. The result allows them again, and starts it. */
   keepDown(server: SimServer): () => void {
     this.keptDown.add(server);

@@ -37,6 +37,8 @@ export class Nemesis {
   readonly scripts: Map<string, () => void> = new Map();
   /** Voters that were given an old volume and are not repaired yet. */
   readonly rolledBack: Set<SimServer> = new Set<SimServer>();
+  /** Servers whose memory of a rolled-back voter is all that prevents a loss. */
+  readonly witnesses: Set<SimServer> = new Set<SimServer>();
   /** Servers of which a copy runs that follows this ensemble. */
   readonly copied: Set<SimServer> = new Set<SimServer>();
   /** Servers with a corrupted disk. Repairs are not visible here, so they count until a wipe. */
@@ -119,7 +121,8 @@ export class Nemesis {
       return;
     }
     // A minority of the current voters might be a majority of the next configuration.
-    if (name === RECONFIGURE && this.unsound.size > 0) return;
+    // A voter that will notice its rollback is part of no quorum, in any configuration.
+    if (name === RECONFIGURE && this.unsound.size > (this.witnesses.size > 0 ? 1 : 0)) return;
     // Empty servers could be a quorum of the edited file, and none of them knows of the rollback.
     if (name === EDIT_FILES && this.rolledBack.size > 0) return;
     const script = this.scripts.get(name);
@@ -143,7 +146,7 @@ export class Nemesis {
 
   /** The servers whose disk the budget allows to be wiped, corrupted or rolled back now. */
   get maySuffer(): readonly SimServer[] {
-    return this.withinBudget.filter((server) => !this.rolledBack.has(server));
+    return this.withinBudget.filter((one) => !this.rolledBack.has(one) && !this.witnesses.has(one));
   }
 
   private get withinBudget(): readonly SimServer[] {

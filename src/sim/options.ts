@@ -48,6 +48,10 @@ export interface Options extends NemesisOptions {
   readonly accidents: boolean;
   /** The servers archive to a bucket, which has faults of its own. */
   readonly archive: boolean;
+  /** Never drawn: no fault destroys data, and all must be normal a minute after the last one. */
+  readonly backToNormal: boolean;
+  /** Only with `backToNormal`: after the other faults, all disks are full for a while. */
+  readonly fillsDisks: boolean;
   /** Never drawn: disks lose synced data. A test uses it to show that the checkers notice. */
   readonly forgetfulDisks: boolean;
 }
@@ -120,6 +124,7 @@ function drawQuorums(prng: Prng, voters: number, all: number): string[] {
 export function drawOptions(seed: number, said: Partial<Options> = {}): Options {
   const root = new Prng(seed);
   const options = drawRun(root, seed, said);
+  if (options.backToNormal) return { ...withPassingFaults(options, root.fork()), ...said };
   const isFree =
     said.faults === undefined && said.lines === undefined && said.servers === undefined;
   const deploys = said.deploys ?? (root.chance(0.2) && isFree);
@@ -129,6 +134,17 @@ export function drawOptions(seed: number, said: Partial<Options> = {}): Options 
   const mixed = accidents && hasPeers ? { ...withAccidents(run, root.fork()), ...said } : run;
   const archive = said.archive ?? (root.chance(ARCHIVE_SHARE) && isFree);
   return archive ? { ...withArchive(mixed, root.fork()), ...said } : mixed;
+}
+
+/** Leaves out what destroys data or needs an operator's command. */
+function withPassingFaults(options: Options, prng: Prng): Options {
+  return {
+    ...options,
+    faults: options.faults.filter((name) => name !== WIPE && name !== 'reconfigure'),
+    lies: false,
+    detectsOnly: false,
+    fillsDisks: prng.chance(0.5),
+  };
 }
 
 function withArchive(options: Options, prng: Prng): Options {
@@ -242,6 +258,8 @@ function drawRun(root: Prng, seed: number, said: Partial<Options>): Options {
     deploys: false,
     accidents: false,
     archive: false,
+    backToNormal: false,
+    fillsDisks: false,
     lies: true,
     ...said,
   };

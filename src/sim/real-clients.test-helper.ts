@@ -13,8 +13,8 @@ import { drawOptions, type Options } from './options.ts';
 const PATIENCE_MS = 120_000;
 
 /**
- * Three simulated servers and instances of the real client, each on its own host. A seed determines
- * the whole run.
+ * Simulated servers, three by default, and instances of the real client, each on its own host. A
+ * seed determines the whole run.
  */
 export class SimulatedEnsemble {
   readonly world: World;
@@ -32,12 +32,12 @@ export class SimulatedEnsemble {
     const options = drawOptions(seed, { ...alone, ...said });
     const { retainBytes, chunkBytes } = options;
     const setup = { messageSizes: { retainBytes, chunkBytes } };
-    this.cluster = new Cluster(surroundings, { ...options, size: 3, setup });
+    this.cluster = new Cluster(surroundings, { ...options, size: options.servers, setup });
     this.cluster.start();
   }
 
-  /** A client on a host that has its name; its clock runs at `rate`. */
-  client(name: string, options: ClientOptions = {}, rate = 1): Client {
+  /** A client on a host that has its name; its clock runs at `rate`. It knows only `hosts`. */
+  client(name: string, options: ClientOptions = {}, rate = 1, hosts?: readonly string[]): Client {
     const process = new SimProcess(this.world, name);
     this.processes.push(process);
     const world = {
@@ -46,7 +46,9 @@ export class SimulatedEnsemble {
       diagnostics: null,
       seed: this.world.prng.u32(),
     };
-    const servers = this.cluster.peers.map(({ host, port }) => `${host}:${port}`);
+    const servers = this.cluster.peers
+      .filter(({ host }) => hosts?.includes(host) ?? true)
+      .map(({ host, port }) => `${host}:${port}`);
     return openClient(servers.join(), options, world);
   }
 
@@ -60,14 +62,14 @@ export class SimulatedEnsemble {
   }
 
   /** Lets time pass until the promise is settled. */
-  async until<T>(promise: Promise<T>): Promise<T> {
+  async until<T>(promise: Promise<T>, limitMs: number = PATIENCE_MS): Promise<T> {
     let isSettled = false;
     const settled = (): void => {
       isSettled = true;
     };
     promise.then(settled, settled);
-    await this.world.run(PATIENCE_MS * 1_000, () => isSettled);
-    if (!isSettled) throw new Error(`not settled within ${PATIENCE_MS} ms of virtual time`);
+    await this.world.run(limitMs * 1_000, () => isSettled);
+    if (!isSettled) throw new Error(`not settled within ${limitMs} ms of virtual time`);
     return promise;
   }
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { barrier, doubleBarrier } from './recipes/barriers.test-helper.ts';
 import { cluster, counter, sharedMap } from './recipes/data.test-helper.ts';
 import { Drill, type Exercise } from './recipes/drill.test-helper.ts';
-import { locks, queue, readWriteLock, semaphore } from './recipes/holding.test-helper.ts';
+import { bursts, locks, queue, readWriteLock, semaphore } from './recipes/holding.test-helper.ts';
 import { partitions } from './recipes/partitions.test-helper.ts';
 
 const EXERCISES: Readonly<Record<string, (seed: number) => Exercise>> = {
@@ -16,6 +16,7 @@ const EXERCISES: Readonly<Record<string, (seed: number) => Exercise>> = {
   counter,
   readWriteLock,
   partitions,
+  bursts,
 };
 const NAMES = (process.env.QUOLL_RECIPES ?? Object.keys(EXERCISES).join()).split(',');
 const FIRST_SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);

@@ -95,6 +95,8 @@ export class SimServer {
   mayHaveLostData = false;
   /** Set while the process serves. */
   running: RunningServer | null = null;
+  /** The status of the latest process. */
+  status: ServerStatus | null = null;
   private readonly surroundings: Surroundings;
   private readonly options: ServerOptions;
   private readonly prng: Prng;
@@ -149,6 +151,10 @@ export class SimServer {
       hostName: this.name,
       ...(bucketOf && { openS3: () => bucketOf(this.name).connect(process, this.name) }),
       ...setup,
+      onStatus: (status) => {
+        this.status = status;
+        setup.onStatus?.(status);
+      },
     }).then(
       (running) => this.serves(process, running),
       (error: unknown) => this.exited(process, error),

@@ -1,6 +1,6 @@
 import { AssertionError } from '../base/assert.ts';
 import { ReplacedError } from '../cluster/bootstrap/ensemble-bootstrap.ts';
-import { RECONNECT_MS_MAX } from '../cluster/observers/level-limit.ts';
+import { DEFAULT_TIMEOUTS } from '../config/timeouts.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { DiskError, isDiskError } from '../io/disk.ts';
 import { NetworkWorld, SimNetwork } from '../io/memory/network.ts';
@@ -18,12 +18,14 @@ import { Actor } from './actor.ts';
 import { SwarmArchive } from './archive/swarm.ts';
 import { SMALL_TUNING } from './archive/tuning.ts';
 import { check } from './check.ts';
+import { checkBackToNormal, NORMAL_AFTER_MS } from './checkers/back-to-normal.ts';
 import { SimCiphers } from './ciphers.ts';
 import { SimClient } from './client.ts';
 import { Cluster, type Failure } from './cluster.ts';
 import { commandsOf } from './commands.ts';
 import { SUPER_AUTH } from './config.ts';
 import { Deployer } from './deployer.ts';
+import { fillAllDisks } from './full-disks.ts';
 import { History } from './history.ts';
 import { moveNearWraps, WORN_SESSIONS } from './near-wraps.ts';
 import { Nemesis } from './nemesis.ts';
@@ -141,12 +143,17 @@ export class Simulation {
     if (this.findings().length > 0) return this.judge();
     nemesis.stop();
     this.heal();
+    const flapping = options.fillsDisks ? await this.fillDisks() : null;
+    if (flapping !== null) return this.result(Verdict.correctness, [flapping]);
+    const healedUs = world.nowUs;
     const stall = await this.findStall(nemesis);
     if (this.hasFindings()) return this.judge();
     if (stall !== null) return this.result(Verdict.liveness, [stall]);
     // A restarted member holds the feature level back, also in a new ensemble, which starts at 1.
-    const holdMs = this.hasRaisedLevel() ? 0 : RECONNECT_MS_MAX;
+    const holdMs = this.hasRaisedLevel() ? 0 : DEFAULT_TIMEOUTS.observerReconnectMs;
     await world.run((SETTLING_MS + holdMs) * 1_000, this.hasFindings);
+    const leftOver = options.backToNormal ? await this.findLeftOver(healedUs) : [];
+    if (leftOver.length > 0) return this.result(Verdict.correctness, leftOver);
     this.isSettled = !this.hasFindings();
     const hasCopies = this.accidents !== null;
     this.archiveBreaches = (await this.archive?.check(cluster.decided, hasCopies)) ?? [];
@@ -167,6 +174,25 @@ export class Simulation {
     }
     const stall = await accidents?.checkOtherEnsembles(this.hasFindings);
     return stall ?? (await this.archive?.catchUp(this.cluster.decided, this.hasFindings)) ?? null;
+  }
+
+  /** Waits for the servers that the other faults have stopped, so that only the disks matter. */
+  private async fillDisks(): Promise<string | null> {
+    const { world, cluster } = this;
+    await world.run(SETTLING_MS * 1_000, this.hasFindings);
+    return fillAllDisks(world, cluster, this.addClient('filler', 4_000));
+  }
+
+  /** What is not back to normal a minute after the last fault. */
+  private async findLeftOver(healedUs: number): Promise<string[]> {
+    const { world, cluster } = this;
+    await world.run(healedUs + NORMAL_AFTER_MS * 1_000 - world.nowUs, this.hasFindings);
+    if (this.hasFindings()) return [];
+    const servers = cluster.everyone.map(({ name, isServing, status }) => ({
+      name,
+      status: isServing ? status : null,
+    }));
+    return checkBackToNormal(servers).map((breach) => `back to normal: ${breach}`);
   }
 
   private hasRaisedLevel(): boolean {

@@ -1,6 +1,6 @@
 import { copyServer, copyStandsIn, copyVolume, wrongVolume } from './copies.ts';
 import { cloneEnsemble, createEnsemble, type OtherEnsemble } from './other-ensemble.ts';
-import { rollBack, rollBackWithoutLeader } from './rollbacks.ts';
+import { rollBack, rollBackAmidFaults, rollBackWithoutLeader } from './rollbacks.ts';
 import { Site, type SiteOptions } from './site.ts';
 import { type Volume, Volumes } from './volumes.ts';
 
@@ -38,6 +38,10 @@ const ACCIDENTS: Readonly<Record<string, Accident>> = {
     stopsServers: true,
   },
   rollBack: { run: ({ site, volumes }) => rollBack(site, volumes), stopsServers: true },
+  rollBackAmidFaults: {
+    run: ({ site, volumes }) => rollBackAmidFaults(site, volumes),
+    stopsServers: true,
+  },
   rollBackWithoutLeader: {
     run: ({ site, volumes }) => rollBackWithoutLeader(site, volumes),
     stopsServers: true,

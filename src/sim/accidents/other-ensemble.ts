@@ -13,7 +13,7 @@ import type { Volume, Volumes } from './volumes.ts';
 const THINK_MS = 200;
 const RESTART_MS = 100;
 
-const SETS_ASIDE = /^conflicting history: setting the data aside/;
+const SETS_ASIDE = /^conflicting log: setting the data aside/;
 
 interface Member {
   readonly server: SimServer;

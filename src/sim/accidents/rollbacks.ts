@@ -1,3 +1,4 @@
+import { parsePeerNotes, peerNotesPath } from '../../cluster/admission/peer-notes.ts';
 import { bears } from '../budget.ts';
 import type { SimServer } from '../server.ts';
 import type { Site } from './site.ts';
@@ -69,6 +70,84 @@ export async function rollBackWithoutLeader(site: Site, volumes: Volumes): Promi
   site.options.run(awaitRepair(site, server));
 }
 
+/**
+ * Rolls a voter back while all other faults go on, also when no quorum has a leader. It relies only
+ * on what `spec/rollback.pml` assumes: each voter has saved a note that is ahead of the old volume,
+ * so whichever of them the voter meets will tell it.
+ *
+ * Often the leader is frozen first, and thaws when it can reach only the rolled-back voter.
+ */
+export async function rollBackAmidFaults(site: Site, volumes: Volumes): Promise<void> {
+  const { nemesis, prng, cluster } = site;
+  const possible = candidates(site).filter(({ id }) => cluster.decided.votes(id));
+  if (possible.length === 0 || nemesis.unsound.size > 0) return;
+  const volume = volumes.take(prng.pick(possible));
+  const { server } = volume;
+  const before = site.configuration;
+  if (before === null || !(await site.writesWithin(RECOVERY_MS))) return;
+  const { lastSlot } = cluster.decided;
+  await site.sleep(KEEPALIVES_MS);
+  // The peers save their notes within a second of a disconnection.
+  if (!candidates(site).includes(server) || server.process === null) return;
+  server.crashAndRestart();
+  await site.sleep(KEEPALIVES_MS);
+
+  const now = site.configuration;
+  if (now === null || !candidates(site).includes(server) || nemesis.unsound.size > 0) return;
+  const voters = new Set([...site.votersOf(before), ...site.votersOf(now)]);
+  const peers = [...voters].filter((one) => one !== server);
+  const isOwn = volume.wipes === server.wipes && site.options.deployer?.isRollingOut !== true;
+  if (!isOwn || !peers.every((peer) => savedSlotOf(site, server, peer) >= lastSlot)) return;
+  nemesis.rolledBack.add(server);
+
+  const thaw = prng.chance(0.7) ? await deposeLeader(site, peers) : null;
+  // A disk that has failed meanwhile may have lost its note.
+  if (nemesis.unsound.size === 1) {
+    for (const peer of peers) nemesis.witnesses.add(peer);
+    restore(site, volume)();
+  }
+  await thaw?.();
+  site.options.run(awaitRepair(site, server).then(() => nemesis.witnesses.clear()));
+}
+
+/** The slot that `peer` would remember of `server` after a power failure. */
+function savedSlotOf(site: Site, server: SimServer, peer: SimServer): number {
+  const disk = peer.disk.reboot(() => 0);
+  const path = peerNotesPath(peer.config.dataDir);
+  if (!disk.paths().includes(path)) return 0;
+  const notes = parsePeerNotes(disk.contentOf(path), site.cluster.checksums);
+  return notes?.voters.get(server.id)?.watermark.slot ?? 0;
+}
+
+/**
+ * Freezes the leader while the other voters decide a write. The result thaws it, and partitions the
+ * rest of `peers` for a while. Null if none of them leads.
+ */
+async function deposeLeader(
+  site: Site,
+  peers: readonly SimServer[],
+): Promise<(() => Promise<void>) | null> {
+  const { leader } = site.cluster;
+  const { links } = site.options.network;
+  if (leader === null || !peers.includes(leader)) return null;
+  const others = peers.filter((one) => one !== leader);
+  // A leader that has heard the others lately starts a new ballot with them instead of deciding.
+  cutOff(site, others);
+  await site.sleep(site.prng.between(0, ELECTION_MS));
+  leader.pause();
+  links.heal();
+  cutOff(site, [leader]);
+  await site.writesWithin(2 * ELECTION_MS);
+  return async () => {
+    links.heal();
+    cutOff(site, others);
+    await site.sleep(site.prng.between(0, 500));
+    leader.resume();
+    await site.sleep(ELECTION_MS);
+    links.heal();
+  };
+}
+
 /** A rollback counts against the same budget as a lost disk. */
 export function candidates({ nemesis }: Site): SimServer[] {
   return nemesis.maySuffer.filter((server) => !nemesis.isUnsound(server));
@@ -136,11 +215,12 @@ function cutOff({ cluster, options }: Site, servers: readonly SimServer[]): void
 
 /**
  * Frees the budget once the server has followed a leader for two writes. Catching up is not enough:
- * it can fetch entries from any peer, but only a leader repairs it.
+ * it can fetch entries from any peer, but only a newly elected leader repairs it.
  */
 export async function awaitRepair(site: Site, server: SimServer): Promise<void> {
   const { decided, withLeader } = site.cluster;
-  const follows = (): boolean => server.isServing && withLeader.has(server.id);
+  const follows = (): boolean =>
+    server.isServing && withLeader.has(server.id) && !site.cluster.isMarkedRolledBack(server);
   for (let writes = 0; writes < 2; writes++) {
     await site.until(follows);
     await site.write();

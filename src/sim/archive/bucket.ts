@@ -1,7 +1,7 @@
 import type { Prng } from '../../base/prng.ts';
 import type { SimProcess } from '../../io/memory/process.ts';
 import type { World } from '../../io/memory/world.ts';
-import { type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
+import { type FirstVersions, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
 
 const TIMEOUT_US = 6_000_000;
 
@@ -28,6 +28,9 @@ export class Bucket {
   /** For so long after its upload, an object can be neither deleted nor overwritten. */
   lockSeconds = 0;
   forbidsReads = false;
+  /** The first version of every object, in a versioned bucket. */
+  versions: Map<string, Uint8Array> | null = null;
+  forbidsVersions = false;
   /** Machines that cannot reach it. */
   readonly blocked: Set<string> = new Set();
   readonly requests: { machine: string; verb: Verb; key: string }[] = [];
@@ -94,9 +97,29 @@ export class Bucket {
         .slice(0, this.pageNames);
     };
     const isLast = (names: string[]): boolean => names.length < this.pageNames;
+    const versionsOver = (versions: Map<string, Uint8Array>): FirstVersions => ({
+      get: (key) => send('get', key, () => versions.get(key)?.slice() ?? null),
+      list: (directory, from) => {
+        if (this.forbidsVersions) return Promise.reject(new ObjectStoreError('forbidden', true));
+        return send('list', directory, () => {
+          const later = [...versions.keys()].filter((key) => key > (from?.key ?? ''));
+          const keys = later.sort().slice(0, this.pageNames);
+          return {
+            versions: keys.map((key) => ({ key, id: '1' })),
+            hasMarkers: keys.some((key) => !objects.has(key)),
+            next: isLast(keys) ? null : { key: keys.at(-1) as string, id: '1' },
+          };
+        });
+      },
+    });
     return {
       name: 's3://bucket',
-      put: (key, bytes) => send('put', key, () => void objects.set(key, bytes)),
+      firstVersions: this.versions === null ? undefined : versionsOver(this.versions),
+      put: (key, bytes) =>
+        send('put', key, () => {
+          objects.set(key, bytes);
+          if (!this.versions?.has(key)) this.versions?.set(key, bytes);
+        }),
       get: (key) => send('get', key, () => objects.get(key)?.slice() ?? null),
       remove: (key) => send('remove', key, () => void objects.delete(key)),
       async *list(directory, from = '') {

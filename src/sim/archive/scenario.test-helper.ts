@@ -29,7 +29,9 @@ class Watch {
     const point = this.ensemble.applied[last];
     // Until an ensemble has archived an entry after the fork, the other side cannot know of it.
     const isShared = others.some((one) => one !== this && point && one.ensemble.has(point));
-    const newest = isShared ? Number.POSITIVE_INFINITY : last;
+    // The newest state outlasts the retention only until a later one can be restored.
+    const isReplaced = ranges.some(({ to }) => to > last);
+    const newest = isShared || isReplaced ? Number.POSITIVE_INFINITY : last;
     for (const { from, to } of this.known) {
       for (let slot = Math.max(from, Math.min(oldest + 1, newest)); slot <= to; slot++) {
         const isKept = ranges.some((range) => range.from <= slot && slot <= range.to);

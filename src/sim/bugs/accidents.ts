@@ -52,6 +52,13 @@ export const ACCIDENT_BUGS: readonly PlantedBug[] = [
     isFast: true,
   },
   {
+    name: 'a rolled-back voter counts for a deposed leader',
+    layer,
+    breaks: 'a voter that was rolled back votes only under a fresh ballot',
+    edits: [edit('paxos/core.ts', '!this.freshBallots.has(ballot)', 'false')],
+    focus: accidents('rollBackAmidFaults'),
+  },
+  {
     name: 'a former sole voter does not wait for the voters in its file',
     layer,
     breaks: 'a server serves only after a quorum of its file has answered',
@@ -73,17 +80,21 @@ export const ACCIDENT_BUGS: readonly PlantedBug[] = [
     name: 'an old member gives way although it has later writes',
     layer,
     breaks: 'only an operator gives up acknowledged writes',
-    edits: [edit('cluster/lineage/verdict.ts', 'if (hasLaterWrites) return', 'if (false) return')],
+    edits: [edit('cluster/lineage/later-writes.ts', '? null : why;', '? why : why;')],
     scenario: 'succession',
   },
   {
-    name: 'a contested successor goes on serving',
+    name: 'a successor goes on serving beside its ancestor',
     layer,
     breaks: 'an ensemble and its successor never both serve',
     edits: [
-      edit('cluster/lineage/service-plan.ts', 'if (isContested) return', 'if (false) return'),
+      edit(
+        'cluster/lineage/service-plan.ts',
+        'return hasLeader ? begins : stays;',
+        'return stays;',
+      ),
     ],
-    scenario: 'succession',
+    scenario: 'relatives',
   },
   {
     name: "a clone's volume counts like the voter's own",
@@ -98,10 +109,33 @@ export const ACCIDENT_BUGS: readonly PlantedBug[] = [
   {
     name: 'one old volume stops its successor',
     layer,
-    breaks: 'a successor stops only for an old quorum that it has seen serving',
-    edits: [edit('cluster/lineage/verdict.ts', "? 'contest' : 'wait'", "? 'contest' : 'contest'")],
+    breaks: 'a successor stops only for an ancestor that has a leader',
+    edits: [
+      edit(
+        'cluster/lineage/service-plan.ts',
+        'return hasLeader ? begins : stays;',
+        'return begins;',
+      ),
+    ],
     scenario: 'old-volume',
     isFast: true,
+  },
+  {
+    name: 'a hold outlasts a stale DNS record',
+    layer,
+    breaks: 'a glimpse of another ensemble changes nothing for good',
+    edits: [edit('cluster/lineage/service-plan.ts', 'return hold.isNamed ||', 'return true ||')],
+    scenario: 'stale-name',
+  },
+  {
+    name: 'resolve empties an ensemble that only a stale DNS record leads to',
+    layer,
+    breaks: 'a glimpse of another ensemble changes nothing for good',
+    edits: [
+      edit('cluster/lineage/service-plan.ts', 'isRelative && one.isNamed', 'isRelative'),
+      edit('runtime/lineage/resolve.ts', '!isNamed || !hasCalled', '!hasCalled'),
+    ],
+    scenario: 'stale-name',
   },
   {
     name: 'siblings ignore each other',

@@ -12,6 +12,7 @@ export interface Edit {
 export type Scenario =
   | 'take-over'
   | 'succession'
+  | 'stale-name'
   | 'port-mapping'
   | 'stray-volume'
   | 'old-volume'
@@ -19,6 +20,7 @@ export type Scenario =
   | 'conflicting-survivors'
   | 'mixed-ensembles'
   | 'changes'
+  | 'slow'
   | 'archive';
 
 /** A bug that another system had, or that a careless change could introduce. */

@@ -4,6 +4,8 @@ import { drawOptions, type Options } from '../options.ts';
 import { runChanges } from '../scenarios/changes.test-helper.ts';
 import { runRule } from '../scenarios/joining-rules.test-helper.ts';
 import { runPortMapping } from '../scenarios/port-mapping.test-helper.ts';
+import { runSlow } from '../scenarios/slow.test-helper.ts';
+import { runStaleName } from '../scenarios/stale-name.test-helper.ts';
 import { runSuccession } from '../scenarios/succession.test-helper.ts';
 import { runTakeOver } from '../scenarios/take-over.test-helper.ts';
 import { type Platform, type Result, Simulation, Verdict } from '../simulation.ts';
@@ -15,8 +17,10 @@ export type Judgement = Pick<Result, 'verdict' | 'reasons'>;
 const SCENARIOS: Readonly<Record<Scenario, (seed: number) => Promise<unknown>>> = {
   'take-over': runTakeOver,
   changes: runChanges,
+  slow: runSlow,
   archive: runArchive,
   succession: runSuccession,
+  'stale-name': runStaleName,
   'port-mapping': runPortMapping,
   'stray-volume': (seed) => runRule(1, seed),
   'old-volume': (seed) => runRule(2, seed),

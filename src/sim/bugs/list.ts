@@ -1,11 +1,13 @@
 import { ACCIDENT_BUGS } from './accidents.ts';
 import { ARCHIVE_BUGS } from './archive.ts';
+import { BACK_TO_NORMAL_BUGS } from './back-to-normal.ts';
 import type { PlantedBug } from './bug.ts';
 import { CHANGE_BUGS } from './changes.ts';
 import { CONSENSUS_BUGS } from './consensus.ts';
 import { MEMBERSHIP_BUGS } from './membership.ts';
 import { REPLICA_BUGS } from './replica.ts';
 import { SESSION_BUGS } from './sessions.ts';
+import { SLOWNESS_BUGS } from './slowness.ts';
 import { STATE_BUGS } from './state.ts';
 import { STORAGE_BUGS } from './storage.ts';
 import { TAKE_OVER_BUGS } from './take-over.ts';
@@ -17,6 +19,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...STORAGE_BUGS,
   ...REPLICA_BUGS,
   ...SESSION_BUGS,
+  ...SLOWNESS_BUGS,
   ...STATE_BUGS,
   ...TENANT_BUGS,
   ...MEMBERSHIP_BUGS,
@@ -24,4 +27,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...CHANGE_BUGS,
   ...TAKE_OVER_BUGS,
   ...ARCHIVE_BUGS,
+  ...BACK_TO_NORMAL_BUGS,
 ];

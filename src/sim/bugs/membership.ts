@@ -27,7 +27,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     name: 'bootstrap of a sole voter does not wait for former peers',
     layer,
     breaks: 'never two serving histories',
-    edits: [edit(CREATION, 'waitedMs >= SOLE_VOTER_WAIT_MS && !wasContacted', 'true')],
+    edits: [edit(CREATION, 'waitedMs >= contactMs + handshake.normalMs && !wasContacted', 'true')],
     focus: GROWN,
   },
   {

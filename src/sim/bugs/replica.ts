@@ -106,8 +106,8 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'replica/pipeline/read-index-queue.ts',
-        'if (group !== undefined) group.slot ??= slot;',
-        'if (group !== undefined) for (const other of this.asked) other.slot ??= slot;',
+        'if (group.numbers.includes(number)) group.slot ??= slot;',
+        'if (group.numbers.includes(number)) for (const other of this.asked) other.slot ??= slot;',
       ),
     ],
     focus: {

@@ -157,7 +157,7 @@ function isRight(call: Call, model: Model, rules: ModelPolicy | null): boolean {
   return isEqual(call.replyBytes, writer.written());
 }
 
-/** Keeper's listings have the newest child first. */
+/** A list of children has the oldest first, and a recursive listing the newest. */
 function isRightListing(call: Call, model: Model): boolean {
   const { path, filter, limit } = call.request as { path: string; filter: number; limit: number };
   const childrenOf = (parent: string): string[] => [...model.node(parent).children].reverse();
@@ -168,7 +168,7 @@ function isRightListing(call: Call, model: Model): boolean {
   } else {
     const hiddenBy = (child: string): number =>
       isEphemeral(model.node(child).owner) ? ListFilter.persistent : ListFilter.ephemeral;
-    const shown = paths.filter((child) => filter !== hiddenBy(child));
+    const shown = paths.filter((child) => filter !== hiddenBy(child)).reverse();
     encodeRecord(writer, 'ListWithDataResponse', {
       children: shown.map((child) => child.slice(path.length + 1)),
       stat: model.stat(path),

@@ -59,6 +59,8 @@ export type Turn = () => Promise<unknown>;
 export interface Exercise {
   /** The violations found. */
   readonly breaches: string[];
+  /** The servers' feature level, if the exercise needs one. Default: drawn from the seed. */
+  readonly level?: number;
   /** Starts an incarnation of a program, which then repeats the returned turn. */
   begin(life: ReplicaInstance): Turn;
   /**
@@ -102,7 +104,8 @@ export class Drill {
 
   constructor(seed: number, exercise: Exercise) {
     this.exercise = exercise;
-    this.ensemble = new SimulatedEnsemble(seed);
+    const { level } = exercise;
+    this.ensemble = new SimulatedEnsemble(seed, level === undefined ? {} : { level });
   }
 
   async run(): Promise<void> {

@@ -1,4 +1,5 @@
 import { json } from '../../client/data.ts';
+import { UnimplementedError } from '../../client/errors.ts';
 import { DelayQueue } from '../../recipes/delay-queue.ts';
 import type { Holding } from '../../recipes/grant.ts';
 import { LeaderLatch } from '../../recipes/leader-latch.ts';
@@ -7,7 +8,9 @@ import { PriorityQueue } from '../../recipes/priority-queue.ts';
 import { Queue } from '../../recipes/queue.ts';
 import { ReadWriteLock } from '../../recipes/read-write-lock.ts';
 import { Semaphore } from '../../recipes/semaphore.ts';
+import { setCounter } from '../../recipes/sequence.test-helper.ts';
 import type { WorkQueue } from '../../recipes/work-queue.ts';
+import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { type Exercise, type ReplicaInstance, type Turn, unlessLost } from './drill.test-helper.ts';
 
 type Held = Pick<Holding, 'isHeld' | 'fencingToken'>;
@@ -99,6 +102,41 @@ export function readWriteLock(): Exercise {
     };
   };
   return { breaches, begin };
+}
+
+const COUNTERS = ['/lock', '/leader', '/files', '/semaphore/locks', '/semaphore/leases'];
+
+/**
+ * The locks keep their guarantees when several tasks of a program wait together. With an even seed,
+ * the sequence counters reach their end after a few turns.
+ */
+export function bursts(seed: number): Exercise {
+  const exercises = [locks(), readWriteLock(), semaphore()];
+  let mustAge = seed % 2 === 0;
+  const age = async (life: ReplicaInstance): Promise<void> => {
+    try {
+      const raised = COUNTERS.map((path) => setCounter(life.zk, path, 2 ** 31 - 5));
+      if ((await unlessLost(Promise.all(raised))) !== null) mustAge = false;
+    } catch (error) {
+      // A new ensemble has not reached the feature level of setExact yet.
+      if (!(error instanceof UnimplementedError)) throw error;
+      await life.pause(100);
+    }
+  };
+  const begin = (life: ReplicaInstance): Turn => {
+    const turns = exercises.map((exercise) => exercise.begin(life));
+    return async () => {
+      while (mustAge) await age(life);
+      await Promise.all(turns.flatMap((turn) => [turn(), turn()]));
+    };
+  };
+  return {
+    get breaches() {
+      return exercises.flatMap(({ breaches }) => breaches);
+    },
+    level: LEVEL_SUPPORTED,
+    begin,
+  };
 }
 
 interface Item {

@@ -1,0 +1,39 @@
+import type { Options } from '../options.ts';
+import { edit, FAST_ELECTIONS, type PlantedBug } from './bug.ts';
+
+const FULL_DISKS: Partial<Options> = {
+  backToNormal: true,
+  fillsDisks: true,
+  faults: [],
+  safetyMs: 1_000,
+  clients: 1,
+  timeoutsMs: [4_000],
+  thinkMs: 200,
+  steps: ['write'],
+  joined: 0,
+  gossip: false,
+  sealed: false,
+  lines: [...FAST_ELECTIONS, 'snapSizeLimitInKb=16'],
+};
+
+/** Bugs that turn a passing fault into a lasting one. */
+export const BACK_TO_NORMAL_BUGS: readonly PlantedBug[] = [
+  {
+    name: 'a snapshot that found no disk space is not repeated',
+    layer: 'storage',
+    breaks: 'a minute after the disks have space again, no server reports a problem',
+    edits: [edit('runtime/disk/snapshot-retry.ts', '      writeSnapshot();\n', '')],
+    focus: FULL_DISKS,
+    isFast: true,
+  },
+  {
+    name: 'a leader with a full disk hands over to a server that is full too',
+    layer: 'replica',
+    breaks: 'a leader hands over only to a better server',
+    edits: [
+      edit('cluster/leadership/disk-space.ts', 'keepsUp && candidacyOf(id).isHealthy', 'keepsUp'),
+    ],
+    focus: FULL_DISKS,
+    isFast: true,
+  },
+];
