@@ -135,6 +135,8 @@ if [[ $1 == --config ]]; then
   ZOOCFGDIR=$2
   shift 2 || usage
 fi
+# A health check does not inherit the entry point's choice of Bitnami's directory.
+[[ $ZOO_CONF_DIR != /conf || ! -f /opt/bitnami/zookeeper/conf/zoo.cfg ]] || ZOO_CONF_DIR=/opt/bitnami/zookeeper/conf
 if [[ -z ${ZOOCFGDIR:=$ZOO_CONF_DIR} ]]; then
   ZOOCFGDIR=$ZOOBINDIR/../conf
   [[ -d $ZOOCFGDIR ]] || ZOOCFGDIR=/etc/zookeeper/conf

@@ -11,14 +11,20 @@ COPY tools tools
 RUN node tools/build.mjs && npm prune --omit=dev --ignore-scripts
 
 FROM ${NODE_IMAGE}
-LABEL org.opencontainers.image.title="Quoll" org.opencontainers.image.version="0.3.0"
-# Kerberos needs GSSAPI. Health checks written for the ZooKeeper image use nc.
+LABEL org.opencontainers.image.title="Quoll" org.opencontainers.image.version="0.4.0"
+# Kerberos needs GSSAPI. Health checks written for the images of ZooKeeper, Bitnami and Confluent
+# use nc, curl, openssl and the scripts that are linked below.
 # Group 0 may write because OpenShift runs images with an arbitrary uid in that group.
 RUN apt-get update \
-  && apt-get install -y --no-install-recommends libgssapi-krb5-2 netcat-openbsd \
+  && apt-get install -y --no-install-recommends curl libgssapi-krb5-2 netcat-openbsd openssl \
   && rm -rf /var/lib/apt/lists/* \
   && install -d -o 1000 -g 0 -m 0770 /conf /data /datalog /logs \
   && ln -s /opt/quoll/dist/quoll.cjs /usr/local/bin/quoll \
+  && ln -s /opt/quoll/docker/cub.sh /usr/bin/cub \
+  && ln -s /opt/quoll/docker/zookeeper-shell.sh /usr/bin/zookeeper-shell \
+  && mkdir -p /opt/bitnami/scripts/zookeeper /opt/bitnami/zookeeper \
+  && ln -s /opt/quoll/docker/healthcheck.sh /opt/bitnami/scripts/zookeeper/healthcheck.sh \
+  && ln -s /opt/quoll/bin /opt/bitnami/zookeeper/bin \
   && ln -s /opt/quoll/docker/entrypoint.sh /docker-entrypoint.sh
 WORKDIR /opt/quoll
 COPY --from=build /opt/quoll/node_modules node_modules

@@ -66,8 +66,8 @@ service:
 podDisruptionBudget:
   enabled: true
 
-# Keeps a deleted voter running until the others can do without it. Rollouts and rollbacks ignore
-# the disruption budget. Needs permission to create a Role and a RoleBinding.
+# A preStop hook that keeps a deleted voter running until the others can do without it. Rollouts and
+# rollbacks ignore the disruption budget. Needs permission to create a Role and a RoleBinding.
 stopGuard:
   enabled: true
   # The voters' termination grace period: seven days.

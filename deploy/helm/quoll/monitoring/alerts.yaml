@@ -35,7 +35,7 @@ groups:
           description: Run quoll status for the reason.
       - alert: QuollNeedsAttention
         # A server that does not serve, and the reasons named here, have alerts of their own.
-        expr: quoll_reason{severity="warning",reason!~"low-disk|membership-mismatch|sequence-near-end|archive-behind|disk-full|disk-stalled|tree-nearly-full|tree-full|replaced-ensemble|duplicate-process|voter-without-vote|zookeeper-has-run|certificate-expired"} and on (job, instance) quoll_serving == 1
+        expr: quoll_reason{severity="warning",reason!~"low-disk|membership-mismatch|sequence-near-end|archive-behind|disk-full|quorum-disks-full|disk-stalled|tree-nearly-full|tree-full|replaced-ensemble|duplicate-process|voter-without-vote|zookeeper-has-run|certificate-expired"} and on (job, instance) quoll_serving == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -133,6 +133,24 @@ groups:
         annotations:
           summary: "{{ $labels.entry }} has used 80 % of its limit on {{ $labels.resource }}"
           description: A full subtree also refuses locks. Free some, or raise the limit with quoll tenants apply.
+      - alert: QuollTenantGrowthSlowed
+        expr: max by (job, entry, resource) (quoll_policy_usage > quoll_policy_slow_from{dry_run!="true"})
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.entry }} is beyond slowFrom of its limit on {{ $labels.resource }}"
+          description: Its growth is delayed, and it may be full in an hour. quoll tenants show names the writers. Stop them, delete znodes, or raise the limit.
+      - alert: QuollTenantRefused
+        expr: max by (job, entry, reason, tenant) (quoll_policy_refusing{dry_run!="true"})
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.entry }} refuses requests of {{ $labels.tenant }} because of {{ $labels.reason }}"
+          description: quoll tenants show names the clients. Fix the client, or change the policy with quoll tenants apply or quoll tenants rollback.
+      - alert: QuollTenantDelayed
+        expr: max by (job, entry, reason, tenant) (quoll_policy_delaying{dry_run!="true"})
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.entry }} delays requests of {{ $labels.tenant }} because of {{ $labels.reason }}"
+          description: quoll tenants show names the clients. Fix the client, or raise the limit with quoll tenants apply.
       - alert: QuollTreeNearLimit
         expr: quoll_tree_bytes / quoll_tree_limit_bytes > 0.85
         for: 10m
