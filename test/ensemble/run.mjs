@@ -1,6 +1,6 @@
 // Three or five servers as processes, faults, and clients that keep books. See README.md.
 //   node test/ensemble/run.mjs [--only kill,stop,...] [--rounds N] [--servers 3|5] [--seed N]
-//        [--binary FILE] [--limit-s N]
+//        [--binary FILE] [--limit-s N] [--full-load]
 import { readdirSync, writeSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { Random } from '../durability/lib/random.mjs';
@@ -22,10 +22,11 @@ const { values: options } = parseArgs({
     binary: { type: 'string', default: 'dist/quoll.cjs' },
     /** For each scenario. */
     'limit-s': { type: 'string', default: '600' },
+    'full-load': { type: 'boolean', default: false },
   },
 });
 
-const { binary } = options;
+const { binary, 'full-load': isFullLoad } = options;
 const [rounds, size, kills] = [options.rounds, options.servers, options.kills].map(Number);
 
 writeSync(2, `seed ${options.seed}\n`);
@@ -34,6 +35,6 @@ for (const name of chosen(options.only, scenarios)) {
     const scenario = await import(`./scenarios/${name}.mjs`);
     // Each scenario draws the same from its seed, whichever others run before it.
     const random = new Random(Number(options.seed));
-    await scenario.run({ report, random, binary, rounds, kills, size });
+    await scenario.run({ report, random, binary, rounds, kills, size, isFullLoad });
   });
 }

@@ -57,6 +57,15 @@ function fetchZookeeper(directory, version) {
   ]);
 }
 
+/** The last version of Prometheus's JMX exporter in each line that Maven Central has as an agent. */
+export const JMX_AGENTS = ['0.20.0', '1.0.1'];
+
+export async function jmxAgent(version) {
+  const directory = join(projectRoot, '.tmp/jmx-exporter', version);
+  await jarsFromMaven(directory, [`io.prometheus.jmx:jmx_prometheus_javaagent:${version}`]);
+  return join(directory, `jmx_prometheus_javaagent-${version}.jar`);
+}
+
 export const kafkaJars = join(projectRoot, '.tmp/interop-kafka');
 
 /** Kafka 3.9 is the last that runs with ZooKeeper. */

@@ -4,24 +4,28 @@ import { basename } from 'node:path';
 import { promisify } from 'node:util';
 import { projectRoot } from './builds.mjs';
 import { Peer } from './peer.mjs';
-
-const quickStart = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
+import { quickToolFlags } from './quick-jvm.mjs';
 
 export function assignments(values) {
   return Object.entries(values).map(([key, value]) => `${key}=${value}`);
 }
 
+/** Compiles the files `sources` into `directory`. */
+export async function compileJava(sources, directory, jars) {
+  const options = [...quickToolFlags, '-nowarn', '-proc:none', '-d', directory];
+  await promisify(execFile)('javac', [...options, '-cp', jars, ...sources]);
+}
+
 /** Compiles the files `sources`, and `Commands`, into `directory`. */
-export async function compilePeer(sources, directory, jars) {
+export function compilePeer(sources, directory, jars) {
   const commands = `${projectRoot}/test/security/Commands.java`;
-  const options = [...quickStart.map((flag) => `-J${flag}`), '-proc:none', '-d', directory];
-  await promisify(execFile)('javac', [...options, '-cp', jars, ...sources, commands]);
+  return compileJava([...sources, commands], directory, jars);
 }
 
 /** The command line of a small JVM, up to the main class. */
 export function javaCommand(classPath, properties) {
   const all = { 'java.net.preferIPv4Stack': true, 'zookeeper.fips-mode': false, ...properties };
-  const flags = [...quickStart, '-Xmx400m', ...assignments(all).map((one) => `-D${one}`)];
+  const flags = ['-Xmx400m', ...assignments(all).map((one) => `-D${one}`)];
   return ['java', ...flags, '-cp', classPath];
 }
 

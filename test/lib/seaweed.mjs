@@ -15,7 +15,7 @@ export const BUCKET = 'backups';
 export const SECRET_KEY = 'secret-key-of-the-tests';
 
 /** Gives this process and its children the static keys, no other credentials and no proxy. */
-function useStaticKeys() {
+export function useStaticKeys() {
   for (const name of Object.keys(process.env))
     if (/^AWS_|^(https?|no)_proxy$/i.test(name)) delete process.env[name];
   Object.assign(process.env, {

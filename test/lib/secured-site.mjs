@@ -1,6 +1,7 @@
 // The credentials of a secured site, made by openssl and keytool. They suit Quoll and ZooKeeper.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { quickToolFlags } from './quick-jvm.mjs';
 
 export const storePassword = 'PlantedMarker-store';
 export const saslPassword = 'PlantedMarker-sasl';
@@ -35,7 +36,7 @@ export class SecuredSite {
     }
     const source = `-srckeystore server.p12 -srcstorepass ${storePassword}`;
     const target = `-destkeystore server.jks -deststoretype JKS -deststorepass ${storePassword}`;
-    run(`keytool -J-XX:TieredStopAtLevel=1 -importkeystore ${source} ${target}`);
+    run(`keytool ${quickToolFlags.join(' ')} -importkeystore ${source} ${target}`);
     this.serverJaas = this.write(
       'server.jaas',
       digestSection('Server', { user_bob: saslPassword, user_jörg: 'pä' }),

@@ -144,10 +144,12 @@ async function isServing(port) {
 }
 
 async function waitUntilServing(server, timeoutMs) {
-  const deadline = Date.now() + timeoutMs;
+  const startedMs = Date.now();
+  const deadline = startedMs + timeoutMs;
   while (Date.now() < deadline && server.exit === null) {
     if (await isServing(server.port)) return;
-    await pauseMs(20);
+    // Each attempt takes CPU time from a start that is already slow.
+    await pauseMs(Math.min(20 + (Date.now() - startedMs) / 20, 200));
   }
   const why = server.exit === null ? `not serving after ${timeoutMs} ms` : `exited: ${server.exit}`;
   server.kill('SIGKILL');

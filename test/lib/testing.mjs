@@ -1,5 +1,6 @@
 // node:test for suites that start processes. Importing it makes sure that the suite ends.
 // Do not `await` between two tests: node:test runs `after` hooks as soon as it has no test left.
+import './quick-jvm.mjs';
 import { rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { killAll } from './commands.mjs';

@@ -34,7 +34,12 @@ async function tryCreate(port, path) {
 
 /** Creates a znode through this server, and tries again until that is acknowledged. */
 export function create(ensemble, id, path) {
-  return eventually(`server ${id} creates ${path}`, () => tryCreate(ensemble.port(id), path));
+  return eventually(
+    `server ${id} creates ${path}`,
+    () => tryCreate(ensemble.port(id), path),
+    60_000,
+    100,
+  );
 }
 
 /** Once the servers listen, tries for a while to write through each. Returns a problem, or null. */

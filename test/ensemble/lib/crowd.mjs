@@ -4,12 +4,15 @@ import { readTree } from '../../durability/lib/compare.mjs';
 import { Random } from '../../durability/lib/random.mjs';
 import { verifyShared } from '../../durability/lib/shared.mjs';
 import { sequenceRoot, sharedRoot } from '../../durability/lib/worker.mjs';
-import { eventually, pauseMs } from '../../lib/waiting.mjs';
+import { waitFor } from '../../lib/waiting.mjs';
 import { Flag } from '../../lib/wire.mjs';
 import { dialOne } from './dial.mjs';
 import { Loader } from './loader.mjs';
 import { Observer } from './observer.mjs';
+import { Pace } from './pace.mjs';
 import { Probe } from './probe.mjs';
+
+const sampleMs = 500;
 
 export class Crowd {
   loaders = [];
@@ -18,7 +21,8 @@ export class Crowd {
   #ensemble;
   #random;
 
-  constructor(ensemble, random) {
+  constructor(ensemble, random, pace = new Pace(true)) {
+    this.pace = pace;
     this.#ensemble = ensemble;
     this.#random = random;
   }
@@ -32,11 +36,6 @@ export class Crowd {
     return writers.reduce((sum, { ackedCount }) => sum + ackedCount, 0);
   }
 
-  /** Bytes of data in the writes that were acknowledged. */
-  get sentBytes() {
-    return this.loaders.reduce((sum, { worker }) => sum + worker.ackedBytes, 0);
-  }
-
   get reconnects() {
     return this.clients.reduce((sum, { reconnects }) => sum + reconnects, 0);
   }
@@ -45,10 +44,12 @@ export class Crowd {
     await this.openProbes(ids);
     for (const [index, id] of ids.entries()) {
       const seed = this.#random.between(1, 2 ** 31);
-      this.loaders.push(new Loader(this.#ensemble, id, `w${id}`, new Random(seed)));
+      this.loaders.push(new Loader(this.#ensemble, id, `w${id}`, new Random(seed), this.pace));
       const { path } = this.probes[index];
       // At the next server: what is written here is read there.
-      this.observers.push(new Observer(this.#ensemble, ids[(index + 1) % ids.length], path));
+      this.observers.push(
+        new Observer(this.#ensemble, ids[(index + 1) % ids.length], path, this.pace),
+      );
     }
     for (const client of [...this.loaders, ...this.observers]) {
       await this.#isUpToDate(client.home);
@@ -60,7 +61,7 @@ export class Crowd {
   async openProbes(ids = this.#ensemble.ids) {
     await this.#makeParents(ids[0]);
     for (const id of ids) {
-      const probe = new Probe(this.#ensemble, id, `/probes/p${id}`);
+      const probe = new Probe(this.#ensemble, id, `/probes/p${id}`, this.pace);
       this.probes.push(probe);
       await this.#isUpToDate(id);
       await probe.open();
@@ -87,11 +88,15 @@ export class Crowd {
     for (const probe of this.probes) probe.start();
   }
 
-  /** Acknowledged writes a second, measured from now on. */
-  async rate(windowMs = 500) {
+  /**
+   * Acknowledged writes a second under full load, measured from now on. The sample ends early once
+   * it holds enough writes for the rate `floor`.
+   */
+  async rate(floor = Number.POSITIVE_INFINITY) {
     const before = this.ackedCount;
     const startedMs = performance.now();
-    await pauseMs(windowMs);
+    const isEnough = () => this.ackedCount - before >= (floor * sampleMs) / 1000;
+    await this.pace.fullDuring(waitFor(isEnough, sampleMs));
     return Math.round(((this.ackedCount - before) * 1000) / (performance.now() - startedMs));
   }
 
@@ -99,11 +104,12 @@ export class Crowd {
   async allAnswered(limitMs = 20_000) {
     const writers = [...this.loaders.map(({ worker }) => worker), ...this.probes];
     const before = writers.map(({ ackedCount }) => ackedCount);
-    await eventually(
-      'every client is answered again',
-      () => this.failures().length > 0 || writers.every((w, i) => w.ackedCount > before[i]),
-      limitMs,
-    );
+    const waiting = () => writers.filter(({ ackedCount }, i) => ackedCount === before[i]);
+    if (await waitFor(() => this.failures().length > 0 || waiting().length === 0, limitMs)) return;
+    const states = waiting().map(({ name, connection }) => {
+      return `${name} (${connection.isClosed ? 'closed' : `${connection.pendingCount} pending`})`;
+    });
+    throw new Error(`not answered within ${limitMs} ms: ${states.join(', ')}`);
   }
 
   /** The longest gap that a client of one of these servers has seen since this was asked last. */

@@ -2,6 +2,7 @@ import { pauseMs } from '../../lib/waiting.mjs';
 import { Connection } from '../../lib/wire.mjs';
 
 const answerMs = 3000;
+const retryMsMax = 100;
 const dialLimitMs = 40_000;
 
 /**
@@ -18,7 +19,7 @@ export async function dialAny(ensemble, first, { session, lastZxid, timeoutMs, i
       () => null,
     );
     if (connection === null) {
-      await pauseMs(20);
+      await pauseMs(Math.min(20 + 5 * turn, retryMsMax));
       continue;
     }
     if (session !== null && connection.sessionId !== session.sessionId) {

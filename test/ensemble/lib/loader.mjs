@@ -8,11 +8,13 @@ const settleMs = 30_000;
 
 export class Loader extends Client {
   #worker;
+  #pace;
   #depth = 0;
 
-  constructor(ensemble, home, name, random) {
+  constructor(ensemble, home, name, random, pace) {
     super(ensemble, home, { name: `worker ${name}` });
     this.#worker = new Worker(name, random);
+    this.#pace = pace;
   }
 
   get worker() {
@@ -22,17 +24,30 @@ export class Loader extends Client {
   async onAttached(isFirst) {
     if (isFirst) {
       await this.#worker.start(this.connection);
+      void this.#loadAtEachBeat();
       return;
     }
     this.#worker.attached(this.connection);
     await this.#worker.recover();
     this.isBusy = false;
-    if (this.#depth > 0) this.#worker.startLoad(this.#depth);
+    this.#load();
   }
 
   startLoad(depth) {
     this.#depth = depth;
-    if (!this.connection.isClosed && !this.isBusy) this.#worker.startLoad(depth);
+    this.#load();
+  }
+
+  #load() {
+    if (this.#depth === 0 || this.connection.isClosed || this.isBusy) return;
+    this.#worker.startLoad(this.#depth, () => this.#pace.isFull);
+  }
+
+  async #loadAtEachBeat() {
+    while (!this.isOver) {
+      this.#load();
+      await this.#pace.beat();
+    }
   }
 
   /** Every write is answered, or its fate found out. */

@@ -13,10 +13,12 @@ export class Observer extends Client {
   readCount = 0;
   #mzxid = 0;
   #ephemeral;
+  #pace;
 
-  constructor(ensemble, home, path) {
+  constructor(ensemble, home, path, pace) {
     super(ensemble, home, { name: `observer of ${path}` });
     this.path = path;
+    this.#pace = pace;
     this.#ephemeral = `/probes/alive-${home}`;
   }
 
@@ -59,6 +61,7 @@ export class Observer extends Client {
         if (stat.mzxid > segment.after && segment.events.at(-1) < stat.mzxid) {
           this.fail(`reads zxid ${stat.mzxid} when the last event was ${segment.events.at(-1)}`);
         }
+        await this.#pace.rest();
         await pauseMs(readEveryMs);
       }
     } catch (error) {

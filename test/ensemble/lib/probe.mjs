@@ -13,10 +13,12 @@ export class Probe extends Client {
   #longestGapMs = 0;
   #isWriting = false;
   #loop = null;
+  #pace;
 
-  constructor(ensemble, home, path) {
+  constructor(ensemble, home, path, pace) {
     super(ensemble, home, { name: `probe ${path}` });
     this.path = path;
+    this.#pace = pace;
   }
 
   async onAttached(isFirst) {
@@ -51,11 +53,14 @@ export class Probe extends Client {
     while (this.#isWriting && this.failure === null) {
       const { connection } = this;
       if (connection.isClosed) {
-        await pauseMs(2);
+        await pauseMs(10);
         continue;
       }
       try {
         await this.#writeOne(connection);
+        await this.#pace.rest();
+        // A rest is not part of a gap.
+        this.#lastAckMs = performance.now();
       } catch (error) {
         if (error.message !== 'connection lost') this.fail(error.message);
         else await this.#findOut();
@@ -91,7 +96,7 @@ export class Probe extends Client {
       if (this.failure !== null || this.isOver) return;
       const { connection } = this;
       const node = await (connection.isClosed
-        ? pauseMs(2).then(() => undefined)
+        ? pauseMs(10).then(() => undefined)
         : connection.getData(this.path).catch(() => undefined));
       if (node === undefined) continue;
       if (node === null) this.fail('its node is gone');

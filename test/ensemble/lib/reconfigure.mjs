@@ -24,11 +24,11 @@ function idsIn(text) {
 
 /** One change under load; everybody's connections stay but those of `leaver`. */
 export async function change(scenario, title, { command, joining, leaving, wanted }) {
-  const { ensemble, report } = scenario;
+  const { ensemble, crowd, report } = scenario;
   let text = '';
   await scenario.fault(title, {
     strike: async () => {
-      text = await reconfigure(command, ensemble, joining, leaving);
+      text = await crowd.pace.fullDuring(reconfigure(command, ensemble, joining, leaving));
     },
     untouched: ensemble.ids.filter((id) => String(id) !== leaving),
   });

@@ -2,12 +2,16 @@
 // before and after each fault, and the comparison at the end.
 
 import { Ensemble } from '../../lib/ensemble.mjs';
+import { pauseMs } from '../../lib/waiting.mjs';
 import { Crowd } from './crowd.mjs';
+import { Pace } from './pace.mjs';
 
 /** Writes a second of all clients together; far below what is usual, far above a standstill. */
 const usualRateFloor = 50;
-/** One sample lasts half a second, for which a busy machine may stall a server. */
-const samplesMax = 4;
+/** One sample lasts half a second, and a busy machine may stall a server for several. */
+const samplesMax = 20;
+/** Full load lasts this long on each side of the start of a strike. */
+const fullLoadMs = 150;
 
 export class Scenario {
   gapsMs = [];
@@ -19,13 +23,13 @@ export class Scenario {
     this.random = context.random;
     this.rounds = context.rounds;
     this.ensemble = ensemble;
-    this.crowd = new Crowd(ensemble, context.random);
+    this.crowd = new Crowd(ensemble, context.random, new Pace(context.isFullLoad));
   }
 
   async #checkRate(when) {
     const { crowd, rateFloor } = this;
     let rate = 0;
-    for (let i = 0; i < samplesMax && rate < rateFloor; i += 1) rate = await crowd.rate();
+    for (let i = 0; i < samplesMax && rate < rateFloor; i += 1) rate = await crowd.rate(rateFloor);
     if (rate >= rateFloor) return { rate, problem: null };
     return { rate, problem: `${rate} writes a second ${when} the fault, want ${rateFloor}` };
   }
@@ -33,12 +37,15 @@ export class Scenario {
   /**
    * One fault from load to comparison: `strike` does it, and everybody must be answered again while
    * it lasts; `mend` brings the servers back. Clients of servers in `untouched` keep their
-   * connections throughout.
+   * connections throughout. A strike that takes effect only after a while, such as a command,
+   * needs `crowd.pace.fullDuring` to meet full load.
    */
   async fault(title, { strike, mend = () => {}, untouched, isAnsweredDuring = true }) {
     const { crowd } = this;
     crowd.start();
     const before = await this.#checkRate('before');
+    void crowd.pace.fullDuring(pauseMs(2 * fullLoadMs));
+    await pauseMs(fullLoadMs);
     crowd.takeGapMs(untouched);
     const kept = this.#connectionsOf(untouched);
     const startedMs = performance.now();

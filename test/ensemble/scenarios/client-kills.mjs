@@ -2,6 +2,7 @@
 // sequential znode, so that one that was carried out twice would be seen twice.
 
 import { eventually } from '../../lib/waiting.mjs';
+import { Pace } from '../lib/pace.mjs';
 import { withEnsemble } from '../lib/scenario.mjs';
 
 /** Writes that are pipelined before their answers are waited for. */
@@ -16,12 +17,14 @@ class Writer {
   #running = null;
   #count = 0;
   #errors;
+  #pace;
   acked = new Set();
   inDoubt = new Set();
   notSent = new Set();
   problems = [];
 
-  constructor(zk, errors) {
+  constructor(zk, errors, pace) {
+    this.#pace = pace;
     this.#zk = zk;
     this.#errors = errors;
   }
@@ -39,6 +42,7 @@ class Writer {
   async #run() {
     while (!this.#isOver) {
       await Promise.all(Array.from({ length: window }, () => this.#write(`w${this.#count++}-`)));
+      await this.#pace.rest();
     }
   }
 
@@ -80,11 +84,19 @@ class Writer {
   }
 }
 
-async function killOne({ ensemble, random, writer }) {
-  const victim = random.pick(ensemble.ids);
+function progress(writer) {
   const acked = writer.acked.size;
-  await ensemble.kill(victim);
-  await eventually('writes go on', () => writer.acked.size > acked + window, 20_000, 5);
+  return eventually('writes go on', () => writer.acked.size > acked + window, 20_000, 5);
+}
+
+async function killOne({ ensemble, random, writer, pace }) {
+  const victim = random.pick(ensemble.ids);
+  const kill = async () => {
+    await progress(writer);
+    await ensemble.kill(victim);
+    await progress(writer);
+  };
+  await pace.fullDuring(kill());
   await ensemble.start(victim);
 }
 
@@ -100,11 +112,12 @@ export async function run(context) {
     });
     await zk.create('/n');
     await zk.create('/ephemeral', '', { mode: 'ephemeral' });
-    const writer = new Writer(zk, client);
+    const pace = new Pace(context.isFullLoad);
+    const writer = new Writer(zk, client, pace);
     for (let done = 0; done < kills; ) {
       writer.start();
       const upTo = Math.min(kills, done + killsPerCheck);
-      for (; done < upTo; done += 1) await killOne({ ensemble, random, writer });
+      for (; done < upTo; done += 1) await killOne({ ensemble, random, writer, pace });
       await writer.stop();
       const owner = (await zk.exists('/ephemeral'))?.ephemeralOwner;
       const isAlive = zk.sessionId === sessionId && owner === sessionId;

@@ -10,6 +10,14 @@ import { withCrowd } from '../lib/scenario.mjs';
 
 /** Before it are the headers of the file and of its first record. */
 const firstByte = 1000;
+/** Servers take a digest once in so many slots. */
+const digestEverySlots = 128;
+
+/** A probe waits for each reply, so each of its writes has a slot of its own. */
+function writePastDigest({ pace, probes: [probe] }) {
+  const goal = probe.ackedCount + digestEverySlots;
+  return pace.fullDuring(eventually('a digest is due', () => probe.ackedCount > goal, 60_000));
+}
 
 /** A byte well before the last write: no crash can have left that, so it is no torn end. */
 function flipSomewhere(ensemble, id, random) {
@@ -49,6 +57,7 @@ async function damage(scenario, victim) {
       await ensemble.kill(victim);
       where = flipSomewhere(ensemble, victim, random);
       await ensemble.start(victim);
+      await writePastDigest(scenario.crowd);
     },
     untouched: ensemble.ids.filter((id) => id !== victim),
   });

@@ -3,10 +3,12 @@
 import { SmallDisk } from '../../disk/lib/small-disk.mjs';
 import { eventually } from '../../lib/waiting.mjs';
 import { Connection } from '../../lib/wire.mjs';
+import { dialOne } from '../lib/dial.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
 
 /** By then all that was laid out ahead has been written full, too. */
 const megabytesOnFull = 24;
+const bulkBytes = 65_536;
 
 /** Large enough for everything that a scenario writes: only the ballast fills it. */
 const diskMegabytes = 400;
@@ -44,14 +46,26 @@ async function isCaredFor(client, id) {
   return client.isClosed || reply?.err === 0;
 }
 
-async function fill({ ensemble, crowd, report }, disk, id) {
+/** The usual writes are so small that they would take minutes. */
+async function writeBulk(ensemble, id) {
+  const client = await dialOne(ensemble, id);
+  const write = { kind: 'set', path: '/', data: 'x'.repeat(bulkBytes), version: -1 };
+  for (let bytes = 0; bytes < megabytesOnFull * 1_048_576; bytes += bulkBytes) {
+    const { err } = await client.write(write);
+    if (err !== 0) throw new Error(`server ${id} refuses a write with code ${err}`);
+  }
+  await client.closeSession();
+}
+
+async function fill({ ensemble, report }, disk, id) {
   const client = await Connection.open(ensemble.port(id));
   await disk.fillWithoutBlocking();
-  await eventually('its log says so', () => /disk full/.test(ensemble.member(id).log), 30_000);
+  await eventually('its log says so', () => /disk full/.test(ensemble.member(id).log), 90_000, 200);
   await eventually('its clients write, or are sent on', () => isCaredFor(client, id), 15_000);
-  const before = crowd.sentBytes;
-  const isWritten = () => crowd.sentBytes - before > megabytesOnFull * 1_048_576;
-  await eventually(`clients write ${megabytesOnFull} MB more`, isWritten, 240_000);
+  await writeBulk(
+    ensemble,
+    ensemble.ids.find((other) => other !== id),
+  );
   const node = await client.getData('/load').catch(() => null);
   const isServed = node !== null || client.isClosed;
   report.check(`server ${id} can be read meanwhile, or sends its clients on`, [

@@ -22,7 +22,7 @@ export async function run(context) {
     homes: (ensemble) => ensemble.runningIds.slice(3),
     settings: { reconfigEnabled: true, '4lw.commands.whitelist': '*' },
   };
-  await withCrowd(context, 'fleet', options, async (scenario) => {
+  await withCrowd({ ...context, isFullLoad: true }, 'fleet', options, async (scenario) => {
     const { ensemble, random, report } = scenario;
     const voters = [...ensemble.configuredIds];
     const observers = ensemble.ids.filter((id) => !voters.includes(id));

@@ -28,6 +28,24 @@ async function rowOf(ensemble, asked, about) {
   return (await membersOf(ensemble, asked)).find(({ server }) => server === about) ?? null;
 }
 
+/** The row in the reply to `mbrs`, which `quoll members` reads too. Polling the command would start a process each time. */
+async function polledRowOf(ensemble, asked, about) {
+  const text = (await fourLetterWord(ensemble.port(asked), 'mbrs')) ?? '';
+  const [names, ...rows] = text.split('\n').map((line) => line.split('\t'));
+  const field = (row, name) => row[names.indexOf(name)];
+  const row = rows.find((one) => field(one, 'server') === String(about));
+  if (row === undefined) return null;
+  return { status: field(row, 'status'), incarnation: Number(field(row, 'incarnation')) };
+}
+
+/** The command shows a status that the server is known to report. */
+async function checkCommand({ ensemble, report }, asked, about, status) {
+  const row = await rowOf(ensemble, asked, about);
+  report.check(`quoll members shows server ${about} as ${status}`, [
+    row?.status === status ? null : `it shows ${JSON.stringify(row)}`,
+  ]);
+}
+
 /** Waits until all of `asked` say it of `about`; how long that took. */
 async function untilAllSay(ensemble, asked, about, isSo, limitMs) {
   const startedMs = performance.now();
@@ -35,7 +53,7 @@ async function untilAllSay(ensemble, asked, about, isSo, limitMs) {
     await eventually(
       `server ${id} says it of server ${about}`,
       async () => {
-        const row = await rowOf(ensemble, id, about);
+        const row = await polledRowOf(ensemble, id, about);
         return row !== null && isSo(row);
       },
       limitMs,
@@ -99,6 +117,7 @@ async function kill(scenario, victim, round) {
         suspectLimitMs,
       );
       tookMs.dead = await untilAllSay(ensemble, others, victim, is('dead'), deadLimitMs);
+      await checkCommand(scenario, others[0], victim, 'dead');
     },
     mend: async () => {
       await ensemble.start(victim);
@@ -146,7 +165,8 @@ async function leave(scenario, victim) {
   await scenario.fault(`SIGTERM of ${victim}`, {
     strike: async () => {
       await ensemble.kill(victim, 'SIGTERM');
-      await untilAllSay(ensemble, others, victim, is('left'), 2_000);
+      await untilAllSay(ensemble, others, victim, is('left'), suspectLimitMs);
+      await checkCommand(scenario, others[0], victim, 'left');
     },
     mend: async () => {
       await ensemble.start(victim);

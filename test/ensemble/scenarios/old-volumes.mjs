@@ -59,7 +59,9 @@ export async function run(context) {
     const resolved = await quoll(ensemble, ['resolve', '--keep', 'new', '--yes', ...local(1)]);
     report.check('quoll resolve keeps the successor', [expectRun(resolved, 0, 'Kept the new')]);
     await eventually('the old servers give way', () =>
-      [2, 3].every((id) => ensemble.member(id).log.includes('the operator chose the new ensemble')),
+      [2, 3].every((id) =>
+        ensemble.member(id).log.includes('the operator chose the other ensemble'),
+      ),
     );
     await untilThreeVoters(ensemble);
     report.check('one tree is served', await expectZnodes(ensemble, ['/again'], ['/late']));
@@ -75,7 +77,8 @@ export async function run(context) {
     for (const id of [1, 2]) await ensemble.kill(id);
     for (const id of [1, 2]) ensemble.wipe(id);
     await start([1, 2]);
-    await eventually('the quorum is lost', async () => (await recover('', '--dry-run')).code === 0);
+    const isLost = async () => (await recover('', '--dry-run')).code === 0;
+    await eventually('the quorum is lost', isLost, 60_000, 2_000);
     const remote = ['recover', '--yes', '--server', `127.0.0.1:${ensemble.port(3)}`];
     report.check('quoll recover needs credentials and a confirmation', [
       expectRun(await quoll(ensemble, remote), 1, 'only the super user'),

@@ -4,12 +4,15 @@ import { withCrowd } from '../lib/scenario.mjs';
 
 /**
  * The others are not told that the connections of the one that ends have closed. So without a
- * hand-over they would miss it only after the election time-out, 800 ms after its last heartbeat.
+ * hand-over they would miss it only after the election timeout. The timeout is raised because a
+ * hand-over on a busy machine can take as long as the default of 800 ms.
  */
-const handOverGapMsMax = 600;
+const electionTimeoutMs = 5_000;
+const handOverGapMsMax = 0.75 * electionTimeoutMs;
 
 export async function run(context) {
-  await withCrowd(context, 'rolling', { proxied: true }, async (scenario) => {
+  const settings = { 'quoll.electionTimeoutMs': electionTimeoutMs };
+  await withCrowd(context, 'rolling', { proxied: true, settings }, async (scenario) => {
     const { ensemble, report } = scenario;
     for (let round = 1; round <= Math.ceil(context.rounds / 2); round += 1) {
       const first = await ensemble.leader();

@@ -14,12 +14,13 @@ async function expectOutput({ ensemble, report }, args, code, text) {
 }
 
 async function transfer(scenario, role) {
-  const { ensemble, report } = scenario;
+  const { ensemble, crowd, report } = scenario;
   const from = await ensemble.leader();
   const [to, follower] = ensemble.ids.filter((id) => id !== from);
   const args = role === 'leader' ? local(ensemble, from) : [to, ...local(ensemble, follower)];
   await scenario.fault(`transfer through the ${role}`, {
-    strike: () => expectOutput(scenario, args, 0, `the leadership from server ${from}`),
+    strike: () =>
+      crowd.pace.fullDuring(expectOutput(scenario, args, 0, `the leadership from server ${from}`)),
     untouched: ensemble.ids,
   });
   const leader = await ensemble.leader();
