@@ -67,6 +67,14 @@ async function misbehave(port) {
   await new Promise((done) => connect(port, '127.0.0.1').end().resume().on('close', done));
 }
 
+/** A quorum serves before the leader has heard from the third server, and counted its sync. */
+function bothFollowersSynced(leaderPort) {
+  return eventually('the leader has counted both syncs', async () => {
+    const series = await mntr(leaderPort);
+    return Number(series.get('diff_count')) + Number(series.get('snap_count')) >= 2;
+  });
+}
+
 /** `{ leader, follower, restarted }`, each `{ before, after }` with a map of the series. */
 export async function measure(kind) {
   const ensemble = await Ensemble.create(`metrics-${kind}`, { size: 3, kind, settings });
@@ -81,6 +89,7 @@ export async function measure(kind) {
       await Connection.open(ports.follower),
     ];
     await watcher.sync();
+    await bothFollowersSynced(ports.leader);
     const before = await Promise.all(roles.map((role) => mntr(ports[role])));
 
     await readAndWrite(writer, watcher);

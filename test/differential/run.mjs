@@ -1,6 +1,7 @@
 // Bundles the tester, because this line of Node.js runs no TypeScript, and runs it with the
 // arguments given.
 
+import '../lib/quick-jvm.mjs';
 import { rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';

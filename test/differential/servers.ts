@@ -68,7 +68,7 @@ async function standalone(kind: string, binary: string, settings: Settings): Pro
   const folder = scratchDirectory(`differential-${kind}`);
   const properties = Object.entries(settings).filter(([key]) => JVM_ONLY.test(key));
   const definitions = properties.map(([key, value]) => `-D${key}=${value}`);
-  const jvmFlags = ['-Xmx512m', '-XX:+UseSerialGC', ...definitions];
+  const jvmFlags = ['-Xmx512m', ...definitions];
   let server: Awaited<ReturnType<typeof startServer>> | undefined;
   async function killAndRemove(path: string): Promise<void> {
     server?.kill('SIGKILL');

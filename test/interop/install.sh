@@ -6,7 +6,7 @@ export DEBIAN_FRONTEND=noninteractive
 
 missing=''
 for package in \
-  chromium \
+  chromium firefox-esr \
   fish \
   gcc \
   iproute2 \

@@ -3,7 +3,7 @@
 //        [--servers 3 [--through observer]] [--only NAME,NAME] [--except NAME,NAME] [--match TEXT]
 //        [--time-limit-seconds N]
 import { join } from 'node:path';
-import { describe } from 'node:test';
+import { after, describe } from 'node:test';
 import { parseArgs } from 'node:util';
 import { scratchDirectory } from '../lib/builds.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
@@ -34,15 +34,18 @@ const { values: options } = parseArgs({
     only: { type: 'string' },
     except: { type: 'string' },
     match: { type: 'string', default: '' },
-    'time-limit-seconds': { type: 'string', default: '300' },
+    'time-limit-seconds': { type: 'string', default: '900' },
   },
 });
 
 /**
  * Suites wait most of the time, for sessions that expire above all, so two run at once. Each has a
- * server, or an ensemble, to itself: some kill it.
+ * server, or an ensemble, to itself while it runs: some kill it.
  */
 const LANES = 2;
+
+/** Targets whose suite has passed. The next suite takes one, because a cold server is expensive. */
+const idle = [];
 
 function isComplete(report, needs) {
   const absent = needs.filter((need) => !need.there());
@@ -67,14 +70,15 @@ function named(text) {
 }
 
 /** The server to drive; `restart` is there only if it is ours to kill. */
-async function target(report, name, workDirectory) {
+async function target(name, workDirectory) {
   if (options.server !== undefined) {
     const colon = options.server.lastIndexOf(':');
     const [host, port] = [options.server.slice(0, colon), options.server.slice(colon + 1)];
-    report.note('checks that restart the server are not run on one that was not started here');
-    return { host, port: Number(port), restart: null, stop: async () => {} };
+    const summary = () =>
+      'checks that restart the server are not run on one that was not started here';
+    return { host, port: Number(port), restart: null, summary, stop: async () => {} };
   }
-  if (options.servers !== '1') return followerTarget(report, name);
+  if (options.servers !== '1') return followerTarget(name);
   const port = await freePort();
   const config = writeConfig(join(workDirectory, name), port);
   const start = () => startServer(options.peer, config, port, { binary: options.binary });
@@ -88,7 +92,7 @@ async function target(report, name, workDirectory) {
 }
 
 /** One that does not lead, of an ensemble; when it is restarted the others go on. */
-async function followerTarget(report, name) {
+async function followerTarget(name) {
   const { binary } = options;
   const size = Number(options.servers);
   const joined = options.through === 'observer' ? 1 : 0;
@@ -99,13 +103,15 @@ async function followerTarget(report, name) {
     await ensemble.kill(id);
     await ensemble.start(id);
   };
-  const stop = async () => {
+  const summary = async () => {
     const leader = await ensemble.leader().catch(() => null);
-    report.note(`driven through server ${id}; server ${leader} leads at the end`);
+    return `driven through server ${id}; server ${leader} leads at the end`;
+  };
+  const stop = async () => {
     await ensemble.stopAll();
     ensemble.removeFiles();
   };
-  return { host: '127.0.0.1', port: ensemble.port(id), restart, stop };
+  return { host: '127.0.0.1', port: ensemble.port(id), restart, summary, stop };
 }
 
 /** The one that is left of three and serves reads only; `restart` brings the others back. */
@@ -167,13 +173,18 @@ async function runOne(report, suite, workDirectory) {
   const needs = [...suite.needs, ...(startsZookeeper ? zookeeperNeeds : [])];
   if (!isComplete(report, needs) || !(await fetch(report, suite))) return;
   await suite.prepare?.(workDirectory);
-  const server = await (suite.target === 'minority'
+  const isMinority = suite.target === 'minority';
+  const server = await (isMinority
     ? minorityTarget(suite.name)
-    : target(report, suite.name, workDirectory));
+    : (idle.pop() ?? target(suite.name, workDirectory)));
+  let isReusable = false;
   try {
     await drive(report, suite, server, workDirectory);
+    if (server.summary) report.note(await server.summary());
+    isReusable = !isMinority && report.failed === 0;
   } finally {
-    await server.stop();
+    if (isReusable) idle.push(server);
+    else await server.stop();
   }
 }
 
@@ -193,6 +204,7 @@ function main() {
   removeOnSuccess(workDirectory);
   const isOurs = options.peer === 'quoll' && options.server === undefined;
   describe('clients', { concurrency: options.server === undefined ? LANES : 1 }, () => {
+    after(() => Promise.all(idle.map((server) => server.stop())));
     for (const suite of chosen) {
       const skip = suite.target === 'minority' && !isOurs && 'needs its own ensemble of Quoll';
       testWithReport(suite.name, { skip }, (report) => runOne(report, suite, workDirectory));

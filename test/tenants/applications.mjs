@@ -1,25 +1,19 @@
 // Kafka, Dubbo and ClickHouse share three servers with a flooding tenant, through a policy change
 // and a leader kill. First run `.ci/run install`.
-import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { deepEqual, ok, rejects } from 'node:assert/strict';
 import { connect, NoAuthError } from 'quoll';
-import { dubboProperties } from '../interop/dubbo/properties.mjs';
-import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
-import { outputOf, quoll } from '../lib/commands.mjs';
+import { scratchDirectory } from '../lib/builds.mjs';
+import { quoll } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
-import { dubboJars, fetchDubbo, fetchKafka, kafkaJars } from '../lib/jars.mjs';
-import { assignments, javaCommand, startJavaPeer } from '../lib/java-peer.mjs';
-import { Peer } from '../lib/peer.mjs';
-import { fourLetterWord, freePort } from '../lib/servers.mjs';
+import { fourLetterWord } from '../lib/servers.mjs';
 import { removeOnSuccess, step, test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
+import { credentialsOf, startClickHouse, startDubbo, startKafka } from './peers.mjs';
 import { applyPolicy, memberOf } from './policy.mjs';
 
 const NAMES = ['dubbo', 'clickhouse', 'flood', 'kafka'];
 const FLOOD_CLIENTS = 50;
 const FLOOD_DEPTH = 20;
-const MESSAGES = 100;
 const directory = scratchDirectory('tenants-applications');
 removeOnSuccess(directory);
 
@@ -32,87 +26,6 @@ function apply(dataDirectory, floodLimits) {
   }));
   const paths = NAMES.map((name) => [`/${name}`, { access: { [name]: 'cdrwa' } }]);
   return applyPolicy(dataDirectory, tenants, { '/': { access: {} }, ...Object.fromEntries(paths) });
-}
-
-/** Like the other applications, it returns a function that uses it and checks the result. */
-async function startKafka(servers) {
-  await fetchKafka();
-  const own = join(directory, 'kafka');
-  mkdirSync(own);
-  const jars = `${projectRoot}/test/interop/kafka:${kafkaJars}/*`;
-  const peer = await startJavaPeer('KafkaPeer', own, jars, {});
-  const address = `127.0.0.1:${await freePort()}`;
-  const settings = {
-    section: 'Client',
-    'broker.id': 1,
-    listeners: `PLAINTEXT://${address}`,
-    'log.dirs': join(own, 'data'),
-    'log.cleaner.enable': false,
-    'zookeeper.connect': `${servers.join()}/kafka`,
-  };
-  await peer.do('start', ...assignments(settings));
-  return async (round) => {
-    const exchange = { 'bootstrap.servers': address, topic: `topic-${round}`, count: MESSAGES };
-    equal(Number(await peer.do('exchange', ...assignments(exchange))), MESSAGES);
-  };
-}
-
-async function startDubbo([first, ...others]) {
-  await fetchDubbo();
-  const own = join(directory, 'dubbo');
-  mkdirSync(own);
-  const sources = ['Greeter', 'DubboPeer'].map((name) =>
-    join(projectRoot, `test/interop/dubbo/${name}.java`),
-  );
-  await outputOf('javac', ['-proc:none', '-d', own, '-cp', `${dubboJars}/*`, ...sources]);
-  const java = javaCommand(`${own}:${dubboJars}/*`, {
-    ...dubboProperties(own),
-    'org.slf4j.simpleLogger.defaultLogLevel': 'error',
-  });
-  const peer = Peer.start([...java, 'interop.DubboPeer']);
-  await peer.do('start', `dubbo:secret@${first}?backup=${others}`, '/dubbo', '/dubbo');
-  const greet = () => peer.do('greet', 'tenant');
-  await eventually('the consumer finds the provider', () => greet().catch(() => false), 60_000);
-  return async () => equal(await greet(), 'hello tenant');
-}
-
-/** ClickHouse never resumes a session, so it prefers a server that is not killed. */
-async function startClickHouse(servers) {
-  const own = join(directory, 'clickhouse');
-  mkdirSync(own);
-  const nodes = servers.map(
-    (one) => `<node><host>127.0.0.1</host><port>${one.split(':')[1]}</port></node>`,
-  );
-  const config = join(directory, 'clickhouse.xml');
-  writeFileSync(
-    config,
-    `<clickhouse>
-      <zookeeper>${nodes.join('')}
-        <root>/clickhouse</root>
-        <identity>clickhouse:secret</identity>
-        <zookeeper_load_balancing>in_order</zookeeper_load_balancing>
-      </zookeeper>
-      <keeper_map_path_prefix>/maps</keeper_map_path_prefix>
-    </clickhouse>`,
-  );
-  const root = await connect(servers.join(), { auth: credentialsOf('clickhouse') });
-  await root.create('/clickhouse');
-  await root.close();
-  // ClickHouse otherwise asks a cloud metadata service for its availability zone.
-  const variables = [`PYTHONPATH=${projectRoot}/.tmp/clickhouse`, 'AWS_EC2_METADATA_DISABLED=true'];
-  const program = [join(projectRoot, 'test/clickhouse/peer.py'), own, config];
-  const peer = Peer.start(['env', ...variables, 'python3', ...program]);
-  const query = (sql) => peer.do('query', sql);
-  await query('CREATE DATABASE d');
-  await query("CREATE TABLE d.map (k UInt64, v String) ENGINE = KeeperMap('/map') PRIMARY KEY k");
-  return async (round) => {
-    await query(`INSERT INTO d.map SELECT number, 'v' FROM numbers(${100 * round}, 100)`);
-    equal(Number(await query('SELECT count() FROM d.map')), 100 * (round + 1));
-  };
-}
-
-function credentialsOf(name) {
-  return [{ scheme: 'digest', auth: `${name}:secret` }];
 }
 
 /** Reads, which the client repeats after a lost connection. Returns what has failed so far. */
@@ -140,13 +53,13 @@ test('three applications work beside a flooding tenant', { timeout: 600_000 }, a
   const { dataDirectory } = ensemble.member(followers[0]);
   await apply(dataDirectory, {});
   const uses = await step(t, 'the applications start under the policy', async () => [
-    await startKafka(servers),
-    await startDubbo(servers),
-    await startClickHouse(servers),
+    await startKafka(directory, servers),
+    await startDubbo(directory, servers),
+    await startClickHouse(directory, servers),
   ]);
   let round = 0;
   const useAll = async () => {
-    await Promise.all(uses.map((use) => use(round)));
+    await Promise.all(uses.map(({ use }) => use(round)));
     round++;
   };
   const sessions = async () => {

@@ -9,7 +9,7 @@ import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
 import { outputOf } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { zookeeperClassPath } from '../lib/jars.mjs';
-import { javaCommand } from '../lib/java-peer.mjs';
+import { compileJava, javaCommand } from '../lib/java-peer.mjs';
 import { chosenByArguments, removeOnSuccess, test } from '../lib/testing.mjs';
 import { applyPolicy, memberOf } from './policy.mjs';
 
@@ -27,7 +27,7 @@ const CLIENTS = {
   kazoo: async () => ['/usr/bin/python3', source('held.py')],
   async java() {
     const jars = await zookeeperClassPath('3.10.0');
-    await outputOf('javac', ['-proc:none', '-d', directory, '-cp', jars, source('Held.java')]);
+    await compileJava([source('Held.java')], directory, jars);
     return [...javaCommand(`${directory}:${jars}`, {}), 'Held'];
   },
   async c() {

@@ -12,6 +12,8 @@ import { quoll } from './commands.mjs';
 import { checkCompletion } from './completion.mjs';
 import { checkEditing } from './editing.mjs';
 import { checkLock } from './lock.mjs';
+import { checkEnsembleOutput, checkHangup } from './long-running.mjs';
+import { checkPlans } from './plans.mjs';
 import { checkEnsembleStatus } from './status.mjs';
 import { checkTerminal } from './tmux.mjs';
 import { compareWithZkCli } from './zkcli.mjs';
@@ -22,8 +24,7 @@ let starting;
 
 async function start(kind) {
   const port = await freePort();
-  const jvmFlags = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
-  return startServer(kind, writeConfig(join(directory, kind), port), port, { jvmFlags });
+  return startServer(kind, writeConfig(join(directory, kind), port), port, { jvmFlags: [] });
 }
 
 function servers() {
@@ -66,7 +67,10 @@ const checks = {
   zkcli: async () => compareWithZkCli(...(await servers())),
   tmux: async () => forAll(await servers(), checkTerminal),
   editing: async () => checkEditing(await servers(), directory),
+  plans: async () => forAll(await servers(), checkPlans),
   lock: async () => forAll(await servers(), checkLock),
+  hangup: async () => checkHangup(await servers(), directory),
+  ensemble: () => checkEnsembleOutput(directory),
   completion: async () => checkCompletion((await servers())[1], directory),
   'one-shots': async () => forAll(await servers(), checkOneShots),
   status: () => forAll(kinds, checkEnsembleStatus),

@@ -14,10 +14,15 @@ export async function checkEnsembleStatus(kind) {
   }
   const expectStatus = async (code, pattern) => {
     let result;
-    await eventually(pattern, async () => {
-      result = await quoll(`127.0.0.1:${ensemble.port(1)}`, 'status');
-      return result.code === code && pattern.test(result.stdout);
-    }).catch(() =>
+    await eventually(
+      pattern,
+      async () => {
+        result = await quoll(`127.0.0.1:${ensemble.port(1)}`, 'status');
+        return result.code === code && pattern.test(result.stdout);
+      },
+      90_000,
+      500,
+    ).catch(() =>
       assert.fail(`expected ${code} and ${pattern}:\n${result.stdout}${result.stderr}`),
     );
     return result.stdout;

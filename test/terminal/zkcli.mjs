@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { execute } from '../lib/commands.mjs';
 import { classPath, zookeeperClassPath } from '../lib/jars.mjs';
+import { quickFlags } from '../lib/quick-jvm.mjs';
 import { environmentWith, quoll } from './commands.mjs';
 
 const script = readFileSync(new URL('script.zk', import.meta.url));
@@ -33,7 +34,7 @@ export async function compareWithZkCli(zookeeper, server) {
   const jars = `${await zookeeperClassPath('3.10.0')}:${classPath(['commons-cli'])}`;
   // These jars log to standard error, which must hold only zkCli's own messages.
   const quiet = '-Dorg.slf4j.simpleLogger.defaultLogLevel=off';
-  const env = { CLIENT_JVMFLAGS: `-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${quiet} -cp ${jars}` };
+  const env = { CLIENT_JVMFLAGS: `${quickFlags.join(' ')} ${quiet} -cp ${jars}` };
   const args = ['-server', zookeeper.address];
   const expected = comparable(
     await execute('/usr/share/zookeeper/bin/zkCli.sh', args, {

@@ -299,12 +299,12 @@ final class PlainOperations {
     try (Plain zk = Plain.open(server)) {
       Stat stat = new Stat();
       zk.create(root, null, OPEN_ACL_UNSAFE, PERSISTENT);
+      long createdNanos = System.nanoTime();
       zk.create(root + "/short", null, OPEN_ACL_UNSAFE, PERSISTENT_WITH_TTL, stat, 1500);
       zk.create(root + "/parent", null, OPEN_ACL_UNSAFE, PERSISTENT_WITH_TTL, stat, 1000);
       zk.create(root + "/parent/child", null, OPEN_ACL_UNSAFE, PERSISTENT);
       zk.create(root + "/long", null, OPEN_ACL_UNSAFE, PERSISTENT_WITH_TTL, stat, 3_600_000);
       zk.addWatch(root + "/short", org.apache.zookeeper.AddWatchMode.PERSISTENT);
-      long createdNanos = System.nanoTime();
       eventually("the short-lived one is removed", Suite.REAP_MS,
           () -> zk.exists(root + "/short", false) == null);
       long livedMs = (System.nanoTime() - createdNanos) / 1_000_000;

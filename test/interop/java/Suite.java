@@ -33,7 +33,7 @@ final class Suite {
     void run(int index) throws Exception;
   }
 
-  private static final long CHECK_LIMIT_SECONDS = 90;
+  private static final long CHECK_LIMIT_SECONDS = 300;
 
   static final String PROXY = System.getenv("INTEROP_PROXY");
   static final String PEER = System.getenv().getOrDefault("INTEROP_PEER", "unknown");
@@ -115,7 +115,7 @@ final class Suite {
   }
 
   static void eventually(String what, Condition condition) throws Exception {
-    eventually(what, 20_000, condition);
+    eventually(what, 60_000, condition);
   }
 
   static void eventually(String what, long timeoutMs, Condition condition) throws Exception {

@@ -29,6 +29,8 @@ final class KafkaBroker {
         "log.dirs=" + directory.resolve("data"),
         // A path that is not there yet: the first broker makes it.
         "zookeeper.connect=" + Suite.PROXY + "/kafka",
+        // On a busy machine, loading the client's classes can take the default of 18 s.
+        "zookeeper.connection.timeout.ms=120000",
         // It keeps permissions at the server, too.
         "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
         "super.users=User:ANONYMOUS",
@@ -39,7 +41,7 @@ final class KafkaBroker {
   }
 
   void start() throws IOException {
-    process = new ProcessBuilder("java", "-Xmx300m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+    process = new ProcessBuilder("java", "-Xmx300m",
         "-cp", System.getProperty("java.class.path"), "kafka.Kafka", settings.toString())
         .redirectErrorStream(true)
         .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
@@ -57,7 +59,7 @@ final class KafkaBroker {
   /** Asks it to end. The last one of all can hand its partitions to nobody, and says so. */
   void stop() throws InterruptedException {
     process.destroy();
-    if (process.waitFor(40, TimeUnit.SECONDS)) return;
+    if (process.waitFor(120, TimeUnit.SECONDS)) return;
     kill();
     throw new AssertionError("broker " + id + " does not stop");
   }

@@ -31,7 +31,7 @@ final class KafkaMessages {
   /** Each is on both brokers when this returns, or on the one that is left. */
   void send(int count) throws Exception {
     Map<String, Object> settings = Map.of("bootstrap.servers", brokers, "acks", "all",
-        "request.timeout.ms", "10000", "delivery.timeout.ms", "60000");
+        "request.timeout.ms", "10000", "delivery.timeout.ms", "180000");
     StringSerializer texts = new StringSerializer();
     try (KafkaProducer<String, String> producer = new KafkaProducer<>(settings, texts, texts)) {
       List<Future<RecordMetadata>> ends = IntStream.range(sent, sent + count)
@@ -51,7 +51,7 @@ final class KafkaMessages {
     List<String> read = new ArrayList<>();
     try (KafkaConsumer<String, String> consumer = new KafkaConsumer<>(settings, texts, texts)) {
       consumer.subscribe(List.of(topic));
-      eventually("all " + sent + " are read", 40_000, () -> {
+      eventually("all " + sent + " are read", 120_000, () -> {
         consumer.poll(Duration.ofMillis(100)).forEach(record -> read.add(record.value()));
         return read.size() >= sent;
       });

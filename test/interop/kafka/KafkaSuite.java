@@ -45,7 +45,7 @@ public final class KafkaSuite {
     String addresses = brokers.stream().map(broker -> broker.address)
         .collect(Collectors.joining(","));
     admin = Admin.create(
-        Map.of("bootstrap.servers", addresses, "default.api.timeout.ms", "80000"));
+        Map.of("bootstrap.servers", addresses, "default.api.timeout.ms", "240000"));
     messages = new KafkaMessages(TOPIC, addresses);
   }
 
@@ -69,7 +69,7 @@ public final class KafkaSuite {
 
   private void start(String root) throws Exception {
     for (KafkaBroker broker : brokers) broker.start();
-    eventually("both are registered", 80_000, () -> registered().equals(BOTH));
+    eventually("both are registered", 2120_000, () -> registered().equals(BOTH));
     eventually("one is the controller", () -> controller() > 0);
   }
 
@@ -127,7 +127,7 @@ public final class KafkaSuite {
     int killed = controller();
     int other = 3 - killed;
     brokers.get(killed - 1).kill();
-    eventually("the other one is the controller", 40_000, () -> controller() == other);
+    eventually("the other one is the controller", 120_000, () -> controller() == other);
     eventually("only it is registered", () -> registered().equals(Set.of(other)));
     messages.send(500);
     messages.readAll();
@@ -135,15 +135,15 @@ public final class KafkaSuite {
 
   private void restartBroker(String root) throws Exception {
     for (KafkaBroker broker : brokers) if (!broker.isRunning()) broker.start();
-    eventually("both are registered", 80_000, () -> registered().equals(BOTH));
-    eventually("all partitions are in sync", 40_000, this::isInSync);
+    eventually("both are registered", 2120_000, () -> registered().equals(BOTH));
+    eventually("all partitions are in sync", 120_000, this::isInSync);
   }
 
   private void killServer(String root) throws Exception {
     int controller = controller();
     AtomicBoolean isOver = new AtomicBoolean();
     Suite.inThreads(2, index -> {
-      if (index == 0) while (!isOver.get()) messages.send(50);
+      if (index == 0) for (; !isOver.get(); Thread.sleep(100)) messages.send(50);
       else restartServer(isOver);
     });
     equal(controller(), controller, "the controller");

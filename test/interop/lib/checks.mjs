@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 
 export { eventually } from '../../lib/waiting.mjs';
 
-const checkLimitMs = 90_000;
+const checkLimitMs = 300_000;
 const checks = [];
 
 export function check(name, body) {

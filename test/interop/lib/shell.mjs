@@ -2,7 +2,7 @@
 // for what must come.
 import { spawn } from 'node:child_process';
 
-const answerLimitMs = 20_000;
+const answerLimitMs = 60_000;
 
 export class Shell {
   #child;

@@ -11,6 +11,7 @@ import {
   zookeeperClassPath,
   zookeeperJars,
 } from '../../lib/jars.mjs';
+import { compileJava } from '../../lib/java-peer.mjs';
 import { classPath, projectRoot } from '../../lib/servers.mjs';
 
 const run = promisify(execFile);
@@ -61,7 +62,7 @@ function needJar(name, packages) {
 let compiled;
 
 /** Once for all suites. */
-function compileJava(workDirectory) {
+function compileSuites(workDirectory) {
   compiled ??= compileAllJava(workDirectory);
   return compiled;
 }
@@ -71,14 +72,13 @@ async function compileAllJava(workDirectory) {
   mkdirSync(classes, { recursive: true });
   const sources = readdirSync(join(here, 'java')).map((name) => join(here, 'java', name));
   const java = sources.filter((path) => path.endsWith('.java'));
-  await run('javac', ['-nowarn', '-d', classes, '-cp', classPath(javaJars), ...java]);
+  await compileJava(java, classes, classPath(javaJars));
 }
 
 function javaCommand(mainClass, jars = classPath(javaJars)) {
   return (workDirectory, server) => [
     'java',
     '-Xmx512m',
-    '-XX:+UseSerialGC',
     '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
     '-cp',
     `${join(workDirectory, 'classes')}:${jars}`,
@@ -111,13 +111,13 @@ async function compileKafkaSuite(workDirectory) {
   mkdirSync(classes, { recursive: true });
   const sources = ['KafkaBroker', 'KafkaMessages', 'KafkaSuite'].map((name) => `kafka/${name}`);
   const paths = [...sources, 'java/Suite'].map((name) => join(here, `${name}.java`));
-  await run('javac', ['-nowarn', '-d', classes, '-cp', `${kafkaJars}/*`, ...paths]);
+  await compileJava(paths, classes, `${kafkaJars}/*`);
 }
 
 async function compileDubboPeer(workDirectory) {
   const sources = ['Greeter', 'DubboPeer'].map((name) => join(here, `dubbo/${name}.java`));
   const classes = join(workDirectory, 'dubbo-classes');
-  await run('javac', ['-proc:none', '-d', classes, '-cp', `${dubboJars}/*`, ...sources]);
+  await compileJava(sources, classes, `${dubboJars}/*`);
 }
 
 async function compileC(workDirectory) {
@@ -154,7 +154,7 @@ export const suites = [
     needs: javaNeeds,
     prepare: async (workDirectory) => {
       await zookeeperClassPath('3.10.0');
-      await compileJava(workDirectory);
+      await compileSuites(workDirectory);
     },
     command: javaCommand('JavaClientSuite', join(zookeeperJars('3.10.0'), '*')),
   },
@@ -168,13 +168,13 @@ export const suites = [
     name: 'java-read-only',
     target: 'minority',
     needs: javaNeeds,
-    prepare: compileJava,
+    prepare: compileSuites,
     command: javaCommand('ReadOnlySuite'),
   },
   {
     name: 'curator',
     needs: curatorNeeds,
-    prepare: compileJava,
+    prepare: compileSuites,
     command: javaCommand('CuratorSuite'),
   },
   {
@@ -225,7 +225,6 @@ export const suites = [
     command: (workDirectory) => [
       'java',
       '-Xmx300m',
-      '-XX:+UseSerialGC',
       '-cp',
       `${join(workDirectory, 'kafka-classes')}:${join(here, 'kafka')}:${kafkaJars}/*`,
       'interop.KafkaSuite',
@@ -258,7 +257,7 @@ export const suites = [
   {
     name: 'recipes',
     needs: [...curatorNeeds, ...kazooNeeds, clientNeed],
-    prepare: compileJava,
+    prepare: compileSuites,
     command: (workDirectory, server) => [
       process.execPath,
       join(here, 'recipes/main.mjs'),
@@ -269,7 +268,7 @@ export const suites = [
   {
     name: 'recipes-data',
     needs: [...curatorNeeds, ...kazooNeeds, clientNeed],
-    prepare: compileJava,
+    prepare: compileSuites,
     command: (workDirectory, server) => [
       process.execPath,
       join(here, 'recipes/data.mjs'),

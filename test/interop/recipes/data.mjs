@@ -9,12 +9,7 @@ const quoll = await import(`${projectRoot}/dist/client.js`);
 const { Cache, connect, Group, LiveConfig, Service, SharedCount, SharedMap } = quoll;
 const [server, classPath] = process.argv.slice(2);
 const kazooPeer = join(projectRoot, 'test/interop/kazoo/peer.py');
-const JAVA = [
-  'java',
-  '-Xmx256m',
-  '-XX:+UseSerialGC',
-  '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
-];
+const JAVA = ['java', '-Xmx256m', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error'];
 const COMMANDS = {
   curator: [...JAVA, '-cp', classPath, 'interop.CuratorPeer', server],
   kazoo: ['/usr/bin/python3', '-u', kazooPeer, server],

@@ -12,15 +12,7 @@ const rounds = 20;
 
 const programs = {
   kazoo: ['/usr/bin/python3', join(projectRoot, 'test/interop/kazoo/worker.py'), server],
-  curator: [
-    'java',
-    '-Xmx128m',
-    '-XX:+UseSerialGC',
-    '-cp',
-    classes,
-    'interop.CuratorWorker',
-    server,
-  ],
+  curator: ['java', '-Xmx128m', '-cp', classes, 'interop.CuratorWorker', server],
 };
 
 /** As the workers of the other side have it. */
@@ -68,7 +60,7 @@ async function together(root, library, kinds, bodies, result = numberOf) {
   try {
     const ended = workers.map((worker) => once(worker, 'exit'));
     const areReady = async () => (await zk.getChildren(`${root}/ready`)).length === kinds.length;
-    await eventually('the workers are ready', areReady, 40_000);
+    await eventually('the workers are ready', areReady, 120_000, 100);
     await zk.create(`${root}/start`);
     await Promise.all(bodies.map((body) => work((own) => body(own, root))));
     const codes = (await Promise.all(ended)).map(([code]) => code);

@@ -1,0 +1,2 @@
+# No rules: the default format.
+includeObjectNames: ["org.apache.ZooKeeperService:*"]
