@@ -109,9 +109,7 @@ async function run(kind, isMember) {
     ...(isMember ? member : {}),
   });
   if (isMember) writeFileSync(join(directory, 'data/myid'), '1\n');
-  const server = await startServer(kind, config, port, {
-    jvmFlags: ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'],
-  });
+  const server = await startServer(kind, config, port, { jvmFlags: [] });
   try {
     return await record(`http://127.0.0.1:${http}/commands`, ports);
   } finally {

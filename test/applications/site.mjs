@@ -17,8 +17,6 @@ const STEP_LIMIT_MS = 420_000;
 const OPENS = ['java.lang', 'java.nio', 'java.io', 'java.util', 'sun.nio.ch'].map(
   (name) => `--add-opens=java.base/${name}=ALL-UNNAMED`,
 );
-/** Verifying classes takes much of a JVM's start. The flag that skips it prints a warning. */
-const NO_VERIFIER = ['-XX:-PrintWarnings', '-Xverify:none'];
 
 /** The folder that an application is installed in. */
 export function homeOf(name) {
@@ -114,7 +112,7 @@ export class Site {
 
   java(args, properties = {}) {
     const command = javaCommand(this.#classPath, { ...this.#properties, ...properties });
-    return [...command, ...OPENS, ...NO_VERIFIER, ...args];
+    return [...command, ...OPENS, ...args];
   }
 
   /** Starts a process whose output goes to `NAME.log`. */

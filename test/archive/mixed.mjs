@@ -9,11 +9,17 @@ import { removeOnSuccess, test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
 const RELEASE = '2ebbdcff';
+const RELEASE_LEVEL = 3;
 
 test('an ensemble of two versions extends one history', { timeout: 480_000 }, async () => {
   const archive = scratchDirectory('archive-mixed');
   removeOnSuccess(archive);
-  const settings = { 'quoll.archive.url': archive, 'quoll.archive.intervalMs': 100 };
+  const settings = {
+    'quoll.archive.url': archive,
+    'quoll.archive.intervalMs': 100,
+    // The release cannot read a history whose feature level has risen above its own.
+    'quoll.maxFeatureLevel': RELEASE_LEVEL,
+  };
   const kind = `released-${RELEASE}`;
   const ensemble = await Ensemble.create('archive-mixed', { size: 3, settings, kind });
   const write = async (path) => {

@@ -75,8 +75,8 @@ async function checkS3(seaweed, url, keyFile, clusterId) {
   assert.equal((await list(`s3://${BUCKET}/unused`)).stdout, '[]\n');
   const wrongKey = await list(url, { AWS_SECRET_ACCESS_KEY: 'wrong-secret' });
   assert.match(
-    wrongKey.stderr,
-    /^error: cannot list .*SignatureDoesNotMatch \(HTTP 403\): .*signature/,
+    JSON.parse(wrongKey.stderr).error,
+    /^cannot list .*SignatureDoesNotMatch \(HTTP 403\): .*signature/,
   );
   const noBucket = await list('s3://absent/quoll');
   assert.match(noBucket.stderr, /NoSuchBucket/);

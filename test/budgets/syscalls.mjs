@@ -22,6 +22,8 @@ const { values: options } = parseArgs({
 const operations = 10_000;
 const limitMs = 540_000;
 const root = '/budget';
+/** Every five seconds, the server checks that its files exist. A busy machine sees more checks. */
+const CHECK_CALLS_PER_SECOND = 15;
 
 /**
  * Calls per 10,000 operations. A write alone costs a read of the request, a wake-up of the thread
@@ -195,8 +197,12 @@ async function measure(directory) {
       await drive(connection, budget);
       await new Promise((done) => setTimeout(done, 500));
       const from = lineCount();
+      const startedMs = performance.now();
       await drive(connection, budget);
-      phases.push({ budget, from, to: lineCount() });
+      const to = lineCount();
+      const checks = Math.ceil((CHECK_CALLS_PER_SECOND * (performance.now() - startedMs)) / 1_000);
+      const limits = { ...budget.limits, total: budget.limits.total + checks };
+      phases.push({ budget: { ...budget, limits }, from, to });
     }
     await connection.closeSession();
   } finally {

@@ -1,11 +1,12 @@
 // Undoes the deletion of a replicated table, and moves one out of ZooKeeper, under inserts.
 // Needs a build, Java and `sh test/clickhouse/install.sh`.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '../../dist/client.js';
 import { scratchDirectory } from '../lib/builds.mjs';
-import { end, launch, quoll, quollBinary, runQuoll } from '../lib/commands.mjs';
+import { end, launch, quoll, quollBinary } from '../lib/commands.mjs';
 import { freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess, test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
@@ -21,9 +22,8 @@ removeOnSuccess(directory);
 
 async function serve(kind, name, settings) {
   const port = await freePort();
-  const jvmFlags = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
   const config = writeConfig(join(directory, name), port, settings);
-  const server = await startServer(kind, config, port, { jvmFlags });
+  const server = await startServer(kind, config, port, { jvmFlags: [] });
   const address = `127.0.0.1:${port}`;
   return {
     server,
@@ -73,17 +73,29 @@ test('an undo of a deleted table loses no insert, also if it is interrupted', as
 
   await zk.deleteRecursive(TABLE);
   const until = String(zk.lastZxid - 1);
-  const undo = ['undo', TABLE, '--from', config, '--until', until, '--server', address, '-y', '-q'];
+  const undo = ['undo', TABLE, '--from', config, '--until', until, '--server', address, '-q'];
   // A quota stops the first run where the block numbers exist, and the replica has no parts.
+  // It is set after the plan, which would refuse it.
+  const first = launch([process.execPath, quollBinary, ...undo], {
+    stdio: ['pipe', 'ignore', 'pipe'],
+  });
+  let stderr = '';
+  first.stderr.on('data', (text) => {
+    stderr += text;
+  });
+  await eventually('the undo asks', () => stderr.includes('Type "yes"'), LIMIT_MS);
+  assert.match(stderr, /restart these clients.*\n {2}session 0x\w+: .*is_active/);
   await zk.setQuota(TABLE, { hardCount: PADDING / 4 });
-  assert.match((await runQuoll(undo)).stderr, /stays guarded/);
+  first.stdin.end('yes\n');
+  await once(first, 'close');
+  assert.match(stderr, /stays guarded/);
   await zk.removeQuota(TABLE);
   const { acknowledged, failures } = inserter;
   failures.length = 0;
   await eventually('inserts meet the guard', () => failures.length >= 4, LIMIT_MS);
   assert.match(failures.at(-1), /Operation timeout/);
   assert.equal(inserter.acknowledged, acknowledged);
-  await quoll(undo);
+  await quoll([...undo, '-y']);
 
   await inserter.more(10);
   // An undo restores no ephemeral znodes, such as those that say which replicas are active.
@@ -91,6 +103,15 @@ test('an undo of a deleted table loses no insert, also if it is interrupted', as
   for (const replica of replicas) await replica.query('SYSTEM RESTART REPLICAS');
   inserter.start();
   await inserter.more(10);
+
+  // The inserts go on, so a full undo would find that the table has changed since its plan.
+  const padded = `${TABLE}/replicas/r1/padding`;
+  await zk.sync();
+  const before = ['--from', config, '--until', String(zk.lastZxid), '--server', address];
+  await zk.deleteRecursive(padded);
+  await quoll(['undo', TABLE, ...before, '--only-missing', '-y', '-q']);
+  assert.equal((await zk.getChildren(padded)).length, PADDING);
+  await inserter.more(5);
   await inserter.stop();
   await inserter.assertNoneLost();
   await assertBlocksContinue(replicas);

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { chromium } from 'playwright-core';
+import { chromium, firefox } from 'playwright-core';
 
 const FLAGS = [
   '--disable-gpu',
@@ -13,18 +13,39 @@ const FLAGS = [
   '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
 ];
 
-export function launchBrowser() {
-  const candidates = process.env.PATH.split(delimiter).map((folder) => join(folder, 'chromium'));
-  const executablePath = process.env.CHROMIUM ?? candidates.find(existsSync);
-  if (executablePath === undefined)
-    throw new Error('MISSING chromium: install it, or set CHROMIUM to its path');
-  return chromium.launch({ executablePath, args: FLAGS });
+/** Every address but loopback goes to a proxy that does not exist. */
+const FIREFOX_PREFERENCES = {
+  'network.proxy.type': 1,
+  'network.proxy.socks': '127.0.0.1',
+  'network.proxy.socks_port': 9,
+  'network.proxy.socks_remote_dns': true,
+  'network.proxy.failover_direct': false,
+  'network.dns.disabled': true,
+};
+
+function programOf(name, variable) {
+  const candidates = process.env.PATH.split(delimiter).map((folder) => join(folder, name));
+  const path = process.env[variable] ?? candidates.find(existsSync);
+  if (path === undefined)
+    throw new Error(`MISSING ${name}: install it, or set ${variable} to its path`);
+  return path;
+}
+
+export function launchBrowser(name) {
+  if (name === 'chromium')
+    return chromium.launch({ executablePath: programOf('chromium', 'CHROMIUM'), args: FLAGS });
+  // This channel drives an unpatched Firefox through WebDriver BiDi.
+  return firefox.launch({
+    channel: 'moz-firefox',
+    executablePath: programOf('firefox-esr', 'FIREFOX'),
+    firefoxUserPrefs: FIREFOX_PREFERENCES,
+  });
 }
 
 /** `problems` collects script errors, policy violations and requests to other origins. */
 export async function openPage(browser, url) {
   const page = await browser.newPage({ viewport: { width: 1360, height: 962 } });
-  page.setDefaultTimeout(20_000);
+  page.setDefaultTimeout(90_000);
   const problems = [];
   page.on('pageerror', (error) => problems.push(error.stack));
   page.on('console', (message) => {

@@ -7,7 +7,11 @@ import { launchBrowser, openPage } from './browser.mjs';
 import { createEnsemble, populate, startTraffic } from './site.mjs';
 
 export const { values: options } = parseArgs({
-  options: { children: { type: 'string', default: '5000' }, screenshots: { type: 'string' } },
+  options: {
+    browser: { type: 'string', default: 'chromium' },
+    children: { type: 'string', default: '5000' },
+    screenshots: { type: 'string' },
+  },
 });
 export const jobCount = Number(options.children);
 export const { ensemble, urls } = await createEnsemble(2);
@@ -42,7 +46,7 @@ export async function screenshot(name, colorScheme = 'light') {
 }
 
 before(async () => {
-  browser = await launchBrowser();
+  browser = await launchBrowser(options.browser);
   await ensemble.startAll();
   [serverId] = await ensemble.followers();
   zk = await connect(`127.0.0.1:${ensemble.port(serverId)}`, { sessionTimeoutMs: 40_000 });

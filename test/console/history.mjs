@@ -60,7 +60,7 @@ export function historyTests() {
     await openZnode('/config/banner');
     await page.locator('.outline a[aria-current="true"][title="/config/banner"]').waitFor();
     await button('Show changes').click();
-    await see('keeps no history', changes());
+    await see('keeps no recent changes', changes());
     await button('Hide changes').click();
     await page.unrouteAll();
   });

@@ -1,4 +1,5 @@
-// Drives the built console in Chromium against a real ensemble.
+// Drives the built console in a browser against a real ensemble.
+//   node test/console/run.mjs [--browser firefox] [--children N] [--screenshots DIR]
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -100,6 +101,20 @@ test('updates live, and does not overwrite a concurrent change', async () => {
   assert.equal(String(await stored('/config/banner')), 'grüße\r\n');
 });
 
+test('typing replaces the text that Ctrl+A has selected', async () => {
+  for (const old of ['first', '{"a": 1,\n "b": [2]}\n']) {
+    await zk.setData('/config/banner', old);
+    await openZnode('/config/banner');
+    await see(old.startsWith('{') ? '"a"' : old, card('Data'));
+    await button('Edit data').click();
+    await dialog().getByRole('textbox').click();
+    await page.keyboard.press('ControlOrMeta+a');
+    await page.keyboard.type('42');
+    await submit('Save');
+    assert.equal(String(await stored('/config/banner')), '42');
+  }
+});
+
 test('edits binary data as hex', async () => {
   await zk.create('/binary', Buffer.of(0xff, 0));
   await openZnode('/binary');
@@ -199,6 +214,44 @@ test('shows the server and address of a session on another server', async () => 
   }
 });
 
+test('filters sessions by identity, and lets only the super user end one', async () => {
+  const other = await connect(`127.0.0.1:${ensemble.port((serverId % 3) + 1)}`);
+  const filter = 'Filter by id, tenant, identity or address';
+  const id = `0x${other.sessionId.toString(16)}`;
+  try {
+    await other.addAuth('digest', 'stuck-worker:secret');
+    await other.create('/stuck', '', { mode: 'ephemeral' });
+    await link('Sessions').click();
+    await enter(filter, 'stuck-worker');
+    await see('No sessions.');
+    await enter(filter, id);
+    await see('(hidden)', card('Matching sessions'));
+    await link(id).click();
+    await button('End').click();
+    await button('End session', dialog()).click();
+    await see('Log in as the super user');
+    await submit('Cancel');
+    assert.notEqual(await zk.exists('/stuck'), null);
+
+    await button('Log in').click();
+    await page.getByLabel('User').fill('super');
+    await enter('Password', 'admin');
+    await button('Log out super').waitFor();
+    await enter(filter, 'stuck-worker');
+    await see('digest:stuck-worker', card('Matching sessions'));
+    await button('End').click();
+    await submit('End session');
+    assert.equal(await zk.exists('/stuck'), null);
+    // The client opens a new session with the same identity.
+    await card('Matching sessions')
+      .getByRole('link', { name: id, exact: true })
+      .waitFor({ state: 'detached' });
+    await button('Log out super').click();
+  } finally {
+    await other.close();
+  }
+});
+
 test("shows usage against a tenant's limit, and offers a reader no edit", async () => {
   const tenants = (input, ...args) => {
     const dataDir = ['--data-dir', ensemble.members.get(serverId).dataDirectory];
@@ -217,6 +270,8 @@ test("shows usage against a tenant's limit, and offers a reader no edit", async 
     await link('Tenants').click();
     await see('1 of 1 100 %', card('Paths'));
     await see(/^[1-9][\d,]* of 1/, card('Tenants on this server'));
+    await assert.rejects(zk.setData('/limited', 'more'));
+    await see('refuses', card('Refusals and delays in the ensemble'));
     await screenshot('tenants');
     await link('Top clients').click();
     await see('default', card('By tenant'));
@@ -252,6 +307,7 @@ test('shows the members and charts', async () => {
     .getByRole('row', { name: /dynamic observer alive/ })
     .nth(1)
     .waitFor();
+  await see('The figures below cover only this server');
   await see(/Reads [1-9]/, card('Requests per second'));
   for (const name of ['Mean latency', 'Log fsync', 'Memory']) await see(/\d (m?s|MB)/, card(name));
   const tile = page.locator('.tiles > div', { hasText: 'Archive lag' });

@@ -79,6 +79,18 @@ async function checkStart() {
   assert.match(await (await fetch('http://127.0.0.1:8081/')).text(), /<title>Quoll/);
 }
 
+async function checkOtherHealthChecks() {
+  for (const check of [
+    'curl -s -m 20 http://localhost:8080/commands/ruok | grep ruok',
+    'ZOO_HC_TIMEOUT=20 /opt/bitnami/scripts/zookeeper/healthcheck.sh',
+    '/opt/bitnami/zookeeper/bin/zkServer.sh status',
+    'cub zk-ready localhost:2181 30',
+    'zookeeper-shell localhost:2181 ls / | grep zookeeper',
+  ]) {
+    await inside(2, 'bash', '-ec', check);
+  }
+}
+
 async function checkRestrictions() {
   assert.equal(await inside(1, 'id', '-u'), '1000');
   assert.match(await inside(1, 'cat', '/proc/1/status'), /^CapBnd:\s+0+$/m);
@@ -144,6 +156,7 @@ async function checkDownAndUp(writer) {
 
 async function checkAll(t) {
   await step(t, 'three servers become healthy, and serve clients and the console', checkStart);
+  await step(t, "they pass the checks of Bitnami's and Confluent's images", checkOtherHealthChecks);
   await step(t, 'they run with a read-only root, any uid and no capability', checkRestrictions);
   const writer = await Writer.start(IDS.map(addressOf).join());
   t.after(() => writer.stop());

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { freePort } from '../lib/servers.mjs';
 import { containerEnv, entrypoint } from './container.mjs';
-import { makeDirectory, run, writeFile } from './programs.mjs';
+import { deployPath, makeDirectory, run, start, writeFile } from './programs.mjs';
 
 const enter = (root, env) => run([entrypoint, 'true'], containerEnv(root, env));
 const AUTH = { ZOO_ENABLE_AUTH: 'yes', ZOO_SERVER_USERS: 'a,b', ZOO_SERVER_PASSWORDS: 'x,y' };
@@ -171,4 +172,28 @@ export async function passwordFiles() {
     assert.match(readFileSync(path, 'utf8'), /"user_a"="x"\n *"user_b"="y";/);
     assert.equal(statSync(path).mode & 0o777, 0o600);
   }
+}
+
+export async function healthChecks() {
+  const port = String(await freePort());
+  const env = containerEnv(makeDirectory(randomUUID()), {
+    ...AUTH,
+    ZOO_PORT_NUMBER: port,
+    ZOO_ENABLE_ADMIN_SERVER: 'no',
+    ZOO_CFG_clientPortAddress: '127.0.0.1',
+    ZOO_4LW_COMMANDS_WHITELIST: 'srvr,ruok',
+    ZOO_HC_TIMEOUT: '30',
+  });
+  const check = (name, ...args) => run([deployPath(`docker/${name}.sh`), ...args], env);
+  const server = `127.0.0.1:${port}`;
+  await assert.rejects(check('healthcheck'), { code: 1, stderr: /no reply to ruok/ });
+  await assert.rejects(check('cub', 'zk-ready', server, '1'), { code: 1 });
+  await assert.rejects(check('cub', 'kafka-ready', '1', '1'), { code: 2, stderr: /^Usage/ });
+
+  const ready = check('cub', 'zk-ready', `${server}/absent`, '120');
+  start('health-checks', [entrypoint, 'zkServer.sh', 'start-foreground'], env);
+  await ready;
+  await check('healthcheck');
+  Object.assign(env, { QUOLL_SASL_USER: 'a', QUOLL_SASL_PASSWORD: 'x' });
+  assert.match(await check('zookeeper-shell', server, 'ls', '/'), /^\[zookeeper\]$/m);
 }

@@ -9,7 +9,7 @@ import { waitFor } from '../lib/waiting.mjs';
 import { Connection } from '../lib/wire.mjs';
 import { contentEnd, filesIn, flipBit } from './lib/flip.mjs';
 import { Ledger } from './lib/ledger.mjs';
-import { Place } from './lib/place.mjs';
+import { Place, patienceMs } from './lib/place.mjs';
 
 const flips = 8;
 const snapshotLimitKb = 256;
@@ -19,14 +19,19 @@ function copyFiles(from, to) {
   cpSync(from, to, { recursive: true, filter: (path) => !lstatSync(path).isSocket() });
 }
 
+const snapshotsOf = (place) => filesIn(join(place.dataDirectory, 'quoll/snapshots'), '.qsnap');
+
 /** Runs the server until it has written something worth damaging, and leaves it stopped. */
-async function filledPlace(name, binary, settings, enoughWrites) {
+async function filledPlace(name, binary, settings, enoughWrites, enoughSnapshots = 0) {
   const place = await Place.create(`damage-${name}`, binary, settings);
   const ledger = new Ledger(place.port, { writers: 3, depth: 4, dataBytes: 2000 });
   await place.start();
   await ledger.prepare();
   await ledger.start();
-  await waitFor(() => ledger.ackedCount >= enoughWrites, 30_000);
+  // Snapshots are written in the background, so no number of writes guarantees them.
+  const isEnough = () =>
+    ledger.ackedCount >= enoughWrites && snapshotsOf(place).length >= enoughSnapshots;
+  await waitFor(isEnough, patienceMs);
   await ledger.stop();
   await place.kill();
   copyFiles(place.dataDirectory, `${place.dataDirectory}.whole`);
@@ -47,11 +52,11 @@ async function attempt(place) {
     const connection = await Connection.open(place.port).catch(() => null);
     connection?.drop();
     return connection !== null;
-  }, 20_000);
+  }, patienceMs);
   const { exit } = place.server;
   const said = () => place.log.slice(before);
   // Its lines come a little later than its readiness.
-  if (exit === null) await waitFor(() => said().includes('"recovered"'), 10_000);
+  if (exit === null) await waitFor(() => said().includes('"recovered"'), patienceMs);
   return { exit: isUp ? exit : 'silence', said: said() };
 }
 
@@ -106,9 +111,9 @@ async function acceptLoss(report, binary, place, { segment, end }) {
 
 async function snapshotDamage(report, binary, random) {
   const settings = { snapSizeLimitInKb: snapshotLimitKb };
-  const { place, ledger } = await filledPlace('snapshot', binary, settings, 1200);
+  const { place, ledger } = await filledPlace('snapshot', binary, settings, 1200, 2);
   const failedBefore = report.failed;
-  const snapshots = filesIn(join(place.dataDirectory, 'quoll/snapshots'), '.qsnap');
+  const snapshots = snapshotsOf(place);
   const newest = snapshots.at(-1);
   const problems = [snapshots.length >= 2 ? null : `only ${snapshots.length} snapshots`];
   const size = readFileSync(newest).length;

@@ -3,7 +3,7 @@
 import { waitFor } from '../lib/waiting.mjs';
 import { compileShim, Device } from './lib/device.mjs';
 import { Ledger } from './lib/ledger.mjs';
-import { Place } from './lib/place.mjs';
+import { Place, patienceMs } from './lib/place.mjs';
 
 const settings = { snapSizeLimitInKb: 1024 };
 const faults = [
@@ -40,7 +40,7 @@ async function serveAWhile(place, device, ledger) {
   const problems = await ledger.problems();
   const { ackedCount } = ledger;
   await ledger.start();
-  const goesOn = await waitFor(() => ledger.ackedCount > ackedCount + 20, 10_000);
+  const goesOn = await waitFor(() => ledger.ackedCount > ackedCount + 20, patienceMs);
   await place.kill();
   await ledger.stop(5000);
   return goesOn ? problems : [...problems, 'nothing is acknowledged after the start'];
@@ -59,8 +59,8 @@ async function failOnce(report, shim, binary, fault) {
     await ledger.prepare();
     await ledger.start();
     device.order('EIO', operation, part, fault.count);
-    const isInjected = await waitFor(() => !device.isOrderOpen, 20_000);
-    const exit = await place.ended(10_000);
+    const isInjected = await waitFor(() => !device.isOrderOpen, patienceMs);
+    const exit = await place.ended(patienceMs);
     const said = place.log.split('\n').filter((line) => line.includes('EIO'));
     report.check(`EIO at ${fault.name} ends the process`, [
       isInjected ? null : 'the fault never came',

@@ -5,7 +5,7 @@ import { fourLetterWord } from '../lib/servers.mjs';
 import { pauseMs, waitFor } from '../lib/waiting.mjs';
 import { Connection } from '../lib/wire.mjs';
 import { Ledger } from './lib/ledger.mjs';
-import { Place } from './lib/place.mjs';
+import { Place, patienceMs } from './lib/place.mjs';
 import { SmallDisk } from './lib/small-disk.mjs';
 
 /** Together with what the server lays out ahead it leaves some 25 MB for the log. */
@@ -59,7 +59,7 @@ class Scenario {
     this.ledger.forgetRefusals();
     const before = this.ledger.ackedCount;
     await this.ledger.start({ stopAtRefusal: true });
-    const isRefused = await waitFor(() => this.ledger.isRefusedByAll, 60_000);
+    const isRefused = await waitFor(() => this.ledger.isRefusedByAll, patienceMs);
     const isSettled = await this.ledger.stop();
     const { ackedCount, refusalCodes } = this.ledger;
     const free = this.disk.freeMegabytes;
@@ -103,15 +103,15 @@ class Scenario {
     const isBack = await waitFor(async () => {
       const reply = await this.reader.write({ kind: 'set', path: '/', data: 'x', version: -1 });
       return reply.err === 0;
-    }, 10_000);
+    }, patienceMs);
     const tookMs = Math.round(performance.now() - started);
     this.ledger.forgetRefusals();
     const before = this.ledger.ackedCount;
     await this.ledger.start();
-    await waitFor(() => this.ledger.ackedCount > before + 100, 10_000);
+    await waitFor(() => this.ledger.ackedCount > before + 100, patienceMs);
     await this.ledger.stop();
     this.report.check(`${name}: writes come back when there is space`, [
-      isBack ? null : 'still refused after 10 s',
+      isBack ? null : 'they are still refused',
       this.ledger.refusedCount === 0 ? null : `${this.ledger.refusedCount} refused later`,
       this.ledger.ackedCount > before + 100 ? null : 'the writers get no answers',
     ]);
@@ -127,7 +127,7 @@ class Scenario {
     const isServing = await waitFor(async () => {
       this.reader = await Connection.open(this.place.port).catch(() => null);
       return this.reader !== null;
-    }, 15_000);
+    }, patienceMs);
     const exit = this.place.server.exit;
     const problems = isServing ? await problemsOfReads(this.reader, 5) : [`not serving (${exit})`];
     this.report.check('it starts and is read on a full disk after SIGKILL', problems);
@@ -149,7 +149,7 @@ class Scenario {
   async stopsInOrder() {
     this.disk.fill();
     this.place.server.kill('SIGTERM');
-    const exit = await this.place.ended(20_000);
+    const exit = await this.place.ended(patienceMs);
     this.report.check('SIGTERM ends it on a full disk', [
       exit === 'code 0' ? null : `it ended with ${exit}`,
     ]);

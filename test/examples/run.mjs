@@ -1,9 +1,11 @@
 // Runs each example against dist/. It must print what its `// →` comments say and exit by itself.
+// The HTTP service has its own tests.
 import { deepEqual, ok } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import '../../examples/http-service/service.test.mjs';
 
 const directory = join(import.meta.dirname, '../../examples');
 const isExample = (name) => name.endsWith('.mjs') && name !== 'with-server.mjs';

@@ -1,6 +1,7 @@
 // Real ZooKeepers write data directories under load. Each is imported, served and changed by Quoll,
 // exported, and served by ZooKeeper again, with equal trees and a session that survives.
 
+import '../lib/quick-jvm.mjs';
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,9 +18,6 @@ import {
 import { eventually } from '../lib/waiting.mjs';
 import { Connection, Fields, Flag, openAcl } from '../lib/wire.mjs';
 import { create, populate, resume, sessionTimeoutMs, syncedTree } from '../release/tree.mjs';
-
-// Short-lived JVMs start faster without the optimizing compiler.
-process.env.JDK_JAVA_OPTIONS = '-XX:TieredStopAtLevel=1';
 
 const SETTINGS = { maxSessionTimeout: sessionTimeoutMs, forceSync: 'no', preAllocSize: 256 };
 const CASES = [
@@ -58,6 +56,16 @@ async function churn(port, root) {
   }
   await Promise.all(writes.map((write) => connection.write(write)));
   await connection.closeSession();
+}
+
+/** ZooKeeper skips a snapshot while it writes the last one, so no fixed count of writes will do. */
+async function churnUntilSnapshots(port, source) {
+  let round = 0;
+  await eventually('ZooKeeper takes two snapshots under load', async () => {
+    await churn(port, `/churn-${round++}`);
+    const names = readdirSync(join(source, 'data/version-2'));
+    return names.filter((name) => /^snapshot\.[0-9a-f]{2,}/.test(name)).length > 1;
+  });
 }
 
 /** Every kind of znode; returns an open session once the short TTL znode has expired. */
@@ -139,7 +147,7 @@ async function standalone(t, { from, back, codec, isExtended = true }) {
   };
   const zookeeper = await start(t, `zookeeper-${from}`, source, settings);
   const session = await fill(zookeeper.port, '/early', isExtended);
-  await churn(zookeeper.port, '/churn');
+  await churnUntilSnapshots(zookeeper.port, source);
   const before = await treeOf(zookeeper.port);
   await zookeeper.stop(0);
 

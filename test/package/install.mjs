@@ -1,6 +1,6 @@
 // Installs the package in each supported way, and uses it from Jest, CommonJS TypeScript and Bun.
 // Needs `npm run build` and the npm registry. The git installs take the last commit.
-//   node test/package/install.mjs [tarball] [git] [tools] [contents]
+//   node test/package/install.mjs [tarball] [git] [tools] [managers] [contents]
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -20,12 +20,18 @@ import { before, describe } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { chosenByArguments, removeOnSuccess, test } from '../lib/testing.mjs';
+import { packInto } from './pack.mjs';
 
 /** The TypeScript version is the minimum that docs/client/client.md states. */
 const TOOLS = ['jest@30.5.2', 'bun@1.5.0', 'typescript@5.6.3', '@types/node@20.17.6'];
-/** On disk, without the optional koffi. */
+/** On disk, without koffi's optional native code. */
 const INSTALLED_BYTES_MAX = 20_000_000;
+const MANAGERS = ['pnpm@12.30.1', 'yarn@1.22.22', '@yarnpkg/cli-dist@4.19.0', 'bun@1.5.0'];
+/** Yarn 1 causes deprecation warnings of Node.js, and Yarn 4 warns about every ES module. */
+const OWN_WARNINGS = /^\(.*|.*YN0092.*|Done with warnings/gm;
 const INSTALL = ['install', '--prefer-offline', '--no-audit', '--no-fund'];
+/** This only ends a hung command. A git install builds the package, beside four other groups. */
+const HUNG_MS = 1_500_000;
 const TYPESCRIPT_PROGRAM = `
 import { connect } from 'quoll';
 import 'quoll/kerberos';
@@ -45,7 +51,7 @@ const root = resolve(import.meta.dirname, '../..');
 const scratch = mkdtempSync(join(tmpdir(), 'quoll-install-'));
 
 async function run(cwd, command, ...args) {
-  return (await promisify(execFile)(command, args, { cwd, timeout: 300_000 })).stdout;
+  return (await promisify(execFile)(command, args, { cwd, timeout: HUNG_MS })).stdout;
 }
 
 function newProject(name) {
@@ -58,7 +64,7 @@ function newProject(name) {
 /** Starts the installed command, and writes to it with the installed client. */
 async function serveAndWrite(project, modules, command, ...args) {
   const serve = [...args, 'serve', '--client-port', '0', '--data-dir', join(project, 'data')];
-  const server = spawn(command, serve, { cwd: project, timeout: 60_000 });
+  const server = spawn(command, serve, { cwd: project, timeout: HUNG_MS });
   const closed = once(server, 'close');
   closed.catch(() => {});
   try {
@@ -119,6 +125,44 @@ async function checkTools(t, tarball) {
   );
 }
 
+/** Each package manager installs the tarball with its defaults, and the native code then works. */
+async function checkManagers(t, tarball) {
+  const tools = newProject('managers');
+  await run(tools, 'npm', ...INSTALL, ...MANAGERS);
+  const tool = (path) => join(tools, 'node_modules', path);
+  const registry = (await run(tools, 'npm', 'config', 'get', 'registry')).trim();
+  const env = {
+    ...process.env,
+    NO_COLOR: '1',
+    // Yarn does not read npm's configuration.
+    YARN_NPM_REGISTRY_SERVER: registry,
+    YARN_UNSAFE_HTTP_WHITELIST: new URL(registry).hostname,
+    YARN_ENABLE_TELEMETRY: '0',
+  };
+  const berry = tool('@yarnpkg/cli-dist/bin/yarn.js');
+  const node = [process.execPath];
+  const managers = {
+    npm: { add: ['npm', ...INSTALL, tarball], node },
+    pnpm: { add: [tool('.bin/pnpm'), 'add', '--config.update-notifier=false', tarball], node },
+    'yarn-1': { add: [tool('yarn/bin/yarn.js'), 'add', '--registry', registry, tarball], node },
+    // Plug'n'Play has no node_modules.
+    'yarn-4': { add: [berry, 'add', `quoll@file:${tarball}`], node: [berry, 'node'] },
+    bun: { add: [tool('.bin/bun'), 'add', tarball], node },
+  };
+  for (const [name, { add, node }] of Object.entries(managers)) {
+    await t.test(name, async () => {
+      const cwd = newProject(name);
+      const exec = ([command, ...args]) =>
+        promisify(execFile)(command, args, { cwd, env, timeout: HUNG_MS });
+      const { stdout, stderr } = await exec(add);
+      const output = (stdout + stderr).replace(OWN_WARNINGS, '');
+      assert.doesNotMatch(output, /warn|script|blocked|must be built|YN00(02|04|07|60|61)/i);
+      cpSync(join(import.meta.dirname, 'consumer/native.mjs'), join(cwd, 'native.mjs'));
+      await exec([...node, 'native.mjs']);
+    });
+  }
+}
+
 /** Returns the first log line of a server whose key store needs node-forge. */
 async function firstLogLine(project, quoll, format) {
   const keyStore = join(root, 'src/security/tls/testdata/keytool.p12');
@@ -127,7 +171,7 @@ async function firstLogLine(project, quoll, format) {
     ...['-DsecureClientPort=0', '-DsecureClientPortAddress=127.0.0.1', '-Dssl.clientAuth=none'],
     ...[`-Dssl.keyStore.location=${keyStore}`, '-Dssl.keyStore.password=changeit'],
   ];
-  const server = spawn(quoll, args, { cwd: project, timeout: 60_000 });
+  const server = spawn(quoll, args, { cwd: project, timeout: HUNG_MS });
   const closed = once(server, 'close');
   try {
     await readyAddress(server);
@@ -177,15 +221,15 @@ const groups = {
   tarball: (t) => checkInstalls(t, 'tarball', tarball),
   git: (t) => checkInstalls(t, 'git', `git+${pathToFileURL(root)}`),
   tools: (t) => checkTools(t, tarball),
+  managers: (t) => checkManagers(t, tarball),
   contents: (t) => checkContents(t, tarball),
 };
 const names = chosenByArguments(Object.keys(groups));
 
 removeOnSuccess(scratch);
 describe('installations', { concurrency: true }, () => {
-  before(async () => {
-    const pack = ['pack', '--ignore-scripts', '--json', '--pack-destination', scratch];
-    tarball = join(scratch, JSON.parse(await run(root, 'npm', ...pack))[0].filename);
+  before(() => {
+    tarball = packInto(scratch);
   });
   for (const name of names) test(name, groups[name]);
 });

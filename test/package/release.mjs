@@ -22,5 +22,7 @@ test('a release has a working tarball and chart, and their checksums', async () 
   assert(manifests.includes(`image: "quoll:${version}"`));
   await run('tar', '-xzf', tarball);
   assert((await run(process.execPath, 'package/dist/quoll.cjs', '--version')).includes(version));
+  const { scripts } = JSON.parse(readFileSync(`${directory}/package/package.json`, 'utf8'));
+  assert.equal(scripts.prepare, undefined);
   await assert.rejects(release(), { code: 1, stderr: /is not empty/ });
 });

@@ -8,6 +8,7 @@ import { checkPackage, createPackageFromTarballData } from '@arethetypeswrong/co
 import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { testWithReport } from '../lib/report.mjs';
+import { packInto } from './pack.mjs';
 
 const root = new URL('../../', import.meta.url).pathname;
 const project = join(root, '.tmp', `package-${process.pid}`);
@@ -16,9 +17,7 @@ const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
 function pack() {
   mkdirSync(installed, { recursive: true });
-  const args = ['pack', '--ignore-scripts', '--json', '--pack-destination', project];
-  const [{ filename }] = JSON.parse(execFileSync('npm', args, { cwd: root, encoding: 'utf8' }));
-  const tarball = join(project, filename);
+  const tarball = packInto(project);
   execFileSync('tar', ['-xzf', tarball, '--strip-components=1', '-C', installed]);
   return readFileSync(tarball);
 }

@@ -1,6 +1,7 @@
 // The names that Apache ZooKeeper's classes contain.
 import { outputOf } from '../lib/commands.mjs';
 import { zookeeperClassPath, zookeeperJars } from '../lib/jars.mjs';
+import { quickToolFlags } from '../lib/quick-jvm.mjs';
 
 /** The bytecode of every class in the server's jar, by the class's simple name. */
 export async function disassemble(version) {
@@ -8,7 +9,7 @@ export async function disassemble(version) {
   const jar = `${zookeeperJars(version)}/zookeeper-${version}.jar`;
   const files = (await outputOf('jar', ['tf', jar])).split('\n');
   const names = files.filter((file) => file.endsWith('.class')).map((file) => file.slice(0, -6));
-  const flags = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-p', '-cp', jar];
+  const flags = [...quickToolFlags, '-p', '-cp', jar];
   const javap = (...args) => outputOf('javap', [...flags, ...args], { maxBuffer: 2 ** 28 });
   // Only the verbose listing shows the strings that are concatenated.
   const tls = await javap('-v', ...names.filter((name) => name.endsWith('X509Util')));

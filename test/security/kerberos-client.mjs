@@ -1,7 +1,7 @@
 // The Node.js client and the commands log in by Kerberos, on Quoll and on ZooKeeper.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { renameSync, writeFileSync } from 'node:fs';
 import { connect as connectTcp, createServer } from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import { AuthFailedError, connect } from '../../dist/client.js';
@@ -45,8 +45,7 @@ async function startKerberized(kind) {
     'authProvider.sasl': 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
   });
   const env = { ...process.env, SERVER_JVMFLAGS: flags.join(' ') };
-  const jvmFlags = [...flags, '-XX:TieredStopAtLevel=1'];
-  return startServer(kind, config, port, { env, jvmFlags, startTimeoutMs: 120_000 });
+  return startServer(kind, config, port, { env, jvmFlags: flags, startTimeoutMs: 120_000 });
 }
 
 /** A client whose connection `cut` closes. */
@@ -162,6 +161,27 @@ for (const kind of ['quoll', 'zookeeper-3.10.0']) {
       const { code, stderr } = await runQuoll(['ls', '/', '--server', address, '--kerberos']);
       assert.equal(code, 1);
       assert.match(stderr, /authentication failed; no Kerberos ticket.*kinit/);
+    });
+
+    it('a command whose ticket is refused says so', async () => {
+      const login = ['--kerberos-keytab', keytab, '--kerberos-service', 'HTTP/_HOST'];
+      const { code, stderr } = await runQuoll(['ls', '/', '--server', address, ...login]);
+      assert.equal(code, 1);
+      assert.match(stderr, /authentication failed/);
+    });
+
+    it("old and new clients log in after the server's key is replaced", async (t) => {
+      const old = await connectThroughProxy(t, server.port, kerberos({ keytab }));
+      const { sessionId } = old.zk;
+      const replaceKey = () => renameSync(kdc.keytab('next', 'zookeeper/localhost'), serverKeytab);
+      replaceKey();
+      const fresh = await connect(address, { sasl: kerberos({ keytab }) });
+      t.after(() => fresh.close());
+      assert.equal(await userOf(fresh), `alice@${realm}`);
+      replaceKey();
+      old.cut();
+      assert.equal(await userOf(old.zk), `alice@${realm}`);
+      assert.equal(old.zk.sessionId, sessionId);
     });
   });
 }

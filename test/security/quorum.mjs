@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
-import { appendFileSync, readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, renameSync } from 'node:fs';
 import { connect } from '../../dist/client.js';
 import { runQuoll } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { kerberosSection } from '../lib/kdc.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
-/** Members authenticate each other by Kerberos, and reject a principal that is not a member's. */
+/**
+ * Members authenticate each other by Kerberos, also after their key is replaced, and reject a
+ * principal that is not a member's.
+ */
 export async function checkQuorumKerberos(site, kdc) {
   const member = 'zkquorum/127.0.0.1';
   const outsiders = ['zkquorum', 'zkquorum/elsewhere'];
@@ -45,6 +48,12 @@ export async function checkQuorumKerberos(site, kdc) {
       await preflight('-Dquorum.auth.kerberos.servicePrincipal=missing/_HOST'),
       /quorum authentication fails.*missing\/127/,
     );
+    // The running servers have tickets for the old key, and must dial each restarted one.
+    renameSync(kdc.keytab('next', member, ...outsiders), keytab);
+    for (const id of [3, 1]) {
+      await ensemble.kill(id);
+      await ensemble.start(id);
+    }
     for (const outsider of outsiders) {
       await ensemble.kill(3);
       const from = third.log.length;

@@ -12,7 +12,7 @@ import { eventually } from '../lib/waiting.mjs';
 const directory = scratchDirectory('take-over');
 // Up to Java 17, a service without a locale hashes this path with a question mark.
 const path = '/café';
-const jvm = ['-Xmx128m', '-XX:TieredStopAtLevel=1', '-Dfile.encoding=US-ASCII'];
+const jvm = ['-Xmx128m', '-Dfile.encoding=US-ASCII'];
 
 removeOnSuccess(directory);
 test('ZooKeeper resumes after a cancelled take-over, but not after a served one', {

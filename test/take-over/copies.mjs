@@ -28,7 +28,7 @@ removeOnSuccess(directory);
 test('an observer and a restored backup have every znode of a take-over', {
   timeout: 360_000,
 }, async () => {
-  const site = await TakeOver.create(directory, { jvm: ['-Xmx256m', '-XX:TieredStopAtLevel=1'] });
+  const site = await TakeOver.create(directory, { jvm: ['-Xmx256m'] });
   const client = await connect(site.servers(), {
     sessionTimeoutMs: 40_000,
     requestTimeoutMs: 60_000,

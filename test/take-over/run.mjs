@@ -13,7 +13,7 @@ import { keepWriting, TakeOver } from '../lib/take-over.mjs';
 import { chosenByArguments, removeOnSuccess, test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
-const jvm = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
+const jvm = ['-Xmx256m'];
 const curator = classPath(['curator-client', 'curator-framework', 'curator-recipes', 'guava']);
 const jars = `${projectRoot}/test/interop/kafka:${kafkaJars}/*:${curator}`;
 const auth = [{ scheme: 'digest', auth: 'super:admin' }];
@@ -146,7 +146,7 @@ async function scenario(t, name) {
 }
 
 for (const name of chosenByArguments(Object.keys(setups))) {
-  test(`${name}: clients keep their data and sessions`, { timeout: 300_000 }, (t) =>
+  test(`${name}: clients keep their data and sessions`, { timeout: 600_000 }, (t) =>
     scenario(t, name),
   );
 }

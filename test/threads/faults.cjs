@@ -23,5 +23,6 @@ process.on('SIGUSR2', () => {
 
 if (fault === 'no-koffi') {
   const load = Module._load;
-  Module._load = (name, ...rest) => load(name === 'koffi' ? 'not-installed' : name, ...rest);
+  Module._load = (name, ...rest) =>
+    load(name.includes('@koromix/') ? 'not-installed' : name, ...rest);
 }

@@ -21,7 +21,7 @@ function filesIn(folder: string): string[] {
 
 const files = [
   ...readdirSync(ROOT),
-  ...['docs', 'examples', 'src', 'test', 'bench', 'tools'].flatMap(filesIn),
+  ...['docs', 'examples', 'src', 'test', 'bench', 'spec', 'tools'].flatMap(filesIn),
 ];
 const pages = files.filter((path) => path.endsWith('.md'));
 const manual = pages.filter((path) => path.startsWith('docs/') || !path.includes('/'));
@@ -81,7 +81,15 @@ it('npm scripts named in pages and source files exist', () => {
 });
 
 it('CONTRIBUTING explains every npm script and group of CI jobs', () => {
-  const explained = [...scriptsNamedIn('CONTRIBUTING.md'), 'prepare', 'prestart', 'start', 'test'];
+  const explained = [
+    ...scriptsNamedIn('CONTRIBUTING.md'),
+    'prepare',
+    'prepack',
+    'postpack',
+    'prestart',
+    'start',
+    'test',
+  ];
   expect(Object.keys(scripts).filter((name) => !explained.includes(name))).toEqual([]);
   const groups = captures(read('.ci/run.jobs'), /^([\w-]+)/gm);
   expect(groups).toContain('unit');
@@ -106,8 +114,8 @@ it.each([
   expect(resolves(target)).toBe(true);
 });
 
-it('the README lists every page of the manual', () => {
-  const listed = [...linksOf('README.md'), ...moved];
+it('the index lists every page of the manual', () => {
+  const listed = ['docs/README.md', ...linksOf('docs/README.md'), ...moved];
   expect(pages.filter((page) => page.startsWith('docs/') && !listed.includes(page))).toEqual([]);
 });
 

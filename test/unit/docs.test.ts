@@ -38,6 +38,7 @@ const DOCUMENTS = [
   'docs/client/recipes-data.md',
   'docs/client/changes.md',
   'docs/client/client.md',
+  'docs/client/observability.md',
 ];
 const examples = DOCUMENTS.flatMap(examplesOf);
 

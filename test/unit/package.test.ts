@@ -56,6 +56,17 @@ describe('the package', () => {
     expect(/^## (.*)/m.exec(read('CHANGELOG.md'))?.[1]).toBe(version);
   });
 
+  it('depends on the native packages of the koffi that it bundles, and on nothing else', () => {
+    const read = (path: string) => JSON.parse(readFileSync(`${ROOT}${path}`, 'utf8'));
+    const { dependencies, optionalDependencies, scripts } = read('package.json');
+    expect(dependencies).toBeUndefined();
+    expect(optionalDependencies).toEqual(
+      read('node_modules/koffi/package.json').optionalDependencies,
+    );
+    // An interrupted `npm pack` leaves it out; `npm run postpack` restores it.
+    expect(scripts.prepare).toBe('node tools/prepare.mjs');
+  });
+
   it('says where each of its entries is', () => {
     const { exports } = JSON.parse(readFileSync(`${ROOT}package.json`, 'utf8'));
     const entries = ['.', './server', './protocol', './kerberos', './testing', './package.json'];

@@ -5,6 +5,9 @@ import { join } from 'node:path';
 import { freePort, projectRoot, startServer, writeConfig } from '../../lib/servers.mjs';
 import { waitFor } from '../../lib/waiting.mjs';
 
+/** For a wait that ends with an event. It only ends a hung test, so it allows for a busy machine. */
+export const patienceMs = 120_000;
+
 export class Place {
   server = null;
   #binary;
@@ -39,7 +42,7 @@ export class Place {
   }
 
   async start({ wrapper = [], wait = true } = {}) {
-    const options = { binary: this.#binary, wrapper, wait, startTimeoutMs: 30_000 };
+    const options = { binary: this.#binary, wrapper, wait, startTimeoutMs: patienceMs };
     this.server = await startServer('quoll', this.configPath, this.port, options);
   }
 

@@ -14,7 +14,6 @@ const longDataLength = 20_000;
 
 export class Worker {
   ackedCount = 0;
-  ackedBytes = 0;
   unknownCount = 0;
   survivedCount = 0;
   /** What this worker has under the shared parents: `path -> data`, and `data -> path`. */
@@ -34,6 +33,7 @@ export class Worker {
   #sharedNumber = 0;
   #depth = 1;
   #isLoading = false;
+  #refills;
 
   constructor(name, random) {
     this.name = name;
@@ -64,8 +64,12 @@ export class Worker {
     return new Promise((done) => this.#send(write, done));
   }
 
-  /** Keeps `depth` writes under way until `stopLoad`, or until the connection goes. */
-  startLoad(depth) {
+  /**
+   * Keeps `depth` writes under way until `stopLoad`, or until the connection goes. While `refills`
+   * returns false, no new write replaces an answered one.
+   */
+  startLoad(depth, refills = () => true) {
+    this.#refills = refills;
     this.#depth = depth;
     this.#isLoading = true;
     this.#fill();
@@ -77,7 +81,7 @@ export class Worker {
 
   #fill() {
     while (this.#isLoading && this.failure === null && this.#pending.length < this.#depth) {
-      this.#send(this.#nextWrite(), () => this.#fill());
+      this.#send(this.#nextWrite(), () => this.#refills() && this.#fill());
     }
   }
 
@@ -106,7 +110,6 @@ export class Worker {
     this.#acked.apply(write, reply.zxid);
     this.#account(write, actual);
     this.ackedCount += 1;
-    this.ackedBytes += dataLength(write);
   }
 
   /** Notes what an executed write has left under the shared parents. */
@@ -338,10 +341,6 @@ export class Worker {
 function isAscending(zxids) {
   const known = zxids.map(({ zxid }) => zxid).filter((zxid) => zxid !== null);
   return known.every((zxid, index) => index === 0 || zxid > known[index - 1]);
-}
-
-function dataLength(write) {
-  return (write.parts ?? [write]).reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
 }
 
 function describe(write) {

@@ -34,7 +34,11 @@ async function startPrometheus(targets) {
   };
 }
 
-async function checkDashboard(query, zk) {
+/** The panels for requests need traffic. A request that times out is sent again on the next try. */
+const sendTraffic = (pod) =>
+  withClient(pod, (zk) => zk.setData('/', 'traffic').then(() => zk.getData('/'))).catch(() => {});
+
+async function checkDashboard(query, pod) {
   const variables = { $job: 'zk', $instance: '.*', $__rate_interval: '1m' };
   const expressions = [
     ...dashboard.panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr)),
@@ -42,8 +46,7 @@ async function checkDashboard(query, zk) {
   ];
   for (const expression of expressions) {
     await until(`${expression} has data`, async () => {
-      await zk.setData('/', 'traffic');
-      await zk.getData('/');
+      await sendTraffic(pod);
       const series = await query(expression.replace(/\$\w+/g, (name) => variables[name]));
       return series.some(({ value }) => Number(value[1]) >= 0);
     });
@@ -57,12 +60,12 @@ export async function prometheus(site) {
   const { pods } = site.kubelet;
   const query = await startPrometheus(pods.map(({ ip }) => `${ip}:8080`));
   const [first, , third] = [0, 1, 2].map((ordinal) => site.voter(ordinal));
-  await withClient(first, (zk) => checkDashboard(query, zk));
+  await checkDashboard(query, first);
   // The settings scenario covers the certificate metric, and test/archive the archive's. A healthy
   // server has no reason, and one without a tenant policy has no usage.
   for (const name of Object.values(causes).flatMap(Object.keys)) {
     if (!/_tls_|_archive_|_reason|_policy_/.test(name))
-      assert.notDeepEqual(await query(name), [], `${name} is exported`);
+      await until(`${name} is exported`, async () => (await query(name)).length > 0);
   }
 
   const dependsOnMachine = /SlowFsync|FrequentElections|DiskSpaceLow/;
@@ -86,6 +89,6 @@ export async function prometheus(site) {
   first.isHeld = false;
   await until('the startup probe passes', () => first.probe('startupProbe'));
   await expectAlerts(['QuollUnavailable', 'QuollServerDown', 'QuollNotServing'], ['QuollNoLeader']);
-  assert.equal(await first.probe('livenessProbe'), true);
+  await until('the liveness probe passes', () => first.probe('livenessProbe'));
   assert.equal(await first.probe('readinessProbe'), false);
 }

@@ -5,7 +5,7 @@ import { buildRelease } from '../../lib/builds.mjs';
 import { until } from '../lib/control-plane.mjs';
 import { expectKey, rotateKey } from './keys.mjs';
 
-const NO_QUORUM = /stop guard is waiting.*no quorum/;
+const NO_QUORUM = /preStop hook is waiting.*no quorum/;
 const restart = (label) => ({ podAnnotations: { restart: label } });
 const allPodsExit = (site) => until('all pods exit', () => site.kubelet.pods.length === 0);
 

@@ -57,14 +57,21 @@ function slope(values) {
   return median(slopes);
 }
 
+/** The interquartile range of a series around its trend line. A steady leak does not raise it. */
+function noise(values) {
+  const step = slope(values);
+  const rests = values.map((value, i) => value - step * i).sort((a, b) => a - b);
+  return rests[Math.floor(rests.length * 0.75)] - rests[Math.floor(rests.length * 0.25)];
+}
+
 /**
  * A series grows when the median of its second half exceeds that of the first by more than the
- * tolerance and its slope, over the length of the series, does so too.
+ * tolerance plus the noise, and its slope, over the length of the series, does so too.
  */
 export function growth(series, { share, floor }) {
   const half = Math.floor(series.length / 2);
   const [before, after] = [median(series.slice(0, half)), median(series.slice(half))];
   const rise = slope(series) * series.length;
-  const allowed = before * share + floor;
+  const allowed = before * share + floor + noise(series);
   return { before, after, rise, allowed, grows: after - before > allowed && rise > allowed };
 }
