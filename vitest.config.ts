@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
+import { YOUNG_GENERATION } from './tools/bundle-sim.mjs';
+import { bundledSources } from './tools/bundle-tests.mjs';
 
 /** Their tests know no clock, socket or process, so nothing is lost when processors are busy. */
 const PURE = [
@@ -82,8 +84,10 @@ export default defineConfig({
       { extends: true, test: { name: 'servers', include: SERVERS, sequence: { groupOrder: 5 } } },
       {
         extends: true,
+        plugins: [bundledSources()],
         test: {
           name: 'seeded',
+          execArgv: YOUNG_GENERATION,
           include: SEEDED,
           testTimeout: 600_000,
           sequence: { groupOrder: 3 },

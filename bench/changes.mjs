@@ -60,7 +60,7 @@ async function history() {
     for (const i of round % 2 === 0 ? [0, 1] : [1, 0]) pair[i] = await writeLoad(servers[i]);
     rounds.push(pair);
   }
-  for (const [i, name] of ['without a history', 'with the history'].entries()) {
+  for (const [i, name] of ['without a change buffer', 'with the change buffer'].entries()) {
     const rates = rounds.map((pair) => pair[i].opsPerSecond);
     const cpuUs = median(rounds.map((pair) => (1e6 * pair[i].serverCores) / pair[i].opsPerSecond));
     const mib = residentBytes(servers[i].pid) / 2 ** 20;

@@ -21,7 +21,7 @@ export function machineFacts(withJava) {
     cores: os.availableParallelism(),
     cpu: os.cpus()[0]?.model.trim() ?? 'unknown',
     memoryGiB: Math.round(os.totalmem() / 2 ** 30),
-    kernel: `${os.type()} ${os.release()}`,
+    kernel: `${os.type()} ${/^[\d.]*\d/.exec(os.release())?.[0] ?? os.release()}`,
     node: process.version,
     java: withJava ? firstLine('java', ['--version']) : null,
     commit: firstLine('git', ['describe', '--always', '--dirty']),

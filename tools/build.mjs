@@ -1,5 +1,6 @@
 // Bundles each entry point into one file under dist/, its modules side by side in one scope. Every
-// library but koffi is bundled, so that an installation is one package.
+// library is bundled. Only koffi's native code is a dependency, with one package for each platform:
+// the package koffi itself has an install script, which pnpm refuses.
 import { createHash } from 'node:crypto';
 import { chmodSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { build } from 'rolldown';
@@ -15,8 +16,6 @@ const entries = {
   client: 'src/entry/client.ts',
   'client-browser': 'src/entry/client-browser.ts',
 };
-/** Each contains the whole server, and its source map would add a megabyte to the package. */
-const withoutMaps = ['server-thread', 'testing'];
 /** Loaded on first use, each from a file of its own, because they would slow every start. */
 const libraries = {
   pino: 'lib/pino',
@@ -26,9 +25,13 @@ const libraries = {
   'node-forge': 'lib/node-forge',
   '@aws-sdk/client-s3': 'lib/s3',
   yaml: 'lib/yaml',
+  koffi: 'lib/koffi',
+  re2js: 'lib/re2js',
 };
 /** Of these libraries, only what the file exports is bundled, and minified. */
 const subsets = { '@aws-sdk/client-s3': 'tools/s3-entry.mjs', yaml: 'tools/yaml-entry.mjs' };
+/** koffi's ES module hides its `require` calls from bundlers, ours and those of users. */
+const inputs = { koffi: 'node_modules/koffi/index.cjs' };
 const constants = {
   QUOLL_BUILT_AT: JSON.stringify(new Date().toISOString()),
   QUOLL_FORGE_MODULE: JSON.stringify(`./${libraries['node-forge']}.cjs`),
@@ -47,13 +50,17 @@ mkdirSync('dist/lib', { recursive: true });
 for (const name of readdirSync('dist')) if (name.endsWith('.cache')) rmSync(`dist/${name}`);
 for (const [name, input] of Object.entries(entries)) {
   const output = await bundle(input, constants);
-  if (withoutMaps.includes(name)) writeFileSync(`dist/${name}.js`, output.code);
+  // These two contain the whole server. A source map or a second copy would each add megabytes.
+  if (name === 'server-thread') writeFileSync(`dist/${name}.js`, output.code);
+  else if (name === 'testing') writeWrapper(name, output.exports);
   else write(name, output);
 }
 // For loaders that cannot require an ES module, such as Jest's. Node.js itself takes the ES module
 // through the `module-sync` condition, so `import` and `require` share one set of error classes.
 for (const [name, input] of Object.entries(entries)) {
-  if (name !== 'server-thread') await writeWithoutMap(name, input, constants);
+  if (name === 'server-thread') continue;
+  const { code } = await bundle(input, constants, 'cjs');
+  writeFileSync(`dist/${name}.cjs`, `'use strict';\n${code}`);
 }
 await writeWithoutMap('io-thread', 'src/entry/io-thread.ts', constants);
 write('http', await bundle('src/entry/http.ts', constants, 'cjs'), 'cjs');
@@ -64,7 +71,12 @@ const launched = { QUOLL_PROGRAM_HASH: JSON.stringify(hash) };
 write('quoll', await bundle('src/cli/launch.ts', launched, 'cjs'), 'cjs');
 chmodSync('dist/quoll.cjs', 0o755);
 for (const [library, name] of Object.entries(libraries)) {
-  await writeWithoutMap(name, subsets[library] ?? library, {}, library in subsets);
+  await writeWithoutMap(
+    name,
+    subsets[library] ?? inputs[library] ?? library,
+    {},
+    library in subsets,
+  );
 }
 moduleIds.push(...(await buildConsole()));
 writeFileSync('dist/THIRD-PARTY-NOTICES.txt', noticesOf(moduleIds));
@@ -74,7 +86,7 @@ async function bundle(input, define, format = 'esm', minify = false) {
     input,
     platform: 'node',
     transform: { define },
-    external: [/^node:/, 'koffi'],
+    external: [/^node:/, /^@koromix\//],
     plugins: [separateFiles],
     logLevel: 'warn',
     write: false,
@@ -99,6 +111,12 @@ function write(name, { code, map }, extension = 'js') {
   const file = `${name}.${extension}`;
   writeFileSync(`dist/${file}`, `${code}//# sourceMappingURL=${file}.map\n`);
   writeFileSync(`dist/${file}.map`, JSON.stringify(map));
+}
+
+/** An ES module that passes on the exports of the CommonJS build. */
+function writeWrapper(name, exports) {
+  const text = `import all from './${name}.cjs';\nexport const { ${exports.join(', ')} } = all;\n`;
+  writeFileSync(`dist/${name}.js`, text);
 }
 
 async function writeWithoutMap(name, input, define, minify = false) {

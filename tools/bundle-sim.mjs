@@ -6,8 +6,11 @@ import { dirname, relative, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from 'rolldown';
 
+/** In a larger young generation, most objects die before they have to be moved. */
+export const YOUNG_GENERATION = ['--min-semi-space-size=32', '--max-semi-space-size=32'];
+
 /** Bundles `input` with the edits made, as .tmp/sim/NAME.mjs, and tells where it is. */
-export async function bundle(input, name, edits = []) {
+export async function bundle(input, name, { edits = [], sourcemap = false } = {}) {
   const file = resolve(`.tmp/sim/${name}.mjs`);
   const left = new Set(edits);
   const { output } = await build({
@@ -17,7 +20,7 @@ export async function bundle(input, name, edits = []) {
     logLevel: 'warn',
     plugins: edits.length === 0 ? [] : [planting(edits, left)],
     write: false,
-    output: { file, format: 'esm', sourcemap: true },
+    output: { file, format: 'esm', sourcemap },
   });
   const [unused] = left;
   if (unused !== undefined) throw new Error(`${unused.file} is no part of ${input}`);

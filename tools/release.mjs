@@ -38,7 +38,7 @@ function makeFiles(source, files) {
   run(source, 'helm', 'package', 'deploy/helm/quoll');
   cpSync(`${source}/quoll-${version}.tgz`, `${files}/quoll-chart-${version}.tgz`);
   run(source, 'npm', 'ci', '--prefer-offline');
-  run(source, 'npm', 'pack', '--ignore-scripts', '--pack-destination', files);
+  run(source, 'npm', 'pack', '--pack-destination', files);
   const sums = readdirSync(files).map((name) => {
     const hash = createHash('sha256').update(readFileSync(join(files, name)));
     return `${hash.digest('hex')}  ${name}\n`;

@@ -3,22 +3,29 @@
 
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { bundle } from './bundle-sim.mjs';
+import { bundle, YOUNG_GENERATION } from './bundle-sim.mjs';
 
 const file = fileURLToPath(import.meta.url);
 const words = process.argv.slice(2);
 const { main, hunt } = await import(await bundle('src/sim/bugs/main.ts', `bugs-${process.pid}`));
 if (words.includes('--hunter')) {
   let builds = 0;
-  const load = async (edits) =>
-    import(await bundle('src/sim/bugs/build.ts', `planted-${process.pid}-${++builds}`, edits));
+  let healthy;
+  const build = async (edits) =>
+    import(await bundle('src/sim/bugs/build.ts', `planted-${process.pid}-${++builds}`, { edits }));
+  // A new build starts without compiled code, so all bugs share the one that has no edits.
+  const load = (edits) => {
+    if (edits.length > 0) return build(edits);
+    healthy ??= build(edits);
+    return healthy;
+  };
   process.on('message', async (task) => process.send(await hunt(task, load)));
   process.send('ready');
 } else process.exitCode = await main(words, startHunter);
 
 /** Ends with an error when its process does. */
 function startHunter() {
-  const child = fork(file, ['--hunter']);
+  const child = fork(file, ['--hunter'], { execArgv: YOUNG_GENERATION });
   const ended = new Promise((_, reject) => {
     child.once('exit', (code) => reject(new Error(`a hunter ended with ${code}`)));
   });

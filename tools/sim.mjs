@@ -4,9 +4,9 @@
 
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { bundle } from './bundle-sim.mjs';
+import { bundle, YOUNG_GENERATION } from './bundle-sim.mjs';
 
-const url = await bundle('src/sim/main.ts', 'main');
+const url = await bundle('src/sim/main.ts', 'main', { sourcemap: true });
 const file = fileURLToPath(url);
 const words = process.argv.slice(2);
 const jobs = Number(taken('--jobs') ?? 1);
@@ -28,9 +28,8 @@ function taken(name) {
 }
 
 function run(args) {
-  // With more room for the young, fewer of them are moved before they are gone.
-  const room = ['--min-semi-space-size=32', '--max-semi-space-size=32'];
-  const child = spawn(process.execPath, ['--enable-source-maps', ...room, file, ...args], {
+  const flags = ['--enable-source-maps', ...YOUNG_GENERATION];
+  const child = spawn(process.execPath, [...flags, file, ...args], {
     stdio: 'inherit',
   });
   return new Promise((done) => child.on('close', (code) => done(code ?? 1)));

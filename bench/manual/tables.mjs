@@ -15,9 +15,8 @@ export const TABLES = {
     rows: {
       'Pipelined reads, one server': 'loads/reads-64x16',
       'Pipelined durable writes, three servers': 'ensemble/writes-66x16',
-      'Reads of 100 kB, one server': 'large/reads-100kb',
+      'Durable writes without pipelining, three servers': 'ensemble/writes-66x1',
       'Durable writes of 100 kB, one server': 'large/writes-100kb',
-      'CPU time for 1,000 clients to list 500 children ten times': 'bursts/registry.cpuMs',
       'Latency of a single write, three servers': 'ensemble/writes-1x1',
       'Pause in writes when the leader is killed': 'failover/leader-killed',
       'Memory for a million 100-byte znodes': 'million/million.resident',

@@ -16,6 +16,8 @@ const USAGE = `usage: ${script} [OPTION...] [JOB-OR-GROUP...]
   --limit-minutes N    fail the jobs that have not ended by then`;
 /** A failed job's output is printed up to this length; its log file has all of it. */
 const OUTPUT_CHARACTERS_MAX = 16_000;
+/** The summary repeats this many lines of each failed job, for readers who see only the end. */
+const SUMMARY_LINES_MAX = 5;
 
 function readArguments() {
   const { values, positionals } = parseArgs({
@@ -50,9 +52,9 @@ function sharedEnvironment() {
   };
 }
 
-/** Only a hung job reaches this. A low-priority job may wait for the CPU for most of the run. */
+/** Only a hung job reaches this. A low-priority job may wait for the CPU for the whole run. */
 function limitSecondsOf({ kind, seconds }) {
-  return Math.max(kind === 'cpu' ? 4800 : 600, 8 * seconds);
+  return Math.max(kind === 'cpu' ? 5400 : 600, 8 * seconds);
 }
 
 function lineOf({ job, failure, wallSeconds, cpuSeconds }) {
@@ -68,13 +70,21 @@ function printOutput({ job, failure, logPath }) {
   console.log(text.slice(-OUTPUT_CHARACTERS_MAX).trimEnd());
 }
 
+/** The lines in which Vitest or node:test names a failed test or its error. */
+function firstErrors({ logPath }) {
+  if (logPath === undefined) return [];
+  const lines = readFileSync(logPath, 'utf8').match(/^ *(FAIL |✖ |\w*Error\b).*/gm) ?? [];
+  const distinct = [...new Set(lines.map((line) => line.trim().slice(0, 240)))];
+  return distinct.slice(0, SUMMARY_LINES_MAX);
+}
+
 function printSummary(results, seed) {
   const failed = results.filter(({ failure }) => failure !== null);
   for (const result of failed) if (result.logPath !== undefined) printOutput(result);
   const cpuSeconds = results.reduce((sum, result) => sum + result.cpuSeconds, 0);
   const times = `${process.uptime().toFixed(0)} s wall, ${cpuSeconds.toFixed(0)} s CPU`;
   console.log(`\n=== summary (${times}, seed ${seed})`);
-  for (const result of failed) console.log(lineOf(result));
+  for (const result of failed) console.log([lineOf(result), ...firstErrors(result)].join('\n  '));
   const names = failed.map(({ job }) => job.name).join(' ');
   if (failed.length > 0) console.log(`to repeat the failed jobs: ${script} ${names}`);
   console.log(`${results.length - failed.length} passed, ${failed.length} failed`);

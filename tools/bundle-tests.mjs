@@ -1,0 +1,90 @@
+// A Vite plugin that gives a project's tests the modules of src/ as one bundle, which Node.js loads
+// itself. Vitest's transform turns each use of an imported name into the call of a getter, which
+// slows simulations down. The test files are still transformed by Vitest. They can spy on objects
+// and prototypes, but cannot mock a module or spy on its exports.
+
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { dirname, isAbsolute, join, relative, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { build } from 'rolldown';
+
+const RELATIVE_IMPORT = /(?:from |import[ (])'(\.[^']+\.ts)'/g;
+
+export function bundledSources() {
+  let project;
+  let bundling;
+  return {
+    name: 'bundled-sources',
+    enforce: 'pre',
+    config: () => ({ test: { server: { deps: { external: [/\/\.tmp\/test-bundles\//] } } } }),
+    configureVitest(context) {
+      // Node.js cannot reload a module, and coverage is measured on transformed files.
+      const { watch, coverage } = context.vitest.config;
+      if (watch || coverage.enabled) return;
+      project = context.project;
+      // A cached test file would import the bundle of an earlier run.
+      context.experimental_defineCacheKeyGenerator(({ environment }) =>
+        environment.config === project.vite.environments.ssr.config ? false : undefined,
+      );
+    },
+    async resolveId(source, importer) {
+      if (project === undefined || !source.startsWith('.')) return null;
+      if (!importer?.endsWith('.test.ts')) return null;
+      bundling ??= project.globTestFiles().then(({ testFiles }) => bundleImports(testFiles));
+      return (await bundling).get(resolve(dirname(importer), source)) ?? null;
+    },
+  };
+}
+
+/** Maps each module that the tests import to a file that exports the same names from the bundle. */
+async function bundleImports(tests) {
+  const modules = [...new Set(tests.flatMap(importsOf))];
+  mkdirSync('.tmp/test-bundles', { recursive: true });
+  const dir = mkdtempSync(resolve('.tmp/test-bundles/run-'));
+  process.on('exit', () => rmSync(dir, { recursive: true, force: true }));
+  const nameOf = (path) => relative('.', path).replace(/\.ts$/, '');
+  await build({
+    input: Object.fromEntries(modules.map((path) => [nameOf(path), path])),
+    platform: 'node',
+    external: isPackage,
+    logLevel: 'warn',
+    transform: { target: 'node20.19' },
+    treeshake: false,
+    preserveEntrySignatures: 'allow-extension',
+    plugins: [keepingLocations],
+    output: {
+      dir,
+      format: 'esm',
+      entryFileNames: '[name].mjs',
+      chunkFileNames: '[name].mjs',
+      keepNames: true,
+      minifyInternalExports: false,
+      sourcemap: true,
+      sourcemapExcludeSources: true,
+      codeSplitting: { groups: [{ name: 'sources' }] },
+    },
+  });
+  return new Map(modules.map((path) => [path, join(dir, `${nameOf(path)}.mjs`)]));
+}
+
+/** The bundler supplies the helpers for syntax that Node.js 20 lacks. */
+function isPackage(source) {
+  return !source.startsWith('.') && !isAbsolute(source) && !source.includes('@oxc-project');
+}
+
+function importsOf(test) {
+  const matches = [...readFileSync(test, 'utf8').matchAll(RELATIVE_IMPORT)];
+  return matches.map(([, source]) => resolve(dirname(test), source));
+}
+
+/** Modules find their data files relative to their sources. */
+const keepingLocations = {
+  name: 'keeping-locations',
+  transform: {
+    filter: { code: 'import.meta.url' },
+    handler: (code, id) => ({
+      code: code.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(id).href)),
+      map: null,
+    }),
+  },
+};
