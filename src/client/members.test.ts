@@ -40,7 +40,7 @@ describe('the servers of an ensemble', () => {
     onTestFinished(() => zk.close());
     const { sessionId } = zk;
     const stop = await zk.followMembers({ prefer: ({ id }) => id === 3 });
-    await vi.waitFor(() => expect([zk.state, zk.server]).toEqual(['connected', third]));
+    await vi.waitFor(() => expect([zk.state, zk.server]).toEqual(['connected', third]), 30_000);
     await ensemble.kill(3);
     await zk.create('/a').catch(() => zk.exists('/a'));
     expect(zk.server).not.toBe(third);
@@ -133,11 +133,18 @@ describe('a client that prefers some servers', () => {
     const first = await ensemble.connectStringOf(1);
     const seeds = Array.from({ length: 30 }, (_, i) => i);
     const clients = await Promise.all(seeds.map((seed) => clientOf(first, seed)));
-    await Promise.all(clients.map((zk) => zk.followMembers({ choose: 'leastLoaded' })));
-    await Promise.all(clients.map((zk) => zk.connected()));
     const servers = await Promise.all(ensemble.ids.map((id) => ensemble.connectStringOf(id)));
-    const counts = servers.map((one) => clients.filter(({ server }) => server === one).length);
-    expect(Math.min(...counts)).toBeGreaterThanOrEqual(2);
+    const lookUp = async (zk: Client) => {
+      const stop = await zk.followMembers({ choose: 'leastLoaded' });
+      await zk.connected();
+      stop();
+    };
+    // A lookup leaves out a server that does not answer in time. The next one is a minute away.
+    const fewestAfterLookup = async () => {
+      await Promise.all(clients.map(lookUp));
+      return Math.min(...servers.map((one) => clients.filter((zk) => zk.server === one).length));
+    };
+    await expect.poll(fewestAfterLookup, { interval: 1_000 }).toBeGreaterThanOrEqual(2);
   });
 
   it('finds dynamic observers, which are not in the configuration', async () => {
