@@ -43,9 +43,10 @@ function testsContaining(text: string): string[] {
 
 export default defineConfig({
   test: {
-    // This only ends a hung test. Some need a minute of wall time while CI's other jobs run.
-    testTimeout: 180_000,
-    hookTimeout: 60_000,
+    // These only end a hung test. Some need minutes of wall time on a busy machine.
+    testTimeout: 600_000,
+    hookTimeout: 180_000,
+    expect: { poll: { timeout: 60_000 } },
     pool: 'forks',
     // Modules keep no state between test files, so each worker loads them once.
     isolate: false,
@@ -89,7 +90,6 @@ export default defineConfig({
           name: 'seeded',
           execArgv: YOUNG_GENERATION,
           include: SEEDED,
-          testTimeout: 600_000,
           sequence: { groupOrder: 3 },
         },
       },

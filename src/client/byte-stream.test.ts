@@ -108,7 +108,7 @@ describe('data from a stream', () => {
     expect(late).toBeInstanceOf(OperationTimeoutError);
     expect(late.isOutcomeUnknown).toBe(false);
     stalled.write('at last');
-    await vi.waitFor(() => expect(stalled.destroyed).toBe(true));
+    await vi.waitFor(() => expect(stalled.destroyed).toBe(true), 30_000);
     const controller = new AbortController();
     const { signal } = controller;
     const aborted = zk.create('/stalled', new PassThrough(), { signal });

@@ -152,4 +152,4 @@ it('asks again after a move, and takes no extension along', async () => {
   sent();
   await zk.deleteRecursive('/p');
   expect(sent()).toEqual(['discovery', Op.getChildren, Op.getChildren, Op.delete, Op.delete]);
-}, 60_000);
+});

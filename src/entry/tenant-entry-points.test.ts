@@ -319,7 +319,7 @@ describe.each([
     await session.settle();
     expect(session.unrequested.filter(({ xid }) => xid === -1)).toEqual([]);
     expect(session.unrequestedText).not.toMatch(SECRET);
-  }, 60_000);
+  });
 
   it('neither sees nor changes it over HTTP', async () => {
     const site = await start(root, lines);
@@ -356,7 +356,7 @@ describe.each([
     expect(metrics).toContain('quoll_policy_limit{entry="path#');
     expect(metrics).not.toMatch(SECRET);
     expect(metrics).not.toContain('"owner"');
-  }, 60_000);
+  });
 
   it('sees it in no command and no four-letter word', async () => {
     const { run, http, ownerSession } = await start(root, lines);

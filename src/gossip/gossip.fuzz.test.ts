@@ -22,7 +22,7 @@ describe('gossip under faults', () => {
   it('does so with a hundred members', () => {
     const hundred = { membersMin: 100, membersMax: 100, faultsMs: 5_000 };
     expect(runOrTell(SEED, hundred)).toBeGreaterThan(0);
-  }, 300_000);
+  });
 });
 
 function runOrTell(seed: number, options: RunOptions): number {

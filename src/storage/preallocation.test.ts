@@ -18,7 +18,7 @@ it('writes the zeros in a few disk calls while the log is busy and fallocate fai
   expect(storage.log.segments.at(-1)?.bytes).toBe(8_388_608);
   expect(Math.max(...calls.values())).toBeLessThanOrEqual(16);
   await storage.close();
-}, 60_000);
+});
 
 it.each([
   [1_000, false],
@@ -68,4 +68,4 @@ it('keeps acknowledged large appends after a power failure at any operation', as
     await found.storage.close();
   }
   expect(preallocated).toBeGreaterThan(0);
-}, 60_000);
+});

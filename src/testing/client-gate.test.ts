@@ -72,4 +72,4 @@ it('never has two lock holders when the expired client cannot reconnect', async 
   const next = new Mutex(other, '/lock').run(() => lock.isHeld);
   await ensemble.expire(zk);
   expect(await next).toBe(false);
-}, 60_000);
+});

@@ -85,7 +85,7 @@ it('shows and ends the clients of other servers, without a policy', async () => 
   const partial = await quoll('top', one);
   expect([partial.code, partial.err]).toEqual([1, expect.stringContaining('not included: 3')]);
   expect((await quoll('sessions', one)).out).toContain('(unknown)');
-}, 90_000);
+});
 
 it('covers dynamic observers, names those that it cannot ask, and refuses to run on one', async () => {
   const ensemble = await ensembleOf();
@@ -109,7 +109,7 @@ it('covers dynamic observers, names those that it cannot ask, and refuses to run
   await (await ensemble.join(['gossip.enabled=false'])).server.serving();
   const err = expect.stringMatching(/not included: observer-\w{8}\n/);
   expect(await quoll('sessions', member)).toMatchObject({ code: 1, err });
-}, 90_000);
+});
 
 it('shows a tenant only its own load, and the operator all of it', async () => {
   const { run, http } = await startHttp();

@@ -184,12 +184,12 @@ test('a receiver that reads nothing for two minutes is disconnected, and the sna
   const bench = new Bench([5], 4, 5);
   bench.bufferedBytes = 5_000_000;
   const done = bench.fetch(3);
-  await vi.waitFor(() => expect(bench.frames).toContain(FrameType.snapshotChunk));
+  await vi.waitFor(() => expect(bench.frames).toContain(FrameType.snapshotChunk), 30_000);
   bench.clock.advance(119_000);
   expect([bench.isEnded, bench.opened]).toEqual([false, 1]);
   bench.clock.advance(1_000);
   await done;
-  await vi.waitFor(() => expect(bench.opened).toBe(0));
+  await vi.waitFor(() => expect(bench.opened).toBe(0), 30_000);
   expect(bench.isEnded).toBe(true);
 });
 

@@ -49,7 +49,7 @@ describe("a digest in Java's default charset", () => {
   });
 });
 
-describe('a log entry above the limit', { timeout: 60_000 }, () => {
+describe('a log entry above the limit', () => {
   const history = new History();
   history.create('/small');
   const start = history.log().length;

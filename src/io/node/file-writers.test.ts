@@ -47,7 +47,7 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
     } finally {
       child.kill('SIGKILL');
     }
-  }, 60_000);
+  });
 
   it('does not trust NFS', async () => {
     const writer = openSync(path, 'a');

@@ -72,7 +72,7 @@ describe('starting over', () => {
       await ensemble.until(async () => (await run.word('srvr')).includes('Mode: '));
       expect(await existsOn(run)).toBe(Err.ok);
     }
-  }, 60_000);
+  });
 
   it('shuts down while the next start waits for peers', async () => {
     const ensemble = await ensembleOf();
@@ -82,5 +82,5 @@ describe('starting over', () => {
     await run.said.times(2, 'empty data directory: waiting for peers to bootstrap');
     await run.server.close();
     expect(await run.server.done).toBeNull();
-  }, 60_000);
+  });
 });

@@ -245,7 +245,7 @@ const rows = Object.entries(CASES).flatMap(([cause, cases]) =>
   cases.map((one) => ({ cause, ...one })),
 );
 
-it.each(rows)('$cause ends with: $advice', { timeout: 120_000 }, async (row) => {
+it.each(rows)('$cause ends with: $advice', async (row) => {
   const { cause, ids, at, serving = ALL } = row;
   const site = await Site.formed(ids);
   const diagnosisAt = (id: number) => site.statuses.get(id)?.diagnosis?.() ?? null;

@@ -62,7 +62,7 @@ function dropUploads({ bucket: { objects } }: Site, except: string) {
     if (!key.startsWith(`v1/${except}/`) && !key.endsWith('.claim')) objects.delete(key);
 }
 
-describe('empty servers beside an archive', { timeout: 300_000 }, () => {
+describe('empty servers beside an archive', () => {
   it.each([1, 3])('restore it repeatedly, with rising zxids (%i)', async (size) => {
     let { site, versions, zxid } = await lost(size);
     for (const name of ['a', 'b', 'c']) {
@@ -265,7 +265,7 @@ it.each([1, 3])(
   120_000,
 );
 
-describe('a restore by hand', { timeout: 300_000 }, () => {
+describe('a restore by hand', () => {
   it.each([1, 3])('repeats no zxid of one that has archived nothing (%i)', async (size) => {
     const { site } = await lost(1);
     const archive = await site.read();
@@ -300,7 +300,7 @@ describe('a restore by hand', { timeout: 300_000 }, () => {
   });
 });
 
-describe('voters that differ in their archive', { timeout: 300_000 }, () => {
+describe('voters that differ in their archive', () => {
   const exceptFirst = (id: number) => (id === 1 ? [] : [ARCHIVE_URL, RESTORE]);
 
   async function expectWaiting(site: Site, next: Ensemble, ids?: number[]) {

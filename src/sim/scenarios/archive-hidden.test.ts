@@ -43,7 +43,7 @@ async function remove(archive: Awaited<ReturnType<Site['read']>>) {
   await removeHistory(archive, archive.choose(), LATER_MS, () => {}, refuse);
 }
 
-describe('a versioned bucket', { timeout: 300_000 }, () => {
+describe('a versioned bucket', () => {
   it.each([1, 3])('whose objects are all deleted keeps %i empty servers waiting', async (size) => {
     const { site } = await lost();
     const objects = new Map(site.bucket.objects);

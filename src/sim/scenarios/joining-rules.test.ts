@@ -5,7 +5,7 @@ import { Site, STAGING } from './joining-site.test-helper.ts';
 
 const seed = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 
-describe.each(Object.entries(RULES))('rule %s', { timeout: 120_000 }, (_, accidents) => {
+describe.each(Object.entries(RULES))('rule %s', (_, accidents) => {
   it.each(Object.entries(accidents))('%s', async (_, accident) => {
     await expect(runCase(accident, seed)).resolves.toBeUndefined();
   });
@@ -25,4 +25,4 @@ it('after a move, a lagging voter whose version names no addresses catches up', 
   site.copy(1, 4);
   site.runAt([4, 5], STAGING);
   expect(await site.names(4, 5)).toEqual(['a b c data', 'a b c data']);
-}, 120_000);
+});

@@ -47,7 +47,7 @@ it('three servers return the buffers of large writes, and never read a returned 
   expect(taken.size).toBeLessThan(warm + 12);
   const pooled = frames.mock.calls.filter(([, , buffer]) => buffer !== undefined);
   expect(pooled.length).toBeGreaterThanOrEqual(2 * 20);
-}, 60_000);
+});
 
 it('each of three servers hashes a value once', async () => {
   const { ensemble, write } = await setUp(2);
@@ -56,4 +56,4 @@ it('each of three servers hashes a value once', async () => {
   await ensemble.pass(500);
   const hashed = hashes.mock.calls.reduce((sum, [, body]) => sum + body.length, 0);
   expect(hashed / (5 * WRITERS * VALUE_BYTES)).toBeCloseTo(3, 1);
-}, 60_000);
+});

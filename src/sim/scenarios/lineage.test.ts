@@ -31,7 +31,7 @@ async function contested(seed = 1) {
   return all;
 }
 
-describe('old volumes that return after a rescue', { timeout: 120_000 }, () => {
+describe('old volumes that return after a rescue', () => {
   it.each(SEEDS)('set their data aside and join the successor (seed %i)', async (seed) => {
     const all = await shrunk(seed);
     all.run(ALL);
@@ -219,7 +219,7 @@ describe('old volumes that return after a rescue', { timeout: 120_000 }, () => {
   });
 });
 
-describe('a mistaken rescue', { timeout: 120_000 }, () => {
+describe('a mistaken rescue', () => {
   it('of one voter stops nobody when all start together', async () => {
     const all = await Generations.serving();
     all.kill(...ALL);

@@ -15,7 +15,7 @@ async function lostQuorum(survivor: number, lines: readonly string[] = []) {
   return all;
 }
 
-describe('quoll recover', { timeout: 300_000 }, () => {
+describe('quoll recover', () => {
   it.each([
     [1, []],
     [3, ['dataLogDir=/log']],

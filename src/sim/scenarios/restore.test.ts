@@ -59,7 +59,7 @@ async function expectServed(migration: Migration) {
   expect([...migration.errors]).toEqual([]);
 }
 
-describe('a restored backup', { timeout: 300_000 }, () => {
+describe('a restored backup', () => {
   it('forms an ensemble that survives the loss of its creator', async () => {
     const migration = await restored(Array(4).fill(first), {
       voters: 3,

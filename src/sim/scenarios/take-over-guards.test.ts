@@ -27,7 +27,7 @@ async function expectTakenOver(migration: Migration) {
   expect(await migration.children('/app')).toEqual(expected);
 }
 
-describe('a take-over without ZooKeeper data', { timeout: 120_000 }, () => {
+describe('a take-over without ZooKeeper data', () => {
   it.each(['quoll.bootstrap=majority', 'quoll.firstInstall=true'])(
     'serves nothing, and names the data one level down, with %s',
     async (line) => {
@@ -58,7 +58,7 @@ describe('a take-over without ZooKeeper data', { timeout: 120_000 }, () => {
   });
 });
 
-describe('a digest mismatch', { timeout: 120_000 }, () => {
+describe('a digest mismatch', () => {
   const differing = new History();
   differing.create('/app');
   differing.create('/app/early');
@@ -84,7 +84,7 @@ describe('a digest mismatch', { timeout: 120_000 }, () => {
   );
 });
 
-describe('cancelling a take-over', { timeout: 120_000 }, () => {
+describe('cancelling a take-over', () => {
   it('lifts the fence of voters and observers that wait for a peer, once they stop', async () => {
     const migration = await new Migration({ observers: 1 }).install(files, files, files, files);
     const started = migration.servers.filter(({ id }) => id !== 3);

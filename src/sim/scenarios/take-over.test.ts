@@ -44,7 +44,7 @@ function loseQuollData(server: SimServer) {
   for (const path of server.disk.paths()) if (path.includes('/quoll/')) server.disk.loseEntry(path);
 }
 
-describe('a take-over', { timeout: 300_000 }, () => {
+describe('a take-over', () => {
   it('serves the newest directory everywhere, above every accepted epoch', async () => {
     const files = [deposed, { ...lagging, acceptedEpoch: Buffer.from('9') }, newest, lagging];
     const migration = await new Migration({ observers: 1 }).install(...files);

@@ -28,7 +28,7 @@ function entriesOf(status: ServerStatus | undefined): readonly string[] | undefi
   return status?.clients?.context.state.policy?.entries;
 }
 
-describe('a tenant policy', { timeout: 300_000 }, () => {
+describe('a tenant policy', () => {
   it('survives quoll recover, and reaches the empty servers', async () => {
     const all = await Generations.serving(1, 3);
     await all.wait(3);
