@@ -74,6 +74,18 @@ async function fill({ ensemble, report }, disk, id) {
   client.drop();
 }
 
+/** A server counts as full until it has noticed the space, and writes need a quorum with space. */
+async function makeSpace(ensemble, disk, id) {
+  await disk.makeSpace();
+  await eventually('it notices the space', () => {
+    const { log } = ensemble.member(id);
+    return log.lastIndexOf('disk space available:') > log.lastIndexOf('free disk space');
+  });
+  const client = await dialOne(ensemble, id);
+  await client.sync();
+  await client.closeSession();
+}
+
 async function runFor(context, kind) {
   const disks = new Disks();
   let victim = 0;
@@ -93,7 +105,7 @@ async function runFor(context, kind) {
     const untouched = ensemble.ids.filter((id) => id !== victim);
     await scenario.fault(`the disk of ${kind} ${victim} is full`, {
       strike: () => fill(scenario, disks.of(victim), victim),
-      mend: () => disks.of(victim).makeSpace(),
+      mend: () => makeSpace(ensemble, disks.of(victim), victim),
       untouched,
     });
     scenario.reportGaps(`full disk of ${kind}`);
