@@ -6,6 +6,8 @@ import { Client, Code, WatchMode } from './client.mjs';
 export const root = '/soak';
 const nodesMax = 300;
 const watchesPerRound = 40;
+/** A watcher keeps watches until its connection is cut, so a long connection looks like a leak. */
+const roundsPerConnection = 4;
 const churnTimeoutMs = 1000;
 
 /** Counts what the actors did, and keeps errors that nobody expects. */
@@ -204,6 +206,7 @@ export class Visitor extends Actor {
 export class Watcher extends Actor {
   restMs = 60;
   #number = 0;
+  #rounds = 0;
 
   async open() {
     this.path = `${root}/watched-${this.random.between(0, 1e9)}`;
@@ -224,7 +227,8 @@ export class Watcher extends Actor {
     }
     await Promise.all(half.map((node) => client.set(node, Buffer.alloc(20))));
     await Promise.all(half.map((node) => client.delete(node)));
-    if (!this.random.chance(0.15)) return;
+    this.#rounds += 1;
+    if (this.#rounds % roundsPerConnection !== 0) return;
     tally.notifications += client.notifications;
     tally.cuts += 1;
     client.cut();
