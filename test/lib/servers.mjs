@@ -122,13 +122,15 @@ async function commandLine(
 }
 
 const answerMs = 2000;
+/** Only a paused server needs this long, even on a busy machine. */
+const wordMs = 10_000;
 
 /** Sends a four-letter word; answers the text, or null when nothing is listening yet. */
 export function fourLetterWord(port, word, host = '127.0.0.1') {
   return new Promise((done) => {
     const socket = connect({ host, port }, () => socket.write(word));
     const chunks = [];
-    socket.setTimeout(answerMs, () => socket.destroy());
+    socket.setTimeout(wordMs, () => socket.destroy());
     socket.on('data', (chunk) => chunks.push(chunk));
     socket.on('error', () => socket.destroy());
     socket.on('close', () => done(chunks.length === 0 ? null : String(Buffer.concat(chunks))));

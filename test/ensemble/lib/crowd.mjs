@@ -4,7 +4,7 @@ import { readTree } from '../../durability/lib/compare.mjs';
 import { Random } from '../../durability/lib/random.mjs';
 import { verifyShared } from '../../durability/lib/shared.mjs';
 import { sequenceRoot, sharedRoot } from '../../durability/lib/worker.mjs';
-import { waitFor } from '../../lib/waiting.mjs';
+import { waitFor, waitUnderLoad } from '../../lib/waiting.mjs';
 import { Flag } from '../../lib/wire.mjs';
 import { dialOne } from './dial.mjs';
 import { Loader } from './loader.mjs';
@@ -105,7 +105,8 @@ export class Crowd {
     const writers = [...this.loaders.map(({ worker }) => worker), ...this.probes];
     const before = writers.map(({ ackedCount }) => ackedCount);
     const waiting = () => writers.filter(({ ackedCount }, i) => ackedCount === before[i]);
-    if (await waitFor(() => this.failures().length > 0 || waiting().length === 0, limitMs)) return;
+    const isOver = () => this.failures().length > 0 || waiting().length === 0;
+    if (await waitUnderLoad(isOver, limitMs)) return;
     const states = waiting().map(({ name, connection }) => {
       return `${name} (${connection.isClosed ? 'closed' : `${connection.pendingCount} pending`})`;
     });

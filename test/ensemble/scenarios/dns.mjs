@@ -3,12 +3,12 @@ import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { addressOf } from '../../lib/ensemble.mjs';
 import { fourLetterWord } from '../../lib/servers.mjs';
-import { eventually, waitFor } from '../../lib/waiting.mjs';
+import { eventually, waitUnderLoad } from '../../lib/waiting.mjs';
 import { copyDirectory, create, expectZnodes } from '../lib/accidents.mjs';
 import { withEnsemble } from '../lib/scenario.mjs';
 
 async function expectLog(member, text) {
-  return (await waitFor(() => member.log.includes(text), 20_000)) ? null : `no "${text}"`;
+  return (await waitUnderLoad(() => member.log.includes(text), 20_000)) ? null : `no "${text}"`;
 }
 
 /** Gossip falls back to TCP, since the links carry no UDP. */
@@ -24,7 +24,7 @@ async function openGossipLinks({ ids, links, members }) {
 async function expectGossip(ensemble) {
   const isComplete = async () =>
     (await fourLetterWord(ensemble.port(1), 'mbrs'))?.match(/^alive\t/gm)?.length === 3;
-  return (await waitFor(isComplete, 20_000)) ? null : 'gossip does not report three servers';
+  return (await waitUnderLoad(isComplete, 20_000)) ? null : 'gossip does not report three servers';
 }
 
 export async function run(context) {
