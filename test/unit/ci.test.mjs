@@ -48,8 +48,8 @@ describe('the queue', () => {
   it('runs each job once, longest first, within the limit of each kind', async () => {
     const seen = await play(Infinity);
     expect(seen.map((names) => names.at(-1)).sort()).toEqual(jobs.map(({ name }) => name).sort());
-    expect(seen[4]).toEqual(['busy-3', 'waits-3', 'cpu-3', 'waits-2', 'cpu-2']);
-    expect(Math.max(...seen.map(({ length }) => length))).toBe(5);
+    expect(seen[3]).toEqual(['busy-3', 'waits-3', 'cpu-3', 'cpu-2']);
+    expect(Math.max(...seen.map(({ length }) => length))).toBe(4);
   });
 
   it('runs a job that must be alone beside low-priority jobs only', async () => {

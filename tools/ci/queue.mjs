@@ -8,7 +8,8 @@ function fits(job, running, { cores, jobsMax }) {
   if (count('alone') > 0) return false;
   if (job.kind === 'alone') return running.length === count('cpu');
   if (job.kind === 'busy' && count('busy') >= Math.ceil(cores / 2)) return false;
-  return running.length - count('cpu') <= cores;
+  // With more jobs than cores, servers wait so long for the CPU that their timeouts fire.
+  return running.length - count('cpu') < cores;
 }
 
 /** Calls `run` for each job, longest first. `run` must not reject. */
