@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { MODELS } from './models.mjs';
+import { boundsWithout, MODELS } from './models.mjs';
 
 const SPEC = fileURLToPath(new URL('.', import.meta.url));
 const { values: flags, positionals: wanted } = parseArgs({
@@ -32,7 +32,7 @@ const searches = MODELS.flatMap((model) => {
     name: `${model.name}/${rule}`,
     model,
     rule,
-    bounds: model.bounds[0],
+    bounds: boundsWithout(model, rule),
   }));
   return [...all, ...without];
 });

@@ -13,11 +13,12 @@
  * Not modelled: clones, holds that a member passes on, and the sole voter that a quorum dials.
  * A server reads a note and acts on it in one step, except when it sets its data aside.
  *
- * Assumption ONE_STALE_RECORD: between ensembles that do not name each other, names lead from one
- * to the other in only one direction at a time. Both directions at once look like a successor
+ * Assumption ONE_STALE_RECORD: while the old ensemble has no leader, stale DNS records lead between
+ * it and a copy in only one direction within ten seconds. Both directions look like a successor
  * whose file spells the same addresses in another way.
  *
- * -DOFF=NAME switches one rule off. Each then fails, as the comment at the rule says.
+ * -DOFF=NAME switches one rule off. Each then fails, as the comment at the rule says. Each step
+ * prints itself, and src/sim/model replays the printed steps on the real code.
  */
 
 #ifndef EVENTS
@@ -40,10 +41,22 @@
 #define SERVING_KEEPS_DATA 10
 #define ORDER_NEEDS_NAME 11
 #define TIE_BREAK 12
+#define LEADER_KEEPS_DATA 13
 
 #define VOTERS 3
+#define NEW 3  /* the successor, in a printed step */
 #define ANY(test) (test(0) || test(1) || test(2))
 #define COUNT(test) (test(0) + test(1) + test(2))
+
+/* The properties. A comment at each check explains it. */
+mtype = { ONE_SIDE_WRITES, STALE_DNS_KEEPS_DATA, WRITES_ARE_KEPT, STALE_DNS_ENDS, ONE_SIDE_SERVES,
+          UNFORMED_STOPS_NOBODY, ELECTION_ENDS, SUCCESSOR_SERVES, RECOVER_ENDS };
+inline check(property, holds) {
+  if
+  :: !(holds) -> printf("violates %e\n", property); assert(false)
+  :: else
+  fi
+}
 
 byte events;
 bool named;           /* the two ensembles list the same quorum address, as text */
@@ -58,6 +71,7 @@ bool hasLater[VOTERS];   /* its log has a write that the successor lacks */
 bool hadLeader[VOTERS];  /* in the last 30 s, and since it started */
 bool isOut[VOTERS];      /* it stays out of elections */
 bool isLeaving[VOTERS];  /* it has compared its log, and is stopping to set its data aside */
+bool hasChanged[VOTERS]; /* its log has changed since that comparison */
 bool oldLeads;
 
 #define RUNS(i) (up[i] && hasData[i])
@@ -95,57 +109,74 @@ bool ranOnOld, ranOnNew, oldGivenUp;
 #define MUST_WAIT (COUNTS && (LEADERLESS || (!ON(ONLY_WITHOUT_LEADER) && !oldLeads)) && \
                    !(ON(HELD_HOLDS_NOBODY) && newRefuses))
 
-/* successorToJoin() in service-plan.ts.
+/* successorToJoin() in service-plan.ts, and replaces() for the listed address.
  * Without SERVING_KEEPS_DATA, the dial is enough, and one stale record of a staging copy empties
- * an idle production. */
-#define IS_WANTED (NEW_RUNS && COUNTS && newDialsOld && \
-                   (!ON(SERVING_KEEPS_DATA) || (oldReachesNew && (named || LEADERLESS))))
+ * an idle production.
+ * Without LEADER_KEEPS_DATA, a stale record in each direction empties one that is serving. */
+#define IS_WANTED (NEW_RUNS && COUNTS && newDialsOld && (oldReachesNew || !ON(SERVING_KEEPS_DATA)) && \
+                   (named || LEADERLESS || !ON(LEADER_KEEPS_DATA)))
+#define ONE_STALE_RECORD (named || !(oldReachesNew && newDialsOld && LEADERLESS))
+
+/* The real server begins a hold in the step in which it starts to compare its log. The model allows
+ * either order, except with -DREPLAYABLE. */
+#ifdef REPLAYABLE
+#define MAY_COMPARE(v) (isOut[v] == (FINDS_NEW && MUST_WAIT))
+#else
+#define MAY_COMPARE(v) true
+#endif
 
 inline checkQuorum() {
   oldLeads = oldLeads && COUNT(VOTES) >= 2
 }
 
 inline stopVoter(v) {
-  up[v] = false; hadLeader[v] = false; isOut[v] = false; isLeaving[v] = false;
+  up[v] = false; hadLeader[v] = false; isOut[v] = false; isLeaving[v] = false; hasChanged[v] = false;
   checkQuorum()
 }
 
 inline setAside(v) {
-  /* PROPERTY: a glimpse sets no data aside in an ensemble on which no command ran. */
-  assert(named || ranOnOld);
-  hasData[v] = false; hadLeader[v] = false; isOut[v] = false; isLeaving[v] = false;
-  checkQuorum();
-  /* PROPERTY: only an operator gives up an acknowledged write. */
-  assert(!isAcknowledged || oldGivenUp || ANY(KEEPS_WRITE))
+  /* A stale record sets no data aside in an ensemble on which no command ran. */
+  check(STALE_DNS_KEEPS_DATA, named || ranOnOld);
+  hasData[v] = false;
+  stopVoter(v); up[v] = true;
+  /* Only an operator gives up an acknowledged write. */
+  check(WRITES_ARE_KEPT, !isAcknowledged || oldGivenUp || ANY(KEEPS_WRITE))
 }
 
 /* The steps of old voter v. */
 #define VOTER_STEPS(v) \
   /* planService(): a hold begins, or ends, with an answer. */ \
-  :: d_step { RUNS(v) && FINDS_NEW && isOut[v] != MUST_WAIT -> isOut[v] = !isOut[v] } \
-  :: d_step { isOut[v] && (!LEADERLESS && ON(ONLY_WITHOUT_LEADER) || oldLeads) -> isOut[v] = false } \
-  :: d_step { isOut[v] && oldReachesNew && newUp && !newHasData -> isOut[v] = false } \
+  :: d_step { RUNS(v) && FINDS_NEW && isOut[v] != MUST_WAIT -> \
+       printf("ask %d\n", v); isOut[v] = !isOut[v] } \
+  :: d_step { isOut[v] && (!LEADERLESS && ON(ONLY_WITHOUT_LEADER) || oldLeads) -> \
+       printf("ask %d\n", v); isOut[v] = false } \
+  :: d_step { isOut[v] && oldReachesNew && newUp && !newHasData -> \
+       printf("ask %d\n", v); isOut[v] = false } \
   /* planService(): ten seconds after the last contact. */ \
-  :: d_step { isOut[v] && !FINDS_NEW && !named && ON(HOLD_EXPIRES) -> isOut[v] = false } \
-  :: d_step { RUNS(v) && oldLeads && !hadLeader[v] -> hadLeader[v] = true } \
+  :: d_step { isOut[v] && !FINDS_NEW && !named && ON(HOLD_EXPIRES) -> \
+       printf("expire %d\n", v); isOut[v] = false } \
+  :: d_step { RUNS(v) && oldLeads && !hadLeader[v] -> printf("follow %d\n", v); hadLeader[v] = true } \
   /* Lineage.giveWay() compares the log. Without KEEPS_LATER_WRITES, a write is lost. */ \
-  :: d_step { RUNS(v) && !isLeaving[v] && IS_WANTED && \
-              !(ON(KEEPS_LATER_WRITES) && hasLater[v]) -> isLeaving[v] = true } \
+  :: d_step { RUNS(v) && !isLeaving[v] && IS_WANTED && MAY_COMPARE(v) && ONE_STALE_RECORD && \
+              !(ON(KEEPS_LATER_WRITES) && hasLater[v]) -> printf("ask %d\n", v); isLeaving[v] = true } \
   /* It checks the log again once it has stopped. Without COMPARES_AGAIN, a write that was */ \
   /* acknowledged in between is lost. */ \
-  :: d_step { isLeaving[v] -> \
+  :: d_step { isLeaving[v] -> printf("leave %d\n", v); \
        if \
-       :: hasLater[v] && ON(COMPARES_AGAIN) && ON(KEEPS_LATER_WRITES) -> stopVoter(v); up[v] = true \
+       :: hasChanged[v] && ON(COMPARES_AGAIN) -> stopVoter(v); up[v] = true \
        :: else -> setAside(v) \
        fi }
 
 /* What can happen to old voter v. */
 #define VOTER_EVENTS(v) \
-  :: up[v] -> stopVoter(v) \
-  :: !up[v] -> up[v] = true \
+  :: up[v] -> printf("stop %d\n", v); stopVoter(v) \
+  :: !up[v] -> printf("start %d\n", v); up[v] = true \
   /* A write reaches the two other voters. */ \
   :: oldLeads && VOTES((v + 1) % 3) && VOTES((v + 2) % 3) -> \
-       hasLater[(v + 1) % 3] = true; hasLater[(v + 2) % 3] = true; isAcknowledged = true
+       printf("write %d %d\n", (v + 1) % 3, (v + 2) % 3); \
+       append((v + 1) % 3); append((v + 2) % 3); isAcknowledged = true
+
+#define append(v) hasLater[v] = true; hasChanged[v] = isLeaving[v]
 
 /* resolve() in runtime/lineage/resolve.ts acts on the servers that run now, and stores nothing. */
 inline giveUpOld() {
@@ -160,7 +191,7 @@ inline giveUpOld() {
 }
 
 inline giveUpNew() {
-  assert(named || ranOnNew);
+  check(STALE_DNS_KEEPS_DATA, named || ranOnNew);
   newHasData = false; newRefuses = false;
   for (i : 0 .. VOTERS - 1) { isOut[i] = false }
 }
@@ -169,18 +200,23 @@ inline giveUpNew() {
  * is protected, and a command on staging empties a production that is restarting. */
 #define OBEYS(isServing) (named || (!ON(ORDER_NEEDS_NAME) && !(isServing)))
 
+inline connect(toNew, toOld) {
+  printf("connect %d %d\n", toNew, toOld);
+  oldReachesNew = toNew; newDialsOld = toOld
+}
+
 proctype succession() {
   byte i;
   atomic {
     for (i : 0 .. VOTERS - 1) { hasData[i] = true }
     newHasData = true;
     if
-    :: hasFormed = true
-    :: skip                                         /* one voter was restored by mistake */
-    :: named -> isRecovering = true; newUp = true; up[0] = true
+    :: printf("formed\n"); hasFormed = true
+    :: printf("restored\n")                         /* one voter was restored by mistake */
+    :: named -> printf("recovering\nstart 0\n"); isRecovering = true; newUp = true; up[0] = true
     fi;
     if
-    :: !isRecovering -> for (i : 0 .. VOTERS - 1) { up[i] = true }
+    :: !isRecovering -> for (i : 0 .. VOTERS - 1) { printf("start %d\n", i); up[i] = true }
     :: skip
     fi
   }
@@ -190,41 +226,46 @@ proctype succession() {
   VOTER_STEPS(2)
 
   /* A starting voter looks for a successor before it votes: Lineage.isLooking. */
-  :: d_step { !oldLeads && COUNT(VOTES) >= 2 && !(FINDS_NEW && MUST_WAIT) -> oldLeads = true }
+  :: d_step { !oldLeads && COUNT(VOTES) >= 2 && !(FINDS_NEW && MUST_WAIT) ->
+       printf("elect\n"); oldLeads = true }
 
   /* causeOf(), for an ancestor's answer. Without SUCCESSOR_HOLDS, both sides take writes. */
   :: d_step { NEW_RUNS && !newRefuses && CONTACT && oldLeads && ON(SUCCESSOR_HOLDS) ->
-       newRefuses = true }
+       printf("ask %d\n", NEW); newRefuses = true }
   /* planService(). Without HOLD_EXPIRES, five seconds of stale DNS stop an ensemble for good. */
   :: d_step { newRefuses && !named && !(CONTACT && oldLeads) && ON(HOLD_EXPIRES) ->
-       newRefuses = false }
+       printf("expire %d\n", NEW); newRefuses = false }
   /* causeOf(). Without HOLD_ENDS_WITH_RIVAL, the hold outlasts old voters that have given way. */
   :: d_step { newRefuses && CONTACT && COUNT(GAVE_WAY) == VOTERS && ON(HOLD_ENDS_WITH_RIVAL) ->
-       newRefuses = false }
+       printf("ask %d\n", NEW); newRefuses = false }
   /* awaitEmptyQuorum() in runtime/roles/conversion.ts. */
   :: d_step { isRecovering && newDialsOld && ANY(GAVE_WAY) && !newRefuses ->
-       hasFormed = true; isRecovering = false }
+       printf("form\n"); hasFormed = true; isRecovering = false }
 
   :: atomic { events < EVENTS -> events++;
        if
        VOTER_EVENTS(0)
        VOTER_EVENTS(1)
        VOTER_EVENTS(2)
-       :: oldLeads -> oldLeads = false              /* an election begins */
-       :: !oldLeads && ANY(HAD_LEADER) ->           /* it has lasted 30 s */
+       :: oldLeads -> printf("depose\n"); oldLeads = false  /* an election begins */
+       :: !oldLeads && ANY(HAD_LEADER) -> printf("wait\n");  /* it has lasted 30 s */
             for (i : 0 .. VOTERS - 1) { hadLeader[i] = false }
        /* A restart ends every hold, because none is stored. */
-       :: newUp = !newUp; newRefuses = false; isRecovering = false
-       :: oldReachesNew = false; newDialsOld = false
-       :: oldReachesNew = true; newDialsOld = false
-       :: oldReachesNew = false; newDialsOld = true
-       :: named -> oldReachesNew = true; newDialsOld = true           /* ONE_STALE_RECORD */
-       /* `quoll resolve` on the successor, and on an old voter. */
-       :: NEW_RUNS && oldReachesNew && OBEYS(oldLeads) -> ranOnNew = true; giveUpOld()
-       :: NEW_RUNS && CONTACT && COUNT(RUNS) >= 2 -> ranOnNew = true; giveUpNew()
+       :: newUp -> printf("stop %d\n", NEW); newUp = false; newRefuses = false; isRecovering = false
+       :: !newUp -> printf("start %d\n", NEW); newUp = true
+       :: connect(false, false)
+       :: connect(true, false)
+       :: connect(false, true)
+       :: connect(true, true)
+       /* `quoll resolve` on the successor and on an old voter, with the side that it keeps. */
+       :: NEW_RUNS && oldReachesNew && OBEYS(oldLeads) ->
+            printf("resolve new new\n"); ranOnNew = true; giveUpOld()
+       :: NEW_RUNS && CONTACT && COUNT(RUNS) >= 2 ->
+            printf("resolve new old\n"); ranOnNew = true; giveUpNew()
        :: NEW_RUNS && newDialsOld && COUNT(RUNS) >= 2 && OBEYS(!newRefuses) ->
-            ranOnOld = true; giveUpNew()
-       :: NEW_RUNS && CONTACT && ANY(RUNS) -> ranOnOld = true; giveUpOld()
+            printf("resolve old old\n"); ranOnOld = true; giveUpNew()
+       :: NEW_RUNS && CONTACT && ANY(RUNS) ->
+            printf("resolve old new\n"); ranOnOld = true; giveUpOld()
        fi }
 
   /* Nothing happens for a while. */
@@ -233,20 +274,21 @@ proctype succession() {
   od;
 
   atomic {
-    /* PROPERTY: relatives in contact take writes on one side only. */
-    assert(!(CONTACT && oldLeads && NEW_RUNS && hasFormed && !newRefuses));
-    /* PROPERTY: once a stale record is corrected, nothing is held. */
-    assert(named || CONTACT || (!newRefuses && !ANY(IS_OUT)));
-    /* PROPERTY: two ensembles that reach each other do not both wait. */
-    assert(!(FINDS_NEW && newRefuses && ANY(IS_OUT)));
-    /* PROPERTY: a successor that has not formed, and that `recover` has not made, stops nobody. */
-    assert(hasFormed || isRecovering || !FINDS_NEW || !ANY(IS_OUT));
-    /* PROPERTY: an election or a rolling restart ends with a leader. */
-    assert(oldLeads || !ANY(HAD_LEADER) || COUNT(RUNS) < 2);
-    /* PROPERTY: a successor serves once all old voters have given way. */
-    assert(!(newRefuses && CONTACT && COUNT(GAVE_WAY) == VOTERS));
-    /* PROPERTY: `recover` gets its quorum from a survivor that has no later write. */
-    assert(!(isRecovering && oldReachesNew && newDialsOld && NEW_RUNS && !newRefuses &&
+    printf("settle\n");
+    /* Relatives in contact take writes on one side only. */
+    check(ONE_SIDE_WRITES, !(CONTACT && oldLeads && NEW_RUNS && hasFormed && !newRefuses));
+    /* Once a stale record is corrected, nothing is held. */
+    check(STALE_DNS_ENDS, named || CONTACT || (!newRefuses && !ANY(IS_OUT)));
+    /* Two ensembles that reach each other do not both wait. */
+    check(ONE_SIDE_SERVES, !(FINDS_NEW && newRefuses && ANY(IS_OUT)));
+    /* A successor that has not formed, and that `recover` has not made, stops nobody. */
+    check(UNFORMED_STOPS_NOBODY, hasFormed || isRecovering || !FINDS_NEW || !ANY(IS_OUT));
+    /* An election or a rolling restart ends with a leader. */
+    check(ELECTION_ENDS, oldLeads || !ANY(HAD_LEADER) || COUNT(RUNS) < 2);
+    /* A successor serves once all old voters have given way. */
+    check(SUCCESSOR_SERVES, !(newRefuses && CONTACT && COUNT(GAVE_WAY) == VOTERS));
+    /* `recover` gets its quorum from a survivor that has no later write. */
+    check(RECOVER_ENDS, !(isRecovering && oldReachesNew && newDialsOld && NEW_RUNS && !newRefuses &&
              !oldLeads && RUNS(0) && !hasLater[0]))
   }
 }
@@ -268,13 +310,16 @@ bool hasRead[2], readHeld[2], readStronger[2];
 #define SIBLING_STEPS(a) \
   :: d_step { inContact && !hasRead[a] && \
               refuses[a] != WOULD_REFUSE(a, refuses[1 - a], IS_STRONGER((1 - a))) -> \
-       hasRead[a] = true; readHeld[a] = refuses[1 - a]; readStronger[a] = IS_STRONGER((1 - a)) } \
-  :: d_step { hasRead[a] -> refuses[a] = WOULD_REFUSE(a, readHeld[a], readStronger[a]); \
+       printf("read %d\n", a); hasRead[a] = true; readHeld[a] = refuses[1 - a]; \
+       readStronger[a] = IS_STRONGER((1 - a)) } \
+  :: d_step { hasRead[a] -> printf("act %d\n", a); \
+       refuses[a] = WOULD_REFUSE(a, readHeld[a], readStronger[a]); \
        hasRead[a] = false; readHeld[a] = false; readStronger[a] = false } \
-  :: d_step { refuses[a] && !inContact && !named && ON(HOLD_EXPIRES) -> refuses[a] = false }
+  :: d_step { refuses[a] && !inContact && !named && ON(HOLD_EXPIRES) -> \
+       printf("expire %d\n", a); refuses[a] = false }
 #define SIBLING_EVENTS(a) \
-  :: rank[a] = 1 - rank[a] \
-  :: refuses[a] = false; hasRead[a] = false         /* a restart */
+  :: rank[a] = 1 - rank[a]; printf("rank %d %d\n", a, rank[a]) \
+  :: printf("start %d\n", a); refuses[a] = false; hasRead[a] = false  /* a restart */
 
 proctype siblings() {
   do
@@ -284,26 +329,31 @@ proctype siblings() {
        if
        SIBLING_EVENTS(0)
        SIBLING_EVENTS(1)
-       :: inContact = !inContact
+       :: inContact = !inContact; printf("connect %d %d\n", inContact, inContact)
        fi }
   :: atomic { events < EVENTS -> events = EVENTS }
   :: timeout -> break
   od;
-  /* PROPERTY: of two siblings in contact, exactly one takes writes. */
-  assert(!inContact || refuses[0] != refuses[1]);
-  /* PROPERTY: once a stale record is corrected, both do. */
-  assert(named || inContact || (!refuses[0] && !refuses[1]))
+
+  atomic {
+    printf("settle\n");
+    /* Of two siblings in contact, exactly one takes writes. */
+    check(ONE_SIDE_WRITES, !inContact || refuses[0] || refuses[1]);
+    check(ONE_SIDE_SERVES, !inContact || !refuses[0] || !refuses[1]);
+    /* Once a stale record is corrected, both do. */
+    check(STALE_DNS_ENDS, named || inContact || (!refuses[0] && !refuses[1]))
+  }
 }
 
 init {
   atomic {
     if
-    :: named = true
+    :: printf("named\n"); named = true
     :: skip
     fi;
     if
     :: run succession()
-    :: run siblings()
+    :: printf("siblings\n"); run siblings()
     fi
   }
 }

@@ -3,14 +3,15 @@
 // bounds      the macros of each exhaustive search in CI
 // long        those of .ci/long
 // rules       each must give a counterexample when it is switched off, within the first bounds
+// boundsFor   other bounds for the counterexamples of some rules
 // off         the macros that switch a rule off
-// isReplayed  src/sim/model replays its counterexamples on the real code
 
-const paxos = { off: (rule) => [`WITHOUT_${rule}`, 'REPLAYABLE'], isReplayed: true };
+const paxos = { off: (rule) => [`WITHOUT_${rule}`, 'REPLAYABLE'] };
 const LONGER = [
   { ROUNDS: 4, SLOTS: 2 },
   { ROUNDS: 3, SLOTS: 3 },
 ];
+const quorums = (VOTERS, ELECTION, WRITE, BALLOTS) => ({ VOTERS, ELECTION, WRITE, BALLOTS });
 
 export const MODELS = [
   {
@@ -58,14 +59,28 @@ export const MODELS = [
     ...paxos,
   },
   {
+    name: 'quorums',
+    bounds: [quorums(5, 3, 3, 3), quorums(5, 2, 4, 2), quorums(5, 4, 2, 2), quorums(3, 1, 3, 3)],
+    long: [quorums(5, 2, 4, 3), quorums(5, 4, 2, 3), quorums(4, 2, 3, 3), quorums(6, 3, 4, 2)],
+    rules: ['PROMISE_CHECK', 'FORGET_PROMISE', 'LATE_REPAIR'],
+    boundsFor: { PROMISE_CHECK: quorums(5, 3, 3, 2), LATE_REPAIR: quorums(5, 2, 4, 2) },
+    ...paxos,
+  },
+  {
     name: 'lineage',
     bounds: [{ EVENTS: 4 }, { EVENTS: 7 }],
     long: [{ EVENTS: 20 }],
     rules: [
       ...['SUCCESSOR_HOLDS', 'HOLD_EXPIRES', 'HOLD_ENDS_WITH_RIVAL', 'HELD_HOLDS_NOBODY'],
       ...['SUCCESSOR_HAS_FORMED', 'RECOVER_COUNTS', 'ONLY_WITHOUT_LEADER', 'TIE_BREAK'],
-      ...['KEEPS_LATER_WRITES', 'COMPARES_AGAIN', 'SERVING_KEEPS_DATA', 'ORDER_NEEDS_NAME'],
+      ...['KEEPS_LATER_WRITES', 'COMPARES_AGAIN', 'SERVING_KEEPS_DATA', 'LEADER_KEEPS_DATA'],
+      'ORDER_NEEDS_NAME',
     ],
-    off: (rule) => [`OFF=${rule}`],
+    off: (rule) => [`OFF=${rule}`, 'REPLAYABLE'],
   },
 ];
+
+/** The bounds of the search for a counterexample without `rule`. */
+export function boundsWithout(model, rule) {
+  return model.boundsFor?.[rule] ?? model.bounds[0];
+}

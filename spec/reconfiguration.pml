@@ -15,8 +15,9 @@
 
 bool isWiped;
 
-/* Rule NEW_IDENTITY (OutLink.onFrame): peers refuse an empty disk under the identity of the old
-   one, so server 2 merely falls silent. Without the rule it votes, and has forgotten everything. */
+/* Rule NEW_IDENTITY (planEntrance, OutLink.onFrame): an empty disk has a new identity, under which
+   it neither enters as the old voter nor is accepted by its peers. So server 2 merely falls silent.
+   Without the rule it votes, and has forgotten everything. */
 inline wipe(x) {
   d_step {
     hasBegun && !isWiped ->

@@ -2,7 +2,7 @@ import { hexOf } from '../../base/bytes.ts';
 import { Writer } from '../../base/writer.ts';
 import type { PeerReport } from '../../cluster/admission/report.ts';
 import { compareBallots } from '../../paxos/ballot.ts';
-import { beginStopSign } from '../../paxos/configuration.ts';
+import { beginStopSign, type Configuration } from '../../paxos/configuration.ts';
 import type { Election } from '../../paxos/election.ts';
 import { EntryKind } from '../../paxos/entry.ts';
 import type { Message } from '../../paxos/messages.ts';
@@ -11,7 +11,7 @@ import { configurationOf, ModelServer } from './server.test-helper.ts';
 const IDENTITY = new Uint8Array(16);
 const LOG = ['heartbeat', 'heartbeatReply', 'acceptSync', 'accept', 'decide', 'behind'];
 
-interface Packet {
+export interface Packet {
   readonly from: ModelServer;
   readonly to: ModelServer;
   readonly message: Message;
@@ -20,31 +20,26 @@ interface Packet {
 type Step = (a: ModelServer, ...others: ModelServer[]) => void;
 
 /**
- * Takes the steps that a model in `spec/` has printed on the real code, and returns the properties
- * that they violate. The model's server n has the id n + 1. A step delivers only its own messages
- * and loses all others, and it does nothing if the code refuses it.
+ * Takes the steps that a model in `spec/` has printed on the real Paxos core. The model's server n
+ * has the id n + 1. A step delivers only its own messages and loses all others, and it does nothing
+ * if the code refuses it.
  */
-export function replay(steps: string): string[] {
-  const run = new Replay();
-  for (const line of steps.trim().split('\n')) run.take(line);
-  return [...run.violated];
-}
-
-class Replay {
-  readonly violated = new Set<string>();
-  private readonly servers = [1, 2, 3, 4].map((id) => new ModelServer(id));
+export class Replay {
+  protected readonly servers: readonly ModelServer[];
+  private readonly voters: readonly ModelServer[];
+  private readonly violated = new Set<string>();
   /** The hash of each slot's entry, as it was first decided anywhere. */
   private readonly history: string[] = [];
-  private readonly lost: Packet[] = [];
+  protected readonly lost: Packet[] = [];
   private delayed: Packet[] = [];
-  private restoreVolume = (): void => {};
+  protected restoreVolume = (): void => {};
   /** The peer for whose welcome the restored server waits. */
   private awaited: ModelServer | null = null;
   private proposals = 0;
 
   private readonly steps: Record<string, Step> = {
     begin: (leader) => {
-      const peers = this.servers.slice(0, 3).filter((one) => one !== leader);
+      const peers = this.voters.filter((one) => one !== leader);
       this.elect(leader, peers);
       this.propose(leader);
       for (let i = 0; i < 2; i++) this.heartbeat(leader, peers, [...LOG, 'accepted']);
@@ -97,7 +92,24 @@ class Replay {
     welcome: (server, peer) => this.welcome(server, peer),
   };
 
-  take(line: string): void {
+  constructor(configuration: Configuration = configurationOf(1, [1, 2, 3])) {
+    const { length } = configuration.quorums.voters;
+    // The last server is no voter until a reconfiguration adds it.
+    const ids = Array.from({ length: length + 1 }, (_, i) => i + 1);
+    this.servers = ids.map((id) => new ModelServer(id, configuration));
+    this.voters = this.servers.slice(0, length);
+  }
+
+  /** Returns the properties that the steps violate. */
+  run(steps: string): string[] {
+    for (const line of steps.trim().split('\n')) {
+      this.take(line);
+      this.exchange(() => false);
+    }
+    return [...this.violated];
+  }
+
+  protected take(line: string): void {
     const [name = '', ...words] = line.split(' ');
     const [first, ...others] = words.map((word) => this.servers[Number(word)]);
     if (name === 'corrupt') {
@@ -105,7 +117,6 @@ class Replay {
       first.storage.damage(Number(words[1]) + 1);
       this.restart(first);
     } else this.steps[name](first, ...others);
-    this.exchange(() => false);
   }
 
   private elect(candidate: ModelServer, voters: readonly ModelServer[]): void {
@@ -184,12 +195,12 @@ class Replay {
     paxos.abstain(this.awaited !== null);
   }
 
-  private heartbeat(leader: ModelServer, peers: ModelServer[], types: readonly string[]): void {
+  protected heartbeat(leader: ModelServer, peers: ModelServer[], types: readonly string[]): void {
     leader.paxos.confirm();
     this.exchange(among(leader, peers, types));
   }
 
-  private deliver(packets: readonly Packet[]): void {
+  protected deliver(packets: readonly Packet[]): void {
     for (const { from, to, message } of packets) {
       to.paxos.receive(from.id, message);
       if (message.type === 'behind' && to.paxos.leaderId === from.id) to.fetch(from);
@@ -197,7 +208,7 @@ class Replay {
   }
 
   /** Delivers the wanted messages and those that answer them, and checks each decided entry. */
-  private exchange(isWanted: (packet: Packet) => boolean): void {
+  protected exchange(isWanted: (packet: Packet) => boolean): void {
     for (;;) {
       const packets = this.servers.flatMap((from) =>
         from.drain().flatMap(({ decided, sends }) => {
@@ -216,7 +227,7 @@ class Replay {
 }
 
 /** Selects messages between `one` and its peers. A leader's own vote is a step by itself. */
-function among(one: ModelServer, peers: readonly ModelServer[], types: readonly string[]) {
+export function among(one: ModelServer, peers: readonly ModelServer[], types: readonly string[]) {
   return ({ from, to, message: { type } }: Packet): boolean =>
     types.includes(type) &&
     (from === one ? peers.includes(to) && type !== 'accepted' : to === one && peers.includes(from));

@@ -73,4 +73,10 @@ export const SWITCH_OFF: Record<string, () => void> = {
     }),
   STOP_SIGN_REPAIRS_NOTHING: () =>
     replace(Core, 'isRepairedBy', (_, old, ballot) => old(ballot, 0, [])),
+  PROMISE_CHECK: () =>
+    replace(Election, 'countPromises', (election) => {
+      if (election.isElectedBy([...election.promises.keys()])) election.win();
+    }),
+  FORGET_PROMISE: () => replace(Election, 'forget', () => {}),
+  LATE_REPAIR: () => replaceGetter(Leader, 'mayRepair', () => true),
 };

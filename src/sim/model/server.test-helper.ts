@@ -10,20 +10,25 @@ import type { Configuration } from '../../paxos/configuration.ts';
 import type { Anchor } from '../../paxos/entry.ts';
 import type { Output } from '../../paxos/output.ts';
 import { Paxos } from '../../paxos/paxos.ts';
+import type { QuorumSpec } from '../../paxos/quorum.ts';
 import { testChain } from '../../paxos/testing/chain.ts';
 import { loneOptions } from '../../paxos/testing/lone.ts';
 import { StableStorage } from '../../paxos/testing/stable-storage.ts';
 
-export function configurationOf(id: number, ids: readonly number[]): Configuration {
+export function configurationOf(
+  id: number,
+  ids: readonly number[],
+  sizes: Partial<QuorumSpec> = {},
+): Configuration {
   const voters = ids.map((voter) => ({ id: voter, weight: 1, group: 0 }));
-  const quorums = { voters, electionSize: 0, writeSize: 0, hierarchical: false };
+  const quorums = { voters, electionSize: 0, writeSize: 0, hierarchical: false, ...sizes };
   return { id, quorums, observers: [] };
 }
 
 /** A server's Paxos core and rollback detection, on a disk that a test controls. */
 export class ModelServer {
   readonly id: number;
-  storage = new StableStorage(configurationOf(1, [1, 2, 3]));
+  storage: StableStorage;
   memory = emptyMemory();
   /** Writes stay in flight while this is set. */
   isDiskSlow = false;
@@ -32,8 +37,9 @@ export class ModelServer {
   rollbacks!: Rollbacks;
   private writesDurable = 0;
 
-  constructor(id: number) {
+  constructor(id: number, configuration: Configuration) {
     this.id = id;
+    this.storage = new StableStorage(configuration);
     this.start();
   }
 

@@ -1,0 +1,29 @@
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { fileURLToPath } from 'node:url';
+import { afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { MODELS } from '../../../spec/models.mjs';
+import { bundle } from '../../../tools/bundle-sim.mjs';
+import { replayLineage } from './lineage-replay.test-helper.ts';
+import { SWITCHES } from './lineage-rules.test-helper.ts';
+
+const { rules } = MODELS.find(({ name }) => name === 'lineage');
+let replayWithSwitches: typeof replayLineage;
+
+beforeAll(async () => {
+  const entry = 'src/sim/model/lineage-replay.test-helper.ts';
+  const url = await bundle(entry, 'lineage-rules', { edits: SWITCHES });
+  // Unlike an import, this keeps Vitest from transforming the bundle.
+  replayWithSwitches = createRequire(url)(fileURLToPath(url)).replayLineage;
+});
+
+afterEach(() => void vi.unstubAllGlobals());
+
+it.each(rules)('the counterexample of %s does harm only without that rule', async (rule) => {
+  const steps = readFileSync(`spec/counterexamples/lineage/${rule}.txt`, 'utf8');
+  const [, property] = /^violates (\w+)$/m.exec(steps) ?? [];
+  expect(await replayLineage(steps)).toEqual([]);
+  expect(await replayWithSwitches(steps)).toEqual([]);
+  vi.stubGlobal('ruleOff', rule);
+  expect(await replayWithSwitches(steps)).toEqual([property]);
+});
