@@ -110,7 +110,6 @@ export { DelayQueue } from '../recipes/delay-queue.ts';
 export { DoubleBarrier } from '../recipes/double-barrier.ts';
 export type { EphemeralOptions } from '../recipes/ephemeral.ts';
 export type { FollowedMap, OnNodeError } from '../recipes/followed-map.ts';
-export type { Grant, Holding } from '../recipes/grant.ts';
 export { Group, type GroupOptions, type Member } from '../recipes/group.ts';
 export { LeaderLatch } from '../recipes/leader-latch.ts';
 export { LeaderSelector } from '../recipes/leader-selector.ts';
@@ -122,12 +121,18 @@ export {
   type LiveConfigOptions,
 } from '../recipes/live-config.ts';
 export type { LiveMap } from '../recipes/live-map.ts';
-export type { Lock } from '../recipes/lock.ts';
+export type { Grant, Holding } from '../recipes/locks/grant.ts';
+export type { Lock } from '../recipes/locks/lock.ts';
+export { type LockOptions, Mutex } from '../recipes/locks/mutex.ts';
+export type { Participant } from '../recipes/locks/participants.ts';
+export { ReadWriteLock } from '../recipes/locks/read-write-lock.ts';
+export { ReentrantMutex } from '../recipes/locks/reentrant-mutex.ts';
+export { type LeaseCount, Semaphore } from '../recipes/locks/semaphore.ts';
+export { LockLostError } from '../recipes/locks/session-guard.ts';
+export type { WriteGrant } from '../recipes/locks/write-grant.ts';
 export type { Reach } from '../recipes/mirror.ts';
-export { type LockOptions, Mutex } from '../recipes/mutex.ts';
 export type { AclOptions } from '../recipes/options.ts';
 export type { Ownership, PartitionTask } from '../recipes/owned-partitions.ts';
-export type { Participant } from '../recipes/participants.ts';
 export {
   PartitionAssignment,
   type PartitionAssignmentOptions,
@@ -138,10 +143,7 @@ export type { Partitions } from '../recipes/partition-plan.ts';
 export { PersistentNode, type PersistentNodeOptions } from '../recipes/persistent-node.ts';
 export { PriorityQueue } from '../recipes/priority-queue.ts';
 export { Queue } from '../recipes/queue.ts';
-export { ReadWriteLock } from '../recipes/read-write-lock.ts';
-export { ReentrantMutex } from '../recipes/reentrant-mutex.ts';
 export type { Registration } from '../recipes/registration.ts';
-export { type LeaseCount, Semaphore } from '../recipes/semaphore.ts';
 export {
   type HealthOptions,
   Service,
@@ -154,7 +156,6 @@ export {
   serviceFetch,
 } from '../recipes/service-fetch.ts';
 export type { InstanceOptions, ServiceInstance } from '../recipes/service-instance.ts';
-export { LockLostError } from '../recipes/session-guard.ts';
 export { SharedMap, type SharedMapOptions } from '../recipes/shared-map.ts';
 export { SharedCount, SharedValue, type SharedValueOptions } from '../recipes/shared-value.ts';
 export type { SchemaIssue, SchemaResult, StandardSchema } from '../recipes/standard-schema.ts';
@@ -168,4 +169,3 @@ export {
   weighted,
 } from '../recipes/strategies.ts';
 export type { Job, QueueOptions, WorkQueue } from '../recipes/work-queue.ts';
-export type { WriteGrant } from '../recipes/write-grant.ts';

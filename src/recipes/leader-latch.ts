@@ -5,12 +5,12 @@ import { unlessAborted } from '../client/within.ts';
 import type { Background } from './background.ts';
 import { candidacy } from './candidacy.ts';
 import { awaitCleanup, waitWithinLimits } from './deadline.ts';
-import type { Holding } from './grant.ts';
-import { curatorName, kazooName } from './line.ts';
-import type { LockOptions } from './mutex.ts';
+import type { Holding } from './locks/grant.ts';
+import { curatorName, kazooName } from './locks/line.ts';
+import type { LockOptions } from './locks/mutex.ts';
+import { type Participant, participantsOf } from './locks/participants.ts';
+import { lineAt } from './locks/shared-line.ts';
 import { LOCK_KEYS, recipeOptions } from './options.ts';
-import { type Participant, participantsOf } from './participants.ts';
-import { lineAt } from './shared-line.ts';
 import { firstOf } from './waiting.ts';
 
 export const LATCH_NAMES: RegExp = /(?:latch-|__lock__)(-?\d{10})$/;

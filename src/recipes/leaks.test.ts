@@ -6,10 +6,10 @@ import { NodeClock } from '../io/node/clock.ts';
 import { Dialer } from '../io/node/dialer.ts';
 import { Counter } from './counter.ts';
 import { LeaderLatch } from './leader-latch.ts';
-import { Mutex } from './mutex.ts';
-import { ReadWriteLock } from './read-write-lock.ts';
+import { Mutex } from './locks/mutex.ts';
+import { ReadWriteLock } from './locks/read-write-lock.ts';
+import { Semaphore } from './locks/semaphore.ts';
 import { CYCLES, QUICK, Scene, traces, untilChildren } from './recipes.test-helper.ts';
-import { Semaphore } from './semaphore.ts';
 
 /** Counts the timers that are set. */
 class CountingClock extends NodeClock implements Clock {

@@ -2,10 +2,10 @@ import { warnOfRetry } from '../client/warnings.ts';
 import type { Background } from './background.ts';
 import { candidacy, isAbortOf } from './candidacy.ts';
 import type { OnNodeError } from './followed-map.ts';
-import type { Holding } from './grant.ts';
-import { MUTEX_NAMES } from './mutex.ts';
+import type { Holding } from './locks/grant.ts';
+import { MUTEX_NAMES } from './locks/mutex.ts';
+import { lineAt } from './locks/shared-line.ts';
 import type { PartitionStore } from './partition-store.ts';
-import { lineAt } from './shared-line.ts';
 import { firstOf, pause } from './waiting.ts';
 
 /** A partition, for as long as this member owns it. */

@@ -3,10 +3,10 @@ import type { CuttingProxy } from '../client/client.test-helper.ts';
 import type { Client } from '../client/client.ts';
 import { json } from '../client/data.ts';
 import { DelayQueue } from './delay-queue.ts';
+import { LockLostError } from './locks/session-guard.ts';
 import { PriorityQueue } from './priority-queue.ts';
 import { Queue } from './queue.ts';
 import { entering, firing, QUICK, Scene, soon, untilChildren } from './recipes.test-helper.ts';
-import { LockLostError } from './session-guard.ts';
 import type { WorkQueue } from './work-queue.ts';
 
 let scene: Scene;

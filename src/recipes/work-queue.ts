@@ -6,18 +6,18 @@ import type { ReadOptions } from '../client/operations.ts';
 import type { AclEntry, CreatedNode } from '../client/reply.ts';
 import { unlessAborted, withOneDeadline } from '../client/within.ts';
 import { Err } from '../protocol/constants.ts';
-import { ranksOf } from './arrival-order.ts';
 import { codecOf } from './codecs.ts';
-import { awaitTurn, type Contest } from './contender.ts';
 import { awaitCleanup, waitWithinLimits } from './deadline.ts';
 import { createOnce, discard, makeDirectory, removeInBackground } from './ephemeral.ts';
 import type { OnNodeError } from './followed-map.ts';
-import { HeldNode, type Holding } from './grant.ts';
-import { MUTEX_NAMES } from './mutex.ts';
+import { ranksOf } from './locks/arrival-order.ts';
+import { awaitTurn, type Contest } from './locks/contender.ts';
+import { HeldNode, type Holding } from './locks/grant.ts';
+import { MUTEX_NAMES } from './locks/mutex.ts';
+import { LockLostError } from './locks/session-guard.ts';
+import { lineAt } from './locks/shared-line.ts';
 import { recipeOptions } from './options.ts';
 import { childPath } from './paths.ts';
-import { LockLostError } from './session-guard.ts';
-import { lineAt } from './shared-line.ts';
 import { childrenOf, insistently, isSo, persistently, UNLIMITED } from './waiting.ts';
 
 export interface QueueOptions {

@@ -1,7 +1,7 @@
 import { Barrier } from '../../recipes/barrier.ts';
 import { DoubleBarrier } from '../../recipes/double-barrier.ts';
-import type { Holding } from '../../recipes/grant.ts';
-import { Mutex } from '../../recipes/mutex.ts';
+import type { Holding } from '../../recipes/locks/grant.ts';
+import { Mutex } from '../../recipes/locks/mutex.ts';
 import {
   type Exercise,
   PROGRAMS,

@@ -7,7 +7,7 @@ import {
 } from '../../client/errors.ts';
 import { sleep } from '../../io/clock.ts';
 import type { SimProcess } from '../../io/memory/process.ts';
-import { LockLostError } from '../../recipes/session-guard.ts';
+import { LockLostError } from '../../recipes/locks/session-guard.ts';
 import { FAULTS } from '../faults.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 import type { Victims } from '../victims.ts';

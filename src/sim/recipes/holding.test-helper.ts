@@ -1,13 +1,13 @@
 import { json } from '../../client/data.ts';
 import { UnimplementedError } from '../../client/errors.ts';
 import { DelayQueue } from '../../recipes/delay-queue.ts';
-import type { Holding } from '../../recipes/grant.ts';
 import { LeaderLatch } from '../../recipes/leader-latch.ts';
-import { Mutex } from '../../recipes/mutex.ts';
+import type { Holding } from '../../recipes/locks/grant.ts';
+import { Mutex } from '../../recipes/locks/mutex.ts';
+import { ReadWriteLock } from '../../recipes/locks/read-write-lock.ts';
+import { Semaphore } from '../../recipes/locks/semaphore.ts';
 import { PriorityQueue } from '../../recipes/priority-queue.ts';
 import { Queue } from '../../recipes/queue.ts';
-import { ReadWriteLock } from '../../recipes/read-write-lock.ts';
-import { Semaphore } from '../../recipes/semaphore.ts';
 import { setCounter } from '../../recipes/sequence.test-helper.ts';
 import type { WorkQueue } from '../../recipes/work-queue.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';

@@ -4,7 +4,7 @@ import { json } from '../../client/data.ts';
 import { errorOf, NoAuthError } from '../../client/errors.ts';
 import { Multi } from '../../client/multi.ts';
 import { Err } from '../../protocol/constants.ts';
-import { Mutex } from '../../recipes/mutex.ts';
+import { Mutex } from '../../recipes/locks/mutex.ts';
 import { Queue } from '../../recipes/queue.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 

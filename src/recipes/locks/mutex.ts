@@ -1,10 +1,10 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import type { EphemeralOptions } from './ephemeral.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import type { EphemeralOptions } from '../ephemeral.ts';
+import { LOCK_KEYS, recipeOptions } from '../options.ts';
 import { HeldNode } from './grant.ts';
 import { curatorName, kazooName, type LineNames } from './line.ts';
 import { Lock } from './lock.ts';
-import { LOCK_KEYS, recipeOptions } from './options.ts';
 import { type Participant, participantsOf } from './participants.ts';
 import { lineAt } from './shared-line.ts';
 

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
+import { Scene, untilChildren } from '../recipes.test-helper.ts';
+import { SharedCount } from '../shared-value.ts';
 import type { Grant } from './grant.ts';
-import { Scene, untilChildren } from './recipes.test-helper.ts';
 import { Semaphore } from './semaphore.ts';
-import { SharedCount } from './shared-value.ts';
 
 let scene: Scene;
 let zk: Client;

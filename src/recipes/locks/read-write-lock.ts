@@ -1,10 +1,10 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { LOCK_KEYS, recipeOptions } from '../options.ts';
 import { type Grant, HeldNode } from './grant.ts';
 import { curatorName, kazooName, type LineNames } from './line.ts';
 import { Lock } from './lock.ts';
 import type { LockOptions } from './mutex.ts';
-import { LOCK_KEYS, recipeOptions } from './options.ts';
 import { type Participant, participantsOf } from './participants.ts';
 import { lineAt } from './shared-line.ts';
 import { HeldWriteNode, type WriteGrant } from './write-grant.ts';

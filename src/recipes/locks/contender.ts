@@ -1,11 +1,11 @@
-import { assert } from '../base/assert.ts';
-import type { Client } from '../client/client.ts';
-import { SessionExpiredError } from '../client/errors.ts';
-import type { CreatedNode } from '../client/reply.ts';
-import { unlessAborted } from '../client/within.ts';
-import { createOnce, discard, type EphemeralOptions, removeEphemeral } from './ephemeral.ts';
-import { nameOf } from './paths.ts';
-import { childrenOf, persistently, UNLIMITED } from './waiting.ts';
+import { assert } from '../../base/assert.ts';
+import type { Client } from '../../client/client.ts';
+import { SessionExpiredError } from '../../client/errors.ts';
+import type { CreatedNode } from '../../client/reply.ts';
+import { unlessAborted } from '../../client/within.ts';
+import { createOnce, discard, type EphemeralOptions, removeEphemeral } from '../ephemeral.ts';
+import { nameOf } from '../paths.ts';
+import { childrenOf, persistently, UNLIMITED } from '../waiting.ts';
 
 /** `taken`: a rival is ahead, and the caller does not wait. `lost`: our znode or session is gone. */
 export type Outcome = 'first' | 'taken' | 'lost';

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Client } from '../client/client.ts';
-import { ClosedError, errorOf, OperationTimeoutError } from '../client/errors.ts';
-import { Err } from '../protocol/constants.ts';
+import type { Client } from '../../client/client.ts';
+import { ClosedError, errorOf, OperationTimeoutError } from '../../client/errors.ts';
+import { Err } from '../../protocol/constants.ts';
+import { entering, firing, QUICK, Scene, soon, untilChildren } from '../recipes.test-helper.ts';
 import { Mutex } from './mutex.ts';
-import { entering, firing, QUICK, Scene, soon, untilChildren } from './recipes.test-helper.ts';
 import { LockLostError } from './session-guard.ts';
 
 let scene: Scene;

@@ -1,13 +1,13 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { NoNodeError } from '../client/errors.ts';
-import type { CreatedNode } from '../client/reply.ts';
-import { warnOfRetry } from '../client/warnings.ts';
-import { awaitCleanup } from './deadline.ts';
-import { removeEphemeral } from './ephemeral.ts';
-import { parentPath } from './paths.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { NoNodeError } from '../../client/errors.ts';
+import type { CreatedNode } from '../../client/reply.ts';
+import { warnOfRetry } from '../../client/warnings.ts';
+import { awaitCleanup } from '../deadline.ts';
+import { removeEphemeral } from '../ephemeral.ts';
+import { parentPath } from '../paths.ts';
+import { persistently, UNLIMITED } from '../waiting.ts';
 import { SessionGuard } from './session-guard.ts';
-import { persistently, UNLIMITED } from './waiting.ts';
 
 /** How often a holder without a watch checks its znode. */
 const POLL_MS = 250;

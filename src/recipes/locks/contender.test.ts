@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { CuttingProxy } from '../client/client.test-helper.ts';
-import type { Client } from '../client/client.ts';
+import type { CuttingProxy } from '../../client/client.test-helper.ts';
+import type { Client } from '../../client/client.ts';
+import { QUICK, Scene, untilChildren } from '../recipes.test-helper.ts';
 import { Mutex } from './mutex.ts';
-import { QUICK, Scene, untilChildren } from './recipes.test-helper.ts';
 
 let scene: Scene;
 let zk: Client;

@@ -1,18 +1,18 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { NodeExistsError, NoNodeError, SessionExpiredError } from '../client/errors.ts';
-import type { CreatedNode } from '../client/reply.ts';
-import { unlessAborted } from '../client/within.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { NodeExistsError, NoNodeError, SessionExpiredError } from '../../client/errors.ts';
+import type { CreatedNode } from '../../client/reply.ts';
+import { unlessAborted } from '../../client/within.ts';
+import { cleanUp } from '../cleanup.ts';
+import { tooLate, withinLimits } from '../deadline.ts';
+import { removeEphemeral } from '../ephemeral.ts';
+import { childPath } from '../paths.ts';
+import { insistently, UNLIMITED } from '../waiting.ts';
 import { withToken } from './arrival-order.ts';
-import { cleanUp } from './cleanup.ts';
 import type { Contest } from './contender.ts';
-import { tooLate, withinLimits } from './deadline.ts';
-import { removeEphemeral } from './ephemeral.ts';
 import { type Grant, HeldNode } from './grant.ts';
-import { childPath } from './paths.ts';
 import { LockLostError } from './session-guard.ts';
 import { announceReplacement } from './shared-line.ts';
-import { insistently, UNLIMITED } from './waiting.ts';
 
 export interface WriteGrant extends Grant {
   /**

@@ -1,16 +1,16 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { Client } from '../client/client.ts';
-import { json } from '../client/data.ts';
-import { DoubleBarrier } from './double-barrier.ts';
+import type { Client } from '../../client/client.ts';
+import { json } from '../../client/data.ts';
+import { DoubleBarrier } from '../double-barrier.ts';
+import { LeaderLatch } from '../leader-latch.ts';
+import { PriorityQueue } from '../priority-queue.ts';
+import { Queue } from '../queue.ts';
+import { captureWarnings, Scene, untilChildren } from '../recipes.test-helper.ts';
+import { setCounter } from '../sequence.test-helper.ts';
 import type { Grant } from './grant.ts';
-import { LeaderLatch } from './leader-latch.ts';
 import { Mutex } from './mutex.ts';
-import { PriorityQueue } from './priority-queue.ts';
-import { Queue } from './queue.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
-import { captureWarnings, Scene, untilChildren } from './recipes.test-helper.ts';
 import { Semaphore } from './semaphore.ts';
-import { setCounter } from './sequence.test-helper.ts';
 
 const LAST = 2 ** 31 - 1;
 

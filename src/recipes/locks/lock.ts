@@ -1,8 +1,8 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import type { CreatedNode } from '../client/reply.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import type { CreatedNode } from '../../client/reply.ts';
+import { type Wait, waitWithinLimits } from '../deadline.ts';
 import { awaitTurn, type Contest, tryTurn } from './contender.ts';
-import { type Wait, waitWithinLimits } from './deadline.ts';
 import { type Grant, runWith } from './grant.ts';
 
 /** A lock with a wait queue: a Mutex, or one side of a ReadWriteLock. */

@@ -1,4 +1,4 @@
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 
 /** The fraction of the session timeout that is left for the holder to stop. */
 const MARGIN = 0.1;

@@ -1,10 +1,10 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { NoNodeError } from '../client/errors.ts';
-import { withOneDeadline } from '../client/within.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { NoNodeError } from '../../client/errors.ts';
+import { withOneDeadline } from '../../client/within.ts';
+import { childPath } from '../paths.ts';
+import { childrenOf } from '../waiting.ts';
 import { tokenOf } from './arrival-order.ts';
-import { childPath } from './paths.ts';
-import { childrenOf } from './waiting.ts';
 
 /** A holder of a lock, lease or leadership, or a client that waits for it. */
 export interface Participant {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
+import { firing, Scene } from '../recipes.test-helper.ts';
 import { Mutex } from './mutex.ts';
-import { firing, Scene } from './recipes.test-helper.ts';
 import { ReentrantMutex } from './reentrant-mutex.ts';
 import { LockLostError } from './session-guard.ts';
 

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { Client } from '../client/client.ts';
-import { errorOf, OperationTimeoutError } from '../client/errors.ts';
-import { Err } from '../protocol/constants.ts';
+import type { Client } from '../../client/client.ts';
+import { errorOf, OperationTimeoutError } from '../../client/errors.ts';
+import { Err } from '../../protocol/constants.ts';
+import { Scene, untilChildren } from '../recipes.test-helper.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
-import { Scene, untilChildren } from './recipes.test-helper.ts';
 import { LockLostError } from './session-guard.ts';
 
 let scene: Scene;

@@ -3,16 +3,16 @@
  * nearest rival ahead. The contenders of one session share what they know of the queue, because a
  * listing for each of them would make a burst of tasks cost its square.
  */
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import type { CreatedNode } from '../client/reply.ts';
-import { unlessAborted } from '../client/within.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import type { CreatedNode } from '../../client/reply.ts';
+import { unlessAborted } from '../../client/within.ts';
+import type { EphemeralOptions } from '../ephemeral.ts';
+import { childPath, nameOf, parentPath } from '../paths.ts';
+import { childrenOf, isGoneAfterChange, persistently, UNLIMITED } from '../waiting.ts';
 import { rankOfOwn, ranksOf } from './arrival-order.ts';
 import type { Contest, Gate, Outcome } from './contender.ts';
-import type { EphemeralOptions } from './ephemeral.ts';
 import type { LineNames } from './line.ts';
-import { childPath, nameOf, parentPath } from './paths.ts';
-import { childrenOf, isGoneAfterChange, persistently, UNLIMITED } from './waiting.ts';
 
 /** A request for one znode costs about as much as this many names in a listing. */
 const NAMES_PER_REQUEST = 4;
