@@ -108,11 +108,11 @@ export { Cluster, type ClusterMember, type JoinOptions } from '../recipes/cluste
 export { Counter, type CounterFormat, type CounterOptions } from '../recipes/counter.ts';
 export { DelayQueue } from '../recipes/delay-queue.ts';
 export { DoubleBarrier } from '../recipes/double-barrier.ts';
+export { LeaderLatch } from '../recipes/elections/leader-latch.ts';
+export { LeaderSelector } from '../recipes/elections/leader-selector.ts';
 export type { EphemeralOptions } from '../recipes/ephemeral.ts';
 export type { FollowedMap, OnNodeError } from '../recipes/followed-map.ts';
 export { Group, type GroupOptions, type Member } from '../recipes/group.ts';
-export { LeaderLatch } from '../recipes/leader-latch.ts';
-export { LeaderSelector } from '../recipes/leader-selector.ts';
 export type { RecipeState } from '../recipes/lifecycle.ts';
 export {
   type ConfigVersion,

@@ -5,7 +5,7 @@ import type { Clock } from '../io/clock.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import { Dialer } from '../io/node/dialer.ts';
 import { Counter } from './counter.ts';
-import { LeaderLatch } from './leader-latch.ts';
+import { LeaderLatch } from './elections/leader-latch.ts';
 import { Mutex } from './locks/mutex.ts';
 import { ReadWriteLock } from './locks/read-write-lock.ts';
 import { Semaphore } from './locks/semaphore.ts';

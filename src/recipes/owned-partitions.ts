@@ -1,6 +1,6 @@
 import { warnOfRetry } from '../client/warnings.ts';
 import type { Background } from './background.ts';
-import { candidacy, isAbortOf } from './candidacy.ts';
+import { candidacy, isAbortOf } from './elections/candidacy.ts';
 import type { OnNodeError } from './followed-map.ts';
 import type { Holding } from './locks/grant.ts';
 import { MUTEX_NAMES } from './locks/mutex.ts';

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { json } from '../../client/data.ts';
 import { DoubleBarrier } from '../double-barrier.ts';
-import { LeaderLatch } from '../leader-latch.ts';
+import { LeaderLatch } from '../elections/leader-latch.ts';
 import { PriorityQueue } from '../priority-queue.ts';
 import { Queue } from '../queue.ts';
 import { captureWarnings, Scene, untilChildren } from '../recipes.test-helper.ts';

@@ -1,9 +1,9 @@
-import type { Client } from '../client/client.ts';
-import { warnOfRetry } from '../client/warnings.ts';
-import { Background } from './background.ts';
-import { cleanUp } from './cleanup.ts';
-import { awaitTurn, type Contest } from './locks/contender.ts';
-import { HeldNode } from './locks/grant.ts';
+import type { Client } from '../../client/client.ts';
+import { warnOfRetry } from '../../client/warnings.ts';
+import { Background } from '../background.ts';
+import { cleanUp } from '../cleanup.ts';
+import { awaitTurn, type Contest } from '../locks/contender.ts';
+import { HeldNode } from '../locks/grant.ts';
 
 /**
  * Joins an election, runs `lead` when elected, and joins again, until closed. `lead` steps down by

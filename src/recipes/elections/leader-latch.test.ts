@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Client } from '../client/client.ts';
-import { NoAuthError } from '../client/errors.ts';
-import { Perm } from '../protocol/constants.ts';
+import type { Client } from '../../client/client.ts';
+import { NoAuthError } from '../../client/errors.ts';
+import { Perm } from '../../protocol/constants.ts';
+import { firing, QUICK, Scene, untilChildren } from '../recipes.test-helper.ts';
 import { LeaderLatch } from './leader-latch.ts';
-import { firing, QUICK, Scene, untilChildren } from './recipes.test-helper.ts';
 
 let scene: Scene;
 let zk: Client;

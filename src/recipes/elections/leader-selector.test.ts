@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { Client } from '../client/client.ts';
-import { unlessAborted } from '../client/within.ts';
-import { Perm } from '../protocol/constants.ts';
+import type { Client } from '../../client/client.ts';
+import { unlessAborted } from '../../client/within.ts';
+import { Perm } from '../../protocol/constants.ts';
+import type { Holding } from '../locks/grant.ts';
+import { entering, firing, QUICK, Scene, soon } from '../recipes.test-helper.ts';
 import { LeaderSelector } from './leader-selector.ts';
-import type { Holding } from './locks/grant.ts';
-import { entering, firing, QUICK, Scene, soon } from './recipes.test-helper.ts';
 
 let scene: Scene;
 let zk: Client;
