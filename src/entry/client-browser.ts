@@ -101,13 +101,13 @@ export {
   type PickOptions,
   type RunOptions,
 } from '../recipes/balancer.ts';
-export { Barrier } from '../recipes/barrier.ts';
+export { Barrier } from '../recipes/barriers/barrier.ts';
+export { DoubleBarrier } from '../recipes/barriers/double-barrier.ts';
 export { Cache, type CacheOptions } from '../recipes/cache.ts';
 export type { Change } from '../recipes/change-queue.ts';
 export { Cluster, type ClusterMember, type JoinOptions } from '../recipes/cluster.ts';
 export { Counter, type CounterFormat, type CounterOptions } from '../recipes/counter.ts';
 export { DelayQueue } from '../recipes/delay-queue.ts';
-export { DoubleBarrier } from '../recipes/double-barrier.ts';
 export { LeaderLatch } from '../recipes/elections/leader-latch.ts';
 export { LeaderSelector } from '../recipes/elections/leader-selector.ts';
 export type { EphemeralOptions } from '../recipes/ephemeral.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Client } from '../client/client.ts';
-import { Barrier } from '../recipes/barrier.ts';
+import { Barrier } from '../recipes/barriers/barrier.ts';
 import { Counter } from '../recipes/counter.ts';
 import { SimulatedEnsemble } from './real-clients.test-helper.ts';
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { json } from '../../client/data.ts';
-import { DoubleBarrier } from '../double-barrier.ts';
+import { DoubleBarrier } from '../barriers/double-barrier.ts';
 import { LeaderLatch } from '../elections/leader-latch.ts';
 import { PriorityQueue } from '../priority-queue.ts';
 import { Queue } from '../queue.ts';

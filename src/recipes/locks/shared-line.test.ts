@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { CuttingProxy } from '../../client/client.test-helper.ts';
 import type { Client } from '../../client/client.ts';
-import { Barrier } from '../barrier.ts';
+import { Barrier } from '../barriers/barrier.ts';
 import { LeaderLatch } from '../elections/leader-latch.ts';
 import { Scene, untilChildren } from '../recipes.test-helper.ts';
 import { Mutex } from './mutex.ts';

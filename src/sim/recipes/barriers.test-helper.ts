@@ -1,5 +1,5 @@
-import { Barrier } from '../../recipes/barrier.ts';
-import { DoubleBarrier } from '../../recipes/double-barrier.ts';
+import { Barrier } from '../../recipes/barriers/barrier.ts';
+import { DoubleBarrier } from '../../recipes/barriers/double-barrier.ts';
 import type { Holding } from '../../recipes/locks/grant.ts';
 import { Mutex } from '../../recipes/locks/mutex.ts';
 import {

@@ -1,17 +1,17 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import type { ReadOptions } from '../client/operations.ts';
-import type { CreatedNode } from '../client/reply.ts';
-import { unlessAborted } from '../client/within.ts';
-import type { Stat } from '../protocol/records.ts';
-import { waitWithinLimits } from './deadline.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import type { ReadOptions } from '../../client/operations.ts';
+import type { CreatedNode } from '../../client/reply.ts';
+import { unlessAborted } from '../../client/within.ts';
+import type { Stat } from '../../protocol/records.ts';
+import { waitWithinLimits } from '../deadline.ts';
+import { type EphemeralOptions, removeInBackground } from '../ephemeral.ts';
+import { awaitTurn, type Contest, listingGate } from '../locks/contender.ts';
+import { NODE_KEYS, numberArgument, recipeOptions } from '../options.ts';
+import { childPath } from '../paths.ts';
+import { addVersionBump } from '../version-bump.ts';
+import { isSo, UNLIMITED } from '../waiting.ts';
 import { Departure, READY, unlessOvertaken } from './departure.ts';
-import { type EphemeralOptions, removeInBackground } from './ephemeral.ts';
-import { awaitTurn, type Contest, listingGate } from './locks/contender.ts';
-import { NODE_KEYS, numberArgument, recipeOptions } from './options.ts';
-import { childPath } from './paths.ts';
-import { addVersionBump } from './version-bump.ts';
-import { isSo, UNLIMITED } from './waiting.ts';
 
 /**
  * Lets processes start and finish together: `enter` waits until `members` have entered, and `leave`

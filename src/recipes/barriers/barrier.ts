@@ -1,11 +1,11 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { NodeExistsError, NoNodeError } from '../client/errors.ts';
-import { withOneDeadline } from '../client/within.ts';
-import { waitWithinLimits } from './deadline.ts';
-import type { EphemeralOptions } from './ephemeral.ts';
-import { NODE_KEYS, recipeOptions } from './options.ts';
-import { acrossSessions, isSo, UNLIMITED } from './waiting.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { NodeExistsError, NoNodeError } from '../../client/errors.ts';
+import { withOneDeadline } from '../../client/within.ts';
+import { waitWithinLimits } from '../deadline.ts';
+import type { EphemeralOptions } from '../ephemeral.ts';
+import { NODE_KEYS, recipeOptions } from '../options.ts';
+import { acrossSessions, isSo, UNLIMITED } from '../waiting.ts';
 
 /**
  * Blocks all waiters from `set` until `remove`. The barrier is a persistent znode, so it outlives

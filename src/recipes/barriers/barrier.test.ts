@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Client } from '../client/client.ts';
-import { connect } from '../entry/client.ts';
-import { startEnsemble } from '../entry/testing.ts';
+import type { Client } from '../../client/client.ts';
+import { connect } from '../../entry/client.ts';
+import { startEnsemble } from '../../entry/testing.ts';
+import { entering, QUICK, Scene } from '../recipes.test-helper.ts';
 import { Barrier } from './barrier.ts';
-import { entering, QUICK, Scene } from './recipes.test-helper.ts';
 
 let scene: Scene;
 let zk: Client;

@@ -1,16 +1,16 @@
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import {
   BadVersionError,
   NodeExistsError,
   NoNodeError,
   SessionExpiredError,
-} from '../client/errors.ts';
-import type { ReadOptions } from '../client/operations.ts';
-import type { CreatedNode } from '../client/reply.ts';
-import type { Stat } from '../protocol/records.ts';
-import { removeEphemeral } from './ephemeral.ts';
-import { childPath, nameOf } from './paths.ts';
-import { acrossSessions, childrenOf, insistently, isSo, UNLIMITED } from './waiting.ts';
+} from '../../client/errors.ts';
+import type { ReadOptions } from '../../client/operations.ts';
+import type { CreatedNode } from '../../client/reply.ts';
+import type { Stat } from '../../protocol/records.ts';
+import { removeEphemeral } from '../ephemeral.ts';
+import { childPath, nameOf } from '../paths.ts';
+import { acrossSessions, childrenOf, insistently, isSo, UNLIMITED } from '../waiting.ts';
 
 /** The znode that admits the members waiting to enter a double barrier. */
 export const READY = 'ready';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
+import { QUICK, Scene, untilChildren } from '../recipes.test-helper.ts';
 import { DoubleBarrier } from './double-barrier.ts';
-import { QUICK, Scene, untilChildren } from './recipes.test-helper.ts';
 
 let scene: Scene;
 let clients: Client[];
