@@ -107,7 +107,6 @@ export { Cache, type CacheOptions } from '../recipes/cache.ts';
 export type { Change } from '../recipes/change-queue.ts';
 export { Cluster, type ClusterMember, type JoinOptions } from '../recipes/cluster.ts';
 export { Counter, type CounterFormat, type CounterOptions } from '../recipes/counter.ts';
-export { DelayQueue } from '../recipes/delay-queue.ts';
 export { LeaderLatch } from '../recipes/elections/leader-latch.ts';
 export { LeaderSelector } from '../recipes/elections/leader-selector.ts';
 export type { EphemeralOptions } from '../recipes/ephemeral.ts';
@@ -141,8 +140,10 @@ export {
 export type { PartitionMember } from '../recipes/partition-member.ts';
 export type { Partitions } from '../recipes/partition-plan.ts';
 export { PersistentNode, type PersistentNodeOptions } from '../recipes/persistent-node.ts';
-export { PriorityQueue } from '../recipes/priority-queue.ts';
-export { Queue } from '../recipes/queue.ts';
+export { DelayQueue } from '../recipes/queues/delay-queue.ts';
+export { PriorityQueue } from '../recipes/queues/priority-queue.ts';
+export { Queue } from '../recipes/queues/queue.ts';
+export type { Job, QueueOptions, WorkQueue } from '../recipes/queues/work-queue.ts';
 export type { Registration } from '../recipes/registration.ts';
 export {
   type HealthOptions,
@@ -168,4 +169,3 @@ export {
   sticky,
   weighted,
 } from '../recipes/strategies.ts';
-export type { Job, QueueOptions, WorkQueue } from '../recipes/work-queue.ts';

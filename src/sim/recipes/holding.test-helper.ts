@@ -1,15 +1,15 @@
 import { json } from '../../client/data.ts';
 import { UnimplementedError } from '../../client/errors.ts';
-import { DelayQueue } from '../../recipes/delay-queue.ts';
 import { LeaderLatch } from '../../recipes/elections/leader-latch.ts';
 import type { Holding } from '../../recipes/locks/grant.ts';
 import { Mutex } from '../../recipes/locks/mutex.ts';
 import { ReadWriteLock } from '../../recipes/locks/read-write-lock.ts';
 import { Semaphore } from '../../recipes/locks/semaphore.ts';
-import { PriorityQueue } from '../../recipes/priority-queue.ts';
-import { Queue } from '../../recipes/queue.ts';
+import { DelayQueue } from '../../recipes/queues/delay-queue.ts';
+import { PriorityQueue } from '../../recipes/queues/priority-queue.ts';
+import { Queue } from '../../recipes/queues/queue.ts';
+import type { WorkQueue } from '../../recipes/queues/work-queue.ts';
 import { setCounter } from '../../recipes/sequence.test-helper.ts';
-import type { WorkQueue } from '../../recipes/work-queue.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { type Exercise, type ReplicaInstance, type Turn, unlessLost } from './drill.test-helper.ts';
 

@@ -5,7 +5,7 @@ import { errorOf, NoAuthError } from '../../client/errors.ts';
 import { Multi } from '../../client/multi.ts';
 import { Err } from '../../protocol/constants.ts';
 import { Mutex } from '../../recipes/locks/mutex.ts';
-import { Queue } from '../../recipes/queue.ts';
+import { Queue } from '../../recipes/queues/queue.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 
 const refusal = (code: number): Error => errorOf({ code, operation: 'delete', path: null });

@@ -1,24 +1,24 @@
-import type { Client } from '../client/client.ts';
-import type { Codec } from '../client/data.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { errorOf, NodeExistsError, NoNodeError, SessionExpiredError } from '../client/errors.ts';
-import type { ReadOptions } from '../client/operations.ts';
-import type { AclEntry, CreatedNode } from '../client/reply.ts';
-import { unlessAborted, withOneDeadline } from '../client/within.ts';
-import { Err } from '../protocol/constants.ts';
-import { codecOf } from './codecs.ts';
-import { awaitCleanup, waitWithinLimits } from './deadline.ts';
-import { createOnce, discard, makeDirectory, removeInBackground } from './ephemeral.ts';
-import type { OnNodeError } from './followed-map.ts';
-import { ranksOf } from './locks/arrival-order.ts';
-import { awaitTurn, type Contest } from './locks/contender.ts';
-import { HeldNode, type Holding } from './locks/grant.ts';
-import { MUTEX_NAMES } from './locks/mutex.ts';
-import { LockLostError } from './locks/session-guard.ts';
-import { lineAt } from './locks/shared-line.ts';
-import { recipeOptions } from './options.ts';
-import { childPath } from './paths.ts';
-import { childrenOf, insistently, isSo, persistently, UNLIMITED } from './waiting.ts';
+import type { Client } from '../../client/client.ts';
+import type { Codec } from '../../client/data.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { errorOf, NodeExistsError, NoNodeError, SessionExpiredError } from '../../client/errors.ts';
+import type { ReadOptions } from '../../client/operations.ts';
+import type { AclEntry, CreatedNode } from '../../client/reply.ts';
+import { unlessAborted, withOneDeadline } from '../../client/within.ts';
+import { Err } from '../../protocol/constants.ts';
+import { codecOf } from '../codecs.ts';
+import { awaitCleanup, waitWithinLimits } from '../deadline.ts';
+import { createOnce, discard, makeDirectory, removeInBackground } from '../ephemeral.ts';
+import type { OnNodeError } from '../followed-map.ts';
+import { ranksOf } from '../locks/arrival-order.ts';
+import { awaitTurn, type Contest } from '../locks/contender.ts';
+import { HeldNode, type Holding } from '../locks/grant.ts';
+import { MUTEX_NAMES } from '../locks/mutex.ts';
+import { LockLostError } from '../locks/session-guard.ts';
+import { lineAt } from '../locks/shared-line.ts';
+import { recipeOptions } from '../options.ts';
+import { childPath } from '../paths.ts';
+import { childrenOf, insistently, isSo, persistently, UNLIMITED } from '../waiting.ts';
 
 export interface QueueOptions {
   /** The ACL of all the queue's znodes. Default: the client's. */

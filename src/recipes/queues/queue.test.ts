@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { CuttingProxy } from '../client/client.test-helper.ts';
-import type { Client } from '../client/client.ts';
-import { json } from '../client/data.ts';
+import type { CuttingProxy } from '../../client/client.test-helper.ts';
+import type { Client } from '../../client/client.ts';
+import { json } from '../../client/data.ts';
+import { LockLostError } from '../locks/session-guard.ts';
+import { entering, firing, QUICK, Scene, soon, untilChildren } from '../recipes.test-helper.ts';
 import { DelayQueue } from './delay-queue.ts';
-import { LockLostError } from './locks/session-guard.ts';
 import { PriorityQueue } from './priority-queue.ts';
 import { Queue } from './queue.ts';
-import { entering, firing, QUICK, Scene, soon, untilChildren } from './recipes.test-helper.ts';
 import type { WorkQueue } from './work-queue.ts';
 
 let scene: Scene;
