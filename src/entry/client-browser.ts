@@ -103,14 +103,16 @@ export {
 } from '../recipes/balancer.ts';
 export { Barrier } from '../recipes/barriers/barrier.ts';
 export { DoubleBarrier } from '../recipes/barriers/double-barrier.ts';
-export { Cache, type CacheOptions } from '../recipes/cache.ts';
-export type { Change } from '../recipes/change-queue.ts';
+export { Cache, type CacheOptions } from '../recipes/caches/cache.ts';
+export type { Change } from '../recipes/caches/change-queue.ts';
+export type { FollowedMap, OnNodeError } from '../recipes/caches/followed-map.ts';
+export type { LiveMap } from '../recipes/caches/live-map.ts';
+export type { Reach } from '../recipes/caches/mirror.ts';
 export { Cluster, type ClusterMember, type JoinOptions } from '../recipes/cluster.ts';
 export { Counter, type CounterFormat, type CounterOptions } from '../recipes/counter.ts';
 export { LeaderLatch } from '../recipes/elections/leader-latch.ts';
 export { LeaderSelector } from '../recipes/elections/leader-selector.ts';
 export type { EphemeralOptions } from '../recipes/ephemeral.ts';
-export type { FollowedMap, OnNodeError } from '../recipes/followed-map.ts';
 export { Group, type GroupOptions, type Member } from '../recipes/group.ts';
 export type { RecipeState } from '../recipes/lifecycle.ts';
 export {
@@ -119,7 +121,6 @@ export {
   LiveConfig,
   type LiveConfigOptions,
 } from '../recipes/live-config.ts';
-export type { LiveMap } from '../recipes/live-map.ts';
 export type { Grant, Holding } from '../recipes/locks/grant.ts';
 export type { Lock } from '../recipes/locks/lock.ts';
 export { type LockOptions, Mutex } from '../recipes/locks/mutex.ts';
@@ -129,7 +130,6 @@ export { ReentrantMutex } from '../recipes/locks/reentrant-mutex.ts';
 export { type LeaseCount, Semaphore } from '../recipes/locks/semaphore.ts';
 export { LockLostError } from '../recipes/locks/session-guard.ts';
 export type { WriteGrant } from '../recipes/locks/write-grant.ts';
-export type { Reach } from '../recipes/mirror.ts';
 export type { AclOptions } from '../recipes/options.ts';
 export type { Ownership, PartitionTask } from '../recipes/owned-partitions.ts';
 export {

@@ -8,15 +8,15 @@ import { warnOf, warnOfRefusal } from '../client/warnings.ts';
 import { unlessAborted, within, withOneDeadline } from '../client/within.ts';
 import { Err } from '../protocol/constants.ts';
 import type { Stat } from '../protocol/records.ts';
-import type { Change } from './change-queue.ts';
+import type { Change } from './caches/change-queue.ts';
+import { LiveMap } from './caches/live-map.ts';
+import { Subscription } from './caches/subscription.ts';
 import { bytesOf, codecOf, type Data, type Edit, type RecipeCodec } from './codecs.ts';
 import { ConfigHistory, type StoredVersion } from './config-history.ts';
 import { copyOf } from './copies.ts';
 import { type RecipeState, warnUnlessStarted } from './lifecycle.ts';
-import { LiveMap } from './live-map.ts';
 import { type AclOptions, numberArgument, recipeOptions } from './options.ts';
 import { issueText, type SchemaIssue, type StandardSchema } from './standard-schema.ts';
-import { Subscription } from './subscription.ts';
 import { awaitStep, queueUpdate } from './update-queue.ts';
 import { acrossSessions, insistently, UNLIMITED } from './waiting.ts';
 

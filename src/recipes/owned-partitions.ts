@@ -1,7 +1,7 @@
 import { warnOfRetry } from '../client/warnings.ts';
 import type { Background } from './background.ts';
+import type { OnNodeError } from './caches/followed-map.ts';
 import { candidacy, isAbortOf } from './elections/candidacy.ts';
-import type { OnNodeError } from './followed-map.ts';
 import type { Holding } from './locks/grant.ts';
 import { MUTEX_NAMES } from './locks/mutex.ts';
 import { lineAt } from './locks/shared-line.ts';

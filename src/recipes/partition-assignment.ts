@@ -1,9 +1,9 @@
 import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { withOneDeadline } from '../client/within.ts';
+import type { OnNodeError } from './caches/followed-map.ts';
 import { cleanUp } from './cleanup.ts';
 import { tooLate, withinLimits } from './deadline.ts';
-import type { OnNodeError } from './followed-map.ts';
 import { keyOfName } from './key-names.ts';
 import { MUTEX_NAMES } from './locks/mutex.ts';
 import { participantsOf } from './locks/participants.ts';

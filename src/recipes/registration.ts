@@ -2,6 +2,7 @@ import type { Client } from '../client/client.ts';
 import type { CallOptions } from '../client/engine.ts';
 import { warnOfRetry } from '../client/warnings.ts';
 import { unlessAborted } from '../client/within.ts';
+import type { Subscription } from './caches/subscription.ts';
 import { copyOf } from './copies.ts';
 import { awaitCleanup, tooLate, withinLimits } from './deadline.ts';
 import { checkPeriodically, type HealthCheck } from './health-check.ts';
@@ -9,7 +10,6 @@ import { recipeOptions } from './options.ts';
 import { nameOf, parentPath } from './paths.ts';
 import type { ServiceInstance } from './service-instance.ts';
 import type { InstanceRecord, Publication } from './service-layout.ts';
-import type { Subscription } from './subscription.ts';
 
 /** This process, as an instance of a service. */
 export class Registration<P> implements AsyncDisposable {

@@ -6,15 +6,15 @@ import { CuttingProxy } from '../../client/client.test-helper.ts';
 import type { Client } from '../../client/client.ts';
 import { connect } from '../../entry/client.ts';
 import { sleep } from '../../io/clock.ts';
-import { Cache } from '../../recipes/cache.ts';
-import { entering, MECHANISMS, QUICK, Scene } from '../../recipes/recipes.test-helper.ts';
+import { Cache } from '../../recipes/caches/cache.ts';
 import {
   burst,
   summaryOf,
   truth,
   Witness,
   type Written,
-} from '../../recipes/witness.test-helper.ts';
+} from '../../recipes/caches/witness.test-helper.ts';
+import { entering, MECHANISMS, QUICK, Scene } from '../../recipes/recipes.test-helper.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 
 const RUNS = fuzzCount(2);

@@ -1,9 +1,9 @@
-import type { Client } from '../client/client.ts';
-import { type As, type Decoded, decodeBytes } from '../client/data.ts';
-import type { NodeData } from '../client/reply.ts';
+import type { Client } from '../../client/client.ts';
+import { type As, type Decoded, decodeBytes } from '../../client/data.ts';
+import type { NodeData } from '../../client/reply.ts';
+import { type AclOptions, recipeOptions } from '../options.ts';
 import { FollowedMap, type OnNodeError } from './followed-map.ts';
 import type { Reach } from './mirror.ts';
-import { type AclOptions, recipeOptions } from './options.ts';
 
 /** A cache creates no znodes, so `acl` has no effect on it. */
 export interface CacheOptions<A extends As> extends AclOptions {

@@ -1,20 +1,20 @@
-import { CLIENT_TREE_REQUESTS_MAX } from '../base/limits.ts';
-import type { Client } from '../client/client.ts';
-import type { WatchEvent } from '../client/core/watch-table.ts';
+import { CLIENT_TREE_REQUESTS_MAX } from '../../base/limits.ts';
+import type { Client } from '../../client/client.ts';
+import type { WatchEvent } from '../../client/core/watch-table.ts';
 import {
   ClosedError,
   ConnectionLossError,
   NoNodeError,
   QuotaExceededError,
   SessionExpiredError,
-} from '../client/errors.ts';
-import type { NodeData } from '../client/reply.ts';
-import { warnOfRefusal, warnOfRetry } from '../client/warnings.ts';
-import type { Watch } from '../client/watch.ts';
-import { sleep } from '../io/clock.ts';
+} from '../../client/errors.ts';
+import type { NodeData } from '../../client/reply.ts';
+import { warnOfRefusal, warnOfRetry } from '../../client/warnings.ts';
+import type { Watch } from '../../client/watch.ts';
+import { sleep } from '../../io/clock.ts';
+import { childPath, parentPath } from '../paths.ts';
+import { isRefusedForNow, UNLIMITED } from '../waiting.ts';
 import { syncServer } from './freshness.ts';
-import { childPath, parentPath } from './paths.ts';
-import { isRefusedForNow, UNLIMITED } from './waiting.ts';
 import { type Revision, UNREADABLE, ZnodeIndex } from './znode-index.ts';
 
 /** What to follow: the znode, its children too, or its whole subtree. */

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import type { Client } from '../client/client.ts';
-import type { WatchEvent, WatchEventType } from '../client/core/watch-table.ts';
+import type { Client } from '../../client/client.ts';
+import type { WatchEvent, WatchEventType } from '../../client/core/watch-table.ts';
 import {
   NoAuthError,
   NoNodeError,
   SessionExpiredError,
   ThrottledError,
   type ZooKeeperError,
-} from '../client/errors.ts';
-import type { NodeData } from '../client/reply.ts';
-import { Err } from '../protocol/constants.ts';
+} from '../../client/errors.ts';
+import type { NodeData } from '../../client/reply.ts';
+import { Err } from '../../protocol/constants.ts';
 import { Mirror } from './mirror.ts';
 
 type Reply = readonly [mzxid: number, data: string, numChildren?: number, mtime?: number];

@@ -1,8 +1,8 @@
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
+import { acrossSessions, UNLIMITED } from '../waiting.ts';
 import { isInTouch } from './freshness.ts';
 import { Mirror, type MirrorOwner, type Reach } from './mirror.ts';
 import { StreamMirror } from './stream-mirror.ts';
-import { acrossSessions, UNLIMITED } from './waiting.ts';
 import { ZnodeIndex } from './znode-index.ts';
 
 type AnyMirror = Mirror | StreamMirror;

@@ -1,14 +1,14 @@
-import { CLIENT_TREE_REQUESTS_MAX } from '../base/limits.ts';
-import type { ChangeStream } from '../client/changes/stream.ts';
-import type { ChangeBatch, ZnodeChange } from '../client/changes/types.ts';
-import type { Client } from '../client/client.ts';
-import { errorOf, NoAuthError, NoNodeError, PositionError } from '../client/errors.ts';
-import { warnOfRefusal } from '../client/warnings.ts';
-import { Err } from '../protocol/constants.ts';
+import { CLIENT_TREE_REQUESTS_MAX } from '../../base/limits.ts';
+import type { ChangeStream } from '../../client/changes/stream.ts';
+import type { ChangeBatch, ZnodeChange } from '../../client/changes/types.ts';
+import type { Client } from '../../client/client.ts';
+import { errorOf, NoAuthError, NoNodeError, PositionError } from '../../client/errors.ts';
+import { warnOfRefusal } from '../../client/warnings.ts';
+import { Err } from '../../protocol/constants.ts';
+import { childPath, parentPath } from '../paths.ts';
+import { acrossSessions, childrenOf, UNLIMITED } from '../waiting.ts';
 import { syncServer } from './freshness.ts';
 import type { MirrorOwner, Reach } from './mirror.ts';
-import { childPath, parentPath } from './paths.ts';
-import { acrossSessions, childrenOf, UNLIMITED } from './waiting.ts';
 import { UNREADABLE, type ZnodeIndex } from './znode-index.ts';
 
 const SCOPES = { node: 'node', children: 'children', tree: 'subtree' } as const;

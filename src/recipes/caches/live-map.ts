@@ -1,6 +1,6 @@
-import { isImmediate, Listeners, type ListenOptions, notify } from '../client/listeners.ts';
+import { isImmediate, Listeners, type ListenOptions, notify } from '../../client/listeners.ts';
+import { Guarded } from '../copies.ts';
 import { type Change, ChangeQueue, changeOf } from './change-queue.ts';
-import { Guarded } from './copies.ts';
 
 /**
  * A read-only map that updates itself and reports its changes. Applying those changes to a copy

@@ -1,11 +1,11 @@
 /** The rules of `isCurrent` and `sync` that all local copies share. */
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { warnOfRefusal } from '../client/warnings.ts';
-import { withOneDeadline } from '../client/within.ts';
-import { tooLate, withinLimits } from './deadline.ts';
-import { closedError, type RecipeState } from './lifecycle.ts';
-import { acrossSessions, UNLIMITED } from './waiting.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { warnOfRefusal } from '../../client/warnings.ts';
+import { withOneDeadline } from '../../client/within.ts';
+import { tooLate, withinLimits } from '../deadline.ts';
+import { closedError, type RecipeState } from '../lifecycle.ts';
+import { acrossSessions, UNLIMITED } from '../waiting.ts';
 
 interface LocalCopy {
   readonly state: RecipeState;

@@ -1,11 +1,11 @@
-import type { Prng } from '../base/prng.ts';
-import type { Client } from '../client/client.ts';
-import { ZooKeeperError } from '../client/errors.ts';
-import type { NodeData } from '../client/reply.ts';
+import type { Prng } from '../../base/prng.ts';
+import type { Client } from '../../client/client.ts';
+import { ZooKeeperError } from '../../client/errors.ts';
+import type { NodeData } from '../../client/reply.ts';
+import { parentPath } from '../paths.ts';
 import type { Cache } from './cache.ts';
 import type { Change } from './change-queue.ts';
 import type { Reach } from './mirror.ts';
-import { parentPath } from './paths.ts';
 
 export type Shown = ReadonlyMap<string, NodeData<string>>;
 

@@ -1,14 +1,14 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { CuttingProxy } from '../client/client.test-helper.ts';
-import type { Client } from '../client/client.ts';
-import { ClosedError, NoAuthError, OperationTimeoutError } from '../client/errors.ts';
-import { connect, Perm } from '../entry/client.ts';
-import { digestOf, TestRun } from '../runtime/running-server.test-helper.ts';
+import { CuttingProxy } from '../../client/client.test-helper.ts';
+import type { Client } from '../../client/client.ts';
+import { ClosedError, NoAuthError, OperationTimeoutError } from '../../client/errors.ts';
+import { connect, Perm } from '../../entry/client.ts';
+import { digestOf, TestRun } from '../../runtime/running-server.test-helper.ts';
+import { Cluster } from '../cluster.ts';
+import { entering, MECHANISMS, QUICK, Scene, soon } from '../recipes.test-helper.ts';
+import { SharedMap } from '../shared-map.ts';
 import { Cache } from './cache.ts';
-import { Cluster } from './cluster.ts';
 import type { LiveMap } from './live-map.ts';
-import { entering, MECHANISMS, QUICK, Scene, soon } from './recipes.test-helper.ts';
-import { SharedMap } from './shared-map.ts';
 
 const OPEN = [{ scheme: 'world', id: 'anyone', perms: Perm.all }];
 const SECRET = [{ scheme: 'digest', id: digestOf('bob', 'x'), perms: Perm.all }];

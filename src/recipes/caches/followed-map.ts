@@ -1,10 +1,10 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import type { NodeData } from '../client/reply.ts';
-import { warnOfFailure } from '../client/warnings.ts';
-import { cleanUp } from './cleanup.ts';
-import { tooLate, withinLimits } from './deadline.ts';
-import { type RecipeState, warnUnlessStarted } from './lifecycle.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import type { NodeData } from '../../client/reply.ts';
+import { warnOfFailure } from '../../client/warnings.ts';
+import { cleanUp } from '../cleanup.ts';
+import { tooLate, withinLimits } from '../deadline.ts';
+import { type RecipeState, warnUnlessStarted } from '../lifecycle.ts';
 import { LiveMap } from './live-map.ts';
 import type { Reach } from './mirror.ts';
 import { Subscription } from './subscription.ts';
