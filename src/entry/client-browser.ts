@@ -93,7 +93,6 @@ export type {
 export type { Network, Peer, Stream, StreamHandler } from '../io/network.ts';
 export { Perm } from '../protocol/constants.ts';
 export type { Stat } from '../protocol/records.ts';
-export { AtomicValue, type ValueOptions, type Versioned } from '../recipes/atomic-value.ts';
 export {
   Balancer,
   type BalancerOptions,
@@ -109,7 +108,6 @@ export type { FollowedMap, OnNodeError } from '../recipes/caches/followed-map.ts
 export type { LiveMap } from '../recipes/caches/live-map.ts';
 export type { Reach } from '../recipes/caches/mirror.ts';
 export { Cluster, type ClusterMember, type JoinOptions } from '../recipes/cluster.ts';
-export { Counter, type CounterFormat, type CounterOptions } from '../recipes/counter.ts';
 export { LeaderLatch } from '../recipes/elections/leader-latch.ts';
 export { LeaderSelector } from '../recipes/elections/leader-selector.ts';
 export type { EphemeralOptions } from '../recipes/ephemeral.ts';
@@ -157,8 +155,6 @@ export {
   serviceFetch,
 } from '../recipes/service-fetch.ts';
 export type { InstanceOptions, ServiceInstance } from '../recipes/service-instance.ts';
-export { SharedMap, type SharedMapOptions } from '../recipes/shared-map.ts';
-export { SharedCount, SharedValue, type SharedValueOptions } from '../recipes/shared-value.ts';
 export type { SchemaIssue, SchemaResult, StandardSchema } from '../recipes/standard-schema.ts';
 export {
   atRandom,
@@ -169,3 +165,11 @@ export {
   sticky,
   weighted,
 } from '../recipes/strategies.ts';
+export { AtomicValue, type ValueOptions, type Versioned } from '../recipes/values/atomic-value.ts';
+export { Counter, type CounterFormat, type CounterOptions } from '../recipes/values/counter.ts';
+export { SharedMap, type SharedMapOptions } from '../recipes/values/shared-map.ts';
+export {
+  SharedCount,
+  SharedValue,
+  type SharedValueOptions,
+} from '../recipes/values/shared-value.ts';

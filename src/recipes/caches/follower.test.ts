@@ -6,7 +6,7 @@ import { connect, Perm } from '../../entry/client.ts';
 import { digestOf, TestRun } from '../../runtime/running-server.test-helper.ts';
 import { Cluster } from '../cluster.ts';
 import { entering, MECHANISMS, QUICK, Scene, soon } from '../recipes.test-helper.ts';
-import { SharedMap } from '../shared-map.ts';
+import { SharedMap } from '../values/shared-map.ts';
 import { Cache } from './cache.ts';
 import type { LiveMap } from './live-map.ts';
 

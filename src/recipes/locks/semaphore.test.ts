@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { Scene, untilChildren } from '../recipes.test-helper.ts';
-import { SharedCount } from '../shared-value.ts';
+import { SharedCount } from '../values/shared-value.ts';
 import type { Grant } from './grant.ts';
 import { Semaphore } from './semaphore.ts';
 

@@ -1,6 +1,6 @@
 import { Cluster } from '../../recipes/cluster.ts';
-import { Counter } from '../../recipes/counter.ts';
-import { SharedMap } from '../../recipes/shared-map.ts';
+import { Counter } from '../../recipes/values/counter.ts';
+import { SharedMap } from '../../recipes/values/shared-map.ts';
 import {
   type Exercise,
   type ReplicaInstance,

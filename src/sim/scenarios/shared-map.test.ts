@@ -5,8 +5,8 @@ import { OperationTimeoutError } from '../../client/errors.ts';
 import { connect } from '../../entry/client.ts';
 import { sleep } from '../../io/clock.ts';
 import { LiveConfig } from '../../recipes/live-config.ts';
-import { SharedMap } from '../../recipes/shared-map.ts';
 import type { StandardSchema } from '../../recipes/standard-schema.ts';
+import { SharedMap } from '../../recipes/values/shared-map.ts';
 import { TestRun } from '../../runtime/running-server.test-helper.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 

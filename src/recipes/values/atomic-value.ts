@@ -1,6 +1,6 @@
-import type { Client } from '../client/client.ts';
-import type { Codec } from '../client/data.ts';
-import type { CallOptions } from '../client/engine.ts';
+import type { Client } from '../../client/client.ts';
+import type { Codec } from '../../client/data.ts';
+import type { CallOptions } from '../../client/engine.ts';
 import {
   BadVersionError,
   ConnectionLossError,
@@ -9,16 +9,16 @@ import {
   NoNodeError,
   SessionExpiredError,
   type ZooKeeperError,
-} from '../client/errors.ts';
-import type { AclEntry } from '../client/reply.ts';
-import { withOneDeadline } from '../client/within.ts';
-import { Err } from '../protocol/constants.ts';
-import { bytesOf, codecOf, type Data, type Edit, isSameData, type RecipeCodec } from './codecs.ts';
-import { copyOf, isCopyable } from './copies.ts';
-import { withinLimits } from './deadline.ts';
-import { numberArgument, recipeOptions } from './options.ts';
-import { awaitStep, queueUpdate } from './update-queue.ts';
-import { acrossSessions } from './waiting.ts';
+} from '../../client/errors.ts';
+import type { AclEntry } from '../../client/reply.ts';
+import { withOneDeadline } from '../../client/within.ts';
+import { Err } from '../../protocol/constants.ts';
+import { bytesOf, codecOf, type Data, type Edit, isSameData, type RecipeCodec } from '../codecs.ts';
+import { copyOf, isCopyable } from '../copies.ts';
+import { withinLimits } from '../deadline.ts';
+import { numberArgument, recipeOptions } from '../options.ts';
+import { awaitStep, queueUpdate } from '../update-queue.ts';
+import { acrossSessions } from '../waiting.ts';
 
 export interface ValueOptions {
   /** The znode's ACL. Default: the client's. */

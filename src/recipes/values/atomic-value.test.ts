@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { Client } from '../client/client.ts';
-import { json } from '../client/data.ts';
-import { ConnectionLossError } from '../client/errors.ts';
+import type { Client } from '../../client/client.ts';
+import { json } from '../../client/data.ts';
+import { ConnectionLossError } from '../../client/errors.ts';
+import { Scene } from '../recipes.test-helper.ts';
 import { AtomicValue } from './atomic-value.ts';
 import { Counter } from './counter.ts';
-import { Scene } from './recipes.test-helper.ts';
 
 let scene: Scene;
 let zk: Client;

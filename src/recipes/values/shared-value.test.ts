@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Client } from '../client/client.ts';
-import { json } from '../client/data.ts';
-import { ClosedError, NoAuthError, OperationTimeoutError } from '../client/errors.ts';
-import { QUICK, Scene } from './recipes.test-helper.ts';
+import type { Client } from '../../client/client.ts';
+import { json } from '../../client/data.ts';
+import { ClosedError, NoAuthError, OperationTimeoutError } from '../../client/errors.ts';
+import { QUICK, Scene } from '../recipes.test-helper.ts';
 import { SharedCount, SharedValue } from './shared-value.ts';
 
 let scene: Scene;

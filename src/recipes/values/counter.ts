@@ -1,8 +1,8 @@
-import type { Client } from '../client/client.ts';
-import type { Codec } from '../client/data.ts';
-import type { CallOptions } from '../client/engine.ts';
+import type { Client } from '../../client/client.ts';
+import type { Codec } from '../../client/data.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { numberArgument, recipeOptions } from '../options.ts';
 import { AtomicValue, type ValueOptions } from './atomic-value.ts';
-import { numberArgument, recipeOptions } from './options.ts';
 
 /**
  * How the number is written:
