@@ -108,17 +108,22 @@ export type { FollowedMap, OnNodeError } from '../recipes/caches/followed-map.ts
 export type { LiveMap } from '../recipes/caches/live-map.ts';
 export type { Reach } from '../recipes/caches/mirror.ts';
 export { Cluster, type ClusterMember, type JoinOptions } from '../recipes/cluster.ts';
-export { LeaderLatch } from '../recipes/elections/leader-latch.ts';
-export { LeaderSelector } from '../recipes/elections/leader-selector.ts';
-export type { EphemeralOptions } from '../recipes/ephemeral.ts';
-export { Group, type GroupOptions, type Member } from '../recipes/group.ts';
-export type { RecipeState } from '../recipes/lifecycle.ts';
 export {
   type ConfigVersion,
   InvalidConfigError,
   LiveConfig,
   type LiveConfigOptions,
-} from '../recipes/live-config.ts';
+} from '../recipes/configuration/live-config.ts';
+export type {
+  SchemaIssue,
+  SchemaResult,
+  StandardSchema,
+} from '../recipes/configuration/standard-schema.ts';
+export { LeaderLatch } from '../recipes/elections/leader-latch.ts';
+export { LeaderSelector } from '../recipes/elections/leader-selector.ts';
+export type { EphemeralOptions } from '../recipes/ephemeral.ts';
+export { Group, type GroupOptions, type Member } from '../recipes/group.ts';
+export type { RecipeState } from '../recipes/lifecycle.ts';
 export type { Grant, Holding } from '../recipes/locks/grant.ts';
 export type { Lock } from '../recipes/locks/lock.ts';
 export { type LockOptions, Mutex } from '../recipes/locks/mutex.ts';
@@ -155,7 +160,6 @@ export {
   serviceFetch,
 } from '../recipes/service-fetch.ts';
 export type { InstanceOptions, ServiceInstance } from '../recipes/service-instance.ts';
-export type { SchemaIssue, SchemaResult, StandardSchema } from '../recipes/standard-schema.ts';
 export {
   atRandom,
   type Choice,

@@ -1,13 +1,13 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { errorOf, NodeExistsError, NoNodeError } from '../client/errors.ts';
-import type { NodeData } from '../client/reply.ts';
-import { Err } from '../protocol/constants.ts';
-import type { Stat } from '../protocol/records.ts';
-import { type Data, isSameData } from './codecs.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { errorOf, NodeExistsError, NoNodeError } from '../../client/errors.ts';
+import type { NodeData } from '../../client/reply.ts';
+import { Err } from '../../protocol/constants.ts';
+import type { Stat } from '../../protocol/records.ts';
+import { type Data, isSameData } from '../codecs.ts';
+import type { AclOptions } from '../options.ts';
+import { childPath, parentPath } from '../paths.ts';
 import { copiedName, type Entry, isInVersionOrder, listEntries } from './config-entries.ts';
-import type { AclOptions } from './options.ts';
-import { childPath, parentPath } from './paths.ts';
 
 export interface StoredVersion {
   /** The znode's data version. */

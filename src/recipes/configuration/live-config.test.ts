@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { z } from 'zod';
-import { ChangeStream } from '../client/changes/stream.ts';
-import type { Client } from '../client/client.ts';
-import { NoNodeError } from '../client/errors.ts';
+import { ChangeStream } from '../../client/changes/stream.ts';
+import type { Client } from '../../client/client.ts';
+import { NoNodeError } from '../../client/errors.ts';
+import { CYCLES, MECHANISMS, Scene, soon, traces } from '../recipes.test-helper.ts';
 import { InvalidConfigError, LiveConfig } from './live-config.ts';
-import { CYCLES, MECHANISMS, Scene, soon, traces } from './recipes.test-helper.ts';
 import type { StandardSchema } from './standard-schema.ts';
 
 const schema = z.object({

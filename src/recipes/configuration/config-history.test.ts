@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import type { Client } from '../client/client.ts';
-import { NoAuthError, NoNodeError } from '../client/errors.ts';
-import { Perm } from '../entry/client.ts';
-import { digestOf } from '../runtime/running-server.test-helper.ts';
+import type { Client } from '../../client/client.ts';
+import { NoAuthError, NoNodeError } from '../../client/errors.ts';
+import { Perm } from '../../entry/client.ts';
+import { digestOf } from '../../runtime/running-server.test-helper.ts';
+import { captureWarnings, Scene, soon } from '../recipes.test-helper.ts';
 import { InvalidConfigError, LiveConfig } from './live-config.ts';
-import { captureWarnings, Scene, soon } from './recipes.test-helper.ts';
 
 /** Seconds in the document, milliseconds in the value. */
 const schema = z.number().transform((seconds) => seconds * 1_000);
