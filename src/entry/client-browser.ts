@@ -93,13 +93,6 @@ export type {
 export type { Network, Peer, Stream, StreamHandler } from '../io/network.ts';
 export { Perm } from '../protocol/constants.ts';
 export type { Stat } from '../protocol/records.ts';
-export {
-  Balancer,
-  type BalancerOptions,
-  NoInstanceError,
-  type PickOptions,
-  type RunOptions,
-} from '../recipes/balancer.ts';
 export { Barrier } from '../recipes/barriers/barrier.ts';
 export { DoubleBarrier } from '../recipes/barriers/double-barrier.ts';
 export { Cache, type CacheOptions } from '../recipes/caches/cache.ts';
@@ -119,6 +112,35 @@ export type {
   SchemaResult,
   StandardSchema,
 } from '../recipes/configuration/standard-schema.ts';
+export {
+  Balancer,
+  type BalancerOptions,
+  NoInstanceError,
+  type PickOptions,
+  type RunOptions,
+} from '../recipes/discovery/balancer.ts';
+export type { Registration } from '../recipes/discovery/registration.ts';
+export {
+  type HealthOptions,
+  Service,
+  type ServiceOptions,
+} from '../recipes/discovery/service.ts';
+export {
+  type ServiceFetch,
+  type ServiceFetchOptions,
+  type ServiceRequest,
+  serviceFetch,
+} from '../recipes/discovery/service-fetch.ts';
+export type { InstanceOptions, ServiceInstance } from '../recipes/discovery/service-instance.ts';
+export {
+  atRandom,
+  type Choice,
+  leastLoaded,
+  roundRobin,
+  type Strategy,
+  sticky,
+  weighted,
+} from '../recipes/discovery/strategies.ts';
 export { LeaderLatch } from '../recipes/elections/leader-latch.ts';
 export { LeaderSelector } from '../recipes/elections/leader-selector.ts';
 export type { EphemeralOptions } from '../recipes/ephemeral.ts';
@@ -147,28 +169,6 @@ export { DelayQueue } from '../recipes/queues/delay-queue.ts';
 export { PriorityQueue } from '../recipes/queues/priority-queue.ts';
 export { Queue } from '../recipes/queues/queue.ts';
 export type { Job, QueueOptions, WorkQueue } from '../recipes/queues/work-queue.ts';
-export type { Registration } from '../recipes/registration.ts';
-export {
-  type HealthOptions,
-  Service,
-  type ServiceOptions,
-} from '../recipes/service.ts';
-export {
-  type ServiceFetch,
-  type ServiceFetchOptions,
-  type ServiceRequest,
-  serviceFetch,
-} from '../recipes/service-fetch.ts';
-export type { InstanceOptions, ServiceInstance } from '../recipes/service-instance.ts';
-export {
-  atRandom,
-  type Choice,
-  leastLoaded,
-  roundRobin,
-  type Strategy,
-  sticky,
-  weighted,
-} from '../recipes/strategies.ts';
 export { AtomicValue, type ValueOptions, type Versioned } from '../recipes/values/atomic-value.ts';
 export { Counter, type CounterFormat, type CounterOptions } from '../recipes/values/counter.ts';
 export { SharedMap, type SharedMapOptions } from '../recipes/values/shared-map.ts';

@@ -1,7 +1,7 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { warnOfFailure } from '../client/warnings.ts';
-import { unlessAborted, within } from '../client/within.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { warnOfFailure } from '../../client/warnings.ts';
+import { unlessAborted, within } from '../../client/within.ts';
 
 export type HealthCheck = (options: { readonly signal: AbortSignal }) => unknown;
 

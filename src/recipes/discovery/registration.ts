@@ -1,13 +1,13 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { warnOfRetry } from '../client/warnings.ts';
-import { unlessAborted } from '../client/within.ts';
-import type { Subscription } from './caches/subscription.ts';
-import { copyOf } from './copies.ts';
-import { awaitCleanup, tooLate, withinLimits } from './deadline.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { warnOfRetry } from '../../client/warnings.ts';
+import { unlessAborted } from '../../client/within.ts';
+import type { Subscription } from '../caches/subscription.ts';
+import { copyOf } from '../copies.ts';
+import { awaitCleanup, tooLate, withinLimits } from '../deadline.ts';
+import { recipeOptions } from '../options.ts';
+import { nameOf, parentPath } from '../paths.ts';
 import { checkPeriodically, type HealthCheck } from './health-check.ts';
-import { recipeOptions } from './options.ts';
-import { nameOf, parentPath } from './paths.ts';
 import type { ServiceInstance } from './service-instance.ts';
 import type { InstanceRecord, Publication } from './service-layout.ts';
 

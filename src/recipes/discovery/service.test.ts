@@ -1,10 +1,10 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Client } from '../client/client.ts';
-import { BadArgumentsError } from '../client/errors.ts';
+import type { Client } from '../../client/client.ts';
+import { BadArgumentsError } from '../../client/errors.ts';
+import { CYCLES, QUICK, Scene, soon, traces } from '../recipes.test-helper.ts';
 import { Balancer, NoInstanceError } from './balancer.ts';
-import { CYCLES, QUICK, Scene, soon, traces } from './recipes.test-helper.ts';
 import type { Registration } from './registration.ts';
 import { Service } from './service.ts';
 import { type ServiceFetch, serviceFetch } from './service-fetch.ts';

@@ -1,5 +1,5 @@
-import type { Prng } from '../base/prng.ts';
-import { sipHash32 } from '../base/siphash.ts';
+import type { Prng } from '../../base/prng.ts';
+import { sipHash32 } from '../../base/siphash.ts';
 import type { ServiceInstance } from './service-instance.ts';
 
 /** The inputs of a strategy. */

@@ -1,5 +1,5 @@
+import { recipeOptions } from '../options.ts';
 import { type Balancer, NoInstanceError } from './balancer.ts';
-import { recipeOptions } from './options.ts';
 import type { ServiceInstance } from './service-instance.ts';
 
 export interface ServiceFetchOptions {

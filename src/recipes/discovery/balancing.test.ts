@@ -11,8 +11,8 @@ import {
   type Strategy,
   serviceFetch,
   weighted,
-} from '../entry/client.ts';
-import { Scene, soon } from './recipes.test-helper.ts';
+} from '../../entry/client.ts';
+import { Scene, soon } from '../recipes.test-helper.ts';
 
 const address = '127.0.0.1';
 const first: Strategy = (instances) => instances[0] as never;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Prng } from '../base/prng.ts';
+import { Prng } from '../../base/prng.ts';
 import type { ServiceInstance } from './service-instance.ts';
 import {
   atRandom,
