@@ -100,7 +100,6 @@ export type { Change } from '../recipes/caches/change-queue.ts';
 export type { FollowedMap, OnNodeError } from '../recipes/caches/followed-map.ts';
 export type { LiveMap } from '../recipes/caches/live-map.ts';
 export type { Reach } from '../recipes/caches/mirror.ts';
-export { Cluster, type ClusterMember, type JoinOptions } from '../recipes/cluster.ts';
 export {
   type ConfigVersion,
   InvalidConfigError,
@@ -144,7 +143,6 @@ export {
 export { LeaderLatch } from '../recipes/elections/leader-latch.ts';
 export { LeaderSelector } from '../recipes/elections/leader-selector.ts';
 export type { EphemeralOptions } from '../recipes/ephemeral.ts';
-export { Group, type GroupOptions, type Member } from '../recipes/group.ts';
 export type { RecipeState } from '../recipes/lifecycle.ts';
 export type { Grant, Holding } from '../recipes/locks/grant.ts';
 export type { Lock } from '../recipes/locks/lock.ts';
@@ -155,6 +153,12 @@ export { ReentrantMutex } from '../recipes/locks/reentrant-mutex.ts';
 export { type LeaseCount, Semaphore } from '../recipes/locks/semaphore.ts';
 export { LockLostError } from '../recipes/locks/session-guard.ts';
 export type { WriteGrant } from '../recipes/locks/write-grant.ts';
+export { Cluster, type ClusterMember, type JoinOptions } from '../recipes/membership/cluster.ts';
+export { Group, type GroupOptions, type Member } from '../recipes/membership/group.ts';
+export {
+  PersistentNode,
+  type PersistentNodeOptions,
+} from '../recipes/membership/persistent-node.ts';
 export type { AclOptions } from '../recipes/options.ts';
 export type { Ownership, PartitionTask } from '../recipes/owned-partitions.ts';
 export {
@@ -164,7 +168,6 @@ export {
 } from '../recipes/partition-assignment.ts';
 export type { PartitionMember } from '../recipes/partition-member.ts';
 export type { Partitions } from '../recipes/partition-plan.ts';
-export { PersistentNode, type PersistentNodeOptions } from '../recipes/persistent-node.ts';
 export { DelayQueue } from '../recipes/queues/delay-queue.ts';
 export { PriorityQueue } from '../recipes/queues/priority-queue.ts';
 export { Queue } from '../recipes/queues/queue.ts';

@@ -7,13 +7,13 @@ import { tooLate, withinLimits } from './deadline.ts';
 import { keyOfName } from './key-names.ts';
 import { MUTEX_NAMES } from './locks/mutex.ts';
 import { participantsOf } from './locks/participants.ts';
+import { PersistentNode } from './membership/persistent-node.ts';
 import { type AclOptions, recipeOptions } from './options.ts';
 import { OwnedPartitions, type PartitionTask } from './owned-partitions.ts';
 import { type PartitionMember, PlanFollower } from './partition-member.ts';
 import { type Partitions, partitionNames } from './partition-plan.ts';
 import { PartitionStore } from './partition-store.ts';
 import { entryPath } from './paths.ts';
-import { PersistentNode } from './persistent-node.ts';
 import { childrenOf, UNLIMITED } from './waiting.ts';
 
 export interface PartitionAssignmentOptions extends AclOptions {

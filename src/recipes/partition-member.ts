@@ -2,9 +2,9 @@ import type { CallOptions } from '../client/engine.ts';
 import type { ReadOptions } from '../client/operations.ts';
 import { Background } from './background.ts';
 import { awaitCleanup } from './deadline.ts';
+import type { PersistentNode } from './membership/persistent-node.ts';
 import type { OwnedPartitions, Ownership } from './owned-partitions.ts';
 import type { PartitionStore, Review } from './partition-store.ts';
-import type { PersistentNode } from './persistent-node.ts';
 import { isSo, UNLIMITED } from './waiting.ts';
 
 /**

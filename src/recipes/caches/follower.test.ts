@@ -4,7 +4,7 @@ import type { Client } from '../../client/client.ts';
 import { ClosedError, NoAuthError, OperationTimeoutError } from '../../client/errors.ts';
 import { connect, Perm } from '../../entry/client.ts';
 import { digestOf, TestRun } from '../../runtime/running-server.test-helper.ts';
-import { Cluster } from '../cluster.ts';
+import { Cluster } from '../membership/cluster.ts';
 import { entering, MECHANISMS, QUICK, Scene, soon } from '../recipes.test-helper.ts';
 import { SharedMap } from '../values/shared-map.ts';
 import { Cache } from './cache.ts';

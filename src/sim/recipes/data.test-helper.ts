@@ -1,4 +1,4 @@
-import { Cluster } from '../../recipes/cluster.ts';
+import { Cluster } from '../../recipes/membership/cluster.ts';
 import { Counter } from '../../recipes/values/counter.ts';
 import { SharedMap } from '../../recipes/values/shared-map.ts';
 import {

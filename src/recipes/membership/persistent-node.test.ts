@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
 import {
   BadArgumentsError,
   ClosedError,
@@ -7,10 +7,10 @@ import {
   NoAuthError,
   OperationTimeoutError,
   type ZooKeeperError,
-} from '../client/errors.ts';
-import { Err, Perm } from '../protocol/constants.ts';
+} from '../../client/errors.ts';
+import { Err, Perm } from '../../protocol/constants.ts';
+import { CYCLES, entering, QUICK, Scene, soon, traces } from '../recipes.test-helper.ts';
 import { PersistentNode } from './persistent-node.ts';
-import { CYCLES, entering, QUICK, Scene, soon, traces } from './recipes.test-helper.ts';
 
 let scene: Scene;
 let other: Client;

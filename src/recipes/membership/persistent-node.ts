@@ -1,24 +1,24 @@
-import type { Client } from '../client/client.ts';
-import type { Encodable } from '../client/data.ts';
-import type { CallOptions } from '../client/engine.ts';
+import type { Client } from '../../client/client.ts';
+import type { Encodable } from '../../client/data.ts';
+import type { CallOptions } from '../../client/engine.ts';
 import {
   ConnectionLossError,
   NodeExistsError,
   NoNodeError,
   NotReadOnlyError,
   SessionExpiredError,
-} from '../client/errors.ts';
-import { Listeners } from '../client/listeners.ts';
-import { warnOfRefusal } from '../client/warnings.ts';
-import { unlessAborted } from '../client/within.ts';
-import type { Stat } from '../protocol/records.ts';
-import { Background } from './background.ts';
-import { encodeValue } from './codecs.ts';
-import { awaitCleanup, tooLate, withinLimits } from './deadline.ts';
-import { type EphemeralOptions, makeDirectory, untilGone } from './ephemeral.ts';
-import { NODE_KEYS, recipeOptions } from './options.ts';
-import { parentPath } from './paths.ts';
-import { isRefusedForNow, persistently, UNLIMITED } from './waiting.ts';
+} from '../../client/errors.ts';
+import { Listeners } from '../../client/listeners.ts';
+import { warnOfRefusal } from '../../client/warnings.ts';
+import { unlessAborted } from '../../client/within.ts';
+import type { Stat } from '../../protocol/records.ts';
+import { Background } from '../background.ts';
+import { encodeValue } from '../codecs.ts';
+import { awaitCleanup, tooLate, withinLimits } from '../deadline.ts';
+import { type EphemeralOptions, makeDirectory, untilGone } from '../ephemeral.ts';
+import { NODE_KEYS, recipeOptions } from '../options.ts';
+import { parentPath } from '../paths.ts';
+import { isRefusedForNow, persistently, UNLIMITED } from '../waiting.ts';
 
 export interface PersistentNodeOptions extends EphemeralOptions {
   /** The mode of parents that have to be created. Default: `container`. */

@@ -1,18 +1,18 @@
-import type { Client } from '../client/client.ts';
-import { type As, decodeBytes, type Encodable } from '../client/data.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { Listeners, type ListenOptions } from '../client/listeners.ts';
-import type { NodeData } from '../client/reply.ts';
-import { withOneDeadline } from '../client/within.ts';
-import { FollowedMap } from './caches/followed-map.ts';
-import type { Subscription } from './caches/subscription.ts';
-import { cleanUp } from './cleanup.ts';
-import { awaitCleanup } from './deadline.ts';
-import { LATCH_NAMES, LeaderLatch } from './elections/leader-latch.ts';
+import type { Client } from '../../client/client.ts';
+import { type As, decodeBytes, type Encodable } from '../../client/data.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { Listeners, type ListenOptions } from '../../client/listeners.ts';
+import type { NodeData } from '../../client/reply.ts';
+import { withOneDeadline } from '../../client/within.ts';
+import { FollowedMap } from '../caches/followed-map.ts';
+import type { Subscription } from '../caches/subscription.ts';
+import { cleanUp } from '../cleanup.ts';
+import { awaitCleanup } from '../deadline.ts';
+import { LATCH_NAMES, LeaderLatch } from '../elections/leader-latch.ts';
+import { recipeOptions } from '../options.ts';
+import { childPath } from '../paths.ts';
+import { acrossSessions, UNLIMITED } from '../waiting.ts';
 import { Group, type GroupOptions, Member } from './group.ts';
-import { recipeOptions } from './options.ts';
-import { childPath } from './paths.ts';
-import { acrossSessions, UNLIMITED } from './waiting.ts';
 
 export interface JoinOptions extends CallOptions {
   /** Whether the member is a candidate for leader. Default: true. */

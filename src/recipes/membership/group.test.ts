@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Client } from '../client/client.ts';
+import type { Client } from '../../client/client.ts';
+import { CYCLES, QUICK, Scene, traces } from '../recipes.test-helper.ts';
 import { Group } from './group.ts';
-import { CYCLES, QUICK, Scene, traces } from './recipes.test-helper.ts';
 
 let scene: Scene;
 let zk: Client;

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { CYCLES, QUICK, Scene, soon, traces } from '../recipes.test-helper.ts';
 import { Cluster } from './cluster.ts';
-import { CYCLES, QUICK, Scene, soon, traces } from './recipes.test-helper.ts';
 
 let scene: Scene;
 

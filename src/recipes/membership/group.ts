@@ -1,13 +1,13 @@
-import type { Client } from '../client/client.ts';
-import { type As, type Decoded, decodeBytes, type Encodable } from '../client/data.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { withOneDeadline } from '../client/within.ts';
-import { FollowedMap, type OnNodeError } from './caches/followed-map.ts';
-import type { Subscription } from './caches/subscription.ts';
-import { encodeValue } from './codecs.ts';
-import { awaitCleanup } from './deadline.ts';
-import { type AclOptions, recipeOptions } from './options.ts';
-import { entryPath, nameOf } from './paths.ts';
+import type { Client } from '../../client/client.ts';
+import { type As, type Decoded, decodeBytes, type Encodable } from '../../client/data.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { withOneDeadline } from '../../client/within.ts';
+import { FollowedMap, type OnNodeError } from '../caches/followed-map.ts';
+import type { Subscription } from '../caches/subscription.ts';
+import { encodeValue } from '../codecs.ts';
+import { awaitCleanup } from '../deadline.ts';
+import { type AclOptions, recipeOptions } from '../options.ts';
+import { entryPath, nameOf } from '../paths.ts';
 import { PersistentNode } from './persistent-node.ts';
 
 export interface GroupOptions<A extends As> extends AclOptions {
