@@ -160,14 +160,14 @@ export {
   type PersistentNodeOptions,
 } from '../recipes/membership/persistent-node.ts';
 export type { AclOptions } from '../recipes/options.ts';
-export type { Ownership, PartitionTask } from '../recipes/owned-partitions.ts';
+export type { Ownership, PartitionTask } from '../recipes/partitions/owned-partitions.ts';
 export {
   PartitionAssignment,
   type PartitionAssignmentOptions,
   type PartitionOwner,
-} from '../recipes/partition-assignment.ts';
-export type { PartitionMember } from '../recipes/partition-member.ts';
-export type { Partitions } from '../recipes/partition-plan.ts';
+} from '../recipes/partitions/partition-assignment.ts';
+export type { PartitionMember } from '../recipes/partitions/partition-member.ts';
+export type { Partitions } from '../recipes/partitions/partition-plan.ts';
 export { DelayQueue } from '../recipes/queues/delay-queue.ts';
 export { PriorityQueue } from '../recipes/queues/priority-queue.ts';
 export { Queue } from '../recipes/queues/queue.ts';

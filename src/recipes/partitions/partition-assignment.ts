@@ -1,20 +1,20 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { withOneDeadline } from '../client/within.ts';
-import type { OnNodeError } from './caches/followed-map.ts';
-import { cleanUp } from './cleanup.ts';
-import { tooLate, withinLimits } from './deadline.ts';
-import { keyOfName } from './key-names.ts';
-import { MUTEX_NAMES } from './locks/mutex.ts';
-import { participantsOf } from './locks/participants.ts';
-import { PersistentNode } from './membership/persistent-node.ts';
-import { type AclOptions, recipeOptions } from './options.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { withOneDeadline } from '../../client/within.ts';
+import type { OnNodeError } from '../caches/followed-map.ts';
+import { cleanUp } from '../cleanup.ts';
+import { tooLate, withinLimits } from '../deadline.ts';
+import { keyOfName } from '../key-names.ts';
+import { MUTEX_NAMES } from '../locks/mutex.ts';
+import { participantsOf } from '../locks/participants.ts';
+import { PersistentNode } from '../membership/persistent-node.ts';
+import { type AclOptions, recipeOptions } from '../options.ts';
+import { entryPath } from '../paths.ts';
+import { childrenOf, UNLIMITED } from '../waiting.ts';
 import { OwnedPartitions, type PartitionTask } from './owned-partitions.ts';
 import { type PartitionMember, PlanFollower } from './partition-member.ts';
 import { type Partitions, partitionNames } from './partition-plan.ts';
 import { PartitionStore } from './partition-store.ts';
-import { entryPath } from './paths.ts';
-import { childrenOf, UNLIMITED } from './waiting.ts';
 
 export interface PartitionAssignmentOptions extends AclOptions {
   /**

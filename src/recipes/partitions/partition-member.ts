@@ -1,11 +1,11 @@
-import type { CallOptions } from '../client/engine.ts';
-import type { ReadOptions } from '../client/operations.ts';
-import { Background } from './background.ts';
-import { awaitCleanup } from './deadline.ts';
-import type { PersistentNode } from './membership/persistent-node.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import type { ReadOptions } from '../../client/operations.ts';
+import { Background } from '../background.ts';
+import { awaitCleanup } from '../deadline.ts';
+import type { PersistentNode } from '../membership/persistent-node.ts';
+import { isSo, UNLIMITED } from '../waiting.ts';
 import type { OwnedPartitions, Ownership } from './owned-partitions.ts';
 import type { PartitionStore, Review } from './partition-store.ts';
-import { isSo, UNLIMITED } from './waiting.ts';
 
 /**
  * Any member may write a new plan. Each waits this long per member before it in id order, so that

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import * as q from '../entry/client.ts';
-import { firing, QUICK, Scene, soon, traces } from './recipes.test-helper.ts';
+import * as q from '../../entry/client.ts';
+import { firing, QUICK, Scene, soon, traces } from '../recipes.test-helper.ts';
 
 let scene: Scene;
 let zk: q.Client;
