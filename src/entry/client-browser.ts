@@ -100,6 +100,9 @@ export type { Change } from '../recipes/caches/change-queue.ts';
 export type { FollowedMap, OnNodeError } from '../recipes/caches/followed-map.ts';
 export type { LiveMap } from '../recipes/caches/live-map.ts';
 export type { Reach } from '../recipes/caches/mirror.ts';
+export type { EphemeralOptions } from '../recipes/common/ephemeral.ts';
+export type { RecipeState } from '../recipes/common/lifecycle.ts';
+export type { AclOptions } from '../recipes/common/options.ts';
 export {
   type ConfigVersion,
   InvalidConfigError,
@@ -142,8 +145,6 @@ export {
 } from '../recipes/discovery/strategies.ts';
 export { LeaderLatch } from '../recipes/elections/leader-latch.ts';
 export { LeaderSelector } from '../recipes/elections/leader-selector.ts';
-export type { EphemeralOptions } from '../recipes/ephemeral.ts';
-export type { RecipeState } from '../recipes/lifecycle.ts';
 export type { Grant, Holding } from '../recipes/locks/grant.ts';
 export type { Lock } from '../recipes/locks/lock.ts';
 export { type LockOptions, Mutex } from '../recipes/locks/mutex.ts';
@@ -159,7 +160,6 @@ export {
   PersistentNode,
   type PersistentNodeOptions,
 } from '../recipes/membership/persistent-node.ts';
-export type { AclOptions } from '../recipes/options.ts';
 export type { Ownership, PartitionTask } from '../recipes/partitions/owned-partitions.ts';
 export {
   PartitionAssignment,

@@ -1,7 +1,7 @@
 import type { Client } from '../client/client.ts';
 import { RawSession } from '../client/raw.ts';
 import { Op } from '../protocol/constants.ts';
-import { makeDirectory } from './ephemeral.ts';
+import { makeDirectory } from './common/ephemeral.ts';
 
 /** Raises the sequence counter of a znode, which is created if it is missing. */
 export async function setCounter(zk: Client, path: string, counter: number): Promise<void> {

@@ -2,10 +2,10 @@ import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { NodeExistsError, NoNodeError } from '../../client/errors.ts';
 import { withOneDeadline } from '../../client/within.ts';
-import { waitWithinLimits } from '../deadline.ts';
-import type { EphemeralOptions } from '../ephemeral.ts';
-import { NODE_KEYS, recipeOptions } from '../options.ts';
-import { acrossSessions, isSo, UNLIMITED } from '../waiting.ts';
+import { waitWithinLimits } from '../common/deadline.ts';
+import type { EphemeralOptions } from '../common/ephemeral.ts';
+import { NODE_KEYS, recipeOptions } from '../common/options.ts';
+import { acrossSessions, isSo, UNLIMITED } from '../common/waiting.ts';
 
 /**
  * Blocks all waiters from `set` until `remove`. The barrier is a persistent znode, so it outlives

@@ -8,9 +8,9 @@ import {
 import type { ReadOptions } from '../../client/operations.ts';
 import type { CreatedNode } from '../../client/reply.ts';
 import type { Stat } from '../../protocol/records.ts';
-import { removeEphemeral } from '../ephemeral.ts';
-import { childPath, nameOf } from '../paths.ts';
-import { acrossSessions, childrenOf, insistently, isSo, UNLIMITED } from '../waiting.ts';
+import { removeEphemeral } from '../common/ephemeral.ts';
+import { childPath, nameOf } from '../common/paths.ts';
+import { acrossSessions, childrenOf, insistently, isSo, UNLIMITED } from '../common/waiting.ts';
 
 /** The znode that admits the members waiting to enter a double barrier. */
 export const READY = 'ready';

@@ -4,13 +4,13 @@ import type { ReadOptions } from '../../client/operations.ts';
 import type { CreatedNode } from '../../client/reply.ts';
 import { unlessAborted } from '../../client/within.ts';
 import type { Stat } from '../../protocol/records.ts';
-import { waitWithinLimits } from '../deadline.ts';
-import { type EphemeralOptions, removeInBackground } from '../ephemeral.ts';
+import { waitWithinLimits } from '../common/deadline.ts';
+import { type EphemeralOptions, removeInBackground } from '../common/ephemeral.ts';
+import { NODE_KEYS, numberArgument, recipeOptions } from '../common/options.ts';
+import { childPath } from '../common/paths.ts';
+import { addVersionBump } from '../common/version-bump.ts';
+import { isSo, UNLIMITED } from '../common/waiting.ts';
 import { awaitTurn, type Contest, listingGate } from '../locks/contender.ts';
-import { NODE_KEYS, numberArgument, recipeOptions } from '../options.ts';
-import { childPath } from '../paths.ts';
-import { addVersionBump } from '../version-bump.ts';
-import { isSo, UNLIMITED } from '../waiting.ts';
 import { Departure, READY, unlessOvertaken } from './departure.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { Client } from '../../client/client.ts';
 import { type As, type Decoded, decodeBytes } from '../../client/data.ts';
 import type { NodeData } from '../../client/reply.ts';
-import { type AclOptions, recipeOptions } from '../options.ts';
+import { type AclOptions, recipeOptions } from '../common/options.ts';
 import { FollowedMap, type OnNodeError } from './followed-map.ts';
 import type { Reach } from './mirror.ts';
 

@@ -1,4 +1,4 @@
-import type { Guarded } from '../copies.ts';
+import type { Guarded } from '../common/copies.ts';
 
 /** A change to one key of a live map. */
 export type Change<V> =

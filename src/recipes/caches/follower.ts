@@ -1,5 +1,5 @@
 import type { Client } from '../../client/client.ts';
-import { acrossSessions, UNLIMITED } from '../waiting.ts';
+import { acrossSessions, UNLIMITED } from '../common/waiting.ts';
 import { isInTouch } from './freshness.ts';
 import { Mirror, type MirrorOwner, type Reach } from './mirror.ts';
 import { StreamMirror } from './stream-mirror.ts';

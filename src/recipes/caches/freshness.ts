@@ -3,9 +3,9 @@ import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { warnOfRefusal } from '../../client/warnings.ts';
 import { withOneDeadline } from '../../client/within.ts';
-import { tooLate, withinLimits } from '../deadline.ts';
-import { closedError, type RecipeState } from '../lifecycle.ts';
-import { acrossSessions, UNLIMITED } from '../waiting.ts';
+import { tooLate, withinLimits } from '../common/deadline.ts';
+import { closedError, type RecipeState } from '../common/lifecycle.ts';
+import { acrossSessions, UNLIMITED } from '../common/waiting.ts';
 
 interface LocalCopy {
   readonly state: RecipeState;

@@ -1,5 +1,5 @@
 import { isImmediate, Listeners, type ListenOptions, notify } from '../../client/listeners.ts';
-import { Guarded } from '../copies.ts';
+import { Guarded } from '../common/copies.ts';
 import { type Change, ChangeQueue, changeOf } from './change-queue.ts';
 
 /**

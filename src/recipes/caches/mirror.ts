@@ -12,8 +12,8 @@ import type { NodeData } from '../../client/reply.ts';
 import { warnOfRefusal, warnOfRetry } from '../../client/warnings.ts';
 import type { Watch } from '../../client/watch.ts';
 import { sleep } from '../../io/clock.ts';
-import { childPath, parentPath } from '../paths.ts';
-import { isRefusedForNow, UNLIMITED } from '../waiting.ts';
+import { childPath, parentPath } from '../common/paths.ts';
+import { isRefusedForNow, UNLIMITED } from '../common/waiting.ts';
 import { syncServer } from './freshness.ts';
 import { type Revision, UNREADABLE, ZnodeIndex } from './znode-index.ts';
 

@@ -2,14 +2,14 @@ import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { warnOfFailure } from '../../client/warnings.ts';
 import { unlessAborted, within } from '../../client/within.ts';
-import { awaitCleanup } from '../deadline.ts';
+import { awaitCleanup } from '../common/deadline.ts';
 import {
   closedError,
   Lifecycle,
   notShownError,
   type RecipeState,
   warnUnlessStarted,
-} from '../lifecycle.ts';
+} from '../common/lifecycle.ts';
 import { Follower } from './follower.ts';
 import { syncCopy } from './freshness.ts';
 import type { MirrorOwner, Reach } from './mirror.ts';

@@ -2,8 +2,8 @@ import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { NoAuthError } from '../../client/errors.ts';
 import type { Stat } from '../../protocol/records.ts';
-import { childPath } from '../paths.ts';
-import { childrenOf } from '../waiting.ts';
+import { childPath } from '../common/paths.ts';
+import { childrenOf } from '../common/waiting.ts';
 
 /** A child of a configuration's znode that records one version. */
 export interface Entry {

@@ -4,9 +4,9 @@ import { errorOf, NodeExistsError, NoNodeError } from '../../client/errors.ts';
 import type { NodeData } from '../../client/reply.ts';
 import { Err } from '../../protocol/constants.ts';
 import type { Stat } from '../../protocol/records.ts';
-import { type Data, isSameData } from '../codecs.ts';
-import type { AclOptions } from '../options.ts';
-import { childPath, parentPath } from '../paths.ts';
+import { type Data, isSameData } from '../common/codecs.ts';
+import type { AclOptions } from '../common/options.ts';
+import { childPath, parentPath } from '../common/paths.ts';
 import { copiedName, type Entry, isInVersionOrder, listEntries } from './config-entries.ts';
 
 export interface StoredVersion {

@@ -11,12 +11,12 @@ import type { Stat } from '../../protocol/records.ts';
 import type { Change } from '../caches/change-queue.ts';
 import { LiveMap } from '../caches/live-map.ts';
 import { Subscription } from '../caches/subscription.ts';
-import { bytesOf, codecOf, type Data, type Edit, type RecipeCodec } from '../codecs.ts';
-import { copyOf } from '../copies.ts';
-import { type RecipeState, warnUnlessStarted } from '../lifecycle.ts';
-import { type AclOptions, numberArgument, recipeOptions } from '../options.ts';
-import { awaitStep, queueUpdate } from '../update-queue.ts';
-import { acrossSessions, insistently, UNLIMITED } from '../waiting.ts';
+import { bytesOf, codecOf, type Data, type Edit, type RecipeCodec } from '../common/codecs.ts';
+import { copyOf } from '../common/copies.ts';
+import { type RecipeState, warnUnlessStarted } from '../common/lifecycle.ts';
+import { type AclOptions, numberArgument, recipeOptions } from '../common/options.ts';
+import { awaitStep, queueUpdate } from '../common/update-queue.ts';
+import { acrossSessions, insistently, UNLIMITED } from '../common/waiting.ts';
 import { ConfigHistory, type StoredVersion } from './config-history.ts';
 import { issueText, type SchemaIssue, type StandardSchema } from './standard-schema.ts';
 

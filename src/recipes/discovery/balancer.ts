@@ -1,6 +1,6 @@
 import { Prng } from '../../base/prng.ts';
 import type { Client } from '../../client/client.ts';
-import { recipeOptions } from '../options.ts';
+import { recipeOptions } from '../common/options.ts';
 import type { Service } from './service.ts';
 import type { ServiceInstance } from './service-instance.ts';
 import { roundRobin, type Strategy } from './strategies.ts';

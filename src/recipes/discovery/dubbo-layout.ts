@@ -1,9 +1,9 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
-import { closedError } from '../lifecycle.ts';
+import { closedError } from '../common/lifecycle.ts';
+import type { AclOptions } from '../common/options.ts';
+import { childPath, nameOf, parentPath } from '../common/paths.ts';
 import { PersistentNode } from '../membership/persistent-node.ts';
-import type { AclOptions } from '../options.ts';
-import { childPath, nameOf, parentPath } from '../paths.ts';
 import { decodeProvider, encodeProvider } from './dubbo-url.ts';
 import type { InstanceRecord, Publication, ServiceLayout } from './service-layout.ts';
 

@@ -1,4 +1,4 @@
-import { recipeOptions } from '../options.ts';
+import { recipeOptions } from '../common/options.ts';
 import { type Balancer, NoInstanceError } from './balancer.ts';
 import type { ServiceInstance } from './service-instance.ts';
 

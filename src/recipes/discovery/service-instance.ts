@@ -1,4 +1,4 @@
-import { encodeJson } from '../codecs.ts';
+import { encodeJson } from '../common/codecs.ts';
 
 /** One process that offers a service. */
 export interface ServiceInstance<P = unknown> {

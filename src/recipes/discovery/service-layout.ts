@@ -1,8 +1,8 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
+import type { AclOptions } from '../common/options.ts';
+import { entryPath, nameOf } from '../common/paths.ts';
 import { PersistentNode } from '../membership/persistent-node.ts';
-import type { AclOptions } from '../options.ts';
-import { entryPath, nameOf } from '../paths.ts';
 import { decodeInstance, encodeInstance, type ServiceInstance } from './service-instance.ts';
 
 /** An instance as its owner describes it. */

@@ -1,7 +1,7 @@
 import type { Client } from '../../client/client.ts';
 import { warnOfRetry } from '../../client/warnings.ts';
-import { Background } from '../background.ts';
-import { cleanUp } from '../cleanup.ts';
+import { Background } from '../common/background.ts';
+import { cleanUp } from '../common/cleanup.ts';
 import { awaitTurn, type Contest } from '../locks/contender.ts';
 import { HeldNode } from '../locks/grant.ts';
 

@@ -1,12 +1,12 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
-import type { Background } from '../background.ts';
-import { awaitCleanup } from '../deadline.ts';
+import type { Background } from '../common/background.ts';
+import { awaitCleanup } from '../common/deadline.ts';
+import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
 import type { Holding } from '../locks/grant.ts';
 import { type LockOptions, MUTEX_NAMES } from '../locks/mutex.ts';
 import { type Participant, participantsOf } from '../locks/participants.ts';
 import { lineAt } from '../locks/shared-line.ts';
-import { LOCK_KEYS, recipeOptions } from '../options.ts';
 import { candidacy, isAbortOf } from './candidacy.ts';
 
 /**

@@ -6,8 +6,8 @@
 import type { Client } from '../../client/client.ts';
 import { warnOnce } from '../../client/options.ts';
 import type { CreatedNode } from '../../client/reply.ts';
-import { childPath, nameOf, parentPath } from '../paths.ts';
-import { persistently, UNLIMITED } from '../waiting.ts';
+import { childPath, nameOf, parentPath } from '../common/paths.ts';
+import { persistently, UNLIMITED } from '../common/waiting.ts';
 
 const LAST_NUMBER = 2 ** 31 - 1;
 /** Our names end in a mark such as `lock-`, so a minus sign follows a hyphen or an underscore. */

@@ -3,9 +3,14 @@ import type { Client } from '../../client/client.ts';
 import { SessionExpiredError } from '../../client/errors.ts';
 import type { CreatedNode } from '../../client/reply.ts';
 import { unlessAborted } from '../../client/within.ts';
-import { createOnce, discard, type EphemeralOptions, removeEphemeral } from '../ephemeral.ts';
-import { nameOf } from '../paths.ts';
-import { childrenOf, persistently, UNLIMITED } from '../waiting.ts';
+import {
+  createOnce,
+  discard,
+  type EphemeralOptions,
+  removeEphemeral,
+} from '../common/ephemeral.ts';
+import { nameOf } from '../common/paths.ts';
+import { childrenOf, persistently, UNLIMITED } from '../common/waiting.ts';
 
 /** `taken`: a rival is ahead, and the caller does not wait. `lost`: our znode or session is gone. */
 export type Outcome = 'first' | 'taken' | 'lost';

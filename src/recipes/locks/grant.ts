@@ -3,10 +3,10 @@ import type { CallOptions } from '../../client/engine.ts';
 import { NoNodeError } from '../../client/errors.ts';
 import type { CreatedNode } from '../../client/reply.ts';
 import { warnOfRetry } from '../../client/warnings.ts';
-import { awaitCleanup } from '../deadline.ts';
-import { removeEphemeral } from '../ephemeral.ts';
-import { parentPath } from '../paths.ts';
-import { persistently, UNLIMITED } from '../waiting.ts';
+import { awaitCleanup } from '../common/deadline.ts';
+import { removeEphemeral } from '../common/ephemeral.ts';
+import { parentPath } from '../common/paths.ts';
+import { persistently, UNLIMITED } from '../common/waiting.ts';
 import { SessionGuard } from './session-guard.ts';
 
 /** How often a holder without a watch checks its znode. */

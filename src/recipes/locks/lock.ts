@@ -1,7 +1,7 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import type { CreatedNode } from '../../client/reply.ts';
-import { type Wait, waitWithinLimits } from '../deadline.ts';
+import { type Wait, waitWithinLimits } from '../common/deadline.ts';
 import { awaitTurn, type Contest, tryTurn } from './contender.ts';
 import { type Grant, runWith } from './grant.ts';
 

@@ -1,7 +1,7 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
-import type { EphemeralOptions } from '../ephemeral.ts';
-import { LOCK_KEYS, recipeOptions } from '../options.ts';
+import type { EphemeralOptions } from '../common/ephemeral.ts';
+import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
 import { HeldNode } from './grant.ts';
 import { curatorName, kazooName, type LineNames } from './line.ts';
 import { Lock } from './lock.ts';

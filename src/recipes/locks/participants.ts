@@ -2,8 +2,8 @@ import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { NoNodeError } from '../../client/errors.ts';
 import { withOneDeadline } from '../../client/within.ts';
-import { childPath } from '../paths.ts';
-import { childrenOf } from '../waiting.ts';
+import { childPath } from '../common/paths.ts';
+import { childrenOf } from '../common/waiting.ts';
 import { tokenOf } from './arrival-order.ts';
 
 /** A holder of a lock, lease or leadership, or a client that waits for it. */

@@ -1,6 +1,6 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
-import { LOCK_KEYS, recipeOptions } from '../options.ts';
+import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
 import { type Grant, HeldNode } from './grant.ts';
 import { curatorName, kazooName, type LineNames } from './line.ts';
 import { Lock } from './lock.ts';

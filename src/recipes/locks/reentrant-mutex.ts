@@ -1,7 +1,7 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { unlessAborted } from '../../client/within.ts';
-import { tooLate, withinLimits } from '../deadline.ts';
+import { tooLate, withinLimits } from '../common/deadline.ts';
 import { type Grant, runWith } from './grant.ts';
 import { type LockOptions, Mutex } from './mutex.ts';
 

@@ -6,12 +6,12 @@ import type { NodeData } from '../../client/reply.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { FollowedMap } from '../caches/followed-map.ts';
 import type { Subscription } from '../caches/subscription.ts';
-import { cleanUp } from '../cleanup.ts';
-import { awaitCleanup } from '../deadline.ts';
+import { cleanUp } from '../common/cleanup.ts';
+import { awaitCleanup } from '../common/deadline.ts';
+import { recipeOptions } from '../common/options.ts';
+import { childPath } from '../common/paths.ts';
+import { acrossSessions, UNLIMITED } from '../common/waiting.ts';
 import { LATCH_NAMES, LeaderLatch } from '../elections/leader-latch.ts';
-import { recipeOptions } from '../options.ts';
-import { childPath } from '../paths.ts';
-import { acrossSessions, UNLIMITED } from '../waiting.ts';
 import { Group, type GroupOptions, Member } from './group.ts';
 
 export interface JoinOptions extends CallOptions {

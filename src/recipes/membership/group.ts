@@ -4,10 +4,10 @@ import type { CallOptions } from '../../client/engine.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { FollowedMap, type OnNodeError } from '../caches/followed-map.ts';
 import type { Subscription } from '../caches/subscription.ts';
-import { encodeValue } from '../codecs.ts';
-import { awaitCleanup } from '../deadline.ts';
-import { type AclOptions, recipeOptions } from '../options.ts';
-import { entryPath, nameOf } from '../paths.ts';
+import { encodeValue } from '../common/codecs.ts';
+import { awaitCleanup } from '../common/deadline.ts';
+import { type AclOptions, recipeOptions } from '../common/options.ts';
+import { entryPath, nameOf } from '../common/paths.ts';
 import { PersistentNode } from './persistent-node.ts';
 
 export interface GroupOptions<A extends As> extends AclOptions {

@@ -12,13 +12,13 @@ import { Listeners } from '../../client/listeners.ts';
 import { warnOfRefusal } from '../../client/warnings.ts';
 import { unlessAborted } from '../../client/within.ts';
 import type { Stat } from '../../protocol/records.ts';
-import { Background } from '../background.ts';
-import { encodeValue } from '../codecs.ts';
-import { awaitCleanup, tooLate, withinLimits } from '../deadline.ts';
-import { type EphemeralOptions, makeDirectory, untilGone } from '../ephemeral.ts';
-import { NODE_KEYS, recipeOptions } from '../options.ts';
-import { parentPath } from '../paths.ts';
-import { isRefusedForNow, persistently, UNLIMITED } from '../waiting.ts';
+import { Background } from '../common/background.ts';
+import { encodeValue } from '../common/codecs.ts';
+import { awaitCleanup, tooLate, withinLimits } from '../common/deadline.ts';
+import { type EphemeralOptions, makeDirectory, untilGone } from '../common/ephemeral.ts';
+import { NODE_KEYS, recipeOptions } from '../common/options.ts';
+import { parentPath } from '../common/paths.ts';
+import { isRefusedForNow, persistently, UNLIMITED } from '../common/waiting.ts';
 
 export interface PersistentNodeOptions extends EphemeralOptions {
   /** The mode of parents that have to be created. Default: `container`. */

@@ -1,11 +1,11 @@
 import { warnOfRetry } from '../../client/warnings.ts';
-import type { Background } from '../background.ts';
 import type { OnNodeError } from '../caches/followed-map.ts';
+import type { Background } from '../common/background.ts';
+import { firstOf, pause } from '../common/waiting.ts';
 import { candidacy, isAbortOf } from '../elections/candidacy.ts';
 import type { Holding } from '../locks/grant.ts';
 import { MUTEX_NAMES } from '../locks/mutex.ts';
 import { lineAt } from '../locks/shared-line.ts';
-import { firstOf, pause } from '../waiting.ts';
 import type { PartitionStore } from './partition-store.ts';
 
 /** A partition, for as long as this member owns it. */

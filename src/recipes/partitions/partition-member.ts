@@ -1,9 +1,9 @@
 import type { CallOptions } from '../../client/engine.ts';
 import type { ReadOptions } from '../../client/operations.ts';
-import { Background } from '../background.ts';
-import { awaitCleanup } from '../deadline.ts';
+import { Background } from '../common/background.ts';
+import { awaitCleanup } from '../common/deadline.ts';
+import { isSo, UNLIMITED } from '../common/waiting.ts';
 import type { PersistentNode } from '../membership/persistent-node.ts';
-import { isSo, UNLIMITED } from '../waiting.ts';
 import type { OwnedPartitions, Ownership } from './owned-partitions.ts';
 import type { PartitionStore, Review } from './partition-store.ts';
 

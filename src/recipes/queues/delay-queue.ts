@@ -1,5 +1,5 @@
 import type { CallOptions } from '../../client/engine.ts';
-import { numberArgument } from '../options.ts';
+import { numberArgument } from '../common/options.ts';
 import { WorkQueue } from './work-queue.ts';
 
 /** A queue whose items become available after a delay: Curator's DistributedDelayQueue. */

@@ -7,18 +7,18 @@ import type { AclEntry, CreatedNode } from '../../client/reply.ts';
 import { unlessAborted, withOneDeadline } from '../../client/within.ts';
 import { Err } from '../../protocol/constants.ts';
 import type { OnNodeError } from '../caches/followed-map.ts';
-import { codecOf } from '../codecs.ts';
-import { awaitCleanup, waitWithinLimits } from '../deadline.ts';
-import { createOnce, discard, makeDirectory, removeInBackground } from '../ephemeral.ts';
+import { codecOf } from '../common/codecs.ts';
+import { awaitCleanup, waitWithinLimits } from '../common/deadline.ts';
+import { createOnce, discard, makeDirectory, removeInBackground } from '../common/ephemeral.ts';
+import { recipeOptions } from '../common/options.ts';
+import { childPath } from '../common/paths.ts';
+import { childrenOf, insistently, isSo, persistently, UNLIMITED } from '../common/waiting.ts';
 import { ranksOf } from '../locks/arrival-order.ts';
 import { awaitTurn, type Contest } from '../locks/contender.ts';
 import { HeldNode, type Holding } from '../locks/grant.ts';
 import { MUTEX_NAMES } from '../locks/mutex.ts';
 import { LockLostError } from '../locks/session-guard.ts';
 import { lineAt } from '../locks/shared-line.ts';
-import { recipeOptions } from '../options.ts';
-import { childPath } from '../paths.ts';
-import { childrenOf, insistently, isSo, persistently, UNLIMITED } from '../waiting.ts';
 
 export interface QueueOptions {
   /** The ACL of all the queue's znodes. Default: the client's. */

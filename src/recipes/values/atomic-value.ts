@@ -13,12 +13,19 @@ import {
 import type { AclEntry } from '../../client/reply.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { Err } from '../../protocol/constants.ts';
-import { bytesOf, codecOf, type Data, type Edit, isSameData, type RecipeCodec } from '../codecs.ts';
-import { copyOf, isCopyable } from '../copies.ts';
-import { withinLimits } from '../deadline.ts';
-import { numberArgument, recipeOptions } from '../options.ts';
-import { awaitStep, queueUpdate } from '../update-queue.ts';
-import { acrossSessions } from '../waiting.ts';
+import {
+  bytesOf,
+  codecOf,
+  type Data,
+  type Edit,
+  isSameData,
+  type RecipeCodec,
+} from '../common/codecs.ts';
+import { copyOf, isCopyable } from '../common/copies.ts';
+import { withinLimits } from '../common/deadline.ts';
+import { numberArgument, recipeOptions } from '../common/options.ts';
+import { awaitStep, queueUpdate } from '../common/update-queue.ts';
+import { acrossSessions } from '../common/waiting.ts';
 
 export interface ValueOptions {
   /** The znode's ACL. Default: the client's. */

@@ -4,12 +4,12 @@ import type { CallOptions } from '../../client/engine.ts';
 import { BadVersionError, NodeExistsError, NoNodeError } from '../../client/errors.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { FollowedMap, type OnNodeError } from '../caches/followed-map.ts';
-import { codecOf, type Data, isSameData, type RecipeCodec } from '../codecs.ts';
-import { keyOfName, nameOfKey } from '../key-names.ts';
-import { type AclOptions, recipeOptions } from '../options.ts';
-import { childPath, nameOf } from '../paths.ts';
-import { awaitStep, queueUpdate } from '../update-queue.ts';
-import { addVersionBump } from '../version-bump.ts';
+import { codecOf, type Data, isSameData, type RecipeCodec } from '../common/codecs.ts';
+import { keyOfName, nameOfKey } from '../common/key-names.ts';
+import { type AclOptions, recipeOptions } from '../common/options.ts';
+import { childPath, nameOf } from '../common/paths.ts';
+import { awaitStep, queueUpdate } from '../common/update-queue.ts';
+import { addVersionBump } from '../common/version-bump.ts';
 
 export interface SharedMapOptions<V> extends AclOptions {
   /** The format of the values. Default: JSON. */

@@ -6,15 +6,15 @@ import { isImmediate, Listeners, type ListenOptions, notify } from '../../client
 import type { ReadOptions } from '../../client/operations.ts';
 import { warnOfRetry } from '../../client/warnings.ts';
 import { unlessAborted, within, withOneDeadline } from '../../client/within.ts';
-import { Background } from '../background.ts';
 import type { OnNodeError } from '../caches/followed-map.ts';
 import { isInTouch, syncCopy } from '../caches/freshness.ts';
-import { isSameData } from '../codecs.ts';
-import { copyOf, Guarded } from '../copies.ts';
-import { awaitCleanup } from '../deadline.ts';
-import { notShownError, type RecipeState, warnUnlessStarted } from '../lifecycle.ts';
-import { numberArgument, recipeOptions } from '../options.ts';
-import { isSo } from '../waiting.ts';
+import { Background } from '../common/background.ts';
+import { isSameData } from '../common/codecs.ts';
+import { copyOf, Guarded } from '../common/copies.ts';
+import { awaitCleanup } from '../common/deadline.ts';
+import { notShownError, type RecipeState, warnUnlessStarted } from '../common/lifecycle.ts';
+import { numberArgument, recipeOptions } from '../common/options.ts';
+import { isSo } from '../common/waiting.ts';
 import { AtomicValue, type ValueOptions, type Versioned } from './atomic-value.ts';
 import { NUMBERS } from './counter.ts';
 

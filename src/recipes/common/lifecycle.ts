@@ -1,10 +1,10 @@
-import type { Client } from '../client/client.ts';
-import { ERR_CLOSING } from '../client/core/call.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { errorOf } from '../client/errors.ts';
-import { warnOnce } from '../client/options.ts';
-import { unlessAborted } from '../client/within.ts';
-import { Err } from '../protocol/constants.ts';
+import type { Client } from '../../client/client.ts';
+import { ERR_CLOSING } from '../../client/core/call.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { errorOf } from '../../client/errors.ts';
+import { warnOnce } from '../../client/options.ts';
+import { unlessAborted } from '../../client/within.ts';
+import { Err } from '../../protocol/constants.ts';
 import { tooLate, withinLimits } from './deadline.ts';
 
 /** Starts the work and resolves when it is ready. The work must be undone when `stop` fires. */

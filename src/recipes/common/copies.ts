@@ -1,4 +1,4 @@
-import { equalBytes } from '../base/bytes.ts';
+import { equalBytes } from '../../base/bytes.ts';
 
 /** Keeps recursion within the stack. Values nested deeper than this are shared. */
 const DEPTH_MAX = 200;

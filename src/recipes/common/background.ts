@@ -1,8 +1,8 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { ClosedError, SessionExpiredError } from '../client/errors.ts';
-import { Listeners } from '../client/listeners.ts';
-import { warnOfRefusal, warnOfRetry } from '../client/warnings.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { ClosedError, SessionExpiredError } from '../../client/errors.ts';
+import { Listeners } from '../../client/listeners.ts';
+import { warnOfRefusal, warnOfRetry } from '../../client/warnings.ts';
 import { closedError, Lifecycle, type RecipeState } from './lifecycle.ts';
 import { pause } from './waiting.ts';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { isValidPath } from '../protocol/paths.ts';
+import { isValidPath } from '../../protocol/paths.ts';
 import { keyOfName, nameOfKey } from './key-names.ts';
 
 const character = fc

@@ -1,11 +1,11 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { errorOf, type ZooKeeperError } from '../client/errors.ts';
-import { tracedWait } from '../client/observers.ts';
-import { CALL_RULES, checkOptions } from '../client/options.ts';
-import { warnOfRefusal } from '../client/warnings.ts';
-import { unlessAborted, within } from '../client/within.ts';
-import { Err } from '../protocol/constants.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { errorOf, type ZooKeeperError } from '../../client/errors.ts';
+import { tracedWait } from '../../client/observers.ts';
+import { CALL_RULES, checkOptions } from '../../client/options.ts';
+import { warnOfRefusal } from '../../client/warnings.ts';
+import { unlessAborted, within } from '../../client/within.ts';
+import { Err } from '../../protocol/constants.ts';
 import { parentPath } from './paths.ts';
 
 /** The error for an expired `timeoutMs`. `why` is the cause to report if the client is connected. */

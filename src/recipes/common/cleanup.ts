@@ -1,5 +1,5 @@
-import type { Client } from '../client/client.ts';
-import { warnOfRetry } from '../client/warnings.ts';
+import type { Client } from '../../client/client.ts';
+import { warnOfRetry } from '../../client/warnings.ts';
 import { parentPath } from './paths.ts';
 import { pause } from './waiting.ts';
 

@@ -1,14 +1,14 @@
-import type { Client } from '../client/client.ts';
-import type { Encodable } from '../client/data.ts';
-import type { CallOptions } from '../client/engine.ts';
+import type { Client } from '../../client/client.ts';
+import type { Encodable } from '../../client/data.ts';
+import type { CallOptions } from '../../client/engine.ts';
 import {
   ClosedError,
   ConnectionLossError,
   NodeExistsError,
   NoNodeError,
-} from '../client/errors.ts';
-import type { AclEntry, CreatedNode } from '../client/reply.ts';
-import { isConnectionError } from '../client/warnings.ts';
+} from '../../client/errors.ts';
+import type { AclEntry, CreatedNode } from '../../client/reply.ts';
+import { isConnectionError } from '../../client/warnings.ts';
 import { cleanUp } from './cleanup.ts';
 import { childPath } from './paths.ts';
 import { insistently, persistently, UNLIMITED } from './waiting.ts';

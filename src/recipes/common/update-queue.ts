@@ -1,7 +1,7 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import { OperationTimeoutError } from '../client/errors.ts';
-import { unlessAborted, within } from '../client/within.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import { OperationTimeoutError } from '../../client/errors.ts';
+import { unlessAborted, within } from '../../client/within.ts';
 import { tooLate } from './deadline.ts';
 
 /** Functions that let an update run, oldest first. The first update is running. */

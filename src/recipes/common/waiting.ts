@@ -1,15 +1,15 @@
-import type { Client } from '../client/client.ts';
-import type { WatchEvent } from '../client/core/watch-table.ts';
+import type { Client } from '../../client/client.ts';
+import type { WatchEvent } from '../../client/core/watch-table.ts';
 import {
   ConnectionLossError,
   errorOf,
   NoNodeError,
   SessionExpiredError,
   ZooKeeperError,
-} from '../client/errors.ts';
-import type { ReadOptions } from '../client/operations.ts';
-import { unlessAborted } from '../client/within.ts';
-import { Err } from '../protocol/constants.ts';
+} from '../../client/errors.ts';
+import type { ReadOptions } from '../../client/operations.ts';
+import { unlessAborted } from '../../client/within.ts';
+import { Err } from '../../protocol/constants.ts';
 
 /** For calls that only their signal limits, if anything does. */
 export const UNLIMITED: { readonly timeoutMs: number } = { timeoutMs: Number.POSITIVE_INFINITY };

@@ -5,8 +5,8 @@ import {
   type Rule,
   type Rules,
   satisfying,
-} from '../client/options.ts';
-import type { AclEntry } from '../client/reply.ts';
+} from '../../client/options.ts';
+import type { AclEntry } from '../../client/reply.ts';
 import { copyOf } from './copies.ts';
 
 export interface AclOptions {

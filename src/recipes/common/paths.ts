@@ -1,5 +1,5 @@
-import { errorOf } from '../client/errors.ts';
-import { Err } from '../protocol/constants.ts';
+import { errorOf } from '../../client/errors.ts';
+import { Err } from '../../protocol/constants.ts';
 
 /**
  * The path of a child with a caller's id as its name. A slash would place it under another child.

@@ -1,5 +1,5 @@
-import { type As, type Codec, decodeBytes, encodeData, isJson } from '../client/data.ts';
-import { checkValue, hasMethod, Option } from '../client/options.ts';
+import { type As, type Codec, decodeBytes, encodeData, isJson } from '../../client/data.ts';
+import { checkValue, hasMethod, Option } from '../../client/options.ts';
 import { copyOf, isSameBytes } from './copies.ts';
 import { type JsonPath, pathOf, StoredNumbers } from './json-numbers.ts';
 

@@ -1,6 +1,6 @@
-import type { Client } from '../client/client.ts';
-import type { CallOptions } from '../client/engine.ts';
-import type { Multi } from '../client/multi.ts';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/engine.ts';
+import type { Multi } from '../../client/multi.ts';
 
 /**
  * Reads a znode, and adds a write to `multi` that increments its version and keeps its data, which
