@@ -1,5 +1,5 @@
 import { runCommandLine } from './program.ts';
-import { exitDespiteBlockedThreads } from './serve-host.ts';
+import { exitDespiteBlockedThreads } from './serve/serve-host.ts';
 import { restoreNohup } from './signals.ts';
 import { processTerminal } from './terminal.ts';
 

@@ -627,8 +627,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   ...Object.fromEntries(QUORUM_KEYS.map((key) => [key, 'src/runtime/quorum-security.test.ts'])),
   'gossip.join': 'src/runtime/join.test.ts',
   'gossip.joinable': 'src/runtime/join.test.ts',
-  'quoll.logLevel': 'src/cli/logging.test.ts',
-  'quoll.logFormat': 'src/cli/logging.test.ts',
+  'quoll.logLevel': 'src/cli/serve/logging.test.ts',
+  'quoll.logFormat': 'src/cli/serve/logging.test.ts',
 };
 
 async function outcomeOf(

@@ -2,8 +2,8 @@ import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { addConfigFlags } from '../flags.ts';
 import { loadProcessConfig } from '../load-config.ts';
-import { serve } from '../serve.ts';
-import { processHost } from '../serve-host.ts';
+import { serve } from '../serve/serve.ts';
+import { processHost } from '../serve/serve-host.ts';
 
 const HELP = `
 Without a file, the server listens on 127.0.0.1:2181 and stores data in ./quoll-data. With a file,

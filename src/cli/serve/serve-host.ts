@@ -1,9 +1,9 @@
 import { setFlagsFromString } from 'node:v8';
-import { startServer } from '../entry/server.ts';
-import { pendingOutput } from '../io/node/pending-output.ts';
+import { startServer } from '../../entry/server.ts';
+import { pendingOutput } from '../../io/node/pending-output.ts';
+import { isDetached, type Terminal } from '../terminal.ts';
 import { createLogger } from './logging.ts';
 import type { ServeHost } from './serve.ts';
-import { isDetached, type Terminal } from './terminal.ts';
 
 type Execve = (file: string, args: string[], env: object) => never;
 

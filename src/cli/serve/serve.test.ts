@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { loadConfig } from '../config/load.ts';
-import type { ServerConfig } from '../config/server-config.ts';
-import type { RunningServer } from '../entry/server.ts';
-import { BehaviourLevelError } from '../state/ensemble.ts';
+import { loadConfig } from '../../config/load.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { RunningServer } from '../../entry/server.ts';
+import { BehaviourLevelError } from '../../state/ensemble.ts';
+import { Kept } from '../terminal.test-helper.ts';
 import type { ProcessLogger } from './logging.ts';
 import { type ServeHost, serve, servingLine } from './serve.ts';
-import { Kept } from './terminal.test-helper.ts';
 
 class ProcessEnded extends Error {}
 

@@ -1,12 +1,12 @@
-import type { LoadedConfig } from '../config/load.ts';
-import { formatSource, type Problem } from '../config/problem.ts';
-import type { ServerConfig } from '../config/server-config.ts';
-import type { RunningServer } from '../entry/server.ts';
-import type { Logger } from '../io/logger.ts';
-import { ExitCode, explain } from './exit-code.ts';
+import type { LoadedConfig } from '../../config/load.ts';
+import { formatSource, type Problem } from '../../config/problem.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { RunningServer } from '../../entry/server.ts';
+import type { Logger } from '../../io/logger.ts';
+import { ExitCode, explain } from '../exit-code.ts';
+import { paint, printFailure, printProblems, type Terminal } from '../terminal.ts';
+import { VERSION } from '../version.ts';
 import type { ProcessLogger } from './logging.ts';
-import { paint, printFailure, printProblems, type Terminal } from './terminal.ts';
-import { VERSION } from './version.ts';
 
 /** What serving takes from the process; tests put their own in its place. */
 export interface ServeHost {
