@@ -1,8 +1,8 @@
 import type { Command, Option } from 'commander';
 import { describe, expect, it } from 'vitest';
 import { GROUPS } from './commands/groups.ts';
+import { flagKeys } from './configuration/flags.ts';
 import { durationOption } from './durations.ts';
-import { flagKeys } from './flags.ts';
 import { createProgram } from './program.ts';
 import { Kept } from './terminal.test-helper.ts';
 

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { serverTlsLines } from './certs.ts';
+import { serverTlsLines } from './configuration/certs.ts';
 import { InvocationError } from './exit-code.ts';
 
 /** An ensemble on this machine: the directory and ports of each server. */

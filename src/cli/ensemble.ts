@@ -1,4 +1,4 @@
-import { CA_DAYS, createCertificates } from './certs.ts';
+import { CA_DAYS, createCertificates } from './configuration/certs.ts';
 import {
   type EnsembleArguments,
   type EnsembleFiles,

@@ -12,7 +12,7 @@ import { issue } from '../security/tls/certificate-authority.ts';
 import { EXPIRED, type Issued, TestCa } from '../security/tls/certificates.test-helper.ts';
 import { pemOf } from '../security/tls/key-store.ts';
 import { fencePath } from '../storage/zookeeper-fence.ts';
-import { loadProcessConfig } from './load-config.ts';
+import { loadProcessConfig } from './configuration/load-config.ts';
 import { runPreflight } from './preflight.ts';
 import { ran } from './terminal.test-helper.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
 import { History, writeFiles } from '../datadir/zookeeper/testing/history.ts';
 import { NodeDisk } from '../io/node/disk.ts';
-import { loadProcessConfig } from './load-config.ts';
+import { loadProcessConfig } from './configuration/load-config.ts';
 import { runPreflight } from './preflight.ts';
 import { ran } from './terminal.test-helper.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { keyByName } from '../config/keys.ts';
-import { flagKeys } from './flags.ts';
+import { flagKeys } from './configuration/flags.ts';
 import { runCommandLine } from './program.ts';
 import { type Ran, ran } from './terminal.test-helper.ts';
 import { VERSION } from './version.ts';

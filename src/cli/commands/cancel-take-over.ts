@@ -2,9 +2,9 @@ import type { Command } from 'commander';
 import { NodeDisk } from '../../io/node/disk.ts';
 import { cancelTakeOver } from '../../runtime/seed/cancel.ts';
 import type { CommandContext } from '../command.ts';
+import { addConfigFlags } from '../configuration/flags.ts';
+import { loadProcessConfig } from '../configuration/load-config.ts';
 import { ExitCode } from '../exit-code.ts';
-import { addConfigFlags } from '../flags.ts';
-import { loadProcessConfig } from '../load-config.ts';
 import { printProblems } from '../terminal.ts';
 
 const HELP = `

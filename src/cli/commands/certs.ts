@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { CA_DAYS, createCertificates } from '../certs.ts';
 import type { CommandContext } from '../command.ts';
+import { CA_DAYS, createCertificates } from '../configuration/certs.ts';
 import { durationOption } from '../durations.ts';
 import { InvocationError } from '../exit-code.ts';
 

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
-import { printConfig, printKeys } from '../config-command.ts';
-import { addConfigFlags } from '../flags.ts';
-import { loadProcessConfig } from '../load-config.ts';
+import { printConfig, printKeys } from '../configuration/config-command.ts';
+import { addConfigFlags } from '../configuration/flags.ts';
+import { loadProcessConfig } from '../configuration/load-config.ts';
 
 const HELP = `
 Takes the same arguments as 'quoll serve', without starting a server.

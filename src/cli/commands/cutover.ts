@@ -3,8 +3,8 @@ import type { Command } from 'commander';
 import { NodeDisk } from '../../io/node/disk.ts';
 import { requestCutover } from '../../runtime/seed/preload.ts';
 import type { CommandContext } from '../command.ts';
+import { loadProcessConfig } from '../configuration/load-config.ts';
 import { ExitCode } from '../exit-code.ts';
-import { loadProcessConfig } from '../load-config.ts';
 import { printProblems } from '../terminal.ts';
 
 const HELP = `

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
-import { addConfigFlags } from '../flags.ts';
-import { loadProcessConfig } from '../load-config.ts';
+import { addConfigFlags } from '../configuration/flags.ts';
+import { loadProcessConfig } from '../configuration/load-config.ts';
 import { serve } from '../serve/serve.ts';
 import { processHost } from '../serve/serve-host.ts';
 

@@ -4,7 +4,7 @@ import { afterAll, expect, it } from 'vitest';
 import { connect } from '../../entry/client.ts';
 import { startEnsemble, startServer } from '../../entry/testing.ts';
 import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
-import { createCertificates } from '../certs.ts';
+import { createCertificates } from '../configuration/certs.ts';
 import { complete } from '../shell/completion.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 import { Kept } from '../terminal.test-helper.ts';

@@ -1,10 +1,10 @@
-import { type EffectiveSetting, effectiveSettings } from '../config/describe.ts';
-import { KEY_SECTIONS } from '../config/keys.ts';
-import type { LoadedConfig } from '../config/load.ts';
-import { configurationMarkdown } from '../config/markdown.ts';
-import { formatSource } from '../config/problem.ts';
-import { ExitCode } from './exit-code.ts';
-import { columns, paint, printProblems, type Terminal, wrapped } from './terminal.ts';
+import { type EffectiveSetting, effectiveSettings } from '../../config/describe.ts';
+import { KEY_SECTIONS } from '../../config/keys.ts';
+import type { LoadedConfig } from '../../config/load.ts';
+import { configurationMarkdown } from '../../config/markdown.ts';
+import { formatSource } from '../../config/problem.ts';
+import { ExitCode } from '../exit-code.ts';
+import { columns, paint, printProblems, type Terminal, wrapped } from '../terminal.ts';
 
 const WIDTH = 80;
 /** These leave room for the source. */

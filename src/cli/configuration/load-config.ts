@@ -1,6 +1,6 @@
-import { type LoadedConfig, loadConfig } from '../config/load.ts';
-import { memoryBytes, readFile } from '../io/node/machine.ts';
-import { environmentEntries } from '../io/node/process-facts.ts';
+import { type LoadedConfig, loadConfig } from '../../config/load.ts';
+import { memoryBytes, readFile } from '../../io/node/machine.ts';
+import { environmentEntries } from '../../io/node/process-facts.ts';
 import type { ConfigArguments } from './flags.ts';
 
 /** The configuration of this process: its arguments, its environment, its files, its machine. */

@@ -2,16 +2,16 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
-import { type CertificateRequest, issue } from '../security/tls/certificate-authority.ts';
+import { type CertificateRequest, issue } from '../../security/tls/certificate-authority.ts';
 import {
   decodeKeyStore,
   expiryOf,
   type KeyEntry,
   pemOf,
   readStoreFile,
-} from '../security/tls/key-store.ts';
-import { matchesHost } from '../security/tls/names.ts';
-import { InvocationError } from './exit-code.ts';
+} from '../../security/tls/key-store.ts';
+import { matchesHost } from '../../security/tls/names.ts';
+import { InvocationError } from '../exit-code.ts';
 
 export const CA_DAYS = 3_650;
 const HOST = /^(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*$/;

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import type { FlagSetting } from '../config/load.ts';
-import { durationMs, withBareUnit } from './durations.ts';
+import type { FlagSetting } from '../../config/load.ts';
+import { durationMs, withBareUnit } from '../durations.ts';
 
 interface Flag {
   /** As commander wants it. */
