@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
-import { runEnsemble } from '../ensemble.ts';
-import { processEnsembleHost } from '../ensemble-host.ts';
-import { findTakenPort, freePortBase } from '../ensemble-ports.ts';
+import { runEnsemble } from '../ensemble/ensemble.ts';
+import { processEnsembleHost } from '../ensemble/ensemble-host.ts';
+import { findTakenPort, freePortBase } from '../ensemble/ensemble-ports.ts';
 import { printFailure } from '../terminal.ts';
 
 const HELP = `

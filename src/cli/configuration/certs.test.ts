@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect } from '../../entry/client.ts';
 import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
-import { layOut } from '../ensemble-files.ts';
+import { layOut } from '../ensemble/ensemble-files.ts';
 import { type CertsRequest, createCertificates } from './certs.ts';
 
 function workspace() {

@@ -3,9 +3,9 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
+import type { Terminal } from '../terminal.ts';
 import type { EnsembleHost, ServerProcess } from './ensemble.ts';
 import type { EnsembleFiles } from './ensemble-files.ts';
-import type { Terminal } from './terminal.ts';
 
 /** Servers as children of this process, by the very program that runs it. */
 export function processEnsembleHost(

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
+import { CommandError, ExitCode, type Failure } from '../exit-code.ts';
 import {
   type EnsembleArguments,
   type EnsembleFiles,
@@ -7,7 +8,6 @@ import {
   plannedPorts,
   storedPortBase,
 } from './ensemble-files.ts';
-import { CommandError, ExitCode, type Failure } from './exit-code.ts';
 
 /** Below the ports that systems give to outgoing connections, also with the peer ports. */
 const FREE_BASES = [10_000, 31_000] as const;

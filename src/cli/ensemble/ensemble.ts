@@ -1,4 +1,6 @@
-import { CA_DAYS, createCertificates } from './configuration/certs.ts';
+import { CA_DAYS, createCertificates } from '../configuration/certs.ts';
+import { ExitCode } from '../exit-code.ts';
+import { type Colour, paint, printFailure, printJson, type Terminal } from '../terminal.ts';
 import {
   type EnsembleArguments,
   type EnsembleFiles,
@@ -7,8 +9,6 @@ import {
   layOut,
 } from './ensemble-files.ts';
 import { readableLine } from './ensemble-log.ts';
-import { ExitCode } from './exit-code.ts';
-import { type Colour, paint, printFailure, printJson, type Terminal } from './terminal.ts';
 
 /** A server in a process of its own. */
 export interface ServerProcess {

@@ -1,10 +1,10 @@
 import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { loadConfig } from '../config/load.ts';
+import { loadConfig } from '../../config/load.ts';
+import { InvocationError } from '../exit-code.ts';
+import { Kept } from '../terminal.test-helper.ts';
 import { type EnsembleHost, runEnsemble, type ServerProcess } from './ensemble.ts';
 import { freePortBase } from './ensemble-ports.ts';
-import { InvocationError } from './exit-code.ts';
-import { Kept } from './terminal.test-helper.ts';
 
 const PIDS = 'Process ids: server.1 4241, server.2 4242, server.3 4243\n';
 

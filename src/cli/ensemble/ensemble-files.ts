@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
-import { serverTlsLines } from './configuration/certs.ts';
-import { InvocationError } from './exit-code.ts';
+import { serverTlsLines } from '../configuration/certs.ts';
+import { InvocationError } from '../exit-code.ts';
 
 /** An ensemble on this machine: the directory and ports of each server. */
 export interface LocalEnsemble {
