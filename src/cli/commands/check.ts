@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { type CheckArguments, runCheck } from '../check.ts';
 import type { CommandContext } from '../command.ts';
+import { type CheckArguments, runCheck } from '../recovery/check.ts';
 
 const HELP = `
 Examples:

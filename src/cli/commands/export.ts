@@ -7,7 +7,7 @@ import { sourceDirectories } from '../data-source.ts';
 import { InvocationError } from '../exit-code.ts';
 import { offlineIo } from '../offline.ts';
 import { withProgress } from '../progress.ts';
-import { positionFields } from '../rescue.ts';
+import { positionFields } from '../recovery/rescue.ts';
 import { printJson, printWarning, type Terminal } from '../terminal.ts';
 
 const HELP = `

@@ -3,9 +3,9 @@ import { KEEP_CHOICES } from '../../runtime/operator/messages.ts';
 import type { CommandContext } from '../command.ts';
 import { InvocationError } from '../exit-code.ts';
 import { AUTHORIZATION, addTargetOptions, clientOf, type Target } from '../operator-options.ts';
-import { adviseOnStopped, type RecoverArguments, recoverQuorum } from '../recover.ts';
-import { type RescueArguments, runRescue } from '../rescue.ts';
-import { type ResolveArguments, resolveConflict } from '../resolve.ts';
+import { adviseOnStopped, type RecoverArguments, recoverQuorum } from '../recovery/recover.ts';
+import { type RescueArguments, runRescue } from '../recovery/rescue.ts';
+import { type ResolveArguments, resolveConflict } from '../recovery/resolve.ts';
 
 const RECOVER_HELP = `
 Use this when a majority of the voters has permanently lost its data. Run it against a surviving

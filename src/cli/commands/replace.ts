@@ -3,7 +3,7 @@ import { readFile } from '../../io/node/machine.ts';
 import type { CommandContext } from '../command.ts';
 import { loadConnection } from '../connection/load.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
-import { type ReplaceArguments, replaceMember } from '../replace.ts';
+import { type ReplaceArguments, replaceMember } from '../recovery/replace.ts';
 
 const HELP = `
 A server that lost its disk also lost its Paxos promises, so it must rejoin with a new identity.

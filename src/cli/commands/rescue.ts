@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
-import { type RescueArguments, runRescue } from '../rescue.ts';
+import { type RescueArguments, runRescue } from '../recovery/rescue.ts';
 
 const HELP = `
 See "quoll recover --help". Stop the server first.

@@ -1,15 +1,15 @@
-import { printable } from '../base/printable.ts';
-import { positionText } from '../cluster/lineage/position.ts';
-import type { SurvivorState } from '../cluster/lineage/recovery-plan.ts';
-import { zxidText } from '../datadir/zookeeper/format.ts';
-import type { RecoveryReport } from '../runtime/operator/messages.ts';
-import { NoLocalAccessError } from './admin-target.ts';
-import { CommandError } from './exit-code.ts';
-import { confirm, NoAnswerError, type OperatorClient } from './operator.ts';
+import { printable } from '../../base/printable.ts';
+import { positionText } from '../../cluster/lineage/position.ts';
+import type { SurvivorState } from '../../cluster/lineage/recovery-plan.ts';
+import { zxidText } from '../../datadir/zookeeper/format.ts';
+import type { RecoveryReport } from '../../runtime/operator/messages.ts';
+import { NoLocalAccessError } from '../admin-target.ts';
+import { CommandError } from '../exit-code.ts';
+import { confirm, NoAnswerError, type OperatorClient } from '../operator.ts';
+import type { Stdio } from '../stdio.ts';
+import { columns, printJson, type Terminal } from '../terminal.ts';
 import { positionFields } from './rescue.ts';
 import { sidesText } from './sides.ts';
-import type { Stdio } from './stdio.ts';
-import { columns, printJson, type Terminal } from './terminal.ts';
 
 const SERVING_WAIT_MS = 15_000;
 

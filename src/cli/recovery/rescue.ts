@@ -1,11 +1,11 @@
-import { printable } from '../base/printable.ts';
-import { loadPeerNotes } from '../cluster/admission/peer-notes.ts';
-import type { Position } from '../cluster/lineage/position.ts';
-import { rescue } from '../datadir/rescue.ts';
-import { zxidText } from '../datadir/zookeeper/format.ts';
-import { ExitCode, InvocationError } from './exit-code.ts';
-import { offlineIo } from './offline.ts';
-import { printJson, type Terminal } from './terminal.ts';
+import { printable } from '../../base/printable.ts';
+import { loadPeerNotes } from '../../cluster/admission/peer-notes.ts';
+import type { Position } from '../../cluster/lineage/position.ts';
+import { rescue } from '../../datadir/rescue.ts';
+import { zxidText } from '../../datadir/zookeeper/format.ts';
+import { ExitCode, InvocationError } from '../exit-code.ts';
+import { offlineIo } from '../offline.ts';
+import { printJson, type Terminal } from '../terminal.ts';
 
 export interface RescueArguments {
   readonly into: string;

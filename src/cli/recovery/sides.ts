@@ -1,7 +1,7 @@
-import { printable } from '../base/printable.ts';
-import type { Side } from '../cluster/lineage/sides.ts';
-import { zxidText } from '../datadir/zookeeper/format.ts';
-import { columns } from './terminal.ts';
+import { printable } from '../../base/printable.ts';
+import type { Side } from '../../cluster/lineage/sides.ts';
+import { zxidText } from '../../datadir/zookeeper/format.ts';
+import { columns } from '../terminal.ts';
 
 const HEADER = ['SIDE', 'SERVERS', 'ADDRESSES', 'QUORUM', 'LAST WRITE', 'ZXID', 'ZNODES'];
 

@@ -10,11 +10,11 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { NodeDisk } from '../io/node/disk.ts';
-import { append, recover, snapshotAtTail } from '../storage/test-fixture.ts';
+import { NodeDisk } from '../../io/node/disk.ts';
+import { append, recover, snapshotAtTail } from '../../storage/test-fixture.ts';
+import { explain } from '../exit-code.ts';
+import { type Ran, ran } from '../terminal.test-helper.ts';
 import { type CheckArguments, runCheck } from './check.ts';
-import { explain } from './exit-code.ts';
-import { type Ran, ran } from './terminal.test-helper.ts';
 
 const BODIES = Array.from({ length: 40 }, (_, i) => new Uint8Array(700).fill(i + 1));
 

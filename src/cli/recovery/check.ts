@@ -1,15 +1,15 @@
 import { existsSync } from 'node:fs';
-import { isDiskError } from '../io/disk.ts';
-import { silentLogger } from '../io/logger.ts';
-import { NodeChecksums } from '../io/node/checksums.ts';
-import { NodeClock } from '../io/node/clock.ts';
-import { NodeDisk } from '../io/node/disk.ts';
-import { type CheckReport, check, type Problem } from '../storage/check.ts';
-import { pathsOf } from '../storage/files.ts';
-import { openStorage } from '../storage/storage.ts';
-import type { RecoveryReport } from '../storage/types.ts';
-import { ExitCode } from './exit-code.ts';
-import { bytesText, columns, paint, printFailure, type Terminal } from './terminal.ts';
+import { isDiskError } from '../../io/disk.ts';
+import { silentLogger } from '../../io/logger.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { NodeClock } from '../../io/node/clock.ts';
+import { NodeDisk } from '../../io/node/disk.ts';
+import { type CheckReport, check, type Problem } from '../../storage/check.ts';
+import { pathsOf } from '../../storage/files.ts';
+import { openStorage } from '../../storage/storage.ts';
+import type { RecoveryReport } from '../../storage/types.ts';
+import { ExitCode } from '../exit-code.ts';
+import { bytesText, columns, paint, printFailure, type Terminal } from '../terminal.ts';
 
 export interface CheckArguments {
   readonly dataLogDir?: string;

@@ -1,10 +1,10 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
-import { newDirectory } from '../runtime/running-server.test-helper.ts';
-import type { OperatorClient } from './operator.ts';
+import { newDirectory } from '../../runtime/running-server.test-helper.ts';
+import type { OperatorClient } from '../operator.ts';
+import { runWithStdio } from '../stdio.test-helper.ts';
+import { Kept } from '../terminal.test-helper.ts';
 import { type RecoverArguments, recoverQuorum } from './recover.ts';
-import { runWithStdio } from './stdio.test-helper.ts';
-import { Kept } from './terminal.test-helper.ts';
 
 const position = { configurationId: 1, ballot: { round: 7, replica: 3 }, slot: 42 };
 const plan = {

@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest';
-import { Reader } from '../base/reader.ts';
-import { utf8Encode } from '../base/utf8.ts';
-import { Writer } from '../base/writer.ts';
-import type { Stream, StreamHandler } from '../io/network.ts';
-import { Dialer } from '../io/node/dialer.ts';
-import { decodeRecord, encodeRecord } from '../protocol/codec.ts';
-import { Err, Op, Xid } from '../protocol/constants.ts';
-import type { RecordOf } from '../protocol/records.ts';
-import { TestRun } from '../runtime/running-server.test-helper.ts';
-import type { AdminHost } from './admin-target.ts';
-import { loadAuthentication } from './connection/authentication.ts';
-import type { AuthArguments } from './connection/options.ts';
-import { InvocationError } from './exit-code.ts';
+import { Reader } from '../../base/reader.ts';
+import { utf8Encode } from '../../base/utf8.ts';
+import { Writer } from '../../base/writer.ts';
+import type { Stream, StreamHandler } from '../../io/network.ts';
+import { Dialer } from '../../io/node/dialer.ts';
+import { decodeRecord, encodeRecord } from '../../protocol/codec.ts';
+import { Err, Op, Xid } from '../../protocol/constants.ts';
+import type { RecordOf } from '../../protocol/records.ts';
+import { TestRun } from '../../runtime/running-server.test-helper.ts';
+import type { AdminHost } from '../admin-target.ts';
+import { loadAuthentication } from '../connection/authentication.ts';
+import type { AuthArguments } from '../connection/options.ts';
+import { InvocationError } from '../exit-code.ts';
+import { type Ran, ran } from '../terminal.test-helper.ts';
 import { type ReplaceArguments, replaceMember } from './replace.ts';
-import { type Ran, ran } from './terminal.test-helper.ts';
 
 const STAT = {
   czxid: 0,

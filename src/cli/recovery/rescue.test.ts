@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { TestRun } from '../runtime/running-server.test-helper.ts';
+import { TestRun } from '../../runtime/running-server.test-helper.ts';
+import { ran } from '../terminal.test-helper.ts';
 import { runRescue } from './rescue.ts';
-import { ran } from './terminal.test-helper.ts';
 
 it('brings the number of the server along, unless there is another one', async () => {
   const run = await TestRun.start([]);

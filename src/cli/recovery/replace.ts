@@ -1,11 +1,11 @@
-import { ZooKeeperError } from '../client/errors.ts';
-import { Err } from '../protocol/constants.ts';
-import { SERVER_ID_MAX } from '../protocol/server-id.ts';
-import { type AdminHost, type AdminTarget, resolveTarget } from './admin-target.ts';
-import { ConnectError, connectOnce } from './connect-once.ts';
-import type { Connection } from './connection/load.ts';
-import { ExitCode, InvocationError } from './exit-code.ts';
-import { printFailure, type Terminal } from './terminal.ts';
+import { ZooKeeperError } from '../../client/errors.ts';
+import { Err } from '../../protocol/constants.ts';
+import { SERVER_ID_MAX } from '../../protocol/server-id.ts';
+import { type AdminHost, type AdminTarget, resolveTarget } from '../admin-target.ts';
+import { ConnectError, connectOnce } from '../connect-once.ts';
+import type { Connection } from '../connection/load.ts';
+import { ExitCode, InvocationError } from '../exit-code.ts';
+import { printFailure, type Terminal } from '../terminal.ts';
 
 export interface ReplaceArguments extends AdminTarget {
   /** The member, as it was typed. */

@@ -1,9 +1,9 @@
-import type { Keep, OperatorStatus } from '../runtime/operator/messages.ts';
-import { CommandError } from './exit-code.ts';
-import { confirm, NoAnswerError, type OperatorClient } from './operator.ts';
+import type { Keep, OperatorStatus } from '../../runtime/operator/messages.ts';
+import { CommandError } from '../exit-code.ts';
+import { confirm, NoAnswerError, type OperatorClient } from '../operator.ts';
+import type { Stdio } from '../stdio.ts';
+import type { Terminal } from '../terminal.ts';
 import { sidesText } from './sides.ts';
-import type { Stdio } from './stdio.ts';
-import type { Terminal } from './terminal.ts';
 
 const RESOLVED_WAIT_MS = 15_000;
 /** By the side of the server: its own ensemble, and the other one. */

@@ -1,9 +1,9 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
-import type { Keep } from '../runtime/operator/messages.ts';
-import type { OperatorClient } from './operator.ts';
+import type { Keep } from '../../runtime/operator/messages.ts';
+import type { OperatorClient } from '../operator.ts';
+import { Kept } from '../terminal.test-helper.ts';
 import { resolveConflict } from './resolve.ts';
-import { Kept } from './terminal.test-helper.ts';
 
 /** Runs the command on a successor that then reports no conflict, and this cluster id. */
 async function resolved(keep: Keep, clusterId: string | null): Promise<string> {
