@@ -612,7 +612,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
       .map(({ name }) => [name, 'src/server/sasl-exchange.test.ts']),
   ),
   'authProvider.<n>': 'src/server/sasl-exchange.test.ts',
-  ...Object.fromEntries(archive.keys.map(({ name }) => [name, 'src/cli/archive.test.ts'])),
+  ...Object.fromEntries(archive.keys.map(({ name }) => [name, 'src/cli/backup/archive.test.ts'])),
   'quoll.autoReplace': 'src/sim/scenarios/reconciler.test.ts',
   'quoll.takeOver': 'src/sim/scenarios/take-over.test.ts',
   'quoll.firstInstall': 'src/sim/scenarios/take-over-guards.test.ts',

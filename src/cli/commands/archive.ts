@@ -12,7 +12,7 @@ import {
   addArchiveOptions,
   addStoreOptions,
   withArchive,
-} from '../archive-source.ts';
+} from '../backup/archive-source.ts';
 import type { CommandContext } from '../command.ts';
 import { AUTHORIZATION, addTargetOptions, clientOf, type Target } from '../operator-options.ts';
 import { withProgress } from '../progress.ts';

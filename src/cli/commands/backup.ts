@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { readFile } from '../../io/node/machine.ts';
-import { type BackupArguments, runBackup } from '../backup.ts';
+import { type BackupArguments, runBackup } from '../backup/backup.ts';
 import type { CommandContext } from '../command.ts';
 import { loadConnection } from '../connection/load.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';

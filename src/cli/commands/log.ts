@@ -19,7 +19,7 @@ import {
   addArchiveOptions,
   isArchiveSource,
   withArchive,
-} from '../archive-source.ts';
+} from '../backup/archive-source.ts';
 import type { CommandContext } from '../command.ts';
 import { isDirectory, sourceDirectories } from '../data-source.ts';
 import { InvocationError } from '../exit-code.ts';

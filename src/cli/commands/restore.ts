@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
-import { addArchiveOptions } from '../archive-source.ts';
+import { addArchiveOptions } from '../backup/archive-source.ts';
+import { restoreFrom, type SourceArguments } from '../backup/restore-source.ts';
 import type { CommandContext } from '../command.ts';
 import { InvocationError } from '../exit-code.ts';
 import { parseLogPosition, parseZxid, pointText } from '../log-position.ts';
-import { restoreFrom, type SourceArguments } from '../restore-source.ts';
 import { columns, printJson, printWarning } from '../terminal.ts';
 
 const HELP = `

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { addArchiveOptions } from '../archive-source.ts';
+import { addArchiveOptions } from '../backup/archive-source.ts';
 import type { CommandContext } from '../command.ts';
 import { maxRequestOption } from '../connection/servers.ts';
 import { parseLogPosition } from '../log-position.ts';

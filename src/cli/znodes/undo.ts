@@ -14,11 +14,11 @@ import {
   type UndoPlan,
 } from '../../subtree/undo.ts';
 import { announce, refuseLowCounters } from '../../subtree/write.ts';
+import { isBackupSource, type SourceArguments, withSource } from '../backup/restore-source.ts';
 import { CommandError, InvocationError } from '../exit-code.ts';
 import { pointText } from '../log-position.ts';
 import { offlineIo } from '../offline.ts';
 import { confirm } from '../operator.ts';
-import { isBackupSource, type SourceArguments, withSource } from '../restore-source.ts';
 import { printWarning } from '../terminal.ts';
 import { release, warner } from './copy.ts';
 import { printDifferences } from './diff.ts';

@@ -2,33 +2,33 @@ import { createReadStream, createWriteStream, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import type { History } from '../archive/history.ts';
-import { indexAt, lineageOf } from '../archive/lineage.ts';
-import { type LaterObserver, visitLater } from '../datadir/later.ts';
-import type { LogPosition } from '../datadir/log/record.ts';
-import type { Directories } from '../datadir/offline.ts';
-import type { OnProgress } from '../datadir/progress.ts';
-import { type Restored, type RestoreOptions, restore } from '../datadir/restore.ts';
-import { type ReplayLog, StoredLog } from '../datadir/stored-log.ts';
+import type { History } from '../../archive/history.ts';
+import { indexAt, lineageOf } from '../../archive/lineage.ts';
+import { type LaterObserver, visitLater } from '../../datadir/later.ts';
+import type { LogPosition } from '../../datadir/log/record.ts';
+import type { Directories } from '../../datadir/offline.ts';
+import type { OnProgress } from '../../datadir/progress.ts';
+import { type Restored, type RestoreOptions, restore } from '../../datadir/restore.ts';
+import { type ReplayLog, StoredLog } from '../../datadir/stored-log.ts';
 import {
   listFiles,
   locateDirectories,
   readEpoch,
   type ZooKeeperDirectories,
-} from '../datadir/zookeeper/directory.ts';
-import { epochOf } from '../datadir/zookeeper/format.ts';
-import { ZooKeeperPast } from '../datadir/zookeeper/past.ts';
-import { nodeGunzip } from '../io/node/gunzip.ts';
-import { listIfThere } from '../storage/files.ts';
-import { FENCE_NAME } from '../storage/zookeeper-fence.ts';
+} from '../../datadir/zookeeper/directory.ts';
+import { epochOf } from '../../datadir/zookeeper/format.ts';
+import { ZooKeeperPast } from '../../datadir/zookeeper/past.ts';
+import { nodeGunzip } from '../../io/node/gunzip.ts';
+import { listIfThere } from '../../storage/files.ts';
+import { FENCE_NAME } from '../../storage/zookeeper-fence.ts';
+import { isDirectory, sourceDirectories } from '../data-source.ts';
+import { InvocationError } from '../exit-code.ts';
+import { kindOfFile } from '../file-kind.ts';
+import { offlineIo, offlineTreeBytes } from '../offline.ts';
+import { withProgress } from '../progress.ts';
+import type { Terminal } from '../terminal.ts';
 import { type ArchiveArguments, isArchiveSource, withArchive } from './archive-source.ts';
-import { isDirectory, sourceDirectories } from './data-source.ts';
-import { InvocationError } from './exit-code.ts';
-import { kindOfFile } from './file-kind.ts';
-import { offlineIo, offlineTreeBytes } from './offline.ts';
-import { withProgress } from './progress.ts';
 import { withTemporaryDirectory } from './temporary-directory.ts';
-import type { Terminal } from './terminal.ts';
 
 export interface SourceArguments extends ArchiveArguments {
   readonly until?: LogPosition;

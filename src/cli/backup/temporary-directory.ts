@@ -1,5 +1,5 @@
 import { mkdtempSync, rmSync } from 'node:fs';
-import { STOP_SIGNALS } from './signals.ts';
+import { STOP_SIGNALS } from '../signals.ts';
 
 /** Runs `use` with a private directory, and removes it even if a signal ends the process. */
 export async function withTemporaryDirectory<T>(

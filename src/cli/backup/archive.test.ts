@@ -9,9 +9,9 @@ import {
 } from 'node:fs';
 import { hostname } from 'node:os';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { connect } from '../entry/client.ts';
-import { newDirectory, TestRun } from '../runtime/running-server.test-helper.ts';
-import { runWithStdio } from './stdio.test-helper.ts';
+import { connect } from '../../entry/client.ts';
+import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
+import { runWithStdio } from '../stdio.test-helper.ts';
 
 const KEY = `${'k'.repeat(42)}A=`;
 const root = newDirectory();
@@ -272,7 +272,7 @@ it('tells an empty, a missing and a later archive apart', async () => {
 });
 
 it('reads an archive of format 1', async () => {
-  const archive = new URL('../archive/testdata/format-1', import.meta.url).pathname;
+  const archive = new URL('../../archive/testdata/format-1', import.meta.url).pathname;
   const { out } = await quoll('archive', 'verify', archive, '--key-file', `${root}/both`);
   expect(out).toMatch(/8 znodes\nDigests +\d+ compared\nVerified/);
 });
