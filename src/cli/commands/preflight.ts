@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { addConfigFlags } from '../configuration/flags.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
-import { runPreflight } from '../preflight.ts';
+import { runPreflight } from '../migration/preflight.ts';
 
 const HELP = `
 Run it on each machine while ZooKeeper serves, with the user, environment and arguments that

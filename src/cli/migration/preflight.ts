@@ -1,21 +1,20 @@
 import { accessSync, constants, existsSync } from 'node:fs';
-import type { LoadedConfig } from '../config/load.ts';
-import type { ServerConfig } from '../config/server-config.ts';
-import { unusable } from '../datadir/unusable.ts';
-import { zxidText } from '../datadir/zookeeper/format.ts';
-import type { ZooKeeperStatus } from '../datadir/zookeeper/reader.ts';
-import type { Disk } from '../io/disk.ts';
-import { NodeDisk } from '../io/node/disk.ts';
-import { nodeGunzip } from '../io/node/gunzip.ts';
-import { processMemory } from '../io/node/process-facts.ts';
-import { NodeSecrets } from '../io/node/secrets.ts';
-import { inspect, openReader } from '../runtime/seed/preflight.ts';
-import { inspectDirectory } from '../runtime/startup/inspect.ts';
-import { noZooKeeperDataError, planStart } from '../runtime/startup/plan.ts';
-import type { StoreConfig } from '../security/tls/config.ts';
-import { ExitCode, explain } from './exit-code.ts';
-import { type Check, startChecks } from './preflight-start.ts';
-import { withProgress } from './progress.ts';
+import type { LoadedConfig } from '../../config/load.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import { unusable } from '../../datadir/unusable.ts';
+import { zxidText } from '../../datadir/zookeeper/format.ts';
+import type { ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
+import type { Disk } from '../../io/disk.ts';
+import { NodeDisk } from '../../io/node/disk.ts';
+import { nodeGunzip } from '../../io/node/gunzip.ts';
+import { processMemory } from '../../io/node/process-facts.ts';
+import { NodeSecrets } from '../../io/node/secrets.ts';
+import { inspect, openReader } from '../../runtime/seed/preflight.ts';
+import { inspectDirectory } from '../../runtime/startup/inspect.ts';
+import { noZooKeeperDataError, planStart } from '../../runtime/startup/plan.ts';
+import type { StoreConfig } from '../../security/tls/config.ts';
+import { ExitCode, explain } from '../exit-code.ts';
+import { withProgress } from '../progress.ts';
 import {
   bytesText,
   columns,
@@ -24,7 +23,8 @@ import {
   printProblems,
   printWarning,
   type Terminal,
-} from './terminal.ts';
+} from '../terminal.ts';
+import { type Check, startChecks } from './preflight-start.ts';
 
 interface Loaded {
   readonly status: ZooKeeperStatus;

@@ -3,23 +3,23 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { History, writeFiles } from '../datadir/zookeeper/testing/history.ts';
-import { startServer } from '../entry/server.ts';
-import { silentLogger } from '../io/logger.ts';
-import { NodeDisk } from '../io/node/disk.ts';
-import { TestRun } from '../runtime/running-server.test-helper.ts';
-import { issue } from '../security/tls/certificate-authority.ts';
-import { EXPIRED, type Issued, TestCa } from '../security/tls/certificates.test-helper.ts';
-import { pemOf } from '../security/tls/key-store.ts';
-import { fencePath } from '../storage/zookeeper-fence.ts';
-import { loadProcessConfig } from './configuration/load-config.ts';
+import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { startServer } from '../../entry/server.ts';
+import { silentLogger } from '../../io/logger.ts';
+import { NodeDisk } from '../../io/node/disk.ts';
+import { TestRun } from '../../runtime/running-server.test-helper.ts';
+import { issue } from '../../security/tls/certificate-authority.ts';
+import { EXPIRED, type Issued, TestCa } from '../../security/tls/certificates.test-helper.ts';
+import { pemOf } from '../../security/tls/key-store.ts';
+import { fencePath } from '../../storage/zookeeper-fence.ts';
+import { loadProcessConfig } from '../configuration/load-config.ts';
+import { ran } from '../terminal.test-helper.ts';
 import { runPreflight } from './preflight.ts';
-import { ran } from './terminal.test-helper.ts';
 
 const history = new History();
 history.create('/app');
 const weak = (name: string) =>
-  readFileSync(new URL(`../security/tls/testdata/${name}.pem`, import.meta.url), 'utf8');
+  readFileSync(new URL(`../../security/tls/testdata/${name}.pem`, import.meta.url), 'utf8');
 
 /** Stands in for a ZooKeeper's election port. Without a certificate, every handshake fails. */
 async function listen(tls: Partial<Issued['tls']>) {

@@ -1,11 +1,11 @@
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
-import { History, writeFiles } from '../datadir/zookeeper/testing/history.ts';
-import { NodeDisk } from '../io/node/disk.ts';
-import { loadProcessConfig } from './configuration/load-config.ts';
+import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { NodeDisk } from '../../io/node/disk.ts';
+import { loadProcessConfig } from '../configuration/load-config.ts';
+import { ran } from '../terminal.test-helper.ts';
 import { runPreflight } from './preflight.ts';
-import { ran } from './terminal.test-helper.ts';
 
 const history = new History();
 history.openSession(6_000);
