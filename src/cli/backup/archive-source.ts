@@ -16,8 +16,8 @@ import { unusable } from '../../datadir/unusable.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { S3Store } from '../../io/node/s3-store.ts';
 import { ObjectStoreError } from '../../io/object-store.ts';
+import { offlineIo } from '../data-files/offline.ts';
 import { CommandError, InvocationError } from '../exit-code.ts';
-import { offlineIo } from '../offline.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
 
 export interface ArchiveArguments {

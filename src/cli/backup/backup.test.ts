@@ -19,7 +19,7 @@ import { Dialer } from '../../io/node/dialer.ts';
 import { readFile } from '../../io/node/machine.ts';
 import { TestRun } from '../../runtime/running-server.test-helper.ts';
 import { TestCa } from '../../security/tls/certificates.test-helper.ts';
-import { offlineIo } from '../offline.ts';
+import { offlineIo } from '../data-files/offline.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 import { ran } from '../terminal.test-helper.ts';
 import { runBackup } from './backup.ts';

@@ -5,9 +5,9 @@ import { importZooKeeper } from '../../datadir/zookeeper/import.ts';
 import type { ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
 import { nodeGunzip } from '../../io/node/gunzip.ts';
 import type { CommandContext } from '../command.ts';
-import { sourceDirectories } from '../data-source.ts';
+import { sourceDirectories } from '../data-files/data-source.ts';
+import { offlineIo, offlineTreeBytes } from '../data-files/offline.ts';
 import { InvocationError } from '../exit-code.ts';
-import { offlineIo, offlineTreeBytes } from '../offline.ts';
 import { withProgress } from '../progress.ts';
 import { bytesText, columns, printJson, printWarning, type Terminal } from '../terminal.ts';
 

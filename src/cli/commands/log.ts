@@ -21,12 +21,12 @@ import {
   withArchive,
 } from '../backup/archive-source.ts';
 import type { CommandContext } from '../command.ts';
-import { isDirectory, sourceDirectories } from '../data-source.ts';
+import { isDirectory, sourceDirectories } from '../data-files/data-source.ts';
+import { kindOfFile } from '../data-files/file-kind.ts';
+import { parseLogPosition, parseZxid } from '../data-files/log-position.ts';
+import { formatRecord, type RecordFormat } from '../data-files/log-records.ts';
+import { offlineIo } from '../data-files/offline.ts';
 import { InvocationError } from '../exit-code.ts';
-import { kindOfFile } from '../file-kind.ts';
-import { parseLogPosition, parseZxid } from '../log-position.ts';
-import { formatRecord, type RecordFormat } from '../log-records.ts';
-import { offlineIo } from '../offline.ts';
 import { withProgress } from '../progress.ts';
 import { Output } from '../stdio.ts';
 import { printWarning, type Terminal } from '../terminal.ts';

@@ -3,8 +3,8 @@ import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { addArchiveOptions } from '../backup/archive-source.ts';
 import { restoreFrom, type SourceArguments } from '../backup/restore-source.ts';
 import type { CommandContext } from '../command.ts';
+import { parseLogPosition, parseZxid, pointText } from '../data-files/log-position.ts';
 import { InvocationError } from '../exit-code.ts';
-import { parseLogPosition, parseZxid, pointText } from '../log-position.ts';
 import { columns, printJson, printWarning } from '../terminal.ts';
 
 const HELP = `

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { addArchiveOptions } from '../backup/archive-source.ts';
 import type { CommandContext } from '../command.ts';
 import { maxRequestOption } from '../connection/servers.ts';
-import { parseLogPosition } from '../log-position.ts';
+import { parseLogPosition } from '../data-files/log-position.ts';
 import { sessionsAction } from '../znodes/run.ts';
 import { undo } from '../znodes/undo.ts';
 import { releaseOption } from './editing.ts';

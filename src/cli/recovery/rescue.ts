@@ -3,8 +3,8 @@ import { loadPeerNotes } from '../../cluster/admission/peer-notes.ts';
 import type { Position } from '../../cluster/lineage/position.ts';
 import { rescue } from '../../datadir/rescue.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
+import { offlineIo } from '../data-files/offline.ts';
 import { ExitCode, InvocationError } from '../exit-code.ts';
-import { offlineIo } from '../offline.ts';
 import { printJson, type Terminal } from '../terminal.ts';
 
 export interface RescueArguments {

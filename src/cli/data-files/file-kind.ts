@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { basename } from 'node:path';
-import { InvocationError } from './exit-code.ts';
+import { InvocationError } from '../exit-code.ts';
 
 const SAMPLE_BYTES = 512;
 

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
-import type { Directories } from '../datadir/offline.ts';
-import { loadProcessConfig } from './configuration/load-config.ts';
-import { InvocationError } from './exit-code.ts';
+import type { Directories } from '../../datadir/offline.ts';
+import { loadProcessConfig } from '../configuration/load-config.ts';
+import { InvocationError } from '../exit-code.ts';
 
 export function isDirectory(path: string): boolean {
   const stats = statSync(path, { throwIfNoEntry: false });

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from 'commander';
-import type { LogPosition } from '../datadir/log/record.ts';
-import { zxidText } from '../datadir/zookeeper/format.ts';
-import { durationMs } from './durations.ts';
+import type { LogPosition } from '../../datadir/log/record.ts';
+import { zxidText } from '../../datadir/zookeeper/format.ts';
+import { durationMs } from '../durations.ts';
 
 const NUMBER = /^(0x[0-9a-f]+|\d+)$/i;
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(Z|[+-]\d\d:?\d\d)?)?$/i;

@@ -1,0 +1,26 @@
+import type { OfflineIo } from '../../datadir/offline.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
+import { NodeClock } from '../../io/node/clock.ts';
+import { NodeDisk } from '../../io/node/disk.ts';
+import { memoryBytes } from '../../io/node/machine.ts';
+import { processMemory } from '../../io/node/process-facts.ts';
+import { NodeSecrets } from '../../io/node/secrets.ts';
+import { pause } from '../../subtree/pace.ts';
+
+/** Of the machine's memory; the rest is for the heap and the snapshot that is written. */
+const MEMORY_SHARE = 0.75;
+
+export function offlineTreeBytes(): number {
+  return Math.floor(memoryBytes() * MEMORY_SHARE);
+}
+
+export function offlineIo(): OfflineIo {
+  return {
+    disk: new NodeDisk(),
+    checksums: new NodeChecksums(),
+    clock: new NodeClock(),
+    secrets: new NodeSecrets(),
+    pause,
+    memory: processMemory(),
+  };
+}
