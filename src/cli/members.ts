@@ -1,6 +1,6 @@
 import { formatAddress } from '../client/connect-string.ts';
+import { parseServer } from './connection/server-address.ts';
 import { ExitCode } from './exit-code.ts';
-import { parseServer } from './server-address.ts';
 import { type Colour, fittedColumns, paint, printFailure, type Terminal } from './terminal.ts';
 
 export interface MembersArguments {

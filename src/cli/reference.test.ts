@@ -1,7 +1,7 @@
 import type { Command, Option } from 'commander';
 import { expect, it } from 'vitest';
 import { USUAL_EXIT_CODES } from './commands/exit-codes-help.ts';
-import { AUTHORIZATION } from './operator-options.ts';
+import { AUTHORIZATION } from './connection/operator-options.ts';
 import { createProgram } from './program.ts';
 import { Kept } from './terminal.test-helper.ts';
 

@@ -14,7 +14,12 @@ import {
   withArchive,
 } from '../backup/archive-source.ts';
 import type { CommandContext } from '../command.ts';
-import { AUTHORIZATION, addTargetOptions, clientOf, type Target } from '../operator-options.ts';
+import {
+  AUTHORIZATION,
+  addTargetOptions,
+  clientOf,
+  type Target,
+} from '../connection/operator-options.ts';
 import { withProgress } from '../progress.ts';
 import { bytesText, columns, printFailure, printWarning, type Terminal } from '../terminal.ts';
 

@@ -10,10 +10,15 @@ import {
 import { printable } from '../../base/printable.ts';
 import { SESSION_ID, TOP_ROWS_MAX } from '../../runtime/operator/messages.ts';
 import type { CommandContext } from '../command.ts';
+import { confirm } from '../connection/operator.ts';
+import {
+  AUTHORIZATION,
+  addTargetOptions,
+  clientOf,
+  type Target,
+} from '../connection/operator-options.ts';
 import { integerParser } from '../connection/servers.ts';
 import { CommandError, ExitCode } from '../exit-code.ts';
-import { confirm } from '../operator.ts';
-import { AUTHORIZATION, addTargetOptions, clientOf, type Target } from '../operator-options.ts';
 import { restrictionTable } from '../tenants/use-report.ts';
 import {
   bytesText,

@@ -5,9 +5,9 @@ import type { CommandContext } from '../command.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { loadConnection } from '../connection/load.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
+import { environmentServer, parseServer } from '../connection/server-address.ts';
 import { DEFAULT_SERVER } from '../connection/servers.ts';
 import { InvocationError } from '../exit-code.ts';
-import { environmentServer, parseServer } from '../server-address.ts';
 
 const HELP = `
 Like 'echo WORD | nc HOST PORT', and also works on a TLS port.

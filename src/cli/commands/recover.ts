@@ -1,8 +1,13 @@
 import { type Command, Option } from 'commander';
 import { KEEP_CHOICES } from '../../runtime/operator/messages.ts';
 import type { CommandContext } from '../command.ts';
+import {
+  AUTHORIZATION,
+  addTargetOptions,
+  clientOf,
+  type Target,
+} from '../connection/operator-options.ts';
 import { InvocationError } from '../exit-code.ts';
-import { AUTHORIZATION, addTargetOptions, clientOf, type Target } from '../operator-options.ts';
 import { adviseOnStopped, type RecoverArguments, recoverQuorum } from '../recovery/recover.ts';
 import { type RescueArguments, runRescue } from '../recovery/rescue.ts';
 import { type ResolveArguments, resolveConflict } from '../recovery/resolve.ts';

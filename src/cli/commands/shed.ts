@@ -2,10 +2,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { SHED_SECONDS_MAX } from '../../runtime/operator/messages.ts';
 import type { CommandContext } from '../command.ts';
+import {
+  AUTHORIZATION,
+  addTargetOptions,
+  clientOf,
+  type Target,
+} from '../connection/operator-options.ts';
 import { integerParser } from '../connection/servers.ts';
 import { durationOption } from '../durations.ts';
 import { CommandError } from '../exit-code.ts';
-import { AUTHORIZATION, addTargetOptions, clientOf, type Target } from '../operator-options.ts';
 
 const POLL_MS = 250;
 

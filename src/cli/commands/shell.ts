@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { parseConnectString } from '../../client/connect-string.ts';
 import type { CommandContext } from '../command.ts';
-import { connectOnce } from '../connect-once.ts';
+import { connectOnce } from '../connection/connect-once.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
 import { maxRequestOption, REPLY_BYTES_MAX, serversOption } from '../connection/servers.ts';
 import { durationOption } from '../durations.ts';

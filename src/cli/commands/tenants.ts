@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { type Command, InvalidArgumentError } from 'commander';
 import type { CommandContext } from '../command.ts';
+import { addTargetOptions } from '../connection/operator-options.ts';
 import { InvocationError } from '../exit-code.ts';
-import { addTargetOptions } from '../operator-options.ts';
 import {
   apply,
   check,

@@ -1,7 +1,12 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Transferred } from '../../cluster/leadership/transfer.ts';
 import type { CommandContext } from '../command.ts';
-import { AUTHORIZATION, addTargetOptions, clientOf, type Target } from '../operator-options.ts';
+import {
+  AUTHORIZATION,
+  addTargetOptions,
+  clientOf,
+  type Target,
+} from '../connection/operator-options.ts';
 
 const HELP = `
 Run this against any member. Without N, the healthy voter with the highest quoll.leaderPriority

@@ -2,7 +2,7 @@ import type { Command, Option } from 'commander';
 import { printable } from '../../base/printable.ts';
 import { compareNatural } from '../../subtree/order.ts';
 import { childPath } from '../../subtree/paths.ts';
-import { connectOnce } from '../connect-once.ts';
+import { connectOnce } from '../connection/connect-once.ts';
 import { loadConnection } from '../connection/load.ts';
 import { REPLY_BYTES_MAX } from '../connection/servers.ts';
 import { ZNODE_COMMANDS } from '../znodes/run.ts';

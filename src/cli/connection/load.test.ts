@@ -2,9 +2,9 @@ import { writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { TestRun } from '../../runtime/running-server.test-helper.ts';
 import { TestCa } from '../../security/tls/certificates.test-helper.ts';
-import { connectOnce } from '../connect-once.ts';
 import { ExitCode, explain } from '../exit-code.ts';
 import { askWord } from './ask-word.ts';
+import { connectOnce } from './connect-once.ts';
 import { loadConnection } from './load.ts';
 
 const JAAS =

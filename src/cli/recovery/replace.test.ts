@@ -8,7 +8,7 @@ import { decodeRecord, encodeRecord } from '../../protocol/codec.ts';
 import { Err, Op, Xid } from '../../protocol/constants.ts';
 import type { RecordOf } from '../../protocol/records.ts';
 import { TestRun } from '../../runtime/running-server.test-helper.ts';
-import type { AdminHost } from '../admin-target.ts';
+import type { AdminHost } from '../connection/admin-target.ts';
 import { loadAuthentication } from '../connection/authentication.ts';
 import type { AuthArguments } from '../connection/options.ts';
 import { InvocationError } from '../exit-code.ts';

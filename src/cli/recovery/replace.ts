@@ -1,8 +1,8 @@
 import { ZooKeeperError } from '../../client/errors.ts';
 import { Err } from '../../protocol/constants.ts';
 import { SERVER_ID_MAX } from '../../protocol/server-id.ts';
-import { type AdminHost, type AdminTarget, resolveTarget } from '../admin-target.ts';
-import { ConnectError, connectOnce } from '../connect-once.ts';
+import { type AdminHost, type AdminTarget, resolveTarget } from '../connection/admin-target.ts';
+import { ConnectError, connectOnce } from '../connection/connect-once.ts';
 import type { Connection } from '../connection/load.ts';
 import { ExitCode, InvocationError } from '../exit-code.ts';
 import { printFailure, type Terminal } from '../terminal.ts';

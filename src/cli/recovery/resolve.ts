@@ -1,6 +1,6 @@
 import type { Keep, OperatorStatus } from '../../runtime/operator/messages.ts';
+import { confirm, NoAnswerError, type OperatorClient } from '../connection/operator.ts';
 import { CommandError } from '../exit-code.ts';
-import { confirm, NoAnswerError, type OperatorClient } from '../operator.ts';
 import type { Stdio } from '../stdio.ts';
 import type { Terminal } from '../terminal.ts';
 import { sidesText } from './sides.ts';

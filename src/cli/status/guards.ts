@@ -1,10 +1,10 @@
 import type { SessionList } from '../../admin/activity/report.ts';
 import { printable } from '../../base/printable.ts';
 import type { GuardInfo } from '../../protocol/exact.ts';
-import { connectOnce } from '../connect-once.ts';
+import { connectOnce } from '../connection/connect-once.ts';
+import { knownSessions } from '../connection/known-sessions.ts';
 import type { Connection } from '../connection/load.ts';
-import { knownSessions } from '../known-sessions.ts';
-import type { Target } from '../operator-options.ts';
+import type { Target } from '../connection/operator-options.ts';
 import { clientTree } from '../znodes/client-tree.ts';
 import type { Report } from './report.ts';
 

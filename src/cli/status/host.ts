@@ -1,7 +1,7 @@
 import { formatAddress } from '../../client/connect-string.ts';
-import { connectOnce } from '../connect-once.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { closesAtOnce } from '../connection/closes-at-once.ts';
+import { connectOnce } from '../connection/connect-once.ts';
 import type { Connection } from '../connection/load.ts';
 import type { StatusHost } from './probe.ts';
 

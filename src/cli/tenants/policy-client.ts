@@ -13,11 +13,11 @@ import {
   type PolicySurvey,
 } from '../../protocol/policy.ts';
 import type { UseDetail } from '../../protocol/use.ts';
-import { ConnectError, connectOnce } from '../connect-once.ts';
+import { ConnectError, connectOnce } from '../connection/connect-once.ts';
+import { needsFeatureLevel } from '../connection/feature-level.ts';
 import type { Connection } from '../connection/load.ts';
 import { REPLY_BYTES_MAX } from '../connection/servers.ts';
 import { CommandError } from '../exit-code.ts';
-import { needsFeatureLevel } from '../feature-level.ts';
 
 const POLICY_LEVEL = 4;
 

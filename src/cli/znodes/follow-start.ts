@@ -3,8 +3,8 @@ import { printable } from '../../base/printable.ts';
 import type { FirstCopy } from '../../subtree/first-copy.ts';
 import { isWithin, somePaths } from '../../subtree/paths.ts';
 import type { LiveZnode } from '../../subtree/tree.ts';
+import { confirm } from '../connection/operator.ts';
 import { CommandError } from '../exit-code.ts';
-import { confirm } from '../operator.ts';
 import { count } from './format.ts';
 import type { Run } from './run.ts';
 

@@ -7,7 +7,7 @@ import { Err } from '../../protocol/constants.ts';
 import { ERR_GUARDED } from '../../protocol/exact.ts';
 import { SubtreeError } from '../../subtree/errors.ts';
 import type { CommandContext } from '../command.ts';
-import { ConnectError } from '../connect-once.ts';
+import { ConnectError } from '../connection/connect-once.ts';
 import { addConnectionOptions } from '../connection/options.ts';
 import { serversOption } from '../connection/servers.ts';
 import { CommandError, ExitCode, explain } from '../exit-code.ts';

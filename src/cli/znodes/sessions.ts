@@ -4,12 +4,12 @@ import { JUTE_MAXBUFFER_DEFAULT } from '../../base/limits.ts';
 import type { Client } from '../../client/client.ts';
 import { parseConnectString } from '../../client/connect-string.ts';
 import type { Place, Tree } from '../../subtree/tree.ts';
-import { connectOnce } from '../connect-once.ts';
+import { connectOnce } from '../connection/connect-once.ts';
+import { knownSessions } from '../connection/known-sessions.ts';
 import { loadConnection } from '../connection/load.ts';
 import { type ConnectionArguments, destinationConnection } from '../connection/options.ts';
 import { REPLY_BYTES_MAX } from '../connection/servers.ts';
 import { InvocationError } from '../exit-code.ts';
-import { knownSessions } from '../known-sessions.ts';
 import { clientTree } from './client-tree.ts';
 
 export interface SessionArguments extends ConnectionArguments {

@@ -15,10 +15,10 @@ import {
 } from '../../subtree/undo.ts';
 import { announce, refuseLowCounters } from '../../subtree/write.ts';
 import { isBackupSource, type SourceArguments, withSource } from '../backup/restore-source.ts';
+import { confirm } from '../connection/operator.ts';
 import { pointText } from '../data-files/log-position.ts';
 import { offlineIo } from '../data-files/offline.ts';
 import { CommandError, InvocationError } from '../exit-code.ts';
-import { confirm } from '../operator.ts';
 import { printWarning } from '../terminal.ts';
 import { release, warner } from './copy.ts';
 import { printDifferences } from './diff.ts';

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { readFile } from '../io/node/machine.ts';
+import { readFile } from '../../io/node/machine.ts';
 import type { AdminTarget } from './admin-target.ts';
-import { loadConnection } from './connection/load.ts';
-import { addConnectionOptions, type ConnectionArguments } from './connection/options.ts';
+import { loadConnection } from './load.ts';
 import { OperatorClient } from './operator.ts';
+import { addConnectionOptions, type ConnectionArguments } from './options.ts';
 
 /** The end of the help of each command that sends an operator request. */
 export const AUTHORIZATION = `

@@ -1,6 +1,6 @@
-import type { SessionList } from '../admin/activity/report.ts';
-import type { Client } from '../client/client.ts';
-import { CommandError } from './exit-code.ts';
+import type { SessionList } from '../../admin/activity/report.ts';
+import type { Client } from '../../client/client.ts';
+import { CommandError } from '../exit-code.ts';
 import { clientOf, type Target } from './operator-options.ts';
 
 /**

@@ -1,6 +1,6 @@
-import { type LocalAccess, localAccessPath, parseLocalAccess } from '../runtime/local-access.ts';
-import type { Connection } from './connection/load.ts';
-import { InvocationError } from './exit-code.ts';
+import { type LocalAccess, localAccessPath, parseLocalAccess } from '../../runtime/local-access.ts';
+import { InvocationError } from '../exit-code.ts';
+import type { Connection } from './load.ts';
 import { addressesOf } from './server-address.ts';
 
 /** The server to which a privileged command connects. */

@@ -1,21 +1,21 @@
 import { createInterface } from 'node:readline';
-import { errorOf } from '../base/error-of.ts';
-import { parseBoundedJson } from '../base/json-size.ts';
-import { printable } from '../base/printable.ts';
+import { errorOf } from '../../base/error-of.ts';
+import { parseBoundedJson } from '../../base/json-size.ts';
+import { printable } from '../../base/printable.ts';
 import type {
   OperatorCommand,
   OperatorCredential,
   OperatorReply,
   OperatorResults,
   OperatorStatus,
-} from '../runtime/operator/messages.ts';
-import { encodeOperatorRequest } from '../server/operator-request.ts';
+} from '../../runtime/operator/messages.ts';
+import { encodeOperatorRequest } from '../../server/operator-request.ts';
+import { CommandError, InvocationError } from '../exit-code.ts';
+import type { Stdio } from '../stdio.ts';
+import type { Terminal } from '../terminal.ts';
 import { type AdminHost, type AdminTarget, resolveTarget } from './admin-target.ts';
-import { askWord } from './connection/ask-word.ts';
-import { CommandError, InvocationError } from './exit-code.ts';
+import { askWord } from './ask-word.ts';
 import { addressesOf, parseServer } from './server-address.ts';
-import type { Stdio } from './stdio.ts';
-import type { Terminal } from './terminal.ts';
 
 const POLL_MS = 200;
 /** A server that restarts in place closes its connections, but not for longer than this. */

@@ -1,8 +1,8 @@
-import { errorOf } from '../base/error-of.ts';
-import { parseConnectString } from '../client/connect-string.ts';
-import { addressText } from '../cluster/gossip/address.ts';
-import type { Peer } from '../io/network.ts';
-import { InvocationError } from './exit-code.ts';
+import { errorOf } from '../../base/error-of.ts';
+import { parseConnectString } from '../../client/connect-string.ts';
+import { addressText } from '../../cluster/gossip/address.ts';
+import type { Peer } from '../../io/network.ts';
+import { InvocationError } from '../exit-code.ts';
 
 /** The addresses of a connect string, without its chroot. */
 function parseServers(text: string, name: string): Peer[] {

@@ -1,10 +1,10 @@
-import type { Client } from '../client/client.ts';
-import { parseConnectString } from '../client/connect-string.ts';
-import { LoginError } from '../client/connection-error.ts';
-import { AuthFailedError } from '../client/errors.ts';
-import { type ClientOptions, openClient, type World } from '../client/open.ts';
-import { NodeClock } from '../io/node/clock.ts';
-import type { Connection } from './connection/load.ts';
+import type { Client } from '../../client/client.ts';
+import { parseConnectString } from '../../client/connect-string.ts';
+import { LoginError } from '../../client/connection-error.ts';
+import { AuthFailedError } from '../../client/errors.ts';
+import { type ClientOptions, openClient, type World } from '../../client/open.ts';
+import { NodeClock } from '../../io/node/clock.ts';
+import type { Connection } from './load.ts';
 
 /** Long enough for a leader election. */
 const TIMEOUT_MS = 20_000;
