@@ -4,8 +4,8 @@ import { loadConnection } from '../connection/load.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
 import { environmentServer } from '../connection/server-address.ts';
 import { DEFAULT_SERVER } from '../connection/servers.ts';
-import { type MembersArguments, showMembers } from '../members.ts';
-import { processMembersHost } from '../members-host.ts';
+import { type MembersArguments, showMembers } from '../status/members.ts';
+import { processMembersHost } from '../status/members-host.ts';
 
 const HELP = `
 Shows one server's gossip view, which can be a few seconds old and does not affect consensus.

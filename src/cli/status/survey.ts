@@ -11,7 +11,7 @@ import {
 } from '../../protocol/ensemble-text.ts';
 import { isLoopbackHost, isWildcardHost } from '../../protocol/server-line.ts';
 import type { Reason } from '../../server/service/state.ts';
-import { parseMembers } from '../members.ts';
+import { parseMembers } from './members.ts';
 import { field, type Probe, probe, probeSeed, type StatusHost } from './probe.ts';
 
 const PARALLEL_MAX = 64;

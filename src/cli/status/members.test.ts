@@ -1,10 +1,10 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { Dialer } from '../io/node/dialer.ts';
-import { InvocationError } from './exit-code.ts';
+import { Dialer } from '../../io/node/dialer.ts';
+import { InvocationError } from '../exit-code.ts';
+import { Kept } from '../terminal.test-helper.ts';
 import { type MembersArguments, showMembers } from './members.ts';
 import { processMembersHost } from './members-host.ts';
-import { Kept } from './terminal.test-helper.ts';
 
 const COLUMNS =
   'status role server gossip peers client incarnation zxid slot lag load version id here';

@@ -1,7 +1,7 @@
-import { formatAddress } from '../client/connect-string.ts';
-import { parseServer } from './connection/server-address.ts';
-import { ExitCode } from './exit-code.ts';
-import { type Colour, fittedColumns, paint, printFailure, type Terminal } from './terminal.ts';
+import { formatAddress } from '../../client/connect-string.ts';
+import { parseServer } from '../connection/server-address.ts';
+import { ExitCode } from '../exit-code.ts';
+import { type Colour, fittedColumns, paint, printFailure, type Terminal } from '../terminal.ts';
 
 export interface MembersArguments {
   /** host:port of any server. */

@@ -1,7 +1,7 @@
-import type { Dialer } from '../io/node/dialer.ts';
-import { askWord } from './connection/ask-word.ts';
+import type { Dialer } from '../../io/node/dialer.ts';
+import { askWord } from '../connection/ask-word.ts';
+import type { Terminal } from '../terminal.ts';
 import type { MembersHost } from './members.ts';
-import type { Terminal } from './terminal.ts';
 
 /** Waits until the user presses Ctrl-C, or the reader exits, as `head` does. */
 export function processMembersHost(
