@@ -5,9 +5,9 @@ import { OperationTimeoutError } from '../../client/errors.ts';
 import type { Grant } from '../../recipes/locks/grant.ts';
 import { Mutex } from '../../recipes/locks/mutex.ts';
 import { checkPath } from '../../subtree/paths.ts';
-import { ProcessGroup } from '../process-group.ts';
 import { interruptible, withSignals } from '../signals.ts';
 import { printFailure, printWarning } from '../terminal.ts';
+import { ProcessGroup } from './process-group.ts';
 import type { Run, ZnodeRun } from './run.ts';
 
 /** `EX_TEMPFAIL` and the code after it, which commands rarely use themselves. */
