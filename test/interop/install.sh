@@ -1,6 +1,6 @@
 #!/bin/sh
-# Installs the Debian packages that test/interop, test/applications, test/differential and
-# test/durability need. Only CI runs this: the tests say what is MISSING and install no package.
+# Installs the Debian packages that test/interop, test/applications, test/examples, test/differential
+# and test/durability need. Only CI runs this: the tests say what is MISSING and install no package.
 set -eu
 export DEBIAN_FRONTEND=noninteractive
 
@@ -27,6 +27,7 @@ for package in \
   python3-kerberos \
   python3-pip \
   python3-pure-sasl \
+  python3-pytest \
   redis-server \
   strace \
   tmux \

@@ -86,3 +86,14 @@ export function fetchDubbo() {
     'org.slf4j:slf4j-simple:2.0.13',
   ]);
 }
+
+/** JUnit 5 with its console launcher, and Curator. */
+export async function junitClassPath() {
+  const directory = join(projectRoot, '.tmp/junit');
+  await jarsFromMaven(directory, [
+    'org.junit.jupiter:junit-jupiter:5.14.4',
+    'org.junit.platform:junit-platform-console:1.14.4',
+    'org.apache.curator:curator-framework:5.9.0',
+  ]);
+  return join(directory, '*');
+}
