@@ -96,18 +96,16 @@ it('CONTRIBUTING explains every npm script and group of CI jobs', () => {
   expect(groups.filter((name) => !read('CONTRIBUTING.md').includes(`\`${name}\``))).toEqual([]);
 });
 
-/** Pages that only forward their old anchors, for bookmarks and for the messages of releases. */
-const moved = pages.filter((page) => read(page).startsWith('# Moved: '));
-
-it('no page links to a page that has moved', () => {
-  const isCurrent = (target: string) => !moved.some((page) => target.startsWith(page));
-  expect(brokenReferences(pages, linksOf, isCurrent)).toEqual([]);
+it('pages in the npm package link only to files in the package', () => {
+  const packed = [...JSON.parse(read('package.json')).files, 'LICENSE'];
+  const isPacked = (target: string) => packed.includes(target.split(/[/#]/)[0]);
+  expect(brokenReferences(pages.filter(isPacked), linksOf, isPacked)).toEqual([]);
 });
 
 it.each([
   'docs/migrating/from-zookeeper.md',
   'docs/operating/archive.md',
-  'docs/operating/backup-and-recovery.md#missing-log',
+  'docs/operating/disk-faults.md#missing-log',
   'docs/operating/reconfigure.md#shrink-an-ensemble',
   'docs/operating/security.md#enable-encryption-without-downtime',
 ])('%s, which a released message or chart names, exists', (target) => {
@@ -115,7 +113,7 @@ it.each([
 });
 
 it('the index lists every page of the manual', () => {
-  const listed = ['docs/README.md', ...linksOf('docs/README.md'), ...moved];
+  const listed = ['docs/README.md', ...linksOf('docs/README.md')];
   expect(pages.filter((page) => page.startsWith('docs/') && !listed.includes(page))).toEqual([]);
 });
 
