@@ -61,6 +61,8 @@ export class Core {
   };
   output: Output = emptyOutput();
   now = 0;
+  /** The value of `now` when the previous tick ended. */
+  tickedAt = 0;
   /** The tick of the last message from any member. */
   heardAt = 0;
   incarnation: number;
@@ -112,6 +114,14 @@ export class Core {
 
   get isRoot(): boolean {
     return isRoot(this.meta);
+  }
+
+  /**
+   * True in one tick of each period. Stalls make `now` jump, so a starved member may never see a
+   * multiple of the period.
+   */
+  isDue(periodTicks: number): boolean {
+    return Math.floor(this.now / periodTicks) > Math.floor(this.tickedAt / periodTicks);
   }
 
   ownFact(): Fact {

@@ -61,7 +61,7 @@ export class Exchanges {
 
   tick(): void {
     const { core } = this;
-    if (core.now % core.tuning.probeTicks === 0) this.repliesLeft = GOSSIP_EXCHANGE_REPLIES_MAX;
+    if (core.isDue(core.tuning.probeTicks)) this.repliesLeft = GOSSIP_EXCHANGE_REPLIES_MAX;
     // Packets have just turned out to be blocked, so the rumours sent so far were lost.
     const isNews = core.isBlocked && !this.wasBlocked;
     this.wasBlocked = core.isBlocked;

@@ -177,12 +177,14 @@ export class Gossip {
     const { core } = this;
     core.now += 1;
     this.membership.tick();
-    if (core.now % core.tuning.rumourTicks === 0) this.tellRumours();
-    if (core.isLeaving) return;
-    core.tickMeta();
-    this.prober.tick();
-    this.exchanges.tick();
-    this.tree.tick();
+    if (core.isDue(core.tuning.rumourTicks)) this.tellRumours();
+    if (!core.isLeaving) {
+      core.tickMeta();
+      this.prober.tick();
+      this.exchanges.tick();
+      this.tree.tick();
+    }
+    core.tickedAt = core.now;
   }
 
   /**
@@ -196,7 +198,7 @@ export class Gossip {
     core.health.worsen(1);
     this.membership.stalled();
     this.prober.stalled();
-    this.tree.stalled();
+    this.tree.stalled(ticks);
     if (ticks < core.tuning.tombstoneTicks) return;
     const seeds = this.exchanges.pickSeeds();
     this.membership.forgetAll();

@@ -64,7 +64,7 @@ export class Membership {
   tick(): void {
     const { core } = this;
     if (core.now >= this.nextEnd) this.endSuspicions();
-    if (core.now % REAP_EVERY_TICKS === 0) {
+    if (core.isDue(REAP_EVERY_TICKS)) {
       for (const { id, incarnation } of core.roster.reap(core.now - core.tuning.tombstoneTicks)) {
         core.rumours.drop(id);
         core.passing.drop(id);

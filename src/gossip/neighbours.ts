@@ -53,8 +53,7 @@ export class Neighbours {
   private readonly links = new Map<MemberId, Neighbour>();
   private readonly refused = new Map<MemberId, number>();
   private refreshAt: number;
-  private asked: { readonly id: MemberId; readonly until: number; readonly feed: boolean } | null =
-    null;
+  private asked: { readonly id: MemberId; until: number; readonly feed: boolean } | null = null;
 
   constructor(core: Core, hooks: LinkHooks) {
     this.core = core;
@@ -101,7 +100,8 @@ export class Neighbours {
     return now + Math.ceil(tuning.refreshTicks * (0.5 + random()));
   }
 
-  stalled(): void {
+  stalled(ticks: number): void {
+    if (this.asked !== null) this.asked.until += ticks;
     for (const neighbour of this.links.values()) neighbour.heardAt = this.core.now;
   }
 

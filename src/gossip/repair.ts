@@ -29,7 +29,7 @@ export class Repair {
   private readonly neighbours: Neighbours;
   /** The neighbour that feeds us, as far as we know. */
   feeder: MemberId | null = null;
-  private marks: { slot: number; readonly at: number }[] = [];
+  private marks: { slot: number; at: number }[] = [];
   private wanted: { readonly to: MemberId; readonly feed: boolean; at: number } | null = null;
   private readonly tried = new Set<MemberId>();
   private strangers = 0;
@@ -72,10 +72,11 @@ export class Repair {
     else this.wanted.at = this.core.now;
   }
 
-  stalled(): void {
-    this.marks = [];
-    this.wanted = null;
-    this.movedAt = this.core.now;
+  /** Extends the waits. If they began again, a member that keeps stalling would request nothing. */
+  stalled(ticks: number): void {
+    for (const mark of this.marks) mark.at += ticks;
+    if (this.wanted !== null) this.wanted.at += ticks;
+    this.movedAt += ticks;
   }
 
   /** `from` does not have the next entry. */

@@ -81,9 +81,9 @@ export class Tree implements LinkHooks {
     this.repair.tick();
   }
 
-  stalled(): void {
-    this.neighbours.stalled();
-    this.repair.stalled();
+  stalled(ticks: number): void {
+    this.neighbours.stalled(ticks);
+    this.repair.stalled(ticks);
   }
 
   departed(id: MemberId): void {

@@ -28,6 +28,7 @@ let network: NetworkWorld;
 class End {
   readonly got: Message[] = [];
   readonly host: Host;
+  readonly process: SimProcess;
   readonly frames: Frames;
   readonly streams: Streams;
   readonly network: SimNetwork;
@@ -35,6 +36,7 @@ class End {
   constructor(name: string, keys: readonly Uint8Array[] = [KEY]) {
     this.host = network.addHost(name);
     const process = new SimProcess(world, name);
+    this.process = process;
     const clock = new ProcessClock(process, { wallAheadMs: 0, rate: 1 });
     this.network = new SimNetwork(process, this.host);
     const encryption = new Encryption({
@@ -107,6 +109,19 @@ describe('streams', () => {
     a.streams.send(`b:${PORT}`, want(2));
     await run(100);
     expect(b.got).toEqual([want(1), want(2)]);
+  });
+
+  it('survive a stall of the receiver between its challenge and the greeting', async () => {
+    const [a, b] = [await new End('a').open(), await new End('b').open()];
+    network.links.change(['a'], ['b'], { latencyUs: 400_000 });
+    await run(300);
+    a.streams.send(`b:${PORT}`, want(1));
+    await run(600);
+    b.process.pause();
+    await run(8_000);
+    b.process.resume();
+    await run(100);
+    expect(b.got).toEqual([want(1)]);
   });
 
   it('are not redialled immediately after a failure, and queue nothing meanwhile', async () => {

@@ -2,7 +2,7 @@ import { Prng } from '../../base/prng.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Frame } from '../../gossip/codec.ts';
 import type { Message } from '../../gossip/messages.ts';
-import type { Clock } from '../../io/clock.ts';
+import { type Clock, everyWithStalls } from '../../io/clock.ts';
 import type { Listener, Stream } from '../../io/network.ts';
 import type { Secrets } from '../../io/secrets.ts';
 import { type FrameHandler, FrameStream, FrameType } from '../transport/frames.ts';
@@ -50,7 +50,7 @@ export class Streams {
     const { io, clock } = this.options;
     const options = { host, port, backlog: undefined };
     this.listener = await io.network.listen(options, (stream) => this.accept(stream));
-    this.stopSweep = clock.every(SWEEP_MS, () => this.sweep());
+    this.stopSweep = everyWithStalls(clock, SWEEP_MS, (stalledMs) => this.sweep(stalledMs));
   }
 
   get count(): number {
@@ -129,7 +129,8 @@ export class Streams {
     return opened;
   }
 
-  private sweep(): void {
+  private sweep(stalledMs: number): void {
+    const { timeouts } = this.options.io;
     const nowMs = this.options.io.nowMs();
     for (const [text, untilMs] of this.refused) if (nowMs >= untilMs) this.refused.delete(text);
     for (const stream of [...this.outgoing.values()]) {
@@ -137,12 +138,14 @@ export class Streams {
       const quietMsMax = stream.isIdle ? IDLE_MS_MAX : SILENT_MS_MAX;
       if (nowMs - stream.usedMs > quietMsMax) stream.close();
     }
-    for (const stream of [...this.unauthenticated]) {
-      if (nowMs - stream.heardMs > this.options.io.timeouts.configured.hello.normalMs)
-        stream.destroy();
+    // Data that arrived during a stall has not been read yet.
+    const readMs = nowMs - stalledMs;
+    for (const frames of [...this.unauthenticated]) {
+      const caller = { host: frames.stream.remoteAddress, port: 0 };
+      if (timeouts.hasExpired('hello', caller, readMs - frames.heardMs)) frames.destroy();
     }
     for (const stream of [...this.known]) {
-      if (nowMs - stream.heardMs > SILENT_MS_MAX) stream.destroy();
+      if (readMs - stream.heardMs > SILENT_MS_MAX) stream.destroy();
     }
   }
 }
