@@ -23,6 +23,7 @@ import type { ReplicaHooks } from '../replica/hooks.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { AuditLog } from '../server/audit/audit-log.ts';
 import type { State } from '../state/state.ts';
+import type { GuardedDisk } from '../storage/guarded-disk.ts';
 import type { StorageOptions } from '../storage/types.ts';
 
 /** A replica's access to the outside world. The simulator replaces the Node.js implementation. */
@@ -91,6 +92,11 @@ export interface Io {
   readonly levelSupported?: number;
   /** Initializes an empty state. It must be the same on all replicas. */
   readonly prepare?: (blank: State) => void;
+}
+
+/** The interface of one role, whose files belong to the data directory that it has opened. */
+export interface RoleIo extends Io {
+  readonly disk: GuardedDisk;
 }
 
 export interface MessageSizes {

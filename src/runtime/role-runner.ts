@@ -10,7 +10,7 @@ import type { ClientListener } from './client-listener.ts';
 import { DataDirectory } from './disk/data-directory.ts';
 import { DISK_FULL_RETRY_MS } from './disk/policy.ts';
 import { ReplicaInstance, type ReplicaInstanceOptions } from './instance/replica-instance.ts';
-import type { Io } from './io.ts';
+import type { RoleIo } from './io.ts';
 import { genesisOf } from './roles/bootstrap.ts';
 import type { ServerRole } from './roles/role.ts';
 import type { LateWrites } from './seed/late-writes.ts';
@@ -27,7 +27,7 @@ export interface RoleHost extends Pick<ReplicaInstanceOptions, 'onFatal' | 'onSt
 export class RoleRunner {
   instance: ReplicaInstance | null = null;
   private readonly config: ServerConfig;
-  private readonly io: Io;
+  private readonly io: RoleIo;
   private readonly role: ServerRole;
   private readonly host: RoleHost;
   private readonly directory: DataDirectory;
@@ -35,7 +35,7 @@ export class RoleRunner {
   private lateWrites: LateWrites | null = null;
   private pendingRestart: Promise<void> = Promise.resolve();
 
-  constructor(config: ServerConfig, io: Io, role: ServerRole, host: RoleHost) {
+  constructor(config: ServerConfig, io: RoleIo, role: ServerRole, host: RoleHost) {
     this.config = config;
     this.io = io;
     this.role = role;

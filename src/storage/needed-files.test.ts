@@ -1,7 +1,18 @@
-import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
 import { NodeDisk } from '../io/node/disk.ts';
+import { GuardedDisk } from './guarded-disk.ts';
+import { writeJoined } from './joined.ts';
+import { writePublishedLine } from './published-line.ts';
 import { append, recover } from './test-fixture.ts';
 
 const BODY = new Uint8Array(100).fill(7);
@@ -15,7 +26,7 @@ async function opened() {
   const open = () => recover(new NodeDisk(), { dataDir });
   const { storage } = await open();
   await append(storage, [BODY, BODY]);
-  return { storage, files: storage.neededFiles, own: `${dataDir}/quoll`, open };
+  return { storage, files: storage.neededFiles, dataDir, own: `${dataDir}/quoll`, open };
 }
 
 it('restores deleted superblocks, and later promises reach the new files', async () => {
@@ -57,4 +68,27 @@ it('restores nothing into a copy that has replaced its directory', async () => {
   renameSync(`${own}.old`, own);
   expect(await files.inspect()).toMatchObject({ paths: [], isDetached: false });
   await storage.close();
+});
+
+it('small files go only into the directory that storage opened, also after it closed', async () => {
+  const { storage, dataDir, own } = await opened();
+  const disk = new GuardedDisk(new NodeDisk(), dataDir);
+  disk.isInPlace = () => storage.isInPlace();
+  const refusal = { code: 'ENOENT', message: expect.stringContaining('unmounted or replaced') };
+  renameSync(own, `${own}.old`);
+  await expect(writeJoined(disk, dataDir, ['zk1:2888'])).rejects.toMatchObject(refusal);
+  expect(existsSync(own)).toBe(false);
+
+  cpSync(`${own}.old/superblock.0`, `${own}/superblock.0`);
+  await expect(writePublishedLine(disk, dataDir, 'zk1')).rejects.toMatchObject(refusal);
+  await expect(disk.remove(`${own}/superblock.0`)).rejects.toMatchObject(refusal);
+  expect(readdirSync(own)).toEqual(['superblock.0']);
+
+  rmSync(own, { recursive: true });
+  renameSync(`${own}.old`, own);
+  await storage.close();
+  await writePublishedLine(disk, dataDir, 'zk1');
+  expect(readdirSync(own)).toContain('published-line');
+  renameSync(own, `${own}.old`);
+  await expect(writeJoined(disk, dataDir, ['zk1:2888'])).rejects.toMatchObject(refusal);
 });

@@ -137,6 +137,8 @@ export class Storage {
   private opened: Log | null = null;
   private directoryIds: DirectoryIds = { own: null, log: null };
   private needed: NeededFiles | null = null;
+  /** Whether a superblock was still at its path when storage was closed; null until then. */
+  private hadSuperblock: boolean | null = null;
   /**
    * The highest slot that the snapshot and the records show to be decided. It grows while `entries`
    * is read, and does not follow later appends.
@@ -176,6 +178,15 @@ export class Storage {
     // The crash came before the snapshot was renamed into place, so the old data still applies.
     const isThere = this.snapshots.list().some(({ slot }) => slot === installSlot);
     if (installSlot > 0 && !isThere) await this.superblock.update({ installSlot: 0 });
+  }
+
+  /**
+   * False if the `quoll` directory in dataDir is another one than was opened, or has none of the
+   * superblocks that were opened. It also answers after `close`.
+   */
+  async isInPlace(): Promise<boolean> {
+    if ((await this.disk.idOf(this.paths.own)) !== this.directoryIds.own) return false;
+    return this.hadSuperblock ?? this.superblock.isAnyAtPath();
   }
 
   get identity(): Identity {
@@ -491,6 +502,7 @@ export class Storage {
     await this.scrubber?.stop();
     await this.install?.abort();
     await this.opened?.close();
+    this.hadSuperblock ??= await this.superblock.isAnyAtPath().catch(() => false);
     await this.superblock.close();
     for (const lock of this.locks) await lock.release();
   }

@@ -70,6 +70,11 @@ export class SuperblockStore {
     return paths;
   }
 
+  async isAnyAtPath(): Promise<boolean> {
+    for (const file of [...this.files]) if (await file.isAtPath()) return true;
+    return false;
+  }
+
   /** Writes the missing copies again from memory. */
   restore(): Promise<void> {
     return this.inTurn(async () => {

@@ -4,7 +4,7 @@ import { type Recovered, recover } from '../../datadir/recover.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { State } from '../../state/state.ts';
 import { openStorage, type Storage } from '../../storage/storage.ts';
-import type { Io } from '../io.ts';
+import type { RoleIo } from '../io.ts';
 import type { ServerRole } from '../roles/role.ts';
 
 const NO_SPACE = 'disk full: rejecting writes, still serving reads; free disk space';
@@ -14,20 +14,20 @@ export class DataDirectory {
   /** False while the log's disk is full. */
   hasRoom = true;
   private readonly config: ServerConfig;
-  private readonly io: Io;
+  private readonly io: RoleIo;
   private readonly role: ServerRole;
 
-  constructor(config: ServerConfig, io: Io, role: ServerRole) {
+  constructor(config: ServerConfig, io: RoleIo, role: ServerRole) {
     this.config = config;
     this.io = io;
     this.role = role;
   }
 
   /** Formats an empty directory with `clusterId`, or with a new id if that is null. */
-  open(clusterId: Uint8Array | null): Promise<Storage> {
+  async open(clusterId: Uint8Array | null): Promise<Storage> {
     const { config, io, role } = this;
-    const { logger, disk, clock, secrets, checksums } = io;
-    return openStorage(disk, {
+    const { logger, clock, secrets, checksums } = io;
+    const storage = await openStorage(io.disk.unguarded, {
       ...io.storageSizes,
       clock,
       checksums,
@@ -47,6 +47,8 @@ export class DataDirectory {
         else logger.error({ directory: config.dataLogDir }, NO_SPACE);
       },
     });
+    io.disk.isInPlace = () => storage.isInPlace();
+    return storage;
   }
 
   async recover(storage: Storage, stopped?: AbortSignal, written?: State): Promise<Recovered> {

@@ -12,6 +12,7 @@ import { writePublishedLine } from '../../storage/published-line.ts';
 import type { Io } from '../io.ts';
 
 const NOT_LOCAL = new Set(['EADDRNOTAVAIL', 'ENOTFOUND']);
+const RETRY_MS = 5_000;
 
 export interface LoggedChange {
   /** This server's line in its file. */
@@ -42,6 +43,7 @@ export class PublishedAddress {
   private stored = '';
   private isNew = false;
   private isStopped = false;
+  private cancelRetry: () => void = () => {};
 
   constructor(io: Io, self: PublishedAddress['self'], dataDir: string) {
     this.io = io;
@@ -72,6 +74,7 @@ export class PublishedAddress {
 
   stop(): void {
     this.isStopped = true;
+    this.cancelRetry();
   }
 
   private async test({ own, logged, before, moves, mayDial }: LoggedChange): Promise<boolean> {
@@ -109,12 +112,25 @@ export class PublishedAddress {
   }
 
   private async save(text: string): Promise<void> {
-    const { disk, logger } = this.io;
+    const { logger } = this.io;
     this.stored = text;
     logger.info({ published: text }, 'peers reach this server through a port mapping or NAT');
-    await writePublishedLine(disk, this.dataDir, text).catch((error: unknown) => {
+    await this.write().catch((error: unknown) => {
       logger.warn({ error }, 'cannot store the published address');
     });
+  }
+
+  /** Tries again after a failure, because the next start cannot find the answer again. */
+  private async write(): Promise<void> {
+    const { disk, clock } = this.io;
+    this.cancelRetry();
+    try {
+      await writePublishedLine(disk, this.dataDir, this.stored);
+    } catch (error) {
+      const retry = (): void => void this.write().catch(() => {});
+      if (!this.isStopped) this.cancelRetry = clock.after(RETRY_MS, retry);
+      throw error;
+    }
   }
 }
 

@@ -5,10 +5,11 @@ import { finishRescueInPlace } from '../../datadir/rescue-in-place.ts';
 import { finishSeedStep } from '../../datadir/seed.ts';
 import { finishSettingAside } from '../../datadir/set-aside.ts';
 import { pathsOf } from '../../storage/files.ts';
+import { GuardedDisk } from '../../storage/guarded-disk.ts';
 import { claimDirectory } from '../../storage/identity.ts';
 import { BootstrapGate } from '../archive/bootstrap-gate.ts';
 import { usesGossip } from '../gossip/meta.ts';
-import type { Io } from '../io.ts';
+import type { Io, RoleIo } from '../io.ts';
 import type { LineageCommands } from '../lineage/lineage-commands.ts';
 import { openStandalonePort } from '../lineage/standalone-port.ts';
 import { loopbackOnly } from '../loopback-guard.ts';
@@ -85,8 +86,8 @@ type Outcome =
 /** One attempt to start a role. Unless that succeeds, it releases everything that it has opened. */
 class RoleStart {
   private readonly config: ServerConfig;
-  private readonly io: Io;
-  private readonly unguardedIo: Io;
+  private readonly io: RoleIo;
+  private readonly ioOnAnyAddress: Io;
   private readonly process: ProcessParts;
   private readonly window: CancelWindow;
   private readonly gate: BootstrapGate | null;
@@ -97,8 +98,10 @@ class RoleStart {
 
   constructor(config: ServerConfig, io: Io, process: ProcessParts, found: Found) {
     this.config = config;
-    this.io = withPeerSecurity(config, config.peersOnLoopback ? loopbackOnly(io) : io);
-    this.unguardedIo = io;
+    const disk = new GuardedDisk(io.disk, config.dataDir);
+    const peerIo = withPeerSecurity(config, config.peersOnLoopback ? loopbackOnly(io) : io);
+    this.io = { ...peerIo, disk };
+    this.ioOnAnyAddress = { ...io, disk };
     this.process = process;
     this.found = found;
     this.gate = BootstrapGate.of(config, io);
@@ -177,7 +180,7 @@ class RoleStart {
         // Like a member, it listens wherever its server line says.
         const port = await openStandalonePort(
           config,
-          config.peersOnLoopback ? this.unguardedIo : io,
+          config.peersOnLoopback ? this.ioOnAnyAddress : io,
         );
         this.role = new StandaloneRole(io, port);
         this.process.lineage.attach(port?.lineage ?? null);

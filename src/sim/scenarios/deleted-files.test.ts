@@ -186,5 +186,34 @@ it('a leader writes nothing into a new directory at its path, and is replaced', 
   await bench.wait(5);
   expect(bench.leader).not.toBe(server);
   expect(server.status?.service()).toMatchObject({ countsForQuorum: false });
-  expect(filesOf(server, /superblock|qlog|qsnap/)).toEqual([]);
+  expect(filesOf(server, /./)).toEqual([]);
+});
+
+it('a member leaves the small files of other data alone, also when it shuts down', async () => {
+  const { bench, server } = await written(3, 'follower');
+  remove(server, filesOf(server, /./));
+  for (const name of ['superblock.0', 'peers'])
+    void writeMarker(server.disk, '/data/quoll', name, 'of another server');
+  await bench.wait(0.1);
+  const contents = () => filesOf(server, /./).map((path) => [path, server.disk.contentOf(path)]);
+  const before = contents();
+  // A new leader is news that a member saves at once.
+  bench.leader.kill();
+  await bench.wait(15);
+  expect(contents()).toEqual(before);
+  server.shutDown();
+  await bench.until(() => server.process === null);
+  expect(contents()).toEqual(before);
+});
+
+it('what a member could not save is saved once its directory is back', async () => {
+  const { bench, server } = await written(3, 'follower');
+  await bench.wait(11);
+  const before = server.disk.contentOf('/data/quoll/peers');
+  const moveBack = server.disk.loseDirectory('/data');
+  await bench.answer(bench.connect(bench.leader).create('/later'));
+  await bench.wait(11);
+  moveBack();
+  await bench.wait(11);
+  expect(server.disk.contentOf('/data/quoll/peers')).not.toEqual(before);
 });
