@@ -30,3 +30,13 @@ it('initLimit and cnxTimeout set the caps, which a timer can hold', () => {
   expect([timeouts.handshake.maxMs, timeouts.connect.maxMs]).toEqual([90_000, 9_000]);
   expect(configOf('initLimit=2000000000').timeouts.handshake.maxMs).toBe(2 ** 31 - 1);
 });
+
+it.each([
+  [[], [30_000, 15_000, 60_000, 30_000]],
+  [['tickTime=2000'], [20_000, 15_000, 60_000, 30_000]],
+  [['tickTime=200'], [5_000, 15_000, 60_000, 30_000]],
+  [['syncLimit=40'], [240_000, 120_000, 480_000, 240_000]],
+])('with %j, readiness, gossip streams and old ensembles wait %j ms', (lines, expected) => {
+  const { writeDelayMs, gossipIdleMs, gossipSilenceMs, abandonedMs } = configOf(...lines).timeouts;
+  expect([writeDelayMs, gossipIdleMs, gossipSilenceMs, abandonedMs]).toEqual(expected);
+});

@@ -76,8 +76,41 @@ export interface Timeouts extends ConnectionLimits {
   readonly diskStallMs: number;
   /** A disk on which three writes in a row take this long is reported as slow. */
   readonly diskSlowMs: number;
-  /** A server on which no waiting write completes for this long is not ready. */
+  /** A server whose disk has been stalled for this long disconnects its clients without delay. */
+  readonly diskLongStallMs: number;
+  /**
+   * A server on which no waiting write completes for this long is not ready. A write may need
+   * `syncLimit` to reach the leader, and as long again to be decided.
+   */
   readonly writeDelayMs: number;
+  /** How long a starting server waits for peers that neither answer nor refuse the connection. */
+  readonly startGraceMs: number;
+  /** How long another replica must answer at a voter's address before it takes over the vote. */
+  readonly replaceAfterMs: number;
+  /**
+   * Each reconfiguration is followed by an election. For this long after it, a reconfig waits for
+   * followers to sync instead of failing. Writes queued after the reconfig wait too.
+   */
+  readonly reconfigSyncMs: number;
+  /** How long an observer may lack a decided slot before the broadcast tree counts as too slow. */
+  readonly treeLagMs: number;
+  /** An unused gossip stream is closed, because it takes a descriptor on both sides. */
+  readonly gossipIdleMs: number;
+  /** A gossip stream whose peer neither reads nor sends for this long is closed. */
+  readonly gossipSilenceMs: number;
+  /**
+   * A silent server's last answer counts for this long: it keeps an empty server from joining
+   * another ensemble, or keeps up a hold between ensembles that do not name each other.
+   */
+  readonly noteAgeMs: number;
+  /** A running ancestor has called its starting successor by then. */
+  readonly ancestorCallMs: number;
+  /** An old server without later writes has given way by then, and needs no alert. */
+  readonly givesWayMs: number;
+  /** An election takes less, so a server without a leader for longer lacks a quorum. */
+  readonly quorumLostMs: number;
+  /** An ensemble without a leader for this long yields to its successor. Restarts take less. */
+  readonly abandonedMs: number;
 }
 
 export const DEFAULT_TIMING: TimingSettings = {
@@ -144,7 +177,19 @@ export function deriveTimeouts(settings: TimingSettings): Timeouts {
     replacedCatchUpMs: Math.max(stretched(60_000), initLimitMs),
     diskStallMs: stretched(1_000),
     diskSlowMs: stretched(400),
-    writeDelayMs: stretched(5_000),
+    diskLongStallMs: stretched(10_000),
+    writeDelayMs: Math.max(stretched(5_000), 2 * syncLimitMs),
+    startGraceMs: extraMs > 0 ? electionTimeoutMs : 500,
+    replaceAfterMs: stretched(2_000),
+    reconfigSyncMs: stretched(1_500),
+    treeLagMs: stretched(1_000),
+    gossipIdleMs: Math.max(stretched(15_000), syncLimitMs),
+    gossipSilenceMs: Math.max(stretched(60_000), 4 * syncLimitMs),
+    noteAgeMs: stretched(10_000),
+    ancestorCallMs: stretched(1_200),
+    givesWayMs: stretched(3_000),
+    quorumLostMs: stretched(3_000),
+    abandonedMs: Math.max(stretched(30_000), 2 * syncLimitMs),
   };
 }
 

@@ -232,6 +232,7 @@ export class TestGroup {
     const state = new State({ seed: [1, 2] });
     const store = new TestStore(clock);
     const replica = new Replica({
+      reconfigSyncMs: 1_500,
       serverId: id,
       state,
       paxos: new Paxos({

@@ -31,6 +31,8 @@ export interface ReplicaOptions {
   readonly tickTimeMs: number;
   /** The interval of `reportTouches`. */
   readonly heartbeatMs?: number;
+  /** How long a new leader lets a reconfig wait for followers. Absent: not at all. */
+  readonly reconfigSyncMs?: number;
   /** CommandFlag bits of this server's configuration, stamped into every command it leads. */
   readonly flags: number;
   /** Absent: no append counts as slow. */

@@ -143,6 +143,7 @@ export class Replica {
       groupCommit: this.groupCommit,
       stats: this.stats,
       identityOf: this.options.identityOf,
+      reconfigSyncMs: this.options.reconfigSyncMs ?? 0,
     });
   }
 

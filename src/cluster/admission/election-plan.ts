@@ -1,11 +1,9 @@
+import type { Timeouts } from '../../config/timeouts.ts';
 import { type Configuration, isVoter } from '../../paxos/configuration.ts';
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
 import type { ProbeReply } from '../reconciler/probe.ts';
 import { answering, idsOf, type Sighting } from '../survey.ts';
 import { sameId } from '../transport/hello.ts';
-
-/** How long a starting voter waits for peers that neither answer nor refuse the connection. */
-export const GRACE_MS = 500;
 
 export interface Voters {
   readonly serverId: number;
@@ -19,8 +17,7 @@ export interface Voters {
 export interface ElectionFacts extends Voters {
   readonly clusterId: Uint8Array;
   readonly waitedMs: number;
-  /** See `Timeouts`. */
-  readonly duplicateGraceMs: number;
+  readonly timeouts: Timeouts;
   readonly hasLeader: boolean;
   /** The server has answered, or cannot be reached. */
   readonly hasTried: (id: number) => boolean;
@@ -46,11 +43,11 @@ export function planElection(
   probes: readonly Sighting<ProbeReply>[],
   before: ElectionPlan | null,
 ): ElectionPlan {
-  const { configuration, clusterId, waitedMs } = facts;
+  const { configuration, clusterId, waitedMs, timeouts } = facts;
   const isUnheard = (id: number): boolean =>
     facts.isRefusedBy(id)
-      ? waitedMs < facts.duplicateGraceMs
-      : waitedMs < GRACE_MS && !facts.hasTried(id);
+      ? waitedMs < timeouts.duplicateGraceMs
+      : waitedMs < timeouts.startGraceMs && !facts.hasTried(id);
   const voters = before?.unheard.length === 0 ? [] : configuration.quorums.voters;
   const ours = answering(probes).filter(
     ({ serverId, reply }) =>
@@ -90,7 +87,8 @@ function missingAnswers(
   if (asked.length === 0) return null;
   const missing = asked.filter((id) => !answered.includes(id));
   // An empty server's answer must not decide before a slower one with a later configuration.
-  if (waitedMs < GRACE_MS && probes.some(({ state }) => state === 'unasked')) return missing;
+  const isEarly = waitedMs < facts.timeouts.startGraceMs;
+  if (isEarly && probes.some(({ state }) => state === 'unasked')) return missing;
   const voters = listedVoters(facts);
   // The file's sizes and groups mean nothing once some of its voters have been removed.
   const majority = { voters, electionSize: 0, writeSize: 0, hierarchical: false };

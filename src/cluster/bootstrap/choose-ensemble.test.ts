@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import type { Ancestor } from '../lineage/ancestor.ts';
 import type { LineageNote, Live } from '../lineage/note.ts';
 import type { Sighting } from '../survey.ts';
@@ -56,5 +57,5 @@ it.each<[string, number[] | null]>([
     seen<BootstrapNote>(i + 1, { ensemble: ensembleOf(one) }),
   );
   const lineages = [...volumes].map((one, i) => seen<LineageNote>(i + 1, lineageOf(one)));
-  expect(chooseEnsemble(ids, notes, lineages).members).toEqual(members);
+  expect(chooseEnsemble(ids, notes, lineages, DEFAULT_TIMEOUTS).members).toEqual(members);
 });

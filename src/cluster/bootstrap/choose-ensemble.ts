@@ -1,11 +1,9 @@
 import { hexOf } from '../../base/bytes.ts';
+import type { Timeouts } from '../../config/timeouts.ts';
 import { addressTexts, areDisjoint } from '../admission/used-addresses.ts';
 import type { LineageNote } from '../lineage/note.ts';
 import { idsOf, latest, type Sighting } from '../survey.ts';
 import type { BootstrapNote } from './note.ts';
-
-/** A server that has been silent for longer no longer keeps an empty one from joining. */
-const NOTE_MS_MAX = 10_000;
 
 interface Seen {
   readonly serverId: number;
@@ -32,10 +30,11 @@ export function chooseEnsemble(
   voters: readonly number[],
   notes: readonly Sighting<BootstrapNote>[],
   lineages: readonly Sighting<LineageNote>[],
+  { noteAgeMs }: Timeouts,
 ): Choice {
   const addresses = addressTexts(notes.map(({ address }) => address));
   const recent = <T>(all: readonly Sighting<T>[], id: number): T | undefined =>
-    latest(all).find(({ serverId, ageMs }) => serverId === id && ageMs < NOTE_MS_MAX)?.reply;
+    latest(all).find(({ serverId, ageMs }) => serverId === id && ageMs < noteAgeMs)?.reply;
   const usedAt = (id: number) => recent(lineages, id)?.details?.used.current ?? [];
   // A server of this file's spelling has the other spellings of its members in its log.
   const spellings = idsOf(notes)

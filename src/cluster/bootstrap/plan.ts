@@ -18,8 +18,6 @@ import type { BootstrapNote, Ensemble } from './note.ts';
 import { chooseSeed, epochAfter, type Seed } from './seeds.ts';
 import { type OwnText, sameBootstrapText } from './texts.ts';
 
-/** How long a silent address, which may be another ensemble's, delays joining. */
-const OTHER_ENSEMBLES_MS_MAX = 500;
 /** Servers that are started together, or a replacement, take less. */
 const LASTING_MS = 10_000;
 
@@ -105,7 +103,7 @@ function planChoice(facts: JoinFacts, notes: Notes, ensembles: readonly Entrance
   const { serverId, identity, lineages, voterSpec } = facts;
   const voters = voterSpec.voters.map(({ id }) => id).filter((id) => id !== serverId);
   const listed = notes.filter((one) => idsOf(lineages).includes(one.serverId));
-  const { members, hasQuorum, servers } = chooseEnsemble(voters, listed, lineages);
+  const { members, hasQuorum, servers } = chooseEnsemble(voters, listed, lineages, facts.timeouts);
   if (members === null) return { kind: 'wait', reason: 'ensembles', servers };
   const chosen = ensembles.filter(({ from }) => members.includes(from));
   const callers = ensembles.filter(({ from }) => !idsOf(listed).includes(from));
@@ -115,7 +113,8 @@ function planChoice(facts: JoinFacts, notes: Notes, ensembles: readonly Entrance
   );
   if (newest === undefined) return FOR_PEERS;
   const isMember = newest.ensemble.members.some((one) => sameId(one.identity, identity));
-  const isEarly = facts.ensembleAgeMs < OTHER_ENSEMBLES_MS_MAX;
+  // A silent address may be another ensemble's.
+  const isEarly = facts.ensembleAgeMs < facts.timeouts.startGraceMs;
   // Even a quorum's notes may be a clone's.
   const isOpen = lineages.some(
     (one) => one.state === 'unasked' && (!hasQuorum || members.includes(one.serverId)),

@@ -15,9 +15,6 @@ import { associatedDataOf, CHALLENGE_BYTES, OutStream } from './out-stream.ts';
 const UNAUTHENTICATED_MAX = 64;
 const INCOMING_MAX = 1_024;
 const OUTGOING_MAX = 256;
-/** Idle connections are closed: reconnecting is quick, and each uses a descriptor on both sides. */
-const IDLE_MS_MAX = 15_000;
-const SILENT_MS_MAX = 60_000;
 /** How long to wait before dialling an address that did not answer. */
 const RETRY_MS = 1_000;
 const SWEEP_MS = 1_000;
@@ -131,11 +128,12 @@ export class Streams {
 
   private sweep(stalledMs: number): void {
     const { timeouts } = this.options.io;
+    const { gossipIdleMs, gossipSilenceMs } = timeouts.configured;
     const nowMs = this.options.io.nowMs();
     for (const [text, untilMs] of this.refused) if (nowMs >= untilMs) this.refused.delete(text);
     for (const stream of [...this.outgoing.values()]) {
       // A stopped process keeps its connections open, which would pin the data queued for it.
-      const quietMsMax = stream.isIdle ? IDLE_MS_MAX : SILENT_MS_MAX;
+      const quietMsMax = stream.isIdle ? gossipIdleMs : gossipSilenceMs;
       if (nowMs - stream.usedMs > quietMsMax) stream.close();
     }
     // Data that arrived during a stall has not been read yet.
@@ -145,7 +143,7 @@ export class Streams {
       if (timeouts.hasExpired('hello', caller, readMs - frames.heardMs)) frames.destroy();
     }
     for (const stream of [...this.known]) {
-      if (readMs - stream.heardMs > SILENT_MS_MAX) stream.destroy();
+      if (readMs - stream.heardMs > gossipSilenceMs) stream.destroy();
     }
   }
 }

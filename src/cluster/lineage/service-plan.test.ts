@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { DEFAULT_TIMEOUTS, DEFAULT_TIMING, deriveTimeouts } from '../../config/timeouts.ts';
 import type { Ancestor } from './ancestor.ts';
 import type { Details, LineageNote, Live, Rival } from './note.ts';
 import type { Relation } from './relatives.ts';
@@ -64,7 +65,10 @@ function planOf(
         ? neighbors.map((one) => ({ ...one, isInContact: false }))
         : [step].flat().map((one) => ({ ...one, contactMs: nowMs }));
     const facts = { note: noteOf(OWN, own), neighbors, nowMs, conflicts: [], isSoleCreator: false };
-    const plan = planService({ ...facts, releasedMs: 0, ...more }, holds);
+    const plan = planService(
+      { ...facts, releasedMs: 0, timeouts: DEFAULT_TIMEOUTS, ...more },
+      holds,
+    );
     holds = plan.holds;
     return plan;
   });
@@ -164,6 +168,13 @@ describe('an old server', () => {
     const isHeld = (ms: number) => planOf([[answer('successor'), member(ms)]]).isHeld;
     expect([29_000, 30_000, Infinity].map(isHeld)).toEqual([false, true, true]);
     expect(planOf([answer('successor')], { leaderlessMs: 5_000 }).isHeld).toBe(false);
+  });
+
+  it('waits for twice a raised syncLimit, which an election may take', () => {
+    const timeouts = deriveTimeouts({ ...DEFAULT_TIMING, syncLimitTicks: 20 });
+    const isHeld = (leaderlessMs: number) =>
+      planOf([answer('successor')], { leaderlessMs }, { timeouts }).isHeld;
+    expect([119_000, 120_000].map(isHeld)).toEqual([false, true]);
   });
 
   it('SUCCESSOR_HAS_FORMED: ignores restored data that has formed no ensemble', () => {

@@ -1,14 +1,8 @@
+import type { Timeouts } from '../../config/timeouts.ts';
 import { type Heard, idsOf } from '../survey.ts';
 import { findAncestor } from './ancestor.ts';
 import { isOfEnsemble, type LineageNote, type Rival } from './note.ts';
 import { hasQuorum, isStronger, type Relation } from './relatives.ts';
-
-/** A hold between ensembles that do not name each other ends this long after the last contact. */
-export const CONTACT_MS = 10_000;
-/** An election or a rolling restart takes less. */
-const LEADERLESS_MS = 30_000;
-/** An old server without later writes has given way by then, and needs no alert. */
-const GIVES_WAY_MS = 3_000;
 
 /** The latest note from an address, which may have fallen silent since. */
 export interface Neighbor extends Heard<LineageNote> {
@@ -32,6 +26,7 @@ export interface ServiceFacts {
   readonly note: LineageNote;
   readonly neighbors: readonly Neighbor[];
   readonly nowMs: number;
+  readonly timeouts: Timeouts;
   /** `quoll resolve` has released the holds of all contacts up to this time. */
   readonly releasedMs: number;
   /** It has created an ensemble alone, as a server does that has lost its data and its peers. */
@@ -83,7 +78,7 @@ export function planService(facts: ServiceFacts, before: readonly Hold[]): Servi
     const isFresh = cause !== 'stays' && one.isInContact && one.contactMs > facts.releasedMs;
     const hold = isFresh ? { ...cause, source: one.text, contactMs: one.contactMs } : held;
     if (hold === undefined || hold.contactMs <= facts.releasedMs) return [];
-    return hold.isNamed || facts.nowMs - hold.contactMs < CONTACT_MS ? [hold] : [];
+    return hold.isNamed || facts.nowMs - hold.contactMs < facts.timeouts.noteAgeMs ? [hold] : [];
   });
   const [conflict, misplaced] = [conflictOf(facts, holds), misplacedOf(facts, holds)];
   const isReplaced = holds.some(({ by }) => by === 'successor');
@@ -124,11 +119,11 @@ function replaces({ note }: ServiceFacts, { relation, isListed, reply }: Neighbo
   return hasFormed || (reply.isRecovering && !note.hasLeader);
 }
 
-function isLeaderless({ note, neighbors }: ServiceFacts): boolean {
+function isLeaderless({ note, neighbors, timeouts }: ServiceFacts): boolean {
   const members = neighbors.filter((one) => one.relation === 'member' && one.isListed);
   const notes = [note, ...members.filter((one) => one.isInContact).map(({ reply }) => reply)];
   const sinceMs = notes.map((one) => one.live?.leaderlessMs ?? (one.hasLeader ? 0 : Infinity));
-  return Math.min(...sinceMs) >= LEADERLESS_MS;
+  return Math.min(...sinceMs) >= timeouts.abandonedMs;
 }
 
 function successorToJoin(facts: ServiceFacts): Neighbor | undefined {
@@ -144,9 +139,12 @@ export function ordersToLeave(one: Neighbor, runId: number): boolean {
   return isEntitled && one.reply.live?.setsAside.includes(runId) === true;
 }
 
-function conflictOf({ neighbors }: ServiceFacts, holds: readonly Hold[]): ServicePlan['conflict'] {
+function conflictOf(
+  { neighbors, timeouts }: ServiceFacts,
+  holds: readonly Hold[],
+): ServicePlan['conflict'] {
   const rivals = Object.keys(CONFLICTS) as (keyof typeof CONFLICTS)[];
-  const lasting = neighbors.filter(({ seenForMs }) => seenForMs >= GIVES_WAY_MS);
+  const lasting = neighbors.filter(({ seenForMs }) => seenForMs >= timeouts.givesWayMs);
   for (const rival of rivals) {
     const { side, held: code } = CONFLICTS[rival];
     const found = holds.filter(({ by }) => by === rival);

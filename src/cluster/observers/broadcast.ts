@@ -1,5 +1,3 @@
-/** How long a decided slot may be missing before the tree counts as too slow. */
-const LAG_MS_MAX = 1_000;
 /** The delay before the tree is tried again. It doubles with each failure. */
 const TRIAL_MS_MIN = 2_000;
 const TRIAL_MS_MAX = 64_000;
@@ -12,19 +10,21 @@ export interface Tree {
 
 /**
  * Chooses whether an observer receives the log from the broadcast tree or from its voter. The voter
- * sends it at first, without gossip, and whenever a decided slot is a second late. While the tree
+ * sends it at first, without gossip, and whenever a decided slot is `lagMsMax` late. While the tree
  * works, additional observers cost the voters nothing.
  */
 export class Broadcast {
   isUsed = false;
   private readonly tree: Tree;
   private readonly nowMs: () => number;
+  private readonly lagMsMax: number;
   private trialAtMs: number;
   private trialMs = TRIAL_MS_MIN;
   /** The slot that is missing, and since when; null: none is. */
   private missing: { readonly slot: number; readonly sinceMs: number } | null = null;
 
-  constructor(tree: Tree, nowMs: () => number) {
+  constructor(tree: Tree, nowMs: () => number, lagMsMax: number) {
+    this.lagMsMax = lagMsMax;
     this.tree = tree;
     this.nowMs = nowMs;
     this.trialAtMs = nowMs() + TRIAL_MS_MIN;
@@ -48,7 +48,7 @@ export class Broadcast {
   }
 
   private failed(nowMs: number): boolean {
-    const isLate = this.missing !== null && nowMs - this.missing.sinceMs > LAG_MS_MAX;
+    const isLate = this.missing !== null && nowMs - this.missing.sinceMs > this.lagMsMax;
     if (this.tree.isThere && !isLate) {
       // The tree has worked for a long time, so reset the backoff.
       if (nowMs - this.trialAtMs > TRIAL_MS_MAX) this.trialMs = TRIAL_MS_MIN;

@@ -22,6 +22,7 @@ export interface ObserverLinkOptions {
   readonly tail: Tail;
   readonly nowMs: () => number;
   readonly timeouts: PeerTimeouts;
+  readonly isQuorumFull: () => boolean;
   readonly onClosed: () => void;
 }
 
@@ -47,6 +48,8 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
   private readonly pending: Pending[] = [];
   private pendingBytes = 0;
   private isPaused = false;
+  /** What the observer was last told. */
+  private isQuorumFull = false;
 
   constructor(options: ObserverLinkOptions) {
     this.options = options;
@@ -63,6 +66,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     relay.add(this);
     this.sendDigests(digests.own);
     digests.listeners.add(this.onDigest);
+    this.reportDisks();
   }
 
   close(): void {
@@ -91,6 +95,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     const { frames } = this.options;
     frames.begin(FrameType.alive);
     frames.end();
+    this.reportDisks();
     if (this.isResting) this.sendProgress(this.options.tail.last.slot, false);
     // Silence means nothing after a local stall, or while reading is paused.
     if (wasStalled || this.isPaused) return;
@@ -183,10 +188,22 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
   private sendProgress(slot: number, isWaitedFor: boolean): void {
     if (slot <= this.announcedSlot && !isWaitedFor) return;
     this.announcedSlot = Math.max(slot, this.announcedSlot);
+    this.writeProgress(slot, isWaitedFor);
+  }
+
+  /** Repeats the last progress frame, because released observers close the link on a new type. */
+  private reportDisks(): void {
+    if (this.isQuorumFull === this.options.isQuorumFull()) return;
+    this.isQuorumFull = !this.isQuorumFull;
+    this.writeProgress(this.announcedSlot, false);
+  }
+
+  private writeProgress(slot: number, isWaitedFor: boolean): void {
     const { frames } = this.options;
     const writer = frames.begin(FrameType.progress);
     writer.f64(slot);
     writer.bool(isWaitedFor);
+    writer.bool(this.isQuorumFull);
     frames.end();
   }
 

@@ -28,6 +28,8 @@ export interface ObserversOptions {
   readonly isCatchingUp: () => boolean;
   /** Whether this server can send to the leader. A one-way link would lose observers' requests. */
   readonly reachesLeader: () => boolean;
+  /** Whether the members refuse writes, because too few voters have disk space. */
+  readonly isQuorumFull: () => boolean;
 }
 
 /** A member's side of the dynamic observers that are connected to it. */
@@ -96,6 +98,7 @@ export class Observers {
       tail,
       nowMs: io.nowMs,
       timeouts: io.timeouts,
+      isQuorumFull: this.options.isQuorumFull,
       onClosed: () => this.links.delete(origin),
     });
     this.links.set(origin, link);

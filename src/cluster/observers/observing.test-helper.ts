@@ -47,6 +47,7 @@ export class TestVoter {
   heldUpMs = 0;
   isCatchingUp = false;
   reachesLeader = true;
+  isQuorumFull = false;
   private readonly listener: PeerListener;
 
   constructor(world: TestWorld, id: number) {
@@ -63,7 +64,11 @@ export class TestVoter {
     const isCatchingUp = () => this.isCatchingUp;
     const reachesLeader = () => this.reachesLeader;
     const options = { io, clock, listener, identity, refuse, applied, isCatchingUp };
-    this.observers = new Observers({ ...options, reachesLeader });
+    this.observers = new Observers({
+      ...options,
+      reachesLeader,
+      isQuorumFull: () => this.isQuorumFull,
+    });
     this.observers.start(Object.assign(this, { inbox: this }) as unknown as Replica);
     void this.listener.open(`zk${id}`, 2888);
   }

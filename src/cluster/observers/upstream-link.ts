@@ -32,6 +32,8 @@ export class UpstreamLink implements FrameHandler {
   isOverdue = false;
   /** The member is sending decided entries. */
   isFed = false;
+  /** The member has reported that too few voters have disk space. */
+  isQuorumFull = false;
   /** Sent with every request for the leader. 0 until the member has announced one. */
   relayEpoch = 0;
   leaderId: number | null = null;

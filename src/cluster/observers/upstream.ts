@@ -8,7 +8,7 @@ import type { PeerPort, Touch } from '../../replica/peer-port.ts';
 import type { Chunk } from '../../replica/pipeline/outbox.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { takeBytes, takeDigests } from '../transport/fields.ts';
-import { FrameType } from '../transport/frames.ts';
+import { type FrameStream, FrameType } from '../transport/frames.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerIo } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
@@ -82,7 +82,8 @@ export class Upstream implements PeerPort, UpstreamListener {
   constructor(options: UpstreamOptions) {
     this.options = options;
     this.nextVoter = options.random(1_000_000);
-    this.broadcast = new Broadcast(options.tree, options.io.nowMs);
+    const { nowMs, timeouts } = options.io;
+    this.broadcast = new Broadcast(options.tree, nowMs, timeouts.configured.treeLagMs);
   }
 
   start(replica: Replica): void {
@@ -111,6 +112,17 @@ export class Upstream implements PeerPort, UpstreamListener {
   /** The voter is silent, and only a raised limit keeps the link open. */
   get isOverdue(): boolean {
     return this.current?.isOverdue === true;
+  }
+
+  get isQuorumFull(): boolean {
+    return this.current?.isQuorumFull === true;
+  }
+
+  /** Calls `note` with the voter's id and connection, if there is one. */
+  noteArrivals(note: (id: number, frames: FrameStream) => void): void {
+    const { current } = this;
+    // A frame that waits for the local disk says nothing about the link.
+    if (current?.frames != null && !this.isPaused) note(current.member.serverId, current.frames);
   }
 
   /** Subscribes to missing entries, unless gossip, the voter or a fetch already supplies them. */
@@ -215,6 +227,7 @@ export class Upstream implements PeerPort, UpstreamListener {
         return;
       case FrameType.progress:
         this.takeProgress(replica, payload.f64(), payload.bool());
+        link.isQuorumFull = payload.remaining > 0 && payload.bool();
         return;
       default:
         link.frames?.destroy();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { UNBOUND } from '../../state/membership.ts';
 import { genesisMembership, identityOf } from '../../state/testing/commands.ts';
-import { plan, REPLACE_AFTER_MS, type ServerView, type View } from './plan.ts';
+import { plan, type ServerView, type View } from './plan.ts';
 import { decodeServerLines, encodeServerLines } from './server-lines.ts';
 
 /** Voters 1 to 3, and observer 4. */
@@ -16,6 +16,7 @@ function server(id: number, more: Partial<ServerView> = {}): [number, ServerView
   return [id, { identity: identityOf(id), isSynced: true, lines: lines([1, 2, 3, 4]), ...more }];
 }
 
+const REPLACE_AFTER_MS = 2_000;
 const responder = (identity: Uint8Array, seenForMs = REPLACE_AFTER_MS) =>
   new Map([[3, { identity, seenForMs }]]);
 
@@ -25,6 +26,7 @@ const VIEW: View = {
   responders: responder(identityOf(99)),
   stopped: new Set(),
   autoReplace: true,
+  replaceAfterMs: REPLACE_AFTER_MS,
   isReplacing: false,
   level: 4,
 };

@@ -13,9 +13,6 @@ import { chooseClientPart } from '../client-addresses.ts';
 import { sameId } from '../transport/hello.ts';
 import { type ServerLines, sameLine, sameLines, withHosts, withPublished } from './server-lines.ts';
 
-/** How long another replica must answer at a voter's address before it takes over the vote. */
-export const REPLACE_AFTER_MS = 2_000;
-
 /** A connected server, or the leader itself. */
 export interface ServerView {
   readonly identity: Uint8Array;
@@ -39,6 +36,8 @@ export interface View {
   /** Voters that have been disconnected for `Timeouts.voterStoppedMs`. */
   readonly stopped: ReadonlySet<number>;
   readonly autoReplace: boolean;
+  /** See `Timeouts`. */
+  readonly replaceAfterMs: number;
   /** A recently replaced voter is still catching up. */
   readonly isReplacing: boolean;
   /** Lines of an earlier step's `toConfirm` at which their server has answered. */
@@ -88,7 +87,7 @@ function successorOf(voter: Member, view: View): Uint8Array | null {
   const { identity, seenForMs } = responder;
   if (view.membership.members.some((member) => sameId(member.identity, identity))) return null;
   if (!isBound(voter.identity)) return identity;
-  return view.autoReplace && seenForMs >= REPLACE_AFTER_MS ? identity : null;
+  return view.autoReplace && seenForMs >= view.replaceAfterMs ? identity : null;
 }
 
 /** The view in which all files have the same client addresses for each server. */

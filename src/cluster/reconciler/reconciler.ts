@@ -105,6 +105,7 @@ export class Reconciler {
       responders,
       stopped,
       autoReplace,
+      replaceAfterMs: this.options.self.peerIo.timeouts.configured.replaceAfterMs,
       isReplacing,
       confirmed,
       level: replica.state.level,

@@ -42,6 +42,7 @@ class Bench {
     proposals: this.proposals,
     stats: new ReplicaStats(),
     identityOf: () => undefined,
+    reconfigSyncMs: 0,
   });
 
   get lastBody(): Uint8Array {

@@ -20,11 +20,6 @@ const SLOTS_UNDECIDED_MAX = 2;
 const UNWRITTEN_BYTES_MAX = 4_194_304;
 /** With one batch per turn, readers that make the turns long would starve large writes. */
 const BACKLOG_BYTES_PER_MS = 16_384;
-/**
- * Each reconfiguration is followed by an election. For this long after it, a reconfig waits for
- * followers to sync instead of failing. Writes queued after the reconfig wait too.
- */
-const SYNC_WAIT_MS = 1_500;
 
 /** A batch whose buffer Paxos may still refer to. */
 interface Proposed {
@@ -40,6 +35,8 @@ export interface ProposerOptions {
   readonly proposals: ProposalQueue;
   readonly stats: ReplicaStats;
   readonly identityOf: IdentityOf;
+  /** See `ReplicaOptions`. */
+  readonly reconfigSyncMs: number;
   readonly groupCommit?: GroupCommit;
 }
 
@@ -127,7 +124,7 @@ export class Proposer {
     const { paxos, proposals, state, serverId, identityOf, clock, stats } = this.options;
     const { pendingReconfig } = proposals;
     if (pendingReconfig === null || state.slot < paxos.lastSlot) return false;
-    const isNewLeader = clock.monotonicMs() - stats.ledSinceMs < SYNC_WAIT_MS;
+    const isNewLeader = clock.monotonicMs() - stats.ledSinceMs < this.options.reconfigSyncMs;
     if (isNewLeader && awaitsFollowers(pendingReconfig.bytes, state, paxos, serverId, identityOf))
       return false;
     const proposal = proposalFor(pendingReconfig.bytes, state, paxos, serverId, identityOf);

@@ -12,8 +12,7 @@ export const DISK_FULL_RETRY_MS = 1_000;
 const CHECKS_BEFORE_TRANSFER = 10;
 /** Four seconds: disconnected clients lose their requests in flight. */
 const CHECKS_BEFORE_DISCONNECT = 40;
-/** A disk that has been stalled for this long has had its time, so the checks count tenfold. */
-const LONG_STALL_MS = 10_000;
+/** A disk that has been stalled for `longStallMs` has had its time, so the checks count tenfold. */
 const LONG_STALL_WEIGHT = 10;
 /** A leader that has used this share of its memory for running ahead transfers at once. */
 const UNWRITTEN_SHARE_MAX = 0.5;
@@ -22,7 +21,7 @@ const SHORT_STALL_MS = 200;
 /** An idle server makes no new measurement, so the last one must expire. */
 const SLOW_MEMORY_MS = 30_000;
 
-/** What a member knows of the voters' disks. */
+/** What a server knows of the voters' disks. */
 export interface VoterDisks {
   /** No write can be decided without a voter whose disk is full. */
   readonly isQuorumFull: boolean;
@@ -36,6 +35,7 @@ export interface DiskPolicyOptions {
   readonly replica: Replica;
   /** `Timeouts.diskStallMs`. The checks above are counted from then on. */
   readonly stallMs: number;
+  readonly longStallMs: number;
   readonly tickTimeMs: number;
   /** A disk is slow if three writes in a row take this long. */
   readonly slowWriteMs: number;
@@ -45,7 +45,7 @@ export interface DiskPolicyOptions {
   readonly isExhausted: () => boolean;
   /** True if another server leads and has disk space. */
   readonly leaderHasRoom: () => boolean;
-  /** Null on a server that is not a member. */
+  /** Null on a standalone server. */
   readonly voters: () => VoterDisks | null;
 }
 
@@ -134,7 +134,7 @@ export class DiskPolicy {
     // Without a leader no other server is better, and a full disk can still serve reads.
     const isLastResort = isFull && replica.paxos.leaderId === null;
     if (heldUpMs <= this.options.stallMs || isLastResort) this.heldUpChecks = 0;
-    else this.heldUpChecks += heldUpMs < LONG_STALL_MS ? 1 : LONG_STALL_WEIGHT;
+    else this.heldUpChecks += heldUpMs < this.options.longStallMs ? 1 : LONG_STALL_WEIGHT;
     if (wasRefusing || !this.refusesClients) return;
     if (isFull)
       logger.warn({ heldUpMs }, 'disk full: disconnecting clients so that they fail over');

@@ -85,6 +85,7 @@ export function createReplica(
     sessionIds: new SessionIds(role.isDynamic ? 0 : serverId, clock.wallMs()),
     tickTimeMs: config.tickTimeMs,
     heartbeatMs: timeouts.heartbeatMs,
+    reconfigSyncMs: timeouts.reconfigSyncMs,
     flags: flagsOf(config),
     slowAppends: {
       thresholdMs: config.fsyncWarningThresholdMs,

@@ -142,6 +142,7 @@ export class ReplicaInstance {
       replica,
       tickTimeMs: config.tickTimeMs,
       stallMs: config.timeouts.diskStallMs,
+      longStallMs: config.timeouts.diskLongStallMs,
       slowWriteMs: config.timeouts.diskSlowMs,
       hasRoom,
       isExhausted: () => storage.log.isExhausted,

@@ -1,5 +1,4 @@
 import { Reader } from '../../base/reader.ts';
-import { GRACE_MS } from '../../cluster/admission/election-plan.ts';
 import { loadPeerNotes } from '../../cluster/admission/peer-notes.ts';
 import { addressesOfAll, areDisjoint } from '../../cluster/admission/used-addresses.ts';
 import type { Obstacle } from '../../cluster/bootstrap/plan.ts';
@@ -15,9 +14,10 @@ import {
 import { idsOf, type Sighting, type Survey } from '../../cluster/survey.ts';
 import { FrameType } from '../../cluster/transport/frames.ts';
 import { type Hello, Purpose, sameId } from '../../cluster/transport/hello.ts';
-import type { PeerListener } from '../../cluster/transport/listener.ts';
+import type { PeerIo, PeerListener } from '../../cluster/transport/listener.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { peerAddresses } from '../../cluster/voters.ts';
+import type { Timeouts } from '../../config/timeouts.ts';
 import { readAncestors, writeAncestors } from '../../datadir/ancestors.ts';
 import type { Directories } from '../../datadir/offline.ts';
 import { readSeedMarker } from '../../datadir/seed.ts';
@@ -35,8 +35,6 @@ import { Neighbors } from './neighbors.ts';
 import { type LineageInstance, type Memory, OwnHistory } from './own-history.ts';
 
 const ROUND_MS = 1_000;
-/** A running ancestor has called by then. */
-const SUCCESSOR_LOOKS_MS = 1_200;
 /** Versions 0.2.0 and 0.3.0 also ask with `contest` and `reopen`, which are only questions here. */
 const PURPOSES: number[] = [Purpose.lineage, Purpose.contest, Purpose.lineageNews, Purpose.reopen];
 const SPLIT =
@@ -52,6 +50,7 @@ export interface LineageSelf {
   readonly config: { readonly mayHaveGrown?: boolean } | null;
   /** The members in slot 1, if the log still has that entry. */
   readonly firstMembership?: Membership | null;
+  readonly peerIo: PeerIo;
   readonly listener: PeerListener;
   readonly survey: Survey;
   /** What keeps an empty server from joining. */
@@ -91,11 +90,12 @@ export class Lineage {
     this.io = io;
     this.directories = directories;
     this.runId = new Reader(io.secrets.randomBytes(4)).i32();
-    this.own = new OwnHistory(io.clock);
+    this.own = new OwnHistory(io.clock, this.timeouts);
     const { survey, serverId } = self;
     const inFile = peerAddresses(self.servers, null).filter((one) => one.serverId !== serverId);
     this.neighbors = new Neighbors({
       ...{ survey, clock: io.clock, hello: () => ({ clusterId: this.clusterId, line: self.line }) },
+      noteAgeMs: this.timeouts.noteAgeMs,
       listed: () => [...inFile, ...(this.own.instance?.peering.configuredOthers?.() ?? [])],
     });
   }
@@ -157,6 +157,10 @@ export class Lineage {
     await this.save();
   }
 
+  private get timeouts(): Timeouts {
+    return this.self.peerIo.timeouts.configured;
+  }
+
   get refusesClients(): boolean {
     return this.plan.holds.some(({ by }) => by !== 'successor');
   }
@@ -169,7 +173,8 @@ export class Lineage {
   get isLooking(): boolean {
     const isSuccessor = this.ancestors.length > 0;
     const lookedMs = this.io.clock.monotonicMs() - this.startedMs;
-    if (lookedMs >= (isSuccessor ? SUCCESSOR_LOOKS_MS : GRACE_MS)) return false;
+    const { ancestorCallMs, startGraceMs } = this.timeouts;
+    if (lookedMs >= (isSuccessor ? ancestorCallMs : startGraceMs)) return false;
     const rows = this.self.survey.read('lineage', this.neighbors.peers());
     // A successor that lists no other server can only wait for calls.
     const waits = rows.length === 0 ? isSuccessor : rows.some(({ state }) => state === 'unasked');
@@ -273,6 +278,7 @@ export class Lineage {
     const facts = {
       ...{ note: this.note, neighbors: neighbors.all, releasedMs: this.releasedMs },
       nowMs: this.io.clock.monotonicMs(),
+      timeouts: this.timeouts,
       // Rescued data has no first membership.
       isSoleCreator: isAlone && !!self.config?.mayHaveGrown && !!self.firstMembership,
       conflicts: own.instance?.peering.admissionStatus?.conflicts ?? [],

@@ -3,7 +3,7 @@ import { distinct } from '../../cluster/admission/directory.ts';
 import { addressTexts } from '../../cluster/admission/used-addresses.ts';
 import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
 import { type OwnVolume, type Relation, relationOf } from '../../cluster/lineage/relatives.ts';
-import { CONTACT_MS, type Hold, type Neighbor } from '../../cluster/lineage/service-plan.ts';
+import type { Hold, Neighbor } from '../../cluster/lineage/service-plan.ts';
 import { answering, idsOf, type Survey } from '../../cluster/survey.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
@@ -21,6 +21,8 @@ interface Caller extends PeerAddress, Pick<Hello, 'clusterId' | 'toServerId'> {
 export interface NeighborsOptions {
   readonly survey: Survey;
   readonly clock: Clock;
+  /** See `Timeouts`. */
+  readonly noteAgeMs: number;
   readonly hello: () => Partial<Hello>;
   /** The other servers in the file and the log. Another address may be a copy's. */
   readonly listed: () => readonly PeerAddress[];
@@ -99,14 +101,14 @@ export class Neighbors {
 
   /** Classifies what the survey has now. A caller that is the source of a hold stays known. */
   update(own: OwnVolume, holds: readonly Hold[]): void {
-    const { clock, survey } = this.options;
+    const { clock, survey, noteAgeMs } = this.options;
     const [nowMs, before] = [clock.monotonicMs(), this.sinceMs];
     this.sinceMs = new Map();
     for (const [key, { calledMs, addresses }] of this.callers) {
       const isSource = holds.some(({ source }) => addressTexts(addresses).includes(source));
-      if (nowMs - calledMs > CONTACT_MS && !isSource) this.callers.delete(key);
+      if (nowMs - calledMs > noteAgeMs && !isSource) this.callers.delete(key);
     }
-    const recent = [...this.callers.values()].filter((one) => nowMs - one.calledMs < CONTACT_MS);
+    const recent = [...this.callers.values()].filter((one) => nowMs - one.calledMs < noteAgeMs);
     const at = (peer: PeerAddress | Caller): Neighbor[] =>
       survey.read('lineage', [peer]).flatMap(({ reply, ...one }) => {
         if (reply === null) return [];
@@ -123,7 +125,7 @@ export class Neighbors {
           ...{ ...one, reply, text, isListed, contactMs, hasCalled },
           relation: relationOf(own, reply, text, isListed && hasCalled),
           isNamed: theirs.some((address) => own.note.live?.addresses.includes(address)),
-          isInContact: one.state === 'reply' && (isListed || nowMs - contactMs < CONTACT_MS),
+          isInContact: one.state === 'reply' && (isListed || nowMs - contactMs < noteAgeMs),
           hasDialled: calls.some(({ toServerId }) => toServerId === own.note.serverId),
           seenForMs: nowMs - (before.get(key) ?? nowMs),
         };

@@ -2,15 +2,13 @@ import type { PeerNotes } from '../../cluster/admission/peer-notes.ts';
 import { NEVER_USED } from '../../cluster/admission/used-addresses.ts';
 import type { Details, LineageNote, Live } from '../../cluster/lineage/note.ts';
 import { type Position, positionOf } from '../../cluster/lineage/position.ts';
+import type { Timeouts } from '../../config/timeouts.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { State } from '../../state/state.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Peering } from '../roles/peering.ts';
 import type { StartOver } from '../startup/start-over.ts';
-
-/** An election takes less, so a server that has been without a leader for longer lacks a quorum. */
-const ELECTION_MS_MAX = 3_000;
 
 /** What lineage needs of a running replica instance. */
 export interface LineageInstance {
@@ -33,12 +31,14 @@ export class OwnHistory {
   state: State | null = null;
   memory: Memory = { used: NEVER_USED, openings: [] };
   private readonly clock: Clock;
+  private readonly quorumLostMs: number;
   private leaderMs = Number.NEGATIVE_INFINITY;
   /** Cached, because a peer's question is answered at once, and reading the log takes time. */
   private position: Position | null = null;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, { quorumLostMs }: Timeouts) {
     this.clock = clock;
+    this.quorumLostMs = quorumLostMs;
   }
 
   describe(): Description {
@@ -46,7 +46,7 @@ export class OwnHistory {
     const nowMs = this.clock.monotonicMs();
     if (instance?.replica.hasLeader === true) this.leaderMs = nowMs;
     const leaderlessMs = nowMs - this.leaderMs;
-    const hasLeader = leaderlessMs < ELECTION_MS_MAX;
+    const hasLeader = leaderlessMs < this.quorumLostMs;
     const paxos = instance?.replica.paxos;
     const state = instance?.replica.state ?? this.state;
     return {

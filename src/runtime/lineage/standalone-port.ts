@@ -33,7 +33,11 @@ export async function openStandalonePort(
   const survey = new Survey({ peerIo, serverId, identity: io.secrets.randomBytes(16) }, io.clock);
   const initialConfiguration = soleVoter(serverId);
   const self = { serverId, line: printServerLine(own), servers: [own], config: null };
-  const lineage = new Lineage({ ...self, initialConfiguration, listener, survey }, io, config);
+  const lineage = new Lineage(
+    { ...self, initialConfiguration, peerIo, listener, survey },
+    io,
+    config,
+  );
   io.peerSecurity?.start(
     { io: createPeerIo(io, config.timeouts, true), listener, serverId, isDynamic: false },
     () => [own],

@@ -47,6 +47,7 @@ function roleOf(
     disk: new DiskPolicy({
       clock,
       stallMs: 1_000,
+      longStallMs: 10_000,
       tickTimeMs: 2_000,
       logger: LOGGER as never,
       replica: replica as unknown as Replica,

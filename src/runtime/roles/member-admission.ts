@@ -221,7 +221,7 @@ export class MemberAdmission {
       knownVoters: memory.knownVoters,
       clusterId: storage.identity.clusterId,
       waitedMs: io.clock.monotonicMs() - startedMs,
-      duplicateGraceMs: role.peerIo.timeouts.configured.duplicateGraceMs,
+      timeouts: role.peerIo.timeouts.configured,
       hasLeader: replica.hasLeader,
       hasTried: (id: number) => connections().hasTried(id),
       isRefusedBy: (id: number) => connections().refusalOf(id) === DUPLICATE_ID,

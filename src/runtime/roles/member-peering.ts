@@ -143,6 +143,7 @@ export class MemberPeering implements Peering {
       applied: options.applied,
       isCatchingUp: () => this.fetcher.isBusy || role.lineage.refusesClients,
       reachesLeader: () => this.reachesLeader,
+      isQuorumFull: () => this.leadership?.isQuorumFull === true,
     });
   }
 

@@ -15,12 +15,15 @@ import type { Peer } from '../../io/network.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
 import { NO_SERVER, serverOfTag } from '../../protocol/server-id.ts';
 import type { Replica } from '../../replica/replica.ts';
+import type { Condition } from '../../server/service/state.ts';
 import { randomFraction } from '../context.ts';
+import type { VoterDisks } from '../disk/policy.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
 import { fetchSource } from './fetch-source.ts';
 import { ReplicaTarget } from './fetch-target.ts';
 import { type Peering, type PeeringOptions, TICK_MS } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
+import { Slowness } from './slowness.ts';
 
 /** How long an observer that must catch up waits for gossip to find other observers. */
 const FIND_MS_MAX = 1_000;
@@ -40,6 +43,7 @@ export class ObserverPeering implements Peering {
   private readonly options: ObserverPeeringOptions;
   private readonly target: ReplicaTarget;
   private readonly fetcher: Fetcher;
+  private readonly slowness: Slowness;
   private gossip: GossipAgent | null = null;
   private stops: (() => void)[] = [];
   private startedMs = 0;
@@ -57,6 +61,7 @@ export class ObserverPeering implements Peering {
     const peering = this;
     const { clusterId } = storage.identity;
     const hello = { clusterId, serverId: config.serverId, identity, line: '' };
+    this.slowness = new Slowness(peerIo.nowMs);
     this.target = new ReplicaTarget(options);
     this.fetcher = new Fetcher({
       io: peerIo,
@@ -104,6 +109,14 @@ export class ObserverPeering implements Peering {
     return this.options.role.peerIo.timeouts.isBackedOff;
   }
 
+  get slowConditions(): Condition[] {
+    return this.slowness.conditions;
+  }
+
+  get voterDisks(): VoterDisks {
+    return { isQuorumFull: this.peers.isQuorumFull, successorWithSpace: null };
+  }
+
   /** The upstream voter checks this, and disconnects the observer otherwise. */
   get reachesLeader(): boolean {
     return true;
@@ -131,10 +144,16 @@ export class ObserverPeering implements Peering {
     this.peers.start(replica);
     const { heartbeatMs } = config.timeouts;
     this.stops = [
-      everyWithStalls(clock, TICK_MS, (stalledMs) => replica.tick(stalledMs)),
+      everyWithStalls(clock, TICK_MS, (stalledMs) => this.tick(replica, stalledMs)),
       clock.every(heartbeatMs, () => replica.reportTouches()),
       clock.every(SWEEP_MS, () => listener.sweep()),
     ];
+  }
+
+  private tick(replica: Replica, stalledMs: number): void {
+    this.slowness.tick();
+    this.peers.noteArrivals((id, { arriving }) => this.slowness.noteArriving(id, arriving));
+    replica.tick(stalledMs);
   }
 
   transferLeadership(): Promise<void> {

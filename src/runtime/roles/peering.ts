@@ -72,7 +72,7 @@ export interface Peering {
   readonly hasMembershipMismatch?: boolean;
   /** True if another server leads and has disk space. */
   readonly leaderHasRoom: boolean;
-  /** Absent: not a member. Null: not running. */
+  /** Absent: a standalone server. Null: not running. */
   readonly voterDisks?: VoterDisks | null;
   /** `gossip` carries the log to dynamic observers. It is null if this server does not gossip. */
   start(replica: Replica, config: ServerConfig, gossip: GossipAgent | null): void;

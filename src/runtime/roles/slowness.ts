@@ -11,7 +11,7 @@ const WINDOW_MS = 10_000;
 const PAUSE_MS_MAX = 2_000;
 const STARVED_SHARE = 0.7;
 
-/** Measures what makes a member slow, so that its status and its log can name the cause. */
+/** Measures what makes a server slow, so that its status and its log can name the cause. */
 export class Slowness {
   private readonly nowMs: () => number;
   private readonly links = new Map<number, { bytesPerMs: number; measuredMs: number }>();

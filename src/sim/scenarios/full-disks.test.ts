@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest';
 import { Err } from '../../protocol/constants.ts';
+import { serverLine, simulatedConfig } from '../config.ts';
 import { stall } from '../disk-timing.ts';
 import type { SimServer } from '../server.ts';
 import { DiskBench, reasonsOf } from './disks.test-helper.ts';
+import { Generations } from './lineage.test-helper.ts';
 
 const VALUE = 'x'.repeat(1_000);
 const HISTORY = '/data/quoll/change-history';
@@ -92,6 +94,21 @@ it('when most disks are full, the server with space refuses writes and keeps ser
   expect(await grow(bench, leader, 3)).toBe(Err.ok);
 });
 
+it('a dynamic observer refuses writes while most disks are full, and keeps serving', async () => {
+  const bench = new DiskBench(3, [], { joined: 1 });
+  await bench.wait(5);
+  const { servers, everyone } = bench.cluster;
+  const observer = everyone.at(-1) as SimServer;
+  fill(...servers);
+  expect(await grow(bench, observer)).toBe(Err.systemError);
+  expect(reasonsOf(observer)).toEqual(['quorum-disks-full']);
+  for (const server of everyone)
+    expect(await bench.answer(bench.connect(server).exists('/'))).toBe(Err.ok);
+  free(...servers);
+  await bench.until(() => reasonsOf(observer).length === 0, 5);
+  expect(await grow(bench, observer, 3)).toBe(Err.ok);
+});
+
 it('one full follower stops no write', async () => {
   const bench = await DiskBench.formed(3);
   fill(bench.followers[0] as SimServer);
@@ -108,6 +125,24 @@ it('a failed snapshot is repeated once there is space, without any write', async
   expect(reasonsOf(server)).toContain('snapshot-failed');
   free(server);
   await bench.until(() => reasonsOf(server).length === 0, 15);
+});
+
+it('a published address that found no space is stored once there is space', async () => {
+  const all = new Generations(1);
+  const lines = [1, 2, 3].map((id) => `server.${id}=${serverLine(id, 'participant')}`);
+  for (const id of [1, 2, 3]) {
+    const own = lines.map((line) => line.replace(`=s${id}:`, '=172.17.0.2:'));
+    all.server(id).config = simulatedConfig(own, id, new Map());
+    all.server(id).start();
+  }
+  const { disk } = all.server(3);
+  disk.fault = (kind, path) => (kind === 'write' && path.includes('published') ? 'ENOSPC' : null);
+  await all.names(1, 2, 3);
+  await all.wait(6);
+  expect(disk.paths()).not.toContain('/data/quoll/published-line');
+  disk.fault = () => null;
+  await all.wait(6);
+  expect(disk.paths()).toContain('/data/quoll/published-line');
 });
 
 it('the saved change history takes an eighth of a small volume, until a snapshot', async () => {
@@ -131,11 +166,13 @@ it('the saved change history takes an eighth of a small volume, until a snapshot
 });
 
 it.each([1, 3])('%i servers with stalled disks are not ready, until they respond', async (size) => {
-  const bench = await DiskBench.formed(size);
+  const bench = await DiskBench.formed(size, ['tickTime=2000', 'syncLimit=2']);
   const { servers } = bench.cluster;
   const readiness = () => servers.map(({ status }) => status?.service().acceptsSessions);
   const resumes = servers.map(({ speed }) => stall(speed));
   expect(await bench.answer(bench.connect(bench.leader).exists('/'), 7)).toBeNull();
+  expect(readiness()).not.toContain(false);
+  await bench.wait(3);
   expect(readiness()).not.toContain(true);
   for (const resume of resumes) resume();
   await bench.until(() => !readiness().includes(false), 5);

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
 import type { SimServer } from '../server.ts';
+import { reasonsOf } from './disks.test-helper.ts';
 import { MIXES, runSlow, SlowEnsemble } from './slow.test-helper.ts';
 
 const FIRST = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
@@ -58,6 +59,23 @@ describe('a slow link', () => {
     expect(ensemble.lostSessions).toBe(0);
   });
 
+  it('makes no server unready during a write of 16 s that syncLimit allows', async () => {
+    const { ensemble, atFollower } = await formed(['syncLimit=7']);
+    ensemble.narrow(1.35);
+    const fromMs = ensemble.nowMs;
+    let isDone = false;
+    void atFollower.setData('/a', VALUE).then(() => {
+      isDone = true;
+    });
+    while (!isDone && ensemble.nowMs < fromMs + 30_000) {
+      await ensemble.pass(250);
+      const { servers } = ensemble.cluster;
+      expect(servers.map(({ status }) => status?.service().acceptsSessions)).not.toContain(false);
+    }
+    expect(isDone).toBe(true);
+    expect(ensemble.nowMs - fromMs).toBeGreaterThan(15_000);
+  });
+
   it('answers no sync from bytes alone', async () => {
     const { ensemble, leader, atLeader, msUntil } = await formed();
     const reader = ensemble.clientAt(leader, 120_000);
@@ -73,6 +91,28 @@ describe('a slow link', () => {
     expect(await msUntil(() => isAnswered)).toBeGreaterThan(6_000);
     expect(ensemble.elections).toBe(0);
   });
+});
+
+it('a dynamic observer names its slow link and its starved CPU, until they end', async () => {
+  const ensemble = new SlowEnsemble(1, [], 1);
+  await ensemble.pass(5_000);
+  const { servers, everyone } = ensemble.cluster;
+  const observer = everyone.at(-1) as SimServer;
+  const zk = ensemble.clientAt(observer, 120_000);
+  const uplink = { bytesPerMs: 500, busyUntilUs: 0 };
+  for (const { name } of servers)
+    ensemble.network.links.change([name], [observer.name], { uplink });
+  await ensemble.until(zk.setData('/', VALUE));
+  expect(reasonsOf(observer)).toEqual(['slow-link']);
+  for (let i = 0; i < 20; i++) {
+    observer.pause();
+    await ensemble.pass(900);
+    observer.resume();
+    await ensemble.pass(100);
+  }
+  expect(reasonsOf(observer)).toContain('starved-cpu');
+  await ensemble.pass(25_000);
+  expect(reasonsOf(observer)).toEqual([]);
 });
 
 it('with an election timeout of 15 s, a pause of 5 s keeps the leader', async () => {
