@@ -1,3 +1,4 @@
+import type { Timeouts } from '../../config/timeouts.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Condition } from '../../server/service/state.ts';
 
@@ -5,6 +6,7 @@ export const PROGRESS_CHECK_MS = 500;
 
 type Watched = Pick<Replica, 'hasLeader' | 'hasOwnCommands' | 'ownProgress'> & {
   readonly paxos: { readonly lastSlot: number };
+  readonly writes: { readonly isHeld: boolean };
   readonly state: { readonly slot: number };
 };
 
@@ -15,13 +17,13 @@ type Watched = Pick<Replica, 'hasLeader' | 'hasOwnCommands' | 'ownProgress'> & {
  */
 export class ProgressWatch {
   private readonly replica: Watched;
-  private readonly limitMs: number;
+  private readonly timeouts: Timeouts;
   private awaited = '';
   private waitedMs = 0;
 
-  constructor(replica: Watched, limitMs: number) {
+  constructor(replica: Watched, timeouts: Timeouts) {
     this.replica = replica;
-    this.limitMs = limitMs;
+    this.timeouts = timeouts;
   }
 
   /** Call every `PROGRESS_CHECK_MS`. */
@@ -33,8 +35,9 @@ export class ProgressWatch {
   }
 
   get conditions(): Condition[] {
-    const { replica, waitedMs } = this;
-    const isDelayed = waitedMs >= this.limitMs && this.awaitedNow() === this.awaited;
+    const { replica, waitedMs, timeouts } = this;
+    const limitMs = replica.writes.isHeld ? timeouts.heldWriteDelayMs : timeouts.writeDelayMs;
+    const isDelayed = waitedMs >= limitMs && this.awaitedNow() === this.awaited;
     // Without a leader, the server reports that instead.
     if (!isDelayed || !replica.hasLeader) return [];
     return [{ code: 'writes-delayed', detail: `for ${Math.floor(waitedMs / 1_000)} s` }];

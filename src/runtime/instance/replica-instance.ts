@@ -100,7 +100,7 @@ export class ReplicaInstance {
     this.reaper = new Reaper(replica, config.containers);
     this.historyBudget = new HistoryBudget(options);
     this.files = this.createFileWatch();
-    this.progress = new ProgressWatch(replica, config.timeouts.writeDelayMs);
+    this.progress = new ProgressWatch(replica, config.timeouts);
     const { tickTimeMs } = config;
     const disk = this.createDiskPolicy();
     const onLeader = (leader: number | null): void => this.onLeader(leader);
