@@ -109,7 +109,11 @@ export class AclTable {
   private readonly byId: (Acl | null)[] = [null];
   private readonly uses: number[] = [0];
   private readonly freeIds: number[] = [];
-  private readonly byKey = new Map<string, Acl>();
+  /**
+   * Not a Map, which keeps deleted entries in their buckets until it rehashes. In a large one, a
+   * key that is deleted and added again would get slower each time.
+   */
+  private readonly byKey: Record<string, Acl | undefined> = Object.create(null);
   /** Inside a transaction: the ids used (positive) and released (negative) so far. */
   private readonly journal: number[] = [];
   private journaling = false;
@@ -124,7 +128,7 @@ export class AclTable {
 
   /** Distinct ACLs. */
   get size(): number {
-    return this.byKey.size;
+    return this.byId.length - 1 - this.freeIds.length;
   }
 
   get(id: number): Acl {
@@ -135,18 +139,18 @@ export class AclTable {
 
   /** Whether a znode may get this ACL. A new ACL must fit within the table's memory limit. */
   hasRoomFor(acl: Acl): boolean {
-    return this.bytesUsed < ACLS_BYTES_MAX || this.byKey.has(acl.key);
+    return this.bytesUsed < ACLS_BYTES_MAX || this.byKey[acl.key] !== undefined;
   }
 
   /** The table's ACL with these entries, or else a new one that `use` adds. */
   intern(entries: readonly AclEntry[]): Acl {
     const acl = new Acl(entries);
-    return this.byKey.get(acl.key) ?? acl;
+    return this.byKey[acl.key] ?? acl;
   }
 
   /** Adds a reference to `acl`, and returns the id for the znode to store. */
   use(acl: Acl): number {
-    const stored = acl.id !== 0 ? acl : (this.byKey.get(acl.key) ?? this.register(acl));
+    const stored = acl.id !== 0 ? acl : (this.byKey[acl.key] ?? this.register(acl));
     this.uses[stored.id] = (this.uses[stored.id] as number) + 1;
     this.digest.add(stored.hashHigh, stored.hashLow);
     if (this.journaling) this.journal.push(stored.id);
@@ -196,14 +200,14 @@ export class AclTable {
     this.journal.length = 0;
   }
 
-  values(): IterableIterator<Acl> {
-    return this.byKey.values();
+  *values(): IterableIterator<Acl> {
+    for (const acl of this.byId) if (acl !== null) yield acl;
   }
 
   capture(): AclUse[] {
     const captured: AclUse[] = [];
-    for (const acl of this.byKey.values()) {
-      captured.push({ acl, id: acl.id, uses: this.uses[acl.id] as number });
+    for (const acl of this.byId) {
+      if (acl !== null) captured.push({ acl, id: acl.id, uses: this.uses[acl.id] as number });
     }
     return captured;
   }
@@ -217,7 +221,7 @@ export class AclTable {
       if (id !== this.open.id) throw new DecodeError('the open ACL has an unexpected id');
       stored = this.open;
     } else {
-      if (this.byKey.has(acl.key) || this.byId[id]) throw new DecodeError('an ACL twice');
+      if (this.byKey[acl.key] !== undefined || this.byId[id]) throw new DecodeError('an ACL twice');
       while (this.byId.length <= id) this.byId.push(null);
       this.enter(acl, id);
     }
@@ -243,7 +247,7 @@ export class AclTable {
   private enter(acl: Acl, id: number): void {
     this.byId[id] = acl;
     this.uses[id] = 0;
-    this.byKey.set(acl.key, acl);
+    this.byKey[acl.key] = acl;
     this.bytesUsed += heapBytesOf(acl);
     acl.id = id;
   }
@@ -251,7 +255,7 @@ export class AclTable {
   private forget(id: number): void {
     const acl = this.get(id);
     if (acl === this.open) return;
-    this.byKey.delete(acl.key);
+    delete this.byKey[acl.key];
     this.byId[id] = null;
     this.freeIds.push(id);
     this.bytesUsed -= heapBytesOf(acl);
