@@ -49,6 +49,7 @@ it('walks that share bookmarks each visit what stays in their own subtree, once'
         : [path, ...harness.children(path).flatMap((name) => below(`${path}/${name}`))];
     for (let i = 0; i < 100; i++) zk.create(anyPath(4));
     const startZxid = harness.state.zxid;
+    const shrinker = harness.state.createShrinker({ stepWork: 64, isEager: true });
     const tops = Array.from({ length: 8 }, () => anyPath(3));
     const open = new Set(tops.map((top) => ({ top, walk: pausedAt(top), seen: [] as string[] })));
     while (open.size > 0) {
@@ -71,9 +72,22 @@ it('walks that share bookmarks each visit what stays in their own subtree, once'
         { opcode: Op.create, path: anyPath(4) },
         { opcode: Op.check, path: prng.chance(0.3) ? '/none' : '/' },
       );
+      for (let steps = prng.below(4); steps > 0; steps--) shrinker.step();
     }
     expect(history.bookmarks.size).toBe(0);
   }
+});
+
+it('a paused walk follows its znodes to other rows', () => {
+  const { harness, tree, pausedAt, step, zk } = start();
+  const fillers = ['/x', '/y', '/z', '/w'];
+  for (const path of [...fillers, '/other', '/t', '/t/a', '/t/b']) zk.create(path);
+  const walk = pausedAt('/t');
+  expect(step(walk)).toBe('/t');
+  zk.multi(...fillers.map((path) => ({ opcode: Op.delete, path })));
+  harness.state.createShrinker().step();
+  expect(tree.rowMoves).toBe(4);
+  expect([step(walk), step(walk), step(walk)]).toEqual(['/t/b', '/t/a', null]);
 });
 
 it('a delete does no work for each paused walk', () => {

@@ -182,6 +182,10 @@ export class History implements Effects, Position {
     this.add(ChangeCode.deleted, row, path, from, to, acl, null);
   }
 
+  moved(from: Row, to: Row): void {
+    this.bookmarks.moved(from, to);
+  }
+
   rollback(): void {
     this.bookmarks.rollback();
     while (this.lapAt > this.end) this.lapAt -= this.capacity;

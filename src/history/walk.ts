@@ -63,6 +63,13 @@ export class Bookmarks {
     this.move(keyOf(row, Kind.top), DELETED);
   }
 
+  /** Follows a znode to a row that was free. Call it between commands. */
+  moved(from: Row, to: Row): void {
+    if (this.byKey.size === 0) return;
+    for (let kind = 0; kind < KINDS; kind++) this.move(keyOf(from, kind), keyOf(to, kind));
+    this.commit();
+  }
+
   rollback(): void {
     for (const { bookmark, key } of this.moves.splice(0).reverse()) {
       if (bookmark.mergedInto === null) this.byKey.delete(bookmark.key);
@@ -135,7 +142,9 @@ export class Walk {
     if (paused === null) return;
     this.paused = null;
     const key = bookmarks.release(paused.next);
-    this.next = bookmarks.release(paused.top) === DELETED ? 0 : Math.floor(key / KINDS);
+    const top = bookmarks.release(paused.top);
+    this.next = top === DELETED ? 0 : Math.floor(key / KINDS);
+    if (top !== DELETED) this.top = Math.floor(top / KINDS);
     if (this.next !== 0 && key % KINDS === Kind.after) this.advance(false);
   }
 

@@ -47,6 +47,9 @@ const LARGE_STATE_BYTES = 33_554_432;
 /** The rest of a state's memory, such as the path index, is not written. */
 const WRITTEN_SHARE = 0.85;
 
+/** A smaller snapshot is not worth replacing only because the state has shrunk. */
+const SHRUNK_BYTES_MIN = 8_388_608;
+
 class CancelledError extends Error {}
 
 /**
@@ -75,6 +78,8 @@ export class Snapshotter {
   private running: Promise<void> | null = null;
   private snapshotSlot: number;
   private snapshotZxid: number;
+  /** The state's size when the last snapshot began, or at startup. */
+  private snapshotStateBytes: number;
   /** True from a failed snapshot until one succeeds. */
   isFailing = false;
   /** Snapshots that could not be written, and how long the others took. */
@@ -106,6 +111,7 @@ export class Snapshotter {
     this.logBytesMax = options.logBytesMax;
     this.snapshotSlot = options.snapshotSlot;
     this.snapshotZxid = options.state.zxid;
+    this.snapshotStateBytes = options.snapshotSlot === 0 ? 0 : options.state.bytesUsed;
     this.onFatal = options.onFatal;
     this.onBacklog = options.onBacklog;
     this.whenStored = options.whenStored ?? (() => null);
@@ -140,6 +146,12 @@ export class Snapshotter {
   /** True from `requestRepair` until a snapshot that began later is durable. */
   get owesRepair(): boolean {
     return this.repaired !== this.repairs;
+  }
+
+  /** True if the state is less than half as large as in the last snapshot. */
+  get hasShrunk(): boolean {
+    const before = this.snapshotStateBytes;
+    return before >= SHRUNK_BYTES_MIN && this.state.bytesUsed < before / 2;
   }
 
   get isWriting(): boolean {
@@ -236,6 +248,7 @@ export class Snapshotter {
     const { repairs } = this;
     const { zxid } = this.state;
     this.snapshotZxid = zxid;
+    this.snapshotStateBytes = this.state.bytesUsed;
     const image = this.state.beginImage();
     try {
       // Recovery, adoption and trimming all need a log that reaches the newest snapshot.

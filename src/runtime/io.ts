@@ -23,6 +23,7 @@ import type { ReplicaHooks } from '../replica/hooks.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { AuditLog } from '../server/audit/audit-log.ts';
 import type { State } from '../state/state.ts';
+import type { ShrinkTuning } from '../state/tree/shrinker.ts';
 import type { GuardedDisk } from '../storage/guarded-disk.ts';
 import type { StorageOptions } from '../storage/types.ts';
 
@@ -71,6 +72,8 @@ export interface Io {
   readonly process?: ProcessProbe;
   /** Absent: unlimited. */
   readonly memory?: ProcessMemory;
+  /** Runs a full garbage collection. Absent: memory is released whenever the runtime does so. */
+  readonly collectGarbage?: () => void;
   /** Receives the live status of the process before bootstrap and recovery start. */
   readonly onStatus?: (status: ServerStatus) => void;
   /** Ends a start that still loads its data or waits for other servers. */
@@ -86,6 +89,8 @@ export interface Io {
   readonly hooks?: ReplicaHooks;
   /** File sizes; absent: the defaults. Small ones make rolls and trims frequent. */
   readonly storageSizes?: StorageSizes;
+  /** Absent: the defaults. Small values make even a small tree shrink, in many steps. */
+  readonly shrinkTuning?: ShrinkTuning;
   /** Message sizes between replicas; absent: the defaults. */
   readonly messageSizes?: MessageSizes;
   /** The highest feature level that this server supports; absent: this version's highest. */

@@ -6,6 +6,7 @@ import type { Tree } from '../state/tree/tree.ts';
 interface ChildList {
   readonly pzxid: number;
   readonly childCount: number;
+  readonly rowMoves: number;
   readonly bytes: Uint8Array;
   /** Read again since the eviction last looked at it. */
   isUsed: boolean;
@@ -35,6 +36,8 @@ export class ChildLists {
     if (list === undefined || list.pzxid !== this.tree.pzxid(row)) return null;
     // Once cversion has reached its maximum, a create leaves pzxid unchanged.
     if (list.childCount !== this.tree.childCount(row)) return null;
+    // A znode that has moved into the row may have the same pzxid, from one multi.
+    if (list.rowMoves !== this.tree.rowMoves) return null;
     list.isUsed = true;
     return list.bytes;
   }
@@ -52,6 +55,7 @@ export class ChildLists {
     this.lists.set(row, {
       pzxid: tree.pzxid(row),
       childCount: tree.childCount(row),
+      rowMoves: tree.rowMoves,
       bytes,
       isUsed: false,
     });

@@ -91,6 +91,22 @@ describe.each([10, 1_000])('a cached list of names of %i characters', (nameLengt
   });
 });
 
+it('the list cache forgets a row that another znode has moved into', () => {
+  // /b gets the highest row, and /b/y the one that /gap leaves.
+  const before = ['/a', '/a/x', '/gap', '/b'].map((path) => create(path));
+  const server = serverAfter(...before, remove('/gap'), create('/b/y'));
+  const { tree } = server.state;
+  const lists = new ChildLists(tree);
+  const row = rowOf(server, '/a');
+  // As if one multi had created both children.
+  tree.setPzxid(row, tree.pzxid(rowOf(server, '/b')));
+  lists.encode(row);
+  server.exchange(server.client(), remove('/a/x'), remove('/a'));
+  server.state.createShrinker().step();
+  expect(rowOf(server, '/b')).toBe(row);
+  expect(lists.find(row)).toBeNull();
+});
+
 it('the list cache stays within its size, and keeps the lists in use', () => {
   const paths = ['/a', '/b', '/c', '/huge'];
   const server = serverAfter(

@@ -147,6 +147,7 @@ export class SimServer {
       logger: this.logger(process),
       hooks: this.options.hooks,
       storageSizes: STORAGE_SIZES,
+      shrinkTuning: { stepWork: 8, isEager: true },
       levelSupported: this.level,
       hostName: this.name,
       ...(bucketOf && { openS3: () => bucketOf(this.name).connect(process, this.name) }),

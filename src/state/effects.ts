@@ -19,6 +19,8 @@ export interface Effects {
   aclChanged(row: Row, path: Uint8Array, from: number, to: number, acl: Acl, before: Acl): void;
   /** Called while the znode is still in the tree. */
   deleting(row: Row, path: Uint8Array, from: number, to: number, acl: Acl): void;
+  /** Between commands, a znode has been moved to another row. */
+  moved?(from: Row, to: Row): void;
   /** The effects of the current command so far have been undone. */
   rollback(): void;
   /** Ends every command, even one without effects. */

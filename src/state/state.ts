@@ -21,6 +21,7 @@ import type { ReconfigPlan } from './reconfig.ts';
 import { Sessions } from './sessions.ts';
 import { plantSystemNodes } from './system-nodes.ts';
 import type { Row } from './tree/layout.ts';
+import { Shrinker, type ShrinkTuning } from './tree/shrinker.ts';
 import { Tree, type TreeOptions } from './tree/tree.ts';
 import { type Failure, failureOf, type TrialWrite } from './trial.ts';
 
@@ -192,6 +193,11 @@ export class State {
 
   forEachReapable(nowMs: number, maxNeverUsedIntervalMs: number, visit: ReapVisitor): void {
     forEachReapable(this.context, nowMs, maxNeverUsedIntervalMs, visit);
+  }
+
+  /** A shrinker of the tree, which tells the observer of each znode that it moves. */
+  createShrinker(tuning?: ShrinkTuning): Shrinker {
+    return new Shrinker(this.tree, (from, to) => this.context.effects?.moved?.(from, to), tuning);
   }
 
   beginImage(): StateImage {

@@ -81,7 +81,9 @@ export class TreeView {
 
   async pause(): Promise<void> {
     lastTurn = lastTurn.then(() => setImmediate());
+    this.tree.pausedScans++;
     await lastTurn;
+    this.tree.pausedScans--;
     if (this.call.socket.destroyed || this.connection.phase !== 'ready') {
       throw failureOf(Err.connectionLoss);
     }

@@ -32,6 +32,7 @@ import { featureLevelMax } from './feature-level.ts';
 import { PROGRESS_CHECK_MS, ProgressWatch } from './progress-watch.ts';
 import { startSessionLookup } from './session-lookup.ts';
 import { startSessionSweep } from './session-sweep.ts';
+import { Shrinking } from './shrinking.ts';
 import { startStopCheck } from './stop-check.ts';
 
 const SERVING_POLL_MS = 1;
@@ -62,6 +63,7 @@ export class ReplicaInstance {
   private readonly files: FileWatch;
   private readonly progress: ProgressWatch;
   private readonly historyBudget: HistoryBudget;
+  private readonly shrinking: Shrinking;
   private stopChecks: (() => void)[] = [];
   archiver: Archiver | null = null;
   private stopSweep: () => void = () => {};
@@ -99,6 +101,7 @@ export class ReplicaInstance {
     this.drain = new Drain(replica, io);
     this.reaper = new Reaper(replica, config.containers);
     this.historyBudget = new HistoryBudget(options);
+    this.shrinking = this.createShrinking();
     this.files = this.createFileWatch();
     this.progress = new ProgressWatch(replica, config.timeouts);
     const { tickTimeMs } = config;
@@ -148,6 +151,19 @@ export class ReplicaInstance {
       isExhausted: () => storage.log.isExhausted,
       leaderHasRoom: () => peering.leaderHasRoom,
       voters: () => peering.voterDisks ?? null,
+    });
+  }
+
+  private createShrinking(): Shrinking {
+    const { io, recovered } = this.options;
+    const { state } = recovered;
+    return new Shrinking({
+      clock: io.clock,
+      logger: io.logger,
+      tree: state.tree,
+      shrinker: state.createShrinker(io.shrinkTuning),
+      snapshotter: this.snapshotter,
+      writeSnapshot: () => this.requestSnapshot(),
     });
   }
 
@@ -245,6 +261,7 @@ export class ReplicaInstance {
     this.files.start();
     this.stopChecks = [
       clock.every(PROGRESS_CHECK_MS, () => this.progress.check()),
+      this.shrinking.start(),
       startSnapshotRetry({ clock, storage, snapshotter, state: replica.state, writeSnapshot }),
     ];
   }
@@ -286,6 +303,7 @@ export class ReplicaInstance {
     const archived = this.archiver?.flush().finally(() => this.archiver?.stop());
     if (isWritten) await this.files.finish();
     else void this.files.stop();
+    if (isWritten) this.shrinking.finish();
     if (isWritten) await this.snapshotter.finish(() => this.snapshotPoint());
     await io.clientNetwork?.whenSent?.();
     this.clientPort.close();

@@ -82,6 +82,8 @@ export class Arena {
   /** Full slabs that the loader left in its read buffers, and how many there were at first. */
   private readonly borrowed = new Set<number>();
   private borrowedAtLoad = 0;
+  /** Slabs that get no new blobs, until they are empty and dropped. */
+  private readonly draining = new Set<number>();
   bytesUsed = 0;
   /** Where the last `allocate` put the blob. */
   chunk = 0;
@@ -239,6 +241,7 @@ export class Arena {
     ) {
       this.pool.push({ bytes, view: this.views[chunk] as DataView });
     }
+    this.draining.delete(chunk);
     if (!this.shared.delete(chunk)) this.large.release(bytes);
     this.chunks[chunk] = NO_BYTES;
     this.views[chunk] = NO_VIEW;
@@ -246,7 +249,18 @@ export class Arena {
     this.unusedChunks.push(chunk);
   }
 
+  /** Stops allocating in a slab, whose blobs the caller then moves out. */
+  drain(chunk: number): void {
+    if (this.meta[chunk * META_WORDS + IS_PARTIAL] !== 0) this.unlinkPartial(chunk);
+    this.draining.add(chunk);
+  }
+
+  isDraining(chunk: number): boolean {
+    return this.draining.has(chunk);
+  }
+
   private linkPartial(chunk: number): void {
+    if (this.draining.has(chunk)) return;
     const meta = this.meta;
     const at = chunk * META_WORDS;
     const sizeClass = meta[at + CLASS] as number;

@@ -52,11 +52,13 @@ export function moveOut(
   const { rows } = parts;
   let moved = 0;
   for (let row = from; row < to && moved < bytesMax; row++) {
-    if (isSparse[rows.int(row, BLOB_CHUNK)] === 1 && rows.isLive(row)) moved += move(parts, row);
+    if (isSparse[rows.int(row, BLOB_CHUNK)] === 1 && rows.isLive(row))
+      moved += moveBlob(parts, row);
   }
 }
 
-function move({ rows, arena }: Parts, row: Row): number {
+/** Moves a blob to a newly allocated slot, and returns its length. */
+export function moveBlob({ rows, arena }: Parts, row: Row): number {
   const chunk = rows.int(row, BLOB_CHUNK);
   const word = rows.int(row, BLOB);
   const from = word & OFFSET_MASK;

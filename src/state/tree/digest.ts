@@ -164,7 +164,7 @@ export class Digest {
   }
 
   private whole(row: Row): number {
-    const parent = this.rows.int(row, PARENT);
+    const parent = this.rows.parent(row);
     if (parent === 0) return this.behindPrefix(row, -1);
     if (parent !== this.prefixParent) {
       this.prefix = this.prefixOfChildren(parent);

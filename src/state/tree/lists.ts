@@ -118,6 +118,19 @@ export class Lists {
     this.setHead(list, first, next === 0 ? previous : this.last(list), this.size(list) - 1);
   }
 
+  /** Links `row` in the place of the row whose list fields it has been given. */
+  relink(row: Row): void {
+    const { extras } = this.rows;
+    const list = extras.get(row, LIST);
+    if (list === 0) return;
+    const previous = extras.get(row, LIST_PREVIOUS);
+    const next = extras.get(row, LIST_NEXT);
+    if (previous === 0) this.heads[list * HEAD_WORDS + FIRST] = row;
+    else extras.set(previous, LIST_NEXT, row);
+    if (next === 0) this.heads[list * HEAD_WORDS + LAST] = row;
+    else extras.set(next, LIST_PREVIOUS, row);
+  }
+
   private saveHead(list: number): void {
     if (!this.rows.undoing) return;
     this.undo.push(list, this.first(list), this.last(list), this.size(list));

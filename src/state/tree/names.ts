@@ -1,15 +1,7 @@
 import { copyBytes, copyWords } from '../../base/bytes.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Arena } from './arena.ts';
-import {
-  BLOB,
-  BLOB_CHUNK,
-  DATA_LENGTH,
-  NEXT_SIBLING,
-  OFFSET_MASK,
-  PARENT,
-  type Row,
-} from './layout.ts';
+import { BLOB, BLOB_CHUNK, DATA_LENGTH, NEXT_SIBLING, OFFSET_MASK, type Row } from './layout.ts';
 import type { Rows } from './rows.ts';
 
 const SLASH = 0x2f;
@@ -79,7 +71,7 @@ export class Names {
   pathLength(row: Row): number {
     let length = 0;
     for (let at = row; ; ) {
-      const parent = this.rows.int(at, PARENT);
+      const parent = this.rows.parent(at);
       if (parent === 0) return length;
       length += this.rows.nameLength(at) + 1;
       at = parent;
@@ -94,7 +86,7 @@ export class Names {
     writer.at += length;
     let end = writer.at;
     for (let at = row; ; ) {
-      const parent = this.rows.int(at, PARENT);
+      const parent = this.rows.parent(at);
       if (parent === 0) return;
       const nameLength = this.rows.nameLength(at);
       const from = this.offset(at);

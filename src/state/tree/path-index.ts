@@ -26,6 +26,10 @@ const SLOTS = 1280;
 const ENTRIES_MAX = 1040;
 /** The highest average load of a segment at which random variation causes few splits. */
 const ENTRIES_EXPECTED_MAX = 1000;
+/** Two segments merge if they hold no more than this together, so that they do not split soon. */
+const MERGED_ENTRIES_MAX = 780;
+/** Below this average load, most segments can merge. */
+const SPARSE_ENTRIES = 300;
 /** Words after the slots: how many hash bits select this segment, and its entry count. */
 const DEPTH = SLOTS * 2;
 const USED = SLOTS * 2 + 1;
@@ -34,6 +38,7 @@ const SEGMENT_WORDS = SLOTS * 2 + 2;
 const PARTITION_SEGMENTS_LOG2 = 6;
 /** 4 Mi segments hold 2^31 rows, so a greater depth means that the keyed hash has failed. */
 const DEPTH_MAX = 23;
+const HASHES = 4_294_967_296;
 const SLASH = 0x2f;
 
 /**
@@ -57,6 +62,12 @@ export class PathIndex {
     return this.segments * SEGMENT_WORDS * 4 + this.directory.length * 8;
   }
 
+  /** About what `merge` would release. */
+  spareBytes(entries: number): number {
+    const isSparse = entries < this.segments * SPARSE_ENTRIES;
+    return isSparse ? ((this.segments - 2) >>> 1) * SEGMENT_WORDS * 4 : 0;
+  }
+
   private segment(hash: number): Int32Array {
     return this.directory[hash >>> (32 - this.depth)] as Int32Array;
   }
@@ -78,7 +89,7 @@ export class PathIndex {
       const row = segment[slot * 2 + 1] as number;
       if (row === 0) return 0;
       if (segment[slot * 2] !== hash) continue;
-      if (this.rows.int(row, PARENT) === parent && this.hasName(row, bytes, from, to)) return row;
+      if (this.rows.parent(row) === parent && this.hasName(row, bytes, from, to)) return row;
     }
   }
 
@@ -104,7 +115,7 @@ export class PathIndex {
       if (end < from || path.getUint8(end) !== SLASH) return false;
       const chunk = this.arena.views[ints[word + BLOB_CHUNK] as number] as DataView;
       if (!equalWords(chunk, blob & OFFSET_MASK, path, end + 1, length)) return false;
-      at = parent;
+      at = this.rows.forwarded(parent);
     }
   }
 
@@ -170,7 +181,7 @@ export class PathIndex {
   private sameNode(a: Row, b: Row): boolean {
     const rows = this.rows;
     const length = rows.nameLength(b);
-    if (rows.int(a, PARENT) !== rows.int(b, PARENT)) return false;
+    if (rows.parent(a) !== rows.parent(b)) return false;
     const bytes = this.arena.chunks[rows.int(b, BLOB_CHUNK)] as Uint8Array;
     const from = rows.int(b, BLOB) & OFFSET_MASK;
     return this.hasName(a, bytes, from, from + length);
@@ -180,13 +191,15 @@ export class PathIndex {
   remove(row: Row): void {
     const hash = this.rows.int(row, PATH_HASH);
     const segment = this.segment(hash);
-    let slot = home(hash);
-    while (segment[slot * 2 + 1] !== row) {
-      assert(segment[slot * 2 + 1] !== 0, 'row is not in the index');
-      slot = after(slot);
-    }
-    this.closeGap(segment, slot);
+    this.closeGap(segment, slotOf(segment, hash, row));
     segment[USED] = (segment[USED] as number) - 1;
+  }
+
+  /** Points the entry of `from` at `to`, which has the same hash in it. */
+  replace(from: Row, to: Row): void {
+    const hash = this.rows.int(to, PATH_HASH);
+    const segment = this.segment(hash);
+    segment[slotOf(segment, hash, from) * 2 + 1] = to;
   }
 
   /** Moves entries that probed past the gap back into it, so that no tombstones are needed. */
@@ -224,6 +237,40 @@ export class PathIndex {
     this.segments++;
   }
 
+  /** Merges sparse segments. It yields after each attempt, and the index may change then. */
+  *merge(): Generator<void, void> {
+    for (let hash = 0; hash < HASHES; ) {
+      if (!this.mergeAt(hash)) {
+        const span = HASHES / 2 ** (this.segment(hash)[DEPTH] as number);
+        hash += span - (hash % span);
+      }
+      yield;
+    }
+    while (this.depth > 1 && this.directory.every((one, i, all) => one === all[i ^ 1])) {
+      this.directory = this.directory.filter((_, i) => i % 2 === 0);
+      this.depth--;
+    }
+  }
+
+  /** Undoes the split that made the segment of `hash`, if both halves are sparse. */
+  private mergeAt(hash: number): boolean {
+    const kept = this.segment(hash);
+    const depth = kept[DEPTH] as number;
+    const other = this.segment(hash ^ (1 << (32 - depth)));
+    const entries = (kept[USED] as number) + (other[USED] as number);
+    if (depth === 1 || other[DEPTH] !== depth || entries > MERGED_ENTRIES_MAX) return false;
+    for (let slot = 0; slot < SLOTS; slot++) {
+      const row = other[slot * 2 + 1] as number;
+      if (row !== 0) place(kept, other[slot * 2] as number, row);
+    }
+    kept[DEPTH] = depth - 1;
+    const span = 2 << (this.depth - depth);
+    const first = (hash >>> (32 - this.depth)) & -span;
+    this.directory.fill(kept, first, first + span);
+    this.segments--;
+    return true;
+  }
+
   private doubleDirectory(): void {
     const doubled: Int32Array[] = [];
     for (const segment of this.directory) doubled.push(segment, segment);
@@ -238,6 +285,15 @@ export class PathIndex {
  */
 export function home(hash: number): number {
   return ((Math.imul(hash, 0x9e3779b1) >>> 16) * SLOTS) >>> 16;
+}
+
+function slotOf(segment: Int32Array, hash: number, row: Row): number {
+  let slot = home(hash);
+  while (segment[slot * 2 + 1] !== row) {
+    assert(segment[slot * 2 + 1] !== 0, 'row is not in the index');
+    slot = after(slot);
+  }
+  return slot;
 }
 
 function after(slot: number): number {

@@ -27,6 +27,9 @@ import { SideTable } from './side-table.ts';
 
 const NO_WORDS = new Int32Array(0);
 const NO_FLOATS = new Float64Array(0);
+const CHUNK_BYTES: number = ROWS_PER_CHUNK * ROW_BYTES;
+/** No row has this number or a higher one. */
+export const ALL_ROWS: number = ZNODES_MAX + 1;
 
 /**
  * The rows, in chunks, with their side tables and saved copies. Call `save` before every change to
@@ -41,10 +44,19 @@ export class Rows {
   readonly sizes: SideTable = new SideTable(SIZE_WORDS);
   /** The lowest row in use; above 1 only in tests of large row numbers. */
   readonly first: Row;
-  /** One above the highest row ever used. */
+  /** One above the highest row that may be in use. */
   end: Row;
   /** Head of the free rows, linked through NEXT_SIBLING. */
   free: Row = 0;
+  /** Free rows from here on are not linked, so that `RowPacker` can cut them off. */
+  linkedEnd: Row = ALL_ROWS;
+  /**
+   * A znode has moved from row `movedFrom` to `movedTo`. Its children from `staleChild` on may
+   * still have the old row in PARENT. All three are 0 otherwise.
+   */
+  movedFrom: Row = 0;
+  movedTo: Row = 0;
+  staleChild: Row = 0;
 
   /** Flags that a row has when nothing has to be saved before it changes. */
   private savedFlags = 0;
@@ -68,7 +80,7 @@ export class Rows {
   get bytesUsed(): number {
     const chunks = this.ints.length - (this.first >>> ROWS_PER_CHUNK_LOG2);
     return (
-      chunks * ROWS_PER_CHUNK * ROW_BYTES +
+      chunks * CHUNK_BYTES +
       this.families.bytesUsed +
       this.extras.bytesUsed +
       this.sizes.bytesUsed +
@@ -96,6 +108,16 @@ export class Rows {
   setFloat(row: Row, field: number, value: number): void {
     const floats = this.floats[row >>> ROWS_PER_CHUNK_LOG2] as Float64Array;
     floats[(row & ROW_IN_CHUNK) * ROW_FLOATS + field] = value;
+  }
+
+  /** 0 for the root, `FREE` for a free row. */
+  parent(row: Row): Row {
+    return this.forwarded(this.int(row, PARENT));
+  }
+
+  /** The row that a value of PARENT stands for. */
+  forwarded(parent: Row): Row {
+    return parent === this.movedFrom ? this.movedTo : parent;
   }
 
   isLive(row: Row): boolean {
@@ -128,7 +150,7 @@ export class Rows {
 
   /** Appends a chunk of zeros. */
   grow(): void {
-    this.adopt(new Uint8Array(ROWS_PER_CHUNK * ROW_BYTES));
+    this.adopt(new Uint8Array(CHUNK_BYTES));
   }
 
   /** Appends a chunk without copying it. It must be 8-byte aligned. */
@@ -145,12 +167,31 @@ export class Rows {
     this.sizes.addChunk();
   }
 
+  /** Drops the last chunk if it lies beyond `end`. */
+  dropChunk(): boolean {
+    if (this.ints.length - 1 <= (this.end - 1) >>> ROWS_PER_CHUNK_LOG2) return false;
+    this.ints.pop();
+    this.floats.pop();
+    this.families.dropChunk();
+    this.extras.dropChunk();
+    this.sizes.dropChunk();
+    return true;
+  }
+
+  /** Copies a chunk that `adopt` left in a larger buffer to memory of its own. */
+  detach(chunk: number): void {
+    const ints = (this.ints[chunk] as Int32Array).slice();
+    this.ints[chunk] = ints;
+    this.floats[chunk] = new Float64Array(ints.buffer);
+  }
+
   /** Frees a row, which must be saved already. */
   give(row: Row): void {
     this.families.clear(row);
     this.extras.clear(row);
     this.sizes.clear(row);
     this.setInt(row, PARENT, FREE);
+    if (row >= this.linkedEnd) return;
     this.setInt(row, NEXT_SIBLING, this.free);
     this.free = row;
   }
@@ -268,6 +309,9 @@ export class Rows {
     for (let i = 0; hasSides && i < count; i++) this.readSides(from + i, sides, i * SIDE_WORDS);
     this.imageCursor = to;
     this.patch(chunk, from, to, target, sides);
+    for (let at = PARENT; this.movedFrom !== 0 && at < count * ROW_WORDS; at += ROW_WORDS) {
+      target[at] = this.forwarded(target[at] as number);
+    }
     return hasSides;
   }
 

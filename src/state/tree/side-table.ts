@@ -27,6 +27,11 @@ export class SideTable {
     this.pages.push(NO_WORDS);
   }
 
+  /** Drops the last chunk, whose rows are all free. */
+  dropChunk(): void {
+    if (this.pages.pop()?.length !== 0) this.pageCount--;
+  }
+
   hasPage(chunk: number): boolean {
     return (this.pages[chunk] as Int32Array).length !== 0;
   }

@@ -1,4 +1,4 @@
-import { BLOB, FLAG_SYSTEM, PARENT, type Row } from './layout.ts';
+import { BLOB, FLAG_SYSTEM, type Row } from './layout.ts';
 import type { Names } from './names.ts';
 
 /** "zookeeper" */
@@ -9,8 +9,8 @@ export function isSystemParent(names: Names, parent: Row): boolean {
   const rows = names.rows;
   if (parent === 0) return false;
   if ((rows.int(parent, BLOB) & FLAG_SYSTEM) !== 0) return true;
-  const grandparent = rows.int(parent, PARENT);
-  if (grandparent === 0 || rows.int(grandparent, PARENT) !== 0) return false;
+  const grandparent = rows.parent(parent);
+  if (grandparent === 0 || rows.parent(grandparent) !== 0) return false;
   if (rows.nameLength(parent) !== SYSTEM_NAME.length) return false;
   const bytes = names.bytes(parent);
   const from = names.offset(parent);

@@ -121,7 +121,26 @@ describe('a tree does what the naive model does', () => {
     run({ seed: SEED }, 150, 24, 8, (walker) => walker.leaveHoles());
   });
 
+  test.each([
+    { free: 30, stepWork: 1, kinds: 15 },
+    { free: 30, stepWork: 1, kinds: 16 },
+    { free: 2_048, stepWork: 100, kinds: 17 },
+  ])('while it shrinks: %o', ({ free, stepWork, kinds }) => {
+    run({ seed: SEED }, 200, kinds, free > 100 ? 15 : 90, (walker) => {
+      walker.leaveFreeRows(free);
+      walker.shrink(stepWork);
+    });
+  });
+
+  test('while it drains sparse slabs', () => {
+    run({ seed: SEED }, 150, 16, 10, (walker) => {
+      walker.leaveHoles(6);
+      walker.shrink(16);
+    });
+  });
+
   test('with row and chunk numbers near their end', () => {
     run(FAR, 80, 24, 2);
+    run(FAR, 80, 15, 1, (walker) => walker.shrink(8));
   });
 });

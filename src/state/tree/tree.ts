@@ -83,6 +83,12 @@ export class Tree extends Znodes implements Parts {
   /** Bytes of all full paths and data. */
   dataBytes = 0;
   readonly maxBytes: number;
+  /** Scans that keep rows while they pause. No znode moves to another row while there are any. */
+  pausedScans = 0;
+  /** Counts the cursors given to clients that name a row. A move of any znode ends them all. */
+  rowCursors = 0;
+  /** Counts the moves of znodes to other rows. */
+  rowMoves = 0;
   /** For this folder only. */
   readonly index: PathIndex;
   readonly lists: Lists;
@@ -270,7 +276,7 @@ export class Tree extends Znodes implements Parts {
     const rows = this.rows;
     const { families, sizes } = rows;
     let length = 0;
-    for (let row = from; row !== 0; row = rows.int(row, PARENT)) {
+    for (let row = from; row !== 0; row = rows.parent(row)) {
       rows.save(row);
       if (count !== 0) {
         families.set(row, DESCENDANT_COUNT, families.get(row, DESCENDANT_COUNT) + count);
@@ -288,7 +294,7 @@ export class Tree extends Znodes implements Parts {
     assert(row !== this.root && rows.isLive(row), 'removed the root or a missing znode');
     assert(rows.families.get(row, FIRST_CHILD) === 0, 'removed a znode that has children');
     assert(rows.extras.get(row, LIST) === 0, 'removed a row that is on a list');
-    const parent = rows.int(row, PARENT);
+    const parent = rows.parent(row);
     rows.save(row);
     this.unlink(parent, row);
     this.count -= 1;
@@ -310,6 +316,8 @@ export class Tree extends Znodes implements Parts {
     this.rows.save(row);
     this.unlink(parent, row);
     this.rows.setInt(row, PREVIOUS_SIBLING, 0);
+    // It leaves the children that are yet to be told of a move of their parent.
+    this.rows.setInt(row, PARENT, parent);
     this.link(parent, row);
   }
 
@@ -319,6 +327,7 @@ export class Tree extends Znodes implements Parts {
     const next = rows.int(row, NEXT_SIBLING);
     const previous = rows.int(row, PREVIOUS_SIBLING);
     rows.save(parent);
+    if (row === rows.staleChild) rows.staleChild = next;
     if (next !== 0) {
       rows.save(next);
       rows.setInt(next, PREVIOUS_SIBLING, previous);
@@ -346,7 +355,7 @@ export class Tree extends Znodes implements Parts {
     const target = ((ints[at + BLOB] as number) & OFFSET_MASK) + nameLength;
     this.putData(bytes, from, size, ints[at + BLOB_CHUNK] as number, target);
     const growth = size - Math.max(ints[at + DATA_LENGTH] as number, 0);
-    if (growth !== 0) this.climb(ints[at + PARENT] as number, 0, growth, 0);
+    if (growth !== 0) this.climb(rows.parent(row), 0, growth, 0);
     this.dataBytes += growth;
     ints[at + DATA_LENGTH] = length;
   }
@@ -492,13 +501,22 @@ export class Tree extends Znodes implements Parts {
 
   /** Starts a snapshot of the tree as it is now. Only one may be in progress. */
   beginImage(): TreeImage {
-    assert(this.image === null || this.image.isOver, 'a snapshot is already in progress');
+    assert(!this.isImaging, 'a snapshot is already in progress');
     this.digest.settle();
-    // Compaction temporarily doubles the memory of what it moves, which must not fill the tree. A
-    // nearly full tree still moves a little, or it would never shrink.
-    const { bytesUsed } = this;
-    const movableBytes = Math.max((this.maxBytes - bytesUsed) / 2, bytesUsed / 32);
-    this.image = new TreeImage(this, this, movableBytes);
+    this.image = new TreeImage(this, this, this.movableBytes);
     return this.image;
+  }
+
+  get isImaging(): boolean {
+    return this.image !== null && !this.image.isOver;
+  }
+
+  /**
+   * Compaction temporarily doubles the memory of the blobs that it moves, which must not fill the
+   * tree. A nearly full tree still moves a little, or it would never shrink.
+   */
+  get movableBytes(): number {
+    const { bytesUsed } = this;
+    return Math.max((this.maxBytes - bytesUsed) / 2, bytesUsed / 32);
   }
 }

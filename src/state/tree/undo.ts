@@ -21,6 +21,7 @@ export class Undo {
   private readonly parts: Parts;
   private rowsFree: Row = 0;
   private rowsEnd: Row = 0;
+  private staleChild: Row = 0;
   /** Chunk and offset of older blobs that the transaction released. They are freed at commit. */
   private givenUp: number[] = [];
   /** The valid length of `givenUp`. V8 would allocate an emptied array again for each multi. */
@@ -35,6 +36,7 @@ export class Undo {
     assert(!rows.undoing, 'transaction inside a transaction');
     this.rowsFree = rows.free;
     this.rowsEnd = rows.end;
+    this.staleChild = rows.staleChild;
     digest.begin();
     rows.startUndo();
   }
@@ -77,6 +79,7 @@ export class Undo {
     for (let save = 1; save <= saves.count; save++) this.occupy(saves.row(save));
     rows.free = this.rowsFree;
     rows.end = this.rowsEnd;
+    rows.staleChild = this.staleChild;
     lists.rollback();
     digest.rollback();
     this.end();

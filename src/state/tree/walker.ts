@@ -1,7 +1,7 @@
 import { utf8Encode } from '../../base/utf8.ts';
 import { CHUNK_BYTES, SLAB_MAX_BYTES } from './arena.ts';
 import type { TreeImage } from './image.ts';
-import { NAME_IS_LONG } from './layout.ts';
+import { NAME_IS_LONG, ROWS_PER_CHUNK } from './layout.ts';
 import { TreeLoader } from './loader.ts';
 import {
   copyModel,
@@ -12,6 +12,7 @@ import {
   parentPath,
   rowOf,
 } from './model.ts';
+import { Shrinker } from './shrinker.ts';
 import { Tree, type TreeOptions } from './tree.ts';
 
 export const LISTS = 3;
@@ -40,6 +41,7 @@ export class Walker {
   private before: Model | null = null;
   private zxid = 0;
   private readonly options: TreeOptions;
+  private shrinker: Shrinker | null = null;
   private image: TreeImage | null = null;
   private loader: TreeLoader | null = null;
   private imaged: Model | null = null;
@@ -64,7 +66,35 @@ export class Walker {
     else if (kind === 13) this.changeList(a, b);
     else if (kind === 14) this.transaction(b);
     else if (this.before === null) this.stepImage(a, b);
-    if (this.before === null) this.tree.settle();
+    if (this.before !== null) return;
+    this.tree.settle();
+    for (let i = b % 4; i > 0; i--) this.shrinker?.step();
+  }
+
+  /** From now on, the tree shrinks a little after most steps. */
+  shrink(stepWork: number): void {
+    this.shrinker = new Shrinker(this.tree, () => {}, { stepWork, isEager: true });
+  }
+
+  /** Adds families above `free` free rows. Each parent has a higher row than its children. */
+  leaveFreeRows(free: number = ROWS_PER_CHUNK): void {
+    const families = 3;
+    const children = 6;
+    const fill = (prefix: string, count: number): void => {
+      for (let i = 0; i < count; i++) this.add('', `${prefix}${i}`, null, i);
+    };
+    const clear = (prefix: string, count: number): void => {
+      for (let i = count - 1; i >= 0; i--) this.removePath(`/${prefix}${i}`);
+    };
+    fill('low', free);
+    fill('middle', families * children);
+    fill('family', families);
+    clear('middle', families * children);
+    for (let i = 0; i < families * children; i++) {
+      this.add(`/family${i % families}`, `child${i}`, Uint8Array.of(i), i);
+    }
+    clear('low', free);
+    this.tree.settle();
   }
 
   private path(a: number): string {
@@ -115,11 +145,11 @@ export class Walker {
   }
 
   /** Adds znodes and removes all but one per chunk, so that the next snapshot compacts. */
-  leaveHoles(): void {
-    for (let i = 0; i < SPARSE_CHUNKS * BLOBS_PER_CHUNK; i++) {
+  leaveHoles(chunks: number = SPARSE_CHUNKS): void {
+    for (let i = 0; i < chunks * BLOBS_PER_CHUNK; i++) {
       this.add('', `hole${i}`, new Uint8Array(SLAB_MAX_BYTES - 100).fill(i), i);
     }
-    for (let i = 0; i < SPARSE_CHUNKS * BLOBS_PER_CHUNK; i++) {
+    for (let i = 0; i < chunks * BLOBS_PER_CHUNK; i++) {
       if (i % BLOBS_PER_CHUNK !== 3) this.removePath(`/hole${i}`);
     }
     this.tree.settle();
@@ -136,7 +166,7 @@ export class Walker {
     this.tree.remove(rowOf(this.tree, path));
     this.model.nodes.delete(path);
     const siblings = this.node(parentPath(path)).children;
-    siblings.splice(siblings.indexOf(path.slice(path.lastIndexOf('/') + 1)), 1);
+    siblings.splice(siblings.indexOf(nameOf(path)), 1);
   }
 
   private setData(a: number, b: number): void {
@@ -166,6 +196,10 @@ export class Walker {
     tree.setCversion(row, node.cversion);
     tree.setAversion(row, node.aversion);
     tree.setAcl(row, node.acl);
+    if (path === '' || b % 3 !== 0) return;
+    const siblings = this.node(parentPath(path)).children;
+    siblings.unshift(...siblings.splice(siblings.indexOf(nameOf(path)), 1));
+    tree.moveToFront(row);
   }
 
   private changeList(a: number, b: number): void {
@@ -244,7 +278,12 @@ export class Walker {
   finish(): void {
     this.finishTransaction(true);
     while (this.writeImage(65_536));
+    while (this.shrinker?.isDue) this.shrinker.step();
   }
+}
+
+function nameOf(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1);
 }
 
 export function digestOf(tree: Tree): readonly number[] {

@@ -20,7 +20,6 @@ import {
   NEXT_SIBLING,
   OWNER_HIGH,
   OWNER_LOW,
-  PARENT,
   PATH_HASH,
   PZXID,
   ROW_FLOATS,
@@ -63,7 +62,7 @@ export abstract class Znodes {
   }
 
   parent(row: Row): Row {
-    return this.rows.int(row, PARENT);
+    return this.rows.parent(row);
   }
 
   firstChild(row: Row): Row {

@@ -1,5 +1,5 @@
-// Unsorted listings are in row order. A znode keeps its row for life, so a cursor stays valid
-// whatever is created or deleted between pages, and the server stores nothing for it.
+// Unsorted listings are in row order. A znode keeps its row until the tree shrinks, so a cursor
+// stays valid whatever is created or deleted between pages, and the server stores nothing for it.
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import type { Row } from '../../../state/tree/layout.ts';
@@ -33,8 +33,8 @@ const page = z.object({
   next: z.string().nullable(),
 });
 
-/** Rows differ between servers, and after a snapshot is loaded. */
-const treeTags = new WeakMap<Tree, string>();
+/** Rows differ between servers, after a snapshot is loaded, and after the tree has shrunk. */
+const treeTags = new WeakMap<Tree, { readonly tag: string; readonly rowMoves: number }>();
 
 export const LISTING_ROUTES: readonly Route[] = [
   route(
@@ -95,6 +95,7 @@ async function list(
   for (let i = 0; i < count; i++) {
     const row = rows?.[i] ?? from + i;
     if (items.length === limit || view.isFull || i === ROWS_PER_PAGE_MAX) {
+      tree.rowCursors++;
       return { items, next: `${tagOf(tree)}-${row}` };
     }
     if (view.shouldPause()) {
@@ -107,8 +108,10 @@ async function list(
 }
 
 function tagOf(tree: Tree): string {
-  const tag = treeTags.get(tree) ?? randomBytes(4).toString('hex');
-  treeTags.set(tree, tag);
+  const { rowMoves } = tree;
+  const known = treeTags.get(tree);
+  const tag = known?.rowMoves === rowMoves ? known.tag : randomBytes(4).toString('hex');
+  treeTags.set(tree, { tag, rowMoves });
   return tag;
 }
 
@@ -119,6 +122,6 @@ function rowOf(tree: Tree, cursor: string): Row {
   throw new HttpError(
     410,
     'staleCursor',
-    'the cursor is from another server or from before a restart; start again',
+    'the cursor is from another server, or from before a restart or a mass deletion; start again',
   );
 }

@@ -1,0 +1,76 @@
+import { expect, it } from 'vitest';
+import { silentLogger } from '../../io/logger.ts';
+import { SimClock } from '../../io/memory/clock.ts';
+import { Snapshotter } from '../../replica/snapshotter.ts';
+import { State } from '../../state/state.ts';
+import { Shrinking } from './shrinking.ts';
+
+const MIB = 2 ** 20;
+const DATA = new Uint8Array(4_000);
+
+/** A server that has started from a snapshot of 12 MiB, and has then deleted most of it. */
+function afterDeletion() {
+  const state = new State({ seed: [1, 2] });
+  const { tree } = state;
+  const rows = Array.from({ length: 3_000 }, (_, i) => {
+    const name = Buffer.from(`n${i}`);
+    return tree.insert(tree.root, name, 0, name.length, DATA, 0, DATA.length, 1, 1, 0, 0, 1);
+  });
+  const clock = new SimClock();
+  const logger = silentLogger;
+  const snapshotBytes: number[] = [];
+  const snapshotter = new Snapshotter({
+    ...{ state, logger, clock, logBytesMax: MIB, snapshotSlot: 1, onFatal: () => {} },
+    storage: {
+      bytesSinceSnapshot: 0,
+      isSnapshotDue: () => false,
+      writeSnapshot: async (_, source) => {
+        let bytes = 0;
+        for (let slice = source.next(MIB); slice !== null; slice = source.next(MIB))
+          bytes += slice.length;
+        snapshotBytes.push(bytes);
+      },
+    },
+  });
+  const writeSnapshot = (): void => {
+    snapshotter.request();
+    snapshotter.applied(1, new Uint8Array(32));
+  };
+  for (const [i, row] of rows.entries()) if (i % 50 !== 0) tree.remove(row);
+  const shrinker = state.createShrinker();
+  const shrinking = new Shrinking({ clock, logger, tree, shrinker, snapshotter, writeSnapshot });
+  return { tree, clock, shrinking, snapshotter, snapshotBytes };
+}
+
+it('an idle server releases the memory, and then writes one small snapshot', async () => {
+  const { tree, clock, shrinking, snapshotter, snapshotBytes } = afterDeletion();
+  expect(tree.bytesUsed).toBeGreaterThan(11 * MIB);
+  shrinking.start();
+  for (let seconds = 0; seconds < 30; seconds++) {
+    clock.advance(1_000);
+    await snapshotter.settled();
+  }
+  expect(tree.bytesUsed).toBeLessThan(2 * MIB);
+  expect(snapshotBytes.map((bytes) => bytes < MIB / 2)).toEqual([true]);
+});
+
+it('a client that pages through a listing delays the release by two minutes at most', () => {
+  const { tree, clock, shrinking } = afterDeletion();
+  shrinking.start();
+  const pageFor = (seconds: number): void => {
+    for (let i = 0; i < seconds; i += 5) {
+      tree.rowCursors++;
+      clock.advance(5_000);
+    }
+  };
+  pageFor(115);
+  expect(tree.rowMoves).toBe(0);
+  pageFor(15);
+  expect(tree.bytesUsed).toBeLessThan(2 * MIB);
+});
+
+it('a shutdown shrinks the tree before its last snapshot', () => {
+  const { tree, shrinking } = afterDeletion();
+  shrinking.finish();
+  expect(tree.bytesUsed).toBeLessThan(2 * MIB);
+});

@@ -1,0 +1,81 @@
+import type { Clock } from '../../io/clock.ts';
+import type { Logger } from '../../io/logger.ts';
+import type { Snapshotter } from '../../replica/snapshotter.ts';
+import type { Shrinker } from '../../state/tree/shrinker.ts';
+import type { Tree } from '../../state/tree/tree.ts';
+
+const CHECK_MS = 2_000;
+/** Leaves most of the time to requests. */
+const STEP_PAUSE_MS = 5;
+const BLOCKED_PAUSE_MS = 50;
+/** A pass ends the cursors of HTTP listings, so it waits this long for a client's next page. */
+const CURSOR_MS = 10_000;
+/** But a client that lists all the time must not keep the memory from being released. */
+const CURSORS_MS_MAX = 120_000;
+/** A few tenths of a second, in which millions of free rows are released. */
+const SHUTDOWN_STEPS_MAX = 100;
+const LOGGED_BYTES_MIN = 1_048_576;
+
+export interface ShrinkingOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly tree: Pick<Tree, 'bytesUsed' | 'rowCursors'>;
+  readonly shrinker: Pick<Shrinker, 'isDue' | 'isBlocked' | 'step'>;
+  readonly snapshotter: Pick<Snapshotter, 'hasShrunk'>;
+  readonly writeSnapshot: () => void;
+}
+
+/** Runs the tree's shrinker when it is due, and then replaces a snapshot that is far too large. */
+export class Shrinking {
+  private readonly options: ShrinkingOptions;
+  private cancelStep: (() => void) | null = null;
+  private cursors = 0;
+  private cursorMs = Number.NEGATIVE_INFINITY;
+  private dueMs: number | null = null;
+
+  constructor(options: ShrinkingOptions) {
+    this.options = options;
+  }
+
+  /** The result stops it. */
+  start(): () => void {
+    const stopChecks = this.options.clock.every(CHECK_MS, () => this.check());
+    return () => {
+      stopChecks();
+      this.cancelStep?.();
+    };
+  }
+
+  /** Shrinks without pauses, so that the last snapshot of a shutdown is small. */
+  finish(): void {
+    const { shrinker } = this.options;
+    for (let steps = 0; steps < SHUTDOWN_STEPS_MAX && shrinker.isDue; steps++) shrinker.step();
+  }
+
+  private check(): void {
+    if (this.cancelStep !== null) return;
+    const { clock, tree, shrinker, snapshotter, writeSnapshot } = this.options;
+    const nowMs = clock.monotonicMs();
+    if (tree.rowCursors !== this.cursors) this.cursorMs = nowMs;
+    this.cursors = tree.rowCursors;
+    if (!shrinker.isDue) {
+      this.dueMs = null;
+      if (snapshotter.hasShrunk) writeSnapshot();
+      return;
+    }
+    this.dueMs ??= nowMs;
+    if (nowMs - this.cursorMs < CURSOR_MS && nowMs - this.dueMs < CURSORS_MS_MAX) return;
+    this.step(tree.bytesUsed);
+  }
+
+  private step(bytesBefore: number): void {
+    const { clock, logger, tree, shrinker } = this.options;
+    this.cancelStep = null;
+    if (shrinker.step()) {
+      const pauseMs = shrinker.isBlocked ? BLOCKED_PAUSE_MS : STEP_PAUSE_MS;
+      this.cancelStep = clock.after(pauseMs, () => this.step(bytesBefore));
+    } else if (bytesBefore - tree.bytesUsed >= LOGGED_BYTES_MIN) {
+      logger.info({ bytesBefore, bytes: tree.bytesUsed }, 'released the memory of deleted znodes');
+    }
+  }
+}
