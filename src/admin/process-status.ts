@@ -198,8 +198,8 @@ export class ProcessStatus implements ServerStatus {
   }
 
   /** The server starts over, possibly with other data and in another role. */
-  detach(): void {
-    this.enter('starting');
+  detach(phase: 'starting' | 'installing-snapshot' = 'starting'): void {
+    this.enter(phase);
     this.instance = null;
     this.ensemble = null;
     this.gossip = null;

@@ -9,6 +9,7 @@ import { AuditFile } from '../io/node/audit-file.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { NodeCiphers } from '../io/node/ciphers.ts';
 import { NodeClock } from '../io/node/clock.ts';
+import { collectGarbage } from '../io/node/collect-garbage.ts';
 import { NodeDatagrams } from '../io/node/datagrams.ts';
 import { NodeDisk } from '../io/node/disk.ts';
 import { probeWriters } from '../io/node/file-writers.ts';
@@ -108,6 +109,7 @@ async function startWith(
   await addresses.load();
   const starting = startReplica(config, {
     logger,
+    collectGarbage,
     clock,
     security,
     http,

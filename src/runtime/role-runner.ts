@@ -9,6 +9,7 @@ import type { Storage } from '../storage/storage.ts';
 import type { ClientListener } from './client-listener.ts';
 import { DataDirectory } from './disk/data-directory.ts';
 import { DISK_FULL_RETRY_MS } from './disk/policy.ts';
+import { HeldState } from './instance/held-state.ts';
 import { ReplicaInstance, type ReplicaInstanceOptions } from './instance/replica-instance.ts';
 import type { RoleIo } from './io.ts';
 import { genesisOf } from './roles/bootstrap.ts';
@@ -33,6 +34,7 @@ export class RoleRunner {
   private readonly directory: DataDirectory;
   private storage: Storage | null = null;
   private lateWrites: LateWrites | null = null;
+  private readonly state = new HeldState();
   private pendingRestart: Promise<void> = Promise.resolve();
 
   constructor(config: ServerConfig, io: RoleIo, role: ServerRole, host: RoleHost) {
@@ -135,11 +137,11 @@ export class RoleRunner {
       },
     });
     this.instance = instance;
-    const { state } = recovered;
     const genesis = await genesisOf(storage);
+    this.state.hold(recovered.state);
     const { clusterId } = storage.identity;
-    io.peerSecurity?.setMembership(() => state.membership);
-    role.serveBootstrap(clusterId, genesis, () => state.membership);
+    io.peerSecurity?.setMembership(this.state.membership);
+    role.serveBootstrap(clusterId, genesis, this.state.membership);
     await instance.open();
     status.enter('running');
   }
@@ -149,6 +151,7 @@ export class RoleRunner {
     const { ending, onFatal } = this.host;
     try {
       await this.abandonInstance();
+      await this.releaseInstance();
       // After a failure, only another process may recover this disk.
       while (!ending.aborted && !(await this.tryReopen())) {
         await sleep(this.io.clock, DISK_FULL_RETRY_MS);
@@ -156,6 +159,20 @@ export class RoleRunner {
     } catch (error) {
       if (error !== ending.reason) onFatal(errorOf(error));
     }
+  }
+
+  /**
+   * Frees the state of the abandoned instance, since the memory may not suffice for two. The
+   * received snapshot is verified and durable by now, and the next instance reads only the disk.
+   */
+  private async releaseInstance(): Promise<void> {
+    const { status, ending } = this.host;
+    // The shutdown reports the failure of an instance.
+    if (ending.aborted || this.instance?.failure != null) return;
+    this.instance = null;
+    this.role.forgetInstance?.();
+    status.detach('installing-snapshot');
+    await this.state.release(this.io);
   }
 
   /** False if recovery needs disk space and there is none. */

@@ -1,4 +1,5 @@
 import { Survey } from '../../cluster/survey.ts';
+import { Purpose } from '../../cluster/transport/hello.ts';
 import { type PeerIo, PeerListener } from '../../cluster/transport/listener.ts';
 import { configurationOf } from '../../cluster/voters.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
@@ -63,6 +64,11 @@ export abstract class ReplicatedRole {
 
   turn(): Turn {
     return this.peerIo.turn;
+  }
+
+  forgetInstance(): void {
+    this.peerIo.turn.before(() => {});
+    this.listener.serve(Purpose.fetch, null);
   }
 
   canGossip(): boolean {

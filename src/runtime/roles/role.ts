@@ -69,5 +69,7 @@ export interface ServerRole extends GossipRole {
   ): void;
   createPeering(options: PeeringOptions): Peering;
   createAvailability(parts: InstanceParts): Availability;
+  /** Drops what refers to a replica instance that has ended, so that its state can be freed. */
+  forgetInstance?(): void;
   close(): Promise<void>;
 }
