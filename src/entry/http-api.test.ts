@@ -1,6 +1,8 @@
 import { createInterface } from 'node:readline';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { TestEnsemble } from '../runtime/ensemble.test-helper.ts';
+import { State } from '../state/state.ts';
+import type { Shrinker } from '../state/tree/shrinker.ts';
 import { HTTP_LINES, HttpClient, startHttp, superClient } from './http.test-helper.ts';
 
 const SLOW = { timeout: 30_000 };
@@ -34,6 +36,20 @@ it('creates, reads, updates and deletes with version checks', async () => {
   expect((await http.get('sessions')).json.items).toHaveLength(1);
 });
 
+it('refuses a cursor once znodes have moved to other rows, instead of skipping them', async () => {
+  const created = vi.spyOn(State.prototype, 'createShrinker');
+  onTestFinished(() => created.mockRestore());
+  const { run, http } = await startHttp();
+  const shrinker: Shrinker = created.mock.results[0]?.value;
+  const zk = await superClient(run);
+  for (const path of ['/gap', '/p', '/p/a', '/p/b']) await zk.create(path);
+  const { next } = (await http.get('children?path=/p&limit=1')).json;
+  await zk.delete('/gap');
+  while (shrinker.step()) await new Promise(setImmediate);
+  expect((await http.get(`children?path=/p&cursor=${next}`)).json.code).toBe('staleCursor');
+  expect((await http.get('children?path=/p')).json.items).toHaveLength(2);
+});
+
 it.each([50, 12_000])('pages through %i children while some are deleted', async (count) => {
   const { run, http } = await startHttp();
   const zk = await superClient(run);
@@ -57,6 +73,20 @@ it.each([50, 12_000])('pages through %i children while some are deleted', async 
     path: '/p',
     children: paths.length,
   });
+});
+
+it('refuses a cursor once znodes have moved to other rows, instead of skipping them', async () => {
+  const created = vi.spyOn(State.prototype, 'createShrinker');
+  onTestFinished(() => created.mockRestore());
+  const { run, http } = await startHttp();
+  const shrinker: Shrinker = created.mock.results[0]?.value;
+  const zk = await superClient(run);
+  for (const path of ['/gap', '/p', '/p/a', '/p/b']) await zk.create(path);
+  const { next } = (await http.get('children?path=/p&limit=1')).json;
+  await zk.delete('/gap');
+  while (shrinker.step()) await new Promise(setImmediate);
+  expect((await http.get(`children?path=/p&cursor=${next}`)).json.code).toBe('staleCursor');
+  expect((await http.get('children?path=/p')).json.items).toHaveLength(2);
 });
 
 it.each([50, 12_000])('sorts %i children across pages, in both directions', async (count) => {

@@ -3,7 +3,7 @@ import type { Membership } from '../../state/membership.ts';
 import type { State } from '../../state/state.ts';
 import type { Io } from '../io.ts';
 
-/** A smaller tree is not worth a full garbage collection, which also pauses an embedding program. */
+/** A smaller tree is not worth a full garbage collection, which also pauses a host program. */
 const COLLECTED_BYTES_MIN = 8_388_608;
 /** Before each attempt. Closing sockets and last timers may refer to the state for a moment. */
 const WAITS_MS = [1, 50, 250, 1_000, 2_000];
