@@ -43,7 +43,7 @@ export function clientPortUsage(context: ServerContext): LimitUsage[] {
       GUARD_CLIENT_SHARE * GUARDS_MAX,
       counters.guardsRefused,
     ),
-    usage('watches', replica.watches.heapBytes, memory.watchBytes, counters.watchesRefused),
+    usage('watches', replica.watches.table.bytes, memory.watchBytes, counters.watchesRefused),
     usage(
       'change-streams',
       streamBytes,

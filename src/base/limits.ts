@@ -149,8 +149,10 @@ export const DESCRIPTORS_RESERVED = 256;
 export const WATCHES_PER_CONNECTION_MAX = 1_000_000;
 export const SUBSCRIPTIONS_PER_CONNECTION_MAX = 10_000;
 
-/** Heap of all watches, however large the heap is: a Map holds at most 2^24 paths. */
+/** Memory of all watches, however large the heap is. */
 export const WATCHES_BYTES_MAX = 4_294_967_296;
+/** Watch events that wait for their slice: about four million notifications, or seconds of work. */
+export const WAITING_EVENTS_BYTES_MAX = 67_108_864;
 
 /** A getEphemerals reply. It repeats the parents' names, so it can be far larger than the tree. */
 export const EPHEMERALS_REPLY_BYTES_MAX = 67_108_864;

@@ -5,6 +5,7 @@ import {
   KEEPER_REPLIES_BYTES_MAX,
   KEEPER_REQUESTS_BYTES_MAX,
   OUTPUT_ALL_MAX_BYTES,
+  WAITING_EVENTS_BYTES_MAX,
   WATCHES_BYTES_MAX,
 } from './limits.ts';
 
@@ -18,6 +19,8 @@ export interface ProcessMemory {
 /** The limits that depend on the memory of the process. They are local: apply never reads them. */
 export interface MemoryBudget {
   readonly watchBytes: number;
+  /** Watch events that have not been written to their connections' output yet. */
+  readonly waitingEventBytes: number;
   readonly aclBytes: number;
   readonly pendingWriteBytes: number;
   readonly unreadBytes: number;
@@ -42,6 +45,7 @@ export function memoryBudget({ heapBytes, totalBytes }: ProcessMemory = UNLIMITE
   const heap = Math.min(heapBytes, totalBytes / 2);
   return {
     watchBytes: Math.min(heap / 3, WATCHES_BYTES_MAX),
+    waitingEventBytes: Math.min(heap / 16, WAITING_EVENTS_BYTES_MAX),
     aclBytes: heap / 4,
     // Writes in flight pass the ACL limit unchecked, and grow about sixfold on the heap.
     pendingWriteBytes: Math.min(heap / 64, COMMANDS_PENDING_BYTES_MAX),

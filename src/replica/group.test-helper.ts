@@ -15,8 +15,7 @@ import type { PeerPort } from './peer-port.ts';
 import { Replica } from './replica.ts';
 import type { Attachment, Client } from './sessions/attachment.ts';
 import { SessionIds } from './sessions/session-ids.ts';
-import { WatchedPaths } from './watched-paths.ts';
-import type { PathWatch } from './watches.ts';
+import { Watched } from './watches/watcher.ts';
 
 type Done = (error: Error | null) => void;
 
@@ -59,9 +58,7 @@ export class TestStore {
 
 /** A connection that records its notifications. */
 export class TestClient implements Client {
-  readonly watched: WatchedPaths<PathWatch> = new WatchedPaths();
-  watchedBytes = 0;
-  lastTrigger = 0;
+  readonly watched: Watched = new Watched();
   opening = 0;
   attachment: Attachment | null = null;
   readonly told: string[] = [];

@@ -35,7 +35,7 @@ import { LocalSessions } from './sessions/local-sessions.ts';
 import type { SessionId } from './sessions/session-ids.ts';
 import { ReplicaStats } from './stats.ts';
 import { Turn } from './turn.ts';
-import { Watches } from './watches.ts';
+import { Watches } from './watches/watches.ts';
 
 export type { ReplicaOptions };
 
@@ -51,7 +51,7 @@ export class Replica {
   /** The highest feature level that this replica would raise the log to. */
   readonly levelMax: number;
   readonly paxos: Paxos;
-  readonly watches: Watches = new Watches();
+  readonly watches: Watches;
   readonly turn: Turn;
   readonly clock: Clock;
   readonly slices: Slices;
@@ -91,6 +91,9 @@ export class Replica {
     this.slices = slicesOf(clock);
     this.turn = options.turn ?? new Turn(clock);
     this.turn.before(() => this.advance());
+    // The first number is random, and no client sees it.
+    const hashKey = [firstNumber | 0, (firstNumber / 2 ** 32) | 0] as const;
+    this.watches = new Watches({ clock, turn: this.turn, hashKey });
     this.freshness.onAwaited = () => clock.afterTurn(() => this.reportTouches());
     this.grants = new Grants(options.tickTimeMs, options.heartbeatMs ?? 0);
     this.outbox = new Outbox(firstNumber);

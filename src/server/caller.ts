@@ -81,6 +81,10 @@ export interface Caller extends Client, Asker {
   hasReadKeeperFlags: boolean;
   /** The tenant policy has changed. */
   followPolicy(): void;
+  /** Writes the watch events that wait for this connection to its output, which may close it. */
+  sendEvents(): void;
+  /** True if its requests should wait for such events. A flush follows the end of the wait. */
+  waitsForEvents(): boolean;
   /** Schedules a flush, after which a paused connection tries to read again. */
   markDirty(): void;
   /** Sends the replies written so far, then closes. Pending requests get no reply. */

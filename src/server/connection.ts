@@ -2,8 +2,7 @@ import type { NamespaceTraffic } from '../base/namespace-traffic.ts';
 import type { Stream, StreamHandler } from '../io/network.ts';
 import { Perm } from '../protocol/constants.ts';
 import type { Attachment } from '../replica/sessions/attachment.ts';
-import { WatchedPaths } from '../replica/watched-paths.ts';
-import type { PathWatch } from '../replica/watches.ts';
+import { Watched } from '../replica/watches/watcher.ts';
 import type { Acl } from '../state/acl.ts';
 import { Identities } from '../state/identities.ts';
 import type { Outcome } from '../state/outcome.ts';
@@ -26,6 +25,9 @@ import { Replies, type ReplyOwner } from './replies.ts';
 import type { PortServices } from './services.ts';
 import type { Traffic } from './stats.ts';
 
+/** A client pings after a third of its session timeout, and gives up after two thirds. */
+const EVENT_WAIT_TIMEOUT_SHARE = 1 / 4;
+
 /**
  * One client connection: owns its state and lifecycle, and passes the events of the socket and the
  * replica to the request pipeline.
@@ -36,14 +38,12 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   readonly pending: Pending;
   readonly replies: Replies;
   readonly deferredIdentities: Identities[] = [];
-  readonly watched: WatchedPaths<PathWatch> = new WatchedPaths();
+  readonly watched: Watched = new Watched();
   readonly establishedMs: number;
   readonly acceptedMs: number;
   /** When the phase became `leaving`, or the client last read some of its remaining output. */
   leftMs = 0;
-  watchedBytes = 0;
   sentBytes = 0;
-  lastTrigger = 0;
   opening = 0;
   identities: Identities;
   attachment: Attachment | null = null;
@@ -57,6 +57,10 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   isPrompt = false;
   isBulk = false;
   private isInputEnded = false;
+  /** Set while a request waits for earlier watch events. It cancels the limit on that wait. */
+  private cancelEventWait: (() => void) | null = null;
+  /** That wait is over. Its requests run even if newer events wait, which they then send first. */
+  private hasWaitedForEvents = false;
   private knownTenant: Tenant | null = null;
   private knownTenantOf: Identities | null = null;
   /** What `use` has returned last. */
@@ -160,6 +164,11 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     return this.phase !== 'leaving' && this.handshake.mustFailOver;
   }
 
+  /** True while the reply to its four-letter word is written in slices. */
+  get isListing(): boolean {
+    return this.handshake.isListing;
+  }
+
   onData(bytes: Uint8Array): void {
     this.frames.receive(bytes);
   }
@@ -187,6 +196,8 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.followPolicy();
     this.pending.clear();
     this.sasl?.finish();
+    this.cancelEventWait?.();
+    this.cancelEventWait = null;
     this.output.discard();
     this.frames.discard();
     this.context.connections.delete(this);
@@ -208,6 +219,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   }
 
   onOutcome(outcome: Outcome): void {
+    this.sendEvents();
     // A connection that is closing has had its last reply, and has nothing pending.
     if (this.phase === 'closed' || this.phase === 'leaving') return;
     const { xid, extra: arrivedUs } = this.pending;
@@ -261,7 +273,34 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.replies.event(type, path, from, to, zxid);
   }
 
+  sendEvents(): void {
+    if (this.watched.isBehind) this.context.replica.watches.settle(this);
+  }
+
+  waitsForEvents(): boolean {
+    if (!this.watched.isBehind || this.hasWaitedForEvents) return false;
+    const timeoutMs = (this.attachment ?? this.readOnlySession)?.timeoutMs ?? 0;
+    const waitMs = Math.ceil(timeoutMs * EVENT_WAIT_TIMEOUT_SHARE);
+    this.cancelEventWait ??= this.context.replica.clock.after(waitMs, () => this.endEventWait());
+    return true;
+  }
+
+  onCaughtUp(): void {
+    this.endEventWait();
+    // Events that the client may not read have scheduled no flush.
+    if (this.phase !== 'closed') this.context.sendQueue.addBulk(this);
+  }
+
+  private endEventWait(): void {
+    if (this.cancelEventWait === null) return;
+    this.cancelEventWait();
+    this.cancelEventWait = null;
+    this.hasWaitedForEvents = true;
+    this.markDirty();
+  }
+
   leave(): void {
+    this.sendEvents();
     if (this.phase === 'closed') return;
     this.phase = 'leaving';
     this.leftMs = this.context.replica.clock.monotonicMs();
@@ -274,6 +313,12 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   close(): void {
     if (this.phase !== 'closed') this.phase = 'leaving';
     this.stream.destroy();
+    this.onClose();
+  }
+
+  /** Like `close`, except that the caller must destroy the stream. */
+  abandon(): void {
+    if (this.phase !== 'closed') this.phase = 'leaving';
     this.onClose();
   }
 
@@ -303,6 +348,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     if (this.pending.isHeld)
       drainPending(this, this.frames.reader, this.context.replica.turn.nowMs);
     this.frames.resume();
+    if (this.hasWaitedForEvents) this.hasWaitedForEvents = this.frames.isHeld;
     this.context.subscriptions?.resume(this);
     if (this.isInputEnded) this.endIfAnswered();
     return sent;
@@ -316,6 +362,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   private get owesReplies(): boolean {
     const { phase, frames } = this;
     if (phase === 'opening' || this.handshake.isOperator || this.sasl?.isBusy === true) return true;
+    if (this.watched.isBehind || this.isListing) return true;
     return this.pending.count > 0 || this.output.bytes > 0 || (frames.isPaused && !frames.isHeld);
   }
 

@@ -12,6 +12,8 @@ import { isWideListing } from './reads.ts';
  * RequestHeader.
  */
 export function handleRequest(caller: Caller, reader: Reader): void {
+  caller.sendEvents();
+  if (caller.phase === 'closed') return;
   const from = reader.at;
   const xid = reader.i32();
   const opcode = reader.i32();
@@ -45,16 +47,18 @@ export function handleRequest(caller: Caller, reader: Reader): void {
 
 /**
  * Runs deferred requests up to the next unfinished write or barrier. It waits for the client to
- * read only if no write follows: that write may be applied right after this call, and a read that
- * ran only then would see a state newer than its position in the session.
+ * read, or for watch events, only if no write follows: that write may be applied right after this
+ * call, and a read that ran only then would see a state newer than its position in the session.
  */
 export function drainPending(caller: Caller, reader: Reader, nowMs: number): void {
   const { pending, replies } = caller;
   while (pending.count > 0) {
     const { kind } = pending;
     if (kind !== PendingKind.request && kind !== PendingKind.error) return;
-    if (pending.requests === pending.count && replies.output.bytes > OUTPUT_HIGH_WATER_BYTES)
-      return;
+    if (pending.requests === pending.count && mustWait(caller)) return;
+    // The events must be checked against the current identities, not those of a deferred request.
+    caller.sendEvents();
+    if (pending.count === 0) return;
     if (kind === PendingKind.error) {
       const { xid, detail } = pending;
       pending.pop();
@@ -70,6 +74,10 @@ export function drainPending(caller: Caller, reader: Reader, nowMs: number): voi
     }
     if (caller.phase === 'leaving' || caller.phase === 'closed') return;
   }
+}
+
+function mustWait(caller: Caller): boolean {
+  return caller.replies.output.bytes > OUTPUT_HIGH_WATER_BYTES || caller.waitsForEvents();
 }
 
 /** An auth packet that arrives later must not change what the request may read. */

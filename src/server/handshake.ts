@@ -1,4 +1,6 @@
 import type { Reader } from '../base/reader.ts';
+import { utf8Length, utf8Write } from '../base/utf8.ts';
+import type { Work } from '../io/slices.ts';
 import { Op } from '../protocol/constants.ts';
 import { isLoopbackHost } from '../protocol/server-line.ts';
 import type { Attachment } from '../replica/sessions/attachment.ts';
@@ -17,16 +19,22 @@ const THROTTLED =
 const AHEAD =
   'connection rejected: the client has seen a later zxid than this server; if the data directory was reset, restart the client';
 
+/** About one unit of `Work`. */
+const LISTED_CHARS_PER_UNIT = 16;
+
+/** A reply that grows with the clients, in short pieces. Anything may change between two pieces. */
+export type Listing = Generator<string, void, void>;
+
 /** `PortServices.fourLetterWord`, bound to one connection. */
-export type WordHandler = (word: string, traceMask?: bigint) => string | null | undefined;
+export type WordHandler<T = string> = (word: string, traceMask?: bigint) => T | null | undefined;
 
 /** The reply to the four-letter word at `at`. Null: not a word. Undefined: incomplete. */
-export function readWord(
+export function readWord<T>(
   view: DataView,
   at: number,
   to: number,
-  answer: WordHandler,
-): ReturnType<WordHandler> {
+  answer: WordHandler<T>,
+): T | null | undefined {
   if (to - at < WORD_BYTES) return undefined;
   const word = String.fromCharCode(...[0, 1, 2, 3].map((i) => view.getUint8(at + i)));
   const hasMask = to - at >= WORD_BYTES + MASK_BYTES;
@@ -38,17 +46,19 @@ export class Handshake {
   /** Null unless the client has used one of Keeper's handshakes. */
   framing: KeeperFraming | null = null;
   private readonly caller: Caller;
-  private readonly answerWord: WordHandler;
+  private readonly answerWord: WordHandler<string | Listing>;
   private password: Uint8Array = NO_PASSWORD;
   /** Clients before 3.4 leave the read-only byte out, and get a response without it. */
   private readOnlyByte = false;
   private askedMs = 0;
   /** An operator request is being answered; further input is ignored. */
   isOperator = false;
+  /** The same for a `Listing`. */
+  isListing = false;
   /** Null unless the client has asked for a session that needs a leader. */
   private timeoutMs: number | null = null;
 
-  constructor(caller: Caller, answerWord: WordHandler) {
+  constructor(caller: Caller, answerWord: WordHandler<string | Listing>) {
     this.answerWord = answerWord;
     this.caller = caller;
   }
@@ -60,7 +70,7 @@ export class Handshake {
 
   /** Answers a four-letter word or an operator request, if the connection starts with one. */
   takeWord(view: DataView, at: number, to: number): 'none' | 'incomplete' | 'answered' {
-    if (this.isOperator) return 'answered';
+    if (this.isOperator || this.isListing) return 'answered';
     const { caller } = this;
     const { answerOperator } = caller.context;
     const request = readOperatorRequest(view, at, to);
@@ -73,19 +83,36 @@ export class Handshake {
     const answer = readWord(view, at, to, this.answerWord);
     if (answer === null) return 'none';
     if (answer === undefined) return 'incomplete';
-    this.sendText(answer);
+    if (typeof answer === 'string') this.sendText(answer);
+    else {
+      this.isListing = true;
+      caller.context.replica.slices.run(this.sendListing(answer));
+    }
     return 'answered';
   }
 
   private sendText(text: string): void {
     const { caller } = this;
     if (caller.phase !== 'greeting') return;
-    const writer = caller.replies.raw();
-    writer.ustring(text);
-    // Removes the length prefix of the jute string.
-    writer.bytes.copyWithin(0, 4, writer.at);
-    writer.at -= 4;
+    this.write(text);
     caller.leave();
+  }
+
+  private *sendListing(listing: Listing): Work {
+    const { caller } = this;
+    for (const text of listing) {
+      if (caller.phase !== 'greeting') break;
+      if (text !== '') this.write(text);
+      yield 1 + text.length / LISTED_CHARS_PER_UNIT;
+    }
+    this.isListing = false;
+    caller.leave();
+  }
+
+  private write(text: string): void {
+    const writer = this.caller.replies.raw();
+    writer.reserve(utf8Length(text));
+    writer.at = utf8Write(text, writer.bytes, writer.at);
   }
 
   /** The bytes of a ConnectRequest of this version that its length does not count. */

@@ -2,7 +2,7 @@ import { CONNECTION_BYTES_PER_TURN } from '../base/limits.ts';
 import type { Reader } from '../base/reader.ts';
 import { utf8Decode } from '../base/utf8.ts';
 import { Err, Op } from '../protocol/constants.ts';
-import { WatchMode } from '../replica/watches.ts';
+import { WatchMode } from '../replica/watches/watcher.ts';
 import type { Caller } from './caller.ts';
 import { announceChanges } from './change-requests.ts';
 import { announceExact } from './exact-requests.ts';
@@ -69,10 +69,10 @@ export function readWatchable(caller: Caller, reader: Reader, opcode: number): n
   // exists also watches for a creation. The other reads need a readable znode.
   const registers = code === Err.ok || (opcode === Op.exists && code === Err.noNode);
   if (!registers) return code;
-  const path = utf8Decode(reader.bytes, from, from + length);
   const child = opcode === Op.getChildren || opcode === Op.getChildren2;
   const mode = child ? WatchMode.child : WatchMode.data;
-  const watchers = caller.context.replica.watches.add(caller, path, mode);
+  const { watches } = caller.context.replica;
+  const watchers = watches.addEncoded(caller, reader.bytes, from, from + length, mode);
   if (watchers > POPULAR_WATCHERS) caller.replies.sendAsBulk();
   return code;
 }

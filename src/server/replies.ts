@@ -40,6 +40,8 @@ export interface ReplyOwner extends Sender {
   } | null;
   /** Counts tokens for the record of use. */
   readonly use: { reads: number; writes: number } | null;
+  readonly watched: { readonly isBehind: boolean };
+  sendEvents(): void;
   /** Schedules a flush at the end of the turn. */
   markDirty(): void;
   close(): void;
@@ -86,8 +88,16 @@ export class Replies implements BodyWriter {
     return this.output.writer;
   }
 
-  /** Starts a reply frame; the caller writes the body and ends with `end`. */
+  /**
+   * Starts a reply frame; the caller writes the body and ends with `end`. Watch events that wait go
+   * first, because the reply may show their changes.
+   */
   begin(): Writer {
+    this.owner.sendEvents();
+    return this.beginFrame();
+  }
+
+  private beginFrame(): Writer {
     const writer = this.output.writer;
     this.replyAt = writer.at;
     this.sharedBytes = 0;
@@ -166,7 +176,7 @@ export class Replies implements BodyWriter {
 
   /** A ping reply that was not requested, for a client whose pings are held. */
   keepAlive(): void {
-    this.begin();
+    this.beginFrame();
     this.owner.markDirty();
     this.finishFrame(Xid.ping, KEEP_ALIVE_ZXID, Err.ok, true);
   }
@@ -202,7 +212,7 @@ export class Replies implements BodyWriter {
 
   /** A watch notification. */
   event(type: number, path: Uint8Array, from: number, to: number, zxid: number): void {
-    const writer = this.begin();
+    const writer = this.beginFrame();
     writer.i32(type);
     writer.i32(STATE_SYNC_CONNECTED);
     writer.i32(to - from);
@@ -216,6 +226,7 @@ export class Replies implements BodyWriter {
 
   /** Change streams stay below the output at which the connection's requests would pause. */
   get pageRoomBytes(): number {
+    if (this.owner.watched.isBehind) return 0;
     const { pool } = this.owner.context;
     const isScarce = pool.unreadBytes > pool.unreadBytesMax / 2;
     return (isScarce ? SCARCE_PAGE_BYTES : OUTPUT_HIGH_WATER_BYTES / 2) - this.output.bytes;

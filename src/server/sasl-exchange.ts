@@ -96,6 +96,8 @@ class SaslExchange implements SaslProgress {
       this.reject(xid, 'too many identities');
       return;
     }
+    // Earlier changes are checked against the earlier identities.
+    caller.sendEvents();
     caller.identities = identities;
     caller.replies.saslToken(xid, step.token);
   }

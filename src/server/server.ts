@@ -1,5 +1,7 @@
 import { everyWithStalls } from '../io/clock.ts';
 import type { Stream } from '../io/network.ts';
+import { slicesOf, type Work, WorkQueue } from '../io/slices.ts';
+import { AddressCounts } from './address-counts.ts';
 import { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
 import { followPolicy } from './policy/revocation.ts';
@@ -14,11 +16,15 @@ const SLOW_LARGE_READ = 'connection closed: its large read kept other large read
 
 /** How often connections without a session are checked for a timeout. */
 const HANDSHAKE_SWEEP_MS = 1_000;
+/** Closing a socket, in the units of `Work`. */
+const DESTROY_COST = 40;
 
 /** The client connections of one replica instance, within limits. */
 export class ClientPort {
   private readonly context: ServerContext;
-  private readonly perAddress = new Map<string, number>();
+  private readonly perAddress = new AddressCounts();
+  /** The sockets of dropped connections. They count against `maxCnxns` until they are closed. */
+  private readonly closing: WorkQueue;
   /** The last address to overtake the others, which one that holds most connections has done. */
   private busiest = '';
   private stopSweep: () => void = () => {};
@@ -26,6 +32,8 @@ export class ClientPort {
 
   constructor(context: ServerContext) {
     this.context = context;
+    this.closing = new WorkQueue(slicesOf(context.replica.clock));
+    context.replica.watches.limitBacklog(context.limits.memory.waitingEventBytes);
     followPolicy(context);
   }
 
@@ -43,12 +51,15 @@ export class ClientPort {
 
   /**
    * Disconnects clients that must find another server, or reconnect to this one in its new mode.
+   * They all stop being served now, and their sockets are closed in slices.
    */
   drop(which: 'read-only' | 'leaderless' | 'all'): void {
     for (const connection of [...this.context.connections]) {
       const { mustFailOver, readOnlySession } = connection;
       const isMeant = which === 'leaderless' ? mustFailOver : readOnlySession !== null;
-      if (which === 'all' || isMeant) connection.close();
+      if (which !== 'all' && !isMeant) continue;
+      connection.abandon();
+      this.closing.add(destroy(connection.stream));
     }
   }
 
@@ -57,6 +68,7 @@ export class ClientPort {
     this.accepting = false;
     this.stopSweep();
     this.context.sendQueue.removeBudget();
+    this.context.replica.watches.removeBudget();
     for (const connection of this.context.connections) connection.stopReading();
   }
 
@@ -69,20 +81,22 @@ export class ClientPort {
   accept(stream: Stream): Connection | null {
     const { counters, connections, limits } = this.context;
     const { remoteAddress } = stream;
-    const fromHere = this.perAddress.get(remoteAddress) ?? 0;
+    const fromHere = this.perAddress.of(remoteAddress);
     const { connectionsMax, connectionsPerAddressMax: perAddressMax } = limits;
     const isAddressFull = perAddressMax > 0 && fromHere >= perAddressMax;
     if (this.accepting && !isAddressFull) this.makeRoomFor(remoteAddress);
-    const isFull = connectionsMax > 0 && connections.size >= connectionsMax;
+    const isFull = connectionsMax > 0 && connections.size + this.closing.size >= connectionsMax;
     if (!this.accepting || isFull || isAddressFull) {
       counters.connectionsRejected++;
       if (this.accepting) this.logRejected(remoteAddress, isFull);
       return null;
     }
     counters.connectionsAccepted++;
-    this.perAddress.set(remoteAddress, fromHere + 1);
-    if (fromHere >= (this.perAddress.get(this.busiest) ?? 0)) this.busiest = remoteAddress;
-    const connection = new Connection(this.context, stream, () => this.forget(remoteAddress));
+    this.perAddress.add(remoteAddress);
+    if (fromHere >= this.perAddress.of(this.busiest)) this.busiest = remoteAddress;
+    const connection = new Connection(this.context, stream, () =>
+      this.perAddress.remove(remoteAddress),
+    );
     connections.add(connection);
     return connection;
   }
@@ -96,7 +110,7 @@ export class ClientPort {
     const { connectionsMax } = limits;
     const { busiest } = this;
     if (connectionsMax <= 0 || connections.size < connectionsMax || address === busiest) return;
-    const others = connections.size - (this.perAddress.get(busiest) ?? 0);
+    const others = connections.size - this.perAddress.of(busiest);
     if (others >= Math.floor(connectionsMax / 16)) return;
     counters.overTotalLimit++;
     refusals.log(DISPLACED, busiest, { limit: connectionsMax, key: 'maxCnxns, or ulimit -n' });
@@ -121,12 +135,6 @@ export class ClientPort {
       refusals.log(ADDRESS_FULL, from, { limit: connectionsPerAddressMax, key: 'maxClientCnxns' });
   }
 
-  private forget(remoteAddress: string): void {
-    const left = (this.perAddress.get(remoteAddress) ?? 1) - 1;
-    if (left > 0) this.perAddress.set(remoteAddress, left);
-    else this.perAddress.delete(remoteAddress);
-  }
-
   /**
    * A connection that never completes its handshake, or never reads its last reply, counts against
    * the connection limits.
@@ -140,6 +148,7 @@ export class ClientPort {
         continue;
       }
       if (connection.phase === 'ready' || connection.phase === 'finishing') continue;
+      if (connection.isListing) continue;
       const isLeaving = connection.phase === 'leaving';
       const sinceMs = isLeaving ? connection.leftMs : connection.acceptedMs;
       if (nowMs - sinceMs < limits.handshakeTimeoutMs) continue;
@@ -147,6 +156,11 @@ export class ClientPort {
       connection.close();
     }
   }
+}
+
+function* destroy(stream: Stream): Work {
+  stream.destroy();
+  yield DESTROY_COST;
 }
 
 /**

@@ -114,5 +114,9 @@ export interface PortServices<C> extends Services {
    * The reply to a four-letter word. Null if the four bytes are not a word; undefined if the mask
    * that follows `stmk` is incomplete.
    */
-  fourLetterWord(word: string, connection: C, traceMask?: bigint): string | null | undefined;
+  fourLetterWord(
+    word: string,
+    connection: C,
+    traceMask?: bigint,
+  ): string | Generator<string, void, void> | null | undefined;
 }

@@ -4,13 +4,14 @@ import type { Writer } from '../base/writer.ts';
 import type { InstantPeer } from '../io/memory/instant-network.ts';
 import { OP_SUBSCRIBE, Scope, SubscribeFlag } from '../protocol/changes.ts';
 import { AddWatchMode, Err, Op, Xid } from '../protocol/constants.ts';
-import { watchBytes } from '../replica/watches.ts';
+import { watchBytes } from '../replica/watches/table.ts';
 import { create } from './large-replies.test-helper.ts';
 import { pathBody, replies, request } from './server.test-helper.ts';
 import { TestServer } from './test-server.test-helper.ts';
 
 const LIMIT = 2_000_000;
-const PATH_LENGTH = 800;
+/** Such a watch takes 2,000 bytes. */
+const PATH_LENGTH = 1_680;
 /** How many watches fit. */
 const CAPACITY = LIMIT / watchBytes(1, PATH_LENGTH);
 
@@ -19,7 +20,7 @@ const nextPath = (): string => `/${paths++}`.padEnd(PATH_LENGTH, 'x');
 
 function start(): TestServer {
   const memory = memoryBudget({ heapBytes: 3 * LIMIT, totalBytes: 2 ** 30 });
-  return new TestServer({ memory, frameBytesMax: 2 ** 20 });
+  return new TestServer({ memory, frameBytesMax: 2 ** 21 });
 }
 
 function lastError(server: TestServer, peer: InstantPeer, frame: Uint8Array): number | undefined {
@@ -87,7 +88,7 @@ it('equal clients that fill the memory together do not disconnect each other', (
   // Those that came too late are closed, but none that had its watches.
   expect(peers.map(({ closed }) => closed)).toEqual(peers.map((_, i) => i >= 18));
   expect(leak(server, server.client(), 10)).toBe(10);
-  expect(server.replica.watches.heapBytes).toBeLessThanOrEqual(LIMIT);
+  expect(server.replica.watches.table.bytes).toBeLessThanOrEqual(LIMIT);
 });
 
 it('setWatches restores a watch beside a leak, and the watch fires', () => {

@@ -2,7 +2,7 @@ import { SUBSCRIPTIONS_PER_CONNECTION_MAX, WATCHES_PER_CONNECTION_MAX } from '..
 import { admitsMore, admitsReturn, type SharedUse } from '../base/shared-limit.ts';
 import { type Subscriptions, subscriptionBytes } from '../history/subscriptions.ts';
 import { Err } from '../protocol/constants.ts';
-import { FEW_WATCHES_BYTES, watchBytes } from '../replica/watches.ts';
+import { FEW_WATCHES_BYTES, watchBytes } from '../replica/watches/table.ts';
 import type { Caller } from './caller.ts';
 import type { ServerLimits } from './services.ts';
 
@@ -25,11 +25,13 @@ const EVICTED_SHARE_MIN = 1 / 8;
 /** The error for a refused watch. ThrottledOp would end the connection thread of kazoo 2.10. */
 export const WATCH_REFUSED: number = Err.systemError;
 
-/** True if `asked` new watches, whose paths have `chars` characters, must be refused. */
-export function exceedsWatchLimit(caller: Caller, asked: number, chars = 0): boolean {
-  const bytes = watchBytes(asked, chars);
+/** True if `asked` new watches, whose paths have `pathBytes` bytes, must be refused. */
+export function exceedsWatchLimit(caller: Caller, asked: number, pathBytes = 0): boolean {
+  const bytes = watchBytes(asked, pathBytes);
   if (caller.watched.size + asked <= WATCHES_PER_CONNECTION_MAX) {
-    const use = useWith(caller, bytes);
+    const { watches } = caller.context.replica;
+    let use = useWith(caller, bytes);
+    while (!admitsMore(use) && watches.reclaim()) use = useWith(caller, bytes);
     if (admitsMore(use)) return false;
     if (use.held <= use.little && makeRoom(caller, bytes)) return false;
   }
@@ -61,8 +63,8 @@ export function tenantWatchError(caller: Caller, paths: readonly string[]): numb
  * Whether the watches of a setWatches request fit. If not, the connection must end: Java, C and Go
  * ignore an error, and would stay connected without their watches.
  */
-export function admitRestoredWatches(caller: Caller, asked: number, chars: number): boolean {
-  const bytes = watchBytes(asked, chars);
+export function admitRestoredWatches(caller: Caller, asked: number, pathBytes: number): boolean {
+  const bytes = watchBytes(asked, pathBytes);
   if (asked === 0) return true;
   if (caller.watched.size + asked <= WATCHES_PER_CONNECTION_MAX && makeRoom(caller, bytes))
     return true;
@@ -100,11 +102,11 @@ export function exceedsStreamLimit(
   return true;
 }
 
-function useWith({ context, watchedBytes }: Caller, bytes: number): SharedUse {
+function useWith({ context, watched }: Caller, bytes: number): SharedUse {
   return {
     limit: context.limits.memory.watchBytes,
-    used: context.replica.watches.heapBytes + bytes,
-    held: watchedBytes + bytes,
+    used: context.replica.watches.table.bytes + bytes,
+    held: watched.bytes + bytes,
     little: FEW_WATCHES_BYTES,
   };
 }
@@ -113,10 +115,11 @@ function useWith({ context, watchedBytes }: Caller, bytes: number): SharedUse {
 function makeRoom(caller: Caller, bytes: number): boolean {
   const { watches } = caller.context.replica;
   for (let use = useWith(caller, bytes); !admitsReturn(use); use = useWith(caller, bytes)) {
+    if (watches.reclaim()) continue;
     // Every watcher is a connection.
-    const largest = watches.largestHolder() as Caller | null;
+    const largest = watches.table.largestHolder() as Caller | null;
     const bytesMin = Math.max(2 * use.held, EVICTED_SHARE_MIN * use.limit);
-    if (largest === null || largest.watchedBytes < bytesMin) return false;
+    if (largest === null || largest.watched.bytes < bytesMin) return false;
     countRefusal(largest, EVICTED);
     watches.drop(largest);
     largest.close();
@@ -128,6 +131,6 @@ function countRefusal({ context, remoteAddress, watched }: Caller, message: stri
   const { counters, refusals, replica, limits } = context;
   counters.watchesRefused++;
   const limit = Math.floor(limits.memory.watchBytes);
-  const fields = { watches: watched.size, bytes: replica.watches.heapBytes, limit };
+  const fields = { watches: watched.size, bytes: replica.watches.table.bytes, limit };
   refusals.log(message, remoteAddress, fields);
 }

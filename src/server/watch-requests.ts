@@ -1,7 +1,7 @@
 import type { Reader } from '../base/reader.ts';
-import { utf8Decode, utf8Encode } from '../base/utf8.ts';
+import { utf8Decode, utf8Encode, utf8Length } from '../base/utf8.ts';
 import { AddWatchMode, Err, Event, Op, WatcherType } from '../protocol/constants.ts';
-import { WatchMode } from '../replica/watches.ts';
+import { WatchMode } from '../replica/watches/watcher.ts';
 import { SEE } from '../state/policy/place.ts';
 import type { Row } from '../state/tree/layout.ts';
 import type { Caller } from './caller.ts';
@@ -28,7 +28,7 @@ export function addWatch(caller: Caller, reader: Reader): number {
   }
   const error = isAtTenantLimit(caller, 1) ? tenantWatchError(caller, [path]) : Err.ok;
   if (error !== Err.ok) return error;
-  if (exceedsWatchLimit(caller, 1, path.length)) return WATCH_REFUSED;
+  if (exceedsWatchLimit(caller, 1, utf8Length(path))) return WATCH_REFUSED;
   const { watches } = caller.context.replica;
   watches.add(caller, path, recursive ? WatchMode.recursive : WatchMode.persistent);
   recordWatch(caller, path, recursive);
@@ -96,8 +96,6 @@ export function setWatches(caller: Caller, reader: Reader, opcode: number): numb
   for (const path of recursive) watches.add(caller, path, WatchMode.recursive);
   for (const paths of [data, exist, child, persistent, recursive])
     for (const path of paths.slice(0, RECORDED_MAX)) recordWatch(caller, path, paths === recursive);
-  // One of the events may have closed the connection of a client that does not read.
-  if (caller.phase === 'closed') watches.drop(caller);
   return Err.ok;
 }
 

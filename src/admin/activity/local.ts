@@ -70,11 +70,14 @@ function subtreeLoads({ connections, replica }: ServerContext, window: Window): 
     const bytes = { bytesIn: weight * bytesIn, bytesOut: weight * bytesOut };
     add(caller, path, { [isRead ? 'reads' : 'writes']: weight, ...bytes });
   }
-  const stride = Math.ceil(replica.watches.count / WATCH_SAMPLES_MAX);
+  const stride = Math.max(Math.ceil(replica.watches.count / WATCH_SAMPLES_MAX), 1);
   let seen = 0;
   for (const caller of connections) {
-    for (const { path } of caller.watched)
-      if (seen++ % stride === 0) add(caller, path, { watches: stride });
+    const skip = (stride - (seen % stride)) % stride;
+    seen += caller.watched.size;
+    if (skip >= caller.watched.size) continue;
+    for (const { path } of replica.watches.table.watchesOf(caller, skip, stride))
+      add(caller, path, { watches: stride });
   }
   return Array.from(rows.values(), ({ load }) => load)
     .sort(busiestFirst)

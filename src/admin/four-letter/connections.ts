@@ -1,4 +1,5 @@
 import type { Connection } from '../../server/connection.ts';
+import type { Listing } from '../../server/handshake.ts';
 import { addressText, sessionHex, zxidHex } from './format.ts';
 import { operationTag } from './last-operation.ts';
 import { Lines } from './text.ts';
@@ -41,12 +42,13 @@ function sessionPart(connection: Connection): string {
   ].join(',');
 }
 
-export function connectionLines(asker: Connection, brief: boolean): string {
+export function* connectionLines(asker: Connection, brief: boolean): Listing {
   const lines = new Lines();
-  for (const connection of asker.context.connections) {
-    lines.add(connectionLine(connection, asker, brief));
+  for (const connection of [...asker.context.connections]) {
+    if (connection.phase !== 'closed') lines.add(connectionLine(connection, asker, brief));
+    yield lines.take();
   }
-  return `${lines}\n`;
+  yield `${lines}\n`;
 }
 
 /** `crst`. */

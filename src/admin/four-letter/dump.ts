@@ -1,5 +1,6 @@
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
+import type { Listing } from '../../server/handshake.ts';
 import { addressText, dateText, sessionHex } from './format.ts';
 import { Lines } from './text.ts';
 
@@ -7,19 +8,19 @@ import { Lines } from './text.ts';
 const CONNECTION_BUCKET_MS = 10_000;
 
 /** `dump`: sessions by expiry time, ephemerals by session, and connections by expiry time. */
-export function dumpText(context: ServerContext): string {
+export function* dumpText(context: ServerContext): Listing {
   const lines = new Lines(context.limits.memory.answerChars);
   const { clock } = context.replica;
   const shiftMs = clock.wallMs() - clock.monotonicMs();
-  dumpSessions(context, shiftMs, lines);
-  dumpEphemerals(context, lines);
-  dumpConnections(context, shiftMs, lines);
-  return lines.toString();
+  yield* dumpSessions(context, shiftMs, lines);
+  yield* dumpEphemerals(context, lines);
+  yield* dumpConnections(context, shiftMs, lines);
+  yield lines.toString();
 }
 
-function dumpSessions(context: ServerContext, shiftMs: number, lines: Lines): void {
+function* dumpSessions(context: ServerContext, shiftMs: number, lines: Lines): Listing {
   if (!context.replica.isLeading) {
-    listSessions(context, lines);
+    yield* listSessions(context, lines);
     return;
   }
   const { expiry } = context.replica;
@@ -28,32 +29,43 @@ function dumpSessions(context: ServerContext, shiftMs: number, lines: Lines): vo
   lines.add(`Session Sets (${sets.size})/(${expiry.size}):`);
   for (const [deadlineMs, leases] of sets) {
     lines.add(`${leases.length} expire at ${dateText(deadlineMs + shiftMs)}:`);
-    for (const lease of leases) lines.add(`\t${sessionHex(lease.high, lease.low)}`);
-  }
-}
-
-/** Only the leader knows when sessions expire. */
-function listSessions({ state }: ServerContext, lines: Lines): void {
-  lines.add(`Global Sessions(${state.sessions.size}):`);
-  for (const { high, low, timeoutMs } of state.sessions.values()) {
-    lines.add(`${sessionHex(high, low)}\t${timeoutMs}ms`);
-  }
-}
-
-function dumpEphemerals(context: ServerContext, lines: Lines): void {
-  const { tree, sessions } = context.state;
-  const owners = [...sessions.values()].filter((session) => tree.listSize(session.list) > 0);
-  lines.add('ephemeral nodes dump:');
-  lines.add(`Sessions with Ephemerals (${owners.length}):`);
-  for (const { high, low, list } of owners) {
-    lines.add(`${sessionHex(high, low)}:`);
-    for (let row = tree.listFirst(list); row !== 0; row = tree.listNext(row)) {
-      lines.addPath('\t', tree.pathString(row));
+    for (const lease of leases) {
+      lines.add(`\t${sessionHex(lease.high, lease.low)}`);
+      yield lines.take();
     }
   }
 }
 
-function dumpConnections(context: ServerContext, shiftMs: number, lines: Lines): void {
+/** Only the leader knows when sessions expire. */
+function* listSessions({ state }: ServerContext, lines: Lines): Listing {
+  lines.add(`Global Sessions(${state.sessions.size}):`);
+  for (const { high, low, timeoutMs } of [...state.sessions.values()]) {
+    lines.add(`${sessionHex(high, low)}\t${timeoutMs}ms`);
+    yield lines.take();
+  }
+}
+
+function* dumpEphemerals(context: ServerContext, lines: Lines): Listing {
+  const { tree, sessions } = context.state;
+  const owners = [...sessions.values()].filter((session) => tree.listSize(session.list) > 0);
+  lines.add('ephemeral nodes dump:');
+  lines.add(`Sessions with Ephemerals (${owners.length}):`);
+  for (const { high, low } of owners) {
+    lines.add(`${sessionHex(high, low)}:`);
+    // The session may have ended during a pause, and the links of its list do not survive one.
+    const list = sessions.get(high, low)?.list;
+    for (
+      let row = list === undefined ? 0 : tree.listFirst(list);
+      row !== 0;
+      row = tree.listNext(row)
+    ) {
+      lines.addPath('\t', tree.pathString(row));
+    }
+    yield lines.take();
+  }
+}
+
+function* dumpConnections(context: ServerContext, shiftMs: number, lines: Lines): Listing {
   const sets = new Map<number, Connection[]>();
   for (const connection of context.connections) {
     const endMs = connection.nowMs + idleMsMax(connection);
@@ -66,7 +78,10 @@ function dumpConnections(context: ServerContext, shiftMs: number, lines: Lines):
   lines.add(`Connections Sets (${sets.size})/(${context.connections.size}):`);
   for (const [bucketMs, connections] of [...sets].sort(([a], [b]) => a - b)) {
     lines.add(`${connections.length} expire at ${dateText(bucketMs + shiftMs)}:`);
-    for (const connection of connections) lines.add(`\t${connectionText(connection)}`);
+    for (const connection of connections) {
+      lines.add(`\t${connectionText(connection)}`);
+      yield lines.take();
+    }
   }
 }
 

@@ -1,5 +1,6 @@
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
+import type { Listing } from '../../server/handshake.ts';
 import { hasReason, lacksDiskSpace } from '../../server/service/state.ts';
 import { nodeCount, outstandingRequests } from '../metrics/figures.ts';
 import type { ServerStatus } from '../status.ts';
@@ -12,9 +13,10 @@ export function serverText(status: ServerStatus, connection: Connection): string
 }
 
 /** `stat`. */
-export function statusText(status: ServerStatus, connection: Connection): string {
-  const clients = `Clients:\n${connectionLines(connection, true)}`;
-  return versionLines(status) + clients + serverLines(status, connection.context);
+export function* statusText(status: ServerStatus, connection: Connection): Listing {
+  yield `${versionLines(status)}Clients:\n`;
+  yield* connectionLines(connection, true);
+  yield serverLines(status, connection.context);
 }
 
 function versionLines(status: ServerStatus): string {

@@ -8,6 +8,7 @@ import { printable } from '../../base/printable.ts';
 export class Lines {
   private text = '';
   private readonly charsMax: number;
+  private chars = 0;
   private left = 0;
 
   constructor(charsMax: number = FOUR_LETTER_ANSWER_CHARS_MAX) {
@@ -15,9 +16,19 @@ export class Lines {
   }
 
   add(line: string): void {
-    const isFull = this.left > 0 || this.text.length + line.length >= this.charsMax;
+    const isFull = this.left > 0 || this.chars + line.length >= this.charsMax;
     if (isFull) this.left++;
-    else this.text += `${line}\n`;
+    else {
+      this.text += `${line}\n`;
+      this.chars += line.length + 1;
+    }
+  }
+
+  /** Removes the text so far, which still counts towards the limit. */
+  take(): string {
+    const { text } = this;
+    this.text = '';
+    return text;
   }
 
   /** A path that a client chose. Watched paths are not validated, so it may contain anything. */

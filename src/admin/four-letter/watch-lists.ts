@@ -1,6 +1,7 @@
-import { DATA_TABLE, type Watcher } from '../../replica/watches.ts';
+import { DATA_TABLE } from '../../replica/watches/watcher.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
+import type { Listing } from '../../server/handshake.ts';
 import { sessionHex } from './format.ts';
 import { Lines } from './text.ts';
 
@@ -13,58 +14,41 @@ export function watchSummary(context: ServerContext): string {
 export function watchCounts(
   context: ServerContext,
 ): Record<'watchers' | 'paths' | 'total', number> {
-  const { watches } = context.replica;
-  const watchers = new Set<Watcher>();
-  let paths = 0;
-  for (const { modes } of watches.entries()) {
-    let watched = false;
-    for (const [watcher, bits] of modes) {
-      if ((bits & DATA_TABLE) === 0) continue;
-      watched = true;
-      watchers.add(watcher);
-    }
-    if (watched) paths++;
-  }
-  return { watchers: watchers.size, paths, total: watches.dataCount };
+  const { dataWatchers, dataPaths, dataCount } = context.replica.watches.table;
+  return { watchers: dataWatchers, paths: dataPaths, total: dataCount };
 }
 
 /** `wchc`. */
-export function watchesByConnection(context: ServerContext): string {
+export function* watchesByConnection(context: ServerContext): Listing {
   const lines = new Lines(context.limits.memory.answerChars);
-  for (const connection of context.connections) {
+  for (const connection of [...context.connections]) {
     let head: string | null = sessionOf(connection);
-    for (const { path, modes } of connection.watched) {
-      if (((modes.get(connection) ?? 0) & DATA_TABLE) === 0) continue;
-      if (head !== null) lines.add(head);
-      head = null;
-      lines.addPath('\t', path);
+    for (const { path, modes } of context.replica.watches.table.watchesOf(connection)) {
+      if ((modes & DATA_TABLE) !== 0) {
+        if (head !== null) lines.add(head);
+        head = null;
+        lines.addPath('\t', path);
+      }
+      yield lines.take();
     }
+    yield '';
   }
-  return `${lines}\n`;
+  yield `${lines}\n`;
 }
 
 /** `wchp`. */
-export function watchesByPath(context: ServerContext): string {
+export function* watchesByPath(context: ServerContext): Listing {
   const lines = new Lines(context.limits.memory.answerChars);
-  const ids = sessionsOfWatchers(context);
-  for (const { path, modes } of context.replica.watches.entries()) {
-    let head: string | null = path;
-    for (const [watcher, bits] of modes) {
-      if ((bits & DATA_TABLE) === 0) continue;
-      if (head !== null) lines.addPath('', head);
-      head = null;
-      lines.add(`\t${ids.get(watcher) ?? '0x0'}`);
+  for (const { path, watchers } of context.replica.watches.table.dataEntries()) {
+    if (watchers.length > 0) lines.addPath('', path);
+    yield lines.take();
+    for (const watcher of watchers) {
+      // Every watcher is a connection.
+      lines.add(`\t${sessionOf(watcher as Connection)}`);
+      yield lines.take();
     }
   }
-  return `${lines}\n`;
-}
-
-function sessionsOfWatchers(context: ServerContext): ReadonlyMap<Watcher, string> {
-  const ids = new Map<Watcher, string>();
-  for (const connection of context.connections) {
-    if (connection.watched.size > 0) ids.set(connection, sessionOf(connection));
-  }
-  return ids;
+  yield `${lines}\n`;
 }
 
 function sessionOf({ attachment }: Connection): string {

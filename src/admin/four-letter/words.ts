@@ -1,5 +1,6 @@
 import { ACCESS, WORDS_OF_ALL_TENANTS } from '../../security/access.ts';
 import type { Connection } from '../../server/connection.ts';
+import type { Listing } from '../../server/handshake.ts';
 import type { ServerStatus } from '../status.ts';
 import {
   configurationText,
@@ -17,13 +18,12 @@ import { readOnlyText, resetServer, serverText, statusText } from './status.ts';
 import { watchesByConnection, watchesByPath, watchSummary } from './watch-lists.ts';
 
 /** What `fourLetterWord` of ServerContext does. `connection` is null while no replica runs. */
-export type FourLetterWords = (
-  word: string,
-  connection: Connection | null,
-  traceMask?: bigint,
-) => string | null | undefined;
+export interface FourLetterWords {
+  (word: string, connection: null, traceMask?: bigint): string | null | undefined;
+  (word: string, connection: Connection, traceMask?: bigint): string | Listing | null | undefined;
+}
 
-type Answer = (status: ServerStatus, connection: Connection) => string;
+type Answer = (status: ServerStatus, connection: Connection) => string | Listing;
 type ProcessAnswer = (status: ServerStatus, traceMask: bigint) => string;
 
 const ANSWERS: Readonly<Record<string, Answer>> = {
@@ -69,7 +69,11 @@ export function createFourLetterWords(status: ServerStatus): FourLetterWords {
       .map(([word]) => word),
   );
   const always = { ...PROCESS_ANSWERS, ...traceAnswers() };
-  const answer = (word: string, connection: Connection | null, traceMask = 0n): string => {
+  const answer = (
+    word: string,
+    connection: Connection | null,
+    traceMask = 0n,
+  ): string | Listing => {
     if (!enabled.has(word)) return `${word} is not executed because it is not in the whitelist.\n`;
     if (WORDS_OF_ALL_TENANTS.has(word) && connection?.tenant?.readsEverything === false) {
       return `${word} is not executed because ${NEEDS_READ_ACCESS}.\n`;
@@ -81,7 +85,7 @@ export function createFourLetterWords(status: ServerStatus): FourLetterWords {
     const text = isServing ? ANSWERS[word]?.(status, connection) : undefined;
     return text ?? always[word]?.(status, traceMask) ?? NOT_SERVING + (word === 'hash' ? '' : '\n');
   };
-  return (word, connection, traceMask) => {
+  const reply = (word: string, connection: Connection | null, traceMask?: bigint) => {
     if (word === TELNET_CLOSE) return '';
     if (!Object.hasOwn(ANSWERS, word) && !Object.hasOwn(always, word)) return null;
     if (word === 'stmk' && traceMask === undefined && enabled.has(word)) return undefined;
@@ -91,10 +95,22 @@ export function createFourLetterWords(status: ServerStatus): FourLetterWords {
     traffic.packetsReceived++;
     context.traffic.packetsReceived++;
     const text = answer(word, connection, traceMask);
-    traffic.packetsSent++;
-    context.traffic.packetsSent++;
+    if (typeof text !== 'string') return countedAtEnd(text, connection);
+    countSent(connection);
     return text;
   };
+  // Only the answers that need a connection are listings.
+  return reply as FourLetterWords;
+}
+
+function* countedAtEnd(listing: Listing, connection: Connection): Listing {
+  yield* listing;
+  countSent(connection);
+}
+
+function countSent({ traffic, context }: Connection): void {
+  traffic.packetsSent++;
+  context.traffic.packetsSent++;
 }
 
 /** The trace mask is stored and reported, but has no effect. */

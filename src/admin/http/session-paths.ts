@@ -41,10 +41,9 @@ export async function watchedPaths(
 ): Promise<{ path: string; bits: number }[]> {
   const found: { path: string; bits: number }[] = [];
   let left = limit;
-  for (const { path, modes } of connection.watched) {
+  for (const { path, modes } of view.context.replica.watches.table.watchesOf(connection)) {
     if (left-- === 0 || view.isFull) break;
-    if (view.mayListPath(path))
-      found.push({ path: view.keep(path), bits: modes.get(connection) ?? 0 });
+    if (view.mayListPath(path)) found.push({ path: view.keep(path), bits: modes });
     if (view.shouldPause()) await view.pause();
   }
   return found;

@@ -6,7 +6,7 @@ import type { DigestPoints } from '../digests/digest-points.ts';
 import { AGES_MARK, type Leadership } from '../leadership.ts';
 import type { LocalSessions } from '../sessions/local-sessions.ts';
 import { isTransaction, type ReplicaStats } from '../stats.ts';
-import type { Watches } from '../watches.ts';
+import type { Watches } from '../watches/watches.ts';
 import type { Outbox } from './outbox.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
 import type { Relay } from './relay.ts';

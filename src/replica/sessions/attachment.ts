@@ -1,5 +1,5 @@
 import type { Outcome } from '../../state/outcome.ts';
-import type { Watcher } from '../watches.ts';
+import type { Watcher } from '../watches/watcher.ts';
 import type { Lease } from './expiry.ts';
 
 /** A client's connection, as the replica sees it. */

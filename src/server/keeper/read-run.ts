@@ -1,7 +1,7 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { Writer } from '../../base/writer.ts';
 import { Err, Op } from '../../protocol/constants.ts';
-import { WatchMode } from '../../replica/watches.ts';
+import { WatchMode } from '../../replica/watches/watcher.ts';
 import { Listings } from '../../state/listings.ts';
 import { writeMultiHeader } from '../../state/multi.ts';
 import type { Asker } from '../../state/query.ts';
@@ -78,11 +78,11 @@ export class ReadRun {
       const error = tenantWatchError(caller, paths);
       if (error !== Err.ok) return error;
     }
-    const chars = watched.reduce((sum, { path }) => sum + path.length, 0);
-    if (exceedsWatchLimit(caller, watched.length, chars)) return WATCH_REFUSED;
+    const pathBytes = watched.reduce((sum, { path }) => sum + path.length, 0);
+    if (exceedsWatchLimit(caller, watched.length, pathBytes)) return WATCH_REFUSED;
     for (const { opcode, path } of watched) {
       const mode = opcode === Op.exists || opcode === Op.getData ? WatchMode.data : WatchMode.child;
-      caller.context.replica.watches.add(caller, utf8Decode(path, 0, path.length), mode);
+      caller.context.replica.watches.addEncoded(caller, path, 0, path.length, mode);
     }
     return Err.ok;
   }

@@ -71,11 +71,11 @@ function lostSubtrees({ all }: Losses, { state }: ServerView): string[] {
 
 /** A path at which the connection has something that the new policy would not allow. */
 function lostUse(caller: Caller, losses: Losses, tenant: Tenant): string | null {
-  const { state, subscriptions } = caller.context;
+  const { state, subscriptions, replica } = caller.context;
   const { tree } = state;
   const isHidden = (path: string): boolean =>
     (losses.at(path) & Perm.read) !== 0 && !tenant.policy.places.of(path).allows(tenant, SEE);
-  for (const { path } of caller.watched) if (isHidden(path)) return path;
+  for (const { path } of replica.watches.table.watchesOf(caller)) if (isHidden(path)) return path;
   for (const path of subscriptions?.pathsOf(caller) ?? []) if (isHidden(path)) return path;
   const { attachment } = caller;
   const list = attachment && state.sessions.get(attachment.high, attachment.low)?.list;

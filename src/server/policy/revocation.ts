@@ -1,49 +1,64 @@
+import { type Work, WorkQueue } from '../../io/slices.ts';
 import { Perm } from '../../protocol/constants.ts';
-import { WatchMode } from '../../replica/watches.ts';
+import { WatchMode } from '../../replica/watches/watcher.ts';
 import { type Losses, LossesCache } from '../../state/policy/losses.ts';
 import type { Policy } from '../../state/policy/policy.ts';
 import type { Caller, ServerView } from '../caller.ts';
 
 const REVOKED = 'connection closed: the new tenant policy takes away read access';
+/** In the units of `Work`. */
+const CONNECTION_COST = 2;
+const CLOSE_COST = 40;
 
 /** Reacts to each change of the policy, at its position in the log. */
 export function followPolicy(context: ServerView): void {
   const { replica, state, policyMonitor } = context;
+  const revocations = new WorkQueue(replica.slices);
   let before = state.policy;
   replica.onPolicy = () => {
     const { policy } = state;
     if (policy === before) return;
+    replica.watches.closeSeries();
     policyMonitor.forgetEntriesExcept(policy);
     context.accounts.follow(policy);
     for (const caller of context.connections) caller.followPolicy();
-    if (policy !== null) closeRevoked(context, before, policy);
+    const ready = [...context.connections].filter(({ phase }) => phase === 'ready');
+    if (policy !== null) revocations.add(closeRevoked(ready, before, policy));
     before = policy;
   };
 }
 
 /**
  * Closes the connections that lose read access. Their watches would stay silent, and only a new
- * connection makes a client's caches read again.
+ * connection makes a client's caches read again. The policy applies to them before they are closed.
  */
-function closeRevoked(context: ServerView, before: Policy | null, policy: Policy): void {
+function* closeRevoked(callers: readonly Caller[], before: Policy | null, policy: Policy): Work {
   const cache = new LossesCache();
-  for (const caller of [...context.connections]) {
+  for (const caller of callers) {
+    yield CONNECTION_COST;
     if (caller.phase !== 'ready') continue;
     const tenant = policy.tenantOf(caller.identities);
     const losses = cache.of(before?.tenantOf(caller.identities) ?? null, tenant);
-    if (!mustReadAgain(caller, losses)) continue;
-    context.refusals.log(REVOKED, caller.remoteAddress, { tenant: tenant.name }, tenant.name);
+    if (!(yield* mustReadAgain(caller, losses)) || caller.phase !== 'ready') continue;
+    caller.context.refusals.log(
+      REVOKED,
+      caller.remoteAddress,
+      { tenant: tenant.name },
+      tenant.name,
+    );
     caller.close();
+    yield CLOSE_COST;
   }
 }
 
 /** Isolating one application takes its path from all others, but need not disconnect them. */
-function mustReadAgain(caller: Caller, losses: Losses): boolean {
+function* mustReadAgain(caller: Caller, losses: Losses): Work<boolean> {
   if (!losses.losesReads) return false;
   if (losses.all.some(({ perms, wasGranted }) => wasGranted && perms & Perm.read)) return true;
-  for (const { path, modes } of caller.watched) {
-    const isOfData = modes.get(caller) === WatchMode.data;
+  for (const { path, modes } of caller.context.replica.watches.table.watchesOf(caller)) {
+    const isOfData = modes === WatchMode.data;
     if (isOfData ? losses.at(path) & Perm.read : losses.touches(path)) return true;
+    yield 1;
   }
   const streams = caller.context.subscriptions?.pathsOf(caller) ?? [];
   return streams.some((path) => losses.touches(path));

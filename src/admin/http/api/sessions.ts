@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { SessionId } from '../../../replica/sessions/session-ids.ts';
-import { WatchMode } from '../../../replica/watches.ts';
+import { WatchMode } from '../../../replica/watches/watcher.ts';
 import { visibleUser } from '../../../server/auth.ts';
 import { ownIdentities } from '../../../server/auth-requests.ts';
 import type { Connection } from '../../../server/connection.ts';

@@ -1,5 +1,5 @@
 // The commands that list znodes. Unlike ZooKeeper's, they omit the paths that ACLs hide.
-import { DATA_TABLE } from '../../../replica/watches.ts';
+import { DATA_TABLE } from '../../../replica/watches/watcher.ts';
 import type { Call } from '../call.ts';
 import { ephemeralPaths, watchedPaths } from '../session-paths.ts';
 import { TreeView } from '../tree-view.ts';

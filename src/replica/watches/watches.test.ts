@@ -1,19 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { utf8Decode, utf8Encode } from '../base/utf8.ts';
-import type { Acl } from '../state/acl.ts';
-import { ChangeKind, Changes } from '../state/outcome.ts';
-import { WatchedPaths } from './watched-paths.ts';
-import { type PathWatch, type Watcher, Watches, WatchMode } from './watches.ts';
+import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
+import { SimClock } from '../../io/memory/clock.ts';
+import type { Acl } from '../../state/acl.ts';
+import { ChangeKind, Changes } from '../../state/outcome.ts';
+import { Watched, type Watcher, WatchMode } from './watcher.ts';
+import { Watches } from './watches.ts';
 
 const NAMES = ['', 'created', 'deleted', 'changed', 'children'];
 const SECRET = { id: 9 } as unknown as Acl;
 const OPEN = { id: 0 } as unknown as Acl;
 
 class Listener implements Watcher {
-  readonly watched: WatchedPaths<PathWatch> = new WatchedPaths();
-  watchedBytes = 0;
+  readonly watched: Watched = new Watched();
   readonly tenant = null;
-  lastTrigger = 0;
   heard: string[] = [];
   aclAllowsRead(acl: Acl): boolean {
     return acl !== SECRET;
@@ -28,6 +27,10 @@ class Listener implements Watcher {
   }
 }
 
+function newWatches(): Watches {
+  return new Watches({ clock: new SimClock(), turn: { number: 0 }, hashKey: [1, 2] });
+}
+
 function change(watches: Watches, kind: number, path: string, acl = OPEN, parent = OPEN): void {
   const changes = new Changes();
   const bytes = utf8Encode(path);
@@ -37,7 +40,7 @@ function change(watches: Watches, kind: number, path: string, acl = OPEN, parent
 
 /** The events that each kind of watch on /p/x receives. */
 function hears(mode: number, at: string, ...steps: [number, string][]): string[][] {
-  const watches = new Watches();
+  const watches = newWatches();
   const listener = new Listener();
   watches.add(listener, at, mode);
   return steps.map(([kind, path]) => {
@@ -112,7 +115,7 @@ describe('watches', () => {
   });
 
   it('send no event without read permission, but still consume a one-shot watch', () => {
-    const watches = new Watches();
+    const watches = newWatches();
     const listener = new Listener();
     watches.add(listener, '/p', WatchMode.data | WatchMode.child);
     change(watches, dataChanged, '/p', SECRET);
@@ -124,7 +127,7 @@ describe('watches', () => {
   });
 
   it.each(['persistent', 'recursive'] as const)('check the ACL for each %s event', (mode) => {
-    const watches = new Watches();
+    const watches = newWatches();
     const listener = new Listener();
     watches.add(listener, '/p', WatchMode[mode]);
     change(watches, dataChanged, '/p', SECRET);
@@ -135,23 +138,23 @@ describe('watches', () => {
   });
 
   it('forget a connection entirely, and count what is left', () => {
-    const watches = new Watches();
+    const watches = newWatches();
     const [stays, goes] = [new Listener(), new Listener()];
     for (const mode of [1, 2, 4, 8]) watches.add(goes, '/a', mode);
     watches.add(goes, '/b', WatchMode.recursive);
     watches.add(stays, '/a', WatchMode.data);
     watches.add(stays, '/a', WatchMode.data);
     // One for each path that a connection has in a table, however many modes that is.
-    expect([watches.dataCount, watches.childCount, watches.count]).toEqual([3, 1, 4]);
+    expect([watches.table.dataCount, watches.table.childCount, watches.count]).toEqual([3, 1, 4]);
     watches.drop(goes);
-    expect([watches.count, watches.pathCount, goes.watched.size]).toEqual([1, 1, 0]);
+    expect([watches.count, watches.table.paths.size, goes.watched.size]).toEqual([1, 1, 0]);
     change(watches, dataChanged, '/a');
     expect([goes.take(), stays.take()]).toEqual([[], ['changed /a']]);
-    expect([watches.count, watches.pathCount]).toEqual([0, 0]);
+    expect([watches.count, watches.table.paths.size]).toEqual([0, 0]);
   });
 
   it('count notifications by event type', () => {
-    const watches = new Watches();
+    const watches = newWatches();
     for (const listener of [new Listener(), new Listener()]) {
       watches.add(listener, '/p', WatchMode.data | WatchMode.recursive);
       watches.add(listener, '/p', WatchMode.child);
@@ -171,19 +174,19 @@ describe('watches', () => {
   });
 });
 
-it('the heap estimate includes the length of paths', () => {
-  const watches = new Watches();
+it('the memory estimate includes the length of paths', () => {
+  const watches = newWatches();
   const listener = new Listener();
   watches.add(listener, '/short', WatchMode.data);
-  expect(watches.heapBytes).toBeLessThan(1_000);
+  expect(watches.table.bytes).toBeLessThan(1_000);
   watches.add(listener, `/${'x'.repeat(100_000)}`, WatchMode.data);
-  expect(watches.heapBytes).toBeGreaterThan(200_000);
+  expect(watches.table.bytes).toBeGreaterThan(100_000);
   watches.drop(listener);
-  expect(watches.heapBytes).toBe(0);
+  expect(watches.table.bytes).toBe(0);
 });
 
 it('a watcher that is closed during an event leaves no watches', () => {
-  const watches = new Watches();
+  const watches = newWatches();
   class Slow extends Listener {
     override notify(): void {
       watches.drop(this);
@@ -193,6 +196,8 @@ it('a watcher that is closed during an event leaves no watches', () => {
   for (const watcher of [slow, other]) watches.add(watcher, '/a', WatchMode.data | WatchMode.child);
   change(watches, deleted, '/a');
   expect(other.take()).toEqual(['deleted /a']);
-  expect([watches.dataCount, watches.childCount, watches.pathCount]).toEqual([0, 0, 0]);
+  expect([watches.table.dataCount, watches.table.childCount, watches.table.paths.size]).toEqual([
+    0, 0, 0,
+  ]);
   expect(slow.watched.size).toBe(0);
 });

@@ -1,0 +1,186 @@
+import { Slab } from '../../base/slab.ts';
+import type { Summary } from '../../base/summary.ts';
+import type { Clock } from '../../io/clock.ts';
+import { slicesOf, type Work, WorkQueue } from '../../io/slices.ts';
+import type { Tenant } from '../../state/policy/policy.ts';
+import { recordTold, send, type WatchEvent } from './event.ts';
+import type { Watcher } from './watcher.ts';
+
+/** A waiting event without its path. */
+const EVENT_BYTES = 256;
+/** An event in one inbox. A shared series counts in full, so the limit also bounds the delay. */
+const NOTIFICATION_BYTES = 16;
+/** The notifications between two chances to pause. Each costs about one unit. */
+const STEP = 64;
+
+/** Consecutive events for the same watchers. Their inboxes share it. */
+export class Series {
+  readonly events: WatchEvent[] = [];
+  /** The inboxes that have not finished it. */
+  readers = 0;
+  /** Events may be appended only while it is the last and unread series of all those inboxes. */
+  isOpen = true;
+}
+
+/** The events that wait for one watcher, in order. */
+class Inbox {
+  readonly watcher: Watcher;
+  readonly series: Series[] = [];
+  /** For each series, the watcher's tenant under the policy of that time. */
+  readonly tenants: (Tenant | null)[] = [];
+  /** The position of the next event. */
+  seriesAt = 0;
+  eventAt = 0;
+
+  constructor(watcher: Watcher) {
+    this.watcher = watcher;
+  }
+
+  get isEmpty(): boolean {
+    return this.seriesAt === this.series.length;
+  }
+}
+
+/** The events that have been matched with their watchers, and are sent in slices. */
+export class Backlog {
+  bytes = 0;
+  private readonly clock: Pick<Clock, 'afterTurn'>;
+  private readonly told: readonly Summary[];
+  private readonly slab = new Slab();
+  /** By the slot of the watcher. */
+  private readonly inboxes: (Inbox | null)[] = [];
+  /** Where `shrinkTo` goes on. */
+  private shrinkAt = 0;
+  private unscheduled: Inbox[] = [];
+  /** One queue for each tenant's account, so that tenants get equal shares of the slices. */
+  private readonly queues = new WeakMap<object, WorkQueue>();
+
+  constructor(clock: Pick<Clock, 'afterTurn'>, told: readonly Summary[]) {
+    this.clock = clock;
+    this.told = told;
+  }
+
+  /** Puts an empty series at the end of the watcher's inbox, unless it is there already. */
+  join(series: Series, watcher: Watcher): void {
+    const inbox = this.inboxOf(watcher) ?? this.createInbox(watcher);
+    const last = inbox.series.at(-1);
+    if (last === series) return;
+    if (last !== undefined) last.isOpen = false;
+    inbox.series.push(series);
+    inbox.tenants.push(watcher.tenant);
+    series.readers++;
+  }
+
+  /** Copies the event, whose path is valid only during its command. */
+  append(series: Series, event: WatchEvent): void {
+    if (series.readers === 0) return;
+    const { type, from, to, changedTo, zxid, acl, trigger, notified } = event;
+    const bytes = this.slab.copy(event.bytes.subarray(from, changedTo));
+    const ends = { to: to - from, changedTo: changedTo - from };
+    series.events.push({ type, bytes, from: 0, ...ends, zxid, acl, trigger, notified });
+    this.bytes += EVENT_BYTES + bytes.length + series.readers * NOTIFICATION_BYTES;
+  }
+
+  /** Sends all events that wait for the watcher now, or discards them if it was dropped. */
+  settle(watcher: Watcher): void {
+    const inbox = this.inboxOf(watcher);
+    if (inbox !== null) this.advance(inbox, Number.POSITIVE_INFINITY);
+  }
+
+  /** Sends events now, until those that still wait fit. */
+  shrinkTo(bytesMax: number): void {
+    const { inboxes } = this;
+    for (let left = inboxes.length; left > 0 && this.bytes > bytesMax; left--) {
+      this.shrinkAt = (this.shrinkAt + 1) % inboxes.length;
+      const inbox = inboxes[this.shrinkAt] ?? null;
+      if (inbox !== null) this.advance(inbox, Number.POSITIVE_INFINITY);
+    }
+  }
+
+  private inboxOf({ watched }: Watcher): Inbox | null {
+    return watched.isBehind ? (this.inboxes[watched.slot] as Inbox) : null;
+  }
+
+  private createInbox(watcher: Watcher): Inbox {
+    const inbox = new Inbox(watcher);
+    const { watched } = watcher;
+    while (this.inboxes.length <= watched.slot) this.inboxes.push(null);
+    this.inboxes[watched.slot] = inbox;
+    watched.isBehind = true;
+    // A job starts at once, which here would be in the middle of a match.
+    if (this.unscheduled.push(inbox) === 1) this.clock.afterTurn(() => this.scheduleNew());
+    return inbox;
+  }
+
+  private scheduleNew(): void {
+    const inboxes = this.unscheduled;
+    this.unscheduled = [];
+    for (const inbox of inboxes) this.schedule(inbox);
+  }
+
+  private schedule(inbox: Inbox): void {
+    if (inbox.isEmpty) return;
+    const tenant = inbox.watcher.account ?? this;
+    const queue = this.queues.get(tenant) ?? new WorkQueue(slicesOf(this.clock));
+    this.queues.set(tenant, queue);
+    queue.add(this.deliver(inbox));
+  }
+
+  /** Events that arrive meanwhile go to the end of the queue, or others might wait forever. */
+  private *deliver(inbox: Inbox): Work {
+    if (inbox.isEmpty) return;
+    const end = inbox.series.length;
+    (inbox.series[end - 1] as Series).isOpen = false;
+    while (!inbox.isEmpty && inbox.seriesAt < end) yield this.advance(inbox, STEP);
+    if (inbox.isEmpty) return;
+    inbox.series.splice(0, inbox.seriesAt);
+    inbox.tenants.splice(0, inbox.seriesAt);
+    inbox.seriesAt = 0;
+    inbox.watcher.onCaughtUp?.();
+    this.schedule(inbox);
+  }
+
+  /** Sends up to `count` events, and returns how many. */
+  private advance(inbox: Inbox, count: number): number {
+    const { watcher } = inbox;
+    const { watched } = watcher;
+    // Sending may close a slow client, whose `settle` must not enter this loop again.
+    watched.isBehind = false;
+    this.inboxes[watched.slot] = null;
+    let sent = 0;
+    while (!inbox.isEmpty && (sent < count || watched.isDropped)) {
+      const series = inbox.series[inbox.seriesAt] as Series;
+      const tenant = inbox.tenants[inbox.seriesAt] as Tenant | null;
+      const { events } = series;
+      const from = inbox.eventAt;
+      let at = from;
+      series.isOpen = false;
+      for (; at < events.length && sent < count && !watched.isDropped; at++, sent++)
+        send(events[at] as WatchEvent, watcher, tenant);
+      if (watched.isDropped) at = events.length;
+      this.bytes -= (at - from) * NOTIFICATION_BYTES;
+      inbox.eventAt = at;
+      if (at === events.length) this.leave(inbox, series);
+    }
+    if (inbox.isEmpty) {
+      inbox.series.length = inbox.tenants.length = inbox.seriesAt = 0;
+      watcher.onCaughtUp?.();
+    } else {
+      watched.isBehind = true;
+      this.inboxes[watched.slot] = inbox;
+    }
+    return sent;
+  }
+
+  private leave(inbox: Inbox, series: Series): void {
+    inbox.seriesAt++;
+    inbox.eventAt = 0;
+    if (--series.readers > 0) return;
+    for (const event of series.events) {
+      this.bytes -= EVENT_BYTES + event.bytes.length;
+      recordTold(event, this.told);
+    }
+    // Inboxes that are not empty yet still refer to the series.
+    series.events.length = 0;
+  }
+}

@@ -1,0 +1,45 @@
+import type { Summary } from '../../base/summary.ts';
+import type { Acl } from '../../state/acl.ts';
+import { SEE } from '../../state/policy/place.ts';
+import type { Tenant } from '../../state/policy/policy.ts';
+import type { Watcher } from './watcher.ts';
+
+/** What a change tells the watchers of one of ZooKeeper's two tables. */
+export interface WatchEvent {
+  type: number;
+  /** The event's path is `bytes[from, to)`. */
+  bytes: Uint8Array;
+  from: number;
+  to: number;
+  /** Where the path of the changed znode ends. An event of its parent has a shorter one. */
+  changedTo: number;
+  zxid: number;
+  acl: Acl;
+  /** Increases from event to event, except that both events of a deletion have the same one. */
+  trigger: number;
+  /** How many watchers it has been sent to. */
+  notified: number;
+}
+
+/** Whether the tenant's policy hides the change. */
+export function isHidden(event: WatchEvent, tenant: Tenant | null): boolean {
+  if (tenant === null) return false;
+  const { bytes, from, to, changedTo } = event;
+  if (!tenant.may(SEE, bytes, from, changedTo)) return true;
+  return to !== changedTo && !tenant.may(SEE, bytes, from, to);
+}
+
+/** Sends the event, unless the watcher has had it through another watch or may not read it. */
+export function send(event: WatchEvent, watcher: Watcher, tenant: Tenant | null): void {
+  const { watched } = watcher;
+  if (watched.lastTrigger === event.trigger || watched.isDropped || isHidden(event, tenant)) return;
+  watched.lastTrigger = event.trigger;
+  if (!watcher.aclAllowsRead(event.acl)) return;
+  event.notified++;
+  watcher.notify(event.type, event.bytes, event.from, event.to, event.zxid);
+}
+
+/** For an event that has reached all of its watchers. `told` is by event type. */
+export function recordTold({ type, notified }: WatchEvent, told: readonly Summary[]): void {
+  if (notified > 0) told[type]?.record(notified);
+}

@@ -1,0 +1,285 @@
+import { Summary } from '../../base/summary.ts';
+import { utf8Decode, utf8Encode, utf8Write } from '../../base/utf8.ts';
+import type { Clock } from '../../io/clock.ts';
+import { slicesOf, type Work } from '../../io/slices.ts';
+import { Event } from '../../protocol/constants.ts';
+import { Acl } from '../../state/acl.ts';
+import { ChangeKind, type Changes } from '../../state/outcome.ts';
+import { Backlog, Series } from './backlog.ts';
+import { isHidden, recordTold, send, type WatchEvent } from './event.ts';
+import { WatchTable } from './table.ts';
+import { CHILD_TABLE, DATA_TABLE, type Watcher, WatchMode } from './watcher.ts';
+
+/** Event types of watches are 1 to 4. */
+const EVENT_TYPES = 5;
+/** After so many notifications in one turn, further events go to the backlog. */
+const DIRECT_PER_TURN = 8_192;
+/** Sending an event to so few watchers costs no more than keeping it. */
+const FEW_WATCHERS = 4;
+/** Watches that are released in one step, and in one unit of cost. */
+const RELEASE_STEP = 64;
+const RELEASES_PER_UNIT = 3;
+const SLASH = 0x2f;
+const NO_ACL = new Acl([]);
+const SCRATCH = new Uint8Array(3_072);
+
+export interface WatchesOptions {
+  readonly clock: Pick<Clock, 'afterTurn'>;
+  readonly turn: { readonly number: number };
+  /** The secret key of the table's hash function. */
+  readonly hashKey: readonly [number, number];
+}
+
+/**
+ * The watches of one replica's connections. They live in memory only. A change is matched with its
+ * watchers when it is applied. Its events are sent at once, or through the backlog if the turn has
+ * had many. `README.md` explains why clients cannot tell the difference.
+ */
+export class Watches {
+  readonly table: WatchTable;
+  /** Notifications per event, by event type. Events without watchers are not recorded. */
+  readonly told: readonly Summary[] = Array.from({ length: EVENT_TYPES }, () => new Summary());
+  directPerTurn: number = DIRECT_PER_TURN;
+  fewWatchers: number = FEW_WATCHERS;
+  private backlogBytesMax = Number.POSITIVE_INFINITY;
+  private readonly options: WatchesOptions;
+  private readonly backlog: Backlog;
+  /** Series that further events may join, by the table and the paths that they have matched. */
+  private readonly recent = new Map<string, Series>();
+  private turnNumber = 0;
+  private directCount = 0;
+  private isReleasing = false;
+  /** The event that is being matched, its watched ancestors, and its watchers. */
+  private readonly event: WatchEvent = {
+    type: 0,
+    bytes: SCRATCH,
+    from: 0,
+    to: 0,
+    changedTo: 0,
+    zxid: 0,
+    acl: NO_ACL,
+    trigger: 0,
+    notified: 0,
+  };
+  private readonly ancestors: number[] = [];
+  private readonly audience: (Watcher | null)[] = [];
+  private audienceSize = 0;
+
+  constructor(options: WatchesOptions) {
+    this.options = options;
+    this.table = new WatchTable(options.hashKey);
+    this.backlog = new Backlog(options.clock, this.told);
+  }
+
+  get count(): number {
+    return this.table.dataCount + this.table.childCount;
+  }
+
+  get backlogBytes(): number {
+    return this.backlog.bytes;
+  }
+
+  /** Events that do not fit are sent without a pause, which slows down the writers. */
+  limitBacklog(bytesMax: number): void {
+    this.backlogBytesMax = bytesMax;
+  }
+
+  /** For a shutdown, which does not wait for slices: all events are sent at once from now on. */
+  removeBudget(): void {
+    this.directPerTurn = Number.POSITIVE_INFINITY;
+    this.backlog.shrinkTo(0);
+  }
+
+  /** Returns how many connections watch `path` now. */
+  add(watcher: Watcher, path: string, mode: number): number {
+    this.closeSeries();
+    if (3 * path.length <= SCRATCH.length)
+      return this.table.add(watcher, SCRATCH, 0, utf8Write(path, SCRATCH, 0), mode);
+    const bytes = utf8Encode(path);
+    return this.table.add(watcher, bytes, 0, bytes.length, mode);
+  }
+
+  /** Like `add`, for the path in `bytes[from, to)`. */
+  addEncoded(watcher: Watcher, bytes: Uint8Array, from: number, to: number, mode: number): number {
+    // Malformed UTF-8 must name the same watch as in the requests that decode their paths.
+    for (let at = from; at < to; at++)
+      if ((bytes[at] as number) >= 0x80)
+        return this.add(watcher, utf8Decode(bytes, from, to), mode);
+    this.closeSeries();
+    return this.table.add(watcher, bytes, from, to, mode);
+  }
+
+  /** The modes in which `watcher` watches exactly `path`. */
+  modesOf(watcher: Watcher, path: string): number {
+    return this.table.modesOf(watcher, this.find(path));
+  }
+
+  remove(watcher: Watcher, path: string, mode: number): void {
+    this.closeSeries();
+    this.table.remove(watcher, this.find(path), mode);
+  }
+
+  /** Forgets a connection for good. Its watches end now, and their memory is released in slices. */
+  drop(watcher: Watcher): void {
+    this.table.drop(watcher);
+    this.backlog.settle(watcher);
+    if (this.isReleasing || !this.table.hasDropped) return;
+    this.isReleasing = true;
+    slicesOf(this.options.clock).run(this.releaseAll());
+  }
+
+  /** Releases some watches of closed connections now. False if there are none. */
+  reclaim(): boolean {
+    if (!this.table.hasDropped) return false;
+    this.table.release(RELEASE_STEP);
+    return true;
+  }
+
+  /** Sends the events that wait for a watcher. Call it before its identities change. */
+  settle(watcher: Watcher): void {
+    if (watcher.watched.isBehind) this.backlog.settle(watcher);
+  }
+
+  /** Makes the next events look up their watchers again. Call it when the policy changes. */
+  closeSeries(): void {
+    if (this.recent.size > 0) this.recent.clear();
+  }
+
+  /** Notifies watchers of the changes of one command, in order. */
+  match(changes: Changes, zxid: number): void {
+    if (this.count === 0) return;
+    const { event } = this;
+    const { number } = this.options.turn;
+    if (number !== this.turnNumber) {
+      this.turnNumber = number;
+      this.directCount = 0;
+      this.closeSeries();
+    }
+    event.zxid = zxid;
+    for (let i = 0; i < changes.count; i++) this.matchOne(changes, i);
+    // These would keep a log entry and an ACL alive.
+    event.bytes = SCRATCH;
+    event.acl = NO_ACL;
+  }
+
+  private find(path: string): number {
+    const bytes = utf8Encode(path);
+    return this.table.paths.find(bytes, 0, bytes.length);
+  }
+
+  private *releaseAll(): Work {
+    while (this.table.hasDropped) yield 1 + this.table.release(RELEASE_STEP) / RELEASES_PER_UNIT;
+    this.isReleasing = false;
+  }
+
+  private matchOne(changes: Changes, i: number): void {
+    const { event } = this;
+    const kind = changes.kind(i);
+    event.bytes = changes.pathBuffer(i);
+    event.from = changes.pathFrom(i);
+    event.to = event.changedTo = changes.pathTo(i);
+    event.acl = changes.acl(i);
+    event.trigger++;
+    if (kind === ChangeKind.dataChanged) {
+      this.fire(DATA_TABLE, Event.nodeDataChanged);
+      return;
+    }
+    const created = kind === ChangeKind.created;
+    this.fire(DATA_TABLE, created ? Event.nodeCreated : Event.nodeDeleted);
+    if (this.table.childCount === 0) return;
+    // Reuse the trigger number, so that a watcher in both tables gets the deletion only once.
+    if (!created) this.fire(CHILD_TABLE, Event.nodeDeleted);
+    event.trigger++;
+    event.to = Math.max(event.bytes.lastIndexOf(SLASH, event.to - 1), event.from + 1);
+    event.acl = changes.parentAcl(i);
+    this.fire(CHILD_TABLE, Event.nodeChildrenChanged);
+  }
+
+  private fire(modes: number, type: number): void {
+    const { event, table, ancestors } = this;
+    const { bytes, from, to } = event;
+    if (ancestors.length > 0) ancestors.length = 0;
+    const exact =
+      modes === DATA_TABLE && table.recursiveCount > 0
+        ? table.paths.findWithAncestors(bytes, from, to, ancestors)
+        : table.paths.find(bytes, from, to);
+    if (exact === 0 && ancestors.length === 0) return;
+    event.type = type;
+    event.notified = 0;
+    if (this.directCount < this.directPerTurn || this.hasFewWatchers(exact)) {
+      this.collect(exact, modes);
+      this.directCount += this.audienceSize;
+      this.dispatch(null);
+    } else this.postpone(exact, modes);
+    if (this.backlog.bytes > this.backlogBytesMax) this.backlog.shrinkTo(this.backlogBytesMax);
+  }
+
+  private hasFewWatchers(exact: number): boolean {
+    let count = exact === 0 ? 0 : this.table.watchersOf(exact);
+    for (const path of this.ancestors) count += this.table.watchersOf(path);
+    return count <= this.fewWatchers;
+  }
+
+  /** An event for the same lasting watches as an earlier one costs nothing for each watcher. */
+  private postpone(exact: number, modes: number): void {
+    const key = `${modes} ${exact} ${this.ancestors.join()}`;
+    const known = this.recent.get(key);
+    if (known?.isOpen === true) {
+      this.backlog.append(known, this.event);
+      return;
+    }
+    const series = new Series();
+    if (this.collect(exact, modes)) this.recent.set(key, series);
+    this.dispatch(series);
+  }
+
+  /**
+   * Fills `audience`, and uses up one-shot watches. Sending may close a client and release its
+   * watches, so it must not begin before the lists have been read. Returns false if the next event
+   * of these paths may have other watchers.
+   */
+  private collect(exact: number, modes: number): boolean {
+    const { table, audience } = this;
+    const oneShot = modes === DATA_TABLE ? WatchMode.data : WatchMode.child;
+    let isLasting = true;
+    let size = 0;
+    for (let watch = exact === 0 ? 0 : table.firstOf(exact), next = 0; watch !== 0; watch = next) {
+      next = table.nextOf(watch);
+      const held = table.modesAt(watch);
+      if ((held & modes) === 0) continue;
+      const watcher = table.watcherAt(watch);
+      audience[size++] = watcher;
+      if ((held & oneShot) === 0) continue;
+      isLasting = false;
+      // A change that the policy hides does not use up a watch, which would otherwise be lost.
+      if (!isHidden(this.event, watcher.tenant)) table.clear(watch, oneShot);
+    }
+    for (const path of this.ancestors) {
+      for (let watch = table.firstOf(path); watch !== 0; watch = table.nextOf(watch))
+        if (table.modesAt(watch) & WatchMode.recursive) audience[size++] = table.watcherAt(watch);
+    }
+    this.audienceSize = size;
+    return isLasting;
+  }
+
+  /** Passes the event to the audience: through `postponed` if given, or else as soon as possible. */
+  private dispatch(postponed: Series | null): void {
+    const { audience, audienceSize, event, backlog } = this;
+    let series = postponed;
+    let waiting = 0;
+    for (let i = 0; i < audienceSize; i++) {
+      const watcher = audience[i] as Watcher;
+      audience[i] = null;
+      if (postponed !== null || watcher.watched.isBehind) audience[waiting++] = watcher;
+      else send(event, watcher, watcher.tenant);
+    }
+    for (let i = 0; i < waiting; i++) {
+      const watcher = audience[i] as Watcher;
+      audience[i] = null;
+      series ??= new Series();
+      if (!watcher.watched.isDropped) backlog.join(series, watcher);
+    }
+    if (series !== null && series.readers > 0) backlog.append(series, event);
+    else recordTold(event, this.told);
+  }
+}

@@ -1,0 +1,223 @@
+import { describe, expect, it } from 'vitest';
+import { ascii, received, wordServer } from '../admin/four-letter/words.test-helper.ts';
+import { memoryBudget } from '../base/memory-budget.ts';
+import type { InstantPeer } from '../io/memory/instant-network.ts';
+import { START_COST, TURN_COST } from '../io/slices.ts';
+import { AddWatchMode, Err, Op, Xid } from '../protocol/constants.ts';
+import { WatchMode } from '../replica/watches/watcher.ts';
+import type { Connection } from './connection.ts';
+import { create, get, set, times } from './large-replies.test-helper.ts';
+import { A, auth, B, READ, Shared, TIMEOUT_MS, watch } from './policy/shared.test-helper.ts';
+import { replies, request } from './server.test-helper.ts';
+import { TestServer } from './test-server.test-helper.ts';
+
+const WRITES = 300;
+const WATCHERS = 40;
+
+const newest = ({ context }: TestServer): Connection =>
+  [...context.connections].at(-1) as Connection;
+const events = (peer: InstantPeer) => replies(peer).filter(({ xid }) => xid === Xid.notification);
+
+function watchSubtree(server: TestServer, peer: InstantPeer, path: string): InstantPeer {
+  const frame = request(1, Op.addWatch, (writer) => {
+    writer.ustring(path);
+    writer.i32(AddWatchMode.persistentRecursive);
+  });
+  server.exchange(peer, frame);
+  return peer;
+}
+
+function withWatches(server: TestServer, count: number, peer = server.client()): InstantPeer {
+  const connection = newest(server);
+  for (let i = 0; i < count; i++) server.replica.watches.add(connection, `/w/${i}`, WatchMode.data);
+  return peer;
+}
+
+/** Runs turns until the slices are done, and returns how many that took. */
+function finishInSlices({ clock, replica: { slices } }: TestServer): number {
+  let turns = 0;
+  do {
+    const before = slices.spent;
+    clock.runTurn();
+    expect(slices.spent - before).toBeLessThan(TURN_COST + START_COST + 200);
+    turns++;
+  } while (!slices.isIdle);
+  clock.settle();
+  return turns;
+}
+
+/** Stops after the turn that has applied the writes. All their events wait. */
+function flood(server: Shared = new Shared({})) {
+  const peers = times(WATCHERS, () => watchSubtree(server, server.open(A), '/n'));
+  const [last, connection] = [peers.at(-1) as InstantPeer, newest(server)];
+  const [writer, other] = [server.use(A), server.use(B)];
+  server.exchange(other, watch('/other'));
+  Object.assign(server.replica.watches, { directPerTurn: 0, fewWatchers: 0 });
+  const zxid = server.state.zxid + WRITES + 1;
+  writer.send(Buffer.concat([...times(WRITES, (i) => create(`/n/${i}`)), create('/other')]));
+  while (server.state.zxid < zxid) server.clock.runTurn();
+  return { server, peers, last, connection, writer, other };
+}
+
+describe('many watch events', () => {
+  it('are sent in slices, complete and in order', () => {
+    const { server, peers } = flood();
+    expect(finishInSlices(server)).toBeGreaterThan(2);
+    const first = server.state.zxid - WRITES;
+    for (const peer of peers)
+      expect(events(peer).map(({ zxid }) => zxid - first)).toEqual(times(WRITES, (i) => i));
+    expect(server.replica.watches.backlogBytes).toBe(0);
+  });
+
+  it.each([
+    ['read', get('/n/299'), 3],
+    ['write', set('/other'), 2],
+    ['closeSession', request(9, Op.closeSession), 9],
+  ])('hold a later %s, and precede its reply', (_, frame, xid) => {
+    const { server, last, connection } = flood();
+    last.send(frame);
+    expect([last.paused, connection.watched.isBehind]).toEqual([true, true]);
+    finishInSlices(server);
+    const xids = replies(last).map((reply) => reply.xid);
+    expect(xids).toEqual([1, ...times(WRITES, () => Xid.notification), xid]);
+  });
+
+  it('precede the reply to a write that was in flight, and to the reads after it', () => {
+    const server = new Shared({});
+    const peer = watchSubtree(server, server.open(A), '/n');
+    Object.assign(server.replica.watches, { directPerTurn: 0, fewWatchers: 0 });
+    const frames = server.exchange(peer, set('/n'), get('/n'), set('/n'));
+    expect(frames.map(({ xid }) => xid)).toEqual([1, -1, 2, 3, -1, 2]);
+  });
+
+  it('do not fire a watch that was set after the change', () => {
+    const { server, other } = flood();
+    other.send(watch('/n/299'));
+    finishInSlices(server);
+    expect(events(other)).toHaveLength(1);
+  });
+
+  it('do not delay the events of another tenant', () => {
+    const { server, last, other } = flood();
+    for (let turn = 0; turn < 3; turn++) server.clock.runTurn();
+    expect([events(other).length, events(last).length]).toEqual([1, 0]);
+  });
+
+  it('are checked against the identities that the client had at the change', () => {
+    const server = new Shared({});
+    const peer = watchSubtree(server, server.open(A), '/n');
+    const connection = newest(server);
+    const owner = server.open(B);
+    server.exchange(owner, auth('digest', 'user:secret'));
+    Object.assign(server.replica.watches, { directPerTurn: 0, fewWatchers: 0 });
+    owner.send(
+      request(1, Op.create, (writer) => {
+        for (const text of ['/n/secret', '']) writer.ustring(text);
+        for (const number of [1, 31]) writer.i32(number);
+        for (const text of ['auth', '']) writer.ustring(text);
+        writer.i32(0);
+      }),
+    );
+    for (let turn = 0; turn < 10 && !connection.watched.isBehind; turn++) server.clock.runTurn();
+    expect(connection.watched.isBehind).toBe(true);
+    server.exchange(peer, auth('digest', 'user:secret'));
+    expect(events(peer)).toHaveLength(0);
+    server.exchange(owner, set('/n/secret'));
+    expect(events(peer)).toHaveLength(1);
+  });
+
+  it('hold a request for a quarter of the session timeout at most', () => {
+    const { server, last, connection } = flood();
+    const timers: [number, () => void][] = [];
+    server.clock.after = (delayMs, task) => {
+      timers.push([delayMs, task]);
+      return () => {};
+    };
+    last.send(READ);
+    expect(timers.map(([delayMs]) => delayMs)).toEqual([TIMEOUT_MS / 4]);
+    timers[0]?.[1]();
+    server.clock.runTurn();
+    expect([connection.watched.isBehind, server.replica.slices.isIdle]).toEqual([false, false]);
+    server.clock.settle();
+    expect(
+      replies(last)
+        .map(({ xid }) => xid)
+        .lastIndexOf(1),
+    ).toBe(WRITES + 1);
+  });
+
+  it('wait only within their memory limit', () => {
+    const memory = { ...memoryBudget(), waitingEventBytes: 50_000 };
+    const { server, peers } = flood(new Shared({}, { memory }));
+    expect(server.replica.watches.backlogBytes).toBeLessThanOrEqual(50_000);
+    server.clock.settle();
+    expect(peers.map((peer) => events(peer).length)).toEqual(peers.map(() => WRITES));
+  });
+
+  it('are all sent when a shutdown begins', () => {
+    const { server, last } = flood();
+    server.port.quiesce();
+    server.clock.runTurn();
+    expect(events(last)).toHaveLength(WRITES);
+  });
+
+  it('reach a client that has closed its output', () => {
+    const { server, last } = flood();
+    last.handler?.onEnd?.();
+    server.clock.settle();
+    expect([events(last).length, last.closed]).toEqual([WRITES, true]);
+  });
+});
+
+describe('closed connections', () => {
+  it('lose their watches at once, and release the memory in slices', () => {
+    const server = new TestServer();
+    withWatches(server, 30_000).hangUp();
+    const { watches } = server.replica;
+    expect([watches.count, watches.table.paths.size > 25_000]).toEqual([0, true]);
+    expect(finishInSlices(server)).toBeGreaterThan(2);
+    expect(watches.table.bytes).toBe(0);
+  });
+
+  it('do not keep memory from a client that needs it', () => {
+    const server = new TestServer({ memory: { ...memoryBudget(), watchBytes: 112 * 5_000 } });
+    const peer = server.client();
+    withWatches(server, 10_000).hangUp();
+    expect(server.exchange(peer, watch('/x'))).toMatchObject([{ err: Err.noNode }]);
+  });
+
+  it('are not served from the moment that all are dropped, and close in slices', () => {
+    const server = new TestServer({ connectionsPerAddressMax: 0 });
+    const peers = times(200, () => server.client());
+    const last = peers.at(-1) as InstantPeer;
+    server.port.drop('all');
+    expect([server.context.connections.size, last.closed]).toEqual([0, false]);
+    last.send(READ);
+    expect(finishInSlices(server)).toBeGreaterThan(1);
+    expect([replies(last), peers.every(({ closed }) => closed)]).toEqual([[], true]);
+  });
+});
+
+it.each([
+  ['wchc', 3_001],
+  ['wchp', 6_000],
+])('%s is written in slices, also for a client that has closed its output', (word, lines) => {
+  const server = wordServer();
+  withWatches(server, 3_000);
+  const peer = server.network.dial();
+  peer.send(ascii(word));
+  peer.handler?.onEnd?.();
+  expect(finishInSlices(server)).toBeGreaterThan(1);
+  expect([received(peer).trimEnd().split('\n').length, peer.closed]).toEqual([lines, true]);
+});
+
+it('a new policy looks for revoked watches in slices', () => {
+  const server = new Shared({});
+  const stays = withWatches(server, 10_000, server.open(A));
+  const loses = withWatches(server, 10_000, server.open(A));
+  server.exchange(loses, watch('/b/x'));
+  const before = server.replica.slices.spent;
+  server.apply({}, { '/b': { access: { b: 'cdrwa' } } });
+  expect(server.replica.slices.spent - before).toBeGreaterThan(20_000);
+  expect([stays.closed, loses.closed]).toEqual([false, true]);
+});
