@@ -10,6 +10,9 @@ import type { ClientRecord } from './policy/use-record.ts';
 import type { Replies } from './replies.ts';
 import type { Services } from './services.ts';
 
+/** Closing a connection's socket, in the units of `Work`. */
+export const CLOSE_COST = 40;
+
 /** The states of a connection, in order. `README.md` describes each. */
 export type Phase = 'greeting' | 'opening' | 'ready' | 'finishing' | 'leaving' | 'closed';
 

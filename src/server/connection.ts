@@ -1,5 +1,6 @@
 import type { NamespaceTraffic } from '../base/namespace-traffic.ts';
 import type { Stream, StreamHandler } from '../io/network.ts';
+import type { Work, WorkQueue } from '../io/slices.ts';
 import { Perm } from '../protocol/constants.ts';
 import type { Attachment } from '../replica/sessions/attachment.ts';
 import { Watched } from '../replica/watches/watcher.ts';
@@ -10,7 +11,13 @@ import type { Tenant } from '../state/policy/policy.ts';
 import type { Refusal } from '../state/policy/refusal.ts';
 import type { Certificate } from './auth.ts';
 import { isMute, recordReadProgress } from './back-pressure.ts';
-import type { Caller, Phase, SaslProgress, SessionInfo } from './caller.ts';
+import {
+  type Caller,
+  CLOSE_COST,
+  type Phase,
+  type SaslProgress,
+  type SessionInfo,
+} from './caller.ts';
 import { drainPending } from './dispatch.ts';
 import { FrameReader } from './frames.ts';
 import { Handshake } from './handshake.ts';
@@ -71,8 +78,15 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   private readonly frames: FrameReader;
   private readonly output: Output;
   private readonly onClosed: () => void;
+  private readonly endings: WorkQueue;
 
-  constructor(context: PortServices<Connection>, stream: Stream, onClosed: () => void) {
+  constructor(
+    context: PortServices<Connection>,
+    stream: Stream,
+    endings: WorkQueue,
+    onClosed: () => void,
+  ) {
+    this.endings = endings;
     this.context = context;
     this.onClosed = onClosed;
     this.stream = stream;
@@ -180,13 +194,20 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.markDirty();
   }
 
-  /** A probe closes its output after the request, and still reads. */
+  /** Thousands of clients end at once when their application stops. */
   onEnd(): void {
+    this.endings.add(this.endInput());
+  }
+
+  /** A probe closes its output after the request, and still reads. */
+  private *endInput(): Work {
+    if (this.phase === 'closed') return;
     this.isInputEnded = true;
     // Without a leader, the client has more likely given up. It must not count against the limits.
     const hasSession = this.phase === 'opening' || this.attachment !== null;
     if (hasSession && this.context.leaderlessMs() > 0) this.stream.destroy();
     else this.endIfAnswered();
+    yield CLOSE_COST;
   }
 
   onClose(): void {

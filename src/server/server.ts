@@ -1,7 +1,8 @@
 import { everyWithStalls } from '../io/clock.ts';
 import type { Stream } from '../io/network.ts';
-import { slicesOf, type Work, WorkQueue } from '../io/slices.ts';
+import { type Work, WorkQueue } from '../io/slices.ts';
 import { AddressCounts } from './address-counts.ts';
+import { CLOSE_COST } from './caller.ts';
 import { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
 import { followPolicy } from './policy/revocation.ts';
@@ -16,8 +17,6 @@ const SLOW_LARGE_READ = 'connection closed: its large read kept other large read
 
 /** How often connections without a session are checked for a timeout. */
 const HANDSHAKE_SWEEP_MS = 1_000;
-/** Closing a socket, in the units of `Work`. */
-const DESTROY_COST = 40;
 
 /** The client connections of one replica instance, within limits. */
 export class ClientPort {
@@ -25,6 +24,8 @@ export class ClientPort {
   private readonly perAddress = new AddressCounts();
   /** The sockets of dropped connections. They count against `maxCnxns` until they are closed. */
   private readonly closing: WorkQueue;
+  /** The connections whose clients have closed their output. */
+  private readonly endings: WorkQueue;
   /** The last address to overtake the others, which one that holds most connections has done. */
   private busiest = '';
   private stopSweep: () => void = () => {};
@@ -32,7 +33,8 @@ export class ClientPort {
 
   constructor(context: ServerContext) {
     this.context = context;
-    this.closing = new WorkQueue(slicesOf(context.replica.clock));
+    this.closing = new WorkQueue(context.replica.slices);
+    this.endings = new WorkQueue(context.replica.slices);
     context.replica.watches.limitBacklog(context.limits.memory.waitingEventBytes);
     followPolicy(context);
   }
@@ -94,7 +96,7 @@ export class ClientPort {
     counters.connectionsAccepted++;
     this.perAddress.add(remoteAddress);
     if (fromHere >= this.perAddress.of(this.busiest)) this.busiest = remoteAddress;
-    const connection = new Connection(this.context, stream, () =>
+    const connection = new Connection(this.context, stream, this.endings, () =>
       this.perAddress.remove(remoteAddress),
     );
     connections.add(connection);
@@ -160,7 +162,7 @@ export class ClientPort {
 
 function* destroy(stream: Stream): Work {
   stream.destroy();
-  yield DESTROY_COST;
+  yield CLOSE_COST;
 }
 
 /**

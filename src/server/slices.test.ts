@@ -186,6 +186,14 @@ describe('closed connections', () => {
     expect(server.exchange(peer, watch('/x'))).toMatchObject([{ err: Err.noNode }]);
   });
 
+  it('are ended in slices when many clients leave at once', () => {
+    const server = new TestServer({ connectionsPerAddressMax: 0 });
+    for (const peer of times(200, () => server.client())) peer.handler?.onEnd?.();
+    expect(server.context.connections.size).toBeGreaterThan(100);
+    finishInSlices(server);
+    expect(server.context.connections.size).toBe(0);
+  });
+
   it('are not served from the moment that all are dropped, and close in slices', () => {
     const server = new TestServer({ connectionsPerAddressMax: 0 });
     const peers = times(200, () => server.client());

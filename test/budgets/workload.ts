@@ -3,6 +3,7 @@ import { Writer } from '../../src/base/writer.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import type { Stream, StreamHandler } from '../../src/io/network.ts';
 import { NodeSecrets } from '../../src/io/node/secrets.ts';
+import { WorkQueue } from '../../src/io/slices.ts';
 import type { ChainHash } from '../../src/paxos/entry.ts';
 import { Paxos } from '../../src/paxos/paxos.ts';
 import { loneOptions } from '../../src/paxos/testing/lone.ts';
@@ -96,7 +97,7 @@ export class Workload {
       destroy: () => {},
     };
     const context = createServerContext(replica, new NodeSecrets());
-    this.handler = new Connection(context, stream, () => {});
+    this.handler = new Connection(context, stream, new WorkQueue(context.replica.slices), () => {});
     this.send(connectRequest());
     this.send(request(1, Op.create, create('/k', 0)));
   }

@@ -1,6 +1,6 @@
 import { copyBytes, equalBytes } from '../../base/bytes.ts';
 import { sipHash32 } from '../../base/siphash.ts';
-import { utf8Decode } from '../../base/utf8.ts';
+import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { CellIndex, HASH, NEXT_IN_BUCKET } from './cell-index.ts';
 import { CELL_BYTES, Cells } from './cells.ts';
 
@@ -16,7 +16,8 @@ export const DATA_WATCHERS = 7;
 const LINK_BYTES = 4;
 export const TEXT_BYTES: number = CELL_BYTES - LINK_BYTES;
 const SLASH = 0x2f;
-const ROOT = Uint8Array.of(SLASH);
+const BLOCK_BYTES = 64;
+const SCRATCH = new Uint8Array(1_024);
 
 /** The watched paths, each stored once and known by the number of its cell. */
 export class Paths {
@@ -25,13 +26,11 @@ export class Paths {
   private readonly texts = new Cells();
   private readonly keyLow: number;
   private readonly keyHigh: number;
-  private readonly rootHash: number;
 
   /** Clients choose the paths, so they must not know the key of the hash. */
   constructor(key: readonly [number, number]) {
     this.keyLow = key[0] | 0;
     this.keyHigh = key[1] | 0;
-    this.rootHash = this.hashOf(ROOT, 0, 1);
   }
 
   get size(): number {
@@ -49,24 +48,33 @@ export class Paths {
 
   /** Appends the stored ancestors of a valid path to `found`, and returns `find` of the path. */
   findWithAncestors(bytes: Uint8Array, from: number, to: number, found: number[]): number {
-    const root = this.lookUp(this.rootHash, ROOT, 0, 1);
-    if (to - from === 1) return root;
-    let path = root;
-    for (let at = from, hash = 0; at < to; ) {
+    let blockAt = from;
+    let blocksHash = 0;
+    for (let end = from + 1; end < to; end++) {
+      if (end - blockAt > BLOCK_BYTES) {
+        blocksHash = this.hashAfter(blocksHash, bytes, blockAt, blockAt + BLOCK_BYTES);
+        blockAt += BLOCK_BYTES;
+      }
+      if (end > from + 1 && bytes[end] !== SLASH) continue;
+      const path = this.lookUp(this.hashAfter(blocksHash, bytes, blockAt, end), bytes, from, end);
       if (path !== 0) found.push(path);
-      const end = nameEnd(bytes, at, to);
-      hash = sipHash32(this.keyLow, this.keyHigh, hash, bytes, at, end);
-      path = this.lookUp(hash, bytes, from, end);
-      at = end;
     }
-    return path;
+    return this.find(bytes, from, to);
   }
 
+  /** Malformed UTF-8 is stored as it decodes, because some requests name paths as strings. */
   findOrAdd(bytes: Uint8Array, from: number, to: number): number {
-    const { cells, texts } = this;
     const hash = this.hashOf(bytes, from, to);
     const known = this.lookUp(hash, bytes, from, to);
     if (known !== 0) return known;
+    if (isAscii(bytes, from, to)) return this.add(hash, bytes, from, to);
+    const clean = utf8Encode(utf8Decode(bytes, from, to));
+    const { length } = clean;
+    return this.find(clean, 0, length) || this.add(this.hashOf(clean, 0, length), clean, 0, length);
+  }
+
+  private add(hash: number, bytes: Uint8Array, from: number, to: number): number {
+    const { cells, texts } = this;
     const path = cells.allocate();
     cells.set(path, LENGTH, to - from);
     for (let at = from, last = 0; at < to; at += TEXT_BYTES) {
@@ -110,15 +118,17 @@ export class Paths {
     return utf8Decode(bytes, 0, length);
   }
 
-  /** Hashes name by name, so that one pass over a path yields the hashes of its ancestors. */
+  /** Hashes block by block, so that the ancestors of a long path share most of that work. */
   private hashOf(bytes: Uint8Array, from: number, to: number): number {
     let hash = 0;
-    for (let at = from; at < to; ) {
-      const end = nameEnd(bytes, at, to);
-      hash = sipHash32(this.keyLow, this.keyHigh, hash, bytes, at, end);
-      at = end;
-    }
-    return hash;
+    let at = from;
+    for (; to - at > BLOCK_BYTES; at += BLOCK_BYTES)
+      hash = this.hashAfter(hash, bytes, at, at + BLOCK_BYTES);
+    return this.hashAfter(hash, bytes, at, to);
+  }
+
+  private hashAfter(before: number, bytes: Uint8Array, from: number, to: number): number {
+    return sipHash32(this.keyLow, this.keyHigh, before, bytes, from, to);
   }
 
   private lookUp(hash: number, bytes: Uint8Array, from: number, to: number): number {
@@ -142,11 +152,7 @@ export class Paths {
   }
 }
 
-const SCRATCH = new Uint8Array(1_024);
-
-/** The end of the name whose slash is at `from`. */
-function nameEnd(bytes: Uint8Array, from: number, to: number): number {
-  let at = from + 1;
-  while (at < to && bytes[at] !== SLASH) at++;
-  return at;
+function isAscii(bytes: Uint8Array, from: number, to: number): boolean {
+  for (let at = from; at < to; at++) if ((bytes[at] as number) >= 0x80) return false;
+  return true;
 }

@@ -201,3 +201,19 @@ it('a watcher that is closed during an event leaves no watches', () => {
   ]);
   expect(slow.watched.size).toBe(0);
 });
+
+it('a recursive watch fires for descendants, whatever the length of its path', () => {
+  for (let length = 2; length < 200; length++) {
+    const path = '/'.padEnd(length, 'x');
+    const steps = [`${path}/a/b`, `${path}x/a`].map((at): [number, string] => [created, at]);
+    expect(hears(WatchMode.recursive, path, ...steps)).toEqual([[`created ${path}/a/b`], []]);
+  }
+});
+
+it('a path in malformed UTF-8 is the same watch as its decoded form', () => {
+  const watches = newWatches();
+  const listener = new Listener();
+  for (const last of [0xfe, 0xff])
+    watches.addEncoded(listener, Uint8Array.of(0x2f, last), 0, 2, WatchMode.data);
+  expect([watches.count, watches.modesOf(listener, '/\ufffd')]).toEqual([1, WatchMode.data]);
+});

@@ -1,5 +1,5 @@
 import { Summary } from '../../base/summary.ts';
-import { utf8Decode, utf8Encode, utf8Write } from '../../base/utf8.ts';
+import { utf8Encode, utf8Write } from '../../base/utf8.ts';
 import type { Clock } from '../../io/clock.ts';
 import { slicesOf, type Work } from '../../io/slices.ts';
 import { Event } from '../../protocol/constants.ts';
@@ -101,10 +101,6 @@ export class Watches {
 
   /** Like `add`, for the path in `bytes[from, to)`. */
   addEncoded(watcher: Watcher, bytes: Uint8Array, from: number, to: number, mode: number): number {
-    // Malformed UTF-8 must name the same watch as in the requests that decode their paths.
-    for (let at = from; at < to; at++)
-      if ((bytes[at] as number) >= 0x80)
-        return this.add(watcher, utf8Decode(bytes, from, to), mode);
     this.closeSeries();
     return this.table.add(watcher, bytes, from, to, mode);
   }

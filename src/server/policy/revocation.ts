@@ -3,12 +3,11 @@ import { Perm } from '../../protocol/constants.ts';
 import { WatchMode } from '../../replica/watches/watcher.ts';
 import { type Losses, LossesCache } from '../../state/policy/losses.ts';
 import type { Policy } from '../../state/policy/policy.ts';
-import type { Caller, ServerView } from '../caller.ts';
+import { type Caller, CLOSE_COST, type ServerView } from '../caller.ts';
 
 const REVOKED = 'connection closed: the new tenant policy takes away read access';
 /** In the units of `Work`. */
 const CONNECTION_COST = 2;
-const CLOSE_COST = 40;
 
 /** Reacts to each change of the policy, at its position in the log. */
 export function followPolicy(context: ServerView): void {
