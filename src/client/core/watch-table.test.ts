@@ -64,6 +64,16 @@ describe('an event', () => {
 });
 
 describe('a watch', () => {
+  it('that is renewed beside quiet ones reuses its entry', () => {
+    const made = new WatchTable();
+    for (let i = 0; i < 100; i++) made.add('data', `/quiet/${i}`, targetOf('one'));
+    for (let round = 0; round < 300; round++) {
+      made.add('data', '/busy', targetOf('one'));
+      expect(made.fire('dataChanged', '/busy').size).toBe(1);
+      expect(made.tables.data).toMatchObject({ size: 100, entryCount: 101 });
+    }
+  });
+
   it('reports on removal whether it was the last of its kind on its path', () => {
     const made = new WatchTable();
     made.add('persistent', '/a', targetOf('one'));

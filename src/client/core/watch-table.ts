@@ -1,4 +1,5 @@
 import { Event } from '../../protocol/constants.ts';
+import { PathMap } from './path-map.ts';
 
 /** The kinds of watches. The first three are one-shot. */
 export type WatchKind = 'data' | 'exist' | 'child' | 'persistent' | 'recursive';
@@ -28,7 +29,7 @@ export interface WatchTarget {
   onEnd(): void;
 }
 
-type Table = Map<string, Set<WatchTarget>>;
+type Table = PathMap<Set<WatchTarget>>;
 
 const TYPES: Readonly<Record<number, WatchEventType>> = {
   [Event.nodeCreated]: 'created',
@@ -45,11 +46,11 @@ export function eventTypeOf(type: number): WatchEventType | null {
 /** A client's watches, by path relative to the chroot. They outlive connections. */
 export class WatchTable {
   readonly tables: Readonly<Record<WatchKind, Table>> = {
-    data: new Map(),
-    exist: new Map(),
-    child: new Map(),
-    persistent: new Map(),
-    recursive: new Map(),
+    data: new PathMap(),
+    exist: new PathMap(),
+    child: new PathMap(),
+    persistent: new PathMap(),
+    recursive: new PathMap(),
   };
 
   get isEmpty(): boolean {

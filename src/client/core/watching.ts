@@ -5,6 +5,7 @@ import { AddWatchMode, Err, Op, Xid } from '../../protocol/constants.ts';
 import { encodeRequest } from '../../protocol/frames.ts';
 import type { Call } from './call.ts';
 import { type Delivery, Ending, Firing } from './deliveries.ts';
+import { PathMap } from './path-map.ts';
 import { absolutePath, relativePath } from './request.ts';
 import { isLasting, setWatchesBody, type WatchBatch, watchBatches } from './set-watches.ts';
 import { eventTypeOf, type WatchEventType, type WatchKind, WatchTable } from './watch-table.ts';
@@ -15,7 +16,7 @@ export class Watching {
   /** The server's events carry a zxid, as from ZooKeeper 3.9, which keeps watch modes apart. */
   hasSeparateModes = false;
   /** Paths in recursive mode on the server. Before 3.9 that can outlast the client's watch. */
-  private recursiveOnServer = new Set<string>();
+  private readonly recursiveOnServer = new PathMap<true>();
   private readonly chroot: string;
   private readonly deliveries: Delivery[];
   /** The batch of each unanswered setWatches request. */
@@ -52,7 +53,7 @@ export class Watching {
     const { op, err } = call;
     if (err === Err.ok && (op === Op.addWatch || op === Op.removeWatches)) {
       if (op === Op.addWatch && lastingKind(call) === 'recursive')
-        this.recursiveOnServer.add(call.path);
+        this.recursiveOnServer.set(call.path, true);
       else this.recursiveOnServer.delete(call.path);
     }
     if (call.watcher === null) return;
@@ -108,7 +109,8 @@ export class Watching {
    * because a reply to one batch says nothing about the paths of later batches.
    */
   resume(writer: Writer, relativeZxid: number): void {
-    this.recursiveOnServer = new Set(this.table.tables.recursive.keys());
+    this.recursiveOnServer.clear();
+    for (const path of this.table.tables.recursive.keys()) this.recursiveOnServer.set(path, true);
     this.resets = watchBatches(this.table, this.chroot);
     for (const batch of this.resets) {
       const type = isLasting(batch) ? Op.setWatches2 : Op.setWatches;
