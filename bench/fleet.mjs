@@ -82,9 +82,11 @@ class Client {
     });
   }
 
-  nextEvent() {
+  /** Waits until `count` more events have arrived. */
+  nextEvent(count = 1) {
+    let left = count;
     return new Promise((resolve) => {
-      this.#onEvent = resolve;
+      this.#onEvent = () => --left === 0 && resolve();
     });
   }
 

@@ -10,7 +10,7 @@ const RESULTS_MARKERS = {
 export const RESULTS_END = '<!-- end of results -->';
 
 /** Returns null if the page has no such section. */
-function withSection(page, marker, text) {
+export function withSection(page, marker, text) {
   const start = marker === undefined ? -1 : page.indexOf(marker);
   const end = page.indexOf(RESULTS_END, start);
   if (start < 0 || end < 0) return null;

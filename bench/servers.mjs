@@ -10,17 +10,21 @@ import { environment } from './processes.mjs';
 
 export const ZOOKEEPER_VERSION = '3.10.0';
 
-export function configuration(port, dataDir, serverLines = []) {
-  return `tickTime=2000
-initLimit=10
-syncLimit=5
-dataDir=${dataDir}
-clientPort=${port}
-clientPortAddress=127.0.0.1
-maxClientCnxns=0
-admin.enableServer=false
-4lw.commands.whitelist=*
-${serverLines.map((line) => `${line}\n`).join('')}`;
+export function configuration(port, dataDir, serverLines = [], settings = {}) {
+  const keys = {
+    tickTime: 2000,
+    initLimit: 10,
+    syncLimit: 5,
+    dataDir,
+    clientPort: port,
+    clientPortAddress: '127.0.0.1',
+    maxClientCnxns: 0,
+    'admin.enableServer': false,
+    '4lw.commands.whitelist': '*',
+    ...settings,
+  };
+  const lines = Object.entries(keys).map(([key, value]) => `${key}=${value}`);
+  return `${[...lines, ...serverLines].join('\n')}\n`;
 }
 
 function requireFile(file, message) {
@@ -40,6 +44,9 @@ export class OwnServer {
     this.directory = directory;
     this.dataDir = join(this.directory, 'data');
     this.child = null;
+    /** Additions to the configuration file and to the environment, for the next start. */
+    this.settings = {};
+    this.env = {};
     if (name === 'quoll')
       requireFile(join(root, 'dist', 'quoll.cjs'), 'Quoll is not built: run npm run build first.');
   }
@@ -80,7 +87,7 @@ export class OwnServer {
   }
 
   configure(serverLines) {
-    const text = configuration(this.port, this.dataDir, serverLines);
+    const text = configuration(this.port, this.dataDir, serverLines, this.settings);
     writeFileSync(join(this.directory, 'zoo.cfg'), text);
   }
 
@@ -91,7 +98,7 @@ export class OwnServer {
       binary: join(this.root, 'dist', 'quoll.cjs'),
       // The default collector and a large heap: the flags of the tests would slow ZooKeeper down.
       jvmFlags: [`-Xmx${this.peer.heapGiB}g`, '-XX:+ExitOnOutOfMemoryError'],
-      env: environment,
+      env: { ...environment, ...this.env },
       logPath: join(this.directory, 'server.log'),
       wait: false,
     });

@@ -1,0 +1,96 @@
+// Quoll and ZooKeeper with thousands of sessions, millions of watches and a large tree.
+import { appendFileSync, mkdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { projectRoot } from '../test/lib/builds.mjs';
+import { busyness, machineFacts } from './machine.mjs';
+import { CLIENT_ROWS } from './scale/client-rows.mjs';
+import { describeResult, readResults, report, SERVERS, writeReport } from './scale/report.mjs';
+import { runRow } from './scale/run-row.mjs';
+import { Site } from './scale/site.mjs';
+import { TREE_ROWS } from './scale/tree-rows.mjs';
+
+const ROWS = { ...CLIENT_ROWS, ...TREE_ROWS };
+const USAGE = `Usage: npm run bench:scale -- [options]
+
+  --rows A,B        ${Object.keys(ROWS).join(', ')} (all)
+  --servers A,B     ${Object.keys(SERVERS).join(', ')} (both)
+  --scale F         a fraction of the full size, above 0 and at most 1 (1)
+  --heap GIB        the heap limit of each ZooKeeper server (6)
+  --limit SECONDS   the time after which a step fails, including its preparation (1200)
+  --results FILE    the file to which results are appended (.tmp/bench/scale.jsonl)
+  --report          measure nothing, and print the latest results at this scale
+  --markdown FILE   also write the table to its section of this file`;
+
+function refuse(message) {
+  console.error(`${message}\n\n${USAGE}`);
+  process.exit(2);
+}
+
+function namesOf(option, text, known) {
+  const names = text?.split(',') ?? Object.keys(known);
+  const unknown = names.find((name) => !Object.hasOwn(known, name));
+  if (unknown !== undefined) refuse(`--${option} has no "${unknown}"`);
+  return names;
+}
+
+function parseOptions() {
+  const text = (value) => ({ type: 'string', default: value });
+  const { values } = parseArgs({
+    options: {
+      rows: text(),
+      servers: text(),
+      scale: text('1'),
+      heap: text('6'),
+      limit: text('1200'),
+      results: text(join(projectRoot, '.tmp/bench/scale.jsonl')),
+      markdown: text(),
+      report: { type: 'boolean' },
+      help: { type: 'boolean' },
+    },
+  });
+  const [scale, heapGiB, limit] = [values.scale, values.heap, values.limit].map(Number);
+  if (!(scale > 0 && scale <= 1)) refuse('--scale must be above 0 and at most 1');
+  if (!(Number.isInteger(heapGiB) && heapGiB > 0)) refuse('--heap must be a positive integer');
+  if (!(limit > 0)) refuse('--limit must be a positive number');
+  const rows = namesOf('rows', values.rows, ROWS);
+  const servers = namesOf('servers', values.servers, SERVERS);
+  return { ...values, rows, servers, scale, heapGiB, limitMs: limit * 1000 };
+}
+
+async function measure({ rows, servers, scale, heapGiB, limitMs, results }) {
+  mkdirSync(dirname(results), { recursive: true });
+  const busy = busyness(machineFacts(false));
+  if (busy !== null) console.error(`Warning: ${busy.message}`);
+  for (const row of rows) {
+    for (const server of servers) {
+      const machine = machineFacts(true);
+      const save = (result) => {
+        const record = { row, server, scale, machine, ...result };
+        appendFileSync(results, `${JSON.stringify(record)}\n`);
+      };
+      const plan = ROWS[row](scale);
+      // If this process is killed, the report must not show the figures of an earlier run.
+      for (const step of Object.keys(plan.steps)) save({ step, failure: 'it was interrupted' });
+      const directory = join(projectRoot, '.tmp/bench/scale', `${row}-${server}`);
+      const site = new Site(server, directory, { heapGiB, scale, settings: plan.settings });
+      await runRow(site, plan, limitMs, (result) => {
+        save(result);
+        console.error(`${row} ${result.step} ${server}: ${describeResult(result)}`);
+        if (result.failure !== undefined) process.exitCode = 1;
+      });
+    }
+  }
+}
+
+const options = parseOptions();
+if (options.help) {
+  console.log(USAGE);
+  process.exit();
+}
+// Exiting ends the servers.
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(130));
+if (!options.report) await measure(options);
+const table = report(ROWS, readResults(options.results), options);
+if (options.markdown !== undefined) writeReport(options.markdown, table);
+process.stdout.write(`${table}\n`, () => process.exit());
