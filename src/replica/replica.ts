@@ -126,6 +126,7 @@ export class Replica {
     this.commands = new OwnCommands(this.outbox, () => this.turn.wake());
     this.sessions = new LocalSessions(state, options.sessionIds, this.commands, firstNumber);
     this.freshness.onDoubt = (attachment) => this.sessions.doubt(attachment);
+    this.freshness.run = (work) => this.slices.run(work);
     this.forwarder = this.createForwarder();
     this.leader = this.createLeaderTracker();
     this.inbox = this.createInbox();

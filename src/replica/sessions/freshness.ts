@@ -1,3 +1,4 @@
+import { each, finish, type Work } from '../../io/slices.ts';
 import type { Touch } from '../peer-port.ts';
 import type { Attachment, Client } from './attachment.ts';
 import { EXPIRY_SLACK } from './expiry.ts';
@@ -20,6 +21,8 @@ interface Sent extends TouchReport {
 
 /** Without grants, an active session is reported again after this fraction of its timeout. */
 const REPORT_SHARE = 1 / 8;
+/** A client that resumes handles its held request and writes to its socket. */
+export const RESUME_COST = 25;
 
 /**
  * Keeps a replica from answering a session that may have expired. A request is answered only within
@@ -42,6 +45,8 @@ export class Freshness {
   onAwaited: () => void = () => {};
   /** The session may have expired before the leader received its latest report. */
   onDoubt: (attachment: Attachment) => void = () => {};
+  /** Resumes the waiting clients. A delay is safe, because each checks its session again. */
+  run: (work: Work) => void = finish;
 
   /**
    * Returns false if the request must wait. The client then gets `onFresh` when it should retry.
@@ -185,7 +190,8 @@ export class Freshness {
     if (this.waiting.size === 0) return;
     const { waiting } = this;
     this.waiting = new Set();
-    for (const client of waiting) client.onFresh();
+    // After a failover, every active client is waiting.
+    this.run(each(waiting, RESUME_COST, (client) => client.onFresh()));
   }
 }
 
