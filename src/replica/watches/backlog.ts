@@ -2,11 +2,12 @@ import { Slab } from '../../base/slab.ts';
 import type { Summary } from '../../base/summary.ts';
 import type { Clock } from '../../io/clock.ts';
 import { slicesOf, type Work, WorkQueue } from '../../io/slices.ts';
+import { heapBytesOf } from '../../state/acl.ts';
 import type { Tenant } from '../../state/policy/policy.ts';
 import { recordTold, send, type WatchEvent } from './event.ts';
 import type { Watcher } from './watcher.ts';
 
-/** A waiting event without its path. */
+/** A waiting event without its path and ACL. */
 const EVENT_BYTES = 256;
 /** An event in one inbox. A shared series counts in full, so the limit also bounds the delay. */
 const NOTIFICATION_BYTES = 16;
@@ -77,8 +78,9 @@ export class Backlog {
     const { type, from, to, changedTo, zxid, acl, trigger, notified } = event;
     const bytes = this.slab.copy(event.bytes.subarray(from, changedTo));
     const ends = { to: to - from, changedTo: changedTo - from };
-    series.events.push({ type, bytes, from: 0, ...ends, zxid, acl, trigger, notified });
-    this.bytes += EVENT_BYTES + bytes.length + series.readers * NOTIFICATION_BYTES;
+    const copy = { type, bytes, from: 0, ...ends, zxid, acl, trigger, notified };
+    series.events.push(copy);
+    this.bytes += bytesOf(copy) + series.readers * NOTIFICATION_BYTES;
   }
 
   /** Sends all events that wait for the watcher now, or discards them if it was dropped. */
@@ -177,10 +179,15 @@ export class Backlog {
     inbox.eventAt = 0;
     if (--series.readers > 0) return;
     for (const event of series.events) {
-      this.bytes -= EVENT_BYTES + event.bytes.length;
+      this.bytes -= bytesOf(event);
       recordTold(event, this.told);
     }
     // Inboxes that are not empty yet still refer to the series.
     series.events.length = 0;
   }
+}
+
+/** An event may hold the last reference to an ACL, which no other limit counts then. */
+function bytesOf({ bytes, acl }: WatchEvent): number {
+  return EVENT_BYTES + bytes.length + (acl.open ? 0 : heapBytesOf(acl));
 }

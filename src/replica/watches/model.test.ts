@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { Prng } from '../../base/prng.ts';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { SimClock } from '../../io/memory/clock.ts';
-import { Event } from '../../protocol/constants.ts';
-import type { Acl } from '../../state/acl.ts';
+import { Event, Perm } from '../../protocol/constants.ts';
+import { Acl } from '../../state/acl.ts';
 import { ChangeKind, Changes } from '../../state/outcome.ts';
 import type { Tenant } from '../../state/policy/policy.ts';
 import { watchBytes } from './table.ts';
@@ -12,7 +12,8 @@ import { Watches } from './watches.ts';
 
 const LONG = `/a/${'é'.repeat(40)}`;
 const PATHS = ['/', '/a', '/a/b', '/a/b/c', '/ab', '/b', LONG, `${LONG}/d`];
-const [OPEN, SECRET] = [{ id: 0 }, { id: 1 }] as unknown as [Acl, Acl];
+const OPEN = new Acl([{ perms: Perm.all, scheme: 'world', id: 'anyone' }]);
+const SECRET = new Acl([]);
 /** A tenant that cannot see /a/b and below. */
 const LIMITED = {
   may: (_: number, bytes: Uint8Array, from: number, to: number) =>

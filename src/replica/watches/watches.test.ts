@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { SimClock } from '../../io/memory/clock.ts';
-import type { Acl } from '../../state/acl.ts';
+import { Acl } from '../../state/acl.ts';
 import { ChangeKind, Changes } from '../../state/outcome.ts';
 import { Watched, type Watcher, WatchMode } from './watcher.ts';
 import { Watches } from './watches.ts';
@@ -183,6 +183,18 @@ it('the memory estimate includes the length of paths', () => {
   expect(watches.table.bytes).toBeGreaterThan(100_000);
   watches.drop(listener);
   expect(watches.table.bytes).toBe(0);
+});
+
+it('the limit on waiting events counts the ACLs that they keep in memory', () => {
+  const watches = Object.assign(newWatches(), { directPerTurn: 0, fewWatchers: 0 });
+  const listener = new Listener();
+  watches.add(listener, '/', WatchMode.recursive);
+  watches.limitBacklog(100_000);
+  const acl = new Acl([{ perms: 1, scheme: 'digest', id: 'x'.repeat(20_000) }]);
+  change(watches, deleted, '/a', acl);
+  expect(listener.take()).toEqual([]);
+  change(watches, deleted, '/b', acl);
+  expect([listener.take(), watches.backlogBytes]).toEqual([['deleted /a', 'deleted /b'], 0]);
 });
 
 it('a watcher that is closed during an event leaves no watches', () => {
