@@ -16,7 +16,6 @@ import type { Services } from './services.ts';
 export function isStalled(caller: Caller, nowMs: number): boolean {
   if (caller.phase === 'opening' || caller.sasl?.isBusy === true) return true;
   if (caller.replies.output.bytes > OUTPUT_HIGH_WATER_BYTES) return true;
-  if (caller.waitsForEvents()) return true;
   const { pending, context, attachment } = caller;
   if (attachment !== null && !context.replica.freshness.mayAnswer(attachment, nowMs)) return true;
   if (pending.count === 0) return false;

@@ -154,7 +154,11 @@ export class FrameReader implements HeldInput {
         return to;
       }
       const skipped = framing === null ? 0 : framing.xidHighBytes;
-      if (waitsForBarrier(this.caller, view, at + 4 + skipped, length - skipped)) {
+      // Only a complete request waits for events, or each of its parts would begin a new wait.
+      if (
+        waitsForBarrier(this.caller, view, at + 4 + skipped, length - skipped) ||
+        this.caller.waitsForEvents()
+      ) {
         this.pause();
         break;
       }

@@ -98,13 +98,16 @@ export class Handshake {
     caller.leave();
   }
 
+  /** After a close the replica may have stopped, so the listing must not read its state again. */
   private *sendListing(listing: Listing): Work {
     const { caller } = this;
-    for (const text of listing) {
-      if (caller.phase !== 'greeting') break;
+    while (caller.phase === 'greeting') {
+      const { done, value: text } = listing.next();
+      if (done === true) break;
       if (text !== '') this.write(text);
       yield 1 + text.length / LISTED_CHARS_PER_UNIT;
     }
+    listing.return();
     this.isListing = false;
     caller.leave();
   }

@@ -6,6 +6,7 @@ import { START_COST, TURN_COST } from '../io/slices.ts';
 import { AddWatchMode, Err, Op, Xid } from '../protocol/constants.ts';
 import { WatchMode } from '../replica/watches/watcher.ts';
 import type { Connection } from './connection.ts';
+import type { Listing } from './handshake.ts';
 import { create, get, set, times } from './large-replies.test-helper.ts';
 import { A, auth, B, READ, Shared, TIMEOUT_MS, watch } from './policy/shared.test-helper.ts';
 import { replies, request } from './server.test-helper.ts';
@@ -146,6 +147,20 @@ describe('many watch events', () => {
     ).toBe(WRITES + 1);
   });
 
+  it('hold a request only once it is complete, so that its parts do not wait one by one', () => {
+    const { server, last } = flood();
+    last.send(READ.subarray(0, 8));
+    expect(last.paused).toBe(false);
+    last.send(READ.subarray(8));
+    expect(last.paused).toBe(true);
+    finishInSlices(server);
+    expect(
+      replies(last)
+        .map(({ xid }) => xid)
+        .lastIndexOf(1),
+    ).toBe(WRITES + 1);
+  });
+
   it('wait only within their memory limit', () => {
     const memory = { ...memoryBudget(), waitingEventBytes: 50_000 };
     const { server, peers } = flood(new Shared({}, { memory }));
@@ -217,6 +232,20 @@ it.each([
   peer.handler?.onEnd?.();
   expect(finishInSlices(server)).toBeGreaterThan(1);
   expect([received(peer).trimEnd().split('\n').length, peer.closed]).toEqual([lines, true]);
+});
+
+it('a listing reads nothing more once its connection is closed', () => {
+  const server = new TestServer();
+  let pieces = 0;
+  function* fourLetterWord(): Listing {
+    for (;;) yield `${++pieces}\n`;
+  }
+  Object.assign(server.context, { fourLetterWord });
+  server.network.dial().send(ascii('dump'));
+  server.port.close();
+  const before = pieces;
+  finishInSlices(server);
+  expect([before > 0, pieces]).toEqual([true, before]);
 });
 
 it('a new policy looks for revoked watches in slices', () => {
