@@ -83,8 +83,8 @@ export interface Timeouts extends ConnectionLimits {
    * `syncLimit` to reach the leader, and as long again to be decided.
    */
   readonly writeDelayMs: number;
-  /** The same while the server holds its writes because its log is missing. */
-  readonly heldWriteDelayMs: number;
+  /** The same if the server's own disk has hung for this long, or its log is missing. */
+  readonly diskWriteDelayMs: number;
   /** How long a starting server waits for peers that neither answer nor refuse the connection. */
   readonly startGraceMs: number;
   /** How long another replica must answer at a voter's address before it takes over the vote. */
@@ -181,7 +181,7 @@ export function deriveTimeouts(settings: TimingSettings): Timeouts {
     diskSlowMs: stretched(400),
     diskLongStallMs: stretched(10_000),
     writeDelayMs: Math.max(stretched(5_000), 2 * syncLimitMs),
-    heldWriteDelayMs: stretched(5_000),
+    diskWriteDelayMs: stretched(5_000),
     startGraceMs: extraMs > 0 ? electionTimeoutMs : 500,
     replaceAfterMs: stretched(2_000),
     reconfigSyncMs: stretched(1_500),

@@ -6,7 +6,7 @@ export const PROGRESS_CHECK_MS = 500;
 
 type Watched = Pick<Replica, 'hasLeader' | 'hasOwnCommands' | 'ownProgress'> & {
   readonly paxos: { readonly lastSlot: number };
-  readonly writes: { readonly isHeld: boolean };
+  readonly writes: { readonly waitedMs: number };
   readonly state: { readonly slot: number };
 };
 
@@ -36,7 +36,9 @@ export class ProgressWatch {
 
   get conditions(): Condition[] {
     const { replica, waitedMs, timeouts } = this;
-    const limitMs = replica.writes.isHeld ? timeouts.heldWriteDelayMs : timeouts.writeDelayMs;
+    // The longer limit allows for slow links, which do not explain a wait for the local disk.
+    const isDiskHung = replica.writes.waitedMs >= timeouts.diskWriteDelayMs;
+    const limitMs = isDiskHung ? timeouts.diskWriteDelayMs : timeouts.writeDelayMs;
     const isDelayed = waitedMs >= limitMs && this.awaitedNow() === this.awaited;
     // Without a leader, the server reports that instead.
     if (!isDelayed || !replica.hasLeader) return [];

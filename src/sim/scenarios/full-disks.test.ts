@@ -166,13 +166,11 @@ it('the saved change history takes an eighth of a small volume, until a snapshot
 });
 
 it.each([1, 3])('%i servers with stalled disks are not ready, until they respond', async (size) => {
-  const bench = await DiskBench.formed(size, ['tickTime=2000', 'syncLimit=2']);
+  const bench = await DiskBench.formed(size, ['syncLimit=60']);
   const { servers } = bench.cluster;
   const readiness = () => servers.map(({ status }) => status?.service().acceptsSessions);
   const resumes = servers.map(({ speed }) => stall(speed));
   expect(await bench.answer(bench.connect(bench.leader).exists('/'), 7)).toBeNull();
-  expect(readiness()).not.toContain(false);
-  await bench.wait(3);
   expect(readiness()).not.toContain(true);
   for (const resume of resumes) resume();
   await bench.until(() => !readiness().includes(false), 5);
