@@ -92,3 +92,15 @@ it('small files go only into the directory that storage opened, also after it cl
   renameSync(own, `${own}.old`);
   await expect(writeJoined(disk, dataDir, ['zk1:2888'])).rejects.toMatchObject(refusal);
 });
+
+it('small files are written while deleted superblocks can still be restored', async () => {
+  const { storage, dataDir, own } = await opened();
+  const disk = new GuardedDisk(new NodeDisk(), dataDir);
+  disk.isInPlace = () => storage.isInPlace();
+  for (const name of readdirSync(own)) if (name.startsWith('superblock')) rmSync(`${own}/${name}`);
+  await writePublishedLine(disk, dataDir, 'zk1');
+  expect(readdirSync(own)).toContain('published-line');
+  rmSync(`${own}/log`, { recursive: true });
+  await expect(writeJoined(disk, dataDir, ['zk1:2888'])).rejects.toMatchObject({ code: 'ENOENT' });
+  await storage.close();
+});

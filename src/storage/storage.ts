@@ -181,12 +181,15 @@ export class Storage {
   }
 
   /**
-   * False if the `quoll` directory in dataDir is another one than was opened, or has none of the
-   * superblocks that were opened. It also answers after `close`.
+   * False if the `quoll` directory in dataDir is another one than was opened, or if all
+   * superblocks and the active segment are gone. After `close`, only the superblocks count.
    */
   async isInPlace(): Promise<boolean> {
     if ((await this.disk.idOf(this.paths.own)) !== this.directoryIds.own) return false;
-    return this.hadSuperblock ?? this.superblock.isAnyAtPath();
+    if (this.hadSuperblock !== null) return this.hadSuperblock;
+    if (await this.superblock.isAnyAtPath()) return true;
+    // Deleted superblocks are about to be restored, and the log goes on meanwhile.
+    return this.opened?.openSegments[0]?.file.isAtPath() ?? false;
   }
 
   get identity(): Identity {
