@@ -6,16 +6,22 @@ import { Site } from './site.mjs';
 
 const TICK_MS = 2_000;
 const WRITES_AT_ONCE = 3;
+const ERRORS_MAX = 10;
 
 /**
  * Writes in rounds of three values, at the leader and at a follower in turn. A write that
- * has `failed` is repeated for `limitMs`, and then `abandoned`.
+ * has `failed` is repeated for `limitMs`, and then `abandoned`. `errors` has the first failures.
  */
 async function write(writers, { condition: { valueBytes }, seconds, limitMs }) {
-  const result = { writes: 0, failed: 0, abandoned: 0, slowestMs: 0 };
+  const result = { writes: 0, failed: 0, abandoned: 0, slowestMs: 0, errors: [] };
   const writeOne = async (zk) => {
     const startedMs = performance.now();
-    const attempt = () => zk.setData('/value', randomBytes(valueBytes)).then(Boolean, () => false);
+    const fail = (error) => {
+      const afterMs = Math.round(performance.now() - startedMs);
+      if (result.errors.length < ERRORS_MAX) result.errors.push(`after ${afterMs} ms: ${error}`);
+      return false;
+    };
+    const attempt = () => zk.setData('/value', randomBytes(valueBytes)).then(Boolean, fail);
     result.writes++;
     if (!(await attempt())) {
       result.failed++;
