@@ -118,6 +118,8 @@ function moveRow({ rows, index, lists }: Parts, from: Row): Row {
 function tellChild(rows: Rows): number {
   const child = rows.staleChild;
   if (child === 0) {
+    // The search for free rows may have passed over the old row.
+    rows.give(rows.movedFrom);
     rows.movedFrom = 0;
     rows.movedTo = 0;
   } else {

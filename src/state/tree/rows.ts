@@ -30,6 +30,8 @@ const NO_FLOATS = new Float64Array(0);
 const CHUNK_BYTES: number = ROWS_PER_CHUNK * ROW_BYTES;
 /** No row has this number or a higher one. */
 export const ALL_ROWS: number = ZNODES_MAX + 1;
+/** The most unlinked rows that one allocation looks at. */
+const SEARCHED_ROWS_MAX = 64;
 
 /**
  * The rows, in chunks, with their side tables and saved copies. Call `save` before every change to
@@ -137,6 +139,25 @@ export class Rows {
       this.save(row);
       return row;
     }
+    return this.linkedEnd < this.end ? this.takeUnlinked() : this.takeFresh();
+  }
+
+  /**
+   * Continues the search of `RowPacker`. A snapshot or a scan may stop that for a long time, and
+   * znodes that come and go must not take a new row each meanwhile.
+   */
+  private takeUnlinked(): Row {
+    const end = Math.min(this.end, this.linkedEnd + SEARCHED_ROWS_MAX);
+    while (this.linkedEnd < end) {
+      const row = this.linkedEnd++;
+      if (this.isLive(row) || row === this.movedFrom) continue;
+      this.save(row);
+      return row;
+    }
+    return this.takeFresh();
+  }
+
+  private takeFresh(): Row {
     const fresh = this.end;
     assert(fresh <= ZNODES_MAX, 'no row number left');
     if (fresh >>> ROWS_PER_CHUNK_LOG2 >= this.ints.length) this.grow();

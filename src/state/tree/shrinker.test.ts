@@ -123,6 +123,59 @@ test('no znode moves during a snapshot or a paused scan', () => {
   expect([moves, tree.rowMoves]).toEqual([[[101, 2]], 1]);
 });
 
+test('znodes that come and go reuse rows while a pass has to wait', () => {
+  const tree = thinned(1_000, (i) => i % 2 === 1);
+  const shrinker = new Shrinker(tree, () => {}, { stepWork: 1, isEager: true });
+  shrinker.step();
+  tree.pausedScans++;
+  const { endRow } = tree;
+  for (let i = 0; i < 3_000; i++) {
+    tree.begin();
+    add(tree, tree.root, 'undone');
+    tree.rollback();
+    tree.remove(add(tree, tree.root, 'lock'));
+  }
+  addMany(tree, tree.root, 500, 'again');
+  expect(tree.endRow).toBe(endRow);
+});
+
+test('the old row of a parent is reused only after its children have the new one', () => {
+  const tree = new Tree({ seed: SEED });
+  const [first, second] = addMany(tree, tree.root, 2) as [Row, Row];
+  const parent = add(tree, tree.root, 'parent');
+  tree.remove(first);
+  add(tree, parent, 'child');
+  tree.remove(second);
+  const shrinker = new Shrinker(tree, () => {}, { stepWork: 1, isEager: true });
+  while (tree.rowMoves === 0) shrinker.step();
+  const other = add(tree, tree.root, 'other');
+  expect(tree.pathString(add(tree, other, 'child'))).toBe('/other/child');
+  while (shrinker.step());
+  add(tree, tree.root, 'last');
+  expect(tree.endRow).toBe(tree.count + 1);
+  expect(tree.pathString(rowOf(tree, '/parent/child'))).toBe('/parent/child');
+});
+
+test('the copies of moved blobs do not fill a nearly full tree', () => {
+  const large = new Uint8Array(4_000);
+  const fragmented = (maxBytes: number): Tree => {
+    const tree = new Tree({ seed: SEED, maxBytes });
+    const rows = addMany(tree, tree.root, 16_384);
+    // Each slab gets blobs of rows that are far apart, so it empties only late in a pass.
+    const spread = rows.map((_, i) => rows[(i % 64) * 256 + (i >> 6)] as Row);
+    for (const row of spread) tree.setData(row, large, 0, large.length);
+    for (const [i, row] of spread.entries()) if (i % 3 !== 0) tree.setData(row, DATA, 0, 0);
+    return tree;
+  };
+  const tree = fragmented(fragmented(Number.POSITIVE_INFINITY).bytesUsed + 1.25 * MIB);
+  const shrinker = new Shrinker(tree, () => {}, { stepWork: 2_048, isEager: false });
+  while (shrinker.isDue) {
+    shrinker.step();
+    expect(tree.isFull).toBe(false);
+  }
+  expect(tree.bytesUsed).toBeLessThan(tree.maxBytes / 2);
+});
+
 test('a loaded tree lets go of the buffer that its rows were read into', () => {
   const slices = snapshotOf(thinned(10 * ROWS_PER_CHUNK, (i) => i % 4 === 0));
   const tree = load(slices);

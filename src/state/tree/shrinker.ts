@@ -105,8 +105,10 @@ export class Shrinker {
   }
 
   private *drainSlabs(): Generator<void, void> {
-    const { arena, rows, movableBytes } = this.tree;
-    const { chunks } = slabsToDrain(arena, Math.max(movableBytes, MOVED_BYTES_MIN));
+    const { arena, rows, isFull, movableBytes, maxBytes, bytesUsed } = this.tree;
+    // The copies must not fill a tree that still accepts writes.
+    const bytesMax = isFull ? movableBytes : (maxBytes - bytesUsed) / 2;
+    const { chunks } = slabsToDrain(arena, Math.max(bytesMax, MOVED_BYTES_MIN));
     if (chunks.length === 0) return;
     for (const chunk of chunks) arena.drain(chunk);
     // No row gets a blob in these slabs any more, so one look at each row empties them.

@@ -21,6 +21,7 @@ export class Undo {
   private readonly parts: Parts;
   private rowsFree: Row = 0;
   private rowsEnd: Row = 0;
+  private linkedEnd: Row = 0;
   private staleChild: Row = 0;
   /** Chunk and offset of older blobs that the transaction released. They are freed at commit. */
   private givenUp: number[] = [];
@@ -36,6 +37,7 @@ export class Undo {
     assert(!rows.undoing, 'transaction inside a transaction');
     this.rowsFree = rows.free;
     this.rowsEnd = rows.end;
+    this.linkedEnd = rows.linkedEnd;
     this.staleChild = rows.staleChild;
     digest.begin();
     rows.startUndo();
@@ -79,6 +81,7 @@ export class Undo {
     for (let save = 1; save <= saves.count; save++) this.occupy(saves.row(save));
     rows.free = this.rowsFree;
     rows.end = this.rowsEnd;
+    rows.linkedEnd = this.linkedEnd;
     rows.staleChild = this.staleChild;
     lists.rollback();
     digest.rollback();
