@@ -155,12 +155,14 @@ export class ReplicaInstance {
   }
 
   private createShrinking(): Shrinking {
-    const { io, recovered } = this.options;
+    const { io, storage, recovered } = this.options;
     const { state } = recovered;
     return new Shrinking({
       clock: io.clock,
       logger: io.logger,
       tree: state.tree,
+      state,
+      storage,
       shrinker: state.createShrinker(io.shrinkTuning),
       snapshotter: this.snapshotter,
       writeSnapshot: () => this.requestSnapshot(),

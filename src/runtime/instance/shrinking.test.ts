@@ -38,20 +38,37 @@ function afterDeletion() {
   };
   for (const [i, row] of rows.entries()) if (i % 50 !== 0) tree.remove(row);
   const shrinker = state.createShrinker();
-  const shrinking = new Shrinking({ clock, logger, tree, shrinker, snapshotter, writeSnapshot });
-  return { tree, clock, shrinking, snapshotter, snapshotBytes };
+  const disk = { spareBytes: 100 * MIB };
+  const storage = { spareBytes: async () => disk.spareBytes };
+  const parts = { clock, logger, tree, state, storage, shrinker, snapshotter, writeSnapshot };
+  const idleFor = async (seconds: number): Promise<void> => {
+    for (let i = 0; i < seconds; i++) {
+      clock.advance(1_000);
+      await new Promise(setImmediate);
+      await snapshotter.settled();
+    }
+  };
+  return { tree, clock, shrinking: new Shrinking(parts), disk, idleFor, snapshotBytes };
 }
 
 it('an idle server releases the memory, and then writes one small snapshot', async () => {
-  const { tree, clock, shrinking, snapshotter, snapshotBytes } = afterDeletion();
+  const { tree, shrinking, idleFor, snapshotBytes } = afterDeletion();
   expect(tree.bytesUsed).toBeGreaterThan(11 * MIB);
   shrinking.start();
-  for (let seconds = 0; seconds < 30; seconds++) {
-    clock.advance(1_000);
-    await snapshotter.settled();
-  }
+  await idleFor(30);
   expect(tree.bytesUsed).toBeLessThan(2 * MIB);
   expect(snapshotBytes.map((bytes) => bytes < MIB / 2)).toEqual([true]);
+});
+
+it('the small snapshot waits until the disk has space for it', async () => {
+  const { shrinking, disk, idleFor, snapshotBytes } = afterDeletion();
+  disk.spareBytes = 4_096;
+  shrinking.start();
+  await idleFor(30);
+  expect(snapshotBytes).toEqual([]);
+  disk.spareBytes = 4 * MIB;
+  await idleFor(30);
+  expect(snapshotBytes).toHaveLength(1);
 });
 
 it('a client that pages through a listing delays the release by two minutes at most', () => {

@@ -1,8 +1,10 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
+import type { State } from '../../state/state.ts';
 import type { Shrinker } from '../../state/tree/shrinker.ts';
 import type { Tree } from '../../state/tree/tree.ts';
+import type { Storage } from '../../storage/storage.ts';
 
 const CHECK_MS = 2_000;
 /** Leaves most of the time to requests. */
@@ -20,6 +22,8 @@ export interface ShrinkingOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly tree: Pick<Tree, 'bytesUsed' | 'rowCursors'>;
+  readonly state: Pick<State, 'bytesUsed'>;
+  readonly storage: Pick<Storage, 'spareBytes'>;
   readonly shrinker: Pick<Shrinker, 'isDue' | 'isBlocked' | 'step'>;
   readonly snapshotter: Pick<Snapshotter, 'hasShrunk'>;
   readonly writeSnapshot: () => void;
@@ -54,18 +58,28 @@ export class Shrinking {
 
   private check(): void {
     if (this.cancelStep !== null) return;
-    const { clock, tree, shrinker, snapshotter, writeSnapshot } = this.options;
+    const { clock, tree, shrinker, snapshotter } = this.options;
     const nowMs = clock.monotonicMs();
     if (tree.rowCursors !== this.cursors) this.cursorMs = nowMs;
     this.cursors = tree.rowCursors;
     if (!shrinker.isDue) {
       this.dueMs = null;
-      if (snapshotter.hasShrunk) writeSnapshot();
+      if (snapshotter.hasShrunk) this.replaceSnapshot();
       return;
     }
     this.dueMs ??= nowMs;
     if (nowMs - this.cursorMs < CURSOR_MS && nowMs - this.dueMs < CURSORS_MS_MAX) return;
     this.step(tree.bytesUsed);
+  }
+
+  /** A requested snapshot that does not fit would use up the disk's reserve, again and again. */
+  private replaceSnapshot(): void {
+    const { state, storage, snapshotter, writeSnapshot } = this.options;
+    const write = (spareBytes: number): void => {
+      if (spareBytes >= state.bytesUsed && snapshotter.hasShrunk) writeSnapshot();
+    };
+    // The next check measures again.
+    storage.spareBytes().then(write, () => {});
   }
 
   private step(bytesBefore: number): void {
