@@ -11,10 +11,16 @@ export function collectGarbage(): void {
   collect();
 }
 
+/** The result does nothing in a runtime that lacks V8's flags, such as Bun. */
 function exposeCollector(): () => void {
-  setFlagsFromString('--expose-gc');
-  const exposed: unknown = runInNewContext('globalThis.gc');
-  // V8 accepts a code cache only under the flags that it was made with.
-  setFlagsFromString('--no-expose-gc');
-  return typeof exposed === 'function' ? () => exposed() : () => {};
+  let exposed: unknown;
+  try {
+    setFlagsFromString('--expose-gc');
+    exposed = runInNewContext('globalThis.gc');
+    // V8 accepts a code cache only under the flags that it was made with.
+    setFlagsFromString('--no-expose-gc');
+  } catch {
+    // The caller sees that the memory is still in use.
+  }
+  return typeof exposed === 'function' ? (exposed as () => void) : () => {};
 }
