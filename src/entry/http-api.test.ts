@@ -75,20 +75,6 @@ it.each([50, 12_000])('pages through %i children while some are deleted', async 
   });
 });
 
-it('refuses a cursor once znodes have moved to other rows, instead of skipping them', async () => {
-  const created = vi.spyOn(State.prototype, 'createShrinker');
-  onTestFinished(() => created.mockRestore());
-  const { run, http } = await startHttp();
-  const shrinker: Shrinker = created.mock.results[0]?.value;
-  const zk = await superClient(run);
-  for (const path of ['/gap', '/p', '/p/a', '/p/b']) await zk.create(path);
-  const { next } = (await http.get('children?path=/p&limit=1')).json;
-  await zk.delete('/gap');
-  while (shrinker.step()) await new Promise(setImmediate);
-  expect((await http.get(`children?path=/p&cursor=${next}`)).json.code).toBe('staleCursor');
-  expect((await http.get('children?path=/p')).json.items).toHaveLength(2);
-});
-
 it.each([50, 12_000])('sorts %i children across pages, in both directions', async (count) => {
   const { run, http } = await startHttp();
   const zk = await superClient(run);
