@@ -151,7 +151,7 @@ export class RoleRunner {
     const { ending, onFatal } = this.host;
     try {
       await this.abandonInstance();
-      await this.releaseInstance();
+      this.forgetInstance();
       // After a failure, only another process may recover this disk.
       while (!ending.aborted && !(await this.tryReopen())) {
         await sleep(this.io.clock, DISK_FULL_RETRY_MS);
@@ -162,17 +162,16 @@ export class RoleRunner {
   }
 
   /**
-   * Frees the state of the abandoned instance, since the memory may not suffice for two. The
+   * Drops the abandoned instance, since the memory may not suffice for two states. The
    * received snapshot is verified and durable by now, and the next instance reads only the disk.
    */
-  private async releaseInstance(): Promise<void> {
+  private forgetInstance(): void {
     const { status, ending } = this.host;
     // The shutdown reports the failure of an instance.
     if (ending.aborted || this.instance?.failure != null) return;
     this.instance = null;
     this.role.forgetInstance?.();
     status.detach('installing-snapshot');
-    await this.state.release(this.io);
   }
 
   /** False if recovery needs disk space and there is none. */
@@ -180,6 +179,8 @@ export class RoleRunner {
     try {
       const storage = await this.directory.open(null);
       this.storage = storage;
+      // Not earlier: until now the guarded disk referred to the old storage, and so to the state.
+      if (this.instance === null) await this.state.release(this.io);
       await this.startInstance(storage, await this.directory.recover(storage, this.host.ending));
       return true;
     } catch (error) {
