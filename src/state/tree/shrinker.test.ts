@@ -164,7 +164,8 @@ test('the copies of moved blobs do not fill a nearly full tree', () => {
     // Each slab gets blobs of rows that are far apart, so it empties only late in a pass.
     const spread = rows.map((_, i) => rows[(i % 64) * 256 + (i >> 6)] as Row);
     for (const row of spread) tree.setData(row, large, 0, large.length);
-    for (const [i, row] of spread.entries()) if (i % 3 !== 0) tree.setData(row, DATA, 0, 0);
+    // So few slabs are sparse that a pass could drain them all, into new ones.
+    for (let i = 0; i < 22 * 64; i++) if (i % 3 !== 0) tree.setData(spread[i] as Row, DATA, 0, 0);
     return tree;
   };
   const tree = fragmented(fragmented(Number.POSITIVE_INFINITY).bytesUsed + 1.25 * MIB);
@@ -173,7 +174,7 @@ test('the copies of moved blobs do not fill a nearly full tree', () => {
     shrinker.step();
     expect(tree.isFull).toBe(false);
   }
-  expect(tree.bytesUsed).toBeLessThan(tree.maxBytes / 2);
+  expect(tree.bytesUsed).toBeLessThan(tree.maxBytes - 4 * MIB);
 });
 
 test('a loaded tree lets go of the buffer that its rows were read into', () => {
