@@ -336,7 +336,7 @@ export class Acceptor {
     return core.inSync && sameBallot(core.accepted, ballot) && sameBallot(core.promised, ballot);
   }
 
-  private noteLeader(from: number, ballot: Ballot): void {
+  noteLeader(from: number, ballot: Ballot): void {
     this.ticksSinceLeader = 0;
     this.ticksSincePromise = Number.POSITIVE_INFINITY;
     if (this.leader === from && sameBallot(this.leaderBallot, ballot)) return;

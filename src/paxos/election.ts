@@ -56,6 +56,8 @@ export class Election {
   private ticksSinceAnswer = 0;
   /** A local stall has restarted the timer since the leader's last message. */
   private hasStalled = false;
+  /** The ballot of the leader that has timed out, until that leader is heard again. */
+  private silentBallot: Ballot | null = null;
 
   constructor(core: Core, acceptor: Acceptor) {
     this.core = core;
@@ -96,6 +98,7 @@ export class Election {
     this.ticksSinceAnswer++;
     if (this.phase === 'idle') {
       if (++this.acceptor.ticksSinceLeader < this.dueTicks || this.waitsLonger) return;
+      if (hasLeader) this.silentBallot = this.acceptor.leaderBallot;
       this.noteTimeout();
       this.start();
       return;
@@ -146,6 +149,7 @@ export class Election {
 
   onLeaderMessage(): void {
     this.hasStalled = false;
+    this.silentBallot = null;
   }
 
   /** A part of a message has arrived, `ticks` after the peer's last whole one; see `Patience`. */
@@ -153,11 +157,24 @@ export class Election {
     const { acceptor } = this;
     if (this.phase === 'preparing') this.arriving.add(from);
     if (ticks === null || from !== acceptor.awaited) return;
+    this.returnToLeader();
     acceptor.ticksSinceLeader = 0;
     if (Number.isFinite(acceptor.ticksSincePromise)) acceptor.ticksSincePromise = 0;
     if (Math.min(ticks, this.ticksSinceAnswer) < this.core.options.heartbeatTicks) return;
     this.ticksSinceAnswer = 0;
     acceptor.answerUnasked();
+  }
+
+  /**
+   * Follows a leader again that has paused within a long message, unless a higher ballot has been
+   * promised since. The end of that message may be seconds away, and clients do not wait that long.
+   */
+  private returnToLeader(): void {
+    const ballot = this.silentBallot;
+    if (ballot === null || !sameBallot(ballot, this.core.promised)) return;
+    this.silentBallot = null;
+    this.abandon();
+    this.acceptor.noteLeader(ballot.replica, ballot);
   }
 
   /**

@@ -35,6 +35,43 @@ it('bytes from another follower do not stand in for the leader', () => {
   expect(follower.leaderId).toBeNull();
 });
 
+/** A follower whose leader has been silent for longer than the election timeout. */
+function timedOut() {
+  const all = roles();
+  while (all.follower.leaderId !== null) all.follower.tick();
+  all.follower.drain();
+  return all;
+}
+
+it('a follower returns to a leader whose message continues after a pause', () => {
+  const { id, follower } = timedOut();
+  for (let tick = 0; tick < 200; tick++) {
+    follower.receiveBytes(id);
+    expect(follower.leaderId).toBe(id);
+    follower.tick();
+  }
+  expect(follower.drain().sends.map(({ message }) => message.type)).not.toContain('preVote');
+  for (let tick = 0; tick < 200; tick++) follower.tick();
+  expect(follower.leaderId).toBeNull();
+});
+
+it('bytes do not bring back a leader that has disconnected', () => {
+  const { id, follower } = timedOut();
+  follower.disconnected(id);
+  follower.receiveBytes(id);
+  expect(follower.leaderId).toBeNull();
+});
+
+it('bytes do not bring back a leader after a promise to a higher ballot', () => {
+  const { id, other, follower } = timedOut();
+  const { accepted, lastSlot: last, decidedSlot: decided, configuration } = follower;
+  const ballot = { round: accepted.round + 1, replica: other };
+  const prepare = { ballot, configurationId: configuration.id, accepted, last, decided };
+  follower.receive(other, { type: 'prepare', ...prepare });
+  for (const peer of [id, other]) follower.receiveBytes(peer);
+  expect(follower.leaderId).toBeNull();
+});
+
 it('a follower that stalls at every tick still starts an election', () => {
   const { follower } = roles();
   for (let tick = 0; tick < 200; tick++) {
