@@ -24,6 +24,11 @@ export interface Stream {
   readonly remotePort: number;
   /** Of an accepted secure connection; set before the first `onData`. */
   readonly credentials?: PeerCredentials | undefined;
+  /**
+   * Of a stream that decrypts: the bytes that have arrived, including those of an incomplete
+   * record, which `onData` cannot deliver yet. Only a change of the number has a meaning.
+   */
+  readonly rawBytesRead?: number | undefined;
   /** Hands over bytes. True: they are gone and the buffer is free. False: not before `onDrain`. */
   write(bytes: Uint8Array): boolean;
   /** As `write`, for several buffers in one system call. */

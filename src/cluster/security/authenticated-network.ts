@@ -76,6 +76,10 @@ class AuthenticatedStream implements Stream, StreamHandler {
     return this.raw.credentials ?? (this.encrypted === null ? undefined : {});
   }
 
+  get rawBytesRead(): number | undefined {
+    return (this.encrypted ?? this.raw).rawBytesRead;
+  }
+
   initiate(host: string, done: (error: Error | null) => void): void {
     this.authenticate((channel) => this.options.handshake.initiate(channel, host), done);
   }

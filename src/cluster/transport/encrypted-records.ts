@@ -5,7 +5,7 @@ import { CIPHER_NONCE_BYTES, CIPHER_TAG_BYTES, type Ciphers } from '../../io/cip
 const RECORD = 0x53;
 /** The `RECORD` byte and the length of the encrypted data. */
 export const HEADER_BYTES = 4;
-/** Records are small, because only a complete record shows that a slow peer is alive. */
+/** Records are small, because the receiver can use none of a record before its end. */
 const RECORD_BYTES_MAX = 16_384;
 
 /** The number of bytes that follow this header; null if the header is invalid. */

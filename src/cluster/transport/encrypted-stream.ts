@@ -64,6 +64,7 @@ export class EncryptedStream implements Stream, StreamHandler {
   private readonly header = new Uint8Array(HEADER_BYTES);
   private target: Uint8Array = this.greeting;
   private filled = 0;
+  private bytesRead = 0;
   /** Data written before the handshake completed. */
   private readonly waiting: Uint8Array[] = [];
   private isEnding = false;
@@ -90,6 +91,10 @@ export class EncryptedStream implements Stream, StreamHandler {
 
   get credentials(): Stream['credentials'] {
     return this.stream.credentials;
+  }
+
+  get rawBytesRead(): number {
+    return this.stream.rawBytesRead ?? this.bytesRead;
   }
 
   write(bytes: Uint8Array): boolean {
@@ -133,6 +138,7 @@ export class EncryptedStream implements Stream, StreamHandler {
   }
 
   onData(bytes: Uint8Array): void {
+    this.bytesRead += bytes.length;
     if (this.key === null && this.theirSalt === null && this.filled === 0) this.beginWith(bytes);
     if (this.isPlain) {
       if (!this.isOver) this.handler?.onData(bytes);

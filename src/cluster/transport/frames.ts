@@ -135,6 +135,7 @@ export class FrameStream implements StreamHandler, Flushable {
   private bodyBuffer: Writer | undefined;
   private filled = 0;
   private reads = 0;
+  private rawBytesRead: number | undefined;
   private begunMs = 0;
   private readonly reader = new Reader();
   private readonly now: () => number;
@@ -238,10 +239,23 @@ export class FrameStream implements StreamHandler, Flushable {
 
   onData(bytes: Uint8Array): void {
     this.heardMs = this.now();
+    this.rawBytesRead = this.stream.rawBytesRead;
     let at = 0;
     while (at < bytes.length && !this.isClosed) at = this.take(bytes, at);
     if (this.body === null) return;
     if (this.reads++ === 0) this.begunMs = this.heardMs;
+    this.partialReads++;
+  }
+
+  /**
+   * Counts a part of an encrypted record as a read. On a congested link, TCP may deliver only two
+   * packets a second, and a record of 16 kB then takes longer than the timeouts.
+   */
+  noteRawBytes(): void {
+    const { rawBytesRead } = this.stream;
+    if (rawBytesRead === this.rawBytesRead) return;
+    this.rawBytesRead = rawBytesRead;
+    this.heardMs = this.now();
     this.partialReads++;
   }
 

@@ -1,13 +1,27 @@
-import { expect, it } from 'vitest';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import type { Clock } from '../../io/clock.ts';
 import { silentLogger } from '../../io/logger.ts';
+import { SimClock } from '../../io/memory/clock.ts';
+import type { Network } from '../../io/network.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
+import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { NodeNetwork } from '../../io/node/network.ts';
+import { NodeSecrets } from '../../io/node/secrets.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { Touch } from '../../replica/peer-port.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { Turn } from '../../replica/turn.ts';
+import { peerHandshake } from '../../security/peers/handshake.ts';
+import { passwordMechanism } from '../../security/peers/mechanisms.ts';
+import { TestCa } from '../../security/tls/certificates.test-helper.ts';
+import { TlsContext } from '../../security/tls/tls-context.ts';
+import { TlsService } from '../../security/tls/tls-service.ts';
+import { authenticatedNetwork } from '../security/authenticated-network.ts';
+import { EncryptedNetwork } from './encrypted-network.ts';
 import type { Gate } from './gate.ts';
 import { PeerListener } from './listener.ts';
 import { peerTime } from './peer-timeouts.test-helper.ts';
@@ -39,6 +53,10 @@ class Ears {
 
   onDisconnected(): void {}
 
+  onBytes(from: number): void {
+    this.heard.push(['bytes', from]);
+  }
+
   onReport(_from: number, _ballot: Ballot, number: number, touches: readonly Touch[]): void {
     this.reports.push([number, touches]);
   }
@@ -60,16 +78,20 @@ class Ears {
   }
 }
 
-async function side(id: number) {
-  const clock = new NodeClock();
+async function side(
+  id: number,
+  clock: Clock = new NodeClock(),
+  network: Network = new NodeNetwork(),
+  nowMs = () => clock.monotonicMs(),
+) {
   const room = { isThere: true };
   const turn = new Turn(clock);
   const io = {
-    network: new NodeNetwork(),
+    network,
     checksums: new NodeChecksums(),
     turn,
     logger: silentLogger,
-    ...peerTime(() => clock.monotonicMs()),
+    ...peerTime(nowMs),
   };
   const listener = new PeerListener(io, id);
   await listener.open('127.0.0.1', 0);
@@ -141,3 +163,104 @@ it('members report whether they have disk space for the log', async () => {
     await listener.close();
   }
 });
+
+async function tlsNetwork(clock: Clock): Promise<Network> {
+  const ca = await TestCa.create();
+  const store = (path: string) => ({ path, password: '', passwordPath: null, origin: '' });
+  const io = { clock, logger: silentLogger };
+  const context = await TlsContext.open(
+    {
+      ...{ prefix: 'ssl', protocols: ['TLSv1.3'], cipherSuites: [], clientAuth: 'none' },
+      keyStore: store((await ca.issue('a')).path),
+      trustStore: store(ca.path),
+      verifiesCallerHost: false,
+    },
+    io,
+  );
+  const policy = { acceptsPlaintext: false, verifiesServerHost: false };
+  return new TlsService(context, io, 10).network({ ...policy, verifyCaller: async () => true });
+}
+
+function keyedNetwork(network: Network): Network {
+  const io = { ciphers: new NodeCiphers(), secrets: new NodeSecrets(), logger: silentLogger };
+  const keys = [new Uint8Array(32).fill(1)];
+  return new EncryptedNetwork({
+    ...io,
+    network,
+    checksums: new NodeChecksums(),
+    nowMs: () => 0,
+    keys,
+  });
+}
+
+function saslNetwork(network: Network): Network {
+  const learner = { username: 'peer', password: 'secret' };
+  const mechanism = passwordMechanism({ learner, users: new Map([['peer', 'secret']]) });
+  return authenticatedNetwork(network, {
+    ...{ isDialled: true, isRequired: true, onFailure: () => {} },
+    ...{ ciphers: new NodeCiphers(), secrets: new NodeSecrets() },
+    handshake: peerHandshake(mechanism),
+  });
+}
+
+/** A proxy that passes only `bytesLeft` more bytes to the port. */
+async function limitedLink(port: number) {
+  const link = { port: 0, bytesLeft: Number.POSITIVE_INFINITY };
+  const server = createServer((caller) => {
+    const callee = connect(port, '127.0.0.1');
+    callee.on('error', () => {}).pipe(caller);
+    caller.on('error', () => {}).on('close', () => callee.destroy());
+    caller.on('data', (bytes: Buffer) => {
+      const passed = bytes.subarray(0, link.bytesLeft);
+      link.bytesLeft -= passed.length;
+      callee.write(passed);
+    });
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  link.port = (server.address() as AddressInfo).port;
+  return link;
+}
+
+const NETWORKS: Record<string, (clock: Clock) => Network | Promise<Network>> = {
+  'no encryption': () => new NodeNetwork(),
+  TLS: tlsNetwork,
+  'a key file': () => keyedNetwork(new NodeNetwork()),
+  SASL: () => saslNetwork(new NodeNetwork()),
+  'SASL over TLS': async (clock) => saslNetwork(await tlsNetwork(clock)),
+};
+
+it.each(Object.entries(NETWORKS))(
+  'one packet shows that a peer is alive, with %s',
+  async (_, create) => {
+    // The timers stand still, so there are no keepalives and no timeouts.
+    const clock = new SimClock(Date.now());
+    const network = await create(clock);
+    let nowMs = 0;
+    const [one, two] = [await side(1, clock, network), await side(2, clock, network, () => nowMs)];
+    onTestFinished(async () => {
+      for (const { peers } of [one, two]) peers.stop();
+      for (const { listener } of [one, two]) await listener.close();
+    });
+    const link = await limitedLink(two.listener.port);
+    const addresses = [{ host: '127.0.0.1', port: link.port }];
+    one.peers.setMembers([{ serverId: 2, addresses, identity: two.identity }]);
+    const observe = () => {
+      clock.settle();
+      two.peers.noteArrivals(() => {});
+      const isAlive = two.peers.isCallerAlive(1);
+      return { isConnected: one.peers.isConnected(2), isAlive, heard: two.ears.heard.splice(0) };
+    };
+    await expect.poll(observe).toMatchObject({ isConnected: true });
+    nowMs += 60_000;
+    expect(observe()).toMatchObject({ isAlive: false, heard: [] });
+
+    link.bytesLeft = 1_448;
+    const touches = Array.from({ length: 10_000 }, (_, low) => ({ high: 1, low }));
+    one.peers.report(2, BALLOT, LAST_REPORT, touches);
+    await expect.poll(observe).toMatchObject({ isAlive: true, heard: [['bytes', 1]] });
+    nowMs += 60_000;
+    expect(observe()).toMatchObject({ isAlive: false, heard: [] });
+    expect(two.ears.reports).toEqual([]);
+  },
+);

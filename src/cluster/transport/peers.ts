@@ -140,6 +140,7 @@ export class Peers implements PeerPort, Connections {
   /** Reports the peers from which a long frame is arriving. Call it before each consensus tick. */
   noteArrivals(onArriving: (id: number, frames: FrameStream) => void): void {
     for (const [id, caller] of this.incoming) {
+      caller.frames.noteRawBytes();
       if (caller.partialReads === caller.frames.partialReads) continue;
       caller.partialReads = caller.frames.partialReads;
       this.replica?.inbox.onBytes(id);

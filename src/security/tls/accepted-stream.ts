@@ -42,6 +42,7 @@ export class AcceptedStream implements Stream {
   readonly remotePort: number;
   credentials: PeerCredentials | undefined;
   private readonly policy: AcceptPolicy;
+  private readonly tcpSocket: Socket;
   private socket: Socket;
   /** Null until the handshake is complete. */
   private stream: SocketStream | null = null;
@@ -56,9 +57,13 @@ export class AcceptedStream implements Stream {
   private release: (() => void) | null = null;
 
   constructor(socket: Socket, policy: AcceptPolicy) {
-    this.socket = socket;
+    this.socket = this.tcpSocket = socket;
     this.policy = policy;
     ({ remoteAddress: this.remoteAddress, remotePort: this.remotePort } = new SocketStream(socket));
+  }
+
+  get rawBytesRead(): number {
+    return this.tcpSocket.bytesRead;
   }
 
   attach(handler: StreamHandler): void {
