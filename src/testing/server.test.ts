@@ -125,12 +125,15 @@ describe('a server for tests', () => {
   );
 
   it('leaves nothing open after a failed start', async () => {
-    const before = process.getActiveResourcesInfo().length;
+    // A task of the current turn and a file operation end by themselves.
+    const open = () =>
+      process.getActiveResourcesInfo().filter((name) => !/^(Immediate|FSReq)/.test(name));
+    const before = open();
     const first = await startServer();
     const config = { clientPort: first.port };
     await expect(startServer({ config, data: 'directory' })).rejects.toThrow('EADDRINUSE');
     await first.close();
-    expect(process.getActiveResourcesInfo().length).toBeLessThanOrEqual(before);
+    expect(open().length, `${before} became ${open()}`).toBeLessThanOrEqual(before.length);
   });
 
   it('leaves no directory behind', async () => {
