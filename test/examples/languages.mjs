@@ -43,7 +43,10 @@ test('JUnit', async () => {
 test('pytest', async () => {
   const { run } = extract('python');
   // Debian's Python, which has Debian's kazoo.
-  match(await run('/usr/bin/python3', '-m', 'pytest', '--basetemp', 'temp'), / 1 passed/);
+  match(
+    await run('/usr/bin/python3', '-m', 'pytest', '--color=no', '--basetemp', 'temp'),
+    / 1 passed/,
+  );
 });
 
 test('go test', async () => {
