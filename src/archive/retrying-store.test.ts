@@ -100,6 +100,16 @@ test('a listing that breaks continues after its last name', async () => {
   expect(requests.at(-1)?.url).toContain('start-after=d%2Fb');
 });
 
+test('a store that takes a listing of versions for a read keeps no versions', async () => {
+  const missing =
+    (code: string): Step =>
+    (_, response) =>
+      response.writeHead(404).end(`<Error><Code>${code}</Code></Error>`);
+  const { store } = await storeWith(missing('NoSuchKey'), missing('NoSuchBucket'));
+  expect(await store.firstVersions?.list('d', null)).toBeNull();
+  await expect(store.firstVersions?.list('d', null)).rejects.toThrow('NoSuchBucket');
+});
+
 test('a refusal is not retried', async () => {
   const { store, requests } = await storeWith(refuse(403));
   await expect(store.get('key')).rejects.toThrow('HTTP 403');

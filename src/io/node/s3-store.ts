@@ -146,7 +146,10 @@ export class S3Store implements ObjectStore {
       const output = await client
         .send(new sdk.ListObjectVersionsCommand(input), request)
         .catch((error: unknown) => {
-          if (from === null && UNSUPPORTED.includes(statusOf(error) ?? 0)) return null;
+          // A store that ignores the query takes the request for a read of the empty key.
+          const isIgnored = errorOf(error).name === 'NoSuchKey';
+          const isUnsupported = isIgnored || UNSUPPORTED.includes(statusOf(error) ?? 0);
+          if (from === null && isUnsupported) return null;
           throw error;
         });
       if (output === null) return null;
