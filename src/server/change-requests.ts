@@ -69,7 +69,7 @@ function startSubscription(caller: Caller, reader: Reader): number {
   if (!isValidPath(reader.bytes, from, to)) return Err.badArguments;
   if (exceedsStreamLimit(caller, subscriptions, to - from)) return Err.throttledOp;
   const selection = new Selection(utf8Decode(reader.bytes, from, to), scope);
-  recordWatch(caller, utf8Decode(reader.bytes, from, to), true);
+  recordWatch(caller, reader.bytes, from, to, true);
   const withData = (flags & SubscribeFlag.withoutData) === 0;
   const writeDetails: DetailsWriter | undefined =
     (flags & SubscribeFlag.withDetails) === 0

@@ -1,7 +1,7 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
 import { Err, Xid } from '../protocol/constants.ts';
 import type { Caller } from './caller.ts';
-import { setWatches } from './watch-requests.ts';
+import { setWatches } from './watch-restore.ts';
 
 /** Executes a request whose header has been read. It yields exactly one reply, now or on apply. */
 export type Handler = (caller: Caller, reader: Reader, xid: number, opcode: number) => void;

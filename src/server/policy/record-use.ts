@@ -1,7 +1,6 @@
 // Reports writes and watches to the record of use. Reads report themselves in `state/query.ts`.
 import { TOKEN_BYTES } from '../../base/limits.ts';
 import type { Reader } from '../../base/reader.ts';
-import { utf8Encode } from '../../base/utf8.ts';
 import { Op, Perm } from '../../protocol/constants.ts';
 import { isNodeWrite, type NodeWriteOpcode } from '../../protocol/traits.ts';
 import { ChangeKind, type Outcome } from '../../state/outcome.ts';
@@ -47,14 +46,19 @@ export function recordOutcome({ use }: Caller, { changes, closedSession }: Outco
 }
 
 /** Records a watch or a change stream that no read has set. */
-export function recordWatch(caller: Caller, path: string, isRecursive: boolean): void {
+export function recordWatch(
+  caller: Caller,
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+  isRecursive: boolean,
+): void {
   const { use } = caller;
   if (use === null) return;
-  const bytes = utf8Encode(path);
   const perms = isRecursive ? Perm.read : TRAVERSE;
-  const bits = mayUse(caller, Perm.read, bytes, 0, bytes.length) ? perms : perms << TRIED_SHIFT;
-  if (isRecursive) use.paths.addSubtree(bits, bytes);
-  else use.paths.add(bits, bytes, 0, bytes.length);
+  const bits = mayUse(caller, Perm.read, bytes, from, to) ? perms : perms << TRIED_SHIFT;
+  if (isRecursive) use.paths.addSubtree(bits, bytes.subarray(from, to));
+  else use.paths.add(bits, bytes, from, to);
 }
 
 function mayUse(
