@@ -43,6 +43,7 @@ export class WatchTable {
   recursiveCount = 0;
   bytes = 0;
   private readonly cells = new Cells();
+  /** Has every watch but the first of its path. Most paths have no other, and an index is slow. */
   private readonly index = new CellIndex(this.cells);
   private readonly key: number;
   private readonly watchers: (Watcher | null)[] = [null];
@@ -105,7 +106,7 @@ export class WatchTable {
   }
 
   watcherAt(watch: number): Watcher {
-    return this.watchers[this.cells.get(watch, SLOT_AND_MODES) >> MODE_BITS] as Watcher;
+    return this.watchers[this.slotOf(watch)] as Watcher;
   }
 
   /** Ends all watches of a watcher at once. Their memory stays in use until `release`. */
@@ -199,13 +200,16 @@ export class WatchTable {
 
   private find({ slot, first }: Watched, path: number): number {
     const { cells } = this;
-    if (first === 0 || path === 0 || this.watchersOf(path) === 0) return 0;
-    let watch = this.index.first(this.hashOf(slot, path));
-    for (; watch !== 0; watch = cells.get(watch, NEXT_IN_BUCKET)) {
-      const isOfPath = cells.get(watch, PATH) === path;
-      if (isOfPath && cells.get(watch, SLOT_AND_MODES) >> MODE_BITS === slot) break;
-    }
+    let watch = first === 0 || path === 0 ? 0 : this.firstOf(path);
+    if (watch === 0 || this.slotOf(watch) === slot) return watch;
+    watch = this.index.first(this.hashOf(slot, path));
+    while (watch !== 0 && !(cells.get(watch, PATH) === path && this.slotOf(watch) === slot))
+      watch = cells.get(watch, NEXT_IN_BUCKET);
     return watch;
+  }
+
+  private slotOf(watch: number): number {
+    return this.cells.get(watch, SLOT_AND_MODES) >> MODE_BITS;
   }
 
   /** The new watch has no modes. */
@@ -220,7 +224,7 @@ export class WatchTable {
     const watch = cells.allocate();
     cells.set(watch, PATH, path);
     cells.set(watch, SLOT_AND_MODES, watched.slot << MODE_BITS);
-    this.index.insert(watch, this.hashOf(watched.slot, path));
+    if (this.firstOf(path) !== 0) this.index.insert(watch, this.hashOf(watched.slot, path));
     this.linkOfPath(path, pathCells.get(path, LAST_WATCH), watch);
     this.linkOfPath(path, watch, 0);
     this.linkOfWatcher(watched, watched.last, watch);
@@ -236,9 +240,12 @@ export class WatchTable {
     const next = cells.get(watch, NEXT_OF_WATCHER);
     if (watched.cursors !== null)
       for (const cursor of watched.cursors) if (cursor.next === watch) cursor.next = next;
-    this.linkOfPath(path, cells.get(watch, PREVIOUS_OF_PATH), cells.get(watch, NEXT_OF_PATH));
+    const before = cells.get(watch, PREVIOUS_OF_PATH);
+    const after = cells.get(watch, NEXT_OF_PATH);
+    this.linkOfPath(path, before, after);
     this.linkOfWatcher(watched, cells.get(watch, PREVIOUS_OF_WATCHER), next);
-    this.index.remove(watch);
+    if (before !== 0) this.index.remove(watch);
+    else if (after !== 0) this.index.remove(after);
     cells.free(watch);
     this.charge(watcher, path, -1);
     if (this.watchersOf(path) === 0) this.paths.remove(path);
