@@ -5,6 +5,7 @@ import type { History } from '../history/history.ts';
 import { Subscriptions } from '../history/subscriptions.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
+import { WorkQueue } from '../io/slices.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { AuditLog } from '../server/audit/audit-log.ts';
@@ -81,6 +82,7 @@ export function createContext(options: ContextOptions): ServerContext {
     sasl: options.sasl ?? null,
     sendQueue: new SendQueue(replica.turn),
     childLists: new ChildLists(state.tree, memory.childListBytes),
+    restores: new WorkQueue(replica.slices),
     largeReads: new LargeReads(replica, memory),
     pool: new OutputPool(memory.unreadBytes),
     audit: options.audit ?? null,

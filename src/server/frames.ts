@@ -2,6 +2,8 @@ import { sharedViewOf, viewOf } from '../base/bytes.ts';
 import { CONNECTION_BYTES_PER_TURN } from '../base/limits.ts';
 import { DecodeError, Reader } from '../base/reader.ts';
 import type { Stream } from '../io/network.ts';
+import type { Work } from '../io/slices.ts';
+import { Op } from '../protocol/constants.ts';
 import { exceedsLimits, isStalled, waitsForBarrier } from './back-pressure.ts';
 import type { Caller } from './caller.ts';
 import { handleRequest } from './dispatch.ts';
@@ -14,6 +16,10 @@ import { SCREENED_BYTES_MIN, WriteScreen } from './policy/screen.ts';
 /** What a request counts towards its connection's share of a turn, in addition to its size. */
 const REQUEST_COST_BYTES = 256;
 const REQUEST_HEADER_BYTES = 8;
+/** A shorter setWatches costs little more than reading it from its socket. */
+const RESTORE_BYTES_MIN = 512;
+/** A watch with a path of this length costs about one unit of `Work`. */
+const RESTORE_BYTES_PER_UNIT = 24;
 
 /** The frame stage: splits a stream into frames in place, and pauses it under back-pressure. */
 export class FrameReader implements HeldInput {
@@ -32,6 +38,8 @@ export class FrameReader implements HeldInput {
   /** The gate holds the next request. Unlike a paused connection, a held one keeps reading. */
   isHeld = false;
   private stopped = false;
+  /** Whether the next request is a setWatches that has asked for a slice, and has got it. */
+  private restoring: 'no' | 'waiting' | 'allowed' = 'no';
   /** The turn in which `requestBytes` were handled. */
   private turnNumber = 0;
   private requestBytes = 0;
@@ -167,6 +175,7 @@ export class FrameReader implements HeldInput {
         this.caller.markDirty();
         break;
       }
+      if (length > RESTORE_BYTES_MIN && this.waitsToRestore(view, at + 8 + skipped, length)) break;
       const { gate } = this;
       const isGated = gate !== null && this.caller.phase === 'ready' && length - skipped >= 8;
       const isLarge = length > SCREENED_BYTES_MIN && this.caller.phase === 'ready';
@@ -177,8 +186,32 @@ export class FrameReader implements HeldInput {
       if (isGated) this.handleCharged(gate, bytes, view, end - length, end);
       else this.handleFrame(bytes, view, end - length, end);
       if (isLarge) this.screen?.reset();
+      this.restoring = 'no';
     }
     return at;
+  }
+
+  /**
+   * After a failover, thousands of clients send their watches in the same turn. Each large
+   * setWatches therefore waits for a slice. Its opcode is at `at`.
+   */
+  private waitsToRestore(view: DataView, at: number, length: number): boolean {
+    const opcode = this.caller.phase === 'ready' ? view.getInt32(at) : 0;
+    if (opcode !== Op.setWatches && opcode !== Op.setWatches2) return false;
+    if (this.restoring === 'no') {
+      this.restoring = 'waiting';
+      this.caller.context.restores.add(this.allowRestore(length));
+    }
+    if (this.restoring === 'waiting') this.pause();
+    return this.restoring === 'waiting';
+  }
+
+  /** The request runs when the connection resumes, at the end of the turn. */
+  private *allowRestore(length: number): Work {
+    if (this.isClosing()) return;
+    this.restoring = 'allowed';
+    if (this.paused) this.caller.markDirty();
+    yield length / RESTORE_BYTES_PER_UNIT;
   }
 
   private admit(gate: TenantGate, opcode: number): boolean {

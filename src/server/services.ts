@@ -3,6 +3,7 @@ import type { MemoryBudget } from '../base/memory-budget.ts';
 import type { Reader } from '../base/reader.ts';
 import type { Subscriptions } from '../history/subscriptions.ts';
 import type { Secrets } from '../io/secrets.ts';
+import type { WorkQueue } from '../io/slices.ts';
 import type { PolicySurvey } from '../protocol/policy.ts';
 import type { EnsembleUse, UseDetail } from '../protocol/use.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -78,6 +79,8 @@ export interface Services {
   readonly sendQueue: SendQueue;
   readonly childLists: ChildLists;
   readonly largeReads: LargeReads;
+  /** The large setWatches requests that wait for a slice. */
+  readonly restores: WorkQueue;
   readonly traffic: Traffic;
   readonly counters: Counters;
   readonly inFlight: InFlight;

@@ -4,6 +4,7 @@ import { History } from '../history/history.ts';
 import { Subscriptions } from '../history/subscriptions.ts';
 import { silentLogger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
+import { WorkQueue } from '../io/slices.ts';
 import type { Replica } from '../replica/replica.ts';
 import { Authenticator } from './auth.ts';
 import { ChildLists } from './child-lists.ts';
@@ -77,6 +78,7 @@ export function createServerContext(
     subscriptions: observed(replica),
     sendQueue: new SendQueue(replica.turn),
     childLists: new ChildLists(replica.state.tree),
+    restores: new WorkQueue(replica.slices),
     largeReads: new LargeReads(replica, limits.memory ?? memoryBudget()),
     pool: new OutputPool(),
     traffic: new Traffic(),
