@@ -20,6 +20,7 @@ import { Accounts } from '../server/policy/accounts.ts';
 import { PolicyMonitor } from '../server/policy/monitor.ts';
 import { Refusals } from '../server/refusals.ts';
 import { SendQueue } from '../server/send-queue.ts';
+import { oncePerTurn } from '../server/service/once-per-turn.ts';
 import { Counters, Traffic } from '../server/stats.ts';
 import type { Availability } from './roles/availability.ts';
 
@@ -104,7 +105,7 @@ export function createContext(options: ContextOptions): ServerContext {
     answerOperator: options.answerOperator,
     writable: hasRoom,
     attachable: () => !isExhausted(),
-    service: options.service,
+    service: oncePerTurn(replica.clock, options.service),
     leaderlessMs: () => options.availability.leaderlessMs,
     memoryFull: () => state.isFull || state.acls.bytesUsed >= memory.aclBytes,
     fourLetterWord,
