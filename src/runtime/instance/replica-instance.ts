@@ -247,7 +247,10 @@ export class ReplicaInstance {
     });
     this.gossip?.start();
     this.followMembership();
-    this.availability.start((which) => this.clientPort.drop(which), this.context.service);
+    this.availability.start(
+      (which) => this.clientPort.drop(which),
+      () => status.service(),
+    );
     this.options.storage.scrub((damage) => this.onCorruption(damage));
     this.startChecks();
     this.reaper.start();
