@@ -9,7 +9,6 @@ import { AuditFile } from '../io/node/audit-file.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { NodeCiphers } from '../io/node/ciphers.ts';
 import { NodeClock } from '../io/node/clock.ts';
-import { collectGarbage } from '../io/node/collect-garbage.ts';
 import { NodeDatagrams } from '../io/node/datagrams.ts';
 import { NodeDisk } from '../io/node/disk.ts';
 import { probeWriters } from '../io/node/file-writers.ts';
@@ -27,6 +26,7 @@ import {
   openFileDescriptors,
   processMemory,
 } from '../io/node/process-facts.ts';
+import { releaseMemory } from '../io/node/release-memory.ts';
 import { resolver } from '../io/node/resolver.ts';
 import { rewriteFile } from '../io/node/rewrite-file.ts';
 import { S3Store } from '../io/node/s3-store.ts';
@@ -109,7 +109,7 @@ async function startWith(
   await addresses.load();
   const starting = startReplica(config, {
     logger,
-    collectGarbage,
+    releaseMemory,
     clock,
     security,
     http,

@@ -72,8 +72,8 @@ export interface Io {
   readonly process?: ProcessProbe;
   /** Absent: unlimited. */
   readonly memory?: ProcessMemory;
-  /** Runs a full garbage collection. Absent: memory is released whenever the runtime does so. */
-  readonly collectGarbage?: () => void;
+  /** Collects garbage and shrinks the process. Absent: the runtime decides when to do so. */
+  readonly releaseMemory?: () => Promise<void>;
   /** Receives the live status of the process before bootstrap and recovery start. */
   readonly onStatus?: (status: ServerStatus) => void;
   /** Ends a start that still loads its data or waits for other servers. */

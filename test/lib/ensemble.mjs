@@ -56,7 +56,7 @@ export class Ensemble {
    * `size` servers, of which those in `observers` do not vote, and `joined` more that no file names
    * and that join by themselves. `proxied`: all ways between members lead through `links`.
    * `cuttable`: `isolate` may part them. `stallable`: `stall` may make a disk hang. `sealed`: they share the keys of `keyFile`. `settings` is
-   * added to each zoo.cfg. `kind` is as in `startServer`.
+   * added to each zoo.cfg. `kind` is as in `startServer`, and `wrapperOf(id)` gives its `wrapper`.
    */
   static async create(name, options) {
     const ensemble = new Ensemble(name, options);
@@ -179,7 +179,8 @@ export class Ensemble {
   }
 
   #wrapper(id) {
-    const { proxied, cuttable, stallable } = this.#options;
+    const { proxied, cuttable, stallable, wrapperOf } = this.#options;
+    if (wrapperOf) return wrapperOf(id);
     if (stallable) {
       const { stallPath } = this.members.get(id);
       return ['env', `QUOLL_TEST_STALL=${stallPath}`, `NODE_OPTIONS=${preload('stalling.mjs')}`];

@@ -1,8 +1,9 @@
 // Drives a server with a 256 MB heap into each limit that bounds its memory. It must reject the
 // excess and keep serving. Usage: node test/platform/memory.mjs [CASE...]
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { emulatedLimit, statusMib } from '../lib/memory-limit.mjs';
 import { fourLetterWord, freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import { chosenByArguments, test } from '../lib/testing.mjs';
 import { Connection, Fields, Flag, OpCode } from '../lib/wire.mjs';
@@ -86,11 +87,9 @@ const cases = {
 
 async function check(t, name) {
   const directory = mkdtempSync(`${tmpdir()}/quoll-memory-`);
-  const preload = `${directory}/container.cjs`;
-  writeFileSync(preload, `process.constrainedMemory = () => ${CONTAINER_MIB} * 2 ** 20;`);
-  const env = { NODE_OPTIONS: `--max-old-space-size=256 --require ${preload}` };
+  const { wrapper } = emulatedLimit(CONTAINER_MIB);
   const port = await freePort();
-  const server = await startServer('quoll', writeConfig(directory, port), port, { env });
+  const server = await startServer('quoll', writeConfig(directory, port), port, { wrapper });
   const clients = [];
   const open = async () => {
     clients.push(await Connection.open(port));
@@ -100,8 +99,7 @@ async function check(t, name) {
     await cases[name](await open(), open);
     for (const word of ['wchc', 'wchp', 'dump', 'cons', 'mntr']) await fourLetterWord(port, word);
     assert.notEqual(await (await open()).getData('/'), null);
-    const status = readFileSync(`/proc/${server.child.pid}/status`, 'utf8');
-    const peakMib = Math.round(/VmHWM:\s*(\d+)/.exec(status)[1] / 1024);
+    const peakMib = statusMib(server.child.pid, 'VmHWM');
     assert.ok(peakMib < CONTAINER_MIB, `peak RSS is ${peakMib} MiB`);
     t.diagnostic(`peak RSS ${peakMib} MiB`);
   } catch (error) {

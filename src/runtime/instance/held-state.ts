@@ -20,14 +20,14 @@ export class HeldState {
   }
 
   /** Lets go of the state, and waits a few seconds at most until the memory of its tree is free. */
-  async release(io: Pick<Io, 'clock' | 'logger' | 'collectGarbage'>): Promise<void> {
-    const { clock, logger, collectGarbage } = io;
+  async release(io: Pick<Io, 'clock' | 'logger' | 'releaseMemory'>): Promise<void> {
+    const { clock, logger, releaseMemory } = io;
     const bytes = this.state?.tree.bytesUsed ?? 0;
     const tree = this.letGo();
-    if (collectGarbage === undefined || bytes < COLLECTED_BYTES_MIN) return;
+    if (releaseMemory === undefined || bytes < COLLECTED_BYTES_MIN) return;
     for (const waitMs of WAITS_MS) {
       await sleep(clock, waitMs);
-      collectGarbage();
+      await releaseMemory();
       if (tree?.deref() === undefined) return;
     }
     logger.warn({ bytes }, 'the previous tree is still in memory while the snapshot is loaded');

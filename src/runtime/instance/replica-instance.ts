@@ -166,6 +166,7 @@ export class ReplicaInstance {
       shrinker: state.createShrinker(io.shrinkTuning),
       snapshotter: this.snapshotter,
       writeSnapshot: () => this.requestSnapshot(),
+      releaseMemory: io.releaseMemory,
     });
   }
 

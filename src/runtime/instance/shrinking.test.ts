@@ -91,3 +91,55 @@ it('a shutdown shrinks the tree before its last snapshot', () => {
   shrinking.finish();
   expect(tree.bytesUsed).toBeLessThan(2 * MIB);
 });
+
+/** A tree that needs no pass, as after the deletion of large values. */
+function withSize(mib: number) {
+  const clock = new SimClock();
+  const tree = { bytesUsed: mib * MIB, rowCursors: 0 };
+  const snapshotter = { hasShrunk: false, isWriting: false };
+  const returnedAtMib: number[] = [];
+  new Shrinking({
+    ...{ clock, logger: silentLogger, tree, state: tree, writeSnapshot: () => {} },
+    storage: { spareBytes: async () => 0 },
+    shrinker: { isDue: false, isBlocked: false, step: () => false },
+    snapshotter,
+    releaseMemory: async () => void returnedAtMib.push(tree.bytesUsed / MIB),
+  }).start();
+  const keep = (sizeMib: number, seconds: number): void => {
+    tree.bytesUsed = sizeMib * MIB;
+    clock.advance(seconds * 1_000);
+  };
+  return { keep, snapshotter, returnedAtMib };
+}
+
+it.each([
+  [100, 69, 68],
+  [800, 701, 700],
+])('a tree of %i MiB returns no memory at %i MiB, and once at %i', (peak, above, enough) => {
+  const { keep, returnedAtMib } = withSize(peak);
+  keep(above, 600);
+  keep(enough, 600);
+  expect(returnedAtMib).toEqual([enough]);
+});
+
+it('memory is returned after the snapshot that follows a deletion', () => {
+  const { keep, snapshotter, returnedAtMib } = withSize(100);
+  keep(10, 2);
+  snapshotter.isWriting = true;
+  keep(10, 30);
+  expect(returnedAtMib).toEqual([]);
+  snapshotter.isWriting = false;
+  keep(10, 2);
+  expect(returnedAtMib).toEqual([10]);
+});
+
+it('a tree that grows and shrinks all the time returns memory once a minute', () => {
+  const { keep, returnedAtMib } = withSize(0);
+  for (let i = 0; i < 30; i++) {
+    keep(200, 4);
+    keep(10, 6);
+  }
+  expect(returnedAtMib).toHaveLength(5);
+  keep(10, 600);
+  expect(returnedAtMib).toHaveLength(6);
+});

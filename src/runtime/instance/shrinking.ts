@@ -17,6 +17,10 @@ const CURSORS_MS_MAX = 120_000;
 /** A few tenths of a second, in which millions of free rows are released. */
 const SHUTDOWN_STEPS_MAX = 100;
 const LOGGED_BYTES_MIN = 1_048_576;
+/** Returning memory to the operating system pauses the server, so it has to be much, and rare. */
+const RETURNED_BYTES_MIN = 33_554_432;
+const RETURNED_SHARE_MIN = 1 / 8;
+const RETURN_PAUSE_MS = 60_000;
 
 export interface ShrinkingOptions {
   readonly clock: Clock;
@@ -25,20 +29,29 @@ export interface ShrinkingOptions {
   readonly state: Pick<State, 'bytesUsed'>;
   readonly storage: Pick<Storage, 'spareBytes'>;
   readonly shrinker: Pick<Shrinker, 'isDue' | 'isBlocked' | 'step'>;
-  readonly snapshotter: Pick<Snapshotter, 'hasShrunk'>;
+  readonly snapshotter: Pick<Snapshotter, 'hasShrunk' | 'isWriting'>;
   readonly writeSnapshot: () => void;
+  readonly releaseMemory?: (() => Promise<void>) | undefined;
 }
 
-/** Runs the tree's shrinker when it is due, and then replaces a snapshot that is far too large. */
+/**
+ * Runs the tree's shrinker when it is due. Then it replaces a snapshot that is far too large, and
+ * returns the free memory to the operating system.
+ */
 export class Shrinking {
   private readonly options: ShrinkingOptions;
   private cancelStep: (() => void) | null = null;
   private cursors = 0;
   private cursorMs = Number.NEGATIVE_INFINITY;
   private dueMs: number | null = null;
+  /** The tree's largest size since memory was last returned. */
+  private peakBytes: number;
+  private isFarBelowPeak = false;
+  private returnedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ShrinkingOptions) {
     this.options = options;
+    this.peakBytes = options.tree.bytesUsed;
   }
 
   /** The result stops it. */
@@ -62,14 +75,30 @@ export class Shrinking {
     const nowMs = clock.monotonicMs();
     if (tree.rowCursors !== this.cursors) this.cursorMs = nowMs;
     this.cursors = tree.rowCursors;
+    this.peakBytes = Math.max(this.peakBytes, tree.bytesUsed);
     if (!shrinker.isDue) {
       this.dueMs = null;
+      this.returnMemory(nowMs);
       if (snapshotter.hasShrunk) this.replaceSnapshot();
       return;
     }
     this.dueMs ??= nowMs;
     if (nowMs - this.cursorMs < CURSOR_MS && nowMs - this.dueMs < CURSORS_MS_MAX) return;
     this.step(tree.bytesUsed);
+  }
+
+  /** Compares sizes, because the tree frees large values and empty slabs without a pass. */
+  private returnMemory(nowMs: number): void {
+    const { tree, snapshotter, releaseMemory } = this.options;
+    const bytesMin = Math.max(RETURNED_BYTES_MIN, this.peakBytes * RETURNED_SHARE_MIN);
+    const wasFarBelowPeak = this.isFarBelowPeak;
+    this.isFarBelowPeak = this.peakBytes - tree.bytesUsed >= bytesMin;
+    // Waits for a snapshot that this check requests, which frees the buffers of the last load.
+    if (!wasFarBelowPeak || !this.isFarBelowPeak || snapshotter.isWriting) return;
+    if (nowMs - this.returnedMs < RETURN_PAUSE_MS) return;
+    this.peakBytes = tree.bytesUsed;
+    this.returnedMs = nowMs;
+    void releaseMemory?.();
   }
 
   /** A requested snapshot that does not fit would use up the disk's reserve, again and again. */
