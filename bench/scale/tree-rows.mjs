@@ -4,11 +4,13 @@ import { get } from 'node:http';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
-import { runQuoll } from '../../test/lib/commands.mjs';
-import { environment, sleep } from '../processes.mjs';
+import { outputOf, runQuoll } from '../../test/lib/commands.mjs';
+import { Connection } from '../../test/lib/wire.mjs';
+import { cpuSeconds, environment, sleep } from '../processes.mjs';
 import { create } from '../shapes.mjs';
 import { formatNumber } from '../stats.mjs';
 import { BYSTANDER_PATH } from './bystanders.mjs';
+import { purgeRegularly } from './purge.mjs';
 import { SUPER_USER } from './site.mjs';
 import { count, scaled } from './sizes.mjs';
 import { expectZnodes, writeInMultis } from './znodes.mjs';
@@ -16,10 +18,15 @@ import { expectZnodes, writeInMultis } from './znodes.mjs';
 const CHILDREN = 1000;
 const WRITERS = 16;
 const WRITER_PAUSE_MS = 10;
+/** The servers are idle if together they use less than this much of a core for a second. */
+const IDLE_SHARE = 0.2;
+const IDLE_WAIT_SECONDS_MAX = 120;
 /** Both servers take a snapshot on request only through the AdminServer. */
 const SETTINGS = {
   'admin.enableServer': true,
   'admin.serverAddress': '127.0.0.1',
+  // A snapshot can take longer than the default of 30 s, and nothing is sent meanwhile.
+  'admin.idleTimeout': 0,
   'admin.snapshot.enabled': true,
   'admin.rateLimiterIntervalInMS': 0,
 };
@@ -48,6 +55,27 @@ async function command(site, member, args) {
   if (code !== 0) throw new Error(`quoll ${args[0]} ended with ${code}: ${stderr.trim()}`);
 }
 
+/** Keeps the snapshots, collections and disk writes that earlier work has caused out of a step. */
+async function untilIdle(site) {
+  const usedSeconds = () => site.ensemble.pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
+  for (let seconds = 1; ; seconds++) {
+    const before = usedSeconds();
+    await sleep(1000);
+    if (usedSeconds() - before < IDLE_SHARE) break;
+    if (seconds < IDLE_WAIT_SECONDS_MAX) continue;
+    console.error(`Warning: the servers are still busy after ${seconds} s`);
+    break;
+  }
+  await outputOf('sync', ['--file-system', site.directory]);
+}
+
+async function expectData(member, path, expected) {
+  const connection = await Connection.open(member.port);
+  const found = await connection.getData(path);
+  await connection.closeSession();
+  if (found?.data !== expected) throw new Error(`server ${member.id} lacks the write to ${path}`);
+}
+
 /** The subtree /doomed is what `rm -r` deletes, and /kept is the rest. */
 class Tree {
   constructor(znodes, doomed, valueBytes) {
@@ -63,10 +91,12 @@ class Tree {
 
   create(site, root) {
     const data = 'x'.repeat(this.valueBytes);
-    return this.write(site, root, (path) => ({ ...create(path), data }));
+    const { kind, flags } = create(root);
+    return this.write(site, root, (path) => ({ kind, path, data, flags }));
   }
 
   async fill(site) {
+    if (site.name === 'zookeeper') purgeRegularly(site);
     const before = await site.figure(site.leader, 'srvr', 'Node count:');
     for (const root of Object.keys(this.sizes)) await this.create(site, root);
     this.nodeCount = before + this.sizes['/kept'] + this.sizes['/doomed'];
@@ -113,6 +143,7 @@ class Tree {
     // The follower has the whole tree when it stops, as in the other steps.
     await this.create(site, '/doomed');
     await expectZnodes(site, this.nodeCount);
+    await site.ensemble.settled();
     const absent = site.follower;
     await site.stopServer(absent, 'SIGTERM');
     const data = 'y'.repeat(this.valueBytes);
@@ -127,7 +158,12 @@ class Tree {
       isCaughtUp = true;
     }
     const work = () => Promise.all([rejoin(), ...writers.map(write)]);
-    return { work, absent, verify: () => expectZnodes(site, this.nodeCount) };
+    const verify = async () => {
+      // The missed writes add no znodes, so the count alone would not show them.
+      await expectData(absent, pathOf('/kept', this.sizes['/kept'] - 1), data);
+      await expectZnodes(site, this.nodeCount);
+    };
+    return { work, absent, verify };
   }
 }
 
@@ -138,7 +174,9 @@ function treeRow(subject, znodes, doomed, valueBytes) {
     async prepare(site) {
       // An earlier step may have caused an election.
       await site.ensemble.settled();
-      return method.call(tree, site);
+      const prepared = await method.call(tree, site);
+      await untilIdle(site);
+      return prepared;
     },
   });
   // The catch-up is last because it is the most likely to fail, and a failure ends the row.
