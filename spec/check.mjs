@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { boundsWithout, MODELS } from './models.mjs';
+import { counterexamplesOf, MODELS } from './models.mjs';
 
 const SPEC = fileURLToPath(new URL('.', import.meta.url));
 const { values: flags, positionals: wanted } = parseArgs({
@@ -28,11 +28,11 @@ const searches = MODELS.flatMap((model) => {
     rule: null,
     bounds,
   }));
-  const without = model.rules.map((rule) => ({
-    name: `${model.name}/${rule}`,
+  const without = counterexamplesOf(model).map(({ name, rule, bounds }) => ({
+    name: `${model.name}/${name}`,
     model,
     rule,
-    bounds: boundsWithout(model, rule),
+    bounds,
   }));
   return [...all, ...without];
 });

@@ -10,12 +10,14 @@
  * Spin's `timeout` means that all servers have read each other and all timers have run out. The
  * properties about outages are checked in those states.
  *
- * Not modelled: clones, holds that a member passes on, and the sole voter that a quorum dials.
+ * Not modelled: clones, holds that a member passes on, the sole voter that a quorum dials, and the
+ * successor's own writes. The running old voters always reach each other and resolve names alike.
  * A server reads a note and acts on it in one step, except when it sets its data aside.
  *
  * Assumption ONE_STALE_RECORD: while the old ensemble has no leader, stale DNS records lead between
  * it and a copy in only one direction within ten seconds. Both directions look like a successor
- * whose file spells the same addresses in another way.
+ * whose file spells the same addresses in another way. No old voter gives way to such a successor
+ * in this model.
  *
  * -DOFF=NAME switches one rule off. Each then fails, as the comment at the rule says. Each step
  * prints itself, and src/sim/model replays the printed steps on the real code.
@@ -23,6 +25,9 @@
 
 #ifndef EVENTS
 #define EVENTS 6
+#endif
+#ifndef SIBLINGS
+#define SIBLINGS 1  /* 0 leaves the second part out */
 #endif
 #ifndef OFF
 #define OFF 0
@@ -117,12 +122,15 @@ bool ranOnOld, ranOnNew, oldGivenUp;
                    (named || LEADERLESS || !ON(LEADER_KEEPS_DATA)))
 #define ONE_STALE_RECORD (named || !(oldReachesNew && newDialsOld && LEADERLESS))
 
-/* The real server begins a hold in the step in which it starts to compare its log. The model allows
- * either order, except with -DREPLAYABLE. */
+/* The real server begins a hold in the step in which it starts to compare its log, and in a replay
+ * all voters know of a leader before the successor does. The model allows either order in both
+ * cases, except with -DREPLAYABLE. */
 #ifdef REPLAYABLE
 #define MAY_COMPARE(v) (isOut[v] == (FINDS_NEW && MUST_WAIT))
+#define SHOWS_LEADER (oldLeads && COUNT(HAD_LEADER) == COUNT(RUNS))
 #else
 #define MAY_COMPARE(v) true
+#define SHOWS_LEADER oldLeads
 #endif
 
 inline checkQuorum() {
@@ -230,7 +238,7 @@ proctype succession() {
        printf("elect\n"); oldLeads = true }
 
   /* causeOf(), for an ancestor's answer. Without SUCCESSOR_HOLDS, both sides take writes. */
-  :: d_step { NEW_RUNS && !newRefuses && CONTACT && oldLeads && ON(SUCCESSOR_HOLDS) ->
+  :: d_step { NEW_RUNS && !newRefuses && CONTACT && SHOWS_LEADER && ON(SUCCESSOR_HOLDS) ->
        printf("ask %d\n", NEW); newRefuses = true }
   /* planService(). Without HOLD_EXPIRES, five seconds of stale DNS stop an ensemble for good. */
   :: d_step { newRefuses && !named && !(CONTACT && oldLeads) && ON(HOLD_EXPIRES) ->
@@ -253,6 +261,10 @@ proctype succession() {
        /* A restart ends every hold, because none is stored. */
        :: newUp -> printf("stop %d\n", NEW); newUp = false; newRefuses = false; isRecovering = false
        :: !newUp -> printf("start %d\n", NEW); newUp = true
+       /* causeOf() keeps a hold for each voter that has reported a leader, and ends it when that */
+       /* voter has given way or is held itself. The first such voter may be the only one. */
+       :: newRefuses && CONTACT && !oldLeads && (ANY(GAVE_WAY) || ANY(IS_OUT)) ->
+            printf("ask %d\n", NEW); newRefuses = false
        :: connect(false, false)
        :: connect(true, false)
        :: connect(false, true)
@@ -353,7 +365,7 @@ init {
     fi;
     if
     :: run succession()
-    :: printf("siblings\n"); run siblings()
+    :: SIBLINGS -> printf("siblings\n"); run siblings()
     fi
   }
 }

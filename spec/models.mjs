@@ -4,6 +4,7 @@
 // long        those of .ci/long
 // rules       each must give a counterexample when it is switched off, within the first bounds
 // boundsFor   other bounds for the counterexamples of some rules
+// variants    further counterexamples of some rules: RULE.NAME, and the bounds that lead to it
 // off         the macros that switch a rule off
 
 const paxos = { off: (rule) => [`WITHOUT_${rule}`, 'REPLAYABLE'] };
@@ -76,11 +77,18 @@ export const MODELS = [
       ...['KEEPS_LATER_WRITES', 'COMPARES_AGAIN', 'SERVING_KEEPS_DATA', 'LEADER_KEEPS_DATA'],
       'ORDER_NEEDS_NAME',
     ],
+    // The shortest counterexamples of these two rules have siblings, which take other code paths.
+    variants: {
+      'HOLD_EXPIRES.successor': { EVENTS: 4, SIBLINGS: 0 },
+      'HELD_HOLDS_NOBODY.successor': { EVENTS: 4, SIBLINGS: 0 },
+    },
     off: (rule) => [`OFF=${rule}`, 'REPLAYABLE'],
   },
 ];
 
-/** The bounds of the search for a counterexample without `rule`. */
-export function boundsWithout(model, rule) {
-  return model.boundsFor?.[rule] ?? model.bounds[0];
+/** The searches that must find a counterexample. `name` is that of its file. */
+export function counterexamplesOf({ rules, bounds, boundsFor = {}, variants = {} }) {
+  const first = rules.map((rule) => [rule, boundsFor[rule] ?? bounds[0]]);
+  const all = [...first, ...Object.entries(variants)];
+  return all.map(([name, within]) => ({ name, rule: name.split('.')[0], bounds: within }));
 }

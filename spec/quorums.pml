@@ -9,6 +9,8 @@
  *   - The ballots are 1 to BALLOTS. Each is used once, by any voter and in any order.
  *   - Voter 0 is rolled back once, to before all these ballots, and is marked at once.
  *     rollback.pml checks the detection, and its assumptions apply here too.
+ *   - Voter 0 recognizes every ballot that began after the mark. FreshBallots may miss one, and
+ *     the voter then takes that leader's log without a vote, and stays marked.
  *
  * -DWITHOUT_X switches rule X off.
  */

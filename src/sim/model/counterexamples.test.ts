@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { boundsWithout, MODELS } from '../../../spec/models.mjs';
+import { counterexamplesOf, MODELS } from '../../../spec/models.mjs';
 import { Scene } from '../scenarios/scene.test-helper.ts';
 import { QuorumsReplay } from './quorums-replay.test-helper.ts';
 import { Replay } from './replay.test-helper.ts';
@@ -13,22 +13,20 @@ const WITH_OWN_TEST = ['NEW_IDENTITY', 'A_PEER_REMEMBERS'];
 afterEach(() => void vi.restoreAllMocks());
 
 describe.each(MODELS.filter(({ name }) => name !== 'lineage'))('$name', (model) => {
-  const { name, rules } = model;
-  const replayed = rules.filter((rule) => !WITH_OWN_TEST.includes(rule));
+  const replayed = counterexamplesOf(model).filter(({ rule }) => !WITH_OWN_TEST.includes(rule));
 
-  it.each(replayed)('the counterexample of %s does harm only without that rule', (rule) => {
-    const steps = stepsOf(`${name}/${rule}`);
+  it.each(replayed)('the counterexample $name does harm only without its rule', (one) => {
+    const { name, rule, bounds } = one;
+    const steps = stepsOf(`${model.name}/${name}`);
     const replay = (): string[] =>
-      (name === 'quorums' ? new QuorumsReplay(boundsWithout(model, rule)) : new Replay()).run(
-        steps,
-      );
+      (model.name === 'quorums' ? new QuorumsReplay(bounds) : new Replay()).run(steps);
     expect(replay()).toEqual([]);
     SWITCH_OFF[rule]();
     expect(replay()).toEqual([/^read .*\n$/m.test(steps) ? 'FRESH_READS' : 'AGREEMENT']);
   });
 });
 
-it('each method that a model names exists', () => {
+it('each function that a model names exists', () => {
   const textsIn = (folder: string, ending: string): string[] =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' })
       .filter((name) => name.endsWith(ending))
@@ -40,6 +38,11 @@ it('each method that a model names exists', () => {
     sources.some((text) => text.includes(`class ${type} `) && text.includes(` ${method}(`));
   expect(named.length).toBeGreaterThan(20);
   expect(named.filter((one) => !exists(one)).map(([name]) => name)).toEqual([]);
+  // The table of rules has functions outside classes in its second column.
+  const functions = [...models.matchAll(/^\| `[A-Z_]+` \| `([a-z]\w+)`/gm)].map(([, name]) => name);
+  const isDefined = (name: string) => sources.some((text) => text.includes(`function ${name}(`));
+  expect(functions.length).toBeGreaterThan(10);
+  expect(functions.filter((name) => !isDefined(name))).toEqual([]);
 });
 
 it('the README lists each rule, and the guarantees each assumption about a rollback', () => {

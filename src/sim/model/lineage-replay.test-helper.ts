@@ -64,7 +64,7 @@ class LineageReplay {
       this.clock.advance(EXPIRY_MS);
       return this.ask(this.servers[server]);
     },
-    leave: (server) => this.servers[server].finishLeaving(),
+    leave: (server) => this.leave(this.servers[server]),
     elect: () => this.elect(),
     follow: (server) => this.servers[server].lineage?.own.describe(),
     depose: () => {
@@ -123,7 +123,7 @@ class LineageReplay {
   private async runOneSecond(): Promise<void> {
     for (const server of this.servers) await server.lineage?.ask();
     await this.drain();
-    for (const server of this.servers) await server.finishLeaving();
+    for (const server of this.servers) await this.leave(server);
     if (!this.old.hasLeader) await this.elect();
     this.form();
     await this.drain();
@@ -134,6 +134,11 @@ class LineageReplay {
   private async drain(): Promise<void> {
     await nextTurn();
     if (!this.areSiblings) this.old.hasLeader &&= this.voters().length >= 2;
+  }
+
+  /** The restart ends a leadership that needs this server, as in the model. */
+  private leave(server: LineageServer): Promise<void> {
+    return server.finishLeaving(() => this.drain());
   }
 
   private running(ensemble: Ensemble): LineageServer[] {

@@ -101,10 +101,11 @@ export class LineageServer {
   }
 
   /** Stops, changes the data directory and starts again, if lineage has asked for that. */
-  async finishLeaving(): Promise<void> {
+  async finishLeaving(whileStopped: () => Promise<void>): Promise<void> {
     const { startOver } = this;
     if (startOver === null) return;
     await this.stop();
+    await whileStopped();
     await startOver.change();
     this.hasData = (await listSetAside(this.disk, DIRECTORIES)).length === 0;
     await this.start();

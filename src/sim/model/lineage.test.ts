@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeAll, expect, it, vi } from 'vitest';
-import { MODELS } from '../../../spec/models.mjs';
+import { counterexamplesOf, MODELS } from '../../../spec/models.mjs';
 import { bundle } from '../../../tools/bundle-sim.mjs';
 import { replayLineage } from './lineage-replay.test-helper.ts';
 import { SWITCHES } from './lineage-rules.test-helper.ts';
 
-const { rules } = MODELS.find(({ name }) => name === 'lineage');
+const cases = counterexamplesOf(MODELS.find(({ name }) => name === 'lineage'));
 let replayWithSwitches: typeof replayLineage;
 
 beforeAll(async () => {
@@ -19,11 +19,14 @@ beforeAll(async () => {
 
 afterEach(() => void vi.unstubAllGlobals());
 
-it.each(rules)('the counterexample of %s does harm only without that rule', async (rule) => {
-  const steps = readFileSync(`spec/counterexamples/lineage/${rule}.txt`, 'utf8');
-  const [, property] = /^violates (\w+)$/m.exec(steps) ?? [];
-  expect(await replayLineage(steps)).toEqual([]);
-  expect(await replayWithSwitches(steps)).toEqual([]);
-  vi.stubGlobal('ruleOff', rule);
-  expect(await replayWithSwitches(steps)).toEqual([property]);
-});
+it.each(cases)(
+  'the counterexample $name does harm only without its rule',
+  async ({ name, rule }) => {
+    const steps = readFileSync(`spec/counterexamples/lineage/${name}.txt`, 'utf8');
+    const [, property] = /^violates (\w+)$/m.exec(steps) ?? [];
+    expect(await replayLineage(steps)).toEqual([]);
+    expect(await replayWithSwitches(steps)).toEqual([]);
+    vi.stubGlobal('ruleOff', rule);
+    expect(await replayWithSwitches(steps)).toEqual([property]);
+  },
+);
