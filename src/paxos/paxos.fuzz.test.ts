@@ -7,6 +7,8 @@ const SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 /** They take five times as long as others. */
 const EPISODES_EVERY = 16;
 const RUNS_AHEAD_EVERY = 3;
+/** Of five runs. The others decide more, because nothing holds their replicas back. */
+const STEERED = 3;
 
 describe('Paxos under faults', () => {
   it(`keeps every invariant and recovers: ${COUNT} runs from seed ${SEED}`, () => {
@@ -20,7 +22,7 @@ function runOrTell(seed: number): number {
   try {
     const options = seed % EPISODES_EVERY === 0 ? EPISODES : {};
     const focus = { ...options.focus, runAhead: seed % RUNS_AHEAD_EVERY === 0 ? 10 : 0 };
-    return run(seed, { ...options, focus }).chosen;
+    return run(seed, { ...options, focus, isSteered: seed % 5 < STEERED }).chosen;
   } catch (error) {
     throw new Error(`seed ${seed}: QUOLL_FUZZ_SEED=${seed} QUOLL_FUZZ_COUNT=1`, { cause: error });
   }

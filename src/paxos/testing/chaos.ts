@@ -2,11 +2,12 @@ import { Prng } from '../../base/prng.ts';
 import { type Ballot, sameBallot } from '../ballot.ts';
 import { type Configuration, isVoter, quorumsOf } from '../configuration.ts';
 import { Cluster, type ClusterOptions, describeMember } from './cluster.ts';
+import { CONTROLS, type ControlName, release } from './controls.ts';
 import { check } from './ghost.ts';
 import { HONEST, type Hooks, type Member } from './member.ts';
 
 /** The relative frequency of each event, drawn again for each run. */
-export interface Weights {
+export interface Weights extends Partial<Record<ControlName, number>> {
   readonly deliver: number;
   readonly disk: number;
   readonly tick: number;
@@ -24,6 +25,7 @@ export interface Weights {
   readonly pause: number;
   readonly episode: number;
   readonly runAhead: number;
+  readonly rollBack?: number;
 }
 
 /** An entry that must be decided everywhere, and its proposer. */
@@ -38,6 +40,8 @@ export interface RunOptions {
   readonly steps?: number;
   /** Overrides some weights, to provoke a particular bug. */
   readonly focus?: Partial<Weights>;
+  /** Adds the events of `controls.ts`, and in some runs adaptive timeouts or a rollback. */
+  readonly isSteered?: boolean;
 }
 
 export interface RunResult {
@@ -70,8 +74,10 @@ export const EPISODES: RunOptions = {
   },
 };
 
+const PATIENCE = { syncTicks: 3 * ELECTION_TICKS, calmTicks: 10 * ELECTION_TICKS };
+
 /** Four election timeouts, each of which can be randomized to 1.5 times its length. */
-const RECOVERY_TICKS_MAX = 4 * ELECTION_TICKS * 1.5;
+const RECOVERY_TIMEOUTS = 4 * 1.5;
 
 /**
  * One seeded run: faults in any mixture first, every invariant checked after each step; then the
@@ -91,13 +97,16 @@ class Chaos {
   private readonly cluster: Cluster;
   private readonly weights: readonly (readonly [keyof Weights, number])[];
   private readonly total: number;
+  private readonly isSteered: boolean;
   private readonly drifts = new Map<number, number>();
 
-  constructor(prng: Prng, { hooks = HONEST, trace, focus = {} }: RunOptions) {
+  constructor(prng: Prng, { hooks = HONEST, trace, focus = {}, isSteered = false }: RunOptions) {
     this.prng = prng;
+    this.isSteered = isSteered;
     const options = drawOptions(prng, hooks, trace ?? null);
-    this.cluster = new Cluster(prng, options);
-    const weights = { ...drawWeights(prng), ...focus };
+    const patience = isSteered && prng.chance(0.5) ? { patience: PATIENCE } : {};
+    this.cluster = new Cluster(prng, { ...options, ...patience });
+    const weights = { ...drawWeights(prng), ...(isSteered && drawControls(prng)), ...focus };
     this.weights = Object.entries(weights) as [keyof Weights, number][];
     this.total = this.weights.reduce((sum, [, weight]) => sum + weight, 0);
     for (const id of options.ids) this.drifts.set(id, 0.4 + prng.fraction() * 0.6);
@@ -186,9 +195,15 @@ class Chaos {
       case 'episode':
         this.episode();
         return;
-      default:
+      case 'pause':
         cluster.trace(`pause ${member.id}`);
         member.isPaused = true;
+        return;
+      case 'rollBack':
+        cluster.copyOrRollBack(member);
+        return;
+      default:
+        CONTROLS[name as ControlName](cluster, member, prng);
     }
   }
 
@@ -285,9 +300,11 @@ class Chaos {
     cluster.links.faults = { inOrder: true, loss: 0, duplication: 0 };
     cluster.links.heal();
     for (const member of cluster.all) this.resume(member);
+    if (this.isSteered) for (const member of cluster.all) release(cluster, member);
     for (const member of cluster.all) cluster.connect(member);
+    const timeoutTicks = cluster.options.patience?.syncTicks ?? ELECTION_TICKS;
     let goal: Goal | null = null;
-    for (let ticks = 1; ticks <= RECOVERY_TICKS_MAX; ticks++) {
+    for (let ticks = 1; ticks <= RECOVERY_TIMEOUTS * timeoutTicks; ticks++) {
       this.calmTick();
       goal = this.proposeGoal(goal);
       if (goal !== null && this.hasReached(goal.slot)) {
@@ -386,8 +403,30 @@ function drawConfiguration(prng: Prng, ids: readonly number[]): Pick<Configurati
 }
 
 /** Each kind of fault is absent from some runs, because faults mask each other's effects. */
+function occasional(prng: Prng): (weight: number) => number {
+  return (weight) => (prng.chance(0.5) ? prng.magnitude(0.1, weight) : 0);
+}
+
+function drawControls(prng: Prng): Partial<Weights> {
+  const sometimes = occasional(prng);
+  return {
+    bytes: prng.pick([1, 4, 20]),
+    reconnect: sometimes(4),
+    hold: sometimes(2),
+    abstain: sometimes(2),
+    uncount: sometimes(2),
+    replace: sometimes(1),
+    release: prng.pick([2, 8]),
+    campaignLast: sometimes(1),
+    learner: sometimes(4),
+    prefer: sometimes(4),
+    // With both, too few intact logs may remain for an election.
+    ...(prng.chance(0.5) && { rollBack: prng.pick([1, 3]), damage: 0 }),
+  };
+}
+
 function drawWeights(prng: Prng): Weights {
-  const sometimes = (weight: number) => (prng.chance(0.5) ? prng.magnitude(0.1, weight) : 0);
+  const sometimes = occasional(prng);
   return {
     deliver: prng.pick([60, 150, 300]),
     disk: prng.pick([10, 30, 60, 100]),

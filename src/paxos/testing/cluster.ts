@@ -7,6 +7,7 @@ import type { Message } from '../messages.ts';
 import { ballotKey, check, checkQuorumsIntersect, Ghost } from './ghost.ts';
 import { type LinkFaults, Links, type Packet } from './links.ts';
 import { type Hooks, Member, type MemberOptions, type World } from './member.ts';
+import type { StableStorage } from './stable-storage.ts';
 
 export interface ClusterOptions extends MemberOptions {
   readonly genesis: Configuration;
@@ -41,6 +42,8 @@ export class Cluster implements World {
   readonly fetched: Fetched[] = [];
   private readonly leaders = new Map<string, number>();
   private readonly proposed: Configuration[];
+  private readonly copies = new Map<Member, StableStorage>();
+  private hasRolledBack = false;
 
   constructor(prng: Prng, options: ClusterOptions) {
     this.prng = prng;
@@ -154,6 +157,36 @@ export class Cluster implements World {
     storage.damage(storage.base.slot + this.prng.below(storage.entries.length));
     this.trace(`damage ${member.id} ${describeMember(member)}`);
     return true;
+  }
+
+  /**
+   * Copies a replica's disk, or restarts the replica on its copy. The assumptions of the models in
+   * `spec/` hold: there is one rollback, no write quorum of this replica alone, and a peer reports
+   * the rollback before the replica takes part.
+   */
+  copyOrRollBack(member: Member): void {
+    const { id, storage } = member;
+    const copy = this.copies.get(member);
+    const decidesAlone = this.proposed.some((one) => quorumsOf(one).isWriteQuorum(new Set([id])));
+    if (this.hasRolledBack || decidesAlone) return;
+    if (copy === undefined) {
+      this.copies.set(member, storage.copy());
+      return;
+    }
+    this.hasRolledBack = true;
+    this.crash(member);
+    const { configurationId } = member;
+    const { promised, accepted } = storage.state;
+    const remembered = { configurationId, promised, accepted, slot: storage.last.slot };
+    member.restore(copy);
+    member.start();
+    member.step((paxos) => paxos.recall(remembered, configurationId));
+    while (storage.queue.length > 0) member.completeWrite();
+    this.trace(`roll back ${id} to ${describeMember(member)}`);
+    // A message does not outlive its connection, and each peer notices the new process.
+    this.links.takeWhere(({ from, to }) => from === id || to === id);
+    for (const other of this.all) if (other !== member) other.step((p) => p.count(id, true));
+    this.connect(member);
   }
 
   propose(member: Member): void {

@@ -5,6 +5,7 @@ import { type Anchor, type Entry, EntryKind } from '../entry.ts';
 import { stateIn } from '../hard-state.ts';
 import type { Message } from '../messages.ts';
 import type { Output, Write } from '../output.ts';
+import type { PatienceOptions } from '../patience.ts';
 import { Paxos, type PaxosOptions } from '../paxos.ts';
 import { hashKey, testChain } from './chain.ts';
 import {
@@ -22,6 +23,7 @@ import { StableStorage, tearAppend } from './stable-storage.ts';
 export interface MemberOptions {
   readonly heartbeatTicks: number;
   readonly electionTicks: number;
+  readonly patience?: PatienceOptions;
   readonly retainBytes: number;
   readonly chunkBytes: number;
 }
@@ -193,6 +195,13 @@ export class Member {
     for (const write of storage.crash(this.world.prng, this.hooks.tear)) {
       this.becameDurable(write, before);
     }
+  }
+
+  /** Replaces a crashed replica's disk with an earlier copy, which breaks what it has said. */
+  restore(copy: StableStorage): void {
+    Object.assign(this.storage, copy);
+    this.promisedOut = NO_BALLOT;
+    this.acknowledged = null;
   }
 
   /** Runs one event through the core and carries out what follows from it. */

@@ -1,5 +1,5 @@
 import type { Acceptor } from '../acceptor.ts';
-import { compareBallots, NO_BALLOT } from '../ballot.ts';
+import { type Ballot, compareBallots, NO_BALLOT } from '../ballot.ts';
 import type { Core } from '../core.ts';
 import type { Election, Promised } from '../election.ts';
 import type { Entry } from '../entry.ts';
@@ -373,6 +373,27 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
         });
       }),
     },
+  ),
+  bug(
+    'bytes bring back a leader after a higher promise',
+    'a follower waits only for the ballot that it has promised',
+    200,
+    broken(({ election, acceptor }) => {
+      replaceMethod(election, 'returnToLeader', () => () => {
+        const ballot = (election as unknown as Any).silentBallot as Ballot | null;
+        if (ballot !== null) acceptor.noteLeader(ballot.replica, ballot);
+      });
+    }),
+    { bytes: 5, tick: 30, partition: 3 },
+  ),
+  bug(
+    'a rolled-back voter counts like any other',
+    'a rolled-back voter is part of no quorum',
+    200,
+    broken((_insides, paxos) => {
+      paxos.recall = () => false;
+    }),
+    { rollBack: 3, damage: 0, partition: 4, heal: 1, crash: 3, tick: 16 },
   ),
 ];
 

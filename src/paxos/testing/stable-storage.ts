@@ -37,6 +37,12 @@ export class StableStorage {
     return this.entries[this.entries.length - 1] ?? this.base;
   }
 
+  /** What is durable now. */
+  copy(): StableStorage {
+    const copy = new StableStorage(this.baseConfiguration);
+    return Object.assign(copy, this, { entries: [...this.entries], queue: [] });
+  }
+
   at(slot: number): Anchor | null {
     if (slot === this.base.slot) return this.base;
     return this.entries[slot - this.base.slot - 1] ?? null;
