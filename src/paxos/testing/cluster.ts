@@ -178,14 +178,16 @@ export class Cluster implements World {
     const { configurationId } = member;
     const { promised, accepted } = storage.state;
     const remembered = { configurationId, promised, accepted, slot: storage.last.slot };
+    const others = this.all.filter((other) => other !== member);
+    const latestId = Math.max(...others.map((other) => other.configurationId));
     member.restore(copy);
     member.start();
-    member.step((paxos) => paxos.recall(remembered, configurationId));
+    member.step((paxos) => paxos.recall(remembered, latestId));
     while (storage.queue.length > 0) member.completeWrite();
     this.trace(`roll back ${id} to ${describeMember(member)}`);
     // A message does not outlive its connection, and each peer notices the new process.
     this.links.takeWhere(({ from, to }) => from === id || to === id);
-    for (const other of this.all) if (other !== member) other.step((p) => p.count(id, true));
+    for (const other of others) other.step((paxos) => paxos.count(id, true));
     this.connect(member);
   }
 
