@@ -91,9 +91,7 @@ export class Replica {
     this.slices = slicesOf(clock);
     this.turn = options.turn ?? new Turn(clock);
     this.turn.before(() => this.advance());
-    // The first number is random, and no client sees it.
-    const hashKey = [firstNumber | 0, (firstNumber / 2 ** 32) | 0] as const;
-    this.watches = new Watches({ clock, turn: this.turn, hashKey });
+    this.watches = new Watches({ clock, turn: this.turn, hashKey: state.tree.seed });
     this.freshness.onAwaited = () => clock.afterTurn(() => this.reportTouches());
     this.grants = new Grants(options.tickTimeMs, options.heartbeatMs ?? 0);
     this.outbox = new Outbox(firstNumber);

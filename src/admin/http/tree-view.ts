@@ -13,7 +13,7 @@ import { SEE } from '../../state/policy/place.ts';
 import type { Row } from '../../state/tree/layout.ts';
 import type { Tree } from '../../state/tree/tree.ts';
 import type { Call } from './call.ts';
-import { failureOf } from './errors.ts';
+import { failureOf, HttpError } from './errors.ts';
 
 const SLICE_MS = 1;
 /** A step is about one row or 64 bytes. Reading the clock costs several. */
@@ -27,6 +27,7 @@ const SLASH = 0x2f;
 const LINKED_CHILDREN_MAX = 10_000;
 const BLOCK_ROWS = 256;
 const BLOCK_STRIDE = 64;
+const SCAN_ABORTED = 'the server is releasing the memory of deleted znodes; try again shortly';
 
 /** All scans take turns, so that together they use one slice per event loop turn. */
 let lastTurn: Promise<void> = Promise.resolve();
@@ -79,11 +80,23 @@ export class TreeView {
     return performance.now() > this.sliceEndMs;
   }
 
+  /** Znodes stay in their rows meanwhile, or the call fails. */
   async pause(): Promise<void> {
+    const { tree } = this;
+    const { scanAborts } = tree;
+    tree.pausedScans++;
+    try {
+      await this.pauseWithoutRows();
+    } finally {
+      if (tree.scanAborts === scanAborts) tree.pausedScans--;
+    }
+    if (tree.scanAborts !== scanAborts) throw new HttpError(503, 'scanAborted', SCAN_ABORTED);
+  }
+
+  /** For a caller that keeps no row: znodes may move meanwhile. */
+  async pauseWithoutRows(): Promise<void> {
     lastTurn = lastTurn.then(() => setImmediate());
-    this.tree.pausedScans++;
     await lastTurn;
-    this.tree.pausedScans--;
     if (this.call.socket.destroyed || this.connection.phase !== 'ready') {
       throw failureOf(Err.connectionLoss);
     }

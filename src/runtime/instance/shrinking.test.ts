@@ -86,6 +86,22 @@ it('a client that pages through a listing delays the release by two minutes at m
   expect(tree.bytesUsed).toBeLessThan(2 * MIB);
 });
 
+it('overlapping scans delay the release by two minutes, and are then aborted', () => {
+  const { tree, clock, shrinking } = afterDeletion();
+  shrinking.start();
+  const scanFor = (seconds: number): void => {
+    for (let i = 0; i < 100 * seconds; i++) {
+      tree.pausedScans = 1;
+      clock.advance(10);
+    }
+  };
+  scanFor(115);
+  expect([tree.rowMoves, tree.scanAborts]).toEqual([0, 0]);
+  scanFor(15);
+  expect(tree.scanAborts).toBeGreaterThan(0);
+  expect(tree.bytesUsed).toBeLessThan(2 * MIB);
+});
+
 it('a shutdown shrinks the tree before its last snapshot', () => {
   const { tree, shrinking } = afterDeletion();
   shrinking.finish();

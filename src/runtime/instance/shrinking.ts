@@ -14,6 +14,8 @@ const BLOCKED_PAUSE_MS = 50;
 const CURSOR_MS = 10_000;
 /** But a client that lists all the time must not keep the memory from being released. */
 const CURSORS_MS_MAX = 120_000;
+/** Overlapping HTTP scans could block a pass forever, so after this long in total they fail. */
+const SCANS_MS_MAX = 120_000;
 /** A few tenths of a second, in which millions of free rows are released. */
 const SHUTDOWN_STEPS_MAX = 100;
 const LOGGED_BYTES_MIN = 1_048_576;
@@ -25,7 +27,10 @@ const RETURN_PAUSE_MS = 60_000;
 export interface ShrinkingOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly tree: Pick<Tree, 'bytesUsed' | 'rowCursors'>;
+  readonly tree: Pick<
+    Tree,
+    'bytesUsed' | 'rowCursors' | 'isImaging' | 'pausedScans' | 'abortScans'
+  >;
   readonly state: Pick<State, 'bytesUsed'>;
   readonly storage: Pick<Storage, 'spareBytes'>;
   readonly shrinker: Pick<Shrinker, 'isDue' | 'isBlocked' | 'step'>;
@@ -48,6 +53,8 @@ export class Shrinking {
   private peakBytes: number;
   private isFarBelowPeak = false;
   private returnedMs = Number.NEGATIVE_INFINITY;
+  /** How long the current pass has waited for scans. */
+  private scansMs = 0;
 
   constructor(options: ShrinkingOptions) {
     this.options = options;
@@ -84,6 +91,7 @@ export class Shrinking {
     }
     this.dueMs ??= nowMs;
     if (nowMs - this.cursorMs < CURSOR_MS && nowMs - this.dueMs < CURSORS_MS_MAX) return;
+    this.scansMs = 0;
     this.step(tree.bytesUsed);
   }
 
@@ -114,6 +122,10 @@ export class Shrinking {
   private step(bytesBefore: number): void {
     const { clock, logger, tree, shrinker } = this.options;
     this.cancelStep = null;
+    if (tree.pausedScans > 0 && !tree.isImaging) {
+      this.scansMs += BLOCKED_PAUSE_MS;
+      if (this.scansMs > SCANS_MS_MAX) tree.abortScans();
+    }
     if (shrinker.step()) {
       const pauseMs = shrinker.isBlocked ? BLOCKED_PAUSE_MS : STEP_PAUSE_MS;
       this.cancelStep = clock.after(pauseMs, () => this.step(bytesBefore));

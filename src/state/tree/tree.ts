@@ -83,8 +83,12 @@ export class Tree extends Znodes implements Parts {
   /** Bytes of all full paths and data. */
   dataBytes = 0;
   readonly maxBytes: number;
+  /** This server's secret key for hashing paths. */
+  readonly seed: readonly [number, number];
   /** Scans that keep rows while they pause. No znode moves to another row while there are any. */
   pausedScans = 0;
+  /** Counts the calls of `abortScans`. A scan must fail if this changes during its pause. */
+  scanAborts = 0;
   /** Counts the cursors given to clients that name a row. A move of any znode ends them all. */
   rowCursors = 0;
   /** Counts the moves of znodes to other rows. */
@@ -103,6 +107,7 @@ export class Tree extends Znodes implements Parts {
     const rows = loaded?.rows ?? new Rows(options.firstRow ?? 1);
     const arena = loaded?.arena ?? new Arena(options.firstChunk);
     super(loaded?.names ?? new Names(rows, arena));
+    this.seed = options.seed;
     this.hasher = new PathHasher(options.seed);
     this.maxBytes = options.maxBytes ?? Number.POSITIVE_INFINITY;
     this.index = loaded?.index ?? new PathIndex(this.rows, this.arena);
@@ -476,6 +481,12 @@ export class Tree extends Znodes implements Parts {
 
   listSize(list: number): number {
     return this.lists.size(list);
+  }
+
+  /** Lets znodes move although scans are paused. */
+  abortScans(): void {
+    this.pausedScans = 0;
+    this.scanAborts++;
   }
 
   begin(): void {

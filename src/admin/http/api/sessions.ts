@@ -146,7 +146,7 @@ async function listSessions(
     const isWanted = isLater && matches(sessionHex(session.high, session.low));
     if (isWanted && view.maySeeSession(connections.get(session))) first.push(session);
     if (first.length > 2 * limit) first = first.sort(compare).slice(0, limit + 1);
-    if (view.shouldPause()) await view.pause();
+    if (view.shouldPause()) await view.pauseWithoutRows();
   }
   const page = first.sort(compare).slice(0, limit);
   const last = first.length > limit ? page.at(-1) : undefined;
@@ -180,7 +180,7 @@ async function connectionsBySession(view: TreeView): Promise<Map<Session, Connec
     const { attachment } = connection;
     const session = attachment && view.context.state.sessions.get(attachment.high, attachment.low);
     if (session && !attachment.hasMoved) found.set(session, connection);
-    if (view.shouldPause()) await view.pause();
+    if (view.shouldPause()) await view.pauseWithoutRows();
   }
   return found;
 }

@@ -89,7 +89,7 @@ async function deleteInParts(
     for (const key of ['znodes', 'ephemerals', 'bytes'] as const) deleted[key] += part?.[key] ?? 0;
   };
   for (let parts: string[] = []; parts[0] !== root; ) {
-    await view.pause();
+    await view.pauseWithoutRows();
     const top = view.find(root);
     if (deleted.znodes + sizeOf(view, top) > total) {
       const message = `another client is creating znodes below ${root}; stopped after deleting ${deleted.znodes}`;
