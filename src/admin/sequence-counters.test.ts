@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { utf8Encode } from '../base/utf8.ts';
 import { silentLogger } from '../io/logger.ts';
+import { Shrinker } from '../state/tree/shrinker.ts';
 import { Tree } from '../state/tree/tree.ts';
 import { SequenceCounters } from './sequence-counters.ts';
 
@@ -32,6 +33,19 @@ it('follows the highest counter, and logs each parent near the end once', () => 
   add('locks', 0);
   counters.step();
   expect(counters.highest).toBe(1_700_000_000);
+});
+
+it('follows a znode that shrinking moves to another row, and does not log it again', () => {
+  const { tree, add, paths, counters } = watched();
+  const gap = add('gap', 0);
+  add('jobs', 2 ** 31 - 1);
+  counters.step();
+  tree.remove(gap);
+  const shrinker = new Shrinker(tree, () => {});
+  while (shrinker.step());
+  expect([tree.rowMoves, counters.highest]).toEqual([1, 2 ** 31 - 1]);
+  counters.step();
+  expect(paths).toEqual(['/jobs']);
 });
 
 it('scans a large tree in several steps', () => {

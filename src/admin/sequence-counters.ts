@@ -1,4 +1,5 @@
 import { SEQUENCE_MAX, SEQUENCE_WARNING } from '../base/sequence-limit.ts';
+import { utf8Encode } from '../base/utf8.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Row } from '../state/tree/layout.ts';
 import type { Tree } from '../state/tree/tree.ts';
@@ -14,10 +15,11 @@ const LOGGED_MAX = 100;
 export class SequenceCounters {
   private readonly tree: Tree;
   private readonly logger: Logger;
-  private readonly logged = new Set<Row>();
-  private next: Row = 0;
+  /** These are paths, because shrinking moves znodes to other rows. */
+  private readonly logged = new Set<string>();
   /** Read again at each use, since its counter grows and its znode may be deleted. */
-  private top: Row = 0;
+  private top = '/';
+  private next: Row = 0;
 
   constructor(tree: Tree, logger: Logger) {
     this.tree = tree;
@@ -25,7 +27,7 @@ export class SequenceCounters {
   }
 
   get highest(): number {
-    return this.counterOf(this.top);
+    return this.counterAt(this.top);
   }
 
   step(): void {
@@ -33,16 +35,23 @@ export class SequenceCounters {
     const from = this.next >= first && this.next < end ? this.next : first;
     this.next = Math.min(end, from + ROWS_PER_STEP);
     let { highest } = this;
+    let top: Row = 0;
     for (let row = from; row < this.next; row++) {
       const counter = this.counterOf(row);
       if (counter >= SEQUENCE_WARNING) this.warn(row, counter);
       if (counter <= highest) continue;
       highest = counter;
-      this.top = row;
+      top = row;
     }
-    for (const row of this.logged) {
-      if (this.counterOf(row) < SEQUENCE_WARNING) this.logged.delete(row);
+    if (top !== 0) this.top = this.tree.pathString(top);
+    for (const path of this.logged) {
+      if (this.counterAt(path) < SEQUENCE_WARNING) this.logged.delete(path);
     }
+  }
+
+  private counterAt(path: string): number {
+    const bytes = utf8Encode(path);
+    return this.counterOf(this.tree.find(bytes, 0, bytes.length));
   }
 
   /** Unsigned, so that a counter that has overflowed stays the highest. */
@@ -51,9 +60,11 @@ export class SequenceCounters {
   }
 
   private warn(row: Row, counter: number): void {
-    if (this.logged.has(row) || this.logged.size >= LOGGED_MAX) return;
-    this.logged.add(row);
-    const fields = { path: this.tree.pathString(row), counter, limit: SEQUENCE_MAX };
+    if (this.logged.size >= LOGGED_MAX) return;
+    const path = this.tree.pathString(row);
+    if (this.logged.has(path)) return;
+    this.logged.add(path);
+    const fields = { path, counter, limit: SEQUENCE_MAX };
     this.logger.warn(fields, 'the sequence counter of a znode is near its end');
   }
 }

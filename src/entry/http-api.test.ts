@@ -1,8 +1,10 @@
 import { createInterface } from 'node:readline';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { TreeView } from '../admin/http/tree-view.ts';
 import { TestEnsemble } from '../runtime/ensemble.test-helper.ts';
 import { State } from '../state/state.ts';
 import type { Shrinker } from '../state/tree/shrinker.ts';
+import type { Tree } from '../state/tree/tree.ts';
 import { HTTP_LINES, HttpClient, startHttp, superClient } from './http.test-helper.ts';
 
 const SLOW = { timeout: 30_000 };
@@ -48,6 +50,28 @@ it('refuses a cursor once znodes have moved to other rows, instead of skipping t
   while (shrinker.step()) await new Promise(setImmediate);
   expect((await http.get(`children?path=/p&cursor=${next}`)).json.code).toBe('staleCursor');
   expect((await http.get('children?path=/p')).json.items).toHaveLength(2);
+});
+
+it('fails a scan that the tree aborts during its pause, and answers the next one', async () => {
+  const { run, http } = await startHttp();
+  await (await superClient(run)).create('/p');
+  const { pauseWithoutRows } = TreeView.prototype;
+  const trees: Tree[] = [];
+  const due = vi.spyOn(TreeView.prototype, 'shouldPause').mockReturnValue(true);
+  const paused = vi.spyOn(TreeView.prototype, 'pauseWithoutRows');
+  paused.mockImplementation(function (this: TreeView) {
+    if (trees.push(this.tree) === 1) this.tree.abortScans();
+    return pauseWithoutRows.call(this);
+  });
+  onTestFinished(() => {
+    for (const spy of [due, paused]) spy.mockRestore();
+  });
+  expect(await http.get('search?q=p')).toMatchObject({
+    status: 503,
+    json: { code: 'scanAborted' },
+  });
+  expect((await http.get('search?q=p')).status).toBe(200);
+  expect(trees[0]?.pausedScans).toBe(0);
 });
 
 it.each([50, 12_000])('pages through %i children while some are deleted', async (count) => {
@@ -114,15 +138,19 @@ it.each([50, 12_000])('sorts %i children across pages, in both directions', asyn
     expect((await http.get(`children?${query}`)).status).toBe(400);
 });
 
-it('pages past sorted names that are too long for a URL', async () => {
+it('pages past sorted names that are too long for a URL, while their rows change', async () => {
   const { run, http } = await startHttp();
   const zk = await superClient(run);
   await zk.create('/p');
-  for (const last of 'abc') await zk.create(`/p/${'x'.repeat(20_000)}${last}`);
+  const paths = [...'abc'].map((last) => `/p/${'x'.repeat(20_000)}${last}`);
+  for (const path of paths) await zk.create(path);
   let seen = '';
   for (let cursor = ''; cursor !== null; ) {
     const { json } = await http.get(`children?path=/p&order=name&limit=1${cursor}`);
     seen += json.items[0].name.at(-1);
+    // Free rows are reused last to first, so this reverses their order.
+    for (const path of paths) await zk.delete(path);
+    for (const path of paths) await zk.create(path);
     cursor = json.next && `&cursor=${json.next}`;
   }
   expect([...seen].sort()).toEqual(['a', 'b', 'c']);

@@ -1,5 +1,6 @@
 // The tree keeps no order of names. Each page scans all children in slices and keeps only the names
 // next to its cursor, so it needs memory for one page, and the server stores nothing between pages.
+import { createHash } from 'node:crypto';
 import type { Row } from '../../../state/tree/layout.ts';
 import type { Children } from '../api-types.ts';
 import { badRequest } from '../errors.ts';
@@ -10,10 +11,12 @@ import { entryOf } from './schemas.ts';
 
 /** Names are ordered by this many bytes, so that a cursor fits in a URL. */
 const KEY_BYTES_MAX = 2_048;
-const CURSOR = /^(from|before)\.(\d{1,10})\.([\w-]+)$/;
+const HASH_BYTES = 6;
+const CURSOR = /^(from|before)\.(\d{1,15})\.([\w-]+)$/;
 
 interface Key extends Text {
-  /** Orders the names that agree in their first `KEY_BYTES_MAX` bytes. */
+  /** Orders the names that agree in their first `KEY_BYTES_MAX` bytes. Rows can change. */
+  readonly hash: number;
   readonly row: Row;
 }
 
@@ -32,11 +35,11 @@ export interface SortedQuery {
 }
 
 function compareKeys(a: Key, b: Key): number {
-  return compareNaturally(a, b) || (a.length === KEY_BYTES_MAX ? a.row - b.row : 0);
+  return compareNaturally(a, b) || a.hash - b.hash;
 }
 
-function copyOf({ bytes, length, row }: Key): Key {
-  return { bytes: bytes.slice(0, length), length, row };
+function copyOf({ bytes, length, hash, row }: Key): Key {
+  return { bytes: bytes.slice(0, length), length, hash, row };
 }
 
 /** Counts the keys that it is offered, and keeps the first `size` in its direction. */
@@ -72,7 +75,7 @@ class Nearest {
 
 export async function listSorted(view: TreeView, query: SortedQuery): Promise<Children> {
   const { path, q, limit } = query;
-  const { side, key: pivot } = positionOf(view, query);
+  const { side, key: pivot } = positionOf(query);
   const lower = new Nearest(side === 'from' ? 0 : limit, -1);
   // One more than a page, for the next cursor.
   const upper = new Nearest(side === 'before' ? 1 : limit + 1, 1);
@@ -110,28 +113,31 @@ export async function listSorted(view: TreeView, query: SortedQuery): Promise<Ch
 /** Valid until the view reads another name. */
 function keyAt(view: TreeView, row: Row): Key {
   const { bytes, at } = view.nameBytes(row);
-  return { bytes, length: Math.min(at, KEY_BYTES_MAX), row };
+  return keyOf(bytes, at, row);
 }
 
-function cursorOf(side: Position['side'], { bytes, row }: Key): string {
-  return `${side}.${row}.${Buffer.from(bytes).toString('base64url')}`;
+function keyOf(bytes: Uint8Array, length: number, row: Row): Key {
+  if (length < KEY_BYTES_MAX) return { bytes, length, hash: 0, row };
+  const digest = createHash('sha256').update(bytes.subarray(0, length)).digest();
+  return { bytes, length: KEY_BYTES_MAX, hash: digest.readUIntBE(0, HASH_BYTES), row };
 }
 
-function positionOf(view: TreeView, { path, cursor, around }: SortedQuery): Position {
-  const keyOf = (name: Uint8Array, row: Row): Key =>
-    copyOf({ bytes: new Uint8Array(name), length: Math.min(name.length, KEY_BYTES_MAX), row });
+function cursorOf(side: Position['side'], { bytes, length, hash }: Key): string {
+  return `${side}.${hash}.${Buffer.from(bytes.subarray(0, length)).toString('base64url')}`;
+}
+
+function positionOf({ cursor, around }: SortedQuery): Position {
+  const keyOfName = (name: Uint8Array): Key => keyOf(new Uint8Array(name), name.length, 0);
   if (around !== undefined) {
     if (cursor !== undefined) throw badRequest('pass either cursor or around');
-    const child = Buffer.from(`${path === '/' ? '' : path}/${around}`);
-    const row = view.tree.find(new Uint8Array(child), 0, child.length);
-    return {
-      side: 'around',
-      key: keyOf(Buffer.from(around), row !== 0 && view.maySee(row) ? row : 0),
-    };
+    return { side: 'around', key: keyOfName(Buffer.from(around)) };
   }
-  if (cursor === undefined) return { side: 'from', key: keyOf(new Uint8Array(), 0) };
-  const [, side, row, name] = CURSOR.exec(cursor) ?? [];
+  if (cursor === undefined) return { side: 'from', key: keyOfName(new Uint8Array()) };
+  const [, side, hash, name] = CURSOR.exec(cursor) ?? [];
   if (name === undefined) throw badRequest('cursor: must be the next or previous of a page');
-  const key = keyOf(Buffer.from(name, 'base64url'), Number(row));
-  return { side: side === 'from' ? 'from' : 'before', key };
+  const key = keyOfName(Buffer.from(name, 'base64url'));
+  return {
+    side: side === 'from' ? 'from' : 'before',
+    key: key.length < KEY_BYTES_MAX ? key : { ...key, hash: Number(hash) },
+  };
 }
