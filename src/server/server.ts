@@ -1,7 +1,7 @@
+import { ChurnMap } from '../base/churn-map.ts';
 import { everyWithStalls } from '../io/clock.ts';
 import type { Stream } from '../io/network.ts';
 import { type Work, WorkQueue } from '../io/slices.ts';
-import { AddressCounts } from './address-counts.ts';
 import { CLOSE_COST } from './caller.ts';
 import { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
@@ -21,7 +21,7 @@ const HANDSHAKE_SWEEP_MS = 1_000;
 /** The client connections of one replica instance, within limits. */
 export class ClientPort {
   private readonly context: ServerContext;
-  private readonly perAddress = new AddressCounts();
+  private readonly perAddress = new ChurnMap<number>();
   /** The sockets of dropped connections. They count against `maxCnxns` until they are closed. */
   private readonly closing: WorkQueue;
   /** The connections whose clients have closed their output. */
@@ -83,7 +83,7 @@ export class ClientPort {
   accept(stream: Stream): Connection | null {
     const { counters, connections, limits } = this.context;
     const { remoteAddress } = stream;
-    const fromHere = this.perAddress.of(remoteAddress);
+    const fromHere = this.countOf(remoteAddress);
     const { connectionsMax, connectionsPerAddressMax: perAddressMax } = limits;
     const isAddressFull = perAddressMax > 0 && fromHere >= perAddressMax;
     if (this.accepting && !isAddressFull) this.makeRoomFor(remoteAddress);
@@ -94,13 +94,23 @@ export class ClientPort {
       return null;
     }
     counters.connectionsAccepted++;
-    this.perAddress.add(remoteAddress);
-    if (fromHere >= this.perAddress.of(this.busiest)) this.busiest = remoteAddress;
+    this.perAddress.set(remoteAddress, fromHere + 1);
+    if (fromHere >= this.countOf(this.busiest)) this.busiest = remoteAddress;
     const connection = new Connection(this.context, stream, this.endings, () =>
-      this.perAddress.remove(remoteAddress),
+      this.uncount(remoteAddress),
     );
     connections.add(connection);
     return connection;
+  }
+
+  private countOf(address: string): number {
+    return this.perAddress.get(address) ?? 0;
+  }
+
+  private uncount(address: string): void {
+    const left = this.countOf(address) - 1;
+    if (left > 0) this.perAddress.set(address, left);
+    else this.perAddress.delete(address);
   }
 
   /**
@@ -112,7 +122,7 @@ export class ClientPort {
     const { connectionsMax } = limits;
     const { busiest } = this;
     if (connectionsMax <= 0 || connections.size < connectionsMax || address === busiest) return;
-    const others = connections.size - this.perAddress.of(busiest);
+    const others = connections.size - this.countOf(busiest);
     if (others >= Math.floor(connectionsMax / 16)) return;
     counters.overTotalLimit++;
     refusals.log(DISPLACED, busiest, { limit: connectionsMax, key: 'maxCnxns, or ulimit -n' });

@@ -1,5 +1,5 @@
+import { ChurnMap } from '../../base/churn-map.ts';
 import { Event } from '../../protocol/constants.ts';
-import { PathMap } from './path-map.ts';
 
 /** The kinds of watches. The first three are one-shot. */
 export type WatchKind = 'data' | 'exist' | 'child' | 'persistent' | 'recursive';
@@ -29,7 +29,7 @@ export interface WatchTarget {
   onEnd(): void;
 }
 
-type Table = PathMap<Set<WatchTarget>>;
+type Table = ChurnMap<Set<WatchTarget>>;
 
 const TYPES: Readonly<Record<number, WatchEventType>> = {
   [Event.nodeCreated]: 'created',
@@ -46,11 +46,11 @@ export function eventTypeOf(type: number): WatchEventType | null {
 /** A client's watches, by path relative to the chroot. They outlive connections. */
 export class WatchTable {
   readonly tables: Readonly<Record<WatchKind, Table>> = {
-    data: new PathMap(),
-    exist: new PathMap(),
-    child: new PathMap(),
-    persistent: new PathMap(),
-    recursive: new PathMap(),
+    data: new ChurnMap(),
+    exist: new ChurnMap(),
+    child: new ChurnMap(),
+    persistent: new ChurnMap(),
+    recursive: new ChurnMap(),
   };
 
   get isEmpty(): boolean {

@@ -1,3 +1,4 @@
+import { ChurnMap } from '../../base/churn-map.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import { decodeRecord } from '../../protocol/codec.ts';
@@ -5,7 +6,6 @@ import { AddWatchMode, Err, Op, Xid } from '../../protocol/constants.ts';
 import { encodeRequest } from '../../protocol/frames.ts';
 import type { Call } from './call.ts';
 import { type Delivery, Ending, Firing } from './deliveries.ts';
-import { PathMap } from './path-map.ts';
 import { absolutePath, relativePath } from './request.ts';
 import { isLasting, setWatchesBody, type WatchBatch, watchBatches } from './set-watches.ts';
 import { eventTypeOf, type WatchEventType, type WatchKind, WatchTable } from './watch-table.ts';
@@ -16,7 +16,7 @@ export class Watching {
   /** The server's events carry a zxid, as from ZooKeeper 3.9, which keeps watch modes apart. */
   hasSeparateModes = false;
   /** Paths in recursive mode on the server. Before 3.9 that can outlast the client's watch. */
-  private readonly recursiveOnServer = new PathMap<true>();
+  private readonly recursiveOnServer = new ChurnMap<true>();
   private readonly chroot: string;
   private readonly deliveries: Delivery[];
   /** The batch of each unanswered setWatches request. */

@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { PathMap, SPARE_ENTRIES } from './path-map.ts';
+import { ChurnMap, SPARE_ENTRIES } from './churn-map.ts';
 
-describe('a path map', () => {
+describe('a churn map', () => {
   it('holds what a Map holds, in at most twice as many entries', () => {
     const run = fc.tuple(fc.boolean(), fc.nat(60), fc.nat(60));
     fc.assert(
       fc.property(fc.array(run), (runs) => {
-        const [map, model] = [new PathMap<object>(), new Map<string, object>()];
+        const [map, model] = [new ChurnMap<object>(), new Map<string, object>()];
         for (const [isSet, first, count] of runs) {
           for (let i = first; i < first + count; i++) {
             if (isSet) for (const each of [map, model]) each.set(`/${i}`, { i, first });
@@ -23,7 +23,7 @@ describe('a path map', () => {
   });
 
   it('is rebuilt a logarithmic number of times while all paths are deleted', () => {
-    const map = new PathMap<true>();
+    const map = new ChurnMap<true>();
     const paths = Array.from({ length: 4_096 }, (_, i) => `/${i}`);
     for (const path of paths) map.set(path, true);
     const entryCounts = new Set<number>();

@@ -2,13 +2,14 @@
 export const SPARE_ENTRIES = 16;
 
 /**
- * A map for paths that are deleted and set again many times, like that of a renewed watch.
+ * A map for keys that are deleted and set again many times, like the path of a renewed watch or
+ * the address of a client that reconnects.
  *
  * V8's `Map` keeps a deleted entry in its bucket until the whole table is full. In a large `Map`,
- * each renewal would therefore make the lookup of that path longer. This map leaves the entry
+ * each renewal would therefore make the lookup of that key longer. This map leaves the entry
  * vacant for the next `set`, and is rebuilt when most entries are vacant.
  */
-export class PathMap<V extends object | true> {
+export class ChurnMap<V extends object | number | true> {
   private entries = new Map<string, V | undefined>();
   size = 0;
 
@@ -17,22 +18,22 @@ export class PathMap<V extends object | true> {
     return this.entries.size;
   }
 
-  get(path: string): V | undefined {
-    return this.entries.get(path);
+  get(key: string): V | undefined {
+    return this.entries.get(key);
   }
 
-  has(path: string): boolean {
-    return this.get(path) !== undefined;
+  has(key: string): boolean {
+    return this.get(key) !== undefined;
   }
 
-  set(path: string, value: V): void {
-    if (!this.has(path)) this.size++;
-    this.entries.set(path, value);
+  set(key: string, value: V): void {
+    if (!this.has(key)) this.size++;
+    this.entries.set(key, value);
   }
 
-  delete(path: string): boolean {
-    if (!this.has(path)) return false;
-    this.entries.set(path, undefined);
+  delete(key: string): boolean {
+    if (!this.has(key)) return false;
+    this.entries.set(key, undefined);
     this.size--;
     if (this.entries.size > 2 * this.size + SPARE_ENTRIES) this.dropVacant();
     return true;
@@ -44,7 +45,7 @@ export class PathMap<V extends object | true> {
   }
 
   *keys(): IterableIterator<string> {
-    for (const [path, value] of this.entries) if (value !== undefined) yield path;
+    for (const [key, value] of this.entries) if (value !== undefined) yield key;
   }
 
   *values(): IterableIterator<V> {
@@ -54,8 +55,8 @@ export class PathMap<V extends object | true> {
   private dropVacant(): void {
     const { entries } = this;
     this.entries = new Map();
-    entries.forEach((value, path) => {
-      if (value !== undefined) this.entries.set(path, value);
+    entries.forEach((value, key) => {
+      if (value !== undefined) this.entries.set(key, value);
     });
   }
 }
