@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { viewOf } from '../base/bytes.ts';
 import { Reader } from '../base/reader.ts';
 import { SimClock } from '../io/memory/clock.ts';
@@ -106,7 +106,6 @@ class Bench {
       const outcome = this.apply(reader.bytes.slice(reader.at, reader.at + length));
       reader.skip(length);
       const { kind, sessionLow, sequence } = outcome;
-      if (kind === CommandKind.sessionAges) this.leadership.agesApplied();
       const isMark = kind === CommandKind.mark && sessionLow === AGES_MARK;
       if (isMark) this.leadership.passed(sequence);
       if (outcome.closedSession) this.leadership.expiry.stop(0, sessionLow);
@@ -334,6 +333,30 @@ describe('ages of sessions', () => {
     expect([bench.age(1), bench.confirm()]).toEqual([0, ['report 2 7']]);
   });
 
+  it('are reset by any own report after local activity', () => {
+    const bench = new Bench();
+    bench.session(1, 3);
+    bench.lead();
+    bench.leadership.onReport(SELF, 1, []);
+    (bench.leadership.expiry.get(0, 1) as Timer).heardMs = bench.clock.monotonicMs();
+    bench.leadership.onReport(SELF, 2, []);
+    expect(bench.confirm()).toEqual(['own report 1']);
+    bench.decide();
+    expect([bench.age(1), bench.confirm()]).toEqual([0, ['own report 2']]);
+  });
+
+  it('are reset even if another leader has proposed them', () => {
+    const bench = new Bench();
+    bench.session(1);
+    bench.lead();
+    bench.touch(1, 2, 7);
+    bench.state.sessions.setAge(bench.state.sessions.get(0, 1) as never, 3);
+    bench.leadership.onReport(2, 8, []);
+    expect(bench.confirm()).toEqual(['report 2 7']);
+    bench.decide();
+    expect([bench.age(1), bench.confirm()]).toEqual([0, ['report 2 8']]);
+  });
+
   it('do not delay reports of sessions that have no logged age', () => {
     const bench = new Bench();
     bench.session(1, 3);
@@ -355,6 +378,69 @@ describe('ages of sessions', () => {
     expect(bench.confirm()).toEqual([]);
     bench.leadership.onReport(2, 9, []);
     expect(bench.confirm()).toEqual(['report 2 9']);
+  });
+});
+
+describe('many sessions', () => {
+  const COUNT = 1_200;
+  function crowd(age = 0): Bench {
+    const bench = new Bench();
+    for (let low = 1; low <= COUNT; low++) bench.session(low, age);
+    bench.lead();
+    return bench;
+  }
+
+  it('have their ages logged in several commands', () => {
+    const bench = crowd();
+    bench.clock.advance(TIMEOUT_MS / 2);
+    bench.leadership.sweep();
+    expect(bench.decide()).toHaveLength(3);
+    expect([...bench.state.sessions.values()].filter(({ age }) => age === 2)).toHaveLength(COUNT);
+  });
+
+  it("are not all checked for each of a peer's reports", () => {
+    const bench = crowd(2);
+    bench.touch(1);
+    const { expiry } = bench.leadership;
+    const scans = [
+      vi.spyOn(bench.state.sessions, 'values'),
+      vi.spyOn(expiry.aged, Symbol.iterator as never),
+    ];
+    for (let low = 2; low <= 10; low++) {
+      bench.touch(low);
+      bench.decide();
+    }
+    for (const scan of scans) expect(scan).not.toHaveBeenCalled();
+    expect([bench.age(10), bench.age(11), expiry.aged.size]).toEqual([0, 2, COUNT - 10]);
+  });
+
+  it('expire in slices, except those that are reported or attached meanwhile', () => {
+    const bench = crowd();
+    bench.clock.advance(2 * TIMEOUT_MS);
+    bench.leadership.sweep();
+    bench.clock.runTurn();
+    bench.decide();
+    expect(bench.state.sessions.size).toBeGreaterThan(COUNT - 200);
+    bench.touch(COUNT);
+    bench.leadership.expiry.start(0, COUNT - 1, TIMEOUT_MS, bench.clock.monotonicMs());
+    bench.clock.settle();
+    bench.decide();
+    expect(bench.state.sessions.size).toBe(2);
+    expect(bench.pass(2 * TIMEOUT_MS)).toEqual([
+      `expire ${COUNT - 1} at 12100`,
+      `expire ${COUNT} at 13100`,
+    ]);
+    expect(bench.leadership.expiry.aged.size).toBe(0);
+  });
+
+  it('stop expiring when the leadership ends', () => {
+    const bench = crowd();
+    bench.clock.advance(2 * TIMEOUT_MS);
+    bench.leadership.sweep();
+    bench.leadership.stop();
+    bench.proposals.clear();
+    bench.clock.settle();
+    expect(bench.decide()).toEqual([]);
   });
 });
 

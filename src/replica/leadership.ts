@@ -1,9 +1,10 @@
-import { PairMap } from '../base/pair-map.ts';
 import type { Clock } from '../io/clock.ts';
+import { each, slicesOf, WorkQueue } from '../io/slices.ts';
 import type { Paxos } from '../paxos/paxos.ts';
 import { Op } from '../protocol/constants.ts';
 import { CommandKind } from '../state/command.ts';
 import type { Outcome } from '../state/outcome.ts';
+import type { Session } from '../state/sessions.ts';
 import type { State } from '../state/state.ts';
 import { NO_PEERS, type PeerPort, type Touch } from './peer-port.ts';
 import type { ProposalQueue } from './pipeline/proposal-queue.ts';
@@ -50,6 +51,10 @@ export type Expiring = 'proposed' | 'noSession' | 'notLeading';
 /** The `sessionLow` that distinguishes an age reset's mark from a chunk's. */
 export const AGES_MARK = 1;
 const QUARTERS = 4;
+/** Apply can pause only between commands. */
+const AGES_PER_COMMAND = 512;
+/** In the units of `Work`. Most of it is closing the session's local connection, if any. */
+const EXPIRE_COST = 40;
 const PENDING_BYTES_MAX = 262_144;
 /** A log that is stuck for less than this fraction of a timeout does not endanger a live client. */
 const STUCK_SHARE = 1 / 8;
@@ -70,10 +75,11 @@ export class Leadership {
   private readonly questions: Question[] = [];
   /** Requests that came before the opening was decided, when the decided slot was not yet known. */
   readonly earlyIndexRequests: Pick<Question, 'peer' | 'number'>[] = [];
-  /** Sessions whose age in the log is, or will be, above 0. */
-  private readonly aged = new PairMap<Timer>();
-  /** The log has changed ages that `aged` may lack. */
-  private agesChanged = true;
+  /** `Sessions.agings` when `expiry.aged` was last completed from the state; null if never. */
+  private knownAgings: number | null = null;
+  private readonly expiries: WorkQueue;
+  /** Counts the calls of `stop`, which cancels the expiries that wait for a slice. */
+  private stops = 0;
   /** True while this replica leads with a state that is no older than its leadership. */
   hasBegun = false;
   /**
@@ -112,6 +118,7 @@ export class Leadership {
     this.serverId = options.serverId;
     this.levelMax = options.levelMax ?? options.state.levelSupported;
     this.conversionCommand = options.conversionCommand ?? null;
+    this.expiries = new WorkQueue(slicesOf(options.clock));
     this.lastMark = this.passedMark = options.firstNumber;
     this.expiry = this.startSessionTimers();
   }
@@ -152,12 +159,12 @@ export class Leadership {
       const lease = this.expiry.start(high, low, timeoutMs, nowMs - (timeoutMs * age) / QUARTERS);
       lease.fixedMs = lease.heardMs + timeoutMs * slack;
     }
-    for (const { high, low } of [...this.aged.values()]) this.aged.delete(high, low);
-    this.agesChanged = true;
+    this.knownAgings = null;
     return this.expiry;
   }
 
   stop(): void {
+    this.stops++;
     this.hasBegun = false;
     this.startsAt = null;
     this.reports.length = 0;
@@ -176,7 +183,7 @@ export class Leadership {
   onReport(peer: number, number: number, touches: readonly Touch[]): void {
     const nowMs = this.clock.monotonicMs();
     for (const touch of touches) this.expiry.touch(touch, nowMs);
-    this.restoreAges(nowMs);
+    this.restoreAges(peer, touches, nowMs);
     this.reports.push({ probe: this.paxos.confirm(), peer, number, mark: this.lastMark });
   }
 
@@ -199,11 +206,6 @@ export class Leadership {
   onReadIndexRequest(peer: number, number: number): void {
     const slot = this.paxos.readIndex;
     this.questions.push({ probe: this.paxos.confirm(), peer, number, slot });
-  }
-
-  /** Session ages from any leader have been applied. */
-  agesApplied(): void {
-    this.agesChanged = true;
   }
 
   /** Age resets up to this mark are decided. */
@@ -240,7 +242,8 @@ export class Leadership {
    * `stalledMs` is how long this process did not run since the last sweep.
    *
    * `onEnding` must close the session's local connection, if any. Otherwise a client that resumes
-   * now would get a reply, and trust a session that ends as soon as the write completes.
+   * now would get a reply, and trust a session that ends as soon as the write completes. If many
+   * sessions expire at once, it is called in later turns too.
    */
   sweep(stalledMs = 0, onEnding: (high: number, low: number) => void = () => {}): void {
     const nowMs = this.clock.monotonicMs();
@@ -249,14 +252,24 @@ export class Leadership {
     const isStuck =
       decidedSlot === this.sweptSlot && this.proposals.pendingBytes > PENDING_BYTES_MAX;
     this.sweptSlot = decidedSlot;
-    this.expiry.sweep(nowMs, ({ high, low }) => {
-      this.expire(high, low);
-      onEnding(high, low);
-    });
+    this.expireSilent(nowMs, onEnding);
     // The proposals below repeat until they are decided, so skip them while the log is stuck.
     if (isStuck) return;
     this.upgradeLog([]);
     if (!this.paxos.isAlone) this.logAges();
+  }
+
+  private expireSilent(nowMs: number, onEnding: (high: number, low: number) => void): void {
+    const silent: Timer[] = [];
+    this.expiry.sweep(nowMs, (lease) => silent.push(lease));
+    if (silent.length === 0) return;
+    const { stops } = this;
+    const end = (lease: Timer): void => {
+      if (stops !== this.stops || !this.expiry.confirmExpired(lease)) return;
+      this.expire(lease.high, lease.low);
+      onEnding(lease.high, lease.low);
+    };
+    this.expiries.add(each(silent, EXPIRE_COST, end));
   }
 
   /**
@@ -328,54 +341,62 @@ export class Leadership {
       const session = this.state.sessions.get(lease.high, lease.low);
       if (session === undefined) continue;
       const age = ageOf(lease, nowMs);
-      if (age !== session.age) changed.push({ lease, age });
-      if (age > 0) this.aged.set(lease.high, lease.low, lease);
+      if (age !== session.age) changed.push({ session, age });
+      if (age > 0) this.expiry.aged.add(lease);
     }
-    if (changed.length > 0) this.proposeAges(changed);
+    this.proposeAges(changed);
   }
 
   /** Resets the logged ages of sessions that have become active again. */
-  private restoreAges(nowMs: number): void {
-    if (this.agesChanged) this.findAged();
-    if (this.aged.size === 0) return;
-    const spoken = [...this.aged.values()].filter((lease) => ageOf(lease, nowMs) === 0);
-    if (spoken.length === 0) return;
-    for (const { high, low } of spoken) this.aged.delete(high, low);
-    this.proposeAges(spoken.map((lease) => ({ lease, age: 0 })));
+  private restoreAges(peer: number, touches: readonly Touch[], nowMs: number): void {
+    const { expiry } = this;
+    const { sessions } = this.state;
+    const hasNewAges = this.knownAgings !== sessions.agings;
+    if (hasNewAges) this.findAged();
+    if (expiry.aged.size === 0) return;
+    // Only a touch shows the activity of a peer's session. Local activity changes a timer directly.
+    const checksAll = hasNewAges || peer === this.serverId;
+    const leases = checksAll ? expiry.aged : touches.map(({ high, low }) => expiry.get(high, low));
+    const active: Aged[] = [];
+    for (const lease of leases) {
+      if (lease === undefined || ageOf(lease, nowMs) > 0 || !expiry.aged.delete(lease)) continue;
+      const session = sessions.get(lease.high, lease.low);
+      if (session !== undefined) active.push({ session, age: 0 });
+    }
+    if (active.length === 0) return;
+    this.proposeAges(active);
     this.proposals.begin(CommandKind.mark, this.serverId, AGES_MARK, 0, ++this.lastMark);
     this.proposals.end();
   }
 
+  /** The log may have ages that this leader has not proposed. */
   private findAged(): void {
-    this.agesChanged = false;
-    for (const { high, low } of [...this.aged.values()]) {
-      if (this.state.sessions.get(high, low) === undefined) this.aged.delete(high, low);
-    }
-    for (const { high, low, age } of this.state.sessions.values()) {
+    const { sessions } = this.state;
+    this.knownAgings = sessions.agings;
+    for (const { high, low, age } of sessions.values()) {
       const lease = age > 0 ? this.expiry.get(high, low) : undefined;
-      if (lease !== undefined) this.aged.set(high, low, lease);
+      if (lease !== undefined) this.expiry.aged.add(lease);
     }
   }
 
   private proposeAges(ages: readonly Aged[]): void {
-    const known = ages.flatMap(({ lease, age }) => {
-      const session = this.state.sessions.get(lease.high, lease.low);
-      return session === undefined ? [] : [{ session, age }];
-    });
-    const writer = this.proposals.begin(CommandKind.sessionAges, 0, 0, 0);
-    writer.i32(known.length);
-    for (const { session, age } of known) {
-      writer.i32(session.high);
-      writer.i32(session.low);
-      writer.i32(session.generation);
-      writer.u8(age);
+    for (let from = 0; from < ages.length; from += AGES_PER_COMMAND) {
+      const part = ages.slice(from, from + AGES_PER_COMMAND);
+      const writer = this.proposals.begin(CommandKind.sessionAges, 0, 0, 0);
+      writer.i32(part.length);
+      for (const { session, age } of part) {
+        writer.i32(session.high);
+        writer.i32(session.low);
+        writer.i32(session.generation);
+        writer.u8(age);
+      }
+      this.proposals.end();
     }
-    this.proposals.end();
   }
 }
 
 interface Aged {
-  readonly lease: Timer;
+  readonly session: Session;
   readonly age: number;
 }
 

@@ -383,7 +383,10 @@ export class Replica {
    */
   sweepSessions(stalledMs = 0): void {
     if (!this.leader.tracksSessions) return;
-    this.leadership.sweep(stalledMs, (high, low) => this.sessions.cutOff(high, low));
+    this.leadership.sweep(stalledMs, (high, low) => {
+      this.sessions.cutOff(high, low);
+      this.turn.wake();
+    });
     this.turn.wake();
   }
 

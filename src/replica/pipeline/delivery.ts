@@ -72,9 +72,6 @@ export class Delivery {
       case CommandKind.mark:
         this.deliverMark(outcome);
         return;
-      case CommandKind.sessionAges:
-        leadership.agesApplied();
-        return;
       default:
         return;
     }

@@ -41,6 +41,8 @@ export function activeMsOf({ heardMs, grantedMs, touchedMs }: Timer): number {
  */
 export class Expiry {
   readonly intervalMs: number;
+  /** The timers of sessions whose age in the log is, or will be, above 0. */
+  readonly aged: Set<Timer> = new Set();
   private readonly leases = new PairMap<Timer>();
   private readonly buckets = new Map<number, Set<Timer>>();
   private sweptBucket: number;
@@ -128,6 +130,7 @@ export class Expiry {
     const lease = this.leases.get(high, low);
     if (lease === undefined) return;
     this.leases.delete(high, low);
+    this.aged.delete(lease);
     this.unbucket(lease);
   }
 
@@ -148,6 +151,17 @@ export class Expiry {
         else expired(lease);
       }
     }
+  }
+
+  /**
+   * For a timer that `sweep` has reported in an earlier turn. False if it has been stopped,
+   * restarted or extended since. An extended timer runs again.
+   */
+  confirmExpired(lease: Timer): boolean {
+    if (this.get(lease.high, lease.low) !== lease || lease.bucket > this.sweptBucket) return false;
+    if (this.bucketOf(lease) <= this.sweptBucket) return true;
+    this.enqueue(lease);
+    return false;
   }
 
   /** Sessions by the time at which they would expire, for `dump`. */
