@@ -3,6 +3,7 @@
 const V4_BYTES = 4;
 const V6_BYTES = 16;
 const V6_GROUPS = 8;
+const V4 = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})$/;
 
 /** `address` or `address/bits`, with as many bits as the family has at most. */
 export function isCidr(text: string): boolean {
@@ -24,7 +25,8 @@ export function inCidr(cidr: string, address: string): boolean {
 
 /** A connection's address. Its zone names a network interface, and is ignored. */
 export function parseOwnAddress(address: string): readonly number[] | null {
-  return parseAddress(address.split('%', 1)[0] as string);
+  const zoneAt = address.indexOf('%');
+  return parseAddress(zoneAt < 0 ? address : address.slice(0, zoneAt));
 }
 
 export function parseCidr(text: string): { bytes: readonly number[]; bits: number } | null {
@@ -46,9 +48,10 @@ export function parseAddress(text: string): readonly number[] | null {
 }
 
 function parseV4(text: string): number[] | null {
-  const parts = text.split('.', V4_BYTES + 1).map((part) => parseNumber(part, 3));
-  const valid = parts.length === V4_BYTES && parts.every((part) => part >= 0 && part <= 255);
-  return valid ? parts : null;
+  const match = V4.exec(text);
+  if (match === null) return null;
+  const parts = [Number(match[1]), Number(match[2]), Number(match[3]), Number(match[4])];
+  return parts.every((part) => part <= 255) ? parts : null;
 }
 
 function parseV6(text: string): number[] | null {

@@ -41,9 +41,10 @@ export class Members {
   }
 }
 
+/** One character for each byte, which is cheap: a new policy looks up every connection at once. */
 function networkKey(address: readonly number[], bits: number): string {
   const masked = address.map(
     (byte, i) => byte & (0xff00 >> Math.min(Math.max(bits - 8 * i, 0), 8)),
   );
-  return `ip:${masked.join('.')}/${bits}`;
+  return `ip:${String.fromCharCode(bits, ...masked)}`;
 }
