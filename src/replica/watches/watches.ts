@@ -12,7 +12,7 @@ import { CHILD_TABLE, DATA_TABLE, type Watcher, WatchMode } from './watcher.ts';
 
 /** Event types of watches are 1 to 4. */
 const EVENT_TYPES = 5;
-/** After so many notifications in one turn, further events go to the backlog. */
+/** An event that would take a turn beyond so many notifications goes to the backlog. */
 const DIRECT_PER_TURN = 8_192;
 /** Sending an event to so few watchers costs no more than keeping it. */
 const FEW_WATCHERS = 4;
@@ -202,7 +202,8 @@ export class Watches {
     if (exact === 0 && ancestors.length === 0) return;
     event.type = type;
     event.notified = 0;
-    if (this.directCount < this.directPerTurn || this.hasFewWatchers(exact)) {
+    const count = this.countWatchers(exact);
+    if (this.directCount + count <= this.directPerTurn || count <= this.fewWatchers) {
       this.collect(exact, modes);
       this.directCount += this.audienceSize;
       this.dispatch(null);
@@ -210,10 +211,10 @@ export class Watches {
     if (this.backlog.bytes > this.backlogBytesMax) this.backlog.shrinkTo(this.backlogBytesMax);
   }
 
-  private hasFewWatchers(exact: number): boolean {
+  private countWatchers(exact: number): number {
     let count = exact === 0 ? 0 : this.table.watchersOf(exact);
     for (const path of this.ancestors) count += this.table.watchersOf(path);
-    return count <= this.fewWatchers;
+    return count;
   }
 
   /** An event for the same lasting watches as an earlier one costs nothing for each watcher. */
