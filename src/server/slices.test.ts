@@ -1,12 +1,17 @@
 import { describe, expect, it } from 'vitest';
+import { Activity } from '../admin/activity/activity.ts';
 import { ascii, received, wordServer } from '../admin/four-letter/words.test-helper.ts';
 import { memoryBudget } from '../base/memory-budget.ts';
+import { silentLogger } from '../io/logger.ts';
 import type { InstantPeer } from '../io/memory/instant-network.ts';
 import { START_COST, TURN_COST } from '../io/slices.ts';
 import { AddWatchMode, Err, Op, Xid } from '../protocol/constants.ts';
+import { encodePolicy } from '../protocol/policy.ts';
 import { WatchMode } from '../replica/watches/watcher.ts';
+import { Policy } from '../state/policy/policy.ts';
 import type { Connection } from './connection.ts';
 import type { Listing } from './handshake.ts';
+import { encoded } from './keeper/keeper.test-helper.ts';
 import { create, get, set, times } from './large-replies.test-helper.ts';
 import { A, auth, B, READ, Shared, TIMEOUT_MS, watch } from './policy/shared.test-helper.ts';
 import { replies, request } from './server.test-helper.ts';
@@ -89,6 +94,20 @@ describe('many watch events', () => {
     Object.assign(server.replica.watches, { directPerTurn: 0, fewWatchers: 0 });
     const frames = server.exchange(peer, set('/n'), get('/n'), set('/n'));
     expect(frames.map(({ xid }) => xid)).toEqual([1, -1, 2, 3, -1, 2]);
+  });
+
+  it('wait if a single one has more watchers than a turn may notify', () => {
+    const server = new Shared({});
+    const peers = times(WATCHERS, () => server.open(A));
+    const connection = newest(server);
+    for (const peer of peers) server.exchange(peer, watch('/n'));
+    server.replica.watches.directPerTurn = WATCHERS - 1;
+    const zxid = server.state.zxid + 1;
+    peers[0]?.send(set('/n'));
+    while (server.state.zxid < zxid) server.clock.runTurn();
+    expect(connection.watched.isBehind).toBe(true);
+    finishInSlices(server);
+    expect(peers.map((peer) => events(peer).length)).toEqual(peers.map(() => 1));
   });
 
   it('do not fire a watch that was set after the change', () => {
@@ -232,6 +251,40 @@ it.each([
   peer.handler?.onEnd?.();
   expect(finishInSlices(server)).toBeGreaterThan(1);
   expect([received(peer).trimEnd().split('\n').length, peer.closed]).toEqual([lines, true]);
+});
+
+it('dump lists the ephemerals of one session in slices, while some are deleted', () => {
+  const server = wordServer();
+  const owner = server.client();
+  const acl = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
+  const paths = times(2_000, (i) => `/e${i}`);
+  const creates = paths.map((path) => encoded(Op.create, { path, data: null, acl, flags: 1 }));
+  server.exchange(owner, ...creates);
+  const { tree } = server.state;
+  const peer = server.network.dial();
+  peer.send(ascii('dump'));
+  expect(tree.pausedScans).toBe(1);
+  const deleted = ascii(paths.pop() as string);
+  const [session] = server.state.sessions.values();
+  const row = tree.find(deleted, 0, deleted.length);
+  tree.listRemove(session?.list ?? 0, row);
+  tree.remove(row);
+  finishInSlices(server);
+  expect([received(peer).match(/\/e\d+/g), tree.pausedScans]).toEqual([paths, 0]);
+});
+
+it('the preview of a policy looks for lost watches in slices', async () => {
+  const server = new Shared({});
+  server.operate(create('/b'));
+  server.exchange(withWatches(server, 10_000, server.open(A)), watch('/b/x'));
+  const { context, replica } = server;
+  const options = { context, questions: null, gossip: () => null, logger: silentLogger };
+  const tenants = [{ name: 'b', members: [`ip:${B}`] }];
+  const document = encodePolicy({ tenants, paths: { '/b': { access: { b: 'cdrwa' } } } });
+  const survey = new Activity(options).check(new Policy(0, document));
+  expect(replica.slices.isIdle).toBe(false);
+  expect(finishInSlices(server)).toBeGreaterThan(2);
+  expect((await survey).impacts).toMatchObject([{ clients: [{ uses: '/b/x' }] }]);
 });
 
 it('a listing reads nothing more once its connection is closed', () => {

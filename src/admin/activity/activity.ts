@@ -1,7 +1,13 @@
 import type { ClientQuestions, QuestionSender } from '../../cluster/client-questions.ts';
 import { sleep } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
-import { encodePolicy, type PolicyDocument, type PolicySurvey } from '../../protocol/policy.ts';
+import { each, type Work } from '../../io/slices.ts';
+import {
+  encodePolicy,
+  type PolicyDocument,
+  type PolicyImpact,
+  type PolicySurvey,
+} from '../../protocol/policy.ts';
 import type { EnsembleUse, ServerUse, UseDetail } from '../../protocol/use.ts';
 import type { SessionId } from '../../replica/sessions/session-ids.ts';
 import type { ServerContext } from '../../server/context.ts';
@@ -9,7 +15,7 @@ import { countImported, impactOf } from '../../server/policy/impact.ts';
 import { Identities } from '../../state/identities.ts';
 import { Policy } from '../../state/policy/policy.ts';
 import { sessionHex } from '../four-letter/format.ts';
-import { localLoad, localSessions, SESSIONS_MAX } from './local.ts';
+import { CLIENT_COST, type LocalSession, localLoad, localSessions, SESSIONS_MAX } from './local.ts';
 import { type Gossip, type Poll, pollServers, type Reply } from './poll.ts';
 import type { Coverage, ServerLoad, SessionList, SessionRow } from './report.ts';
 import { sampleRequests, type Window } from './sampler.ts';
@@ -25,6 +31,12 @@ type Question =
   | { readonly about: 'policy'; readonly document: PolicyDocument }
   | { readonly about: 'use'; readonly detail: UseDetail }
   | ({ readonly about: 'end' } & SessionId);
+
+interface LocalImpact {
+  readonly impact: PolicyImpact;
+  /** The sessions that were checked, as `sessionKey` gives them. */
+  readonly sessions: string[];
+}
 
 export interface ActivityOptions {
   readonly context: ServerContext;
@@ -80,17 +92,29 @@ export class Activity {
   /** Those whose id, tenant, identity or address contains `match`. */
   async sessions(match: string): Promise<SessionList> {
     const question = { about: 'sessions', match } as const;
-    const { answers, ...coverage } = await this.poll<ReturnType<typeof localSessions>>(question);
-    // A session that moves meanwhile can be reported twice, and the newer connection counts.
-    const all = answers
-      .flatMap(({ server, result }) => result.map((client) => ({ ...client, server })))
-      .sort((a, b) => a.establishedMs - b.establishedMs);
-    const clients = new Map(all.map(({ id, ...client }) => [id, client]));
+    const poll = await this.poll<LocalSession[]>(question);
+    return this.context.replica.slices.result(this.mergeSessions(poll, match));
+  }
+
+  private *mergeSessions(
+    { answers, ...coverage }: Poll<LocalSession[]>,
+    match: string,
+  ): Work<SessionList> {
+    const clients = new Map<string, NonNullable<SessionRow['client']>>();
+    for (const { server, result } of answers) {
+      yield* each(result, CLIENT_COST, ({ id, ...client }) => {
+        // A session that moves meanwhile can be reported twice, and the newer connection counts.
+        if (client.establishedMs >= (clients.get(id)?.establishedMs ?? 0))
+          clients.set(id, Object.assign(client, { server }));
+      });
+    }
     // A session that a shortened answer lacks may be connected nevertheless.
     const isTruncated = answers.some(({ result }) => result.length > SESSIONS_MAX);
     const { sessions: known, tree } = this.context.state;
     const sessions: SessionRow[] = [];
     for (const { high, low, timeoutMs, list } of known.values()) {
+      yield CLIENT_COST;
+      if (known.get(high, low) === undefined) continue;
       const id = sessionHex(high, low);
       const client = clients.get(id) ?? null;
       if (client === null && (isTruncated || !id.includes(match))) continue;
@@ -105,17 +129,22 @@ export class Activity {
     const { sessions } = this.context.state;
     const before = [...sessions.values()];
     const question = { about: 'policy', document } as const;
-    const { answers, missing } = await this.poll<ReturnType<typeof localImpact>>(question);
-    const checked = new Set(answers.flatMap(({ result }) => result.sessions));
-    const unchecked = before.filter(
-      ({ high, low }) =>
-        !checked.has(sessionKey({ high, low })) && sessions.get(high, low) !== undefined,
-    );
+    const { answers, missing } = await this.poll<LocalImpact>(question);
+    const { slices } = this.context.replica;
+    const checked = new Set<string>();
+    for (const { result } of answers)
+      await slices.result(each(result.sessions, 1, (key) => checked.add(key)));
+    let uncheckedSessions = 0;
+    const count = ({ high, low }: SessionId): void => {
+      if (!checked.has(sessionKey({ high, low })) && sessions.get(high, low) !== undefined)
+        uncheckedSessions++;
+    };
+    await slices.result(each(before, 1, count));
     return {
       impacts: answers.map(({ server, result }) => ({ server, ...result.impact })),
       missing,
-      uncheckedSessions: unchecked.length,
-      importedSessions: countImported(this.context),
+      uncheckedSessions,
+      importedSessions: await slices.result(countImported(this.context)),
     };
   }
 
@@ -175,9 +204,11 @@ export class Activity {
 
   private async resultOf(question: Question, from: QuestionSender | null): Promise<unknown> {
     const { context } = this;
-    if (question.about === 'load') return localLoad(context, await this.sample());
-    if (question.about === 'sessions') return localSessions(context, String(question.match));
-    if (question.about === 'policy') return localImpact(context, question.document);
+    const { slices } = context.replica;
+    if (question.about === 'load') return slices.result(localLoad(context, await this.sample()));
+    if (question.about === 'sessions')
+      return slices.result(localSessions(context, String(question.match)));
+    if (question.about === 'policy') return slices.result(localImpact(context, question.document));
     if (question.about === 'use')
       return context.policyMonitor.record.report(question.detail, context.connections);
     if (question.about === 'end' && from !== null) return this.endFor(from, question);
@@ -199,11 +230,12 @@ export class Activity {
   }
 }
 
-function localImpact(context: ServerContext, document: PolicyDocument) {
+function* localImpact(context: ServerContext, document: PolicyDocument): Work<LocalImpact> {
   const sessions: string[] = [];
-  for (const { attachment, phase } of context.connections)
+  yield* each(context.connections, 1, ({ attachment, phase }) => {
     if (phase === 'ready' && attachment?.hasMoved === false) sessions.push(sessionKey(attachment));
-  return { impact: impactOf(new Policy(0, encodePolicy(document)), context), sessions };
+  });
+  return { impact: yield* impactOf(new Policy(0, encodePolicy(document)), context), sessions };
 }
 
 function sessionKey({ high, low }: SessionId): string {

@@ -1,4 +1,5 @@
 // What one server knows of its own clients.
+import { each, type Work } from '../../io/slices.ts';
 import { identityText } from '../../server/auth.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
@@ -21,20 +22,29 @@ const SUBTREE_ROWS_MAX = 1_000;
 /** A request counts for its path's ancestors down to this depth. */
 const SUBTREE_DEPTH = 3;
 const WATCH_SAMPLES_MAX = 2_000;
+const WATCHES_SKIPPED_PER_UNIT = 32;
 const OTHERS = '(others)';
+/** Describing one connection, session or sample, in the units of `Work`. */
+export const CLIENT_COST = 4;
+
+export type LocalSession = Omit<SessionClient, 'server'>;
 
 /** Without the address, and without the hash of a digest. */
 export function identityOf({ identities }: Connection): string {
   return identityText(identities);
 }
 
-export function localLoad(context: ServerContext, window: Window): ServerLoad {
+export function* localLoad(context: ServerContext, window: Window): Work<ServerLoad> {
   const { restrictions } = context.policyMonitor.record.report('current');
-  return { clients: clientLoads(window), subtrees: subtreeLoads(context, window), restrictions };
+  return {
+    clients: yield* clientLoads(window),
+    subtrees: yield* subtreeLoads(context, window),
+    restrictions,
+  };
 }
 
 /** The quietest groups are summed by tenant, so that the tenants' totals stay exact. */
-function clientLoads({ totals }: Window): ClientLoad[] {
+function* clientLoads({ totals }: Window): Work<ClientLoad[]> {
   const groups = new Map<string, ClientLoad>();
   const groupOf = (tenant: string | null, identity: string, address: string): ClientLoad => {
     const key = `${tenant} ${address} ${identity}`;
@@ -43,6 +53,7 @@ function clientLoads({ totals }: Window): ClientLoad[] {
     return group;
   };
   for (const [caller, total] of totals) {
+    yield CLIENT_COST;
     const sessions = Number(caller.phase === 'ready');
     if (sessions + total.reads + total.writes === 0) continue;
     const group = groupOf(caller.tenant?.name ?? null, identityOf(caller), caller.remoteAddress);
@@ -50,11 +61,16 @@ function clientLoads({ totals }: Window): ClientLoad[] {
   }
   const all = [...groups.values()].sort(busiestFirst);
   groups.clear();
-  for (const one of all.splice(CLIENT_ROWS_MAX)) addLoad(groupOf(one.tenant, OTHERS, OTHERS), one);
+  yield* each(all.splice(CLIENT_ROWS_MAX), 1, (one) =>
+    addLoad(groupOf(one.tenant, OTHERS, OTHERS), one),
+  );
   return [...all, ...groups.values()];
 }
 
-function subtreeLoads({ connections, replica }: ServerContext, window: Window): SubtreeLoad[] {
+function* subtreeLoads(
+  { connections, replica }: ServerContext,
+  window: Window,
+): Work<SubtreeLoad[]> {
   const rows = new Map<string, { load: SubtreeLoad; callers: Set<Connection> }>();
   const add = (caller: Connection, full: string, part: Partial<SubtreeLoad>): void => {
     const tenant = caller.tenant?.name ?? null;
@@ -69,15 +85,19 @@ function subtreeLoads({ connections, replica }: ServerContext, window: Window): 
   for (const { caller, path, isRead, weight, bytesIn, bytesOut } of window.samples) {
     const bytes = { bytesIn: weight * bytesIn, bytesOut: weight * bytesOut };
     add(caller, path, { [isRead ? 'reads' : 'writes']: weight, ...bytes });
+    yield SUBTREE_DEPTH * CLIENT_COST;
   }
   const stride = Math.max(Math.ceil(replica.watches.count / WATCH_SAMPLES_MAX), 1);
   let seen = 0;
-  for (const caller of connections) {
+  for (const caller of [...connections]) {
+    yield 1;
     const skip = (stride - (seen % stride)) % stride;
     seen += caller.watched.size;
     if (skip >= caller.watched.size) continue;
-    for (const { path } of replica.watches.table.watchesOf(caller, skip, stride))
+    for (const { path } of replica.watches.table.watchesOf(caller, skip, stride)) {
       add(caller, path, { watches: stride });
+      yield SUBTREE_DEPTH * CLIENT_COST + stride / WATCHES_SKIPPED_PER_UNIT;
+    }
   }
   return Array.from(rows.values(), ({ load }) => load)
     .sort(busiestFirst)
@@ -91,14 +111,12 @@ function subtreesOf(path: string): string[] {
 }
 
 /** Those whose id, tenant, identity or address contains `match`. */
-export function localSessions(
-  context: ServerContext,
-  match: string,
-): Omit<SessionClient, 'server'>[] {
-  const found: Omit<SessionClient, 'server'>[] = [];
-  for (const caller of context.connections) {
+export function* localSessions(context: ServerContext, match: string): Work<LocalSession[]> {
+  const found: LocalSession[] = [];
+  for (const caller of [...context.connections]) {
+    yield CLIENT_COST;
     const { attachment, remoteAddress: address, establishedMs } = caller;
-    if (attachment?.hasMoved !== false) continue;
+    if (attachment?.hasMoved !== false || caller.phase === 'closed') continue;
     const id = sessionHex(attachment.high, attachment.low);
     const [tenant, identity] = [caller.tenant?.name ?? null, identityOf(caller)];
     if (![id, tenant, identity, address].some((text) => text?.includes(match))) continue;

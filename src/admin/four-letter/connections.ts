@@ -52,7 +52,10 @@ export function* connectionLines(asker: Connection, brief: boolean): Listing {
 }
 
 /** `crst`. */
-export function resetConnections(asker: Pick<Connection, 'context'>): string {
-  for (const connection of asker.context.connections) connection.resetStats();
-  return 'Connection stats reset.\n';
+export function* resetConnections({ context }: Connection): Listing {
+  for (const connection of context.connections) {
+    connection.resetStats();
+    yield '';
+  }
+  yield 'Connection stats reset.\n';
 }

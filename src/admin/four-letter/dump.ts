@@ -1,6 +1,7 @@
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
 import type { Listing } from '../../server/handshake.ts';
+import { ephemeralsOf } from '../../state/ephemerals.ts';
 import { addressText, dateText, sessionHex } from './format.ts';
 import { Lines } from './text.ts';
 
@@ -50,24 +51,21 @@ function* dumpEphemerals(context: ServerContext, lines: Lines): Listing {
   const owners = [...sessions.values()].filter((session) => tree.listSize(session.list) > 0);
   lines.add('ephemeral nodes dump:');
   lines.add(`Sessions with Ephemerals (${owners.length}):`);
-  for (const { high, low } of owners) {
-    lines.add(`${sessionHex(high, low)}:`);
-    // The session may have ended during a pause, and the links of its list do not survive one.
-    const list = sessions.get(high, low)?.list;
-    for (
-      let row = list === undefined ? 0 : tree.listFirst(list);
-      row !== 0;
-      row = tree.listNext(row)
-    ) {
-      lines.addPath('\t', tree.pathString(row));
-    }
+  for (const session of owners) {
+    lines.add(`${sessionHex(session.high, session.low)}:`);
     yield lines.take();
+    for (const path of ephemeralsOf(context.state, session)) {
+      if (path !== null) lines.addPath('\t', path);
+      yield lines.take();
+    }
   }
 }
 
 function* dumpConnections(context: ServerContext, shiftMs: number, lines: Lines): Listing {
   const sets = new Map<number, Connection[]>();
-  for (const connection of context.connections) {
+  const all = [...context.connections];
+  for (const connection of all) {
+    yield '';
     const endMs = connection.nowMs + idleMsMax(connection);
     const bucketMs = (Math.floor(endMs / CONNECTION_BUCKET_MS) + 1) * CONNECTION_BUCKET_MS;
     const set = sets.get(bucketMs);
@@ -75,7 +73,7 @@ function* dumpConnections(context: ServerContext, shiftMs: number, lines: Lines)
     else set.push(connection);
   }
   lines.add('Connections dump:');
-  lines.add(`Connections Sets (${sets.size})/(${context.connections.size}):`);
+  lines.add(`Connections Sets (${sets.size})/(${all.length}):`);
   for (const [bucketMs, connections] of [...sets].sort(([a], [b]) => a - b)) {
     lines.add(`${connections.length} expire at ${dateText(bucketMs + shiftMs)}:`);
     for (const connection of connections) {

@@ -1,4 +1,5 @@
 import { equalBytes } from '../../base/bytes.ts';
+import { each, type Work } from '../../io/slices.ts';
 import { Perm } from '../../protocol/constants.ts';
 import {
   type AffectedClients,
@@ -7,6 +8,7 @@ import {
   type PolicyImpact,
 } from '../../protocol/policy.ts';
 import { sessionPassword } from '../../protocol/session-password.ts';
+import { ephemeralsOf } from '../../state/ephemerals.ts';
 import { ANY_SASL_USER } from '../../state/identities.ts';
 import { type Losses, LossesCache } from '../../state/policy/losses.ts';
 import { SEE } from '../../state/policy/place.ts';
@@ -20,10 +22,15 @@ import { pathUsage, tenantUsage } from './usage.ts';
 const GROUPS_MAX = 200;
 const PATHS_MAX = 5;
 const TEXT_CHARS_MAX = 256;
+/** In the units of `Work`. */
+const CONNECTION_COST = 8;
+const PASSWORD_COST = 8;
+/** A `yield` for each watch would nearly double the time, and peers wait only a few seconds. */
+const WATCHES_PER_STEP = 64;
 
 /** What `policy` would do if it replaced the current one. It changes nothing. */
-export function impactOf(policy: Policy, context: ServerView): PolicyImpact {
-  const clients = affectedClients(policy, context);
+export function* impactOf(policy: Policy, context: ServerView): Work<PolicyImpact> {
+  const clients = yield* affectedClients(policy, context);
   return {
     clients: clients.slice(0, GROUPS_MAX),
     omitted: Math.max(clients.length - GROUPS_MAX, 0),
@@ -32,17 +39,18 @@ export function impactOf(policy: Policy, context: ServerView): PolicyImpact {
 }
 
 /** Those that would be cut off come first. */
-function affectedClients(policy: Policy, context: ServerView): AffectedClients[] {
+function* affectedClients(policy: Policy, context: ServerView): Work<AffectedClients[]> {
   const cache = new LossesCache();
   const subtrees = new Map<Losses, string[]>();
   const groups = new Map<string, AffectedClients>();
-  for (const caller of context.connections) {
+  for (const caller of [...context.connections]) {
+    yield CONNECTION_COST;
     if (caller.phase !== 'ready') continue;
     const tenant = policy.tenantOf(caller.identities);
     const losses = cache.of(caller.tenant, tenant);
     const loses = subtrees.get(losses) ?? lostSubtrees(losses, context);
     subtrees.set(losses, loses);
-    const used = losses.all.length === 0 ? null : lostUse(caller, losses, tenant);
+    const used = losses.all.length === 0 ? null : yield* lostUse(caller, losses, tenant);
     if (loses.length === 0 && used === null) continue;
     const identities = caller.identities.list
       .filter(({ scheme }) => scheme !== ANY_SASL_USER)
@@ -70,18 +78,22 @@ function lostSubtrees({ all }: Losses, { state }: ServerView): string[] {
 }
 
 /** A path at which the connection has something that the new policy would not allow. */
-function lostUse(caller: Caller, losses: Losses, tenant: Tenant): string | null {
+function* lostUse(caller: Caller, losses: Losses, tenant: Tenant): Work<string | null> {
   const { state, subscriptions, replica } = caller.context;
-  const { tree } = state;
   const isHidden = (path: string): boolean =>
     (losses.at(path) & Perm.read) !== 0 && !tenant.policy.places.of(path).allows(tenant, SEE);
-  for (const { path } of replica.watches.table.watchesOf(caller)) if (isHidden(path)) return path;
+  let count = 0;
+  for (const { path } of replica.watches.table.watchesOf(caller)) {
+    if (isHidden(path)) return path;
+    if (++count % WATCHES_PER_STEP === 0) yield WATCHES_PER_STEP;
+  }
+  yield count % WATCHES_PER_STEP;
   for (const path of subscriptions?.pathsOf(caller) ?? []) if (isHidden(path)) return path;
   const { attachment } = caller;
-  const list = attachment && state.sessions.get(attachment.high, attachment.low)?.list;
-  for (let row = list ? tree.listFirst(list) : 0; row !== 0; row = tree.listNext(row)) {
-    const path = tree.pathString(row);
-    if (losses.at(path) & (Perm.read | Perm.create)) return path;
+  if (attachment === null || caller.phase !== 'ready') return null;
+  for (const path of ephemeralsOf(state, attachment)) {
+    if (path !== null && losses.at(path) & (Perm.read | Perm.create)) return path;
+    yield 1;
   }
   return null;
 }
@@ -103,11 +115,11 @@ function exceededLimits(policy: Policy, { state, connections }: ServerView): Exc
   return all.filter(({ used, max }) => used > max);
 }
 
-export function countImported({ state, secrets }: ServerView): number {
+export function* countImported({ state, secrets }: ServerView): Work<number> {
   let count = 0;
-  for (const { high, low, passwordHash } of state.sessions.values()) {
+  yield* each(state.sessions.values(), PASSWORD_COST, ({ high, low, passwordHash }) => {
     const guess = secrets.sha256(sessionPassword(high, low));
     if (equalBytes(guess, 0, passwordHash, 0, guess.length)) count++;
-  }
+  });
   return count;
 }

@@ -7,6 +7,7 @@ import { History } from '../../datadir/zookeeper/testing/history.ts';
 import { SimNetwork } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
 import { ProcessClock } from '../../io/memory/process-clock.ts';
+import { finish } from '../../io/slices.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { encodePolicy, type PolicyDocument } from '../../protocol/policy.ts';
 import { countImported } from '../../server/policy/impact.ts';
@@ -69,6 +70,6 @@ describe('a tenant policy', () => {
     await migration.children('/');
     const context = migration.statuses.get(1)?.clients?.context;
     expect([...(context?.state.sessions.values() ?? [])]).toHaveLength(3);
-    expect(context && countImported(context)).toBe(2);
+    expect(context && finish(countImported(context))).toBe(2);
   });
 });

@@ -1,4 +1,5 @@
 import { html } from 'hono/html';
+import { finish } from '../../../io/slices.ts';
 import { isLoopbackHost } from '../../../protocol/server-line.ts';
 import { type Access, accessOf } from '../../../security/access.ts';
 import { NOT_SERVING } from '../../four-letter/words.ts';
@@ -6,7 +7,7 @@ import type { Call } from '../call.ts';
 import { HttpError } from '../errors.ts';
 import { checkHost, checkOrigin, principalOf } from '../guards.ts';
 import { send } from '../send.ts';
-import { type Fields, jacksonText } from './json.ts';
+import { type Fields, jacksonBytes } from './json.ts';
 import type { Command } from './table.ts';
 
 export function listCommands(commands: readonly Command[], { port, outgoing }: Call): Response {
@@ -60,11 +61,13 @@ function guard(command: Command, access: Access, { port, request, socket }: Call
   );
 }
 
-function respond(
-  { outgoing }: Call,
+async function respond(
+  { outgoing, port }: Call,
   command: string,
   { error = null, ...fields }: Fields,
   status = 200,
-): Response {
-  return send(outgoing, 'application/json', jacksonText({ ...fields, command, error }), status);
+): Promise<Response> {
+  const work = jacksonBytes({ ...fields, command, error });
+  const body = await (port.status.clients?.context.replica.slices.result(work) ?? finish(work));
+  return send(outgoing, 'application/json', body, status);
 }

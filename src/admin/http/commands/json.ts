@@ -1,20 +1,46 @@
+import type { Work } from '../../../io/slices.ts';
+
 /** The fields of a command's response. */
 export type Fields = Record<string, unknown>;
 
-/** JSON in Jackson's layout, because health checks grep for `"error" : null`. Prints bigints. */
-export function jacksonText(value: unknown, indent = ''): string {
-  if (typeof value === 'bigint') return `${value}`;
-  if (typeof value !== 'object' || value === null) return JSON.stringify(value ?? null);
-  if (Array.isArray(value)) {
-    return value.length === 0
-      ? '[ ]'
-      : `[ ${value.map((one) => jacksonText(one, indent)).join(', ')} ]`;
+const CHUNK_CHARS = 4_096;
+const CHARS_PER_UNIT = 16;
+
+/**
+ * JSON in Jackson's layout, because health checks grep for `"error" : null`. Prints bigints, and a
+ * `Map` as an object.
+ */
+export function* jacksonBytes(value: unknown): Work<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let text = '';
+  for (const piece of piecesOf(value, '')) {
+    text += piece;
+    if (text.length < CHUNK_CHARS) continue;
+    chunks.push(Buffer.from(text));
+    yield text.length / CHARS_PER_UNIT;
+    text = '';
   }
-  const inner = `${indent}  `;
-  const lines = Object.entries(value).map(
-    ([key, one]) => `${inner}${JSON.stringify(key)} : ${jacksonText(one, inner)}`,
-  );
-  return lines.length === 0 ? '{ }' : `{\n${lines.join(',\n')}\n${indent}}`;
+  return Buffer.concat([...chunks, Buffer.from(text)]);
+}
+
+function* piecesOf(value: unknown, indent: string): Generator<string, void, void> {
+  let count = 0;
+  if (typeof value === 'bigint') yield `${value}`;
+  else if (typeof value !== 'object' || value === null) yield JSON.stringify(value ?? null);
+  else if (Array.isArray(value)) {
+    for (const one of value) {
+      yield count++ === 0 ? '[ ' : ', ';
+      yield* piecesOf(one, indent);
+    }
+    yield count === 0 ? '[ ]' : ' ]';
+  } else {
+    const inner = `${indent}  `;
+    for (const [key, one] of value instanceof Map ? value : Object.entries(value)) {
+      yield `${count++ === 0 ? '{' : ','}\n${inner}${JSON.stringify(`${key}`)} : `;
+      yield* piecesOf(one, inner);
+    }
+    yield count === 0 ? '{ }' : `\n${indent}}`;
+  }
 }
 
 /** A signed 64-bit number, such as a session id. */

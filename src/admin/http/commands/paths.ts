@@ -10,12 +10,12 @@ const PATHS_PER_SESSION_MAX = 100_000;
 export async function dump(call: Call): Promise<Fields> {
   const view = new TreeView(call);
   const { state, replica } = view.context;
-  const ephemerals: Fields = {};
+  const ephemerals = new Map<bigint, string[]>();
   let most = 0;
   for (const session of state.sessions.values()) {
     most = Math.max(most, view.tree.listSize(session.list));
     const paths = await ephemeralPaths(view, session, PATHS_PER_SESSION_MAX);
-    if (paths.length > 0) ephemerals[`${longOf(session)}`] = paths;
+    if (paths.length > 0) ephemerals.set(longOf(session), paths);
     if (view.shouldPause()) await view.pause();
   }
   // The server does not know the tenant of a session that is connected elsewhere.
@@ -36,6 +36,7 @@ export async function watches(call: Call, by: 'session' | 'path'): Promise<Field
   let most = 0;
   for (const connection of view.context.connections) {
     const session = connection.attachment ?? connection.readOnlySession;
+    if (view.shouldPause()) await view.pauseWithoutRows();
     if (session === null || !view.maySeeSession(connection)) continue;
     const id = longOf(session);
     most = Math.max(most, connection.watched.size);
@@ -48,7 +49,7 @@ export async function watches(call: Call, by: 'session' | 'path'): Promise<Field
     }
   }
   const name = by === 'session' ? 'session_id_to_watched_paths' : 'path_to_session_ids';
-  return { [name]: Object.fromEntries(groups), ...truncation(view, most) };
+  return { [name]: groups, ...truncation(view, most) };
 }
 
 function truncation(view: TreeView, mostPerSession: number): Fields {

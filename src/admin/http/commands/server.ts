@@ -1,4 +1,5 @@
 import type { Summary } from '../../../base/summary.ts';
+import { each } from '../../../io/slices.ts';
 import type { Connection } from '../../../server/connection.ts';
 import type { ServerContext } from '../../../server/context.ts';
 import { Identities } from '../../../state/identities.ts';
@@ -11,6 +12,8 @@ import { type Fields, longOf } from './json.ts';
 
 /** ZooKeeper's version of the digest algorithm. */
 const DIGEST_VERSION = 2;
+/** In the units of `Work`. */
+const CONNECTION_COST = 16;
 
 export function configuration({ status: { conf } }: HttpHost): Fields {
   return {
@@ -77,12 +80,15 @@ export function serverStats({ status }: HttpHost, context: ServerContext): Field
   };
 }
 
-export function connections(context: ServerContext, isBrief: boolean): Fields {
-  const list = (isSecure: boolean): Fields[] =>
-    [...context.connections]
-      .filter(({ stream }) => (stream.credentials !== undefined) === isSecure)
-      .map((connection) => connectionFields(connection, isBrief));
-  return { connections: list(false), secure_connections: list(true) };
+export async function connections(context: ServerContext, isBrief: boolean): Promise<Fields> {
+  const plain: Fields[] = [];
+  const secure: Fields[] = [];
+  const add = (connection: Connection): void => {
+    if (connection.phase === 'closed') return;
+    (connection.usesTls ? secure : plain).push(connectionFields(connection, isBrief));
+  };
+  await context.replica.slices.result(each([...context.connections], CONNECTION_COST, add));
+  return { connections: plain, secure_connections: secure };
 }
 
 export function digests(context: ServerContext): Fields {

@@ -1,6 +1,6 @@
+import { each } from '../../../io/slices.ts';
 import type { ServerContext } from '../../../server/context.ts';
 import { Identities } from '../../../state/identities.ts';
-import { resetConnections } from '../../four-letter/connections.ts';
 import { readOnlyText, resetServer } from '../../four-letter/status.ts';
 import { watchCounts } from '../../four-letter/watch-lists.ts';
 import { NEEDS_READ_ACCESS, NOT_SERVING, TRACE_MASK_DEFAULT } from '../../four-letter/words.ts';
@@ -40,7 +40,10 @@ const COMMANDS: readonly Command[] = [
   { names: ['configuration', 'config', 'conf'], run: serving(({ port }) => configuration(port)) },
   {
     names: ['connection_stat_reset', 'crst'],
-    run: action((_, context) => resetConnections({ context })),
+    run: serving(async (_, { replica, connections: all }) => {
+      await replica.slices.result(each(all, 1, (connection) => connection.resetStats()));
+      return {};
+    }),
   },
   { names: ['connections', 'cons'], run: serving(allConnections) },
   {
@@ -84,9 +87,9 @@ const COMMANDS: readonly Command[] = [
   },
   {
     names: ['stats', 'stat'],
-    run: serving(({ port }, context) => ({
+    run: serving(async ({ port }, context) => ({
       ...serverStats(port, context),
-      ...connections(context, true),
+      ...(await connections(context, true)),
     })),
   },
   { names: ['system_properties', 'sysp'], word: 'envi', run: ({ port }) => environment(port) },
@@ -113,7 +116,7 @@ function action(run: (call: Call, context: ServerContext) => void): Command['run
 }
 
 /** Like `cons`, it has no session, so the address and the certificate decide. */
-function allConnections({ port, request, socket }: Call, context: ServerContext): Fields {
+function allConnections({ port, request, socket }: Call, context: ServerContext): Promise<Fields> {
   const { policy } = context.state;
   if (policy !== null) {
     const principal = principalOf(request, socket.stream, port);
