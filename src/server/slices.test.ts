@@ -110,6 +110,24 @@ describe('many watch events', () => {
     expect(peers.map((peer) => events(peer).length)).toEqual(peers.map(() => 1));
   });
 
+  it('use up one-shot watches at once, and release their memory in slices', () => {
+    const server = new Shared({});
+    const peer = server.open(A);
+    const { watches } = server.replica;
+    const paths = times(3_000, (i) => `/w/${i}`);
+    const connection = newest(server);
+    for (const path of paths) watches.add(connection, path, WatchMode.data);
+    const { table } = watches;
+    for (const path of paths.map(ascii))
+      table.retire(table.firstOf(table.paths.find(path, 0, path.length)), WatchMode.data);
+    expect([watches.count, connection.watched.size, table.bytes > 0]).toEqual([0, 0, true]);
+    expect(watches.add(connection, '/w/0', WatchMode.child)).toBe(1);
+    expect(watches.modesOf(connection, '/w/0')).toBe(WatchMode.child);
+    server.exchange(peer, set('/n'));
+    watches.remove(connection, '/w/0', WatchMode.child);
+    expect([table.bytes, table.canRelease]).toEqual([0, false]);
+  });
+
   it('do not fire a watch that was set after the change', () => {
     const { server, other } = flood();
     other.send(watch('/n/299'));

@@ -190,7 +190,7 @@ it('a table finds its watches while it grows and shrinks, and then releases its 
   expect(watches.table.bytes).toBe(count * watchBytes(1, 28));
   expect(watches.table.allocatedBytes).toBeLessThan(count * (100 + 28));
   watches.drop(goes);
-  expect([watches.count, watches.table.hasDropped]).toEqual([count / 4, true]);
+  expect([watches.count, watches.table.canRelease]).toEqual([count / 4, true]);
   clock.settle();
   const found = Array.from({ length: count }, (_, i) => watches.modesOf(stays, pathOf(i)));
   expect(found.every((modes, i) => modes === (i % 4 ? 0 : WatchMode.data))).toBe(true);

@@ -11,6 +11,9 @@ const NEXT_OF_PATH = 5;
 const PREVIOUS_OF_WATCHER = 6;
 const NEXT_OF_WATCHER = 7;
 
+/** The `NEXT_IN_BUCKET` of a watch that is not in the index. */
+const NOT_INDEXED = -1;
+
 const MODE_BITS = 4;
 const MODES = (1 << MODE_BITS) - 1;
 /** A cell, and the two buckets that an index has for it at most. */
@@ -43,12 +46,14 @@ export class WatchTable {
   recursiveCount = 0;
   bytes = 0;
   private readonly cells = new Cells();
-  /** Has every watch but the first of its path. Most paths have no other, and an index is slow. */
+  /** Lacks a watch that began as the first of its path. Most paths have no other. */
   private readonly index = new CellIndex(this.cells);
   private readonly key: number;
   private readonly watchers: (Watcher | null)[] = [null];
   private readonly freeSlots: number[] = [];
   private readonly dropped: Watcher[] = [];
+  /** The first cell that `retire` has left in the index. They are linked by `NEXT_OF_PATH`. */
+  private retired = 0;
   /** Has every watcher that holds more than a few watches. Others leave it lazily. */
   private readonly largeHolders = new Set<Watcher>();
 
@@ -82,10 +87,17 @@ export class WatchTable {
 
   /** Removes modes from a watch. Without any left, the watch goes, and its path with the last. */
   clear(watch: number, modes: number): void {
-    const watcher = this.watcherAt(watch);
-    const left = this.modesAt(watch) & ~modes;
-    this.setModes(watcher, watch, left);
-    if (left === 0) this.delete(watcher, watch);
+    if (this.unlinkIfCleared(watch, modes)) this.free(watch);
+  }
+
+  /** Like `clear`, but leaves the cell to `release`: removing it from the index is half the cost. */
+  retire(watch: number, modes: number): void {
+    if (!this.unlinkIfCleared(watch, modes)) return;
+    // No lookup is for path 0.
+    this.cells.set(watch, PATH, 0);
+    this.cells.set(watch, NEXT_OF_PATH, this.retired);
+    this.retired = watch;
+    this.bytes += INDEXED_BYTES;
   }
 
   watchersOf(path: number): number {
@@ -124,12 +136,13 @@ export class WatchTable {
     this.dropped.push(watcher);
   }
 
-  get hasDropped(): boolean {
-    return this.dropped.length > 0;
+  get canRelease(): boolean {
+    return this.dropped.length > 0 || this.retired !== 0;
   }
 
-  /** Frees up to `count` watches of one dropped watcher, and returns how many. */
+  /** Frees up to `count` retired watches, or watches of one dropped watcher. Returns how many. */
   release(count: number): number {
+    if (this.retired !== 0) return this.releaseRetired(count);
     const watched = this.dropped.at(-1)?.watched;
     if (watched === undefined) return 0;
     let released = 0;
@@ -224,7 +237,8 @@ export class WatchTable {
     const watch = cells.allocate();
     cells.set(watch, PATH, path);
     cells.set(watch, SLOT_AND_MODES, watched.slot << MODE_BITS);
-    if (this.firstOf(path) !== 0) this.index.insert(watch, this.hashOf(watched.slot, path));
+    if (this.firstOf(path) === 0) cells.set(watch, NEXT_IN_BUCKET, NOT_INDEXED);
+    else this.index.insert(watch, this.hashOf(watched.slot, path));
     this.linkOfPath(path, pathCells.get(path, LAST_WATCH), watch);
     this.linkOfPath(path, watch, 0);
     this.linkOfWatcher(watched, watched.last, watch);
@@ -233,20 +247,40 @@ export class WatchTable {
     return watch;
   }
 
-  private delete(watcher: Watcher, watch: number): void {
+  private releaseRetired(count: number): number {
+    let released = 0;
+    for (; released < count && this.retired !== 0; released++) {
+      const watch = this.retired;
+      this.retired = this.cells.get(watch, NEXT_OF_PATH);
+      this.free(watch);
+    }
+    this.bytes -= released * INDEXED_BYTES;
+    return released;
+  }
+
+  private free(watch: number): void {
+    if (this.cells.get(watch, NEXT_IN_BUCKET) !== NOT_INDEXED) this.index.remove(watch);
+    this.cells.free(watch);
+  }
+
+  /** Removes modes from a watch. True if it had no others, and is now only in the index. */
+  private unlinkIfCleared(watch: number, modes: number): boolean {
+    const watcher = this.watcherAt(watch);
+    const left = this.modesAt(watch) & ~modes;
+    this.setModes(watcher, watch, left);
+    if (left === 0) this.unlink(watcher, watch);
+    return left === 0;
+  }
+
+  private unlink(watcher: Watcher, watch: number): void {
     const { cells } = this;
     const { watched } = watcher;
     const path = cells.get(watch, PATH);
     const next = cells.get(watch, NEXT_OF_WATCHER);
     if (watched.cursors !== null)
       for (const cursor of watched.cursors) if (cursor.next === watch) cursor.next = next;
-    const before = cells.get(watch, PREVIOUS_OF_PATH);
-    const after = cells.get(watch, NEXT_OF_PATH);
-    this.linkOfPath(path, before, after);
+    this.linkOfPath(path, cells.get(watch, PREVIOUS_OF_PATH), cells.get(watch, NEXT_OF_PATH));
     this.linkOfWatcher(watched, cells.get(watch, PREVIOUS_OF_WATCHER), next);
-    if (before !== 0) this.index.remove(watch);
-    else if (after !== 0) this.index.remove(after);
-    cells.free(watch);
     this.charge(watcher, path, -1);
     if (this.watchersOf(path) === 0) this.paths.remove(path);
   }

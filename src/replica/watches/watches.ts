@@ -119,14 +119,12 @@ export class Watches {
   drop(watcher: Watcher): void {
     this.table.drop(watcher);
     this.backlog.settle(watcher);
-    if (this.isReleasing || !this.table.hasDropped) return;
-    this.isReleasing = true;
-    slicesOf(this.options.clock).run(this.releaseAll());
+    this.startReleasing();
   }
 
-  /** Releases some watches of closed connections now. False if there are none. */
+  /** Releases some watches that have ended now. False if there are none. */
   reclaim(): boolean {
-    if (!this.table.hasDropped) return false;
+    if (!this.table.canRelease) return false;
     this.table.release(RELEASE_STEP);
     return true;
   }
@@ -156,6 +154,7 @@ export class Watches {
     // These would keep a log entry and an ACL alive.
     event.bytes = SCRATCH;
     event.acl = NO_ACL;
+    this.startReleasing();
   }
 
   private find(path: string): number {
@@ -163,8 +162,14 @@ export class Watches {
     return this.table.paths.find(bytes, 0, bytes.length);
   }
 
+  private startReleasing(): void {
+    if (this.isReleasing || !this.table.canRelease) return;
+    this.isReleasing = true;
+    slicesOf(this.options.clock).run(this.releaseAll());
+  }
+
   private *releaseAll(): Work {
-    while (this.table.hasDropped) yield 1 + this.table.release(RELEASE_STEP) / RELEASES_PER_UNIT;
+    while (this.table.canRelease) yield 1 + this.table.release(RELEASE_STEP) / RELEASES_PER_UNIT;
     this.isReleasing = false;
   }
 
@@ -204,7 +209,7 @@ export class Watches {
     event.notified = 0;
     const count = this.countWatchers(exact);
     if (this.directCount + count <= this.directPerTurn || count <= this.fewWatchers) {
-      this.collect(exact, modes);
+      this.collect(exact, modes, false);
       this.directCount += this.audienceSize;
       this.dispatch(null);
     } else this.postpone(exact, modes);
@@ -226,7 +231,7 @@ export class Watches {
       return;
     }
     const series = new Series();
-    if (this.collect(exact, modes)) this.recent.set(key, series);
+    if (this.collect(exact, modes, true)) this.recent.set(key, series);
     this.dispatch(series);
   }
 
@@ -235,7 +240,7 @@ export class Watches {
    * watches, so it must not begin before the lists have been read. Returns false if the next event
    * of these paths may have other watchers.
    */
-  private collect(exact: number, modes: number): boolean {
+  private collect(exact: number, modes: number, isPostponed: boolean): boolean {
     const { table, audience } = this;
     const oneShot = modes === DATA_TABLE ? WatchMode.data : WatchMode.child;
     let isLasting = true;
@@ -249,7 +254,9 @@ export class Watches {
       if ((held & oneShot) === 0) continue;
       isLasting = false;
       // A change that the policy hides does not use up a watch, which would otherwise be lost.
-      if (!isHidden(this.event, watcher.tenant)) table.clear(watch, oneShot);
+      if (isHidden(this.event, watcher.tenant)) continue;
+      if (isPostponed) table.retire(watch, oneShot);
+      else table.clear(watch, oneShot);
     }
     for (const path of this.ancestors) {
       for (let watch = table.firstOf(path); watch !== 0; watch = table.nextOf(watch))
