@@ -12,18 +12,6 @@ async function writesAlone(ensemble: TestEnsemble, left: number): Promise<boolea
   return opened !== null && (await client.create('/alone')) === Err.ok;
 }
 
-/** How long the followers take to elect a new leader after theirs is partitioned. */
-async function electionMs(lines: readonly string[]): Promise<number> {
-  const ensemble = await ensembleOf(lines);
-  const leader = await ensemble.leader();
-  const network = ensemble.networks.get(leader);
-  if (network === undefined) throw new Error('a server without a network');
-  const startedMs = performance.now();
-  network.isDown = true;
-  await ensemble.leader();
-  return performance.now() - startedMs;
-}
-
 const SHORT_WAIT = 'nio.sessionlessCnxnTimeout=1500';
 
 describe('an ensemble honours', () => {
@@ -82,27 +70,6 @@ describe('an ensemble honours', () => {
     expect(await (await ensemble.run(leader).connect()).open()).toBeNull();
     const other = await ensemble.run(leader === 1 ? 2 : 1).client();
     expect(await other.create('/a')).toBe(Err.ok);
-  });
-
-  it('quoll.electionTimeoutMs', async () => {
-    expect(await electionMs(['quoll.electionTimeoutMs=3000'])).toBeGreaterThan(1_800);
-    expect(await electionMs(['quoll.electionTimeoutMs=500'])).toBeLessThan(1_800);
-  });
-
-  it('quoll.heartbeatIntervalMs', async () => {
-    const start = (intervalMs: number): Promise<TestEnsemble> =>
-      ensembleOf(['quoll.electionTimeoutMs=3000', `quoll.heartbeatIntervalMs=${intervalMs}`]);
-    const bytesPerMs = async (ensemble: TestEnsemble): Promise<number> => {
-      const network = ensemble.networks.get(await ensemble.leader());
-      const [before, startedMs] = [network?.bytesSent ?? 0, performance.now()];
-      await ensemble.until(() => performance.now() > startedMs + 1_500);
-      return ((network?.bytesSent ?? 0) - before) / (performance.now() - startedMs);
-    };
-    const [slow, fast] = [await start(1_000), await start(20)];
-    // A busy machine skips heartbeats, so one sample may be too low.
-    await expect
-      .poll(async () => (await bytesPerMs(fast)) / (await bytesPerMs(slow)), { timeout: 120_000 })
-      .toBeGreaterThan(3);
   });
 
   it('quoll.writeQuorumSize and quoll.electionQuorumSize', async () => {

@@ -11,10 +11,9 @@ import type {
 import { NodeNetwork } from '../io/node/network.ts';
 import { freePorts, newDirectory, TestRun } from './running-server.test-helper.ts';
 
-/** A network that can drop all traffic, and counts what it has carried. */
+/** A network that can drop all traffic. */
 export class TestNetwork implements Network {
   isDown = false;
-  bytesSent = 0;
   readonly dialled: Peer[] = [];
   readonly listened: ListenOptions[] = [];
   private readonly real = new NodeNetwork();
@@ -43,10 +42,7 @@ export class TestNetwork implements Network {
     return {
       remoteAddress: stream.remoteAddress,
       remotePort: stream.remotePort,
-      write: (bytes) => {
-        this.bytesSent += bytes.length;
-        return this.isDown || stream.write(bytes);
-      },
+      write: (bytes) => this.isDown || stream.write(bytes),
       pause: () => stream.pause(),
       resume: () => stream.resume(),
       end: () => stream.end(),

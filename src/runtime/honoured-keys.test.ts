@@ -581,8 +581,6 @@ const ENSEMBLE_KEYS = [
   'initLimit',
   'syncLimit',
   'cnxTimeout',
-  'quoll.electionTimeoutMs',
-  'quoll.heartbeatIntervalMs',
   'quoll.electionQuorumSize',
   'quoll.writeQuorumSize',
 ];
@@ -613,6 +611,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   ),
   'authProvider.<n>': 'src/server/sasl-exchange.test.ts',
   ...Object.fromEntries(archive.keys.map(({ name }) => [name, 'src/cli/backup/archive.test.ts'])),
+  'quoll.electionTimeoutMs': 'src/sim/scenarios/pace.test.ts',
+  'quoll.heartbeatIntervalMs': 'src/sim/scenarios/pace.test.ts',
   'quoll.autoReplace': 'src/sim/scenarios/reconciler.test.ts',
   'quoll.takeOver': 'src/sim/scenarios/take-over.test.ts',
   'quoll.firstInstall': 'src/sim/scenarios/take-over-guards.test.ts',

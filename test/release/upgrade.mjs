@@ -23,7 +23,7 @@ const options = {
   sealed: true,
   settings: stableSettings,
   // Progress is checked by each client being answered; speed is not the subject here.
-  rateFloor: 0,
+  writes: 0,
 };
 
 function restart(scenario, title, id, kind, signal = 'SIGTERM') {

@@ -4,15 +4,13 @@ import { readTree } from '../../durability/lib/compare.mjs';
 import { Random } from '../../durability/lib/random.mjs';
 import { verifyShared } from '../../durability/lib/shared.mjs';
 import { sequenceRoot, sharedRoot } from '../../durability/lib/worker.mjs';
-import { waitFor, waitUnderLoad } from '../../lib/waiting.mjs';
+import { eventually, waitUnderLoad } from '../../lib/waiting.mjs';
 import { Flag } from '../../lib/wire.mjs';
 import { dialOne } from './dial.mjs';
 import { Loader } from './loader.mjs';
 import { Observer } from './observer.mjs';
 import { Pace } from './pace.mjs';
 import { Probe } from './probe.mjs';
-
-const sampleMs = 500;
 
 export class Crowd {
   loaders = [];
@@ -88,15 +86,12 @@ export class Crowd {
     for (const probe of this.probes) probe.start();
   }
 
-  /**
-   * Acknowledged writes a second under full load, measured from now on. The sample ends early once
-   * it holds enough writes for the rate `floor`.
-   */
-  async rate(floor = Number.POSITIVE_INFINITY) {
+  /** Runs at full load until `count` more writes are acknowledged, and returns their rate. */
+  async write(count, when) {
     const before = this.ackedCount;
     const startedMs = performance.now();
-    const isEnough = () => this.ackedCount - before >= (floor * sampleMs) / 1000;
-    await this.pace.fullDuring(waitFor(isEnough, sampleMs));
+    const isEnough = () => this.ackedCount - before >= count;
+    await this.pace.fullDuring(eventually(`${count} writes succeed ${when}`, isEnough));
     return Math.round(((this.ackedCount - before) * 1000) / (performance.now() - startedMs));
   }
 

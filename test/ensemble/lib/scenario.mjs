@@ -1,4 +1,4 @@
-// What all scenarios have in common: an ensemble, its clients, a floor on the rate of their writes
+// What all scenarios have in common: an ensemble, its clients, a number of writes that must succeed
 // before and after each fault, and the comparison at the end.
 
 import { Ensemble } from '../../lib/ensemble.mjs';
@@ -6,19 +6,17 @@ import { pauseMs } from '../../lib/waiting.mjs';
 import { Crowd } from './crowd.mjs';
 import { Pace } from './pace.mjs';
 
-/** Writes a second of all clients together; far below what is usual, far above a standstill. */
-const usualRateFloor = 50;
-/** One sample lasts half a second, and a busy machine may stall a server for several. */
-const samplesMax = 20;
+/** Of all clients together. The simulator checks their rate, which here depends on the machine. */
+const usualWrites = 25;
 /** Full load lasts this long on each side of the start of a strike. */
 const fullLoadMs = 150;
 
 export class Scenario {
   gapsMs = [];
 
-  constructor(context, name, ensemble, rateFloor = usualRateFloor) {
+  constructor(context, name, ensemble, writes = usualWrites) {
     this.name = name;
-    this.rateFloor = rateFloor;
+    this.writes = writes;
     this.report = context.report;
     this.random = context.random;
     this.rounds = context.rounds;
@@ -26,12 +24,8 @@ export class Scenario {
     this.crowd = new Crowd(ensemble, context.random, new Pace(context.isFullLoad));
   }
 
-  async #checkRate(when) {
-    const { crowd, rateFloor } = this;
-    let rate = 0;
-    for (let i = 0; i < samplesMax && rate < rateFloor; i += 1) rate = await crowd.rate(rateFloor);
-    if (rate >= rateFloor) return { rate, problem: null };
-    return { rate, problem: `${rate} writes a second ${when} the fault, want ${rateFloor}` };
+  #checkProgress(when) {
+    return this.crowd.write(this.writes, `${when} the fault`);
   }
 
   /**
@@ -43,7 +37,7 @@ export class Scenario {
   async fault(title, { strike, mend = () => {}, untouched, isAnsweredDuring = true }) {
     const { crowd } = this;
     crowd.start();
-    const before = await this.#checkRate('before');
+    const before = await this.#checkProgress('before');
     void crowd.pace.fullDuring(pauseMs(2 * fullLoadMs));
     await pauseMs(fullLoadMs);
     crowd.takeGapMs(untouched);
@@ -51,21 +45,20 @@ export class Scenario {
     const startedMs = performance.now();
     await strike();
     if (isAnsweredDuring) await crowd.allAnswered();
-    const during = isAnsweredDuring ? await this.#checkRate('during') : { rate: 0, problem: null };
+    const during = isAnsweredDuring ? await this.#checkProgress('during') : 0;
     const gapMs = crowd.takeGapMs(untouched);
     await mend();
     await crowd.allAnswered();
-    const after = await this.#checkRate('after');
+    const after = await this.#checkProgress('after');
     const problems = await crowd.verify();
     const lost = kept.filter(([client, connection]) => client.connection !== connection);
     const isGood = this.report.check(`${title}`, [
       ...problems,
-      ...[before, during, after].map(({ problem }) => problem),
       ...lost.map(([client]) => `${client.name} lost its connection, though its server lives`),
     ]);
     if (untouched.length > 0) this.gapsMs.push(gapMs);
     const tookMs = Math.round(performance.now() - startedMs);
-    const rates = [before, during, after].map(({ rate }) => rate).join(', ');
+    const rates = [before, during, after].join(', ');
     const gap = untouched.length > 0 ? `gap ${gapMs} ms, ` : '';
     this.report.progress(`${title}: ${gap}${rates} writes/s, ${tookMs} ms in all`);
     if (!isGood) throw new Error('the rest of this scenario is left out');
@@ -112,11 +105,11 @@ export async function withEnsemble(context, name, options, body) {
 
 /**
  * The same with clients; `homes`, once the ensemble serves, names the servers that get them.
- * `rateFloor` is for what makes a small machine slow.
+ * `writes` is how many must succeed before, during and after each fault.
  */
 export async function withCrowd(context, name, options, body) {
   await withEnsemble(context, name, options, async (ensemble) => {
-    const scenario = new Scenario(context, name, ensemble, options.rateFloor);
+    const scenario = new Scenario(context, name, ensemble, options.writes);
     const { crowd } = scenario;
     try {
       await crowd.open(await options.homes?.(ensemble));

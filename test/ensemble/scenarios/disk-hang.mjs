@@ -2,7 +2,7 @@
 // leader: writes go on without it, its clients stay connected, and a leader hands over.
 // Killed in that state, it loses nothing that it has answered.
 
-import { eventually } from '../../lib/waiting.mjs';
+import { eventually, pauseMs } from '../../lib/waiting.mjs';
 import { withCrowd } from '../lib/scenario.mjs';
 
 export async function run(context) {
@@ -35,7 +35,7 @@ async function killAhead(scenario) {
   await scenario.fault(`leader ${victim} is killed while its disk hangs`, {
     strike: async () => {
       ensemble.stall(victim);
-      await crowd.rate();
+      await crowd.pace.fullDuring(pauseMs(500));
       await crowd.allAnswered();
       await ensemble.kill(victim);
     },

@@ -17,8 +17,6 @@ const knownLimitMs = 60_000;
 export async function run(context) {
   const options = {
     ...{ size: 3, joined, cuttable: true, sealed: true, starts: (ids) => ids.slice(0, -late) },
-    // Thirteen servers and two dozen clients may have to share two processors.
-    rateFloor: 10,
     homes: (ensemble) => ensemble.runningIds.slice(3),
     settings: { reconfigEnabled: true, '4lw.commands.whitelist': '*' },
   };
