@@ -1,17 +1,36 @@
 import { setFlagsFromString } from 'node:v8';
-import { expect, it, onTestFinished, vi } from 'vitest';
-import { releaseMemory } from './release-memory.ts';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { loadLibc } from './libc.ts';
 
-vi.mock('node:v8', () => ({
+vi.mock('node:v8', async (importOriginal) => ({
+  ...(await importOriginal<object>()),
   setFlagsFromString: vi.fn(() => {
     throw new Error('not implemented');
   }),
 }));
-vi.mock('./libc.ts', () => ({ loadLibc: () => Promise.reject(new Error('no koffi')) }));
+vi.mock('./libc.ts', () => ({ loadLibc: vi.fn() }));
+
+// The module keeps the collector and the allocator that it has found.
+beforeEach(() => void vi.resetModules());
 
 it('does not fail in a runtime that can neither expose its collector nor call C', async () => {
   vi.stubGlobal('gc', undefined);
   onTestFinished(() => void vi.unstubAllGlobals());
+  vi.mocked(loadLibc).mockRejectedValue(new Error('no koffi'));
+  const { releaseMemory } = await import('./release-memory.ts');
   await expect(releaseMemory()).resolves.toBeUndefined();
   expect(setFlagsFromString).toHaveBeenCalledOnce();
+});
+
+it.runIf(process.platform === 'linux')('trims without a free file descriptor', async () => {
+  const memoryUsage = vi.spyOn(process, 'memoryUsage').mockImplementation(() => {
+    throw new Error('EMFILE: too many open files, uv_resident_set_memory');
+  });
+  onTestFinished(() => memoryUsage.mockRestore());
+  const trim = vi.fn();
+  const func = (declaration: string) => (declaration.includes('malloc_trim') ? trim : () => 1);
+  vi.mocked(loadLibc).mockResolvedValue({ func } as never);
+  const { releaseMemory } = await import('./release-memory.ts');
+  await releaseMemory();
+  expect(trim).toHaveBeenCalled();
 });

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { type Allocator, loadAllocator, trimHeap } from './trim-heap.ts';
 
@@ -24,7 +24,8 @@ export async function releaseMemory(): Promise<void> {
   loading ??= loadAllocator();
   const allocator = await loading;
   if (allocator === null) return;
-  const { external, heapTotal } = process.memoryUsage();
+  // `process.memoryUsage` opens a file, so it throws when the process has no descriptor left.
+  const { external_memory: external, total_heap_size: heapTotal } = getHeapStatistics();
   await trimHeap(allocator, process.resourceUsage().maxRSS * 1024 - external - heapTotal);
 }
 
