@@ -8,6 +8,8 @@ export interface Allocator {
   readonly malloc: (bytes: number) => Address;
   readonly free: (block: Address) => void;
   readonly trim: (keptBytes: number) => void;
+  /** Changes when the main thread's heap grows. */
+  readonly heapEnd: () => Address;
 }
 
 /** Two fit into a freed slab of the tree, and glibc never maps a block of this size separately. */
@@ -20,10 +22,12 @@ export async function loadAllocator(): Promise<Allocator | null> {
   if (process.platform !== 'linux') return null;
   try {
     const { func } = await loadLibc();
+    const sbrk = func('uintptr_t sbrk(intptr_t)');
     return {
       trim: func('int malloc_trim(size_t)'),
       malloc: func('uintptr_t malloc(size_t)'),
       free: func('void free(uintptr_t)'),
+      heapEnd: () => sbrk(0),
     };
   } catch {
     return null;
@@ -37,11 +41,20 @@ export async function loadAllocator(): Promise<Allocator | null> {
  * `malloc_trim` returns everything in one call, takes about 85 ms for each GiB, and blocks `malloc`
  * in other threads meanwhile. So this allocates the free memory first, and then frees and trims it
  * in steps. Nothing writes to those blocks, so each adds one resident page at most.
+ *
+ * `freeBytes` can be far too high, for example in a program that embeds the server and was much
+ * larger once. The allocation therefore ends as soon as the heap has to grow.
  */
 export async function trimHeap(allocator: Allocator, freeBytes: number): Promise<void> {
   const steps: Address[][] = [];
   while (steps.length < Math.floor(freeBytes / (STEP_BLOCKS * BLOCK_BYTES))) {
-    steps.push(Array.from({ length: STEP_BLOCKS }, () => allocator.malloc(BLOCK_BYTES)));
+    const blocks = allocateStep(allocator);
+    steps.push(blocks);
+    if (blocks.at(-1) === 0) {
+      // The process is at a memory limit, so other code must not run while the blocks are held.
+      for (const block of steps.splice(0).flat()) allocator.free(block);
+    }
+    if (blocks.length < STEP_BLOCKS || steps.length === 0) break;
     await nextTurn();
   }
   allocator.trim(0);
@@ -50,4 +63,13 @@ export async function trimHeap(allocator: Allocator, freeBytes: number): Promise
     for (const block of blocks) allocator.free(block);
     allocator.trim(0);
   }
+}
+
+/** Ends early with a block for which the heap has grown, or with the 0 of a failed `malloc`. */
+function allocateStep({ malloc, heapEnd }: Allocator): Address[] {
+  const end = heapEnd();
+  const blocks: Address[] = [];
+  do blocks.push(malloc(BLOCK_BYTES));
+  while (blocks.length < STEP_BLOCKS && blocks.at(-1) !== 0 && heapEnd() === end);
+  return blocks;
 }
