@@ -78,8 +78,8 @@ export class Leadership {
   /** `Sessions.agings` when `expiry.aged` was last completed from the state; null if never. */
   private knownAgings: number | null = null;
   private readonly expiries: WorkQueue;
-  /** Counts the calls of `stop`, which cancels the expiries that wait for a slice. */
-  private stops = 0;
+  /** Counts the calls of `cancelExpiries`. */
+  private cancellations = 0;
   /** True while this replica leads with a state that is no older than its leadership. */
   hasBegun = false;
   /**
@@ -163,8 +163,13 @@ export class Leadership {
     return this.expiry;
   }
 
+  /** Drops the expiries that wait for a slice. Only `startSessionTimers` times them again. */
+  cancelExpiries(): void {
+    this.cancellations++;
+  }
+
   stop(): void {
-    this.stops++;
+    this.cancelExpiries();
     this.hasBegun = false;
     this.startsAt = null;
     this.reports.length = 0;
@@ -263,9 +268,9 @@ export class Leadership {
     const silent: Timer[] = [];
     this.expiry.sweep(nowMs, (lease) => silent.push(lease));
     if (silent.length === 0) return;
-    const { stops } = this;
+    const { cancellations } = this;
     const end = (lease: Timer): void => {
-      if (stops !== this.stops || !this.expiry.confirmExpired(lease)) return;
+      if (cancellations !== this.cancellations || !this.expiry.confirmExpired(lease)) return;
       this.expire(lease.high, lease.low);
       onEnding(lease.high, lease.low);
     };

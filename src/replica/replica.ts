@@ -390,6 +390,11 @@ export class Replica {
     this.turn.wake();
   }
 
+  /** For a replica that stops: a mass expiry would go on writing to its log for many turns. */
+  cancelExpiries(): void {
+    this.leadership.cancelExpiries();
+  }
+
   /** Ends a session as if it had been silent for too long. */
   expireSession(high: number, low: number): Expiring {
     if (!this.leader.tracksSessions) return 'notLeading';

@@ -4,8 +4,16 @@ import { SWEEPS_PER_TICK } from '../../replica/sessions/expiry.ts';
 
 /** Expires silent sessions until the returned function is called. */
 export function startSessionSweep(replica: Replica, clock: Clock, tickTimeMs: number): () => void {
-  return everyWithStalls(clock, tickTimeMs / SWEEPS_PER_TICK, (stalledMs) =>
+  let isStopped = false;
+  const stopTimer = everyWithStalls(clock, tickTimeMs / SWEEPS_PER_TICK, (stalledMs) =>
     // After the turn's input, so that pings queued during an event loop stall count first.
-    clock.afterTurn(() => replica.sweepSessions(stalledMs)),
+    clock.afterTurn(() => {
+      if (!isStopped) replica.sweepSessions(stalledMs);
+    }),
   );
+  return () => {
+    isStopped = true;
+    stopTimer();
+    replica.cancelExpiries();
+  };
 }
