@@ -291,6 +291,30 @@ it('dump lists the ephemerals of one session in slices, while some are deleted',
   expect([received(peer).match(/\/e\d+/g), tree.pausedScans]).toEqual([paths, 0]);
 });
 
+it('dump lists every ephemeral although shrinking aborts its scan and moves them', () => {
+  const server = wordServer();
+  const { tree } = server.state;
+  const acl = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
+  const own = (paths: string[]): InstantPeer => {
+    const owner = server.client();
+    const creates = paths.map((path) => encoded(Op.create, { path, data: null, acl, flags: 1 }));
+    server.exchange(owner, ...creates);
+    return owner;
+  };
+  const gone = own(times(1_000, (i) => `/gone${i}`));
+  const paths = times(1_000, (i) => `/e${i}`);
+  own(paths);
+  server.exchange(gone, request(1, Op.closeSession));
+  const peer = server.network.dial();
+  peer.send(ascii('dump'));
+  expect(tree.pausedScans).toBe(1);
+  tree.abortScans();
+  for (const shrinker = server.state.createShrinker(); shrinker.step(); );
+  expect(tree.rowMoves).toBeGreaterThan(0);
+  finishInSlices(server);
+  expect([received(peer).match(/\/e\d+/g), tree.pausedScans]).toEqual([paths, 0]);
+});
+
 it('the preview of a policy looks for lost watches in slices', async () => {
   const server = new Shared({});
   server.operate(create('/b'));

@@ -89,6 +89,8 @@ export class Tree extends Znodes implements Parts {
   pausedScans = 0;
   /** Counts the calls of `abortScans`. A scan must fail if this changes during its pause. */
   scanAborts = 0;
+  /** Called by `abortScans`, for scans that cannot fail: they must read their remaining rows. */
+  readonly beforeScanAbort: Set<() => void> = new Set();
   /** Counts the cursors given to clients that name a row. A move of any znode ends them all. */
   rowCursors = 0;
   /** Counts the moves of znodes to other rows. */
@@ -485,6 +487,8 @@ export class Tree extends Znodes implements Parts {
 
   /** Lets znodes move although scans are paused. */
   abortScans(): void {
+    for (const read of this.beforeScanAbort) read();
+    this.beforeScanAbort.clear();
     this.pausedScans = 0;
     this.scanAborts++;
   }
