@@ -74,8 +74,8 @@ function restore(
     const row = state.find(bytes, from, to);
     const type = missedEvent(caller, list, row, relativeZxid);
     if (type !== NO_EVENT) {
-      // Like a live event, a missed one needs READ and uses up the watch either way. A deleted znode
-      // has no ACL left, and any client can learn from getData that it is missing.
+      // Like a live event, a missed one needs READ and uses up the watch either way. A deleted
+      // znode has no ACL left, and any client can learn from getData that it is missing.
       if (row !== 0 && !caller.aclAllowsRead(state.acls.get(state.tree.acl(row)))) return;
       // Malformed UTF-8 is sent as it decodes.
       const path = utf8Encode(utf8Decode(bytes, from, to));
