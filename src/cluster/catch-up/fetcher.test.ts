@@ -126,3 +126,21 @@ test('a snapshot transfer continues after a long stall of the local disk', async
 async function settled(): Promise<void> {
   for (let i = 0; i < 10; i++) await Promise.resolve();
 }
+
+test.each([
+  ['its peer has reconnected', 2, false, false],
+  ['its peer has reconnected, and has sent bytes since', 2, true, true],
+  ['another peer has reconnected', 3, false, true],
+])('a silent transfer after %s', async (_, doubted, sends, isBusy) => {
+  const { clock, network, fetcher } = fetcherOf(['a'], ['b']);
+  network.listening.add('a');
+  fetcher.start(2);
+  clock.advance(500);
+  fetcher.doubt(doubted);
+  clock.advance(100);
+  // An anchor, a hash and no entries.
+  if (sends) network.say(FrameType.entries, new Uint8Array(76));
+  clock.advance(1_500);
+  await settled();
+  expect(fetcher.isBusy).toBe(isBusy);
+});

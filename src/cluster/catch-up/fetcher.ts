@@ -130,6 +130,14 @@ export class Fetcher {
     transfer.begin();
   }
 
+  /**
+   * The peer's other connection has ended or been replaced. After a power failure nothing closes the
+   * connection of a transfer, and a quorum may need this replica before that times out.
+   */
+  doubt(serverId: number): void {
+    if (this.current?.peer.serverId === serverId) this.current.doubtedMs = this.options.io.nowMs();
+  }
+
   stop(): void {
     this.current?.stop();
     this.current = null;
@@ -137,8 +145,10 @@ export class Fetcher {
 }
 
 class Transfer implements FrameHandler {
+  readonly peer: PeerAddress;
+  /** Until the peer sends something after this time, a short silence ends the transfer. */
+  doubtedMs = Number.NEGATIVE_INFINITY;
   private readonly options: FetcherOptions;
-  private readonly peer: PeerAddress;
   private readonly onEnd: (helped: boolean) => void;
   private frames: FrameStream | null = null;
   private address: Peer | undefined;
@@ -293,7 +303,9 @@ class Transfer implements FrameHandler {
     // Do not count the time in which reading is paused for the local disk.
     if (this.tasksLeft > 0) frames.heardMs = nowMs;
     const { timeouts } = this.options.io;
-    if (timeouts.hasExpired('fetchSilence', this.peer.serverId, nowMs - frames.heardMs)) this.end();
+    const silentMs = nowMs - frames.heardMs;
+    const isGone = frames.heardMs < this.doubtedMs && silentMs > timeouts.configured.callerAliveMs;
+    if (isGone || timeouts.hasExpired('fetchSilence', this.peer.serverId, silentMs)) this.end();
   }
 
   private finish(): void {

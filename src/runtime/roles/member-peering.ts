@@ -517,6 +517,7 @@ export class MemberPeering implements Peering {
 
   private onConnection(hello: Hello, isHere: boolean): void {
     const { serverId } = hello;
+    this.fetcher.doubt(serverId);
     if (isHere) this.connected.set(serverId, hello);
     else this.connected.delete(serverId);
     const member = this.members().find((each) => each.serverId === serverId);
