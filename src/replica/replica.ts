@@ -132,7 +132,10 @@ export class Replica {
     this.writes = this.createWrites();
     const { hasRoom = () => true } = options;
     this.runAhead = new RunAhead({ paxos, writes: this.writes, hasRoom });
-    this.step();
+    this.carryOut();
+    // Paxos may already know of decided entries. Applying them now would call back into an owner
+    // that is still being constructed.
+    if (this.applier.isBusy) this.turn.wake();
   }
 
   private createProposer(): Proposer {

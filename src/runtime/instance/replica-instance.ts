@@ -458,8 +458,7 @@ export class ReplicaInstance {
       this.gossip?.membersChanged();
       this.followMembership();
     }
-    // The replica may apply entries while it is created, before the files are watched.
-    const takesSnapshots = this.restarting === null && this.files?.takesSnapshots !== false;
+    const takesSnapshots = this.restarting === null && this.files.takesSnapshots;
     if (takesSnapshots) this.snapshotter.applied(entry.slot, entry.hash);
   }
 
