@@ -131,8 +131,8 @@ export class Fetcher {
   }
 
   /**
-   * The peer's other connection has ended or been replaced. After a power failure nothing closes the
-   * connection of a transfer, and a quorum may need this replica before that times out.
+   * The peer's other connection has ended or been replaced. After a power failure nothing closes
+   * the connection of a transfer, and a quorum may need this replica before that times out.
    */
   doubt(serverId: number): void {
     if (this.current?.peer.serverId === serverId) this.current.doubtedMs = this.options.io.nowMs();
