@@ -247,7 +247,7 @@ export class Replica {
     return new Applier({
       state: this.state,
       clock: this.clock,
-      onOutcome: (outcome) => delivery.deliver(outcome, this.applier.appliedMs),
+      delivery,
       onEntry: (entry) => {
         this.digests.applied(entry.slot);
         if (this.state.level >= Level.sessionGrants) this.freshness.grants = this.grants;

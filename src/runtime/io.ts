@@ -20,6 +20,7 @@ import type { Secrets } from '../io/secrets.ts';
 import type { TransportSecurity } from '../io/transport-security.ts';
 import type { NamedServer } from '../protocol/ensemble-text.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
+import type { WatchTuning } from '../replica/watches/watches.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { AuditLog } from '../server/audit/audit-log.ts';
 import type { State } from '../state/state.ts';
@@ -91,6 +92,8 @@ export interface Io {
   readonly storageSizes?: StorageSizes;
   /** Absent: the defaults. Small values make even a small tree shrink, in many steps. */
   readonly shrinkTuning?: ShrinkTuning;
+  /** Absent: the defaults. Small values make even a few watch events wait for slices. */
+  readonly watchTuning?: WatchTuning | undefined;
   /** Message sizes between replicas; absent: the defaults. */
   readonly messageSizes?: MessageSizes;
   /** The highest feature level that this server supports; absent: this version's highest. */

@@ -295,11 +295,15 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   }
 
   sendEvents(): void {
-    if (this.watched.isBehind) this.context.replica.watches.settle(this);
+    this.context.replica.watches.settle(this);
+  }
+
+  lacksEvents(): boolean {
+    return this.context.replica.watches.holds(this) || this.watched.isBehind;
   }
 
   waitsForEvents(): boolean {
-    if (!this.watched.isBehind || this.hasWaitedForEvents) return false;
+    if (this.hasWaitedForEvents || !this.lacksEvents()) return false;
     const timeoutMs = (this.attachment ?? this.readOnlySession)?.timeoutMs ?? 0;
     const waitMs = Math.ceil(timeoutMs * EVENT_WAIT_TIMEOUT_SHARE);
     this.cancelEventWait ??= this.context.replica.clock.after(waitMs, () => this.endEventWait());
@@ -307,7 +311,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   }
 
   onCaughtUp(): void {
-    this.endEventWait();
+    if (!this.context.replica.watches.holds(this)) this.endEventWait();
     // Events that the client may not read have scheduled no flush.
     if (this.phase !== 'closed') this.context.sendQueue.addBulk(this);
   }

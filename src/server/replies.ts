@@ -40,7 +40,8 @@ export interface ReplyOwner extends Sender {
   } | null;
   /** Counts tokens for the record of use. */
   readonly use: { reads: number; writes: number } | null;
-  readonly watched: { readonly isBehind: boolean };
+  /** True if watch events may wait for the client. A flush follows the end of their wait. */
+  lacksEvents(): boolean;
   sendEvents(): void;
   /** Schedules a flush at the end of the turn. */
   markDirty(): void;
@@ -226,7 +227,7 @@ export class Replies implements BodyWriter {
 
   /** Change streams stay below the output at which the connection's requests would pause. */
   get pageRoomBytes(): number {
-    if (this.owner.watched.isBehind) return 0;
+    if (this.owner.lacksEvents()) return 0;
     const { pool } = this.owner.context;
     const isScarce = pool.unreadBytes > pool.unreadBytesMax / 2;
     return (isScarce ? SCARCE_PAGE_BYTES : OUTPUT_HIGH_WATER_BYTES / 2) - this.output.bytes;

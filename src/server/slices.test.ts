@@ -14,7 +14,7 @@ import type { Listing } from './handshake.ts';
 import { encoded } from './keeper/keeper.test-helper.ts';
 import { create, get, set, times } from './large-replies.test-helper.ts';
 import { A, auth, B, READ, Shared, TIMEOUT_MS, watch } from './policy/shared.test-helper.ts';
-import { replies, request } from './server.test-helper.ts';
+import { connectRequest, replies, request } from './server.test-helper.ts';
 import { TestServer } from './test-server.test-helper.ts';
 
 const WRITES = 300;
@@ -218,6 +218,84 @@ describe('many watch events', () => {
     last.handler?.onEnd?.();
     server.clock.settle();
     expect([events(last).length, last.closed]).toEqual([WRITES, true]);
+  });
+});
+
+describe('a command that fires many one-shot watches', () => {
+  const PATHS = times(50, (i) => `/n/${i}`);
+
+  /** Stops after the first turn of the command, in which the session of all paths has ended. */
+  function paused() {
+    const server = new Shared({});
+    const owner = server.open(B);
+    const acl = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
+    const creates = PATHS.map((path) => encoded(Op.create, { path, data: null, acl, flags: 1 }));
+    server.exchange(owner, ...creates);
+    const peers = times(WATCHERS, () => server.open(A));
+    const connection = newest(server);
+    for (const peer of peers) server.exchange(peer, ...PATHS.map(watch));
+    const { watches } = server.replica;
+    watches.matchesPerTurn = 2 * WATCHERS;
+    const zxid = server.state.zxid + 1;
+    owner.send(request(9, Op.closeSession));
+    while (server.state.zxid < zxid) server.clock.runTurn();
+    return { server, watches, owner, peers, last: peers.at(-1) as InstantPeer, connection };
+  }
+
+  it('matches a bounded number in each turn, and is answered after the last', () => {
+    const { server, watches, owner, peers } = paused();
+    for (let before = PATHS.length * WATCHERS; before > 0; server.clock.runTurn()) {
+      expect(before - watches.count).toBeLessThanOrEqual(3 * WATCHERS);
+      before = watches.count;
+      if (before > 0) expect(owner.closed).toBe(false);
+    }
+    server.clock.settle();
+    expect(replies(owner).at(-1)).toMatchObject({ xid: 9, err: Err.ok });
+    expect(peers.map((peer) => events(peer).length)).toEqual(peers.map(() => PATHS.length));
+  });
+
+  it('holds a request until all its events are sent, and does not fire a later watch', () => {
+    const { server, watches, last } = paused();
+    last.send(Buffer.concat(PATHS.map(watch)));
+    expect([last.paused, watches.count > 0]).toEqual([true, true]);
+    server.clock.settle();
+    const errors = replies(last).map(({ xid, err }) => (xid === Xid.notification ? 'event' : err));
+    expect(errors.slice(PATHS.length)).toEqual([
+      ...PATHS.map(() => 'event'),
+      ...PATHS.map(() => Err.noNode),
+    ]);
+    expect(watches.count).toBe(PATHS.length);
+  });
+
+  it('holds a client without watches, and lets it go on afterwards', () => {
+    const { server } = paused();
+    const peer = server.network.dial(B);
+    peer.send(Buffer.concat([connectRequest({ timeoutMs: TIMEOUT_MS }), READ]));
+    expect(peer.paused).toBe(true);
+    server.clock.settle();
+    expect(replies(peer)).toMatchObject([{ xid: 1, err: Err.ok }]);
+  });
+
+  it('is matched at once for a request that has waited for too long', () => {
+    const { server, last } = paused();
+    const timers: (() => void)[] = [];
+    server.clock.after = (_, task) => {
+      timers.push(task);
+      return () => {};
+    };
+    last.send(READ);
+    timers[0]?.();
+    for (let turn = 0; turn < 3; turn++) server.clock.runTurn();
+    expect([events(last).length, replies(last).at(-1)?.xid]).toEqual([PATHS.length, 1]);
+  });
+
+  it('leaves change streams no room, and goes on when a watcher leaves', () => {
+    const { server, watches, peers, last, connection } = paused();
+    expect(connection.replies.pageRoomBytes).toBe(0);
+    peers[0]?.hangUp();
+    expect(watches.count).toBeGreaterThan(0);
+    server.clock.settle();
+    expect([events(last).length, watches.table.bytes]).toEqual([PATHS.length, 0]);
   });
 });
 

@@ -66,6 +66,13 @@ export interface ServerOptions {
   readonly onLog?: (level: string, message: string) => void;
 }
 
+/** Every second server treats a few watches as it would treat thousands. */
+const FEW_WATCHES_PER_TURN: Io['watchTuning'] = {
+  directPerTurn: 1,
+  matchesPerTurn: 0,
+  fewWatchers: 0,
+};
+
 /** Small, so that a run of seconds sees many of them. */
 const STORAGE_SIZES: StorageSizes = {
   segmentBytesFirst: 16_384,
@@ -148,6 +155,7 @@ export class SimServer {
       hooks: this.options.hooks,
       storageSizes: STORAGE_SIZES,
       shrinkTuning: { stepWork: 8, isEager: true },
+      watchTuning: this.id % 2 === 0 ? FEW_WATCHES_PER_TURN : undefined,
       levelSupported: this.level,
       hostName: this.name,
       ...(bucketOf && { openS3: () => bucketOf(this.name).connect(process, this.name) }),

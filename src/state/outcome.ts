@@ -46,6 +46,10 @@ export class Changes {
     return this.length;
   }
 
+  get hasDeferred(): boolean {
+    return this.deferred.size > 0;
+  }
+
   /** A `ChangeKind`. */
   kind(i: number): number {
     return this.at(i).kind;

@@ -26,13 +26,21 @@ class Bench {
   readonly clock: SimClock = new SimClock();
   readonly state: State = new State({ seed: [1, 2] });
   readonly told: (number | string)[] = [];
+  pauses = 0;
   onOutcome: (sequence: number) => void = () => {};
   readonly applier: Applier = new Applier({
     state: this.state,
     clock: this.clock,
-    onOutcome: ({ sequence }) => {
-      this.told.push(sequence);
-      this.onOutcome(sequence);
+    delivery: {
+      deliver: ({ sequence }) => {
+        this.told.push(sequence);
+        this.onOutcome(sequence);
+        return this.pauses === 0;
+      },
+      resume: ({ sequence }) => {
+        this.told.push(`resume ${sequence}`);
+        return --this.pauses === 0;
+      },
     },
     onEntry: ({ slot }) => this.told.push(`slot ${slot} ${this.state.slot}`),
     onIdle: () => this.told.push('idle'),
@@ -50,6 +58,18 @@ describe('the applier', () => {
     expect(bench.applier.isBusy).toBe(false);
     bench.applier.run();
     expect(bench.told).toHaveLength(7);
+  });
+
+  it('applies nothing while a delivery is paused, nor in the turn that completes it', () => {
+    const bench = new Bench();
+    bench.pauses = 2;
+    bench.applier.add([entry(1, 1, 1), entry(2, 2, 1)]);
+    bench.applier.run();
+    bench.applier.run();
+    for (let turn = 0; turn < 2; turn++) bench.clock.runTurn();
+    expect(bench.told.splice(0)).toEqual([1, 'resume 1', 'resume 1']);
+    bench.clock.runTurn();
+    expect(bench.told).toEqual(['slot 1 1', 2, 'slot 2 2', 'idle']);
   });
 
   it('skips the configuration at the start of a stop-sign', () => {

@@ -12,13 +12,19 @@ const CLOCK_EVERY_COMMANDS = 16;
 /** A long command, such as a large multi, counts as one more per 2 KiB. */
 const COMMAND_BYTES_LOG2 = 11;
 
+/** An outcome is valid until one of the two returns true. `resume` is called once a turn. */
+export interface OutcomeSink {
+  deliver(outcome: Outcome, appliedMs: number): boolean;
+  resume(outcome: Outcome, appliedMs: number): boolean;
+}
+
 /** Applies decided entries in time slices. Other work can run between any two commands. */
 export class Applier {
   /** Approximate monotonic time at which the current outcome was applied. */
   appliedMs = 0;
   private readonly state: State;
   private readonly clock: Clock;
-  private readonly onOutcome: (outcome: Outcome) => void;
+  private readonly delivery: OutcomeSink;
   private readonly onEntry: (entry: Entry) => void;
   private readonly onIdle: () => void;
   private readonly onTooOld: (error: BehaviourLevelError) => void;
@@ -32,12 +38,12 @@ export class Applier {
   private untimed = 0;
   /** The current slice has passed its deadline. */
   private isLate = false;
+  private undelivered: Outcome | null = null;
 
   constructor(options: {
     state: State;
     clock: Clock;
-    /** Valid during the call. */
-    onOutcome: (outcome: Outcome) => void;
+    delivery: OutcomeSink;
     /** All commands of the entry have been applied. */
     onEntry: (entry: Entry) => void;
     /** Everything that is decided has been applied. */
@@ -47,7 +53,7 @@ export class Applier {
   }) {
     this.state = options.state;
     this.clock = options.clock;
-    this.onOutcome = options.onOutcome;
+    this.delivery = options.delivery;
     this.onEntry = options.onEntry;
     this.onIdle = options.onIdle;
     this.onTooOld = options.onTooOld;
@@ -70,6 +76,11 @@ export class Applier {
     this.deadlineMs = this.appliedMs + APPLY_SLICE_MS;
     this.isLate = false;
     this.running = true;
+    if (this.undelivered !== null) {
+      if (this.delivery.resume(this.undelivered, this.appliedMs)) this.undelivered = null;
+      // The requests that have waited for the delivery run before the next command holds them again.
+      this.isLate = true;
+    }
     while (this.decided.length > 0) {
       // Yield between entries too: a lagging replica receives thousands of tiny ones at once.
       if (this.isLate) {
@@ -102,7 +113,7 @@ export class Applier {
     }
   }
 
-  /** Returns false if time ran out before the entry's last command. Call again to continue. */
+  /** Returns false if time ran out before the entry was complete. Call again to continue. */
   private apply(entry: Entry): boolean {
     const { reader, command } = this;
     if (reader.bytes !== entry.body) openEntry(reader, entry);
@@ -114,7 +125,11 @@ export class Applier {
       command.reset(reader.bytes, reader.view, from, from + length);
       const outcome = this.state.apply(command);
       this.untimed += 1 + (length >>> COMMAND_BYTES_LOG2) + outcome.visitedZnodes;
-      this.onOutcome(outcome);
+      if (!this.delivery.deliver(outcome, this.appliedMs)) {
+        this.undelivered = outcome;
+        this.isLate = true;
+        return false;
+      }
       if (this.untimed < CLOCK_EVERY_COMMANDS) continue;
       this.untimed = 0;
       this.appliedMs = this.clock.monotonicMs();

@@ -42,20 +42,33 @@ export class Delivery {
 
   /**
    * Sends watch events before the reply, so that a client never reads a change before its event.
-   * `appliedMs` is the approximate time at which the command was applied.
+   * `appliedMs` is the approximate time at which the command was applied. False if matching the
+   * watches takes further turns, in each of which the caller must call `resume`.
    */
-  deliver(outcome: Outcome, appliedMs: number): void {
+  deliver(outcome: Outcome, appliedMs: number): boolean {
     const { stats, digestPoints, watches, leadership, state } = this.options;
     if (outcome.kind < CommandKind.genesis) stats.commandsApplied++;
     if (leadership.hasBegun) this.countAsLeader(outcome);
     stats.noteChanges(outcome.changes);
     digestPoints.note(outcome.zxid, state.tree);
-    watches.match(outcome.changes, outcome.zxid);
+    if (!watches.match(outcome.changes, outcome.zxid)) return false;
+    this.deliverMatched(outcome, appliedMs);
+    return true;
+  }
+
+  /** True once the outcome is delivered. */
+  resume(outcome: Outcome, appliedMs: number): boolean {
+    if (!this.options.watches.resume()) return false;
+    this.deliverMatched(outcome, appliedMs);
+    return true;
+  }
+
+  private deliverMatched(outcome: Outcome, appliedMs: number): void {
     if (outcome.exceeded.what !== '') this.options.onSoftQuota?.(outcome.exceeded);
     this.options.audit?.applied(outcome);
     if (outcome.opcode === Op.setPolicy) this.options.onPolicy();
     if (outcome.closedSession) {
-      leadership.expiry.stop(outcome.sessionHigh, outcome.sessionLow);
+      this.options.leadership.expiry.stop(outcome.sessionHigh, outcome.sessionLow);
     }
     switch (outcome.kind) {
       case CommandKind.openSession:

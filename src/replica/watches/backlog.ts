@@ -89,14 +89,16 @@ export class Backlog {
     if (inbox !== null) this.advance(inbox, Number.POSITIVE_INFINITY);
   }
 
-  /** Sends events now, until those that still wait fit. */
-  shrinkTo(bytesMax: number): void {
+  /** Sends events now, until those that still wait fit. Returns how many it has sent. */
+  shrinkTo(bytesMax: number): number {
     const { inboxes } = this;
+    let sent = 0;
     for (let left = inboxes.length; left > 0 && this.bytes > bytesMax; left--) {
       this.shrinkAt = (this.shrinkAt + 1) % inboxes.length;
       const inbox = inboxes[this.shrinkAt] ?? null;
-      if (inbox !== null) this.advance(inbox, Number.POSITIVE_INFINITY);
+      if (inbox !== null) sent += this.advance(inbox, Number.POSITIVE_INFINITY);
     }
+    return sent;
   }
 
   private inboxOf({ watched }: Watcher): Inbox | null {

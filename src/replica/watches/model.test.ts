@@ -83,17 +83,21 @@ class Run {
   private readonly prng: Prng;
   private readonly bytesMax: number;
   private zxid = 0;
+  private isPaused = false;
+  private command = new Uint8Array(0);
 
   constructor(seed: number) {
     this.prng = new Prng(seed);
     this.watches.directPerTurn = this.pick([0, 0, 10, 1_000]);
     this.watches.fewWatchers = this.pick([0, 2]);
+    this.watches.matchesPerTurn = this.pick([0, 20, 1e9]);
     this.bytesMax = this.pick([3_000, 1e9, 1e9]);
     this.watches.limitBacklog(this.bytesMax);
   }
 
   step(): void {
     const { watches, prng } = this;
+    if (prng.chance(0.5)) this.resume();
     const index = prng.below(this.clients.length);
     const client = this.clients[index] as Client;
     const [path, mode, action] = [this.pick(PATHS), 1 << prng.below(4), prng.below(100)];
@@ -109,6 +113,7 @@ class Run {
       this.turn.number++;
       this.clock.runTurn();
     } else if (action < 92) {
+      this.finishCommand();
       client.tenant = this.pick([null, LIMITED]);
       watches.closeSeries();
     } else if (action < 97) {
@@ -133,11 +138,21 @@ class Run {
     expect([client.watched.size, client.account.watches]).toEqual([held.length, held.length]);
   }
 
+  finishCommand(): void {
+    while (this.isPaused) this.resume();
+  }
+
+  private resume(): void {
+    if (this.isPaused) this.isPaused = !this.watches.resume();
+    if (!this.isPaused) this.command.fill(0);
+  }
+
   private pick<T>(items: readonly T[]): T {
     return items[this.prng.below(items.length)] as T;
   }
 
   private write(count: number): void {
+    this.finishCommand();
     const changes = new Changes();
     const paths = [this.pick(PATHS.slice(1)), this.pick(PATHS.slice(1))];
     const command = utf8Encode(`.${paths.join('')}`);
@@ -151,8 +166,9 @@ class Run {
       for (const client of this.clients)
         client.expectChange(this.zxid, kind, paths[which] as string, acl, parentAcl);
     }
-    this.watches.match(changes, this.zxid);
-    command.fill(0);
+    this.command = command;
+    this.isPaused = !this.watches.match(changes, this.zxid);
+    if (!this.isPaused) command.fill(0);
     expect(this.watches.backlogBytes).toBeLessThanOrEqual(this.bytesMax);
   }
 }
@@ -163,6 +179,7 @@ it('clients hear the same as from a table that sends every event at once', () =>
     const { watches, clients, clock } = run;
     const { table } = watches;
     for (let step = 0; step < 250; step++) run.step();
+    run.finishCommand();
     clock.settle();
     for (const client of clients) run.check(client);
     const inTable = (bits: number) =>

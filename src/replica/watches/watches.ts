@@ -14,6 +14,8 @@ import { CHILD_TABLE, DATA_TABLE, type Watcher, WatchMode } from './watcher.ts';
 const EVENT_TYPES = 5;
 /** An event that would take a turn beyond so many notifications goes to the backlog. */
 const DIRECT_PER_TURN = 8_192;
+/** Once a turn has matched so many watches, the remaining changes of a command wait. */
+const MATCHES_PER_TURN = 12_288;
 /** Sending an event to so few watchers costs no more than keeping it. */
 const FEW_WATCHERS = 4;
 /** Watches that are released in one step, and in one unit of cost. */
@@ -22,6 +24,8 @@ const RELEASES_PER_UNIT = 3;
 const SLASH = 0x2f;
 const NO_ACL = new Acl([]);
 const SCRATCH = new Uint8Array(3_072);
+
+export type WatchTuning = Pick<Watches, 'directPerTurn' | 'matchesPerTurn' | 'fewWatchers'>;
 
 export interface WatchesOptions {
   readonly clock: Pick<Clock, 'afterTurn'>;
@@ -40,7 +44,10 @@ export class Watches {
   /** Notifications per event, by event type. Events without watchers are not recorded. */
   readonly told: readonly Summary[] = Array.from({ length: EVENT_TYPES }, () => new Summary());
   directPerTurn: number = DIRECT_PER_TURN;
+  matchesPerTurn: number = MATCHES_PER_TURN;
   fewWatchers: number = FEW_WATCHERS;
+  /** True from when `match` returns false until `resume` returns true. */
+  private isPaused = false;
   private backlogBytesMax = Number.POSITIVE_INFINITY;
   private readonly options: WatchesOptions;
   private readonly backlog: Backlog;
@@ -48,6 +55,11 @@ export class Watches {
   private readonly recent = new Map<string, Series>();
   private turnNumber = 0;
   private directCount = 0;
+  private matchCount = 0;
+  /** The changes of the paused command, and the first that has not been matched. */
+  private unmatched: Changes | null = null;
+  private unmatchedFrom = 0;
+  private readonly waiters = new Set<Watcher>();
   private isReleasing = false;
   /** The event that is being matched, its watched ancestors, and its watchers. */
   private readonly event: WatchEvent = {
@@ -86,12 +98,14 @@ export class Watches {
 
   /** For a shutdown, which does not wait for slices: all events are sent at once from now on. */
   removeBudget(): void {
-    this.directPerTurn = Number.POSITIVE_INFINITY;
+    this.directPerTurn = this.matchesPerTurn = Number.POSITIVE_INFINITY;
+    this.finishMatch();
     this.backlog.shrinkTo(0);
   }
 
   /** Returns how many connections watch `path` now. */
   add(watcher: Watcher, path: string, mode: number): number {
+    this.finishMatch();
     this.closeSeries();
     if (3 * path.length <= SCRATCH.length)
       return this.table.add(watcher, SCRATCH, 0, utf8Write(path, SCRATCH, 0), mode);
@@ -101,16 +115,19 @@ export class Watches {
 
   /** Like `add`, for the path in `bytes[from, to)`. */
   addEncoded(watcher: Watcher, bytes: Uint8Array, from: number, to: number, mode: number): number {
+    this.finishMatch();
     this.closeSeries();
     return this.table.add(watcher, bytes, from, to, mode);
   }
 
   /** The modes in which `watcher` watches exactly `path`. */
   modesOf(watcher: Watcher, path: string): number {
+    this.finishMatch();
     return this.table.modesOf(watcher, this.find(path));
   }
 
   remove(watcher: Watcher, path: string, mode: number): void {
+    this.finishMatch();
     this.closeSeries();
     this.table.remove(watcher, this.find(path), mode);
   }
@@ -131,7 +148,14 @@ export class Watches {
 
   /** Sends the events that wait for a watcher. Call it before its identities change. */
   settle(watcher: Watcher): void {
+    if (this.isPaused && watcher.watched.size > 0) this.finishMatch();
     if (watcher.watched.isBehind) this.backlog.settle(watcher);
+  }
+
+  /** True while a command is paused. The watcher's `onCaughtUp` is then called after it. */
+  holds(watcher: Watcher): boolean {
+    if (this.isPaused) this.waiters.add(watcher);
+    return this.isPaused;
   }
 
   /** Makes the next events look up their watchers again. Call it when the policy changes. */
@@ -139,21 +163,61 @@ export class Watches {
     if (this.recent.size > 0) this.recent.clear();
   }
 
-  /** Notifies watchers of the changes of one command, in order. */
-  match(changes: Changes, zxid: number): void {
-    if (this.count === 0) return;
-    const { event } = this;
-    const { number } = this.options.turn;
-    if (number !== this.turnNumber) {
-      this.turnNumber = number;
-      this.directCount = 0;
-      this.closeSeries();
+  /**
+   * Notifies watchers of the changes of one command, in order. False if the turn has matched too
+   * many watches. The caller must then keep the changes, apply nothing, and `resume` in later turns.
+   */
+  match(changes: Changes, zxid: number): boolean {
+    if (this.count === 0) return true;
+    if (this.options.turn.number !== this.turnNumber) this.beginTurn();
+    this.event.zxid = zxid;
+    // A deferred path is built from a row of the tree, which shrinking could move during a pause.
+    this.matchFrom(
+      changes,
+      0,
+      changes.hasDeferred ? Number.POSITIVE_INFINITY : this.matchesPerTurn,
+    );
+    this.isPaused = this.unmatched !== null;
+    return !this.isPaused;
+  }
+
+  /** Goes on with the paused command. True once all its changes are matched. */
+  resume(): boolean {
+    this.beginTurn();
+    if (this.unmatched !== null)
+      this.matchFrom(this.unmatched, this.unmatchedFrom, this.matchesPerTurn);
+    if (this.unmatched !== null) return false;
+    this.isPaused = false;
+    for (const waiter of this.waiters) if (!waiter.watched.isBehind) waiter.onCaughtUp?.();
+    this.waiters.clear();
+    return true;
+  }
+
+  /** Requests wait for a paused command. This keeps the order for anything that does not. */
+  private finishMatch(): void {
+    if (this.unmatched === null) return;
+    this.closeSeries();
+    this.matchFrom(this.unmatched, this.unmatchedFrom, Number.POSITIVE_INFINITY);
+  }
+
+  private beginTurn(): void {
+    this.turnNumber = this.options.turn.number;
+    this.directCount = this.matchCount = 0;
+    this.closeSeries();
+  }
+
+  private matchFrom(changes: Changes, from: number, matchesMax: number): void {
+    // Sending may close a client, which must not enter this loop again through `finishMatch`.
+    this.unmatched = null;
+    let i = from;
+    for (; i < changes.count && this.matchCount <= matchesMax; i++) this.matchOne(changes, i);
+    if (i < changes.count) {
+      this.unmatched = changes;
+      this.unmatchedFrom = i;
     }
-    event.zxid = zxid;
-    for (let i = 0; i < changes.count; i++) this.matchOne(changes, i);
     // These would keep a log entry and an ACL alive.
-    event.bytes = SCRATCH;
-    event.acl = NO_ACL;
+    this.event.bytes = SCRATCH;
+    this.event.acl = NO_ACL;
     this.startReleasing();
   }
 
@@ -213,7 +277,8 @@ export class Watches {
       this.directCount += this.audienceSize;
       this.dispatch(null);
     } else this.postpone(exact, modes);
-    if (this.backlog.bytes > this.backlogBytesMax) this.backlog.shrinkTo(this.backlogBytesMax);
+    if (this.backlog.bytes > this.backlogBytesMax)
+      this.matchCount += this.backlog.shrinkTo(this.backlogBytesMax);
   }
 
   private countWatchers(exact: number): number {
@@ -263,6 +328,7 @@ export class Watches {
         if (table.modesAt(watch) & WatchMode.recursive) audience[size++] = table.watcherAt(watch);
     }
     this.audienceSize = size;
+    this.matchCount += size;
     return isLasting;
   }
 

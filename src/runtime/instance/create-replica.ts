@@ -110,6 +110,7 @@ export function createReplica(
       events.onApplied(entry);
     },
   });
+  Object.assign(replica.watches, io.watchTuning);
   return replica;
 }
 

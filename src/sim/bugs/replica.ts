@@ -128,18 +128,10 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'replica/pipeline/delivery.ts',
-        '    watches.match(outcome.changes, outcome.zxid);\n',
-        '',
-      ),
-      edit(
-        'replica/pipeline/delivery.ts',
-        'deliver(outcome: Outcome, appliedMs: number): void {',
-        `deliver(outcome: Outcome, appliedMs: number): void {
-    this.deliverFirst(outcome, appliedMs);
-    this.options.watches.match(outcome.changes, outcome.zxid);
-  }
-
-  private deliverFirst(outcome: Outcome, appliedMs: number): void {`,
+        `    if (!watches.match(outcome.changes, outcome.zxid)) return false;
+    this.deliverMatched(outcome, appliedMs);`,
+        `    this.deliverMatched(outcome, appliedMs);
+    if (!watches.match(outcome.changes, outcome.zxid)) while (!watches.resume());`,
       ),
     ],
     focus: {
