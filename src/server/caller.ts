@@ -82,7 +82,7 @@ export interface Caller extends Client, Asker {
   lastOpcode: number;
   /** The client has read the feature flags below `/keeper`, and gets Keeper's form of multiRead. */
   hasReadKeeperFlags: boolean;
-  /** The tenant policy has changed. */
+  /** Moves to its tenant's account under the current policy. Cheap if it is there already. */
   followPolicy(): void;
   /** Writes the watch events that wait for this connection to its output, which may close it. */
   sendEvents(): void;

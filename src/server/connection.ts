@@ -7,7 +7,7 @@ import { Watched } from '../replica/watches/watcher.ts';
 import type { Acl } from '../state/acl.ts';
 import { Identities } from '../state/identities.ts';
 import type { Outcome } from '../state/outcome.ts';
-import type { Tenant } from '../state/policy/policy.ts';
+import type { Policy, Tenant } from '../state/policy/policy.ts';
 import type { Refusal } from '../state/policy/refusal.ts';
 import type { Certificate } from './auth.ts';
 import { isMute, recordReadProgress } from './back-pressure.ts';
@@ -68,6 +68,8 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   private cancelEventWait: (() => void) | null = null;
   /** That wait is over. Its requests run even if newer events wait, which they then send first. */
   private hasWaitedForEvents = false;
+  /** The policy to whose account the connection belongs. */
+  private followedPolicy: Policy | null = null;
   private knownTenant: Tenant | null = null;
   private knownTenantOf: Identities | null = null;
   /** What `use` has returned last. */
@@ -156,8 +158,14 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   }
 
   followPolicy(): void {
+    const { policy } = this.context.state;
+    if (policy === this.followedPolicy || this.phase === 'closed') return;
+    this.followedPolicy = policy;
+    this.moveGate(this.tenant);
+  }
+
+  private moveGate(tenant: Tenant | null): void {
     const { frames } = this;
-    const tenant = this.phase === 'closed' ? null : this.tenant;
     if (tenant === null) {
       frames.gate?.close();
       frames.gate = null;
@@ -213,15 +221,23 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   onClose(): void {
     if (this.phase === 'closed') return;
     if (this.phase !== 'leaving') this.context.counters.connectionsDropped++;
+    this.markClosed();
+    this.release();
+  }
+
+  private markClosed(): void {
     this.phase = 'closed';
-    this.followPolicy();
+    this.context.connections.delete(this);
+  }
+
+  private release(): void {
+    this.moveGate(null);
     this.pending.clear();
     this.sasl?.finish();
     this.cancelEventWait?.();
     this.cancelEventWait = null;
     this.output.discard();
     this.frames.discard();
-    this.context.connections.delete(this);
     this.context.subscriptions?.drop(this);
     this.context.largeReads.drop(this);
     this.context.replica.detach(this, this.attachment);
@@ -229,6 +245,8 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   }
 
   onAttached(attachment: Attachment | null): void {
+    // An abandoned connection still has to detach it.
+    if (this.phase === 'closed') this.attachment = attachment;
     if (this.phase !== 'opening') return;
     this.attachment = attachment;
     const { clock, freshness } = this.context.replica;
@@ -341,10 +359,16 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.onClose();
   }
 
-  /** Like `close`, except that the caller must destroy the stream. */
-  abandon(): void {
-    if (this.phase !== 'closed') this.phase = 'leaving';
-    this.onClose();
+  /** Stops serving an open connection now. The result closes its stream and releases it. */
+  abandon(): Work {
+    this.markClosed();
+    return this.destroy();
+  }
+
+  private *destroy(): Work {
+    this.stream.destroy();
+    this.release();
+    yield CLOSE_COST;
   }
 
   /** For a graceful shutdown: requests already read are answered, and no more are read. */

@@ -88,6 +88,7 @@ function defer(caller: Caller, reader: Reader, from: number, kind: number): void
 }
 
 function runDeferred(caller: Caller, reader: Reader): void {
+  caller.followPolicy();
   const xid = reader.i32();
   const opcode = reader.i32();
   const current = caller.identities;

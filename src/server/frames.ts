@@ -125,6 +125,7 @@ export class FrameReader implements HeldInput {
   /** Handles complete frames; returns where the rest begins. */
   private parse(bytes: Uint8Array, view: DataView, from: number, to: number): number {
     let at = from;
+    this.caller.followPolicy();
     while (to - at >= (this.large === null ? 4 : 1) && !this.isClosing()) {
       if (this.caller.phase !== 'greeting' && isStalled(this.caller, this.caller.nowMs)) {
         this.pause();

@@ -1,8 +1,7 @@
 import { ChurnMap } from '../base/churn-map.ts';
 import { everyWithStalls } from '../io/clock.ts';
 import type { Stream } from '../io/network.ts';
-import { type Work, WorkQueue } from '../io/slices.ts';
-import { CLOSE_COST } from './caller.ts';
+import { WorkQueue } from '../io/slices.ts';
 import { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
 import { followPolicy } from './policy/revocation.ts';
@@ -22,7 +21,7 @@ const HANDSHAKE_SWEEP_MS = 1_000;
 export class ClientPort {
   private readonly context: ServerContext;
   private readonly perAddress = new ChurnMap<number>();
-  /** The sockets of dropped connections. They count against `maxCnxns` until they are closed. */
+  /** Dropped connections. They count against `maxCnxns` until they are closed. */
   private readonly closing: WorkQueue;
   /** The connections whose clients have closed their output. */
   private readonly endings: WorkQueue;
@@ -53,15 +52,13 @@ export class ClientPort {
 
   /**
    * Disconnects clients that must find another server, or reconnect to this one in its new mode.
-   * They all stop being served now, and their sockets are closed in slices.
+   * They all stop being served now, and are closed in slices.
    */
   drop(which: 'read-only' | 'leaderless' | 'all'): void {
-    for (const connection of [...this.context.connections]) {
+    for (const connection of this.context.connections) {
       const { mustFailOver, readOnlySession } = connection;
       const isMeant = which === 'leaderless' ? mustFailOver : readOnlySession !== null;
-      if (which !== 'all' && !isMeant) continue;
-      connection.abandon();
-      this.closing.add(destroy(connection.stream));
+      if (which === 'all' || isMeant) this.closing.add(connection.abandon());
     }
   }
 
@@ -168,11 +165,6 @@ export class ClientPort {
       connection.close();
     }
   }
-}
-
-function* destroy(stream: Stream): Work {
-  stream.destroy();
-  yield CLOSE_COST;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Activity } from '../admin/activity/activity.ts';
 import { ascii, received, wordServer } from '../admin/four-letter/words.test-helper.ts';
 import { memoryBudget } from '../base/memory-budget.ts';
@@ -8,7 +8,7 @@ import { START_COST, TURN_COST } from '../io/slices.ts';
 import { AddWatchMode, Err, Op, Xid } from '../protocol/constants.ts';
 import { encodePolicy } from '../protocol/policy.ts';
 import { WatchMode } from '../replica/watches/watcher.ts';
-import { Policy } from '../state/policy/policy.ts';
+import { Policy, type Tenant } from '../state/policy/policy.ts';
 import type { Connection } from './connection.ts';
 import type { Listing } from './handshake.ts';
 import { encoded } from './keeper/keeper.test-helper.ts';
@@ -334,6 +334,20 @@ describe('closed connections', () => {
     expect(finishInSlices(server)).toBeGreaterThan(1);
     expect([replies(last), peers.every(({ closed }) => closed)]).toEqual([[], true]);
   });
+
+  it('are released in slices when all are dropped, also one whose session opens meanwhile', () => {
+    const server = new TestServer({ connectionsPerAddressMax: 0 });
+    for (let i = 0; i < 2_000; i++) withWatches(server, 1);
+    server.network.dial().send(connectRequest({ timeoutMs: TIMEOUT_MS }));
+    const opening = newest(server);
+    const detach = vi.spyOn(server.replica, 'detach');
+    server.port.drop('all');
+    expect(server.replica.watches.count).toBeGreaterThan(1_000);
+    finishInSlices(server);
+    expect(server.replica.watches.count).toBe(0);
+    expect(detach.mock.lastCall?.[0] === opening).toBe(true);
+    expect(detach.mock.lastCall?.[1]).not.toBe(null);
+  });
 });
 
 it.each([
@@ -419,6 +433,43 @@ it('a listing reads nothing more once its connection is closed', () => {
   const before = pieces;
   finishInSlices(server);
   expect([before > 0, pieces]).toEqual([true, before]);
+});
+
+describe('a new policy', () => {
+  /** Stops after the turn that has applied a policy, in which address A belongs to `moved`. */
+  function changed(limits: object) {
+    const server = new Shared({}, { connectionsPerAddressMax: 0 });
+    const peers = times(1_500, () => server.use(A));
+    const operator = server.client();
+    server.exchange(operator, auth('local', 'a token'));
+    const tenants = [
+      { name: 'a', members: [`ip:${B}`], watches: 1 },
+      { name: 'moved', members: [`ip:${A}`], ...limits },
+    ];
+    const before = server.state.policy;
+    operator.send(
+      encoded(Op.setPolicy, { policy: encodePolicy({ tenants, paths: {} }), version: -1 }),
+    );
+    while (server.state.policy === before) server.clock.runTurn();
+    const moved = server.context.accounts.of(server.state.policy?.tenants[1] as Tenant);
+    return { server, last: peers.at(-1) as InstantPeer, moved };
+  }
+
+  it('moves connections to their accounts in slices, and counts none for the wrong tenant', () => {
+    const { server, moved } = changed({});
+    expect([server.account.sessions, moved.sessions < 1_000]).toEqual([0, true]);
+    finishInSlices(server);
+    expect([server.account.sessions, moved.sessions]).toEqual([0, 1_500]);
+  });
+
+  it('limits a connection that has not had its slice yet', () => {
+    const { server, last, moved } = changed({ watches: 0 });
+    const before = moved.sessions;
+    last.send(watch('/n'));
+    expect(moved.sessions).toBe(before + 1);
+    finishInSlices(server);
+    expect([replies(last).at(-1)?.err, moved.sessions]).toEqual([moved.tenant.limitError, 1_500]);
+  });
 });
 
 it('a new policy looks for revoked watches in slices', () => {

@@ -15,9 +15,9 @@ export interface HeldConnection {
   sweep(nowMs: number, stalledMs: number): void;
 }
 
-/** What one tenant uses on this server. It outlives changes of the policy. */
+/** What one tenant uses on this server under one policy. */
 export class Account {
-  tenant: Tenant;
+  readonly tenant: Tenant;
   sessions = 0;
   watches = 0;
   /** Unanswered requests, and the size of the writes among them. */
@@ -26,22 +26,18 @@ export class Account {
   /** The buffers of its held connections. */
   backlogBytes = 0;
   /** Null: no limit. */
-  reads: RateQueue | null = null;
-  writes: RateQueue | null = null;
+  readonly reads: RateQueue | null;
+  readonly writes: RateQueue | null;
   readonly turns: TurnQueue;
   private readonly all: Accounts;
 
-  constructor(all: Accounts, tenant: Tenant) {
+  /** It takes over the queues and token balances of `before`, and none of its connections. */
+  constructor(all: Accounts, tenant: Tenant, before?: Account) {
     this.all = all;
     this.tenant = tenant;
-    this.turns = new TurnQueue(all.turn);
-    this.setLimits(tenant);
-  }
-
-  setLimits(tenant: Tenant): void {
-    this.tenant = tenant;
-    this.reads = this.queueFor('readsPerSecond', this.reads);
-    this.writes = this.queueFor('writesPerSecond', this.writes);
+    this.turns = before?.turns ?? new TurnQueue(all.turn);
+    this.reads = this.queueFor('readsPerSecond', before?.reads ?? null);
+    this.writes = this.queueFor('writesPerSecond', before?.writes ?? null);
   }
 
   addSessions(count: number): void {
@@ -101,15 +97,17 @@ export class Accounts {
     return account;
   }
 
-  /** Takes the limits of a new policy. Every connection must then find its account again. */
+  /**
+   * Takes the limits of a new policy. Every connection must then find its account again. The
+   * accounts start empty, so that nobody is refused for connections that move to another tenant.
+   */
   follow(policy: Policy | null): void {
     this.brakes.follow();
     const before = this.byName;
     this.byName = new Map();
     for (const tenant of policy?.tenants ?? []) {
       const account = before.get(tenant.name);
-      account?.setLimits(tenant);
-      if (account !== undefined) this.byName.set(tenant.name, account);
+      if (account !== undefined) this.byName.set(tenant.name, new Account(this, tenant, account));
     }
   }
 

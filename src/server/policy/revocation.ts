@@ -1,4 +1,4 @@
-import { type Work, WorkQueue } from '../../io/slices.ts';
+import { each, type Work, WorkQueue } from '../../io/slices.ts';
 import { Perm } from '../../protocol/constants.ts';
 import { WatchMode } from '../../replica/watches/watcher.ts';
 import { type Losses, LossesCache } from '../../state/policy/losses.ts';
@@ -8,6 +8,7 @@ import { type Caller, CLOSE_COST, type ServerView } from '../caller.ts';
 const REVOKED = 'connection closed: the new tenant policy takes away read access';
 /** In the units of `Work`. */
 const CONNECTION_COST = 2;
+const MOVE_COST = 4;
 
 /** Reacts to each change of the policy, at its position in the log. */
 export function followPolicy(context: ServerView): void {
@@ -20,8 +21,10 @@ export function followPolicy(context: ServerView): void {
     replica.watches.closeSeries();
     policyMonitor.forgetEntriesExcept(policy);
     context.accounts.follow(policy);
-    for (const caller of context.connections) caller.followPolicy();
-    const ready = [...context.connections].filter(({ phase }) => phase === 'ready');
+    const callers = [...context.connections];
+    // A connection that has a request to run does not wait for its slice.
+    replica.slices.run(each(callers, MOVE_COST, (caller) => caller.followPolicy()));
+    const ready = callers.filter(({ phase }) => phase === 'ready');
     if (policy !== null) revocations.add(closeRevoked(ready, before, policy));
     before = policy;
   };
