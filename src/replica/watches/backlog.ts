@@ -45,6 +45,8 @@ class Inbox {
 /** The events that have been matched with their watchers, and are sent in slices. */
 export class Backlog {
   bytes = 0;
+  /** While set, new inboxes get no slices. The owner calls `scheduleNew` when it clears this. */
+  isHeld = false;
   private readonly clock: Pick<Clock, 'afterTurn'>;
   private readonly told: readonly Summary[];
   private readonly slab = new Slab();
@@ -116,7 +118,8 @@ export class Backlog {
     return inbox;
   }
 
-  private scheduleNew(): void {
+  scheduleNew(): void {
+    if (this.isHeld) return;
     const inboxes = this.unscheduled;
     this.unscheduled = [];
     for (const inbox of inboxes) this.schedule(inbox);

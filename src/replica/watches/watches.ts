@@ -177,8 +177,10 @@ export class Watches {
       0,
       changes.hasDeferred ? Number.POSITIVE_INFINITY : this.matchesPerTurn,
     );
-    this.isPaused = this.unmatched !== null;
-    return !this.isPaused;
+    if (this.unmatched === null) return true;
+    // Sending each change by itself would cost a socket write for each event, and delay the end.
+    this.isPaused = this.backlog.isHeld = true;
+    return false;
   }
 
   /** Goes on with the paused command. True once all its changes are matched. */
@@ -187,7 +189,8 @@ export class Watches {
     if (this.unmatched !== null)
       this.matchFrom(this.unmatched, this.unmatchedFrom, this.matchesPerTurn);
     if (this.unmatched !== null) return false;
-    this.isPaused = false;
+    this.isPaused = this.backlog.isHeld = false;
+    this.options.clock.afterTurn(() => this.backlog.scheduleNew());
     for (const waiter of this.waiters) if (!waiter.watched.isBehind) waiter.onCaughtUp?.();
     this.waiters.clear();
     return true;
@@ -227,7 +230,8 @@ export class Watches {
   }
 
   private startReleasing(): void {
-    if (this.isReleasing || !this.table.canRelease) return;
+    // Releasing would take a third of the time for which a paused command holds the clients.
+    if (this.isReleasing || this.unmatched !== null || !this.table.canRelease) return;
     this.isReleasing = true;
     slicesOf(this.options.clock).run(this.releaseAll());
   }
