@@ -2,7 +2,7 @@
 import { Fields, Flag, OpCode } from '../../test/lib/wire.mjs';
 import { Fleet, requestFrame, writeFrame } from '../fleet.mjs';
 import { create } from '../shapes.mjs';
-import { watchRequests } from './client.mjs';
+import { SET_WATCHES, watchRequests } from './client.mjs';
 import { count, scaled } from './sizes.mjs';
 import { expectZnodes, writeInMultis } from './znodes.mjs';
 
@@ -74,6 +74,26 @@ function fanOut(scale) {
   });
 }
 
+function fireMany(scale) {
+  const [size, paths] = [scaled(15_000, scale), 134];
+  const title = `One multi fires ${count(size * paths)} watches of ${count(size)} connections`;
+  return oneStep(title, async (site) => {
+    const { fleet, checked } = openFleet(site);
+    const [writer, ...watchers] = await checked(fleet.open(1 + size));
+    await checked(writer.call(writeFrame(create('/config'))));
+    const watch = requestFrame(SET_WATCHES, watchRequests('/config', paths)[0]);
+    await checked(Promise.all(watchers.map((watcher) => watcher.call(watch))));
+    await site.expectWatches([site.leader], size * paths);
+    const parts = Array.from({ length: paths }, (_, i) => create(`/config/item-${i}`));
+    const multi = writeFrame({ kind: 'multi', parts });
+    function work() {
+      const notified = watchers.map((watcher) => watcher.nextEvent(paths));
+      return checked(Promise.all([writer.call(multi), ...notified]));
+    }
+    return { work, verify: () => checked(fleet.close()) };
+  });
+}
+
 function words(scale) {
   const [connections, watches] = [scaled(15_000, scale), 134];
   const size = `${count(connections)} connections and ${count(connections * watches)} watches`;
@@ -137,6 +157,7 @@ export const CLIENT_ROWS = {
   idle,
   'close-many': closeMany,
   'fan-out': fanOut,
+  'fire-many': fireMany,
   'close-one': closeOne,
   words,
   ephemerals,

@@ -2,7 +2,7 @@
 import { Connection, Fields, OpCode } from '../../test/lib/wire.mjs';
 import { sleep } from '../processes.mjs';
 
-const SET_WATCHES = 101;
+export const SET_WATCHES = 101;
 /** The longest that the default settings allow. */
 const SESSION_TIMEOUT_MS = 40_000;
 const PING_MS = SESSION_TIMEOUT_MS / 3;
