@@ -92,7 +92,7 @@ export class Replica {
     this.turn = options.turn ?? new Turn(clock);
     this.turn.before(() => this.advance());
     this.watches = new Watches({ clock, turn: this.turn, hashKey: state.tree.seed });
-    this.freshness.onAwaited = () => clock.afterTurn(() => this.reportTouches());
+    this.freshness.onAwaited = () => clock.afterTurn(() => this.reportTouches('awaited'));
     this.grants = new Grants(options.tickTimeMs, options.heartbeatMs ?? 0);
     this.outbox = new Outbox(firstNumber);
     this.proposals = new ProposalQueue(clock, flags);
@@ -438,8 +438,8 @@ export class Replica {
   }
 
   /** Reports this replica's active sessions to the leader. Call it every heartbeat. */
-  reportTouches(): void {
-    this.forwarder.reportTouches();
+  reportTouches(which: 'all' | 'awaited' = 'all'): void {
+    this.forwarder.reportTouches(which);
     if (this.isLeading) this.turn.wake();
   }
 

@@ -71,10 +71,14 @@ export class Forwarder {
   }
 
   /** Reports this replica's active sessions to the leader. */
-  reportTouches(): void {
+  reportTouches(which: 'all' | 'awaited'): void {
     const { paxos, freshness, sessions, relay, clock } = this.options;
     if (this.leaderId === null || paxos.isAlone || !this.mayReport) return;
-    const report = freshness.report(sessions.values(), clock.monotonicMs());
+    const nowMs = clock.monotonicMs();
+    const report =
+      which === 'all'
+        ? freshness.report(sessions.values(), nowMs)
+        : freshness.reportAwaited((one) => sessions.get(one.high, one.low) === one, nowMs);
     if (report === null) return;
     this.report(report.number, [...report.sessions, ...relay.takeReport(report.number)]);
   }

@@ -41,6 +41,21 @@ describe('a session is answered', () => {
     expect(freshness.mayAnswer(one, 1_300)).toBe(false);
   });
 
+  it('after a requested report, which names only attached sessions that have had to wait', () => {
+    const freshness = new Freshness();
+    const [{ one }, { one: quiet }, { one: moved }] = [1, 2, 3].map((id) =>
+      attachmentOf(id, 1_000),
+    );
+    const requested = () => freshness.reportAwaited((other) => other !== moved, 1_000);
+    expect(requested()).toBe(null);
+    for (const held of [one, moved]) expect(freshness.mayAnswer(held, 1_000)).toBe(false);
+    const { number, sessions } = requested() as TouchReport;
+    expect(sessions.map(({ low }) => low)).toEqual([1]);
+    freshness.confirmed(number, 1_000);
+    expect([freshness.mayAnswer(one, 1_000), requested()]).toEqual([true, null]);
+    expect(report(freshness, [one, quiet], 1_000).sessions.map(({ low }) => low)).toEqual([2]);
+  });
+
   it('after a report that is requested as soon as the first client waits', () => {
     const freshness = new Freshness();
     let asked = 0;

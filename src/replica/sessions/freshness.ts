@@ -41,6 +41,8 @@ export class Freshness {
   private lastMs = Number.NEGATIVE_INFINITY;
   private readonly sent = new Map<number, Sent>();
   private waiting = new Set<Client>();
+  /** The sessions that have had to wait since the last report. */
+  private readonly asked = new Set<Attachment>();
   /** The first client has started to wait, so send a report without waiting for the heartbeat. */
   onAwaited: () => void = () => {};
   /** The session may have expired before the leader received its latest report. */
@@ -58,26 +60,27 @@ export class Freshness {
     const isHeld = confirmedMs < attachment.heldSinceMs;
     if (!isHeld && nowMs - confirmedMs < windowOf(attachment)) return true;
     lease.heardMs = Math.max(lease.heardMs, nowMs);
-    this.wait(attachment.client, this.isPassedOver(attachment));
+    this.wait(attachment, this.isPassedOver(attachment));
     attachment.askedMs = nowMs;
     return false;
   }
 
   /** Like `mayAnswer`, for output that can be delayed: write outcomes and watch events. */
   maySend(attachment: Attachment, nowMs: number): boolean {
-    const { timeoutMs, confirmedMs, client } = attachment;
+    const { timeoutMs, confirmedMs } = attachment;
     const grants = attachment.grantedMs === Number.POSITIVE_INFINITY ? null : this.grants;
     const slackMs = grants?.slackOf(timeoutMs) ?? timeoutMs * EXPIRY_SLACK;
     if (nowMs - this.confirmedMs < slackMs) return true;
     const keptMs = windowOf(attachment) + timeoutMs * PING_SHARE;
     if (grants !== null && nowMs - confirmedMs < keptMs) return true;
-    this.wait(client, false);
+    this.wait(attachment, false);
     return false;
   }
 
   /** The connection has closed, so the next report ends the attachment's grant. */
   release(attachment: Attachment): void {
     this.waiting.delete(attachment.client);
+    this.asked.delete(attachment);
     if (this.grants === null || this.confirmedMs === Number.POSITIVE_INFINITY) return;
     attachment.usedMs = Number.NEGATIVE_INFINITY;
     this.closed.add(attachment);
@@ -100,7 +103,22 @@ export class Freshness {
     // Each report costs the leader a round trip to a quorum. Send an empty one only if a client is
     // waiting, or if the last confirmation will soon be too old for some session.
     const isNeeded = sessions.length > 0 || this.waiting.size > 0 || nowMs >= this.lastMs + everyMs;
-    if (!isNeeded) return null;
+    return isNeeded ? this.send(sessions, nowMs) : null;
+  }
+
+  /**
+   * Like `report`, for only the sessions that have had to wait. Thousands of clients can ask for a
+   * report in every turn, so its cost must not grow with the number of the other sessions.
+   */
+  reportAwaited(isAttached: (one: Attachment) => boolean, nowMs: number): TouchReport | null {
+    const sessions: SentTouch[] = [];
+    for (const attachment of this.asked)
+      if (isAttached(attachment)) this.addTouch(sessions, attachment, nowMs);
+    return sessions.length > 0 || this.waiting.size > 0 ? this.send(sessions, nowMs) : null;
+  }
+
+  private send(sessions: readonly SentTouch[], nowMs: number): TouchReport {
+    this.asked.clear();
     this.lastMs = nowMs;
     const report = { number: this.nextNumber(), sessions, leftMs: nowMs };
     this.sent.set(report.number, report);
@@ -180,9 +198,10 @@ export class Freshness {
     return askedMs <= this.lastMs && reportedMs < askedMs;
   }
 
-  private wait(client: Client, isPatient: boolean): void {
+  private wait(attachment: Attachment, isPatient: boolean): void {
     if (this.waiting.size === 0 && !isPatient) this.onAwaited();
-    this.waiting.add(client);
+    this.waiting.add(attachment.client);
+    this.asked.add(attachment);
   }
 
   private raise(confirmedMs: number): void {
