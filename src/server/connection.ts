@@ -66,8 +66,11 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   private isInputEnded = false;
   /** Set while a request waits for earlier watch events. It cancels the limit on that wait. */
   private cancelEventWait: (() => void) | null = null;
-  /** That wait is over. Its requests run even if newer events wait, which they then send first. */
-  private hasWaitedForEvents = false;
+  /**
+   * How that wait has ended. Its requests then run even if newer events wait, which they send
+   * first. Only after a timeout do they also finish the match of a paused command.
+   */
+  private eventWaitEnd: 'caughtUp' | 'timedOut' | null = null;
   /** The policy to whose account the connection belongs. */
   private followedPolicy: Policy | null = null;
   private knownTenant: Tenant | null = null;
@@ -317,28 +320,34 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   }
 
   lacksEvents(): boolean {
-    return this.context.replica.watches.holds(this) || this.watched.isBehind;
+    const { watched } = this;
+    return (watched.size > 0 && this.context.replica.watches.holds(this)) || watched.isBehind;
   }
 
   waitsForEvents(): boolean {
-    if (this.hasWaitedForEvents || !this.lacksEvents()) return false;
+    // A handshake shows no change, and nothing would resume a stream that was paused before it.
+    if (this.phase === 'greeting' || this.eventWaitEnd === 'timedOut') return false;
+    const isBehind = this.watched.isBehind && this.eventWaitEnd === null;
+    if (!this.context.replica.watches.holds(this) && !isBehind) return false;
     const timeoutMs = (this.attachment ?? this.readOnlySession)?.timeoutMs ?? 0;
     const waitMs = Math.ceil(timeoutMs * EVENT_WAIT_TIMEOUT_SHARE);
-    this.cancelEventWait ??= this.context.replica.clock.after(waitMs, () => this.endEventWait());
+    this.cancelEventWait ??= this.context.replica.clock.after(waitMs, () =>
+      this.endEventWait('timedOut'),
+    );
     return true;
   }
 
   onCaughtUp(): void {
-    if (!this.context.replica.watches.holds(this)) this.endEventWait();
+    if (!this.context.replica.watches.holds(this)) this.endEventWait('caughtUp');
     // Events that the client may not read have scheduled no flush.
     if (this.phase !== 'closed') this.context.sendQueue.addBulk(this);
   }
 
-  private endEventWait(): void {
+  private endEventWait(how: 'caughtUp' | 'timedOut'): void {
     if (this.cancelEventWait === null) return;
     this.cancelEventWait();
     this.cancelEventWait = null;
-    this.hasWaitedForEvents = true;
+    this.eventWaitEnd = how;
     this.markDirty();
   }
 
@@ -397,7 +406,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     if (this.pending.isHeld)
       drainPending(this, this.frames.reader, this.context.replica.turn.nowMs);
     this.frames.resume();
-    if (this.hasWaitedForEvents) this.hasWaitedForEvents = this.frames.isHeld;
+    if (!this.frames.isHeld) this.eventWaitEnd = null;
     this.context.subscriptions?.resume(this);
     if (this.isInputEnded) this.endIfAnswered();
     return sent;

@@ -224,22 +224,32 @@ describe('many watch events', () => {
 describe('a command that fires many one-shot watches', () => {
   const PATHS = times(50, (i) => `/n/${i}`);
 
-  /** Stops after the first turn of the command, in which the session of all paths has ended. */
-  function paused() {
-    const server = new Shared({});
+  function ownerOfPaths(server: Shared): InstantPeer {
     const owner = server.open(B);
     const acl = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
     const creates = PATHS.map((path) => encoded(Op.create, { path, data: null, acl, flags: 1 }));
     server.exchange(owner, ...creates);
-    const peers = times(WATCHERS, () => server.open(A));
-    const connection = newest(server);
-    for (const peer of peers) server.exchange(peer, ...PATHS.map(watch));
-    const { watches } = server.replica;
-    watches.matchesPerTurn = 2 * WATCHERS;
+    return owner;
+  }
+
+  /** Stops after the first turn of the command. */
+  function closeSession(server: Shared, owner: InstantPeer): void {
     const zxid = server.state.zxid + 1;
     owner.send(request(9, Op.closeSession));
     while (server.state.zxid < zxid) server.clock.runTurn();
-    return { server, watches, owner, peers, last: peers.at(-1) as InstantPeer, connection };
+  }
+
+  function paused() {
+    const server = new Shared({});
+    const owner = ownerOfPaths(server);
+    const [idle, idleConnection] = [server.open(B), newest(server)];
+    const peers = times(WATCHERS, () => server.open(A));
+    const [last, connection] = [peers.at(-1) as InstantPeer, newest(server)];
+    for (const peer of peers) server.exchange(peer, ...PATHS.map(watch));
+    const { watches } = server.replica;
+    watches.matchesPerTurn = 2 * WATCHERS;
+    closeSession(server, owner);
+    return { server, watches, owner, idle, idleConnection, peers, last, connection };
   }
 
   it('matches a bounded number in each turn, and is answered after the last', () => {
@@ -267,13 +277,28 @@ describe('a command that fires many one-shot watches', () => {
     expect(watches.count).toBe(PATHS.length);
   });
 
-  it('holds a client without watches, and lets it go on afterwards', () => {
-    const { server } = paused();
-    const peer = server.network.dial(B);
-    peer.send(Buffer.concat([connectRequest({ timeoutMs: TIMEOUT_MS }), READ]));
-    expect(peer.paused).toBe(true);
+  it('holds a request of a client without watches, but not its change streams', () => {
+    const { server, idle, idleConnection } = paused();
+    idle.send(READ);
+    expect([idle.paused, idleConnection.replies.pageRoomBytes > 0]).toEqual([true, true]);
     server.clock.settle();
-    expect(replies(peer)).toMatchObject([{ xid: 1, err: Err.ok }]);
+    expect(replies(idle)).toMatchObject([{ xid: 1, err: Err.ok }]);
+  });
+
+  it('does not stop a client that connects meanwhile', () => {
+    const peer = paused().server.open(B);
+    expect([peer.paused, peer.closed]).toEqual([false, false]);
+  });
+
+  it('is not paused at each change for the same persistent watchers', () => {
+    const server = new Shared({});
+    const owner = ownerOfPaths(server);
+    const peers = times(WATCHERS, () => watchSubtree(server, server.open(A), '/n'));
+    Object.assign(server.replica.watches, { matchesPerTurn: WATCHERS / 2, directPerTurn: 0 });
+    closeSession(server, owner);
+    expect(server.replica.isApplying).toBe(false);
+    server.clock.settle();
+    expect(peers.map((peer) => events(peer).length)).toEqual(peers.map(() => PATHS.length));
   });
 
   it('is matched at once for a request that has waited for too long', () => {
@@ -289,7 +314,7 @@ describe('a command that fires many one-shot watches', () => {
     expect([events(last).length, replies(last).at(-1)?.xid]).toEqual([PATHS.length, 1]);
   });
 
-  it('leaves change streams no room, and goes on when a watcher leaves', () => {
+  it('leaves a watcher no room for change streams, and goes on when one leaves', () => {
     const { server, watches, peers, last, connection } = paused();
     expect(connection.replies.pageRoomBytes).toBe(0);
     peers[0]?.hangUp();

@@ -60,13 +60,13 @@ describe('the applier', () => {
     expect(bench.told).toHaveLength(7);
   });
 
-  it('applies nothing while a delivery is paused, nor in the turn that completes it', () => {
+  it('applies nothing while a delivery is paused, nor in the turn after it', () => {
     const bench = new Bench();
     bench.pauses = 2;
     bench.applier.add([entry(1, 1, 1), entry(2, 2, 1)]);
     bench.applier.run();
     bench.applier.run();
-    for (let turn = 0; turn < 2; turn++) bench.clock.runTurn();
+    for (let turn = 0; turn < 3; turn++) bench.clock.runTurn();
     expect(bench.told.splice(0)).toEqual([1, 'resume 1', 'resume 1']);
     bench.clock.runTurn();
     expect(bench.told).toEqual(['slot 1 1', 2, 'slot 2 2', 'idle']);

@@ -77,9 +77,8 @@ export class Applier {
     this.isLate = false;
     this.running = true;
     if (this.undelivered !== null) {
-      if (this.delivery.resume(this.undelivered, this.appliedMs)) this.undelivered = null;
-      // The requests that have waited for the delivery run before the next command holds them again.
-      this.isLate = true;
+      this.resume(this.undelivered);
+      return;
     }
     while (this.decided.length > 0) {
       // Yield between entries too: a lagging replica receives thousands of tiny ones at once.
@@ -97,6 +96,18 @@ export class Applier {
     }
     this.running = false;
     this.onIdle();
+  }
+
+  /**
+   * The next command may hold the clients again. Before it, their requests need one turn, and their
+   * change streams a second one.
+   */
+  private resume(outcome: Outcome): void {
+    const { clock, more } = this;
+    if (this.delivery.resume(outcome, this.appliedMs)) {
+      this.undelivered = null;
+      clock.afterTurn(() => clock.afterTurn(more));
+    } else clock.afterTurn(more);
   }
 
   /**

@@ -169,7 +169,10 @@ export class Watches {
    */
   match(changes: Changes, zxid: number): boolean {
     if (this.count === 0) return true;
-    if (this.options.turn.number !== this.turnNumber) this.beginTurn();
+    if (this.options.turn.number !== this.turnNumber) {
+      this.beginTurn();
+      this.closeSeries();
+    }
     this.event.zxid = zxid;
     // A deferred path is built from a row of the tree, which shrinking could move during a pause.
     this.matchFrom(
@@ -198,15 +201,13 @@ export class Watches {
 
   /** Requests wait for a paused command. This keeps the order for anything that does not. */
   private finishMatch(): void {
-    if (this.unmatched === null) return;
-    this.closeSeries();
-    this.matchFrom(this.unmatched, this.unmatchedFrom, Number.POSITIVE_INFINITY);
+    if (this.unmatched !== null)
+      this.matchFrom(this.unmatched, this.unmatchedFrom, Number.POSITIVE_INFINITY);
   }
 
   private beginTurn(): void {
     this.turnNumber = this.options.turn.number;
     this.directCount = this.matchCount = 0;
-    this.closeSeries();
   }
 
   private matchFrom(changes: Changes, from: number, matchesMax: number): void {
@@ -300,7 +301,11 @@ export class Watches {
       return;
     }
     const series = new Series();
-    if (this.collect(exact, modes, true)) this.recent.set(key, series);
+    if (this.collect(exact, modes, true)) {
+      // The first one is not counted, because a pause between two commands would end its sharing.
+      if (this.recent.size === 0) this.matchCount -= this.audienceSize;
+      this.recent.set(key, series);
+    }
     this.dispatch(series);
   }
 

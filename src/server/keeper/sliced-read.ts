@@ -64,7 +64,8 @@ export class KeeperSlicedRead implements SlicedRead {
     const { caller } = this;
     const code = this.runSlice();
     if (code === null) return false;
-    caller.pending.pop();
+    // Setting a watch may send earlier events, which close a slow client.
+    if (caller.phase !== 'closed') caller.pending.pop();
     caller.replies.begin();
     if (code === Err.ok) caller.replies.output.shareReserved(this.chunks, onSent);
     else onSent();
