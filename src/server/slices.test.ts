@@ -465,6 +465,9 @@ describe('a new policy', () => {
   function changed(limits: object) {
     const server = new Shared({}, { connectionsPerAddressMax: 0 });
     const peers = times(1_500, () => server.use(A));
+    const last = peers.at(-1) as InstantPeer;
+    server.exchange(last, ...times(5, (i) => watch(`/w${i}`)));
+    const other = server.use(B);
     const operator = server.client();
     server.exchange(operator, auth('local', 'a token'));
     const tenants = [
@@ -477,21 +480,27 @@ describe('a new policy', () => {
     );
     while (server.state.policy === before) server.clock.runTurn();
     const moved = server.context.accounts.of(server.state.policy?.tenants[1] as Tenant);
-    return { server, last: peers.at(-1) as InstantPeer, moved };
+    return { server, last, other, moved };
   }
 
-  it('moves connections to their accounts in slices, and counts none for the wrong tenant', () => {
+  it('moves connections to their accounts in slices, and counts each all the time', () => {
     const { server, moved } = changed({});
-    expect([server.account.sessions, moved.sessions < 1_000]).toEqual([0, true]);
+    expect([server.account.sessions + moved.sessions, moved.sessions < 1_000]).toEqual([
+      1_500,
+      true,
+    ]);
     finishInSlices(server);
-    expect([server.account.sessions, moved.sessions]).toEqual([0, 1_500]);
+    expect([server.account.sessions, moved.sessions]).toEqual([1, 1_500]);
+  });
+
+  it('refuses no watch because of connections that have left the tenant', () => {
+    const { server, other } = changed({});
+    expect(server.exchange(other, watch('/n')).at(-1)?.err).toBe(Err.ok);
   });
 
   it('limits a connection that has not had its slice yet', () => {
     const { server, last, moved } = changed({ watches: 0 });
-    const before = moved.sessions;
     last.send(watch('/n'));
-    expect(moved.sessions).toBe(before + 1);
     finishInSlices(server);
     expect([replies(last).at(-1)?.err, moved.sessions]).toEqual([moved.tenant.limitError, 1_500]);
   });

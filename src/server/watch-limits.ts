@@ -51,6 +51,9 @@ export function tenantWatchError(caller: Caller, paths: readonly string[]): numb
     paths.filter((path) => context.replica.watches.modesOf(caller, path) === 0),
   );
   if (account === null || added.size === 0 || !isAtTenantLimit(caller, added.size)) return Err.ok;
+  // The account may still count connections that a new policy has moved to another tenant.
+  context.accounts.finishMoves();
+  if (!isAtTenantLimit(caller, added.size)) return Err.ok;
   const { tenant } = account;
   const isFew = caller.watched.size + added.size <= Math.min(RESERVED_WATCHES, tenant.watches);
   if (isFew && account.watches + added.size <= 2 * tenant.watches) return Err.ok;

@@ -15,9 +15,9 @@ export interface HeldConnection {
   sweep(nowMs: number, stalledMs: number): void;
 }
 
-/** What one tenant uses on this server under one policy. */
+/** What one tenant uses on this server. It outlives changes of the policy. */
 export class Account {
-  readonly tenant: Tenant;
+  tenant: Tenant;
   sessions = 0;
   watches = 0;
   /** Unanswered requests, and the size of the writes among them. */
@@ -26,18 +26,22 @@ export class Account {
   /** The buffers of its held connections. */
   backlogBytes = 0;
   /** Null: no limit. */
-  readonly reads: RateQueue | null;
-  readonly writes: RateQueue | null;
+  reads: RateQueue | null = null;
+  writes: RateQueue | null = null;
   readonly turns: TurnQueue;
   private readonly all: Accounts;
 
-  /** It takes over the queues and token balances of `before`, and none of its connections. */
-  constructor(all: Accounts, tenant: Tenant, before?: Account) {
+  constructor(all: Accounts, tenant: Tenant) {
     this.all = all;
     this.tenant = tenant;
-    this.turns = before?.turns ?? new TurnQueue(all.turn);
-    this.reads = this.queueFor('readsPerSecond', before?.reads ?? null);
-    this.writes = this.queueFor('writesPerSecond', before?.writes ?? null);
+    this.turns = new TurnQueue(all.turn);
+    this.setLimits(tenant);
+  }
+
+  setLimits(tenant: Tenant): void {
+    this.tenant = tenant;
+    this.reads = this.queueFor('readsPerSecond', this.reads);
+    this.writes = this.queueFor('writesPerSecond', this.writes);
   }
 
   addSessions(count: number): void {
@@ -76,6 +80,8 @@ export class Accounts {
   readonly held: Set<HeldConnection> = new Set();
   readonly brakes: Brakes;
   readonly silentSessions: SilentSessions = new SilentSessions();
+  /** Moves the connections that have not had their slice since the policy changed. */
+  finishMoves: () => void = () => {};
   private byName = new Map<string, Account>();
   private readonly sweepMs: number;
   private stopSweep: (() => void) | null = null;
@@ -97,17 +103,15 @@ export class Accounts {
     return account;
   }
 
-  /**
-   * Takes the limits of a new policy. Every connection must then find its account again. The
-   * accounts start empty, so that nobody is refused for connections that move to another tenant.
-   */
+  /** Takes the limits of a new policy. Every connection must then find its account again. */
   follow(policy: Policy | null): void {
     this.brakes.follow();
     const before = this.byName;
     this.byName = new Map();
     for (const tenant of policy?.tenants ?? []) {
       const account = before.get(tenant.name);
-      if (account !== undefined) this.byName.set(tenant.name, new Account(this, tenant, account));
+      account?.setLimits(tenant);
+      if (account !== undefined) this.byName.set(tenant.name, account);
     }
   }
 

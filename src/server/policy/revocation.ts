@@ -1,4 +1,4 @@
-import { each, type Work, WorkQueue } from '../../io/slices.ts';
+import { each, finish, type Work, WorkQueue } from '../../io/slices.ts';
 import { Perm } from '../../protocol/constants.ts';
 import { WatchMode } from '../../replica/watches/watcher.ts';
 import { type Losses, LossesCache } from '../../state/policy/losses.ts';
@@ -23,7 +23,9 @@ export function followPolicy(context: ServerView): void {
     context.accounts.follow(policy);
     const callers = [...context.connections];
     // A connection that has a request to run does not wait for its slice.
-    replica.slices.run(each(callers, MOVE_COST, (caller) => caller.followPolicy()));
+    const moves = each(callers, MOVE_COST, (caller) => caller.followPolicy());
+    context.accounts.finishMoves = () => finish(moves);
+    replica.slices.run(moves);
     const ready = callers.filter(({ phase }) => phase === 'ready');
     if (policy !== null) revocations.add(closeRevoked(ready, before, policy));
     before = policy;
