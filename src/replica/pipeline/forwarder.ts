@@ -76,7 +76,7 @@ export class Forwarder {
     if (this.leaderId === null || paxos.isAlone || !this.mayReport) return;
     const nowMs = clock.monotonicMs();
     const report =
-      which === 'all'
+      which === 'all' || freshness.needsFullReport
         ? freshness.report(sessions.values(), nowMs)
         : freshness.reportAwaited((one) => sessions.get(one.high, one.low) === one, nowMs);
     if (report === null) return;

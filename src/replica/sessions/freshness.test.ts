@@ -53,6 +53,7 @@ describe('a session is answered', () => {
     expect(sessions.map(({ low }) => low)).toEqual([1]);
     freshness.confirmed(number, 1_000);
     expect([freshness.mayAnswer(one, 1_000), requested()]).toEqual([true, null]);
+    expect([freshness.maySend(quiet, 1_000), freshness.needsFullReport]).toEqual([false, true]);
     expect(report(freshness, [one, quiet], 1_000).sessions.map(({ low }) => low)).toEqual([2]);
   });
 

@@ -17,6 +17,8 @@ export interface TouchReport {
 /** A report that is waiting for confirmation. */
 interface Sent extends TouchReport {
   readonly leftMs: number;
+  /** It has every session that was due, and so allows output to the sessions that it omits. */
+  readonly isFull: boolean;
 }
 
 /** Without grants, an active session is reported again after this fraction of its timeout. */
@@ -35,7 +37,7 @@ export class Freshness {
   grants: Grants | null = null;
   /** Attachments without a connection, until their final grant is confirmed. */
   private readonly closed = new Set<Attachment>();
-  /** The send time of the latest confirmed report. Infinity if no confirmation is needed. */
+  /** The send time of the latest confirmed full report. Infinity if no confirmation is needed. */
   private confirmedMs = Number.NEGATIVE_INFINITY;
   private lastNumber = 0;
   private lastMs = Number.NEGATIVE_INFINITY;
@@ -43,6 +45,8 @@ export class Freshness {
   private waiting = new Set<Client>();
   /** The sessions that have had to wait since the last report. */
   private readonly asked = new Set<Attachment>();
+  /** Output waits, which `reportAwaited` might not release. */
+  needsFullReport = false;
   /** The first client has started to wait, so send a report without waiting for the heartbeat. */
   onAwaited: () => void = () => {};
   /** The session may have expired before the leader received its latest report. */
@@ -73,6 +77,7 @@ export class Freshness {
     if (nowMs - this.confirmedMs < slackMs) return true;
     const keptMs = windowOf(attachment) + timeoutMs * PING_SHARE;
     if (grants !== null && nowMs - confirmedMs < keptMs) return true;
+    this.needsFullReport = true;
     this.wait(attachment, false);
     return false;
   }
@@ -103,7 +108,7 @@ export class Freshness {
     // Each report costs the leader a round trip to a quorum. Send an empty one only if a client is
     // waiting, or if the last confirmation will soon be too old for some session.
     const isNeeded = sessions.length > 0 || this.waiting.size > 0 || nowMs >= this.lastMs + everyMs;
-    return isNeeded ? this.send(sessions, nowMs) : null;
+    return isNeeded ? this.send(sessions, nowMs, true) : null;
   }
 
   /**
@@ -114,18 +119,19 @@ export class Freshness {
     const sessions: SentTouch[] = [];
     for (const attachment of this.asked)
       if (isAttached(attachment)) this.addTouch(sessions, attachment, nowMs);
-    return sessions.length > 0 || this.waiting.size > 0 ? this.send(sessions, nowMs) : null;
+    return sessions.length > 0 || this.waiting.size > 0 ? this.send(sessions, nowMs, false) : null;
   }
 
-  private send(sessions: readonly SentTouch[], nowMs: number): TouchReport {
+  private send(sessions: readonly SentTouch[], nowMs: number, isFull: boolean): TouchReport {
+    if (isFull) this.needsFullReport = false;
     this.asked.clear();
     this.lastMs = nowMs;
-    const report = { number: this.nextNumber(), sessions, leftMs: nowMs };
+    const report = { number: this.nextNumber(), sessions, leftMs: nowMs, isFull };
     this.sent.set(report.number, report);
     return report;
   }
 
-  /** Allocates a report number. Only reports made by `report` confirm local sessions. */
+  /** Allocates a report number. Only reports made by this class confirm local sessions. */
   nextNumber(): number {
     return ++this.lastNumber;
   }
@@ -147,7 +153,7 @@ export class Freshness {
       attachment.confirmedMs = report.leftMs;
       if (grant !== undefined) attachment.windowMs = grant.windowMs;
     }
-    this.raise(report.leftMs);
+    this.raise(report.isFull ? report.leftMs : this.confirmedMs);
   }
 
   /** Reports all sessions again. Called for a new leader or a new connection to it. */
