@@ -34,6 +34,10 @@ export const layouts = {
   recovered: ['recovered-1', 'recovered-2', 'recovered-3'],
   // A standalone server with the policy in `policy.yaml`.
   tenants: ['tenants'],
+  // A standalone server with the policy in `slow-policy.yaml`, which has replaced `policy.yaml`.
+  slowed: ['slowed'],
+  // A snapshot of a tree that has shrunk after a mass deletion, and a log that continues it.
+  shrunken: ['shrunken'],
   // A restored ensemble that met its serving ancestor, after `quoll resolve --keep new`.
   resolved: ['resolved-1', 'resolved-2', 'resolved-3'],
   // The same before `resolve`. Version 0.3.0 stored the conflict, and refuses clients.
@@ -42,8 +46,10 @@ export const layouts = {
 
 /** The layouts that were recorded for a release. Each release could write more of them. */
 export function layoutsOf(commit) {
-  const count = { cd1e077: 2, e47a573: 7, '2ebbdcff': 11 }[commit];
-  return Object.keys(layouts).slice(0, count);
+  const count = { cd1e077: 2, e47a573: 7, '2ebbdcff': 11, f88a6c9f: 12 }[commit] ?? 14;
+  // Only 0.3.0 stored conflicts, and the choices of `quoll resolve`.
+  const conflicts = commit === 'f88a6c9f' ? ['resolved', 'contested'] : [];
+  return [...Object.keys(layouts).slice(0, count), ...conflicts];
 }
 
 const archiveKey = Buffer.from('a key for test data, not secret.').toString('base64');

@@ -1,5 +1,5 @@
 // Writes testdata/COMMIT with the build of that commit: data directories, the trees and sessions
-// in them, a backup, archives, subtree dumps, a tenant policy and the public surface.
+// in them, a backup, archives, subtree dumps, tenant policies and the public surface.
 // Needs Debian's ZooKeeper.
 //   node test/release/record.mjs [COMMIT]
 import assert from 'node:assert/strict';
@@ -18,12 +18,13 @@ import { join } from 'node:path';
 import { buildRelease, releasedCommit } from '../lib/builds.mjs';
 import { fourLetterWord } from '../lib/servers.mjs';
 import { eventually } from '../lib/waiting.mjs';
+import { Connection } from '../lib/wire.mjs';
 import { Deployment, layouts, layoutsOf, testdata } from './deployment.mjs';
 import { connectWith, leaveRecipes } from './recipes.mjs';
 import { serviceOf } from './service.mjs';
 import { quoll, surfaceOf } from './surface.mjs';
-import { leaveTenants } from './tenants.mjs';
-import { owner, populate, syncedTree } from './tree.mjs';
+import { leaveSlowedTenants, leaveTenants } from './tenants.mjs';
+import { create, owner, populate, syncedTree } from './tree.mjs';
 
 const commit = process.argv[2] ?? releasedCommit;
 assert.match(commit, /^[0-9a-f]{7,40}$/, 'the argument must be a commit hash');
@@ -279,6 +280,35 @@ const recipes = {
     await run(...dump, ...server, '--auth', 'digest:super:admin');
     await leaveTenants(run, join(testdata, commit, 'policy.yaml'), server);
     await deployment.stop('SIGTERM');
+    return sessions;
+  },
+
+  async slowed(deployment) {
+    const [port] = await deployment.start();
+    const sessions = { '/log': await populate(port, '/log') };
+    const server = ['--server', `127.0.0.1:${port}`];
+    await leaveTenants(run, join(testdata, commit, 'policy.yaml'), server);
+    await leaveSlowedTenants(run, join(testdata, commit, 'slow-policy.yaml'), server);
+    await deployment.stop('SIGTERM');
+    return sessions;
+  },
+
+  /** The remaining znodes are spread over all rows and slabs, so the shrinker has to move them. */
+  async shrunken(deployment) {
+    const servers = await deployment.launch('quoll', await deployment.configure());
+    const client = await Connection.open(servers[0].port);
+    const paths = Array.from({ length: 30_000 }, (_, index) => `/mass/${index}`);
+    await create(client, '/mass');
+    await Promise.all(paths.map((path) => create(client, path, { data: path.padEnd(100) })));
+    const sessions = { '/snapshot': await populate(servers[0].port, '/snapshot') };
+    const deleted = paths.filter((_, index) => index % 500 !== 499);
+    await Promise.all(deleted.map((path) => client.write({ kind: 'delete', path, version: -1 })));
+    await client.closeSession();
+    await logged(servers, 'released the memory of deleted znodes');
+    await deployment.stop('SIGTERM');
+    const ports = await deployment.start();
+    sessions['/log'] = await populate(ports[0], '/log');
+    await kill(deployment, ports);
     return sessions;
   },
 

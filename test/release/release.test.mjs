@@ -194,6 +194,36 @@ describe.each(releasedCommits)('release %s', (commit) => {
     });
   }
 
+  if (layoutNames.includes('slowed')) {
+    test('a stored slowFrom is kept, and the previous policy can be restored', async () => {
+      const [port] = await restored(layouts.slowed).start();
+      const run = (...args) =>
+        quoll(build, 'tenants', ...args, '--server', `127.0.0.1:${port}`, '--auth', SUPER_USER);
+      const shown = async (...args) => JSON.parse((await run('show', '--json', ...args)).stdout);
+      const stored = await shown();
+      const previous = await shown('--previous');
+      const { slowFrom, ...limits } = stored.paths['/teams/shop'];
+      expect(slowFrom).toBe(0.8);
+      expect(previous).toEqual({ ...stored, paths: { ...stored.paths, '/teams/shop': limits } });
+      expect(await run('rollback', '--yes')).toMatchObject({ code: 0 });
+      expect(await shown()).toEqual(previous);
+      const file = join(testdata, commit, 'slow-policy.yaml');
+      expect(await run('apply', file, '--yes')).toMatchObject({ code: 0 });
+      expect(await shown()).toEqual(stored);
+      await expectPolicyEnforced(port);
+    });
+  }
+
+  if (layoutNames.includes('shrunken')) {
+    // The log alone would rebuild this tree, so it could hide a snapshot that no longer loads.
+    test('the snapshot of a shrunken tree loads without the log that precedes it', async () => {
+      const deployment = restored(layouts.shrunken);
+      rmSync(join(deployment.dataDirectory('shrunken'), 'quoll/log/0000000000000000.qlog'));
+      const [port] = await deployment.start();
+      expect(await syncedTree(port)).toEqual(pinned('shrunken-tree'));
+    });
+  }
+
   test.each(layoutNames)('%s: every znode, stat and session is kept', async (layout) => {
     const ports = await restored(layouts[layout]).start();
     for (const port of ports) expect(await syncedTree(port)).toEqual(pinned(`${layout}-tree`));

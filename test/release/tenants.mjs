@@ -1,4 +1,4 @@
-// A tenant policy with every key that version 0.3.0 accepts, and what it must go on refusing.
+// Tenant policies with every key that a release accepts, and what they must go on refusing.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -38,6 +38,12 @@ export async function leaveTenants(run, file, server) {
       await run('create', path, user, ...server, '--auth', `digest:${login(user)}`);
     }
   }
+}
+
+/** Version 0.4.0 added `slowFrom`. */
+export async function leaveSlowedTenants(run, file, server) {
+  writeFileSync(file, policy.replace('bytes: 1000 }', 'bytes: 1000, slowFrom: 0.8 }'));
+  await run('tenants', 'apply', file, '--yes', ...server, '--auth', 'digest:super:admin');
 }
 
 export async function expectPolicyEnforced(port) {

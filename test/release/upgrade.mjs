@@ -1,4 +1,4 @@
-// A rolling upgrade from each release to dist/ under writes, and a rollback to the latest release.
+// A rolling upgrade from each release to dist/ under writes, and a rollback to it.
 // No acknowledged write, session or watch event may be lost.
 //   node test/release/upgrade.mjs [--from COMMIT,COMMIT] [--only leader-last,leader-first,roll-back]
 //        [--seed N] [--binary FILE] [--full-load]
@@ -7,7 +7,7 @@ import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { Random } from '../durability/lib/random.mjs';
 import { withCrowd } from '../ensemble/lib/scenario.mjs';
-import { buildRelease, releasedCommit, releasedCommits } from '../lib/builds.mjs';
+import { buildRelease, releasedCommits } from '../lib/builds.mjs';
 import { testWithReport } from '../lib/report.mjs';
 import { fourLetterWord } from '../lib/servers.mjs';
 import { chosen } from '../lib/testing.mjs';
@@ -39,8 +39,11 @@ function restart(scenario, title, id, kind, signal = 'SIGTERM') {
 
 const upgrade = (scenario, role, id) => restart(scenario, `upgrade ${role}`, id, 'quoll');
 
-const RELEASED_LEVEL = 4;
-const HOLD = `quoll.maxFeatureLevel=${RELEASED_LEVEL}\n`;
+const LEVEL = 5;
+/** The releases to which a rollback is tested. */
+const RELEASED_LEVELS = { 'released-f88a6c9f': 4, 'released-f2a0e274': 5 };
+/** A rollback to a release with the current level needs no preparation. */
+const holdOf = (level) => (level === LEVEL ? '' : `quoll.maxFeatureLevel=${level}\n`);
 /** A member holds the level for five seconds after its start, with or without the key. */
 const LEVEL_RISES_WITHIN_MS = 7_000;
 
@@ -49,16 +52,16 @@ async function figure(ensemble, id, name) {
   return Number(new RegExp(`^zk_${name}\t(\\d+)`, 'm').exec(text ?? '')?.[1]);
 }
 
-async function upgradeWithHeldLevel(scenario) {
+async function upgradeWithHeldLevel(scenario, level) {
   const { ensemble } = scenario;
   for (const id of ensemble.ids) {
-    appendFileSync(ensemble.member(id).configPath, HOLD);
+    appendFileSync(ensemble.member(id).configPath, holdOf(level));
     await upgrade(scenario, 'held server', id);
   }
   for (const id of ensemble.ids) {
     const hasWaited = async () => (await figure(ensemble, id, 'uptime')) > LEVEL_RISES_WITHIN_MS;
     await eventually(`server ${id} has run long enough`, hasWaited, 60_000, 500);
-    assert.equal(await figure(ensemble, id, 'quoll_feature_level'), RELEASED_LEVEL);
+    assert.equal(await figure(ensemble, id, 'quoll_feature_level'), level);
   }
 }
 
@@ -83,7 +86,8 @@ const orders = {
   /** The release opens the snapshots and logs that dist/ wrote while the feature level was held. */
   async 'roll-back'(scenario, _leader, _followers, released) {
     const { ensemble } = scenario;
-    await upgradeWithHeldLevel(scenario);
+    const releasedLevel = RELEASED_LEVELS[released];
+    await upgradeWithHeldLevel(scenario, releasedLevel);
     await populate(ensemble.port(1), '/held');
     const held = await syncedTree(ensemble.port(1), '/held');
     for (const id of ensemble.ids) {
@@ -92,11 +96,14 @@ const orders = {
     }
     for (const id of ensemble.ids) {
       const { configPath } = ensemble.member(id);
-      writeFileSync(configPath, readFileSync(configPath, 'utf8').replace(HOLD, ''));
+      writeFileSync(
+        configPath,
+        readFileSync(configPath, 'utf8').replace(holdOf(releasedLevel), ''),
+      );
       await upgrade(scenario, 'released server', id);
     }
     const level = () => figure(ensemble, 1, 'quoll_feature_level');
-    await eventually('the level rises', async () => (await level()) > RELEASED_LEVEL, 60_000, 500);
+    await eventually('the level is current', async () => (await level()) === LEVEL, 60_000, 500);
   },
 };
 
@@ -128,7 +135,7 @@ for (const commit of commits) buildRelease(commit);
 for (const commit of commits) {
   const kind = `released-${commit}`;
   for (const name of chosen(values.only, Object.keys(orders))) {
-    if (name === 'roll-back' && commit !== releasedCommit) continue;
+    if (name === 'roll-back' && !(kind in RELEASED_LEVELS)) continue;
     testWithReport(`${name} from ${commit}`, { timeout: 600_000 }, (report) => {
       const random = new Random(Number(values.seed));
       const context = { report, binary: values.binary, random, isFullLoad: values['full-load'] };
