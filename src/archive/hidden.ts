@@ -10,12 +10,14 @@ export type Hidden =
   | { readonly kind: 'none' }
   /** Delete markers hide objects that these histories need. */
   | { readonly kind: 'found'; readonly histories: readonly History[] }
-  /** The store forbids listing versions. */
-  | { readonly kind: 'unknown'; readonly reason: string };
+  /** The store forbids listing versions, or has no such listing. Waiting changes neither. */
+  | { readonly kind: 'forbidden' | 'unsupported'; readonly reason: string };
+
+export const NO_VERSIONS = 'the store does not list earlier versions of objects as Amazon S3 does';
 
 const NONE: Hidden = { kind: 'none' };
 
-/** The archive with the objects that delete markers hide. Null if the store keeps no versions. */
+/** The archive with the objects that delete markers hide. Null if the store cannot list them. */
 export async function reveal(visible: Archive, nowMs: number): Promise<Archive | null> {
   const store = await RevealedStore.read(visible.objects.store);
   return store === null ? null : readRevealed(visible, store, nowMs);
@@ -26,10 +28,11 @@ export async function reveal(visible: Archive, nowMs: number): Promise<Archive |
  * count only if they let a history restore more than the visible ones do.
  */
 export async function findHidden(visible: Archive, nowMs: number): Promise<Hidden> {
-  if (!looksIncomplete(visible)) return NONE;
+  if (visible.objects.store.firstVersions === undefined || !looksIncomplete(visible)) return NONE;
   try {
     const store = await RevealedStore.read(visible.objects.store);
-    if (store === null || !store.hasHidden) return NONE;
+    if (store === null) return { kind: 'unsupported', reason: `${visible.name}: ${NO_VERSIONS}` };
+    if (!store.hasHidden) return NONE;
     // The listing proves that objects are hidden, even without the permission to read them.
     store.skipsForbidden = true;
     const revealed = await readRevealed(visible, store, nowMs);
@@ -37,8 +40,14 @@ export async function findHidden(visible: Archive, nowMs: number): Promise<Hidde
     return histories.length === 0 ? NONE : { kind: 'found', histories };
   } catch (error) {
     if (!(error instanceof ObjectStoreError && error.isForbidden)) throw error;
-    return { kind: 'unknown', reason: error.message };
+    return { kind: 'forbidden', reason: error.message };
   }
+}
+
+/** Null unless corrupt objects were read from a store that may have kept what they replaced. */
+export function overwrittenText({ objects, name }: Archive): string | null {
+  if (!objects.hasReadCorrupt || objects.store.firstVersions === undefined) return null;
+  return `${name} has corrupt objects. If they were overwritten and the bucket keeps versions, their earlier versions may be intact`;
 }
 
 export function hiddenText(histories: readonly History[]): string {

@@ -37,6 +37,8 @@ export const NO_ENCRYPTION: ArchiveKeys = { keys: [NO_KEY] };
 export class Objects {
   readonly store: ObjectStore;
   readonly io: ArchiveIo;
+  /** Whether `get` has found an object corrupt. */
+  hasReadCorrupt = false;
   private readonly ring: ArchiveKeys;
 
   constructor(store: ObjectStore, ring: ArchiveKeys, io: ArchiveIo) {
@@ -96,18 +98,23 @@ export class Objects {
     if (bytes === null) throw this.damage(key, 'the object is missing');
     const view = viewOf(bytes);
     if (bytes.length < HEADER_BYTES + CRC_BYTES || view.getUint32(0) !== MAGIC)
-      throw this.damage(key, 'the object is corrupt');
+      throw this.reportCorrupt(key);
     if (view.getUint32(4) !== VERSION) {
       const what = `the object is corrupt, or has a later format (${view.getUint32(4)})`;
-      throw this.damage(key, what);
+      throw this.reportCorrupt(key, what);
     }
     const content = this.open(key, bytes, this.secretOf(key, bytes));
-    if (content === null) throw this.damage(key, 'the object is corrupt');
+    if (content === null) throw this.reportCorrupt(key);
     return content;
   }
 
   damage(key: string, what: string): StorageError {
     return new StorageError('damage', `${this.store.name}/${key}`, -1, -1, what);
+  }
+
+  private reportCorrupt(key: string, what = 'the object is corrupt'): StorageError {
+    this.hasReadCorrupt = true;
+    return this.damage(key, what);
   }
 
   private open(key: string, bytes: Uint8Array, secret: Uint8Array): Uint8Array | null {

@@ -59,9 +59,9 @@ function serve({ bytes = OBJECT, breaksAfter = Infinity, knowsRanges = true } = 
 
 const reset: Step = ({ socket }) => socket.resetAndDestroy();
 const refuse =
-  (status: number): Step =>
+  (status: number, code = 'Refused'): Step =>
   (_, response) =>
-    response.writeHead(status).end('<Error><Code>Refused</Code></Error>');
+    response.writeHead(status).end(`<Error><Code>${code}</Code></Error>`);
 const listing = (names: string[], isTruncated = false) =>
   `<ListBucketResult><Name>b</Name><IsTruncated>${isTruncated}</IsTruncated><NextContinuationToken>t</NextContinuationToken>${names.map((name) => `<Contents><Key>d/${name}</Key></Contents>`).join('')}</ListBucketResult>`;
 const read = async (store: RetryingStore) => Buffer.from((await store.get('key')) ?? []);
@@ -100,15 +100,13 @@ test('a listing that breaks continues after its last name', async () => {
   expect(requests.at(-1)?.url).toContain('start-after=d%2Fb');
 });
 
-test('a store that takes a listing of versions for a read keeps no versions', async () => {
-  const missing =
-    (code: string): Step =>
-    (_, response) =>
-      response.writeHead(404).end(`<Error><Code>${code}</Code></Error>`);
-  const { store } = await storeWith(missing('NoSuchKey'), missing('NoSuchBucket'));
-  expect(await store.firstVersions?.list('d', null)).toBeNull();
-  await expect(store.firstVersions?.list('d', null)).rejects.toThrow('NoSuchBucket');
-});
+test.each(['ThrottlingException', 'SlowDown', 'RequestTimeout'])(
+  '%s with status 400 is retried',
+  async (code) => {
+    const { store } = await storeWith(refuse(400, code), serve());
+    expect((await read(store)).equals(OBJECT)).toBe(true);
+  },
+);
 
 test('a refusal is not retried', async () => {
   const { store, requests } = await storeWith(refuse(403));

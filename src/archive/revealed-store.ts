@@ -27,7 +27,7 @@ export class RevealedStore implements ObjectStore {
     this.firstVersions = versions;
   }
 
-  /** Null for a store without versions. Rejects with `isForbidden` if they may not be listed. */
+  /** Null if the store cannot list versions. Rejects with `isForbidden` if it forbids that. */
   static async read(store: ObjectStore): Promise<RevealedStore | null> {
     if (store.firstVersions === undefined) return null;
     const revealed = new RevealedStore(store, store.firstVersions);

@@ -2,7 +2,13 @@ import { existsSync, readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { Archive } from '../../archive/archive.ts';
 import { DirectoryStore } from '../../archive/directory-store.ts';
-import { findHidden, hiddenText, reveal } from '../../archive/hidden.ts';
+import {
+  findHidden,
+  hiddenText,
+  NO_VERSIONS,
+  overwrittenText,
+  reveal,
+} from '../../archive/hidden.ts';
 import { NEXT_ROOT, ROOT } from '../../archive/names.ts';
 import { type ArchiveKeys, NO_ENCRYPTION, Objects } from '../../archive/objects.ts';
 import { RetryingStore } from '../../archive/retrying-store.ts';
@@ -16,6 +22,7 @@ import { unusable } from '../../datadir/unusable.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { S3Store } from '../../io/node/s3-store.ts';
 import { ObjectStoreError } from '../../io/object-store.ts';
+import { StorageError } from '../../storage/errors.ts';
 import { offlineIo } from '../data-files/offline.ts';
 import { CommandError, InvocationError } from '../exit-code.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
@@ -88,17 +95,21 @@ export async function withArchive<T>(
     onProgress({ step: '', done: 0, total: 0 });
     printWarning(terminal, printable(text));
   };
-  const store = new RetryingStore(
-    location.kind === 's3' ? new S3Store(location) : new DirectoryStore(io.disk, location.path),
-    io.clock,
-    ({ message }) => warn(`${message}; trying again`),
+  const direct =
+    location.kind === 's3' ? new S3Store(location) : new DirectoryStore(io.disk, location.path);
+  const store = new RetryingStore(direct, io.clock, ({ message }) =>
+    warn(`${message}; trying again`),
   );
   try {
     onProgress({ step: `listing ${store.name}`, done: 0, total: 0 });
     const visible = await Archive.read(new Objects(store, keys, io), Date.now());
     if (options.hidden) return await use(await withHidden(visible));
-    await warnOfHidden(visible, warn);
-    return await use(visible);
+    // A warning is not worth two minutes of retries.
+    await warnOfHidden(visible.over(direct), warn);
+    return await use(visible).finally(() => {
+      const overwritten = overwrittenText(visible);
+      if (overwritten !== null) warn(`${overwritten}. Add --hidden to read those versions.`);
+    });
   } catch (error) {
     throw error instanceof ObjectStoreError ? new CommandError(error.message) : error;
   } finally {
@@ -109,14 +120,18 @@ export async function withArchive<T>(
 async function withHidden(visible: Archive): Promise<Archive> {
   const revealed = await reveal(visible, Date.now());
   if (revealed !== null) return revealed;
-  throw unusable(visible.name, 'the store keeps no deleted objects', 'Omit --hidden');
+  throw unusable(visible.name, NO_VERSIONS, 'Omit --hidden');
 }
 
+/** The visible objects can be used whatever the store answers about the others. */
 async function warnOfHidden(visible: Archive, warn: (text: string) => void): Promise<void> {
-  const hidden = await findHidden(visible, Date.now());
+  const hidden = await findHidden(visible, Date.now()).catch((error: unknown) => {
+    if (!(error instanceof ObjectStoreError || error instanceof StorageError)) throw error;
+    return { kind: 'failed', reason: error.message } as const;
+  });
   if (hidden.kind === 'found')
     warn(`${hiddenText(hidden.histories)}. Add --hidden to read those objects too.`);
-  if (hidden.kind === 'unknown')
+  else if (hidden.kind !== 'none')
     warn(`cannot check whether delete markers hide objects: ${hidden.reason}`);
 }
 

@@ -131,6 +131,7 @@ describe.each<[string, (path: string) => void]>([
       const { code, err } = await quoll(...args, archive);
       expect([code, err]).toEqual([3, expect.stringContaining(name)]);
       expect(err).toContain(`--until ${zxids[0]}`);
+      expect(err).not.toContain('--hidden');
     }
     expect((await quoll('restore', archive, '--dry-run', '--until', `${zxids[0]}`)).code).toBe(0);
   });

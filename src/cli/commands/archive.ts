@@ -39,6 +39,9 @@ A server stops uploading when its archive is missing or is another one. If the a
 this against one member. The others continue once they find its snapshot in their archive.
 ${AUTHORIZATION}`;
 
+const UNCHECKED =
+  'The contents of the objects were not checked. To check them, run "quoll archive verify".\n';
+
 type ReportArguments = ArchiveArguments & { readonly json?: boolean };
 
 export function registerArchive(program: Command, { terminal }: CommandContext): void {
@@ -90,7 +93,7 @@ async function runList(url: string, options: ReportArguments, terminal: Terminal
   const { histories, name } = archive;
   if (options.json) terminal.out(`${JSON.stringify(histories.map((h) => describe(archive, h)))}\n`);
   else if (histories.length === 0) terminal.out(`${printable(name)} is empty\n`);
-  else terminal.out(histories.map((history) => historyText(archive, history)).join('\n'));
+  else terminal.out([...histories.map((one) => historyText(archive, one)), UNCHECKED].join('\n'));
   const losses = histories.flatMap((history) => history.losses);
   for (const loss of losses) printFailure(terminal, loss);
   if (losses.length > 0)

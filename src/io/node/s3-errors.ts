@@ -11,6 +11,26 @@ const WEB_TOKEN = /eyJ[\w-]{8,}\.[\w.-]+/g;
 const NETWORK_CODES =
   /^E(CONN(RESET|REFUSED|ABORTED)|PIPE|TIMEDOUT|(HOST|NET)(UNREACH|DOWN)|AI_AGAIN|NOTFOUND)$/;
 export const BUSY_STATUSES: readonly number[] = [408, 429, 500, 502, 503, 504];
+/** The codes of throttling and timeouts that the AWS SDK retries. Many come with status 400. */
+const BUSY_CODES: readonly string[] = [
+  'BandwidthLimitExceeded',
+  'EC2ThrottledException',
+  'LimitExceededException',
+  'PriorRequestNotComplete',
+  'ProvisionedThroughputExceededException',
+  'RequestLimitExceeded',
+  'RequestThrottled',
+  'RequestThrottledException',
+  'RequestTimeout',
+  'RequestTimeoutException',
+  'SlowDown',
+  'ThrottledException',
+  'Throttling',
+  'ThrottlingException',
+  'TimeoutError',
+  'TooManyRequestsException',
+  'TransactionInProgressException',
+];
 
 type SdkError = Error & { code?: string; $metadata?: { httpStatusCode?: number } };
 
@@ -24,7 +44,7 @@ export function isTransient(thrown: unknown): boolean {
   const { name, code }: SdkError = errorOf(thrown);
   const status = statusOf(thrown) ?? 0;
   return (
-    name === 'TimeoutError' || NETWORK_CODES.test(code ?? '') || BUSY_STATUSES.includes(status)
+    BUSY_CODES.includes(name) || NETWORK_CODES.test(code ?? '') || BUSY_STATUSES.includes(status)
   );
 }
 

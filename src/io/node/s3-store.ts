@@ -12,6 +12,7 @@ import {
 import { proxyAgent } from './https-proxy.ts';
 import { Download } from './s3-download.ts';
 import { describeS3Error, isTransient, statusOf } from './s3-errors.ts';
+import { readVersionPage } from './s3-versions.ts';
 
 type Sdk = typeof import('@aws-sdk/client-s3');
 interface Request {
@@ -26,8 +27,6 @@ const SILENCE_TIMEOUT_MS = 15_000;
 const CALL_TIMEOUT_MS = 120_000;
 /** Forbidden, and what stores answer for an object that is locked. */
 const REFUSALS = [403, 405, 409];
-/** What stores without versions answer to a listing of them. */
-const UNSUPPORTED = [400, 405, 501];
 const RANGE_NOT_SATISFIABLE = 416;
 /** A store that sends the same start again and again makes no progress. */
 const RESTARTS_MAX = 3;
@@ -142,28 +141,9 @@ export class S3Store implements ObjectStore {
   ): Promise<VersionPage | null> {
     const { Bucket, Key: Prefix } = this.address(`${directory}/`);
     const input = { Bucket, Prefix, KeyMarker: from?.key, VersionIdMarker: from?.id };
-    return this.call('list the versions of', directory, async (sdk, client, request) => {
-      const output = await client
-        .send(new sdk.ListObjectVersionsCommand(input), request)
-        .catch((error: unknown) => {
-          // A store that ignores the query takes the request for a read of the empty key.
-          const isIgnored = errorOf(error).name === 'NoSuchKey';
-          const isUnsupported = isIgnored || UNSUPPORTED.includes(statusOf(error) ?? 0);
-          if (from === null && isUnsupported) return null;
-          throw error;
-        });
-      if (output === null) return null;
-      const { IsTruncated, NextKeyMarker, NextVersionIdMarker, Versions = [] } = output;
-      if (IsTruncated && !NextKeyMarker)
-        throw new Error('the listing is incomplete, and does not say where it continues');
-      return {
-        versions: Versions.map(({ Key = '', VersionId = 'null' }) => ({
-          key: Key.slice(this.location.prefix.length),
-          id: VersionId,
-        })),
-        hasMarkers: (output.DeleteMarkers?.length ?? 0) > 0,
-        next: IsTruncated ? { key: NextKeyMarker as string, id: NextVersionIdMarker } : null,
-      };
+    return this.call('list the versions of', directory, (sdk, client, request) => {
+      const command = new sdk.ListObjectVersionsCommand(input);
+      return readVersionPage(client, command, request, this.location.prefix);
     });
   }
 
@@ -195,11 +175,10 @@ export class S3Store implements ObjectStore {
       return await Promise.race([done, aborted]);
     } catch (error) {
       const message = `cannot ${verb} ${this.name}/${key}: ${describeS3Error(error, secrets)}`;
-      throw new ObjectStoreError(
-        message,
-        REFUSALS.includes(statusOf(error) ?? 0),
-        isTransient(error),
-      );
+      const mayPass = isTransient(error);
+      // Some throttling has status 403, and must not be taken for a missing permission.
+      const isForbidden = !mayPass && REFUSALS.includes(statusOf(error) ?? 0);
+      throw new ObjectStoreError(message, isForbidden, mayPass);
     } finally {
       clearTimeout(timer);
       this.inFlight.delete(controller);

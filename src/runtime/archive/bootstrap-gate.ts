@@ -1,7 +1,7 @@
 import { Archive } from '../../archive/archive.ts';
 import { planBootstrap } from '../../archive/bootstrap-plan.ts';
 import { claimKey } from '../../archive/claim.ts';
-import { findHidden, hiddenText } from '../../archive/hidden.ts';
+import { findHidden, hiddenText, overwrittenText } from '../../archive/hidden.ts';
 import type { History } from '../../archive/history.ts';
 import { WRITER_ID_BYTES } from '../../archive/names.ts';
 import type { Objects } from '../../archive/objects.ts';
@@ -49,8 +49,12 @@ const WAITING = 'bootstrap is waiting until uploads to the archive have stopped'
 const HIDDEN = 'bootstrap is waiting because the archive has deleted objects that can be restored';
 const HIDDEN_ADVICE =
   'To restore them, run "quoll restore URL --hidden --into DATADIR" on each stopped server. To start empty, set quoll.archive.url to another prefix, or run "quoll archive remove URL --hidden --history ID"';
-const VERSIONS_UNKNOWN =
+const VERSIONS_FORBIDDEN =
   'cannot check whether the archive was deleted; allow s3:ListBucketVersions and s3:GetObjectVersion';
+const VERSIONS_UNSUPPORTED = 'cannot check whether the archive was deleted in this kind of store';
+const OVERWRITTEN = 'the bucket may have intact versions of corrupt archive objects';
+const OVERWRITTEN_ADVICE =
+  'To restore from them, run "quoll restore URL --hidden --into DATADIR" on each stopped server';
 const BLOCKED = 'bootstrap blocked: not starting an empty ensemble beside the archive';
 
 /** What a new history begins with. */
@@ -240,7 +244,8 @@ export class BootstrapGate implements CreationGate {
     // A listing of all versions can take thousands of requests.
     if (clock.monotonicMs() < this.hiddenUntilMs) return true;
     const hidden = await findHidden(archive, clock.wallMs());
-    if (hidden.kind === 'unknown') this.log('warn', VERSIONS_UNKNOWN, hidden.reason);
+    if (hidden.kind === 'forbidden') this.log('warn', VERSIONS_FORBIDDEN, hidden.reason);
+    if (hidden.kind === 'unsupported') this.log('warn', VERSIONS_UNSUPPORTED, hidden.reason);
     if (hidden.kind !== 'found') return false;
     this.log('error', HIDDEN, `${archive.name}: ${hiddenText(hidden.histories)}. ${HIDDEN_ADVICE}`);
     this.hiddenUntilMs = clock.monotonicMs() + this.markMs;
@@ -293,8 +298,14 @@ export class BootstrapGate implements CreationGate {
     const store = new RetryingStore(archive.objects.store, this.io.clock, (error) =>
       this.report(error),
     );
-    const from = archive.over(store).source(history);
-    const restored = await restore({ ...this.io, from, into: null, above: archive.highestEpoch });
+    const source = archive.over(store);
+    const options = { from: source.source(history), into: null, above: archive.highestEpoch };
+    const restored = await restore({ ...this.io, ...options }).catch((error: unknown) => {
+      const overwritten = overwrittenText(source);
+      if (overwritten !== null)
+        this.log('warn', OVERWRITTEN, `${overwritten}. ${OVERWRITTEN_ADVICE}`);
+      throw error;
+    });
     for (const warning of restored.warnings) logger.warn({ warning }, 'the archive is damaged');
     const fields = { zxid: zxidText(restored.zxid), znodes: restored.state.tree.count };
     logger.info(fields, 'restored the data from the archive');

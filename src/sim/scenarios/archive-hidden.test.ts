@@ -116,6 +116,15 @@ describe('a versioned bucket', () => {
     expect([serves(next), said(site, WAITING)]).toEqual([false, true]);
   });
 
+  it('whose log is overwritten makes empty servers point to the earlier versions', async () => {
+    const { site } = await lost(false);
+    for (const key of site.bucket.objects.keys())
+      if (/\.(log|part)$/.test(key)) site.bucket.objects.set(key, new Uint8Array(100));
+    const next = launch(site, 3);
+    await site.wait(120);
+    expect([serves(next), said(site, 'may have intact versions')]).toEqual([false, true]);
+  });
+
   it('starts servers empty, with a warning, if they may not list versions', async () => {
     const { site } = await lost();
     site.bucket.objects.clear();
