@@ -33,6 +33,8 @@ export class Acceptor {
   /** The last known leader; `leaderBallot` is its ballot. */
   leader: number | null = null;
   leaderBallot: Ballot = NO_BALLOT;
+  /** The decided slot in that leader's latest `heartbeat` or `behind`. */
+  leaderDecided = 0;
   ticksSinceLeader = 0;
   /** Ticks since a promise became durable, while no leader has resulted from it. */
   ticksSincePromise: number = Number.POSITIVE_INFINITY;
@@ -256,6 +258,7 @@ export class Acceptor {
   onHeartbeat(from: number, message: Heartbeat): void {
     const { core } = this;
     this.noteLeader(from, message.ballot);
+    this.leaderDecided = message.decided;
     const synced = this.follows(message.ballot);
     if (synced) core.noteChosen(message.decided);
     this.answer(from, message.ballot, message.probe, synced);
@@ -275,6 +278,7 @@ export class Acceptor {
 
   onBehind(from: number, message: Behind): void {
     this.noteLeader(from, message.ballot);
+    this.leaderDecided = message.decided;
     if (message.decided > this.core.decided) this.core.output.fetchFrom = from;
   }
 
@@ -343,6 +347,7 @@ export class Acceptor {
     this.core.noteRound(ballot);
     this.leader = from;
     this.leaderBallot = ballot;
+    this.leaderDecided = 0;
     // Keep chunks of the same ballot: on a slow link the leader may time out between any two.
     if (this.staging !== null && !sameBallot(this.staging.ballot, ballot)) this.staging = null;
     this.reported = null;

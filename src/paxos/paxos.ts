@@ -85,6 +85,11 @@ export class Paxos {
     return this.core.decided;
   }
 
+  /** How far the leader has decided, which may be beyond this log; 0 unless this replica follows. */
+  get leaderDecidedSlot(): number {
+    return this.leading === null && this.acceptor.leader !== null ? this.acceptor.leaderDecided : 0;
+  }
+
   /** The last slot that was handed out to be applied. */
   get deliveredSlot(): number {
     return this.core.delivered;

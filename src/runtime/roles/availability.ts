@@ -8,6 +8,7 @@ import type { Replica } from '../../replica/replica.ts';
 import { LEADERLESS_MS_MAX } from '../../server/leaderless.ts';
 import type { ReplicationFacts, ServiceState } from '../../server/service/state.ts';
 import type { DiskPolicy } from '../disk/policy.ts';
+import { LagWatch } from './lag-watch.ts';
 
 /** As in ZooKeeper, a server looks for a leader for this long before it turns read-only. */
 const READ_ONLY_AFTER_MS = 2_000;
@@ -28,6 +29,8 @@ export interface AvailabilityOptions {
   readonly reachesLeader: () => boolean;
   /** See `Peering.isLeaderOverdue`. */
   readonly isLeaderOverdue?: () => boolean;
+  /** See `Peering.awaitsSnapshot`. */
+  readonly awaitsSnapshot?: () => boolean;
 }
 
 /** What the role contributes to the service state. */
@@ -44,6 +47,7 @@ export interface Availability {
 /** Derives availability from the leader, the connection to it, and the disk policy. */
 export class EnsembleAvailability implements Availability {
   private readonly options: AvailabilityOptions;
+  private readonly lag: LagWatch;
   /** Counted in checks, so that a stall of this process is not taken for a long election. */
   private leaderlessChecks = 0;
   private lostLeaderMs: number | null;
@@ -55,6 +59,11 @@ export class EnsembleAvailability implements Availability {
 
   constructor(options: AvailabilityOptions) {
     this.options = options;
+    this.lag = new LagWatch({
+      log: options.replica.paxos,
+      awaitsSnapshot: () => options.awaitsSnapshot?.() === true,
+      limitMs: options.ensemble.timeouts.writeDelayMs,
+    });
     this.lostLeaderMs = options.clock.monotonicMs();
   }
 
@@ -97,6 +106,7 @@ export class EnsembleAvailability implements Availability {
   /** A new session is an entry of the leader, which a member accepts only on top of its log. */
   private get hasLeadersLog(): boolean {
     const { paxos } = this.options.replica;
+    if (this.lag.isBehind) return false;
     return this.options.isDynamic === true || sameBallot(paxos.accepted, paxos.ballot);
   }
 
@@ -107,6 +117,7 @@ export class EnsembleAvailability implements Availability {
       this.checkElection(drop);
       this.options.disk.check();
       this.checkLeaderReachable();
+      this.lag.check(CHECK_INTERVAL_MS);
       const refusesClients = service().clients === 'disconnected';
       if (refusesClients && !this.refusing) drop('all');
       this.refusing = refusesClients;

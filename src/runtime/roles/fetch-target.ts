@@ -10,6 +10,8 @@ import type { PeeringOptions } from './peering.ts';
 /** Receives a peer's bulk transfer: entries go to the replica, and a snapshot to the disk. */
 export class ReplicaTarget implements FetchTarget {
   replica: Replica | null = null;
+  /** The slot of the snapshot that is being received; 0 if there is none. */
+  private incomingSlot = 0;
   private readonly options: PeeringOptions;
   private readonly memory: PeerMemory | undefined;
 
@@ -20,6 +22,10 @@ export class ReplicaTarget implements FetchTarget {
 
   get learnFrom(): Anchor {
     return this.replica?.paxos.learnFrom ?? { slot: 0, hash: GENESIS_HASH };
+  }
+
+  get awaitsSnapshot(): boolean {
+    return this.incomingSlot > (this.replica?.paxos.decidedSlot ?? 0);
   }
 
   get hasDiskBacklog(): boolean {
@@ -41,6 +47,11 @@ export class ReplicaTarget implements FetchTarget {
     // If the local log matches, keep it: entries after this slot may have been acknowledged.
     if (this.replica?.learn({ slot, hash }, [], hash) === true) return null;
     const install = await storage.beginInstall(announced);
+    this.incomingSlot = slot;
+    const abort = (): Promise<void> => {
+      this.incomingSlot = 0;
+      return install.abort();
+    };
     return {
       write: (bytes) => install.write(bytes),
       finish: async () => {
@@ -54,11 +65,11 @@ export class ReplicaTarget implements FetchTarget {
           });
         } catch (error) {
           // Otherwise no later install could begin.
-          await install.abort();
+          await abort();
           throw error;
         }
       },
-      abort: () => install.abort(),
+      abort,
     };
   }
 }

@@ -165,6 +165,10 @@ export class MemberPeering implements Peering {
     return this.replica?.paxos.isOverdue === true;
   }
 
+  get awaitsSnapshot(): boolean {
+    return this.target.awaitsSnapshot;
+  }
+
   get isBackedOff(): boolean {
     return (
       this.replica?.paxos.isBackedOff === true || this.options.role.peerIo.timeouts.isBackedOff

@@ -105,6 +105,10 @@ export class ObserverPeering implements Peering {
     return this.peers.isOverdue;
   }
 
+  get awaitsSnapshot(): boolean {
+    return this.target.awaitsSnapshot;
+  }
+
   get isBackedOff(): boolean {
     return this.options.role.peerIo.timeouts.isBackedOff;
   }

@@ -64,6 +64,8 @@ export interface Peering {
   readonly reachesLeader: boolean;
   /** The leader or its quorum is silent, and only a raised timeout keeps this server waiting. */
   readonly isLeaderOverdue?: boolean;
+  /** A peer is sending a snapshot, without which this server cannot apply later entries. */
+  readonly awaitsSnapshot?: boolean;
   /** A timeout is longer than configured, because peers have recently been slow or unreachable. */
   readonly isBackedOff?: boolean;
   /** The slow links and the shortage of CPU time that this server has measured. */

@@ -92,6 +92,7 @@ export abstract class ReplicatedRole {
       logger,
       reachesLeader,
       isLeaderOverdue: () => peering.isLeaderOverdue === true,
+      awaitsSnapshot: () => peering.awaitsSnapshot === true,
     });
   }
 
