@@ -72,7 +72,7 @@ function confOf({
 function followersOf({ replica, isConnected }: EnsembleStatusOptions): FollowerStatus[] {
   const { paxos } = replica;
   const { configuration } = paxos;
-  return [...paxos.progress].map(({ id, isSynced, match, isCounted }) => ({
+  return [...paxos.progress].map(({ id, isSynced, match, isCounted, isRolledBack }) => ({
     id,
     role: isVoter(configuration, id)
       ? 'voter'
@@ -80,7 +80,8 @@ function followersOf({ replica, isConnected }: EnsembleStatusOptions): FollowerS
         ? 'observer'
         : 'learner',
     // A voter whose votes are ignored is no reason to restart the next one.
-    isSynced: isSynced && match > 0 && (isCounted || !isVoter(configuration, id)),
+    isSynced:
+      isSynced && match > 0 && ((isCounted && !isRolledBack) || !isVoter(configuration, id)),
     isConnected: isConnected(id),
     lagSlots: Math.max(0, paxos.lastSlot - match),
   }));

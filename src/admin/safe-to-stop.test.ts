@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { HEALTHY, serviceState } from '../server/service/state.ts';
 import { judgeStop } from './safe-to-stop.ts';
 
-/** Server 1 leads. `faults` is by server. */
-function judge(faults: string[], serverId: number, quorum = {}) {
+/** Server 1 leads. `faults` is by server. The cut `2>3` means that 2 ignores the vote of 3. */
+function judge(faults: string[], serverId: number, quorum = {}, cuts: string[] = []) {
   const ids = faults.map((_, i) => i + 1);
   const followers = ids.slice(1).map((id) => ({
     id,
@@ -23,6 +23,10 @@ function judge(faults: string[], serverId: number, quorum = {}) {
         isDiskStalled: faults[id - 1] === 'stalled',
       }),
       followers: id === 1 ? followers : null,
+      votesWith:
+        faults[id - 1] === 'old'
+          ? undefined
+          : ids.filter((peer) => !cuts.includes(`${id}>${peer}`)),
     }));
   const voters = ids.map((id) => ({ id, weight: 1, group: 0 }));
   const spec = { voters, electionSize: 0, writeSize: 0, hierarchical: false, ...quorum };
@@ -55,6 +59,17 @@ it.each([
   [['', '', '', '', 'hung'], 2, { electionSize: 2, writeSize: 4 }, 'quorum-at-risk'],
 ])('voters %j without server %d and with quorums %j: %s', (faults, id, quorum, code) => {
   expect(judge(faults, id, quorum).code).toBe(code);
+});
+
+it.each([
+  [['', '', ''], 1, ['2>3'], false],
+  [['', '', ''], 2, ['2>3'], true],
+  [['', '', 'old'], 1, ['2>3'], false],
+  [['', 'old', 'old'], 1, ['2>3'], true],
+  [['', '', '', '', ''], 1, ['2>3', '3>4', '2>4'], true],
+  [['', '', '', '', ''], 1, ['2>3', '3>4', '4>5', '5>2'], false],
+])('voters %j without server %d and with the cuts %j: %s', (faults, id, cuts, safe) => {
+  expect(judge(faults, id, {}, cuts).safe).toBe(safe);
 });
 
 it('applies weights', () => {

@@ -1,13 +1,13 @@
 import { type QuorumSpec, Quorums } from '../paxos/quorum.ts';
 import { hasReason, type ServiceState } from '../server/service/state.ts';
 import type { FollowerStatus } from './status.ts';
+import { brokenLinks, brokenLinksText, electorates, type VoteLinks } from './vote-links.ts';
 
 /** Far more than a leader has in flight to a healthy follower. */
 const LAG_SLOTS_MAX = 1_000;
 
 /** What a voter says about itself. */
-export interface VoterReport {
-  readonly id: number;
+export interface VoterReport extends VoteLinks {
   readonly service: ServiceState;
   /** Null unless it leads. */
   readonly followers: readonly FollowerStatus[] | null;
@@ -65,10 +65,15 @@ export function judgeStop(
     const message = `no quorum is possible without server ${serverId}`;
     return { safe: false, code: 'no-spare-voter', message, ready, notReady };
   }
-  const safe = isQuorum(ready);
+  const broken = brokenLinks(ready, reports);
+  const safe = electorates(ready, broken).some(isQuorum);
   const count = `${ready.length} of ${spec.voters.length} voters would remain`;
+  const outcome =
+    isQuorum(ready) && !safe
+      ? `but ${brokenLinksText(broken)}`
+      : `which is ${safe ? 'a' : 'no'} quorum`;
   const reasons = notReady.map(({ id, reason }) => `; server ${id} ${reason}`).join('');
-  const message = `${count}, which is ${safe ? 'a' : 'no'} quorum${reasons}`;
+  const message = `${count}, ${outcome}${reasons}`;
   return { safe, code: safe ? 'quorum-remains' : 'quorum-at-risk', message, ready, notReady };
 }
 

@@ -47,6 +47,8 @@ export interface Health extends Partial<ReplicaFacts> {
     readonly writeSize: number;
     readonly hasMismatch: boolean;
     readonly followers: readonly FollowerStatus[] | null;
+    /** See `AdmissionStatus`. Absent up to version 0.4.0. */
+    readonly votesWith?: readonly number[] | undefined;
   } | null;
 }
 
@@ -77,6 +79,7 @@ export function healthText(status: ServerStatus): string {
       writeSize,
       hasMismatch: ensemble.hasMembershipMismatch(),
       followers: ensemble.followers(),
+      votesWith: ensemble.admission?.()?.votesWith,
     },
   };
   return `${JSON.stringify(health)}\n`;

@@ -1,4 +1,5 @@
 import type { FollowerStatus } from '../../admin/status.ts';
+import { type BrokenLink, brokenLinks, brokenLinksText } from '../../admin/vote-links.ts';
 import { formatAddress } from '../../client/connect-string.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import { REASONS } from '../../server/service/reasons.ts';
@@ -42,6 +43,10 @@ const FINDINGS = {
     'Check its volume and its myid file, and that DNS and the server lines are right. Do not empty a volume before you know whose data it has.',
   ],
   lagging: ['warning', 'If this lasts, check its disk latency, CPU and network.'],
+  'votes-not-exchanged': [
+    'warning',
+    "Give these servers the same server lines, and check that they can connect to each other's quorum ports.",
+  ],
   'archive-settings-differ': [
     'note',
     'Give all voters the same value. The voter with the lowest id decides whether they restore.',
@@ -110,6 +115,8 @@ export function assess({ members, quorum }: Survey): Assessment {
     .flatMap((member) => [...memberFindings(member, linkOf(member))])
     .map((one) => ({ ...one, advice: withRecovery(one.advice, one.reason ?? '', recovery) }));
   findings.push(...ensembleFindings({ members, quorum }));
+  const broken = brokenLinksAmong({ members: up, quorum });
+  if (broken.length > 0) findings.push(finding('votes-not-exchanged', brokenLinksText(broken)));
   if (quorum !== null && !isQuorum(up)) {
     const count = quorum.voters.filter(({ id }) => idsOf(up).has(id)).length;
     const message = `no quorum: ${count} of ${quorum.voters.length} voters are known to be serving`;
@@ -129,8 +136,19 @@ export function assess({ members, quorum }: Survey): Assessment {
   const has = (level: string): boolean => findings.some(({ severity }) => severity === level);
   const status = has('error') ? 'unavailable' : has('warning') ? 'degraded' : 'healthy';
   const isStandalone = members.some(({ mode }) => mode === 'standalone');
-  const tolerance = quorum && Math.max(0, failureTolerance(quorum, idsOf(writable)));
+  const tolerance = quorum && Math.max(0, failureTolerance(quorum, idsOf(writable), broken));
   return { status, failuresTolerated: tolerance ?? (isStandalone ? 0 : null), findings };
+}
+
+function brokenLinksAmong({ members, quorum }: Survey): BrokenLink[] {
+  const reports = members.flatMap(({ id, health }) =>
+    id === undefined ? [] : { id, votesWith: health?.ensemble?.votesWith },
+  );
+  const voters = quorum?.voters.map(({ id }) => id) ?? [];
+  return brokenLinks(
+    voters.filter((id) => reports.some((one) => one.id === id)),
+    reports,
+  );
 }
 
 /** Without the membership, an observer that serves shows that a quorum exists. */

@@ -50,6 +50,7 @@ async function check(
       membershipText: () => LINES,
       hasMembershipMismatch: () => fault === 'edited',
       followers: () => (id === 1 ? followers : null),
+      admission: () => ({ votesWith: fault === 'unlinked' ? [1] : [1, 2, 3] }),
     };
     const volume = { totalBytes: 1e9, freeBytes: fault === 'low' ? 1e7 : 5e8 };
     const archive = { ...ARCHIVE, isBehind: fault === 'unarchived' };
@@ -190,5 +191,30 @@ it('computes the tolerance that an exhaustive search finds', () => {
         expect(Math.max(-1, failureTolerance(quorums.spec, new Set(up)))).toBe(search(up));
       },
     ),
+  );
+});
+
+it('promises no failure while two followers do not exchange votes', async () => {
+  expect(await check(['', '', 'unlinked'])).toEqual(['degraded', 0, 'votes-not-exchanged']);
+});
+
+it('never promises a failure after which the broken links leave no leader', () => {
+  const ids = [1, 2, 3, 4, 5, 6, 7];
+  const voters = ids.map((id) => ({ id, weight: 1, group: 0 }));
+  const spec = { voters, electionSize: 0, writeSize: 0, hierarchical: false };
+  const pairs = ids.flatMap((a) => ids.slice(a).map((b) => [a, b] as const));
+  fc.assert(
+    fc.property(fc.subarray(pairs), (broken) => {
+      const isLinked = (a: number, b: number): boolean =>
+        a === b || !broken.some((link) => link.includes(a) && link.includes(b));
+      const search = (up: number[]): number =>
+        up.some((leader) => up.filter((id) => isLinked(leader, id)).length > 3)
+          ? 1 + Math.min(...up.map((_, i) => search(up.toSpliced(i, 1))))
+          : -1;
+      const promised = failureTolerance(spec, new Set(ids), broken);
+      if (broken.length <= 1) expect(promised).toBe(search(ids));
+      else expect(promised).toBeLessThanOrEqual(search(ids));
+    }),
+    { numRuns: 40 },
   );
 });

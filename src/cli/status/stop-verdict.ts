@@ -39,5 +39,5 @@ function reportOf(member: Member): VoterReport[] {
   if (id === undefined || service === undefined) return [];
   const followers = health?.ensemble?.followers ?? null;
   const isCaughtUp = lag !== undefined && lag <= LAG_MAX;
-  return [{ id, service, followers, isCaughtUp }];
+  return [{ id, service, followers, isCaughtUp, votesWith: health?.ensemble?.votesWith }];
 }

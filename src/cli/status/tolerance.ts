@@ -1,7 +1,25 @@
+import { type BrokenLink, electorates } from '../../admin/vote-links.ts';
 import type { QuorumSpec, Voter } from '../../paxos/quorum.ts';
 
-/** How many more voters can fail in the worst case. Negative if `up` is not a quorum. */
-export function failureTolerance(spec: QuorumSpec, up: ReadonlySet<number>): number {
+/**
+ * How many more voters can fail in the worst case. Negative if `up` is not a quorum. N failures
+ * leave a leader if N + 1 voters each have an electorate that survives N failures. With several
+ * broken links, the ensemble may survive more.
+ */
+export function failureTolerance(
+  spec: QuorumSpec,
+  up: ReadonlySet<number>,
+  broken: readonly BrokenLink[] = [],
+): number {
+  if (broken.length === 0) return quorumTolerance(spec, up);
+  const voters = spec.voters.map(({ id }) => id).filter((id) => up.has(id));
+  const tolerances = electorates(voters, broken)
+    .map((electorate) => quorumTolerance(spec, new Set(electorate)))
+    .sort((a, b) => b - a);
+  return tolerances.filter((tolerance, rank) => tolerance >= rank).length - 1;
+}
+
+function quorumTolerance(spec: QuorumSpec, up: ReadonlySet<number>): number {
   const { voters } = spec;
   if (!spec.hierarchical) {
     const majority = Math.floor(voters.length / 2) + 1;

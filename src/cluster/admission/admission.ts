@@ -119,10 +119,13 @@ export class Admission implements Gate {
     return configuration !== undefined && isVoter(configuration, id) && !this.counts(id);
   }
 
-  get status(): Pick<AdmissionStatus, 'unlisted' | 'unlistedBy' | 'duplicates' | 'conflicts'> {
+  get status(): Omit<AdmissionStatus, 'isRolledBack' | 'awaited' | 'serverAhead' | 'trustsLog'> {
     return {
       unlisted: this.select(({ unverifiedPolls }) => unverifiedPolls >= POLLS_BEFORE_UNLISTED),
       unlistedBy: this.select((one) => !one.isConflicting && one.report?.countsReceiver === false),
+      votesWith: this.select(
+        ({ isCounted, report }) => isCounted === true && report?.countsReceiver !== false,
+      ).filter((id) => this.options.connections().welcomeOf(id) !== null),
       duplicates: this.processes.duplicates,
       conflicts: this.select(({ isConflicting }) => isConflicting),
     };

@@ -4,6 +4,8 @@ export interface AdmissionStatus {
   readonly unlisted: readonly number[];
   /** Voters that have not found this voter at an address that they list. */
   readonly unlistedBy: readonly number[];
+  /** Peers that are connected both ways, and count this server's vote as it counts theirs. */
+  readonly votesWith: readonly number[];
   /** Ids under which a second process is being refused. */
   readonly duplicates: readonly number[];
   /** Peers whose decided entries differ from this server's. */

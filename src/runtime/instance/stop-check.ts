@@ -125,6 +125,7 @@ export class StopCheck {
       refusesWrites: hasReason(service, 'disk-full'),
       isDiskStalled: hasReason(service, 'disk-stalled'),
       followers: status.ensemble?.followers() ?? null,
+      votesWith: status.ensemble?.admission?.()?.votesWith,
       quorum: quorum(),
     };
   }

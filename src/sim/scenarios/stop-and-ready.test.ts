@@ -1,0 +1,121 @@
+import { describe, expect, it } from 'vitest';
+import type { ProcessStatus } from '../../admin/process-status.ts';
+import type { StopVerdict } from '../../admin/safe-to-stop.ts';
+import { serverLine, simulatedConfig } from '../config.ts';
+import { Generations } from './lineage.test-helper.ts';
+
+const ALL = [1, 2, 3];
+const SPARE = 4;
+
+class Site extends Generations {
+  leader = 0;
+  followers: number[] = [];
+
+  static async formed(): Promise<Site> {
+    const site = new Site(1, SPARE);
+    site.run(ALL, ALL);
+    await site.create(1, '/data');
+    await site.names(...ALL);
+    await site.wait(1);
+    site.leader = site.status(1).ensemble?.leaderId() ?? 0;
+    site.followers = ALL.filter((id) => id !== site.leader);
+    return site;
+  }
+
+  status(machine: number): ProcessStatus {
+    return this.statuses.get(machine) as ProcessStatus;
+  }
+
+  isReady(machine: number): boolean {
+    return this.status(machine).service().acceptsSessions;
+  }
+
+  verdict(machine: number): Promise<StopVerdict> {
+    return this.settle(this.status(machine).clients.stopCheck.verdict());
+  }
+
+  /** Starts a server whose file has `moved` on the spare machine. */
+  runWithMoved(id: number, moved: number): void {
+    const lines = ALL.map(
+      (one) => `server.${one}=${serverLine(one === moved ? SPARE : one, 'participant')}`,
+    );
+    const server = this.server(id === moved ? SPARE : id);
+    server.kill();
+    server.config = simulatedConfig(['gossip.enabled=false', ...lines], id, new Map());
+    server.start();
+  }
+
+  /** Writes more than the leader keeps in memory. */
+  async fill(): Promise<void> {
+    const client = this.client(this.leader);
+    for (let i = 0; i < 40; i++) await this.settle(client.create(`/${i}`, new Uint8Array(10_000)));
+    await this.settle(client.close());
+  }
+}
+
+describe('safe-to-stop', () => {
+  it('keeps the leader while its followers cannot reach each other', async () => {
+    const site = await Site.formed();
+    const [a, b] = site.followers;
+    expect((await site.verdict(site.leader)).safe).toBe(true);
+    site.network.links.split([`s${a}`], [`s${b}`]);
+    await site.wait(5);
+    expect(await site.verdict(site.leader)).toMatchObject({
+      code: 'quorum-at-risk',
+      message: `2 of 3 voters would remain, but servers ${a} and ${b} do not exchange votes`,
+    });
+    site.network.links.heal();
+    await site.wait(5);
+    expect((await site.verdict(site.leader)).safe).toBe(true);
+  });
+
+  it('keeps the leader until the other follower lists a voter that has moved', async () => {
+    const site = await Site.formed();
+    const [moved, other] = site.followers;
+    site.kill(moved);
+    site.server(SPARE).mount(site.server(moved).disk.copy());
+    site.runWithMoved(moved, moved);
+    site.runWithMoved(site.leader, moved);
+    await site.wait(5);
+    // The restarted server is the only one that both others count.
+    expect((await site.verdict(site.leader)).safe).toBe(false);
+    site.runWithMoved(other, moved);
+    await site.wait(5);
+    expect((await site.verdict(site.leader)).safe).toBe(true);
+    site.kill(site.leader);
+    await site.wait(2);
+    await site.create(other, '/after');
+  });
+});
+
+describe('readiness', () => {
+  it('waits for a follower that returns to the same leader, until it has caught up', async () => {
+    const site = await Site.formed();
+    const [late] = site.followers;
+    site.kill(late);
+    await site.fill();
+    const round = site.status(site.leader).ensemble?.ballotRound();
+    const decided = site.status(site.leader).ensemble?.decidedSlot() ?? 0;
+    site.network.links.change([`s${site.leader}`], [`s${late}`], { bytesPerMs: 500 });
+    site.run([late], ALL);
+    await site.until(() => site.reasons(late).includes('catching-up') || site.isReady(late));
+    await site.until(() => site.isReady(late));
+    expect(site.status(late).ensemble?.lastSlot()).toBeGreaterThanOrEqual(decided);
+    expect(site.status(late).ensemble?.ballotRound()).toBe(round);
+  });
+
+  it('keeps a follower ready that lags under load', async () => {
+    const site = await Site.formed();
+    const [slow] = site.followers;
+    site.server(slow).speed.slowness = 50;
+    const slotOf = (id: number): number => site.status(id).ensemble?.decidedSlot() ?? 0;
+    const client = site.client(site.leader);
+    let lag = 0;
+    for (let i = 0; i < 200; i++) {
+      await site.settle(client.setData('/data', new Uint8Array(2_000)));
+      lag = Math.max(lag, slotOf(site.leader) - slotOf(slow));
+      expect(site.isReady(slow)).toBe(true);
+    }
+    expect(lag).toBeGreaterThan(5);
+  });
+});
