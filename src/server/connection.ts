@@ -329,6 +329,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     if (this.phase === 'greeting' || this.eventWaitEnd === 'timedOut') return false;
     const isBehind = this.watched.isBehind && this.eventWaitEnd === null;
     if (!this.context.replica.watches.holds(this) && !isBehind) return false;
+    this.context.replica.watches.prioritize(this);
     const timeoutMs = (this.attachment ?? this.readOnlySession)?.timeoutMs ?? 0;
     const waitMs = Math.ceil(timeoutMs * EVENT_WAIT_TIMEOUT_SHARE);
     this.cancelEventWait ??= this.context.replica.clock.after(waitMs, () =>

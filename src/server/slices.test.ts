@@ -88,6 +88,16 @@ describe('many watch events', () => {
     expect(xids).toEqual([1, ...times(WRITES, () => Xid.notification), xid]);
   });
 
+  it('go first to a connection whose request waits for them', () => {
+    const { server, peers, last } = flood();
+    last.send(READ);
+    while (last.paused) server.clock.runTurn();
+    const behind = [...server.context.connections].filter(({ watched }) => watched.isBehind);
+    expect(behind.length).toBeGreaterThan(WATCHERS / 2);
+    finishInSlices(server);
+    for (const peer of peers) expect(events(peer)).toHaveLength(WRITES);
+  });
+
   it('precede the reply to a write that was in flight, and to the reads after it', () => {
     const server = new Shared({});
     const peer = watchSubtree(server, server.open(A), '/n');

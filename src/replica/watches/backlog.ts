@@ -32,6 +32,10 @@ class Inbox {
   /** The position of the next event. */
   seriesAt = 0;
   eventAt = 0;
+  /** How many series it has finished. */
+  finished = 0;
+  /** A request waits for its events. */
+  isAwaited = false;
 
   constructor(watcher: Watcher) {
     this.watcher = watcher;
@@ -55,8 +59,11 @@ export class Backlog {
   /** Where `shrinkTo` goes on. */
   private shrinkAt = 0;
   private unscheduled: Inbox[] = [];
+  private unscheduledAwaited: Inbox[] = [];
   /** One queue for each tenant's account, so that tenants get equal shares of the slices. */
   private readonly queues = new WeakMap<object, WorkQueue>();
+  /** The same for awaited inboxes. They stay in `queues` too, which keeps its share. */
+  private readonly awaitedQueues = new WeakMap<object, WorkQueue>();
 
   constructor(clock: Pick<Clock, 'afterTurn'>, told: readonly Summary[]) {
     this.clock = clock;
@@ -91,6 +98,14 @@ export class Backlog {
     if (inbox !== null) this.advance(inbox, Number.POSITIVE_INFINITY);
   }
 
+  /** Sends the watcher's events without waiting for the inboxes that no request waits for. */
+  prioritize(watcher: Watcher): void {
+    const inbox = this.inboxOf(watcher);
+    if (inbox === null || inbox.isAwaited) return;
+    inbox.isAwaited = true;
+    if (this.unscheduledAwaited.push(inbox) === 1) this.clock.afterTurn(() => this.scheduleNew());
+  }
+
   /** Sends events now, until those that still wait fit. Returns how many it has sent. */
   shrinkTo(bytesMax: number): number {
     const { inboxes } = this;
@@ -120,31 +135,48 @@ export class Backlog {
 
   scheduleNew(): void {
     if (this.isHeld) return;
+    const awaited = this.unscheduledAwaited;
     const inboxes = this.unscheduled;
+    this.unscheduledAwaited = [];
     this.unscheduled = [];
+    for (const inbox of awaited)
+      this.queueOf(inbox, this.awaitedQueues).add(this.deliverAwaited(inbox));
     for (const inbox of inboxes) this.schedule(inbox);
   }
 
   private schedule(inbox: Inbox): void {
-    if (inbox.isEmpty) return;
-    const tenant = inbox.watcher.account ?? this;
-    const queue = this.queues.get(tenant) ?? new WorkQueue(slicesOf(this.clock));
-    this.queues.set(tenant, queue);
-    queue.add(this.deliver(inbox));
+    if (!inbox.isEmpty) this.queueOf(inbox, this.queues).add(this.deliver(inbox));
+  }
+
+  private queueOf({ watcher }: Inbox, queues: WeakMap<object, WorkQueue>): WorkQueue {
+    const tenant = watcher.account ?? this;
+    const queue = queues.get(tenant) ?? new WorkQueue(slicesOf(this.clock));
+    queues.set(tenant, queue);
+    return queue;
   }
 
   /** Events that arrive meanwhile go to the end of the queue, or others might wait forever. */
   private *deliver(inbox: Inbox): Work {
+    yield* this.sendPresent(inbox);
+    this.schedule(inbox);
+  }
+
+  private *deliverAwaited(inbox: Inbox): Work {
+    yield* this.sendPresent(inbox);
+    inbox.isAwaited = false;
+  }
+
+  /** Sends the events that the inbox has now. Both queues may run this for the same inbox. */
+  private *sendPresent(inbox: Inbox): Work {
     if (inbox.isEmpty) return;
-    const end = inbox.series.length;
-    (inbox.series[end - 1] as Series).isOpen = false;
-    while (!inbox.isEmpty && inbox.seriesAt < end) yield this.advance(inbox, STEP);
+    const end = inbox.finished + inbox.series.length - inbox.seriesAt;
+    (inbox.series.at(-1) as Series).isOpen = false;
+    while (!inbox.isEmpty && inbox.finished < end) yield this.advance(inbox, STEP);
     if (inbox.isEmpty) return;
     inbox.series.splice(0, inbox.seriesAt);
     inbox.tenants.splice(0, inbox.seriesAt);
     inbox.seriesAt = 0;
     inbox.watcher.onCaughtUp?.();
-    this.schedule(inbox);
   }
 
   /** Sends up to `count` events, and returns how many. */
@@ -181,6 +213,7 @@ export class Backlog {
 
   private leave(inbox: Inbox, series: Series): void {
     inbox.seriesAt++;
+    inbox.finished++;
     inbox.eventAt = 0;
     if (--series.readers > 0) return;
     for (const event of series.events) {

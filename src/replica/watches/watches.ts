@@ -152,6 +152,11 @@ export class Watches {
     if (watcher.watched.isBehind) this.backlog.settle(watcher);
   }
 
+  /** A request waits for the watcher's events, so they go before those of other watchers. */
+  prioritize(watcher: Watcher): void {
+    this.backlog.prioritize(watcher);
+  }
+
   /** True while a command is paused. The watcher's `onCaughtUp` is then called after it. */
   holds(watcher: Watcher): boolean {
     if (this.isPaused) this.waiters.add(watcher);
@@ -194,7 +199,10 @@ export class Watches {
     if (this.unmatched !== null) return false;
     this.isPaused = this.backlog.isHeld = false;
     this.options.clock.afterTurn(() => this.backlog.scheduleNew());
-    for (const waiter of this.waiters) if (!waiter.watched.isBehind) waiter.onCaughtUp?.();
+    for (const waiter of this.waiters) {
+      if (waiter.watched.isBehind) this.backlog.prioritize(waiter);
+      else waiter.onCaughtUp?.();
+    }
     this.waiters.clear();
     return true;
   }
