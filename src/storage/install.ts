@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { equalBytes } from '../base/bytes.ts';
 import type { Checksums } from '../io/checksums.ts';
-import type { Disk, DiskFile } from '../io/disk.ts';
+import { type Disk, DiskError, type DiskFile } from '../io/disk.ts';
 import { StorageError } from './errors.ts';
 import { hex16, removeIfThere, writeAll } from './files.ts';
 import {
@@ -24,6 +24,18 @@ export interface InstallOptions {
   /** Moves the complete, verified and synced file into place. */
   readonly complete: (temporary: string) => Promise<SnapshotInfo>;
   readonly onEnd: () => void;
+}
+
+/** A snapshot was refused before its transfer, because the volume has too little free space. */
+export class SnapshotSpaceError extends DiskError {
+  /** Measures the free space again. */
+  readonly fitsNow: () => Promise<boolean>;
+
+  constructor({ disk, directory, announced }: InstallOptions, freeBytes: number) {
+    const sizes = `the snapshot needs ${announced.bytes} bytes, and ${freeBytes} are free`;
+    super('ENOSPC', directory, `${directory}: ${sizes}`);
+    this.fitsNow = async () => (await disk.space(directory)).freeBytes >= announced.bytes;
+  }
 }
 
 /**
@@ -51,6 +63,8 @@ export class SnapshotInstall {
   static async begin(options: InstallOptions): Promise<SnapshotInstall> {
     const path = `${options.directory}/${hex16(options.announced.slot)}.install.tmp`;
     await removeIfThere(options.disk, path);
+    const { freeBytes } = await options.disk.space(options.directory);
+    if (freeBytes < options.announced.bytes) throw new SnapshotSpaceError(options, freeBytes);
     return new SnapshotInstall(options, path, await options.disk.open(path, 'create'));
   }
 

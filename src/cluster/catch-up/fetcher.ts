@@ -1,5 +1,6 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
+import { DiskError } from '../../io/disk.ts';
 import type { Peer } from '../../io/network.ts';
 import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import { takeEntries } from '../../paxos/codec.ts';
@@ -11,13 +12,9 @@ import { type FrameHandler, type FrameStream, FrameType } from '../transport/fra
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
+import { RoundPause } from './round-pause.ts';
 
 const HASH_BYTES = 32;
-/**
- * The minimum time between rounds over all peers. A lagging replica is told to fetch ten times a
- * second, and may have no disk space for the data.
- */
-const ROUND_MS_MIN = 900;
 
 /** Takes a snapshot's bytes, in order. */
 export interface SnapshotSink {
@@ -95,10 +92,11 @@ export class Fetcher {
   /** The index of the first peer to try; `next` counts attempts since the last success. */
   private first = 0;
   private next = 0;
-  private roundMs = 0;
+  private readonly pause: RoundPause;
 
   constructor(options: FetcherOptions) {
     this.options = options;
+    this.pause = new RoundPause(options.io);
   }
 
   get isBusy(): boolean {
@@ -108,7 +106,6 @@ export class Fetcher {
   /** Starts fetching, first from `from`. Does nothing during a transfer or a disk backlog. */
   start(from: number): void {
     if (this.current !== null || this.options.target.hasDiskBacklog) return;
-    const { io } = this.options;
     const peers = this.options.peers();
     const preferred = peers.findIndex(({ serverId }) => serverId === from);
     // Try the peer that reported the lag first, then each other peer in turn.
@@ -116,14 +113,17 @@ export class Fetcher {
     const peer = peers[(this.first + this.next) % peers.length];
     if (peer === undefined) return;
     if (this.next % peers.length === 0) {
-      const nowMs = io.nowMs();
-      if (this.next > 0 && nowMs - this.roundMs < ROUND_MS_MIN) return;
-      this.roundMs = nowMs;
+      if (this.next > 0 && !this.pause.isOver) {
+        this.pause.checkSpace();
+        return;
+      }
+      this.pause.beginRound();
     }
     this.next++;
     const transfer = new Transfer(this.options, peer, (helped) => {
       if (this.current === transfer) this.current = null;
       if (helped) this.next = 0;
+      if (transfer.spaceError !== null) this.pause.onNoSpace(transfer.spaceError);
       this.options.onEnd?.(helped);
     });
     this.current = transfer;
@@ -148,6 +148,8 @@ class Transfer implements FrameHandler {
   readonly peer: PeerAddress;
   /** Until the peer sends something after this time, a short silence ends the transfer. */
   doubtedMs = Number.NEGATIVE_INFINITY;
+  /** Set if the disk had no space for the snapshot. */
+  spaceError: DiskError | null = null;
   private readonly options: FetcherOptions;
   private readonly onEnd: (helped: boolean) => void;
   private frames: FrameStream | null = null;
@@ -261,10 +263,10 @@ class Transfer implements FrameHandler {
     this.compare(theirs);
     this.inOrder(async () => {
       if (this.isOver) return;
-      const { serverId: server } = this.peer;
-      this.options.io.logger.info({ server, slot }, 'receiving snapshot from peer');
       this.sink = await this.options.target.beginInstall(announced, theirs.ballots);
+      const { serverId: server } = this.peer;
       if (this.sink === null) this.end();
+      else this.options.io.logger.info({ server, slot }, 'receiving snapshot from peer');
     });
   }
 
@@ -289,7 +291,10 @@ class Transfer implements FrameHandler {
     this.work = done.then(
       () => this.frames?.stream.resume(),
       (error: unknown) => {
-        this.options.io.logger.warn({ error }, 'failed to install snapshot from peer');
+        // The anchor that precedes a snapshot is no progress.
+        this.helped = false;
+        if (error instanceof DiskError && error.code === 'ENOSPC') this.spaceError = error;
+        else this.options.io.logger.warn({ error }, 'failed to install snapshot from peer');
         this.end();
       },
     );

@@ -2,6 +2,7 @@ import { Fetcher, type FetchTarget } from '../../cluster/catch-up/fetcher.ts';
 import { lineOf, peerAddresses } from '../../cluster/voters.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { isVoter } from '../../paxos/configuration.ts';
+import { SnapshotSpaceError } from '../../storage/install.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Io } from '../io.ts';
 import { isEmpty } from '../startup/history.ts';
@@ -69,7 +70,11 @@ function installTarget(
     beginInstall: async (announced) => {
       isInstalling = true;
       const opening = storage.beginInstall(announced);
-      opening.catch(() => done(opening));
+      opening.catch((error: unknown) => {
+        // The fetcher tries again when the snapshot fits.
+        if (error instanceof SnapshotSpaceError) isInstalling = false;
+        else done(opening);
+      });
       const install = await opening;
       const abort = async (): Promise<void> => {
         await install.abort();

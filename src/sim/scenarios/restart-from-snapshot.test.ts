@@ -20,6 +20,7 @@ const VICTIM = 's3';
 const TAKES_OVER = 'logs info: restarting the replica from the received snapshot';
 const NO_SPACE =
   'logs error: disk full: cannot restart from the received snapshot; free disk space';
+const DOES_NOT_FIT = 'logs warn: disk full: no space for the snapshot from a peer';
 const SILENT_MS = 4_000;
 const PATIENCE_MS = 20_000;
 
@@ -71,7 +72,11 @@ class Scene {
   }
 
   hasSaid(text: string): boolean {
-    return this.said.some((line) => line.includes(`${VICTIM} ${text}`));
+    return this.timesSaid(text) > 0;
+  }
+
+  timesSaid(text: string): number {
+    return this.said.filter((line) => line.includes(`${VICTIM} ${text}`)).length;
   }
 
   async until(isSo: () => boolean): Promise<void> {
@@ -210,6 +215,34 @@ describe('a server that installs a snapshot from a peer', () => {
     scene.failNoMore();
     await scene.recovers();
     expect(scene.victim.process).toBe(process);
+  });
+
+  it('receives no snapshot that does not fit, and fetches it as soon as there is space', async () => {
+    const scene = await Scene.behind();
+    const { world, victim } = scene;
+    victim.disk.capacityBytes = victim.disk.usedBytes() + 50_000;
+    await world.run(60_000_000);
+    expect(scene.timesSaid(DOES_NOT_FIT)).toBeGreaterThan(3);
+    expect(scene.timesSaid(DOES_NOT_FIT)).toBeLessThan(10);
+    expect(scene.hasSaid('logs info: receiving snapshot')).toBe(false);
+    expect(scene.hasSaid('logs warn: failed to install')).toBe(false);
+    const attempts = scene.timesSaid(DOES_NOT_FIT);
+    await world.run(16_000_000, () => scene.timesSaid(DOES_NOT_FIT) > attempts);
+    await world.run(500_000);
+    victim.disk.capacityBytes = Number.POSITIVE_INFINITY;
+    await world.run(1_000_000);
+    expect(scene.hasSaid(TAKES_OVER)).toBe(true);
+    await scene.recovers();
+  });
+
+  it('backs off while a disk quota ends each transfer', async () => {
+    const scene = await Scene.behind();
+    scene.fail('ENOSPC', 'write', /install/);
+    await scene.world.run(60_000_000);
+    expect(scene.hasSaid(DOES_NOT_FIT)).toBe(true);
+    expect(scene.timesSaid('logs info: receiving snapshot')).toBeLessThan(20);
+    scene.failNoMore();
+    await scene.recovers();
   });
 
   it('ends when its disk fails meanwhile', async () => {
