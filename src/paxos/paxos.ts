@@ -85,7 +85,7 @@ export class Paxos {
     return this.core.decided;
   }
 
-  /** How far the leader has decided, which may be beyond this log; 0 unless this replica follows. */
+  /** How far the leader has decided, which may be beyond this log; 0 except on a follower. */
   get leaderDecidedSlot(): number {
     return this.leading === null && this.acceptor.leader !== null ? this.acceptor.leaderDecided : 0;
   }
