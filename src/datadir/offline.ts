@@ -8,10 +8,13 @@ import type { Secrets } from '../io/secrets.ts';
 import type { HardState } from '../paxos/hard-state.ts';
 import { replay } from '../replica/replay.ts';
 import type { State } from '../state/state.ts';
+import { pathsOf } from '../storage/files.ts';
+import { findQuollData, type InventoryIo } from '../storage/inventory.ts';
 import { readMarker, writeMarker } from '../storage/marker.ts';
 import { openStorage, type Storage } from '../storage/storage.ts';
 import { isFormatted } from '../storage/superblock.ts';
 import type { Anchor, Identity, StorageOptions } from '../storage/types.ts';
+import { misplacedQuollError } from '../storage/unloaded-data.ts';
 import { recover } from './recover.ts';
 import type { Pause } from './snapshot-loader.ts';
 import { unusable } from './unusable.ts';
@@ -35,8 +38,14 @@ export interface Directories {
   readonly dataLogDir?: string;
 }
 
-export async function requireData(disk: Disk, dataDir: string): Promise<void> {
-  if (await isFormatted(disk, `${dataDir}/quoll`)) return;
+export async function requireData(
+  io: InventoryIo,
+  { dataDir, dataLogDir }: { dataDir: string; dataLogDir?: string | undefined },
+): Promise<void> {
+  const paths = pathsOf(dataDir, dataLogDir);
+  if (await isFormatted(io.disk, paths.own)) return;
+  const misplaced = misplacedQuollError(paths, await findQuollData(io, paths));
+  if (misplaced !== null) throw misplaced;
   throw unusable(dataDir, 'directory contains no Quoll data', 'Specify the dataDir of a server');
 }
 

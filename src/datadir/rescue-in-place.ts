@@ -1,10 +1,12 @@
 import type { Disk } from '../io/disk.ts';
 import { listIfThere, pathsOf } from '../storage/files.ts';
+import { findQuollData } from '../storage/inventory.ts';
 import { readMarker, writeMarker } from '../storage/marker.ts';
 import type { Directories, OfflineIo } from './offline.ts';
 import { loadSuccessor } from './rescue.ts';
-import { holdsData, type SeedContent, seedDirectory } from './seed.ts';
+import { holdsData, refuseZooKeeperTarget, type SeedContent, seedDirectory } from './seed.ts';
 import { finishSettingAside, listSetAside, nextSetAsideNumber, setAside } from './set-aside.ts';
+import { unusable } from './unusable.ts';
 
 /** `NUMBER SERVER_ID`: which directory receives the old data, and whose it is. */
 const RESCUING = 'rescuing';
@@ -18,12 +20,23 @@ export async function rescueInPlace(
   serverId: number,
 ): Promise<void> {
   const { disk } = io;
-  // First, so that data that cannot be loaded stays where it is.
+  await refuseStrayData(io, directories);
+  // Before the move, so that data that cannot be loaded stays where it is.
   const content = await loadSuccessor(io, directories);
   const number = await nextSetAsideNumber(disk, directories);
   await writeMarker(disk, pathsOf(directories.dataDir).own, RESCUING, `${number} ${serverId}\n`);
   await setAside(io, directories, { reason: 'recover', detail: 'the data before quoll recover' });
   await finishRescueInPlace(io, directories, content);
+}
+
+/** Refuses the stray data that is not set aside, and would stop the rescue halfway. */
+async function refuseStrayData(io: OfflineIo, directories: Directories): Promise<void> {
+  await refuseZooKeeperTarget(io.disk, directories, 'rescue');
+  const files = await findQuollData(io, pathsOf(directories.dataDir, directories.dataLogDir));
+  const stray = files.find(({ placement }) => placement === 'top-level');
+  if (stray === undefined) return;
+  const what = "the file belongs to other Quoll data than this server's";
+  throw unusable(stray.path, what, 'Move that data out of dataDir, and try again');
 }
 
 /** Finishes an interrupted `rescueInPlace`, or cancels one that had not moved anything yet. */

@@ -37,7 +37,7 @@ export interface Rescued extends Position {
  */
 export async function rescue(options: RescueOptions): Promise<Rescued> {
   const { disk, from, into } = options;
-  await requireData(disk, from.dataDir);
+  await requireData(options, from);
   await refuseUnfinished(disk, from.dataDir);
   const load = async (): Promise<Rescued & SeedContent> => {
     const dataLogDir = await logDirOf(disk, from);

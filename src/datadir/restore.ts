@@ -70,7 +70,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
   const { from, into, disk, onProgress } = options;
   if ('dataDir' in from && !('past' in from)) {
     await refuseUnfinished(disk, from.dataDir);
-    await requireData(disk, from.dataDir);
+    await requireData(options, from);
   }
   const load = async (): Promise<Restored> => {
     const { state, ancestors, warnings = [], endsEarly = false } = await loadSource(options);

@@ -4,14 +4,12 @@ import type { Disk } from '../io/disk.ts';
 import type { State } from '../state/state.ts';
 import { StorageError } from '../storage/errors.ts';
 import { listIfThere, pathsOf } from '../storage/files.ts';
-import { refuseForeignFiles } from '../storage/format.ts';
 import { removeIdentity } from '../storage/identity.ts';
+import { findQuollData, findZooKeeperData } from '../storage/inventory.ts';
 import { readMarker, writeMarker } from '../storage/marker.ts';
-import { findUsedSegment } from '../storage/segments.ts';
 import { SNAPSHOT_EXTENSION, snapshotName } from '../storage/snapshot-file.ts';
 import type { StagedSnapshot } from '../storage/staged-snapshot.ts';
 import type { Storage } from '../storage/storage.ts';
-import { isFormatted } from '../storage/superblock.ts';
 import type { Identity } from '../storage/types.ts';
 import { markFinished, markUnfinished, unfinishedCommand } from '../storage/unfinished.ts';
 import { removeAncestors, writeAncestors } from './ancestors.ts';
@@ -50,17 +48,8 @@ export async function seedDirectory<T extends SeedContent>(
   load: () => Promise<T>,
 ): Promise<T> {
   const { disk, secrets } = io;
-  const { dataDir, dataLogDir } = target;
-  await refuseForeignFiles(disk, dataDir, dataLogDir).catch((error: unknown) => {
-    if (command === 'import' || !(error instanceof StorageError) || error.kind !== 'foreign')
-      throw error;
-    // The general advice is a take-over, which may have happened: its fence is in the dataLogDir.
-    throw unusable(
-      dataDir,
-      "target directory contains ZooKeeper's files",
-      `Specify another directory or, if Quoll has taken them over, move ${dataDir}/version-2 away`,
-    );
-  });
+  const { dataDir } = target;
+  await refuseZooKeeperTarget(disk, target, command);
   if (await holdsData(io, target)) {
     throw unusable(
       dataDir,
@@ -81,7 +70,27 @@ export async function seedDirectory<T extends SeedContent>(
   return content;
 }
 
-/** The same for a starting server, which discards a partial result at its next start. */
+/** Refuses a target whose files ZooKeeper may still use. An import also refuses fenced ones. */
+export async function refuseZooKeeperTarget(
+  disk: Disk,
+  { dataDir, dataLogDir }: Directories,
+  command: 'import' | 'restore' | 'rescue',
+): Promise<void> {
+  const { files, fence } = await findZooKeeperData(disk, pathsOf(dataDir, dataLogDir));
+  const [file] = files;
+  if (file === undefined || (fence !== null && command !== 'import')) return;
+  // A take-over may have happened although no fence is found: it is in the dataLogDir of that time.
+  const away = file.placement === 'top-level' ? 'them' : file.folder;
+  throw unusable(
+    dataDir,
+    `target directory contains ZooKeeper's files (${file.path})`,
+    command === 'import'
+      ? 'Specify a new directory, or convert in place with "quoll serve --take-over"'
+      : `Specify another directory or, if Quoll has taken them over, move ${away} away`,
+  );
+}
+
+/** The same as `seedDirectory` for a starting server, which discards a partial result at its next start. */
 export async function seedOwnDirectory(
   io: OfflineIo,
   target: Directories,
@@ -210,12 +219,11 @@ async function removeSeedFiles(disk: Disk, dataDir: string): Promise<void> {
 
 /** False for an empty directory, and for what an interrupted `seedDirectory` has left. */
 export async function holdsData(io: OfflineIo, target: Directories): Promise<boolean> {
-  const { disk, checksums } = io;
-  const { own, log, dataDir } = pathsOf(target.dataDir, target.dataLogDir);
-  if ((await findUsedSegment(disk, checksums, log)) !== null) return true;
-  if ((await unfinishedCommand(disk, dataDir)) !== null) return false;
-  if ((await snapshotsIn(disk, dataDir)).length > 0) return true;
-  if (!(await isFormatted(disk, own))) return false;
+  const files = await findQuollData(io, pathsOf(target.dataDir, target.dataLogDir));
+  if (files.some(({ kind, placement }) => kind === 'log' || placement !== 'in-place')) return true;
+  if (files.length === 0 || (await unfinishedCommand(io.disk, target.dataDir)) !== null)
+    return false;
+  if (files.some(({ kind }) => kind === 'snapshot')) return true;
   try {
     return await withStorage(io, target, null, async (storage) => {
       await openLog(storage);

@@ -151,6 +151,8 @@ async function moveAll(disk: Disk, directories: Directories, number: number): Pr
   await moveFiles(disk, from.log, to.log);
   if (from.logParent !== from.own) {
     await moveFiles(disk, `${from.own}/log`, `${to.own}/log`);
+    // Stray snapshots would keep the emptied server from starting.
+    await moveFiles(disk, `${from.logParent}/snapshots`, `${to.logParent}/snapshots`);
     await removeIfThere(disk, `${from.logParent}/reserve`);
     await moveFiles(disk, from.logParent, to.logParent);
   }

@@ -4,12 +4,14 @@ import { lostSuperblockAdvice } from './advice.ts';
 import { checkLog, fatal, isInstalling, note, type Problem } from './check-log.ts';
 import { StorageError } from './errors.ts';
 import { listIfThere, numberInName, pathsOf, withFile } from './files.ts';
+import { findQuollData } from './inventory.ts';
 import { isMovePending } from './log-location.ts';
 import { withReturnedLog } from './recovery.ts';
 import { SNAPSHOT_EXTENSION } from './snapshot-file.ts';
 import { verifySnapshot } from './snapshot-reader.ts';
 import { readSuperblocks, type Superblock } from './superblock.ts';
 import type { Identity, SnapshotInfo } from './types.ts';
+import { misplacedQuollError } from './unloaded-data.ts';
 
 export type { Problem } from './check-log.ts';
 
@@ -44,11 +46,13 @@ export async function check(disk: Disk, options: CheckOptions): Promise<CheckRep
   const { newest } = copies;
   const place = { disk, checksums: options.checksums, directory: paths.log };
   const identity = newest && ((await withReturnedLog({ ...place, ...newest }, newest)) ?? newest);
-  for (const what of copies.problems) {
+  for (const what of copies.found ? copies.problems : []) {
     problems.push(note(paths.own, what, 'The next start repairs it from the other copies.'));
   }
   if (identity === null) {
-    const advice = lostSuperblockAdvice(paths);
+    const files = await findQuollData({ disk, checksums: options.checksums }, configured);
+    const misplaced = copies.found ? null : misplacedQuollError(configured, files);
+    const advice = misplaced?.advice ?? lostSuperblockAdvice(paths);
     problems.push(fatal(paths.own, -1, 'no superblock can be read', advice));
   }
   const snapshots = await checkSnapshots(

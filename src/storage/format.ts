@@ -2,19 +2,17 @@ import type { Disk } from '../io/disk.ts';
 import { lostSuperblockAdvice } from './advice.ts';
 import { StorageError } from './errors.ts';
 import { listIfThere, type Paths } from './files.ts';
+import { type InventoryIo, takeInventory } from './inventory.ts';
 import { createSegment, isSegmentName, SEGMENT_BYTES_FIRST } from './segment.ts';
-import { findUsedSegment } from './segments.ts';
-import { SNAPSHOT_EXTENSION } from './snapshot-file.ts';
 import {
   BLANK_CONTENT,
   createSuperblocks,
-  isFormatted,
   SUPERBLOCK_COPIES,
   type Superblock,
   type SuperblockCopies,
 } from './superblock.ts';
 import type { StorageOptions } from './types.ts';
-import { findZooKeeperFile, readFence } from './zookeeper-fence.ts';
+import { orphanError, zooKeeperDataError, zooKeeperFileIn } from './unloaded-data.ts';
 
 /**
  * Formats an empty directory. The superblock is written last, so a directory with a superblock and
@@ -26,7 +24,11 @@ export async function format(
   paths: Paths,
   copies: SuperblockCopies,
 ): Promise<Superblock> {
-  await refuseOrphans(disk, options, paths, copies);
+  if (copies.found) {
+    const what = `no copy of the superblock can be read (${copies.problems.join('; ')})`;
+    throw new StorageError('damage', paths.own, -1, -1, what, lostSuperblockAdvice(paths));
+  }
+  await refuseUnloadedData({ disk, checksums: options.checksums }, paths);
   const identity = options.identityIfBlank;
   if (identity === null) {
     const what = 'the directory contains no Quoll data';
@@ -50,42 +52,12 @@ export async function format(
   return superblock;
 }
 
-/** Refuses data without a superblock, because this replica's promises would be unknown. */
-async function refuseOrphans(
-  disk: Disk,
-  options: StorageOptions,
-  paths: Paths,
-  copies: SuperblockCopies,
-): Promise<void> {
-  const snapshots = await listIfThere(disk, paths.snapshots);
-  const orphan =
-    copies.found || snapshots.some((name) => name.endsWith(SNAPSHOT_EXTENSION))
-      ? paths.snapshots
-      : await findUsedSegment(disk, options.checksums, paths.log);
-  if (orphan === null) return;
-  const what = copies.found
-    ? `no copy of the superblock can be read (${copies.problems.join('; ')})`
-    : `the directory contains data (${orphan}) but no superblock`;
-  throw new StorageError('damage', paths.own, -1, -1, what, lostSuperblockAdvice(paths));
-}
-
-/** Refuses a directory with ZooKeeper's data, which must be imported or taken over, not ignored. */
-export async function refuseForeignFiles(
-  disk: Disk,
-  dataDir: string,
-  dataLogDir: string | undefined,
-): Promise<void> {
-  if (await isFormatted(disk, `${dataDir}/quoll`)) return;
-  const file = await findZooKeeperFile(disk, dataDir, dataLogDir);
-  if (file === null || (await readFence(disk, dataLogDir ?? dataDir)) !== null) return;
-  throw zooKeeperDataError(file, dataDir);
-}
-
-export function zooKeeperDataError(file: string, dataDir: string): StorageError {
-  const what = 'found a ZooKeeper data file and no Quoll data';
-  const advice =
-    'Stop ZooKeeper and run "quoll serve" with --take-over (quoll.takeOver=true), or convert the data with ' +
-    `"quoll import ${dataDir} --into DIR"; see docs/migrating/from-zookeeper.md. ` +
-    'Quoll does not start with an empty tree in a ZooKeeper data directory.';
-  return new StorageError('foreign', file, -1, -1, what, advice);
+/** Refuses a dataDir without a superblock if formatting it would ignore or remove any data. */
+export async function refuseUnloadedData(io: InventoryIo, paths: Paths): Promise<void> {
+  const { quoll, zooKeeper } = await takeInventory(io, paths);
+  const orphan = orphanError(paths, quoll);
+  if (orphan !== null) throw orphan;
+  // A take-over formats the directory after it has written its fence.
+  const file = zooKeeper.fence === null ? zooKeeperFileIn(zooKeeper) : null;
+  if (file !== null) throw zooKeeperDataError(file, paths.dataDir);
 }

@@ -76,7 +76,10 @@ export async function findUsedSegment(
   directory: string,
 ): Promise<string | null> {
   const place = { disk, checksums, directory, clusterId: new Uint8Array(16) };
-  for (const { segment } of await findSegments(place)) {
+  for (const name of await listIfThere(disk, directory)) {
+    const sequence = numberInName(name, SEGMENT_EXTENSION);
+    if (sequence < 0) continue;
+    const { segment } = await findSegment(place, sequence);
     if (await isUsed(place, segment)) return segment.path;
   }
   return null;

@@ -5,7 +5,7 @@ import { Seldom } from '../io/seldom.ts';
 import { removeStagedBut, runAdoption } from './adoption.ts';
 import { StorageError } from './errors.ts';
 import { type Paths, pathsOf, removeIfThere, removeTemporaries } from './files.ts';
-import { format, refuseForeignFiles } from './format.ts';
+import { format, refuseUnloadedData } from './format.ts';
 import { SnapshotInstall } from './install.ts';
 import type { Log } from './log.ts';
 import { moveLogIfNeeded } from './log-location.ts';
@@ -21,7 +21,7 @@ import type { SnapshotHeader } from './snapshot-file.ts';
 import { Snapshots } from './snapshots.ts';
 import { reserveBytesFor } from './space-budget.ts';
 import type { StagedSnapshot } from './staged-snapshot.ts';
-import { createSuperblocks, readSuperblocks } from './superblock.ts';
+import { createSuperblocks, isFormatted, readSuperblocks } from './superblock.ts';
 import { SuperblockStore } from './superblock-store.ts';
 import type {
   Adoption,
@@ -48,7 +48,9 @@ const UNREADABLE_ADVICE =
  */
 export async function openStorage(disk: Disk, options: StorageOptions): Promise<Storage> {
   const paths = pathsOf(options.dataDir, options.dataLogDir);
-  await refuseForeignFiles(disk, options.dataDir, options.dataLogDir);
+  // Before any directory is created. Formatting checks again, under the locks.
+  if (!(await isFormatted(disk, paths.own)))
+    await refuseUnloadedData({ disk, checksums: options.checksums }, paths);
   for (const directory of [paths.own, paths.logParent, paths.log, paths.snapshots]) {
     await disk.makeDirectory(directory);
   }

@@ -287,6 +287,11 @@ async function overwrite(disk: Disk, path: string, bytes: Uint8Array): Promise<v
 
 /** Whether the directory, `quoll` in a data directory, holds Quoll data. */
 export async function isFormatted(disk: Disk, directory: string): Promise<boolean> {
-  const names = await listIfThere(disk, directory);
-  return names.some((name) => name.startsWith('superblock.') && !name.endsWith('.tmp'));
+  return (await listIfThere(disk, directory)).some(isSuperblockName);
+}
+
+export function isSuperblockName(name: string): boolean {
+  return Array.from({ length: SUPERBLOCK_COPIES }, (_, copy) => superblockName(copy)).includes(
+    name,
+  );
 }

@@ -18,6 +18,7 @@ const TEXTS: Readonly<Record<Fence, string>> = {
     'To return to ZooKeeper, use "quoll export".\n',
 };
 const ZOOKEEPER_FILE = /^(log|snapshot)\.[0-9a-f]+/;
+const READABLE_FILE = /^(?:log\.([0-9a-f]+)|snapshot\.([0-9a-f]+)(?:\.gz|\.snappy)?)$/;
 
 export function fencePath(dataLogDir: string): string {
   return `${dataLogDir}/version-2/${FENCE_NAME}`;
@@ -45,20 +46,14 @@ export async function removeFence(disk: Disk, dataLogDir: string): Promise<void>
   await disk.syncDirectory(`${dataLogDir}/version-2`);
 }
 
+/** Also true of a file that was renamed or compressed, and that ZooKeeper would not read. */
 export function isZooKeeperFile(name: string): boolean {
-  return ZOOKEEPER_FILE.test(name) && name !== FENCE_NAME;
+  return ZOOKEEPER_FILE.test(name) && name !== FENCE_NAME && !name.endsWith('.tmp');
 }
 
-/** The path of any ZooKeeper snapshot or log in these directories. */
-export async function findZooKeeperFile(
-  disk: Disk,
-  dataDir: string,
-  dataLogDir: string = dataDir,
-): Promise<string | null> {
-  for (const directory of new Set([dataDir, dataLogDir])) {
-    const names = await listIfThere(disk, `${directory}/version-2`);
-    const name = names.find(isZooKeeperFile);
-    if (name !== undefined) return `${directory}/version-2/${name}`;
-  }
-  return null;
+/** The zxid in the name of a snapshot or log that can be read; -1 for any other name. */
+export function zxidInName(name: string): number {
+  const [, log, snapshot] = READABLE_FILE.exec(name) ?? [];
+  const hex = log ?? snapshot;
+  return hex === undefined || name === FENCE_NAME ? -1 : Number.parseInt(hex, 16);
 }

@@ -5,6 +5,7 @@ import { unusable } from '../../datadir/unusable.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import type { ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
 import type { Disk } from '../../io/disk.ts';
+import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
 import { nodeGunzip } from '../../io/node/gunzip.ts';
 import { processMemory } from '../../io/node/process-facts.ts';
@@ -91,7 +92,7 @@ async function runChecks(
 async function plansTakeOver(given: ServerConfig, disk: Disk): Promise<boolean> {
   const config: ServerConfig = { ...given, takeOver: 'true' };
   const { dataDir } = config;
-  const found = await inspectDirectory(disk, config);
+  const found = await inspectDirectory({ disk, checksums: new NodeChecksums() }, config);
   // A start removes the partial result of a take-over, and repeats it.
   const isPartial = found.seed === 'discard-partial';
   const plan = planStart(config, isPartial ? { ...found, seed: null, isFormatted: false } : found);

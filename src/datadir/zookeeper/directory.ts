@@ -1,7 +1,7 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
 import { listIfThere, withFile } from '../../storage/files.ts';
-import { FENCE_NAME } from '../../storage/zookeeper-fence.ts';
+import { zxidInName } from '../../storage/zookeeper-fence.ts';
 import { corruption } from './format.ts';
 
 export const VERSION_DIRECTORY = 'version-2';
@@ -46,12 +46,9 @@ export async function listFiles(
   directory: string,
   kind: 'log' | 'snapshot',
 ): Promise<ZooKeeperFile[]> {
-  const pattern = kind === 'log' ? /^log\.([0-9a-f]+)$/ : /^snapshot\.([0-9a-f]+)(\.gz|\.snappy)?$/;
   const files = (await listIfThere(disk, directory)).flatMap((name) => {
-    const hex = pattern.exec(name)?.[1];
-    return hex === undefined || name === FENCE_NAME
-      ? []
-      : { path: `${directory}/${name}`, zxid: Number.parseInt(hex, 16) };
+    const zxid = name.startsWith(kind) ? zxidInName(name) : -1;
+    return zxid < 0 ? [] : { path: `${directory}/${name}`, zxid };
   });
   return files.sort((a, b) => a.zxid - b.zxid);
 }

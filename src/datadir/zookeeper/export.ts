@@ -44,7 +44,7 @@ export interface Exported extends Rescued {
 export async function exportZooKeeper(options: ExportOptions): Promise<Exported> {
   const { disk, from, into, fence = true, onProgress } = options;
   const directory = `${into}/${VERSION_DIRECTORY}`;
-  await requireData(disk, from.dataDir);
+  await requireData(options, from);
   await refuseUnfinished(disk, from.dataDir);
   await prepare(disk, into, directory);
   onProgress?.({ step: `reading ${from.dataDir}`, done: 0, total: 0 });

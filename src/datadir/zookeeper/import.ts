@@ -1,14 +1,11 @@
-import type { Disk } from '../../io/disk.ts';
-import { FENCE_NAME, findZooKeeperFile } from '../../storage/zookeeper-fence.ts';
+import { pathsOf } from '../../storage/files.ts';
+import { findZooKeeperData } from '../../storage/inventory.ts';
+import { ignoredZooKeeperFiles, misplacedZooKeeperError } from '../../storage/unloaded-data.ts';
+import { FENCE_NAME } from '../../storage/zookeeper-fence.ts';
 import { copyMyid, type Directories, type OfflineIo } from '../offline.ts';
 import { seedDirectory } from '../seed.ts';
 import { unusable } from '../unusable.ts';
-import {
-  listFiles,
-  locateDirectories,
-  VERSION_DIRECTORY,
-  type ZooKeeperDirectories,
-} from './directory.ts';
+import { locateDirectories, VERSION_DIRECTORY } from './directory.ts';
 import { ZXIDS_PER_EPOCH } from './format.ts';
 import { findMisplacedData } from './misplaced.ts';
 import { type ZooKeeperData, ZooKeeperReader, type ZooKeeperReaderOptions } from './reader.ts';
@@ -23,16 +20,6 @@ export interface ImportOptions extends OfflineIo, Omit<ZooKeeperReaderOptions, '
 export async function importZooKeeper(options: ImportOptions): Promise<ZooKeeperData> {
   const { disk, into, onProgress } = options;
   if (into === null) return await read(options);
-  if (
-    (await findZooKeeperFile(disk, into)) !== null ||
-    (await hasFiles(disk, { snapshots: into, logs: into }))
-  ) {
-    throw unusable(
-      into,
-      "target directory contains ZooKeeper's files",
-      'Specify a new directory, or convert in place with "quoll serve --take-over"',
-    );
-  }
   return await seedDirectory(options, { dataDir: into }, 'import', async () => {
     const data = await read(options);
     await copyMyid(disk, options.from.dataDir, into);
@@ -47,7 +34,11 @@ export async function importZooKeeper(options: ImportOptions): Promise<ZooKeeper
 async function read(options: ImportOptions): Promise<ZooKeeperData> {
   const { disk, from } = options;
   const directories = await locateDirectories(disk, from.dataDir, from.dataLogDir);
-  if (!(await hasFiles(disk, directories))) {
+  const paths = pathsOf(from.dataDir, from.dataLogDir);
+  const { files } = await findZooKeeperData(disk, paths, directories);
+  const misplaced = misplacedZooKeeperError(files);
+  if (misplaced !== null) throw misplaced;
+  if (files.length === 0) {
     const { inside } = await findMisplacedData(disk, [from.dataDir]);
     throw unusable(
       from.dataDir,
@@ -57,7 +48,7 @@ async function read(options: ImportOptions): Promise<ZooKeeperData> {
         : `Specify ${inside.join(' or ')}, which has such files`,
     );
   }
-  const hasLogs = (await listFiles(disk, directories.logs, 'log')).length > 0;
+  const hasLogs = files.some(({ kind, placement }) => kind === 'log' && placement === 'in-place');
   // Nothing in a snapshot shows that later transactions exist in another directory.
   if (!hasLogs && from.dataLogDir === undefined) {
     throw unusable(
@@ -79,7 +70,7 @@ async function read(options: ImportOptions): Promise<ZooKeeperData> {
     );
   }
   const data = await new ZooKeeperReader({ ...options, directories }).finish();
-  const warnings = [...data.warnings];
+  const warnings = [...data.warnings, ...ignoredZooKeeperFiles(files)];
   if (!hasLogs)
     warnings.push(
       `${directories.logs} contains no log: writes after the snapshot are not included`,
@@ -88,12 +79,4 @@ async function read(options: ImportOptions): Promise<ZooKeeperData> {
     warnings.push('Quoll has taken over this directory: writes since then are not included');
   }
   return { ...data, warnings };
-}
-
-async function hasFiles(disk: Disk, { snapshots, logs }: ZooKeeperDirectories): Promise<boolean> {
-  return (
-    (await listFiles(disk, snapshots, 'snapshot')).length +
-      (await listFiles(disk, logs, 'log')).length >
-    0
-  );
 }

@@ -5,14 +5,11 @@ import { type DirectoryLock, type Disk, isDiskError } from '../../io/disk.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { listIfThere, pathsOf, removeIfThere } from '../../storage/files.ts';
 import { removeIdentity } from '../../storage/identity.ts';
+import { findZooKeeperData } from '../../storage/inventory.ts';
 import { writeMarker } from '../../storage/marker.ts';
 import { isFormatted } from '../../storage/superblock.ts';
-import {
-  findZooKeeperFile,
-  readFence,
-  removeFence,
-  writeFence,
-} from '../../storage/zookeeper-fence.ts';
+import { zooKeeperFileIn } from '../../storage/unloaded-data.ts';
+import { readFence, removeFence, writeFence } from '../../storage/zookeeper-fence.ts';
 import { removeFencedEnd } from './late-writes.ts';
 import { removeStaleStage } from './stage.ts';
 
@@ -93,7 +90,8 @@ export async function cancelTakeOver(
   const { own } = pathsOf(dataDir);
   if ((await readFence(disk, dataLogDir)) === null) {
     if (await isFormatted(disk, own)) throw mayHaveServed(dataDir);
-    if ((await findZooKeeperFile(disk, dataLogDir)) !== null) return false;
+    const found = await findZooKeeperData(disk, pathsOf(dataLogDir));
+    if (zooKeeperFileIn(found) !== null) return false;
     const what = "directory contains neither ZooKeeper's files nor a fence";
     throw unusable(dataLogDir, what, 'Check dataDir and dataLogDir');
   }

@@ -8,6 +8,8 @@ import type { Disk } from '../../io/disk.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { listIfThere } from '../../storage/files.ts';
+import { findZooKeeperData } from '../../storage/inventory.ts';
+import { ignoredZooKeeperFiles } from '../../storage/unloaded-data.ts';
 import type { Io } from '../io.ts';
 
 const MIB = 1_048_576;
@@ -65,6 +67,8 @@ export async function inspect(
       advice: 'Check dataLogDir, and that its volume is mounted',
     });
   }
+  const { files } = await findZooKeeperData(disk, config);
+  for (const what of ignoredZooKeeperFiles(files)) warn(what, 'If it is outdated, move it away');
   const size = `${Math.ceil(status.bytesUsed / MIB)} MiB`;
   const { freeBytes } = await disk.space(config.dataDir);
   if (freeBytes < status.bytesUsed) {

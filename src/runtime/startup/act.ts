@@ -34,6 +34,7 @@ import {
 } from './plan.ts';
 import { planHistory } from './plan-history.ts';
 import { RESTARTING, type StartOverRequest } from './start-over.ts';
+import { warnOfStrayData } from './stray-data.ts';
 
 const SHRINKING =
   'standalone configuration with the data of an ensemble: starting as a member until the voters agree to shrink to one';
@@ -54,7 +55,7 @@ export async function startRole(
   io: Io,
   process: ProcessParts,
 ): Promise<RoleRunner> {
-  const found = await inspectDirectory(io.disk, config);
+  const found = await inspectDirectory(io, config);
   const plan = planStart(config, found);
   switch (plan.kind) {
     case 'refuse':
@@ -207,7 +208,7 @@ class RoleStart {
     const { config, io, offer } = this;
     if (offer === null) return null;
     await offer.stage?.discard();
-    if (kind !== 'spent-seed') this.found = await inspectDirectory(io.disk, config);
+    if (kind !== 'spent-seed') this.found = await inspectDirectory(io, config);
     const { zooKeeper, zooKeeperEnd } = this.found;
     if (zooKeeper.fence === 'pending') await completeTakeOver(config, io);
     return zooKeeperEnd === null ? null : LateWrites.check(config, io, zooKeeperEnd);
@@ -233,6 +234,7 @@ class RoleStart {
     await this.window.close();
     status.enter('recovering');
     const { storage, recovered } = await runner.recover(clusterId, this.offer?.state ?? undefined);
+    await warnOfStrayData(io, config);
     const plan = planHistory(config, rolePlan, found, historyOf(storage, recovered));
     if (plan.kind === 'refuse') throw plan.error;
     if (plan.kind === 'shrink') {

@@ -4,15 +4,24 @@ import { isExported } from '../../datadir/export-fence.ts';
 import { readRescueMarkers } from '../../datadir/rescue-in-place.ts';
 import { readSeedMarker, type SeedMarker } from '../../datadir/seed.ts';
 import { isSettingAside } from '../../datadir/set-aside.ts';
+import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { findMisplacedData, type MisplacedData } from '../../datadir/zookeeper/misplaced.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
+import type { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { hasRunAsMember, readInheritedLines } from '../../storage/inherited-lines.ts';
+import {
+  type DataFile,
+  findQuollData,
+  findZooKeeperData,
+  type InventoryIo,
+} from '../../storage/inventory.ts';
 import { readJoined } from '../../storage/joined.ts';
 import { readPublishedLine } from '../../storage/published-line.ts';
 import { isFormatted } from '../../storage/superblock.ts';
 import { unfinishedCommand } from '../../storage/unfinished.ts';
-import { type Fence, findZooKeeperFile, readFence } from '../../storage/zookeeper-fence.ts';
+import { misplacedZooKeeperError, zooKeeperFileIn } from '../../storage/unloaded-data.ts';
+import type { Fence } from '../../storage/zookeeper-fence.ts';
 import { isCancellable } from '../seed/cancel.ts';
 import { type FencedEnd, readFencedEnd } from '../seed/late-writes.ts';
 
@@ -31,6 +40,8 @@ export interface Found {
   readonly unfinishedCommand: string | null;
   /** There is a superblock. */
   readonly isFormatted: boolean;
+  /** Quoll's data in either directory, if there is no superblock. */
+  readonly orphans: readonly DataFile[];
   readonly seed: SeedMarker | null;
   /** The join addresses of a dynamic observer; null for any other server's directory. */
   readonly joined: readonly string[] | null;
@@ -41,6 +52,8 @@ export interface Found {
   /** Where ZooKeeper's log ended when it was taken over. */
   readonly zooKeeperEnd: FencedEnd | null;
   readonly zooKeeper: ZooKeeperFiles;
+  /** Why a take-over would miss some of ZooKeeper's data in the two directories. */
+  readonly unloadedZooKeeperData: StorageError | null;
   /** Searched for only if a take-over finds no data. */
   readonly misplaced: MisplacedData;
   /** `quoll cancel-take-over` may undo the take-over. */
@@ -62,6 +75,7 @@ export const NOTHING_FOUND: Found = {
   isExported: false,
   unfinishedCommand: null,
   isFormatted: false,
+  orphans: [],
   seed: null,
   joined: null,
   hasRunAsMember: false,
@@ -70,12 +84,14 @@ export const NOTHING_FOUND: Found = {
   publishedLine: '',
   zooKeeperEnd: null,
   zooKeeper: { fence: null, file: null, isInLogDirectory: false },
+  unloadedZooKeeperData: null,
   misplaced: { inside: [], elsewhere: [] },
   isCancellable: false,
 };
 
 /** Reads the marker files that decide how the server starts. Writes and locks nothing. */
-export async function inspectDirectory(disk: Disk, config: ServerConfig): Promise<Found> {
+export async function inspectDirectory(io: InventoryIo, config: ServerConfig): Promise<Found> {
+  const { disk } = io;
   const { dataDir, dataLogDir } = config;
   const missingDirectory = config.dataDirAutocreate
     ? null
@@ -100,17 +116,30 @@ export async function inspectDirectory(disk: Disk, config: ServerConfig): Promis
   if (own.isFormatted && own.seed === null && config.takeOver === 'false') {
     return { ...NOTHING_FOUND, ...own };
   }
+  const paths = pathsOf(dataDir, dataLogDir);
+  const orphans = own.isFormatted ? [] : await findQuollData(io, paths);
+  const inventory = await findZooKeeperData(disk, paths);
+  const { logs } = zooKeeperDirectories(dataDir, dataLogDir);
   const zooKeeper = {
-    fence: await readFence(disk, dataLogDir),
-    file: await findZooKeeperFile(disk, dataDir, dataLogDir),
-    isInLogDirectory: (await findZooKeeperFile(disk, dataLogDir)) !== null,
+    fence: inventory.fence,
+    file: zooKeeperFileIn(inventory),
+    isInLogDirectory: inventory.files.some(({ folder }) => folder === logs),
   };
+  const unloadedZooKeeperData = misplacedZooKeeperError(inventory.files);
   const misplaced =
     config.takeOver !== 'false' && !own.isFormatted && zooKeeper.file === null
       ? await findMisplacedData(disk, [dataDir, dataLogDir])
       : NOTHING_FOUND.misplaced;
   const zooKeeperEnd = await readFencedEnd(disk, dataDir);
-  return { ...own, missingDirectory, zooKeeper, misplaced, zooKeeperEnd };
+  return {
+    ...own,
+    missingDirectory,
+    orphans,
+    zooKeeper,
+    unloadedZooKeeperData,
+    misplaced,
+    zooKeeperEnd,
+  };
 }
 
 async function firstMissing(disk: Disk, directories: readonly string[]): Promise<string | null> {

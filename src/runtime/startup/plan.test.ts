@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { SPENT } from '../../cluster/bootstrap/seeds.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
 import { writeMarker } from '../../storage/marker.ts';
+import { checksums } from '../../storage/test-fixture.ts';
 import { type Found, inspectDirectory, NOTHING_FOUND } from './inspect.ts';
 import { configWith, THREE } from './plan.test-helper.ts';
 import { planStart } from './plan.ts';
@@ -102,7 +103,9 @@ describe('planStart', () => {
 describe('inspectDirectory', () => {
   it('creates nothing', async () => {
     const disk = new SimDisk();
-    expect(await inspectDirectory(disk, configWith(TAKE_OVER))).toEqual(NOTHING_FOUND);
+    expect(await inspectDirectory({ disk, checksums }, configWith(TAKE_OVER))).toEqual(
+      NOTHING_FOUND,
+    );
     await expect(disk.list('/d')).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
@@ -112,7 +115,7 @@ describe('inspectDirectory', () => {
     await writeMarker(disk, '/d/quoll', 'seed', 'discard\n');
     await writeMarker(disk, '/d/quoll', 'superblock.0', 'partial');
     const before = disk.paths();
-    const found = await inspectDirectory(disk, configWith([]));
+    const found = await inspectDirectory({ disk, checksums }, configWith([]));
     expect(found).toEqual({ ...NOTHING_FOUND, isFormatted: true, seed: 'discard-partial' });
     expect(disk.paths()).toEqual(before);
   });

@@ -7,8 +7,9 @@ import { describeMisplaced } from '../../datadir/zookeeper/misplaced.ts';
 import { DiskError } from '../../io/disk.ts';
 import { type JoinAddress, parseJoinAddress } from '../../protocol/join-address.ts';
 import type { StorageError } from '../../storage/errors.ts';
-import { zooKeeperDataError } from '../../storage/format.ts';
+import { pathsOf } from '../../storage/files.ts';
 import { unfinishedError } from '../../storage/unfinished.ts';
+import { orphanError, zooKeeperDataError } from '../../storage/unloaded-data.ts';
 import { twoHistoriesError } from '../seed/preflight.ts';
 import type { Found } from './inspect.ts';
 
@@ -53,6 +54,8 @@ export function planStart(config: ServerConfig, found: Found): StartPlan {
   if (found.isExported) return refuse(exportedError(dataDir));
   if (unfinishedCommand !== null) return refuse(unfinishedError(dataDir, unfinishedCommand));
   if (typeof seed === 'string') return { kind: 'finish-seed-step', step: seed };
+  const orphan = orphanError(pathsOf(dataDir, config.dataLogDir), found.orphans);
+  if (orphan !== null) return refuse(orphan);
   const source = planSource(config, found, seed);
   if (source.kind === 'refuse') return source;
   const role = planRole(config, found);
@@ -95,6 +98,7 @@ function planSource(config: ServerConfig, found: Found, seed: Seed | null): Sour
     return seed.kind === 'spent' ? { kind: 'spent-seed' } : { kind: 'seed', seed };
   }
   if (fence === 'complete') return { kind: 'spent-seed' };
+  if (found.unloadedZooKeeperData !== null) return refuse(found.unloadedZooKeeperData);
   if (file === null) {
     // Files on its own volume contradict a first installation. Others may be another service's.
     const isFirstInstall = config.isFirstInstall && found.misplaced.inside.length === 0;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
-import { History } from '../../datadir/zookeeper/testing/history.ts';
+import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { requestCutover } from '../../runtime/seed/preload.ts';
 import { fencePath, readFence } from '../../storage/zookeeper-fence.ts';
 import { CLIENT_PORT } from '../config.ts';
@@ -113,6 +113,21 @@ describe('a take-over', () => {
       expect(await migration.errorOf(1)).toContain(error);
       expect(migration.servers[0].disk.paths()).toEqual(before);
     }
+  });
+
+  it("warns about ZooKeeper's files only while they are not fenced", async () => {
+    const migration = await new Migration({ voters: 1 }).install(newest);
+    const [server] = migration.servers;
+    migration.start();
+    await expectTakenOver(migration);
+    expect(migration.count('ignoring stray data')).toBe(0);
+    server.kill();
+    await migration.settle(writeFiles(migration.io(server).disk, '/data', newest));
+    server.disk.loseEntry(fencePath('/data'));
+    for (const name of Object.keys(newest)) server.disk.loseEntry(`/data/version-2/${name}`);
+    migration.start();
+    await migration.logged('ignoring stray data');
+    await expectTakenOver(migration);
   });
 
   it("opens the HTTP ports once, before it loads ZooKeeper's files", async () => {

@@ -1,0 +1,24 @@
+import type { ServerConfig } from '../../config/server-config.ts';
+import { DiskError } from '../../io/disk.ts';
+import { pathsOf } from '../../storage/files.ts';
+import { takeInventory } from '../../storage/inventory.ts';
+import { strayFiles } from '../../storage/unloaded-data.ts';
+import type { Io } from '../io.ts';
+
+const STRAY =
+  'ignoring stray data in dataDir or dataLogDir; check both settings, then move that data away';
+
+/** Call after recovery, which may have moved the log to a new dataLogDir. */
+export async function warnOfStrayData(
+  io: Io,
+  { dataDir, dataLogDir }: ServerConfig,
+): Promise<void> {
+  try {
+    const files = strayFiles(await takeInventory(io, pathsOf(dataDir, dataLogDir)));
+    if (files.length > 0) io.logger.warn({ files }, STRAY);
+  } catch (error) {
+    // The server has its own data, and needs none of these files.
+    if (!(error instanceof DiskError)) throw error;
+    io.logger.info({ error }, 'cannot check for stray data');
+  }
+}
