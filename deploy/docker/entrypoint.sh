@@ -24,6 +24,8 @@ declare -A ARCHIVE_KEYS=(
 )
 # Set by the translations: the image whose defaults apply, and the text of a JAAS file.
 image= jaas=
+# The variable that the server's id comes from.
+id_variable=ZOO_MY_ID
 
 # The rename keeps an interrupted start from leaving a partial file, which later starts would keep.
 write_file() {
@@ -78,6 +80,7 @@ check_unknown_variables
 if [[ -z $ZOO_MY_ID && -n $QUOLL_POD_NAME ]]; then
   [[ $QUOLL_POD_NAME =~ -([0-9]+)$ ]] || fail "QUOLL_POD_NAME must end in a StatefulSet ordinal, but is $QUOLL_POD_NAME"
   ZOO_MY_ID=$((10#${BASH_REMATCH[1]} + 1))
+  id_variable=QUOLL_POD_NAME
 fi
 if ! [[ ${ZOO_MY_ID:-1} =~ ^[[:space:]]*([0-9]{1,10})[[:space:]]*$ ]] || ((10#${BASH_REMATCH[1]} > 2147483647)); then
   fail "ZOO_MY_ID must be a number from 0 to 2147483647, but is $ZOO_MY_ID"
@@ -92,5 +95,6 @@ else
 fi
 [[ -z $jaas ]] || (umask 077; write_file "$ZOO_CONF_DIR/zoo_jaas.conf" "$jaas")
 [[ -n $QUOLL_JOIN || -f $ZOO_DATA_DIR/myid ]] || write_file "$ZOO_DATA_DIR/myid" "$id"
+[[ -n $QUOLL_JOIN || -z $ZOO_MY_ID ]] || check_stored_id "$id_variable" "$id"
 
 exec "$@"

@@ -70,6 +70,20 @@ use_id() {
   [[ ! -f $ZOO_DATA_DIR/myid ]] || stored=$(tr -cd 0-9 <"$ZOO_DATA_DIR/myid")
   ((10#${stored:-$id} == 10#$id)) || fail "$1 is $id, but $ZOO_DATA_DIR/myid has $stored; check the volume"
   ZOO_MY_ID=$id
+  id_variable=$1
+}
+
+# check_stored_id VARIABLE ID: an existing myid wins, as in the official image.
+check_stored_id() {
+  local directory stored
+  # The last setting counts. It may come from a mounted file or from another variable.
+  directory=$(tr -d '\0\r' <"$ZOO_CONF_DIR/zoo.cfg" |
+    LC_ALL=C sed -n -E 's/^[^#![:alnum:]]*dataDir[[:space:]=:]+(.*[^[:space:]])[[:space:]]*$/\1/p' | tail -n 1)
+  directory=${directory:-$ZOO_DATA_DIR}
+  [[ -f $directory/myid && -r $directory/myid ]] || return 0
+  stored=$(head -n 1 "$directory/myid" | tr -cd 0-9)
+  ((10#${stored:-$2} == 10#$2)) ||
+    echo "warning: $1 sets the id $2, but $directory/myid has $stored, which the server uses; check the volume" >&2
 }
 
 use_log_level() {

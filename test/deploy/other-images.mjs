@@ -159,6 +159,33 @@ export async function refusals() {
   await assert.rejects(enter(root, tls), { stderr: /ZOOKEEPER_SSL_QUORUM has no effect/ });
 }
 
+export async function storedId() {
+  const root = makeDirectory(randomUUID());
+  const warnings = (variables) =>
+    run(['sh', '-c', '"$0" true 2>&1', entrypoint], containerEnv(root, variables));
+  const warning = (name, id, directory, stored) =>
+    new RegExp(`^warning: ${name} sets the id ${id}, but .*/${directory}/myid has ${stored},`);
+  assert.equal(await warnings({ ZOO_MY_ID: '2' }), '');
+  for (const agreeing of [
+    {},
+    { ZOO_MY_ID: '02\r' },
+    { QUOLL_POD_NAME: 'zk-1' },
+    { QUOLL_POD_NAME: 'zk-5', ZOO_MY_ID: '2' },
+    { QUOLL_JOIN: 'a:1', ZOO_MY_ID: '3' },
+  ]) {
+    assert.equal(await warnings(agreeing), '', JSON.stringify(agreeing));
+  }
+  assert.match(await warnings({ ZOO_MY_ID: '3' }), warning('ZOO_MY_ID', 3, 'data', 2));
+  assert.match(await warnings({ QUOLL_POD_NAME: 'zk-0' }), warning('QUOLL_POD_NAME', 1, 'data', 2));
+  assert.equal(readFileSync(`${root}/data/myid`, 'utf8'), '2\n');
+
+  writeFile(`${root}/other/myid`, '\ufeff7\r\n');
+  writeFileSync(`${root}/conf/zoo.cfg`, `dataDir=/a\r\ndataDir = ${root}/other \r\n#dataDir=/b`);
+  assert.equal(await warnings({ ZOO_MY_ID: '7' }), '');
+  for (const name of ['ZOO_MY_ID', 'ZOO_SERVER_ID', 'ZOOKEEPER_SERVER_ID'])
+    assert.match(await warnings({ [name]: '2' }), warning(name, 2, 'other', 7));
+}
+
 export async function passwordFiles() {
   for (const text of ['x,y', 'x,y\n', '\ufeffx,y\r\n']) {
     const root = makeDirectory(randomUUID());
