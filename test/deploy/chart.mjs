@@ -7,10 +7,13 @@ import { chart, quoll, run, writeJson } from './programs.mjs';
 
 const ofKind = (objects, wanted) => objects.find(({ kind }) => kind === wanted);
 
-async function render(values) {
+function template(values) {
   const file = writeJson(`${randomUUID()}.json`, { image: { repository: 'quoll' }, ...values });
-  const text = await run(['helm', 'template', 'zk', chart, '-n', 'test', '-f', file]);
-  return parseAllDocuments(text).map((document) => {
+  return run(['helm', 'template', 'zk', chart, '-n', 'test', '-f', file]);
+}
+
+async function render(values) {
+  return parseAllDocuments(await template(values)).map((document) => {
     assert.deepEqual(document.errors, []);
     return document.toJS();
   });
@@ -64,6 +67,8 @@ export async function templates() {
     const { env } = containerOf(await render(values), 'StatefulSet');
     const found = env.filter(({ name }) => name === 'ZOO_DATA_LOG_DIR');
     assert.deepEqual(found, logIn(directory).extraEnv);
+    const warns = /# WARNING: ZOO_DATA_LOG_DIR .*"\/datalog"/.test(await template(values));
+    assert.equal(warns, directory === '/data');
   }
 
   for (const [values, message] of [

@@ -96,3 +96,29 @@ gossip.keyFile=/secrets/peers/gossip.keys
 {{- end }}
 {{- include "quoll.properties" (list "" .Values.config) }}
 {{- end }}
+
+{{/*
+Takes the root context and an entry of extraEnv. The directory, if the entry is a ZOO_DATA_LOG_DIR
+outside every volume: the server would move its log there, and lose it with the pod.
+*/}}
+{{- define "quoll.ignoredLogDir" -}}
+{{- $values := (first .).Values -}}
+{{- $variable := last . -}}
+{{- if and (eq $variable.name "ZOO_DATA_LOG_DIR") (not $variable.valueFrom) -}}
+{{- $directory := default "/datalog" $variable.value | clean -}}
+{{- $isUsed := contains "$(" $directory -}}
+{{- range append ($values.extraVolumeMounts | default list) (dict "mountPath" "/data") -}}
+{{- if hasPrefix (print (clean .mountPath) "/") (print $directory "/") }}{{ $isUsed = true }}{{ end -}}
+{{- end -}}
+{{- if not $isUsed }}{{ $directory }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* One line, for the notes and for a comment in the manifests: "helm template" prints no notes. */}}
+{{- define "quoll.logDirWarning" -}}
+{{- $directory := "" -}}
+{{- range .Values.extraEnv }}{{ $directory = include "quoll.ignoredLogDir" (list $ .) | default $directory }}{{ end -}}
+{{- with $directory -}}
+WARNING: ZOO_DATA_LOG_DIR in extraEnv is ignored, because {{ quote . }} is neither below /data nor in one of extraVolumeMounts. The transaction log stays in /data. Mount a volume at that directory, or remove the variable.
+{{- end -}}
+{{- end -}}

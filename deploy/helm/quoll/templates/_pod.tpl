@@ -16,14 +16,7 @@
 {{- $extraNames := list -}}
 {{- range $values.extraEnv -}}
 {{- $isUsed := not (has .name (append $managed "QUOLL_CFG")) -}}
-{{- if and (eq .name "ZOO_DATA_LOG_DIR") (not .valueFrom) -}}
-{{- /* The server would move its log there, and the image's /datalog does not outlive the pod. */ -}}
-{{- $directory := default "/datalog" .value | clean -}}
-{{- $isUsed = contains "$(" $directory -}}
-{{- range append ($values.extraVolumeMounts | default list) (dict "mountPath" "/data") -}}
-{{- if hasPrefix (print (clean .mountPath) "/") (print $directory "/") }}{{ $isUsed = true }}{{ end -}}
-{{- end -}}
-{{- end -}}
+{{- if include "quoll.ignoredLogDir" (list $root .) }}{{ $isUsed = false }}{{ end -}}
 {{- if $isUsed }}{{ $extraEnv = append $extraEnv . }}{{ $extraNames = append $extraNames .name }}{{ end -}}
 {{- end -}}
 {{- $secrets := dict -}}
@@ -80,6 +73,9 @@ spec:
       {{- with $archive.credentialsSecret }}
       envFrom:
         - secretRef: {name: {{ quote . }}}
+      {{- end }}
+      {{- with include "quoll.logDirWarning" $root }}
+      # {{ . }}
       {{- end }}
       env:
         {{- with $extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
