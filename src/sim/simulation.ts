@@ -18,7 +18,13 @@ import { Actor } from './actor.ts';
 import { SwarmArchive } from './archive/swarm.ts';
 import { SMALL_TUNING } from './archive/tuning.ts';
 import { check } from './check.ts';
-import { checkBackToNormal, NORMAL_AFTER_MS } from './checkers/back-to-normal.ts';
+import {
+  CLEAN_AFTER_MS,
+  checkBackToNormal,
+  checkCleanedUp,
+  type Inspected,
+  NORMAL_AFTER_MS,
+} from './checkers/back-to-normal.ts';
 import { SimCiphers } from './ciphers.ts';
 import { SimClient } from './client.ts';
 import { Cluster, type Failure } from './cluster.ts';
@@ -33,7 +39,7 @@ import { Operator } from './operator.ts';
 import type { Options } from './options.ts';
 import type { SimServer } from './server.ts';
 import { changePolicies } from './tenant-workload.ts';
-import { act, visit } from './workload.ts';
+import { act, cleanUp, visit } from './workload.ts';
 
 /** Deterministic functions that the simulator takes from Node.js. */
 export interface Platform {
@@ -183,16 +189,23 @@ export class Simulation {
     return fillAllDisks(world, cluster, this.addClient('filler', 4_000));
   }
 
-  /** What is not back to normal a minute after the last fault. */
+  /** What is not back to normal a minute after the last fault, or in time after the clean-up. */
   private async findLeftOver(healedUs: number): Promise<string[]> {
     const { world, cluster } = this;
+    const servers = (): Inspected[] =>
+      cluster.everyone.map(({ name, isServing, status }) => ({
+        name,
+        status: isServing ? status : null,
+      }));
+    const cleanByUs = world.nowUs + CLEAN_AFTER_MS * 1_000;
+    this.runs(cleanUp(this.addClient('cleaner', OPERATOR_TIMEOUT_MS, { auth: SUPER_AUTH })));
     await world.run(healedUs + NORMAL_AFTER_MS * 1_000 - world.nowUs, this.hasFindings);
+    const breaches = checkBackToNormal(servers());
+    const isPending = (): boolean => checkCleanedUp(servers()).length > 0 && !this.hasFindings();
+    while (isPending() && world.nowUs < cleanByUs)
+      await world.run(SETTLING_MS * 1_000, this.hasFindings);
     if (this.hasFindings()) return [];
-    const servers = cluster.everyone.map(({ name, isServing, status }) => ({
-      name,
-      status: isServing ? status : null,
-    }));
-    return checkBackToNormal(servers).map((breach) => `back to normal: ${breach}`);
+    return [...breaches, ...checkCleanedUp(servers())].map((breach) => `back to normal: ${breach}`);
   }
 
   private hasRaisedLevel(): boolean {

@@ -1,5 +1,6 @@
 import type { Prng } from '../base/prng.ts';
 import { AddWatchMode, CreateMode, Err, Op } from '../protocol/constants.ts';
+import { GuardAction } from '../protocol/exact.ts';
 import type { RecordOf } from '../protocol/records.ts';
 import { type Actor, createRequest, setRequest } from './actor.ts';
 import { textOf } from './commands.ts';
@@ -142,6 +143,16 @@ export async function act(
   while (!isOver()) {
     await STEPS[pickStep(actor.prng, steps)]?.(actor);
     await actor.client.pause(actor.prng.exponential(thinkMs));
+  }
+}
+
+/** Removes the guards and the quota that the steps leave behind. The tenant policy stays. */
+export async function cleanUp({ client }: Actor): Promise<void> {
+  const release = { path: '/t', label: 'undo', action: GuardAction.release };
+  while ((await client.call(Op.guard, release)).outcome !== 'answered');
+  for (const name of ['/zookeeper_limits', '/zookeeper_stats', '']) {
+    const request = { path: `/zookeeper/quota/t${name}`, version: -1 };
+    while ((await client.call(Op.delete, request)).outcome !== 'answered');
   }
 }
 

@@ -1,9 +1,9 @@
 import type { Options } from '../options.ts';
 import { edit, FAST_ELECTIONS, type PlantedBug } from './bug.ts';
 
-const FULL_DISKS: Partial<Options> = {
+const CALM: Partial<Options> = {
   backToNormal: true,
-  fillsDisks: true,
+  fillsDisks: false,
   faults: [],
   safetyMs: 1_000,
   clients: 1,
@@ -15,6 +15,8 @@ const FULL_DISKS: Partial<Options> = {
   sealed: false,
   lines: [...FAST_ELECTIONS, 'snapSizeLimitInKb=16'],
 };
+
+const FULL_DISKS: Partial<Options> = { ...CALM, fillsDisks: true };
 
 /** Bugs that turn a passing fault into a lasting one. */
 export const BACK_TO_NORMAL_BUGS: readonly PlantedBug[] = [
@@ -35,5 +37,25 @@ export const BACK_TO_NORMAL_BUGS: readonly PlantedBug[] = [
     ],
     focus: FULL_DISKS,
     isFast: true,
+  },
+  {
+    name: 'a limit that has refused a request stays full',
+    layer: 'server',
+    breaks: 'a limit is reported for a minute after its last refusal',
+    edits: [edit('admin/limit-usage.ts', 'refused !== known.count && refused > 0', 'refused > 0')],
+    focus: { ...CALM, steps: ['exact'], safetyMs: 3_000, thinkMs: 10 },
+  },
+  {
+    name: "a tenant's refusal is reported forever",
+    layer: 'server',
+    breaks: 'a refusal is reported for two minutes',
+    edits: [
+      edit(
+        'server/policy/monitor.ts',
+        'if (at < oldest) this.latest.delete(key);',
+        'void [at, oldest, key];',
+      ),
+    ],
+    focus: { ...CALM, steps: ['tenants'], safetyMs: 3_000, thinkMs: 10 },
   },
 ];

@@ -1,14 +1,19 @@
 import type { ServerStatus } from '../../admin/status.ts';
+import { CURRENT_MS } from '../../protocol/use.ts';
 import { limitReasons } from '../../server/service/limits.ts';
-import { REASONS } from '../../server/service/reasons.ts';
 import type { Reason } from '../../server/service/state.ts';
 
 /** How long after the last fault an ensemble must be healthy. */
 export const NORMAL_AFTER_MS = 60_000;
 
-/** The workload causes these also in a run without faults, and they outlast it by design. */
+/** A tenant's refusal is reported for longest, and each reason is sampled within five seconds. */
+export const CLEAN_AFTER_MS: number = CURRENT_MS + 5_000;
+
+/** The workload causes these also in a run without faults. They end after it has cleaned up. */
 const FROM_CLIENTS: readonly string[] = [
   ...Object.keys(limitReasons()),
+  'subtree-guarded',
+  'guard-abandoned',
   'quota-not-enforced',
   'tenant-delayed',
   'tenant-refused',
@@ -37,6 +42,15 @@ export function checkBackToNormal(servers: readonly Inspected[]): string[] {
   ];
 }
 
+/** The reasons that the workload has caused. None may last `CLEAN_AFTER_MS` beyond its clean-up. */
+export function checkCleanedUp(servers: readonly Inspected[]): string[] {
+  return servers.flatMap(({ name, status }) =>
+    (status?.service().reasons ?? [])
+      .filter(({ code }) => FROM_CLIENTS.includes(code))
+      .map(({ code }) => `${name} still reports ${code} after the clean-up`),
+  );
+}
+
 function problemsOf(status: ServerStatus): string[] {
   const followers = status.ensemble?.followers() ?? [];
   const lagging = followers.filter(({ isSynced, isConnected }) => !isSynced || !isConnected);
@@ -50,6 +64,7 @@ function problemsOf(status: ServerStatus): string[] {
   ];
 }
 
+/** Some runs begin with sequence counters that are about to wrap. */
 function isLeftOver({ code }: Reason): boolean {
-  return REASONS[code].isReplicated !== true && !FROM_CLIENTS.includes(code);
+  return code !== 'sequence-near-end' && !FROM_CLIENTS.includes(code);
 }
