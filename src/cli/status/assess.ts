@@ -112,7 +112,7 @@ export function assess({ members, quorum }: Survey): Assessment {
 
   const recovery = recoveryAdvice({ members, quorum });
   const findings = members
-    .flatMap((member) => [...memberFindings(member, linkOf(member))])
+    .flatMap((member) => [...memberFindings(member, linkOf(member), members)])
     .map((one) => ({ ...one, advice: withRecovery(one.advice, one.reason ?? '', recovery) }));
   findings.push(...ensembleFindings({ members, quorum }));
   const broken = brokenLinksAmong({ members: up, quorum });
@@ -165,7 +165,19 @@ function isUp(member: Member, link?: FollowerStatus): boolean {
   return isActive(member) && isInSync !== false;
 }
 
-function* memberFindings(member: Member, link?: FollowerStatus): Generator<Finding> {
+/** The leader reports such a voter as out of sync, although it has the whole log. */
+function followsWithoutVote({ id }: Member, members: readonly Member[]): boolean {
+  const { reasons = [] } = members.find(({ mode }) => mode === 'leader')?.service ?? {};
+  return reasons.some(
+    ({ code, servers = [] }) => code === 'voter-without-vote' && servers.some((one) => one === id),
+  );
+}
+
+function* memberFindings(
+  member: Member,
+  link: FollowerStatus | undefined,
+  members: readonly Member[],
+): Generator<Finding> {
   const { id, peer, error, obstacle, service, lag = 0 } = member;
   const name = `server ${id ?? (peer && formatAddress(peer))}`;
   if (error !== undefined) {
@@ -184,7 +196,7 @@ function* memberFindings(member: Member, link?: FollowerStatus): Generator<Findi
   }
   for (const reason of service?.reasons ?? [])
     if (!isReplicated(reason)) yield reasonFinding(name, reason);
-  if (isActive(member) && !isUp(member, link)) {
+  if (isActive(member) && !isUp(member, link) && !followsWithoutVote(member, members)) {
     yield finding('lagging', `${name} is not in sync with the leader`);
   } else if (lag > LAG_MAX) {
     yield finding('lagging', `${name} is ${lag} transactions behind the leader`);

@@ -13,6 +13,7 @@ import { failureTolerance } from './tolerance.ts';
 const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`).join('\n');
 
 const DUPLICATE = mostUrgent({ conflict: null, leaderless: null, admission: { duplicates: [3] } });
+const UNLISTED = mostUrgent({ conflict: null, leaderless: null, admission: { unlisted: [3] } });
 
 const ARCHIVE = {
   lagMs: 0,
@@ -43,7 +44,7 @@ async function check(
       id,
       role: 'voter',
       lagSlots: 0,
-      isSynced: true,
+      isSynced: faults[id - 1] !== 'moved',
       isConnected: faults[id - 1] !== 'down',
     }));
     const ensemble = {
@@ -55,6 +56,8 @@ async function check(
     const volume = { totalBytes: 1e9, freeBytes: fault === 'low' ? 1e7 : 5e8 };
     const archive = { ...ARCHIVE, isBehind: fault === 'unarchived' };
     const sequenceCounter = fault === 'counted' ? 2e9 : 0;
+    const unlisted = id === 1 && faults.includes('moved') ? UNLISTED : null;
+    const diagnosis = fault === 'copied' ? DUPLICATE : unlisted;
     const text = healthText({
       ...STATUS,
       conf: { ...STATUS.conf, serverId: id },
@@ -65,12 +68,12 @@ async function check(
         volume,
         archive,
         sequenceCounter,
-        conditions: fault === 'copied' ? [{ code: 'duplicate-process', servers: [3] }] : [],
+        conditions: diagnosis ? [{ code: diagnosis.cause, servers: diagnosis.servers }] : [],
       }),
       mode: () => (id === 1 ? 'leader' : 'follower'),
       volume: () => volume,
       sequenceCounter: () => sequenceCounter,
-      diagnosis: () => (fault === 'copied' ? DUPLICATE : null),
+      diagnosis: () => diagnosis,
       archive,
       ensemble: ensemble as unknown as EnsembleStatus,
     });
@@ -122,6 +125,10 @@ it.each([
     ['degraded', 1, 'sequence-near-end'],
   ],
   [['copied'], ['degraded', 1, 'needs-operator']],
+  [
+    ['', '', 'moved'],
+    ['degraded', 0, 'needs-operator'],
+  ],
   [['edited'], ['degraded', 1, 'membership-mismatch']],
   [
     ['', 'full'],
