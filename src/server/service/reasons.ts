@@ -214,7 +214,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     ...LEADERLESS,
     message: 'no leader, although a quorum of the voters is reachable',
     advice:
-      'Run "quoll status" to see which voters have a slow link, too little CPU time, a slow or full disk, or a corrupt log, or cannot connect back.',
+      'Check the network between the voters. Run "quoll status" to see which of them have a slow link, too little CPU time, a slow or full disk, or a corrupt log, or cannot connect back.',
   },
 
   // Other ensembles and stray servers.
@@ -265,7 +265,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   'awaiting-admission': {
     ...LEADERLESS,
     message: 'its data directory is empty, and no leader has admitted it yet',
-    advice: `Check myid, and start the other voters. ${RUN_STATUS}`,
+    advice: `Check myid, and start the other voters. If its address is new, give all servers the same server lines, with that address. ${RUN_STATUS}`,
   },
   'bootstrap-blocked': {
     ...LEADERLESS,

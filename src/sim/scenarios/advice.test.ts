@@ -180,6 +180,15 @@ const CASES: Record<Cause, Case[]> = {
   ],
   'no-election': [
     {
+      accident: async (site) => {
+        await site.ask(1, { command: 'transfer-leadership', to: 1 });
+        site.network.links.split(['s1'], ['s3']);
+      },
+      at: 3,
+      advice: 'Check the network between the voters',
+      follow: (site) => site.network.links.heal(),
+    },
+    {
       accident: (site) => {
         site.kill(3);
         for (const id of [1, 2]) site.corrupt(id);
@@ -258,4 +267,16 @@ it.each(rows)('$cause ends with: $advice', async (row) => {
   const trees = await site.names(...serving);
   expect(new Set(trees).size).toBe(1);
   expect(trees[0]?.split(' ')).toContain('data');
+});
+
+it('an empty server at a new address is admitted once the advice is followed', async () => {
+  const site = await Site.formed();
+  site.kill(2);
+  site.runWith(2, { 2: 's4' }, SPARE);
+  await site.wait(15);
+  const { reasons = [] } = site.statuses.get(SPARE)?.service() ?? {};
+  const reason = reasons.find(({ code }) => code === 'awaiting-admission');
+  expect(reason?.advice).toContain('give all servers the same server lines, with that address');
+  site.listMove();
+  await site.until(() => site.serving().includes(SPARE) && site.reasons(SPARE).length === 0);
 });
