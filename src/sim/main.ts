@@ -1,3 +1,4 @@
+import { errorOf } from '../base/error-of.ts';
 import { utf8Encode } from '../base/utf8.ts';
 import { Trace } from '../io/memory/trace.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
@@ -6,6 +7,7 @@ import { SimChecksums } from './checksums.ts';
 import { drawOptions, type Options } from './options.ts';
 import { measureReads } from './reads.ts';
 import { Simulation, Verdict } from './simulation.ts';
+import { runVerdicts } from './verdicts/run.test-helper.ts';
 
 const USAGE = `npm run sim -- --seed S [--runs N] [options]
 
@@ -21,6 +23,9 @@ const USAGE = `npm run sim -- --seed S [--runs N] [options]
 npm run sim -- --reads 0,1,2,4 [--eventCostUs 25]
   Reads a second of three voters and so many observers, where that is what an event costs them: a
   line of JSON each.
+
+npm run sim -- --verdicts --seed S [--runs N] [--trace] [--servers N] [--faults a,b,c]
+  Leaves faults in place, and tests ready, safe to stop, healthy and the advice as predictions.
 
 Ends with 0 if all is well, 127 after a crash, 128 without progress, 129 if something was wrong.`;
 
@@ -50,10 +55,10 @@ function parseArguments(words: readonly string[]): Arguments {
   const flags = new Map<string, string>();
   for (let i = 0; i < words.length; i++) {
     const name = words[i]?.replace(/^--/, '') ?? '';
-    const isSwitch = name === 'trace' || name === 'options';
+    const isSwitch = name === 'trace' || name === 'options' || name === 'verdicts';
     flags.set(name, isSwitch ? 'true' : (words[++i] ?? ''));
   }
-  const own = ['seed', 'runs', 'trace', 'options'];
+  const own = ['seed', 'runs', 'trace', 'options', 'verdicts'];
   const others = [...flags].filter(([name]) => !own.includes(name));
   return {
     seed: Number(flags.get('seed')),
@@ -104,15 +109,40 @@ async function sayReads(words: readonly string[]): Promise<number> {
   return Verdict.ok;
 }
 
+/** Runs the property of `verdicts/`, and says how many predictions of each kind it has tested. */
+async function sayVerdicts({ seed, runs, trace, said, typed }: Arguments): Promise<number> {
+  const totals = new Map<string, number>();
+  let failed = 0;
+  for (running = seed; running < seed + runs; running++) {
+    try {
+      const tally = await runVerdicts(running, said, trace ? say : null);
+      for (const [name, count] of Object.entries(tally))
+        totals.set(name, (totals.get(name) ?? 0) + count);
+    } catch (error) {
+      failed++;
+      const { message, stack } = errorOf(error);
+      say(`${Verdict.correctness} seed ${running}: ${trace ? stack : message.split('\n')[0]}`);
+      say(`    npm run sim -- --verdicts --seed ${running}${typed} --trace`);
+    }
+  }
+  const { user, system } = process.cpuUsage();
+  const seconds = ((user + system) / 1_000_000 / runs).toFixed(2);
+  say(`${runs} runs, ${failed} failed, ${seconds} s of CPU time each`);
+  say(`tested: ${[...totals].map(([name, count]) => `${name} ${count}`).join(', ')}`);
+  return failed === 0 ? Verdict.ok : Verdict.correctness;
+}
+
 async function main(): Promise<number> {
   if (process.argv.includes('--reads')) return sayReads(process.argv);
-  const { seed, runs, trace, options, said, typed } = parseArguments(process.argv.slice(2));
+  const parsed = parseArguments(process.argv.slice(2));
+  const { seed, runs, trace, options, said, typed } = parsed;
   if (!Number.isSafeInteger(seed) || !Number.isSafeInteger(runs)) {
     say(USAGE);
     return 2;
   }
   // Faults cause many errors, and capturing their stacks takes a tenth of the time.
   if (!trace) Error.stackTraceLimit = 1;
+  if (process.argv.includes('--verdicts')) return sayVerdicts(parsed);
   const totals: Totals = { virtualMs: 0, events: 0, calls: 0, slots: 0 };
   const traces = new Trace();
   const startedMs = performance.now();

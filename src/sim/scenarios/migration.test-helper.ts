@@ -2,6 +2,7 @@ import type { ServerStatus } from '../../admin/status.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Client } from '../../client/client.ts';
 import { openClient } from '../../client/open.ts';
+import { serverLinesIn } from '../../config/server-lines.ts';
 import type { OfflineIo } from '../../datadir/offline.ts';
 import type { Files } from '../../datadir/zookeeper/reader.test-helper.ts';
 import { type SessionId, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
@@ -42,6 +43,10 @@ export class Migration {
   readonly statuses: Map<number, ServerStatus> = new Map();
   /** What each server finds out about the writers of a file. */
   writersOf: (path: string) => WriterStatus = () => 'closed';
+  /** The configuration files that running servers can read again, by machine. */
+  readonly files: Map<number, readonly string[]> = new Map();
+  /** Receives each line of the trace. */
+  print: ((line: string) => void) | null = null;
   readonly network: NetworkWorld;
   private readonly log: string[] = [];
   private readonly digests = new Map<number, string>();
@@ -76,6 +81,7 @@ export class Migration {
               close: async () => {},
             },
             probeWriters: async (path) => this.writersOf(path),
+            readServerLines: async () => serverLinesIn(this.fileOf(id)),
             onStatus: (status) => this.statuses.set(id, status),
           },
           hooks: {
@@ -92,8 +98,15 @@ export class Migration {
     }) as Migration['servers'];
   }
 
+  private fileOf(id: number): string {
+    const lines = this.files.get(id);
+    if (lines === undefined) throw new Error('ENOENT: zoo.cfg');
+    return lines.join('\n');
+  }
+
   private note(line: string): void {
     this.log.push(line);
+    this.print?.(line);
     if (line.includes('preloaded: run')) this.preloaded.add(/\bs\d+\b/.exec(line)?.[0] ?? '');
   }
 

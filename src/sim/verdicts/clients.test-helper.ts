@@ -1,0 +1,123 @@
+import { SimProcess } from '../../io/memory/process.ts';
+import { Err } from '../../protocol/constants.ts';
+import type { RecordOf } from '../../protocol/records.ts';
+import { Actor } from '../actor.ts';
+import { plainClient } from '../plain-client.ts';
+import { peerOf } from './commands.test-helper.ts';
+import type { Deployment } from './deployment.test-helper.ts';
+
+const SESSION_TIMEOUT_MS = 15_000;
+const VISIT_EVERY_US = 2_000_000;
+const VISIT_US = 5_000_000;
+const VALUE = 'x'.repeat(3_000);
+/** A server notices a full disk when it needs a new log segment, so the load then rises. */
+const VALUES_TO_FILL = 4;
+const LARGE_VALUE = 'x'.repeat(64_000);
+
+/** The application: short-lived clients that write, and remember what was acknowledged. */
+export class Clients {
+  /** The children of the root that must never be lost. */
+  readonly acknowledged: Set<string> = new Set();
+  private readonly site: Deployment;
+  private isRecording = true;
+  private count = 0;
+
+  constructor(site: Deployment) {
+    this.site = site;
+  }
+
+  /** Writes for the rest of the run. Followers without clients have to notice faults unaided. */
+  keepWriting(usesFollowers: boolean): void {
+    const { site } = this;
+    site.world.schedule(VISIT_EVERY_US, () => {
+      this.keepWriting(usesFollowers);
+      const machines = site.running.filter(
+        (one) => usesFollowers || /leader|standalone/.test(`${site.server(one).status?.mode()}`),
+      );
+      if (machines.length === 0) return;
+      const { actor, end } = this.connect(machines);
+      site.world.schedule(VISIT_US, end);
+      void this.visit(actor);
+    });
+  }
+
+  /** A recovery may lose the latest writes, and a choice between two ensembles all later ones. */
+  stopRecording(): void {
+    this.isRecording = false;
+    this.acknowledged.delete([...this.acknowledged].slice(1).at(-1) ?? '');
+  }
+
+  /** A new client tries to write through these servers, and reports how far it came. */
+  async tryWrite(
+    machines: readonly number[],
+    seconds: number,
+  ): Promise<'written' | 'no write' | 'no session'> {
+    let hasSession = false;
+    const isWritten = await this.use(machines, seconds, async (actor) => {
+      await actor.client.ready();
+      hasSession = true;
+      while (!(await this.create(actor))) await actor.client.pause(500);
+      return true;
+    });
+    if (isWritten) return 'written';
+    return hasSession ? 'no write' : 'no session';
+  }
+
+  /** The children of the root on one server. Null if it does not answer. */
+  list(machine: number, seconds: number): Promise<string[] | null> {
+    return this.use([machine], seconds, async (actor) => {
+      for (;;) {
+        const [, call] = await Promise.all([actor.sync('/'), actor.children('/')]);
+        if (call.outcome === 'answered' && call.err === Err.ok)
+          return (call.reply as RecordOf<'GetChildren2Response'>).children as string[];
+      }
+    });
+  }
+
+  /** Writes so much that the log is trimmed, and a server that is down will need a snapshot. */
+  async enlargeTree(machines: readonly number[]): Promise<void> {
+    await this.use(machines, 10, async (actor) => {
+      for (let i = 0; i < 10; i++) await actor.create(`/data/${actor.freshValue()}`, LARGE_VALUE);
+    });
+  }
+
+  private async visit(actor: Actor): Promise<void> {
+    const isAnyFull = [...this.site.causes].some(({ kind }) => kind === 'disk-space');
+    await this.create(actor);
+    for (let i = 0; i < (isAnyFull ? VALUES_TO_FILL : 1); i++) await actor.set('/data', VALUE);
+    await actor.client.leave();
+  }
+
+  private async create(actor: Actor): Promise<boolean> {
+    const name = actor.freshValue();
+    const { outcome, err } = await actor.create(`/${name}`);
+    const isCreated = outcome === 'answered' && err === Err.ok;
+    if (isCreated && this.isRecording) this.acknowledged.add(name);
+    return isCreated;
+  }
+
+  private async use<T>(
+    machines: readonly number[],
+    seconds: number,
+    work: (actor: Actor) => Promise<T>,
+  ): Promise<T | null> {
+    if (machines.length === 0) return null;
+    const { actor, end } = this.connect(machines);
+    const result = await this.site.within(seconds, work(actor));
+    end();
+    return result;
+  }
+
+  private connect(machines: readonly number[]): { actor: Actor; end: () => void } {
+    const { world, network } = this.site;
+    const process = new SimProcess(world, `app${++this.count}`);
+    const servers = machines.map(peerOf);
+    const client = plainClient(process, network, { servers, timeoutMs: SESSION_TIMEOUT_MS });
+    const end = (): void => {
+      process.kill();
+      const host = network.find(process.name);
+      if (host !== null) network.closeAllOf(process, host);
+    };
+    return { actor: new Actor(client, world.prng.fork()), end };
+  }
+}

@@ -1,0 +1,117 @@
+import type { Finding } from '../../cli/status/assess.ts';
+import { KEEP_CHOICES } from '../../runtime/operator/messages.ts';
+import type { Cause, Deployment } from './deployment.test-helper.ts';
+import { recoverOn } from './mistakes.test-helper.ts';
+
+/** Returns true if it has changed something. `machine` is the finding's subject, if it has one. */
+type Action = (site: Deployment, machine: number | undefined, text: string) => Promise<boolean>;
+
+function everywhere(kind: Cause['kind']): Action {
+  return (site) => site.remove(kind);
+}
+
+function there(kind: Cause['kind']): Action {
+  return (site, machine) => site.remove(kind, machine);
+}
+
+/** An operator who starts a server, or reads its log, sees why it exits or where its start hangs. */
+const readLog: Action = async (site, machine) => {
+  let hasActed = false;
+  for (const one of machine === undefined ? site.machines : [machine]) {
+    if (site.server(one).isServing || !site.mayRun(one)) continue;
+    const error = site.errors.get(one);
+    if (error !== undefined && (await act(site, one, error, EXIT_ERRORS))) hasActed = true;
+    if (site.server(one).speed.stalled && (await site.remove('disk-speed', one))) hasActed = true;
+  }
+  return hasActed;
+};
+
+const recover: Action = async (site, _, text) => {
+  if (text.includes('Only if a majority') && site.lost.size === 0) return false;
+  for (const machine of site.running.filter((one) => site.isVoter(one) && !site.lost.has(one))) {
+    if (await recoverOn(site, machine).catch(() => false)) return true;
+  }
+  return false;
+};
+
+const resolve: Action = async (site, machine, text) => {
+  if (machine === undefined) return false;
+  const advised = KEEP_CHOICES.filter((keep) => text.includes(`resolve --keep ${keep}`));
+  for (const keep of site.world.prng.shuffled(advised)) {
+    try {
+      const { conflict, sides = [], fingerprint } = await site.ask(machine, { command: 'status' });
+      const keepsOwn = keep === 'this' || keep === conflict?.side;
+      const losers = keepsOwn ? sides.slice(1) : sides.slice(0, 1);
+      await site
+        .ask(machine, { command: 'resolve', keep, confirmed: fingerprint })
+        .catch((error) => {
+          // A server that gives way may close the connection first.
+          if (!(error instanceof SyntaxError)) throw error;
+        });
+      site.say('operator', `keeps the ${keep} ensemble`);
+      for (const id of losers.flatMap(({ servers }) => servers))
+        site.announced.add(site.layout.get(id) ?? 0);
+      return true;
+    } catch (error) {
+      site.say('operator', `cannot keep the ${keep} ensemble:`, String(error));
+    }
+  }
+  return false;
+};
+
+type Phrases = readonly (readonly [RegExp, Action])[];
+
+const START_ALL =
+  /[Ss]tart (or reconnect )?(them|all|any|the (stopped|missing|other))\b|reach the quorum ports|finish the rolling restart/;
+const CORRECT_LINES = /[Cc]orrect (DNS or )?the server lines|the same server lines/;
+
+const EXIT_ERRORS: Phrases = [
+  [/swapped/, there('directories')],
+  [/ENOSPC/, there('disk-space')],
+  [/server lines/, everywhere('server-lines')],
+];
+
+/**
+ * What the operator does on reading a phrase. It removes only causes of the kind that the phrase
+ * names, so advice that names the wrong cause changes nothing.
+ */
+const ADVICE: Phrases = [
+  [/Start it\b/, there('stopped')],
+  [START_ALL, everywhere('stopped')],
+  [START_ALL, (site, _, text) => readLog(site, undefined, text)],
+  [/Start it\b|[Ii]ts log/, readLog],
+  [/network|reconnect|quorum port|bandwidth|packet loss/, everywhere('network')],
+  [/Free space in its|volume and free space/, there('disk-space')],
+  [/Free (disk space|space on the voters)/, everywhere('disk-space')],
+  [/Check its (volume|disk latency)|latency of its volume/, there('disk-speed')],
+  [/repair the disks/, everywhere('disk-speed')],
+  [CORRECT_LINES, everywhere('server-lines')],
+  [/quoll recover/, recover],
+  [/quoll resolve --keep/, resolve],
+];
+
+async function act(
+  site: Deployment,
+  machine: number | undefined,
+  text: string,
+  phrases: Phrases,
+): Promise<boolean> {
+  let hasActed = false;
+  for (const [phrase, action] of phrases) {
+    if (phrase.test(text) && (await action(site, machine, text))) hasActed = true;
+  }
+  return hasActed;
+}
+
+/** The machine that a finding's message begins with. */
+export function subjectOf(site: Deployment, { message }: Finding): number | undefined {
+  const [, id, machine] = /^server (?:(\d+)|s(\d+):)/.exec(message) ?? [];
+  return machine === undefined ? site.layout.get(Number(id)) : Number(machine);
+}
+
+/** Does what the advice says, and nothing else. False if that changes nothing. */
+export async function follow(site: Deployment, finding: Finding): Promise<boolean> {
+  const hasActed = await act(site, subjectOf(site, finding), finding.advice, ADVICE);
+  if (hasActed) site.say('operator', 'has followed:', `${finding.message}. ${finding.advice}`);
+  return hasActed;
+}

@@ -1,0 +1,31 @@
+import type { Commands } from './commands.test-helper.ts';
+import type { Deployment } from './deployment.test-helper.ts';
+import { needsAction, type Predictions } from './predictions.test-helper.ts';
+
+/**
+ * The other direction: no verdict is stricter than the truth. The truth is known only while every
+ * fault in place is a stopped server, or while the servers are merely a little slow.
+ */
+export async function testWorking(
+  site: Deployment,
+  commands: Commands,
+  predictions: Predictions,
+): Promise<void> {
+  const expect = (isTrue: boolean, otherwise: string): void =>
+    predictions.expect('works', isTrue, otherwise);
+  const voters = site.machines.filter((one) => site.isVoter(one));
+  const up = voters.filter((one) => site.running.includes(one));
+  const spare = up.length - (Math.floor(voters.length / 2) + 1);
+  if (spare < 0) return;
+  const { status, failuresTolerated, findings } = await commands.status();
+  const isWhole = site.running.length === site.machines.length;
+  const said = findings.filter(needsAction).map(({ message }) => message);
+  expect(status === (isWhole ? 'healthy' : 'degraded'), `the status is ${status}: ${said}`);
+  expect(failuresTolerated === spare, `it survives ${spare} failures, not ${failuresTolerated}`);
+  for (const machine of site.running) {
+    expect(await commands.isReady(machine), `s${machine} is not ready`);
+    if (spare === 0 && site.isVoter(machine)) continue;
+    expect(await commands.isSafeByCommand(machine), `the command refuses to stop s${machine}`);
+    expect(await commands.isSafeByRoute(machine), `the route refuses to stop s${machine}`);
+  }
+}
