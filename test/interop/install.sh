@@ -21,6 +21,7 @@ for package in \
   libslf4j-java \
   libzookeeper-java \
   libzookeeper-mt-dev \
+  nftables \
   openjdk-17-jdk-headless \
   openssl \
   python3-kazoo \

@@ -4,6 +4,9 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Links } from './faults/links.mjs';
+import { Network } from './faults/network.mjs';
+import { SlowDisks } from './faults/slow-disks.mjs';
+import { quorumTlsSettings } from './quorum-tls.mjs';
 import { fourLetterWord, freePort, projectRoot, startServer, writeConfig } from './servers.mjs';
 import { eventually } from './waiting.mjs';
 
@@ -21,6 +24,7 @@ export function addressOf(id, other) {
 class Member {
   process = null;
   isStopped = false;
+  host = '127.0.0.1';
 
   constructor(id, role, directory, ports) {
     this.id = id;
@@ -34,7 +38,11 @@ class Member {
 
   line(host) {
     const { quorumPort, electionPort, role, port } = this;
-    return `${host}:${quorumPort}:${electionPort}:${role};127.0.0.1:${port}`;
+    return `${host}:${quorumPort}:${electionPort}:${role};${this.host}:${port}`;
+  }
+
+  get address() {
+    return `${this.host}:${this.port}`;
   }
 
   get isRunning() {
@@ -50,6 +58,9 @@ class Member {
 export class Ensemble {
   members = new Map();
   links = null;
+  network = null;
+  disks = null;
+  #tlsSettings = {};
   #options;
 
   /**
@@ -57,13 +68,23 @@ export class Ensemble {
    * and that join by themselves. `proxied`: all ways between members lead through `links`.
    * `cuttable`: `isolate` may part them. `stallable`: `stall` may make a disk hang. `sealed`: they share the keys of `keyFile`. `settings` is
    * added to each zoo.cfg. `kind` is as in `startServer`, and `wrapperOf(id)` gives its `wrapper`.
+   *
+   * These options work for ZooKeeper too. `network`: the options of a `Network`, on which each
+   * configured server gets a namespace and an address. `slowDisks`: `disks` can delay each sync.
+   * `quorumTls`: the servers use TLS with each other. `jvmFlags` is as in `startServer`.
    */
   static async create(name, options) {
     const ensemble = new Ensemble(name, options);
     const { size, joined = 0 } = options;
+    if (options.network) ensemble.network = await Network.create(options.network);
+    if (options.slowDisks) ensemble.disks = new SlowDisks(ensemble.directory);
     for (let id = 1; id <= size; id += 1) await ensemble.addMember(id);
     for (let id = size + 1; id <= size + joined; id += 1) await ensemble.addMember(id, 'joined');
     if (options.proxied) await ensemble.#openLinks();
+    if (options.quorumTls) {
+      const hosts = [...ensemble.members.values()].map(({ host }) => host);
+      ensemble.#tlsSettings = await quorumTlsSettings(ensemble.directory, hosts);
+    }
     for (const member of ensemble.members.values()) ensemble.configure(member);
     return ensemble;
   }
@@ -105,7 +126,7 @@ export class Ensemble {
   }
 
   get connectString() {
-    return [...this.members.values()].map(({ port }) => `127.0.0.1:${port}`).join(',');
+    return [...this.members.values()].map(({ address }) => address).join(',');
   }
 
   get binary() {
@@ -126,12 +147,13 @@ export class Ensemble {
     const directory = join(this.directory, `server-${id}`);
     const ports = [await freePort(), await freePort(), await freePort()];
     const member = new Member(id, role, directory, ports);
+    if (this.network !== null) member.host = await this.network.addHost(id);
     this.members.set(id, member);
     return member;
   }
 
   #hostOf(id) {
-    return this.#options.proxied ? `server-${id}.quoll.test` : '127.0.0.1';
+    return this.#options.proxied ? `server-${id}.quoll.test` : this.members.get(id).host;
   }
 
   lineOf(id) {
@@ -152,7 +174,8 @@ export class Ensemble {
 
   get #settings() {
     const { settings, sealed } = this.#options;
-    return { ...settings, ...(sealed === true ? { 'gossip.keyFile': this.keyFile } : {}) };
+    const keys = sealed === true ? { 'gossip.keyFile': this.keyFile } : {};
+    return { ...settings, ...this.#tlsSettings, ...keys };
   }
 
   /** Writes zoo.cfg and myid of one server; `ids` are those that its file knows. */
@@ -165,15 +188,18 @@ export class Ensemble {
       return;
     }
     const lines = Object.fromEntries(ids.map((id) => [`server.${id}`, this.lineOf(id)]));
-    const settings = { initLimit: 10, syncLimit: 5, ...this.#settings, ...lines };
+    const defaults = { initLimit: 10, syncLimit: 5, clientPortAddress: member.host };
+    const settings = { ...defaults, ...this.#settings, ...lines };
     member.configPath = writeConfig(member.directory, member.port, settings);
     writeFileSync(join(member.dataDirectory, 'myid'), `${member.id}\n`);
   }
 
   async start(id, { wait = true, kind = this.#options.kind } = {}) {
     const member = this.members.get(id);
-    const { binary } = this.#options;
-    const options = { binary, wait, wrapper: this.#wrapper(id), startTimeoutMs: 60_000 };
+    const { binary, jvmFlags } = this.#options;
+    const machine = [this.network, this.disks].flatMap((part) => part?.wrapperOf(id) ?? []);
+    const wrapper = [...machine, ...this.#wrapper(id)];
+    const options = { binary, jvmFlags, wait, wrapper, host: member.host, startTimeoutMs: 60_000 };
     member.isStopped = false;
     member.process = await startServer(kind, member.configPath, member.port, options);
   }
@@ -254,14 +280,20 @@ export class Ensemble {
     return Number(told.at(-1)?.[1]);
   }
 
+  /** The answer to a four-letter word, or null. */
+  ask(id, word) {
+    const { host, port } = this.members.get(id);
+    return fourLetterWord(port, word, host);
+  }
+
   /** Waits until the client port answers, which it does before the server has a leader. */
   listening(id) {
-    return eventually(`server ${id} listens`, () => fourLetterWord(this.port(id), 'ruok'));
+    return eventually(`server ${id} listens`, () => this.ask(id, 'ruok'));
   }
 
   /** leader, follower, observer; null for one that does not serve. */
   async roleOf(id) {
-    const text = await fourLetterWord(this.port(id), 'srvr');
+    const text = await this.ask(id, 'srvr');
     return /^Mode: (.*)$/m.exec(text ?? '')?.[1] ?? null;
   }
 
@@ -291,6 +323,7 @@ export class Ensemble {
       await this.kill(id);
     }
     this.links?.close();
+    await this.network?.close();
   }
 
   removeFiles() {

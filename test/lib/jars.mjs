@@ -97,3 +97,16 @@ export async function junitClassPath() {
   ]);
   return join(directory, '*');
 }
+
+/** Curator's recipes. Debian's 5.4 lets a latch lead with an expired znode (CURATOR-696). */
+export const CURATOR = [
+  'org.apache.curator:curator-recipes:5.9.0',
+  'org.apache.zookeeper:zookeeper:3.9.5',
+  'org.slf4j:slf4j-simple:2.0.13',
+];
+
+export async function curatorClassPath() {
+  const directory = join(projectRoot, '.tmp/curator');
+  await jarsFromMaven(directory, CURATOR);
+  return join(directory, '*');
+}

@@ -138,9 +138,9 @@ export function fourLetterWord(port, word, host = '127.0.0.1') {
 }
 
 /** A serving server reports an unknown session as expired, which adds nothing to its log. */
-async function isServing(port) {
+async function isServing(server) {
   const unknown = { sessionId: 1n };
-  const connection = await Connection.open(port, unknown, 0, 30_000, answerMs).catch(() => null);
+  const connection = await Connection.open(server, unknown, 0, 30_000, answerMs).catch(() => null);
   connection?.drop();
   return connection !== null;
 }
@@ -149,7 +149,7 @@ async function waitUntilServing(server, timeoutMs) {
   const startedMs = Date.now();
   const deadline = startedMs + timeoutMs;
   while (Date.now() < deadline && server.exit === null) {
-    if (await isServing(server.port)) return;
+    if (await isServing(server)) return;
     // Each attempt takes CPU time from a start that is already slow.
     await pauseMs(Math.min(20 + (Date.now() - startedMs) / 20, 200));
   }
@@ -160,12 +160,13 @@ async function waitUntilServing(server, timeoutMs) {
 }
 
 class Server {
-  constructor(kind, port, logPath, child) {
+  constructor(kind, host, port, logPath, child) {
     this.kind = kind;
+    this.host = host;
     this.port = port;
     this.logPath = logPath;
     this.child = child;
-    this.address = `127.0.0.1:${port}`;
+    this.address = `${host}:${port}`;
     this.exit = null;
     this.exited = new Promise((done) => {
       child.on('exit', (code, signal) => {
@@ -199,10 +200,10 @@ class Server {
  */
 export async function startServer(kind, configPath, port, options = {}) {
   const { env, wrapper = [], logPath = `${configPath}.out`, wait = true } = options;
-  const { startTimeoutMs = 60_000 } = options;
+  const { host = '127.0.0.1', startTimeoutMs = 60_000 } = options;
   const command = [...wrapper, ...(await commandLine(kind, configPath, options))];
   const child = launch(command, { logPath, cwd: projectRoot, env });
-  const server = new Server(kind, port, logPath, child);
+  const server = new Server(kind, host, port, logPath, child);
   if (wait) await waitUntilServing(server, startTimeoutMs);
   return server;
 }

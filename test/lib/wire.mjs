@@ -215,7 +215,8 @@ export class Connection {
 
   /**
    * `session` is `{ sessionId, password }` to re-attach, or null for a new one. With `answerMs` the
-   * socket is closed when the server has not answered by then.
+   * socket is closed when the server has not answered by then. For a server that is not on
+   * 127.0.0.1, `port` is `{ host, port }`.
    */
   static open(port, session = null, lastZxidSeen = 0, timeoutMs = 40_000, answerMs = 0) {
     return new Connection().#start(port, session, lastZxidSeen, timeoutMs, answerMs);
@@ -227,7 +228,8 @@ export class Connection {
   }
 
   #start(port, session, lastZxidSeen, timeoutMs, answerMs, allowsReadOnly = false) {
-    this.#socket = connect({ host: '127.0.0.1', port, noDelay: true });
+    const target = typeof port === 'object' ? port : { host: '127.0.0.1', port };
+    this.#socket = connect({ host: target.host, port: target.port, noDelay: true });
     const timer = answerMs > 0 ? setTimeout(() => this.drop(), answerMs) : null;
     this.closed = new Promise((done) => {
       this.#socket.on('close', () => {
