@@ -1,80 +1,137 @@
-// Quoll and ZooKeeper on slow links, with little CPU time and on slow disks. See README.md.
-import '../test/slow/lib/private-network.mjs';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+// Compares this build with the latest release and ZooKeeper under faults. See test/slow/README.md.
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { CONDITION_NAMES, conditionOf } from '../test/slow/lib/conditions.mjs';
+import { projectRoot, releasedCommit } from '../test/lib/builds.mjs';
+import { curatorClassPath } from '../test/lib/jars.mjs';
+import { waitFor } from '../test/lib/waiting.mjs';
 import { measure } from '../test/slow/lib/measure.mjs';
-import { describeHardware, machineFacts } from './machine.mjs';
+import { SCENARIOS, scenarioOf } from '../test/slow/lib/scenarios.mjs';
+import { busyness, describeHardware, machineFacts } from './machine.mjs';
+import { differencesOf, THIS_BUILD } from './slow/faults.mjs';
+import { identityOf, setupOf, titleOf } from './slow/identity.mjs';
+import { describeDifference, tableOf, withTable } from './slow/report.mjs';
+import { complete } from './slow/schedule.mjs';
+import { Store } from './slow/store.mjs';
 
-const { values } = parseArgs({
-  options: {
-    conditions: { type: 'string', default: CONDITION_NAMES.join() },
-    servers: { type: 'string', default: 'quoll,zookeeper-3.10.0' },
-    seconds: { type: 'string', default: '15' },
-    markdown: { type: 'string' },
-  },
-});
-const START = '<!-- slow: written by node bench/slow.mjs --markdown -->';
-const END = '<!-- end of slow -->';
-const HEADINGS = ['Condition', 'Server', 'Failed writes', 'Slowest write', 'Leader changes'];
-/** The outage is longer than `syncLimit`, so that ZooKeeper has to connect again too. */
-const DURATIONS = { seconds: Number(values.seconds), outageMs: 12_000, limitMs: 40_000 };
+const BUILDS = `${THIS_BUILD},released,zookeeper-3.10.0`;
+const USAGE = `node bench/slow.mjs [options] [SCENARIO...]
 
-if (!(DURATIONS.seconds > 0)) throw new Error('--seconds must be a positive number');
-const conditions = values.conditions.split(',').map(conditionOf);
-const page = values.markdown === undefined ? null : readFileSync(values.markdown, 'utf8');
-if (page !== null && !(page.includes(START) && page.includes(END)))
-  throw new Error(`${values.markdown} has no section between ${START} and ${END}`);
+Runs the scenarios that have no stored result, and repeats those in which this build looks worse.
+Exits with 1 after a fault, or if a scenario could not be run. A name may end in *.
 
-const line = (cells) => `| ${cells.join(' | ')} |`;
-const seconds = (ms) => `${(ms / 1_000).toFixed(1)} s`;
+  --markdown FILE  write the table into FILE; needs all scenarios and builds
+  --builds LIST    default: ${BUILDS}
+  --again LIST     first discard the stored runs of these builds, for the chosen scenarios
+  --at-once N      scenarios at the same time (default: 3)
+  --logs           keep the logs of every run
+  --busy           run on a busy machine; such runs are stored apart, and never published
 
-function cellsOf({ writes, failed, slowestMs, leaderChanges, lostSessions, recoveryMs }) {
-  const recovery =
-    recoveryMs === null ? `over ${DURATIONS.limitMs / 1_000} s` : seconds(recoveryMs);
-  return [
-    `${failed} of ${writes}`,
-    seconds(slowestMs),
-    leaderChanges ?? 'no leader',
-    lostSessions,
-    recovery,
-  ];
+Scenarios: ${SCENARIOS.map(({ name }) => name).join(' ')}
+`;
+/** How long clients and servers may take to recover after a fault. */
+const LIMIT_MS = 40_000;
+/** The load average needs about this long to forget a build or an interrupted run. */
+const IDLE_WAIT_MS = 180_000;
+
+const note = (text) => process.stderr.write(`${text}\n`);
+const buildsIn = (list) =>
+  list.split(',').map((name) => (name === 'released' ? `released-${releasedCommit}` : name));
+
+function scenariosNamed(name) {
+  const matching = SCENARIOS.filter((one) => one.name.startsWith(name.slice(0, -1)));
+  return name.endsWith('*') && matching.length > 0 ? matching : [scenarioOf(name)];
 }
 
-async function rowOf(directory, condition, kind, hasTls) {
-  const server = `${kind.replace('quoll', 'Quoll').replace(/zookeeper.*/, 'ZooKeeper')}${hasTls ? ', TLS' : ''}`;
-  const cells = await measure(directory, { kind, hasTls, condition, ...DURATIONS }).then(
-    cellsOf,
-    (error) => {
-      console.error(`${condition.title}, ${server}: ${error.message}`);
-      process.exitCode = 1;
-      return ['did not start', '', '', '', ''];
+function readOptions() {
+  const flag = { type: 'boolean', default: false };
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
+    options: {
+      markdown: { type: 'string' },
+      builds: { type: 'string', default: BUILDS },
+      again: { type: 'string' },
+      'at-once': { type: 'string', default: '3' },
+      logs: flag,
+      busy: flag,
+      help: flag,
     },
-  );
-  const row = line([condition.title, server, ...cells]);
-  console.error(row);
-  return row;
+  });
+  const atOnce = Number(values['at-once']);
+  if (!Number.isInteger(atOnce) || atOnce < 1) throw new Error('--at-once must be 1 or more');
+  const builds = buildsIn(values.builds);
+  const again = values.again === undefined ? [] : buildsIn(values.again);
+  if (!again.every((build) => builds.includes(build)))
+    throw new Error('--again must name some of --builds');
+  if (values.markdown !== undefined) {
+    if (positionals.length > 0 || values.builds !== BUILDS || values.busy)
+      throw new Error('--markdown needs all scenarios and builds, and an idle machine');
+    withTable(readFileSync(values.markdown, 'utf8'), '');
+  }
+  const named = [...new Set(positionals.flatMap(scenariosNamed))];
+  return { ...values, atOnce, builds, again, scenarios: named.length > 0 ? named : SCENARIOS };
 }
 
-const directory = mkdtempSync(join(tmpdir(), 'quoll-slow-'));
-const headings = [...HEADINGS, 'Lost sessions', 'First write after a partition'];
-const rows = [line(headings), line(headings.map(() => '---'))];
-for (const condition of conditions) {
-  // The ensembles of one condition run at the same time, because they mostly wait.
-  const runs = values.servers
-    .split(',')
-    .flatMap((kind) => [false, true].map((hasTls) => rowOf(directory, condition, kind, hasTls)));
-  rows.push(...(await Promise.all(runs)));
+async function waitUntilIdle() {
+  const isIdle = () => busyness(machineFacts(false)) === null;
+  if (isIdle()) return;
+  note('Waiting for the machine to become idle.');
+  if (!(await waitFor(isIdle, IDLE_WAIT_MS, 5_000)))
+    throw new Error('the machine is busy; stop its other work, or use --busy');
 }
-if (process.exitCode) console.error(`the logs are in ${directory}`);
-else rmSync(directory, { recursive: true });
-const text = `${rows.join('\n')}\n\nMeasured on ${describeHardware(machineFacts(true))}.`;
-console.log(text);
-if (page !== null && !process.exitCode) {
-  const [before, after] = [page.slice(0, page.indexOf(START)), page.slice(page.indexOf(END))];
-  writeFileSync(values.markdown, `${before}${START}\n\n${text}\n\n${after}`);
+
+/** `measure` of test/slow, with reports of its progress. */
+function measurer(options, identities) {
+  const minutes = {};
+  let isIdle = options.busy;
+  return async (scenarios, build) => {
+    // Only before the first run, because the runs raise the load average themselves.
+    if (!isIdle) await waitUntilIdle();
+    isIdle = true;
+    const startedMs = performance.now();
+    const keeps = () => options.logs;
+    const outcomes = await measure(scenarios, build, { limitMs: LIMIT_MS, keeps });
+    if ((await identityOf(build)) !== identities[build])
+      throw new Error(`the build ${build} has changed during the comparison`);
+    minutes[build] = (minutes[build] ?? 0) + (performance.now() - startedMs) / 60_000;
+    for (const [index, { error, directory }] of outcomes.entries()) {
+      const remarks = [error && `FAILED: ${error.message}`, directory && `logs in ${directory}`];
+      const text = [scenarios[index].name, ...remarks.filter(Boolean)].join('; ');
+      note(`${build}, ${minutes[build].toFixed(1)} min: ${text}`);
+    }
+    return outcomes;
+  };
 }
-// Clients whose ensemble has stopped serving may still be reconnecting.
-process.exit();
+
+async function main() {
+  const options = readOptions();
+  if (options.help) return process.stdout.write(USAGE);
+  const { scenarios, builds, atOnce, busy, markdown } = options;
+  const identities = {};
+  for (const build of builds) identities[build] = await identityOf(build);
+  await curatorClassPath();
+  // Only now, because the downloads above need the machine's network.
+  await import('../test/lib/faults/private-network.mjs');
+  const machine = machineFacts(true);
+  const setup = { ...setupOf(machine), atOnce, busy, limitMs: LIMIT_MS };
+  const store = new Store(join(projectRoot, '.tmp/bench/slow'), setup, identities);
+  for (const build of options.again) for (const one of scenarios) store.discard(one, build);
+  const givenUp = await complete({ ...options, store, measure: measurer(options, identities) });
+
+  const measured = scenarios.map((scenario) => ({ scenario, runs: store.runsOf(scenario) }));
+  const table = tableOf(measured, builds.map(titleOf), describeHardware(machine));
+  const differences = measured.flatMap(({ scenario, runs }) => differencesOf(scenario, runs));
+  const faults = differences.filter(({ isFault }) => isFault);
+  const listed = [...differences.filter(({ isFault }) => !isFault), ...faults];
+  console.log([table, '', ...listed.map(describeDifference)].join('\n'));
+  for (const label of givenUp) console.log(`NOT RUN ${label}`);
+  console.log(`Faults: ${faults.length}`);
+  if (markdown !== undefined && givenUp.length === 0)
+    writeFileSync(markdown, withTable(readFileSync(markdown, 'utf8'), table));
+  if (faults.length > 0 || givenUp.length > 0) process.exitCode = 1;
+}
+
+await main().catch((error) => {
+  note(`bench: ${error.message}`);
+  process.exit(1);
+});

@@ -1,43 +1,46 @@
-// Real processes on slow links, with little CPU time or on slow disks. See README.md.
-import './lib/private-network.mjs';
+// Asserts the goals of one build under faults and slow conditions. See README.md.
+import '../lib/faults/private-network.mjs';
 import assert from 'node:assert/strict';
-import { mkdtempSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { removeOnSuccess, test } from '../lib/testing.mjs';
-import { conditionOf } from './lib/conditions.mjs';
+import { test } from '../lib/testing.mjs';
+import { goalsOf, SELECTIONS } from './lib/goals.mjs';
 import { measure } from './lib/measure.mjs';
+
+/** How long clients and servers may take to recover after a fault, even on a busy machine. */
+const LIMIT_MS = 120_000;
+/** A run that could not start, or not inject its fault, says nothing about the goal. */
+const ERRORS_MAX = 2;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { zookeeper: { type: 'string' }, server: { type: 'string', default: 'quoll' } },
+  options: { server: { type: 'string', default: 'quoll' } },
 });
-const MODES = ['plain', 'tls'];
-const DURATIONS = { seconds: 15, outageMs: 4_000, limitMs: 120_000 };
-const directory = mkdtempSync(join(tmpdir(), 'quoll-slow-'));
-removeOnSuccess(directory);
 
-for (const name of positionals.length > 0 ? positionals : ['bandwidth', 'cpu']) {
-  const condition = conditionOf(name);
-  const run = (kind, mode) =>
-    measure(directory, { kind, hasTls: mode === 'tls', condition, ...DURATIONS });
-  const keepsWorking = async (t, mode) => {
-    const result = await run(values.server, mode);
-    t.diagnostic(JSON.stringify(result));
-    // On a busy machine a server may be silent for so long that clients must reconnect.
-    assert.equal(result.abandoned, 0, 'writes did not complete');
-    assert.equal(result.lostSessions, 0, 'sessions were lost');
-    assert.notEqual(result.recoveryMs, null, 'no write succeeded after a partition');
-  };
-  // ZooKeeper's result is there for comparison, and does not decide the test.
-  const compare = async (t, mode) =>
-    t.diagnostic(await run('zookeeper-3.10.0', mode).then(JSON.stringify, String));
-  test(condition.title, { concurrency: true }, async (t) => {
-    const compared = MODES.filter((mode) => values.zookeeper?.split(',').includes(mode));
-    await Promise.all([
-      ...MODES.map((mode) => t.test(`keeps working, ${mode}`, (s) => keepsWorking(s, mode))),
-      ...compared.map((mode) => t.test(`ZooKeeper, ${mode}`, (s) => compare(s, mode))),
-    ]);
+/** Runs each goal's scenario until it is met or has no attempts left. */
+async function attempt(t, goals) {
+  const states = goals.map((goal) => ({ ...goal, misses: 0, errors: 0, found: null }));
+  const isOpen = ({ found, misses, errors, attempts }) =>
+    found?.length !== 0 && misses < attempts && errors < ERRORS_MAX;
+  for (let open = states; open.length > 0; open = states.filter(isOpen)) {
+    const scenarios = open.map(({ scenario }) => scenario);
+    const keeps = (scenario, steps) => open[scenarios.indexOf(scenario)].problems(steps).length > 0;
+    const outcomes = await measure(scenarios, values.server, { limitMs: LIMIT_MS, keeps });
+    for (const [index, { steps, error, directory }] of outcomes.entries()) {
+      const state = open[index];
+      state.found = error ? [String(error)] : state.problems(steps);
+      if (error) state.errors++;
+      else if (state.found.length > 0) state.misses++;
+      const details = { problems: state.found, logs: directory, steps };
+      t.diagnostic(`${state.scenario.name}: ${JSON.stringify(details)}`);
+    }
+  }
+  return states;
+}
+
+for (const name of positionals.length > 0 ? positionals : Object.keys(SELECTIONS)) {
+  const goals = goalsOf(name);
+  test(name, async (t) => {
+    for (const { title, found } of await attempt(t, goals))
+      await t.test(title, () => assert.deepEqual(found, []));
   });
 }

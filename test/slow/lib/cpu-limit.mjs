@@ -12,7 +12,7 @@ function usedMs(pid) {
   return (Number(fields[11]) + Number(fields[12])) * CLOCK_TICK_MS;
 }
 
-/** Gives a server `share` of one core. Returns a function that ends the limit. */
+/** Gives a server `share` of one core. Returns `{ stops, end }`; `stops` counts the pauses so far. */
 export function limitCpu(server, share) {
   const { pid } = server.child;
   let [lastMs, lastUsedMs, creditMs] = [performance.now(), usedMs(pid), 0];
@@ -23,10 +23,14 @@ export function limitCpu(server, share) {
     creditMs += share * (nowMs - lastMs) - (nowUsedMs - lastUsedMs);
     creditMs = Math.max(-share * STOP_MS_MAX, Math.min(creditMs, CLOCK_TICK_MS));
     [lastMs, lastUsedMs] = [nowMs, nowUsedMs];
-    if (creditMs < 0 !== wasStopped) server.kill(wasStopped ? 'SIGCONT' : 'SIGSTOP');
+    if (creditMs < 0 === wasStopped) return;
+    server.kill(wasStopped ? 'SIGCONT' : 'SIGSTOP');
+    if (!wasStopped) limit.stops++;
   }, POLL_MS);
-  return () => {
+  const end = () => {
     clearInterval(timer);
     server.kill('SIGCONT');
   };
+  const limit = { stops: 0, end };
+  return limit;
 }

@@ -1,148 +1,158 @@
-// Three servers, each in a network namespace of its own, on a bridge at which the clients are.
-import { execFileSync } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdirSync, readlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { compileShim } from '../../disk/lib/device.mjs';
-import { end, launch } from '../../lib/commands.mjs';
-import { fourLetterWord, projectRoot, startServer, writeConfig } from '../../lib/servers.mjs';
-import { eventually } from '../../lib/waiting.mjs';
+// The ensemble and the clients of one run of a scenario.
+import assert from 'node:assert/strict';
+import { Ensemble } from '../../lib/ensemble.mjs';
+import { eventually, pauseMs, waitFor } from '../../lib/waiting.mjs';
+import { ACTIONS, ROUTES } from './actions.mjs';
+import { CLIENTS_PER_GROUP, Clients } from './clients.mjs';
 import { limitCpu } from './cpu-limit.mjs';
+import { combine } from './records.mjs';
 
-const IDS = [1, 2, 3];
-const CLIENT_PORT = 2181;
+const SETTINGS = { tickTime: 2_000, initLimit: 10, syncLimit: 5, maxSessionTimeout: 400_000 };
+const ZOOKEEPER_FLAGS = ['-Xmx1g'];
 const START_MS_MAX = 180_000;
+/** A fault can have effects after every client has worked again, such as a late election. */
+const AFTERMATH_MS = 3_000;
 let sites = 0;
 
-const sh = (script, { prefix = [], cwd } = {}) => {
-  const [program, ...args] = [...prefix, 'sh', '-ec', script];
-  execFileSync(program, args, { cwd, stdio: ['ignore', 'ignore', 'pipe'] });
-};
-
 export class Site {
-  hosts = [];
-  #helpers = [];
+  ensemble = null;
+  clients = new Clients();
+  /** The servers' ids, with the first leader first. */
+  ids = [];
+  /** The id of the server that the scenario strikes, if it strikes only one. */
+  faulty;
+  watchers = [];
+  #scenario;
+  #condition;
   #cpuLimits = [];
 
-  /** `kind` is as in `startServer`, and `condition` is one of `conditions.mjs`. */
-  constructor(directory, { kind, hasTls, condition }) {
-    Object.assign(this, { kind, hasTls, condition, number: ++sites });
-    this.directory = join(directory, String(this.number));
-    this.bridge = `bridge${this.number}`;
+  /** `limitMs` is how long clients and servers may take to recover after a step. */
+  constructor(scenario, limitMs) {
+    this.#scenario = scenario;
+    this.#condition = scenario.condition ?? {};
+    this.limitMs = limitMs;
   }
 
-  #ip(id) {
-    return `10.9.${this.number}.${id}`;
-  }
-
-  /** Delay, loss and a slow disk apply from the start. */
-  async start() {
-    const { bridge, directory, condition, kind } = this;
-    mkdirSync(directory, { recursive: true });
-    sh(`ip link add ${bridge} type bridge; ip addr add ${this.#ip(254)}/24 dev ${bridge}
-      ip link set ${bridge} up`);
-    for (const id of IDS) this.hosts.push(await this.#addHost(id));
-    const lines = IDS.map((id) => [`server.${id}`, `${this.#ip(id)}:2888:3888`]);
-    const common = {
-      initLimit: 10,
-      syncLimit: condition.syncLimit ?? 5,
-      maxSessionTimeout: 400_000,
-    };
-    const tls = this.hasTls ? this.#tlsSettings() : {};
-    const slowDisk = condition.syncMs && [
-      `LD_PRELOAD=${compileShim(directory, 'latency')}`,
-      `QUOLL_SYNC_LATENCY_US=${condition.syncMs * 1_000}`,
-    ];
-    for (const host of this.hosts) {
-      const settings = {
-        ...common,
-        ...Object.fromEntries(lines),
-        ...tls,
-        clientPortAddress: host.ip,
-      };
-      const path = writeConfig(join(directory, String(host.id)), CLIENT_PORT, settings);
-      writeFileSync(join(directory, String(host.id), 'data/myid'), `${host.id}\n`);
-      const wrapper = [...host.prefix, 'env', ...(slowDisk || [])];
-      host.server = await startServer(kind, path, CLIENT_PORT, { wrapper, wait: false });
-    }
-    const areServing = async () => (await this.modes()).every(Boolean);
+  /** `kind` is as in `startServer`. Delay, loss and slow disks apply from the start. */
+  async start(kind) {
+    const { name, settings, hasTls, faulty } = this.#scenario;
+    const { roundTripMs, lossPercent, syncMs } = this.#condition;
+    const ensemble = await Ensemble.create(`${++sites}-${name}`, {
+      size: 3,
+      kind,
+      jvmFlags: ZOOKEEPER_FLAGS,
+      settings: { ...SETTINGS, ...settings },
+      network: { roundTripMs },
+      slowDisks: true,
+      quorumTls: hasTls,
+    });
+    this.ensemble = ensemble;
+    if (lossPercent) await ensemble.network.lose(ROUTES.servers(ensemble), lossPercent);
+    if (syncMs) for (const id of ensemble.ids) ensemble.disks.delay(id, syncMs);
+    for (const id of ensemble.ids) await ensemble.start(id, { wait: false });
+    const areServing = async () => (await this.#notServing(ensemble.ids)).length === 0;
     await eventually('all servers serve', areServing, START_MS_MAX, 500);
+    const leader = await ensemble.leader();
+    this.ids = [leader, ...ensemble.ids.filter((id) => id !== leader)];
+    this.faulty = { leader, follower: this.ids[1] }[faulty];
+    const members = this.ids.map((id) => ensemble.member(id));
+    await this.clients.open(ensemble.directory, members, this.#scenario);
+    assert.ok(await this.clients.probe(START_MS_MAX), 'the clients did not start');
   }
 
-  /** Applies the limits on bandwidth and CPU time. */
-  limit() {
-    const { mbit, cpuShare } = this.condition;
-    for (const { prefix, device, server } of this.hosts) {
-      if (mbit)
-        sh(`tc qdisc add dev ${device} root tbf rate ${mbit}mbit burst 64k latency 50ms`, {
-          prefix,
-        });
-      if (cpuShare) this.#cpuLimits.push(limitCpu(server, cpuShare));
+  /** Returns a result for each step that has a title. */
+  async run() {
+    await this.#checkStart();
+    await this.#limit();
+    await this.clients.collect();
+    const results = [];
+    for (const step of this.#scenario.steps) {
+      const result = await this.#runStep(step);
+      if (step.title === undefined) continue;
+      if (results.length === 0) await this.#checkCondition(result);
+      results.push(result);
     }
-  }
-
-  /** Drops all packets between the servers, or stops doing so. Clients are not affected. */
-  partition(isOn) {
-    for (const { port } of this.hosts)
-      sh(`bridge link set dev ${port} isolated ${isOn ? 'on' : 'off'}`);
-  }
-
-  modes() {
-    const modeOf = async ({ ip }) =>
-      /^Mode: (.*)$/m.exec((await fourLetterWord(CLIENT_PORT, 'srvr', ip)) ?? '')?.[1];
-    return Promise.all(this.hosts.map(modeOf));
+    return results;
   }
 
   async stop() {
-    for (const stop of this.#cpuLimits) stop();
-    const servers = this.hosts.flatMap(({ server }) => server?.child ?? []);
-    await Promise.all([...servers, ...this.#helpers].map((child) => end(child, 'SIGKILL')));
+    for (const limit of this.#cpuLimits) limit.end();
+    await this.clients.stop();
+    await this.ensemble?.stopAll();
   }
 
-  async #addHost(id) {
-    const holder = launch(['unshare', '--net', 'sleep', 'infinity']);
-    this.#helpers.push(holder);
-    const namespaceOf = (pid) => readlinkSync(`/proc/${pid}/ns/net`);
-    await eventually('a namespace exists', () => namespaceOf(holder.pid) !== namespaceOf('self'));
-    const [device, port] = [`eth${this.number}-${id}`, `port${this.number}-${id}`];
-    await this.#addCable(device, port);
-    const prefix = ['nsenter', '--target', String(holder.pid), '--net'];
-    const ip = this.#ip(id);
-    sh(`ip link set ${device} netns ${holder.pid}; ip link set ${port} master ${this.bridge} up`);
-    sh(`ip link set lo up; ip addr add ${ip}/24 dev ${device}; ip link set ${device} up`, {
-      prefix,
-    });
-    return { id, ip, address: `${ip}:${CLIENT_PORT}`, prefix, device, port };
-  }
-
-  async #addCable(device, port) {
-    const { roundTripMs = 0, loss = 0 } = this.condition;
-    if (roundTripMs === 0 && loss === 0) {
-      sh(`ip link add ${device} type veth peer name ${port}`);
-      return;
+  /** On a busy machine, the leader or a client may have moved before the scenario begins. */
+  async #checkStart() {
+    assert.equal(await this.ensemble.roleOf(this.ids[0]), 'leader', 'the leader changed too early');
+    const expected = CLIENTS_PER_GROUP * this.#scenario.sessionSeconds.length;
+    for (const id of this.ids) {
+      const sessions = (await this.ensemble.ask(id, 'cons'))?.match(/sid=0x/g)?.length;
+      assert.equal(sessions, expected, `server ${id} has ${sessions} of its ${expected} clients`);
     }
-    const args = [device, port, roundTripMs / 2, loss, this.#ip(254)].map(String);
-    const wire = launch(['python3', join(projectRoot, 'test/slow/lib/wire.py'), ...args]);
-    this.#helpers.push(wire);
-    wire.stderr.pipe(process.stderr);
-    await Promise.race([once(wire.stdout, 'data'), wire.ended]);
   }
 
-  #tlsSettings() {
-    const names = IDS.map((id) => `IP:${this.#ip(id)}`).join();
-    const request = 'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30';
-    sh(
-      `${request} -subj /CN=ca -keyout ca.key -out ca.pem
-      ${request} -subj /CN=server -CA ca.pem -CAkey ca.key -keyout server.key -out server.crt \
-        -addext basicConstraints=CA:FALSE -addext subjectAltName=${names} \
-        -addext extendedKeyUsage=serverAuth,clientAuth
-      cat server.key server.crt >server.pem`,
-      { cwd: this.directory },
-    );
-    return {
-      sslQuorum: true,
-      'ssl.quorum.keyStore.location': join(this.directory, 'server.pem'),
-      'ssl.quorum.trustStore.location': join(this.directory, 'ca.pem'),
+  async #limit() {
+    const { mbit, cpuShare } = this.#condition;
+    for (const id of this.ids) {
+      if (mbit) await this.ensemble.network.limitBandwidth(id, mbit);
+      if (cpuShare) this.#cpuLimits.push(limitCpu(this.ensemble.member(id).process, cpuShare));
+    }
+  }
+
+  async #checkCondition({ groups }) {
+    const { mbit, cpuShare, roundTripMs, lossPercent, syncMs } = this.#condition;
+    const { network, disks } = this.ensemble;
+    const [leader] = this.ids;
+    const writeMs = combine(groups).writeGapMs - this.#scenario.pauseMs;
+    if (mbit) assert.ok((await network.throttledPackets(leader)) > 0, 'no packet was throttled');
+    if (cpuShare) assert.ok(this.#cpuLimits[0].stops > 0, 'the leader was never stopped');
+    if (roundTripMs) assert.ok(writeMs >= roundTripMs, 'no packet was delayed');
+    if (lossPercent) assert.ok((await network.droppedPackets()) > 0, 'no packet was dropped');
+    if (syncMs) assert.ok(disks.delayedSyncs(leader) > 0, 'no sync was delayed');
+  }
+
+  async #runStep({ actions }) {
+    const startedMs = performance.now();
+    for (const [name, ...values] of actions) await ACTIONS[name](this, ...values);
+    const actionsMs = Math.round(performance.now() - startedMs);
+    const down = await this.#recover();
+    const all = await this.clients.collect();
+    // The servers count with the first group of their clients.
+    for (const id of down) all.find((group) => group.id === id).unrecovered++;
+    const isLeaderReplaced = (await this.ensemble.roleOf(this.ids[0])) !== 'leader';
+    return { actionsMs, isLeaderReplaced, groups: this.#bySide(all) };
+  }
+
+  /** Waits until all clients and servers work again. Returns the servers that do not. */
+  async #recover() {
+    // A server that has ended by itself must count as not recovered.
+    const ids = this.ids.filter((id) => this.ensemble.member(id).process.exit !== 'SIGKILL');
+    const areServing = async () => (await this.#notServing(ids)).length === 0;
+    const settle = async () => {
+      const waits = [this.clients.probe(this.limitMs), waitFor(areServing, this.limitMs, 500)];
+      return (await Promise.all(waits)).every(Boolean);
     };
+    if (await settle()) {
+      await pauseMs(AFTERMATH_MS);
+      if (await settle()) return [];
+    }
+    return this.#notServing(ids);
+  }
+
+  async #notServing(ids) {
+    const roles = await Promise.all(ids.map((id) => this.ensemble.roleOf(id)));
+    return ids.filter((_, index) => roles[index] === null);
+  }
+
+  /** The long waits on a faulty server would hide what happens to the clients of the others. */
+  #bySide(all) {
+    const sides = this.faulty === undefined ? [false] : [false, true];
+    return sides.flatMap((isFaulty) =>
+      this.#scenario.sessionSeconds.map((sessionSeconds) => {
+        const isPart = (group) =>
+          group.sessionSeconds === sessionSeconds && (group.id === this.faulty) === isFaulty;
+        return { isFaulty, sessionSeconds, ...combine(all.filter(isPart)) };
+      }),
+    );
   }
 }

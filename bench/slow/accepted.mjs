@@ -1,0 +1,30 @@
+// The differences that are no faults. Each has a row with its reason, under the same title, in
+// docs/reference/compatibility.md.
+
+/** The goals are 5 s for sessions of 30 s, and 3 s for sessions of 18 s. */
+const OUTAGE_SHARE = 1 / 6;
+
+const lacksLeader = ({ step, isFaulty }) =>
+  step.lacksLeader === 'all' || (step.lacksLeader === 'faulty' && isFaulty);
+
+const isBeyondGoals = ({ step, sessionSeconds }) =>
+  step.outageSeconds > sessionSeconds * OUTAGE_SHARE;
+
+/** Each function takes a difference of `faults.mjs`. */
+export const ACCEPTED = {
+  'Reads without a leader': (difference) =>
+    difference.record === 'readMs' && lacksLeader(difference),
+  'Disconnections in a long outage': (difference) =>
+    ['disconnections', 'lostLeaderships'].includes(difference.record) &&
+    lacksLeader(difference) &&
+    isBeyondGoals(difference),
+  'Clients of a server that is cut off': ({ record, scenario, isFaulty, build }) =>
+    record === 'writeGapMs' &&
+    scenario.includes('-cut') &&
+    isFaulty &&
+    build === 'released-f2a0e274',
+};
+
+export function acceptedAs(difference) {
+  return Object.keys(ACCEPTED).find((title) => ACCEPTED[title](difference));
+}

@@ -1,0 +1,127 @@
+import { readFileSync, rmSync } from 'node:fs';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { scratchDirectory } from '../../test/lib/builds.mjs';
+import { ACTIONS } from '../../test/slow/lib/actions.mjs';
+import { combine } from '../../test/slow/lib/records.mjs';
+import { SCENARIOS, scenarioOf } from '../../test/slow/lib/scenarios.mjs';
+import { differencesOf, isWorse } from './faults.mjs';
+import { tableOf, withTable } from './report.mjs';
+import { complete } from './schedule.mjs';
+import { Store } from './store.mjs';
+
+const IDENTITIES = { quoll: 'a', released: 'b', zookeeper: 'c' };
+const scenario = scenarioOf('outage-servers-5');
+const group = (records) => ({ isFaulty: false, sessionSeconds: 30, ...combine([]), ...records });
+const runWith = (...groups) => [{ groups: groups.map(group) }];
+const page = (path) => readFileSync(new URL(`../../docs/${path}`, import.meta.url), 'utf8');
+
+let directory;
+beforeEach(() => {
+  directory = scratchDirectory('store');
+});
+afterEach(() => rmSync(directory, { recursive: true }));
+
+/** `gaps` has the write gap of each build's successive runs. A run without one fails. */
+async function compare(gaps, identities = IDENTITIES) {
+  const store = new Store(directory, {}, identities);
+  const ran = [];
+  const measure = async (_, build) => {
+    ran.push(build);
+    const writeGapMs = gaps[build]?.shift();
+    if (writeGapMs === 'interrupt') throw new Error('interrupted');
+    return [writeGapMs ? { steps: runWith({ writeGapMs }) } : { error: new Error('no start') }];
+  };
+  const builds = Object.keys(identities);
+  const givenUp = await complete({ scenarios: [scenario], builds, atOnce: 3, store, measure });
+  const faults = differencesOf(scenario, store.runsOf(scenario)).filter((one) => one.isFault);
+  return { ran, givenUp, faults: faults.map(({ build }) => build) };
+}
+
+test.each([
+  ['expired', [1, 1, 2], [0, 0, 0], true],
+  ['expired', [1, 2, 2], [0, 0, 1], false],
+  ['readMs', [1_251, 1_300, 1_400], [900, 950, 1_000], true],
+  ['readMs', [1_250, 1_300, 1_400], [900, 950, 1_000], false],
+  ['readMs', [111, 200, 200], [5, 5, 10], true],
+  ['readMs', [110, 200, 200], [5, 5, 10], false],
+])('%s of %j against %j is worse: %s', (record, ours, theirs, expected) => {
+  expect(isWorse(record, ours, theirs)).toBe(expected);
+});
+
+test('a result that looks no worse is run once on each build', async () => {
+  const { ran, faults } = await compare({ quoll: [500], released: [500], zookeeper: [900] });
+  expect(ran).toEqual(['quoll', 'released', 'zookeeper']);
+  expect(faults).toEqual([]);
+});
+
+test('a fault takes three runs, of only the two builds that differ', async () => {
+  const gaps = { quoll: [900, 900, 900], released: [500, 500, 500], zookeeper: [900] };
+  const { ran, faults } = await compare(gaps);
+  expect(ran).toHaveLength(7);
+  expect(faults).toEqual(['released']);
+});
+
+test('the repeats end as soon as the ranges overlap', async () => {
+  const { ran, faults } = await compare({ quoll: [900, 500], released: [500], zookeeper: [500] });
+  expect(ran).toHaveLength(4);
+  expect(faults).toEqual([]);
+});
+
+test('an interrupted comparison continues, and a new build reuses the others', async () => {
+  await expect(compare({ quoll: [500], released: ['interrupt'] })).rejects.toThrow('interrupted');
+  const resumed = await compare({ released: [500], zookeeper: [500] });
+  expect(resumed.ran).toEqual(['released', 'zookeeper']);
+  const rebuilt = await compare({ quoll: [500] }, { ...IDENTITIES, quoll: 'new' });
+  expect(rebuilt.ran).toEqual(['quoll']);
+});
+
+test('a run that fails twice is reported, and not stored', async () => {
+  const { givenUp } = await compare({ quoll: [500], released: [500] });
+  expect(givenUp).toEqual(['outage-servers-5 on zookeeper']);
+  expect((await compare({ zookeeper: [500] })).ran).toEqual(['zookeeper']);
+});
+
+test('a stored run outlasts a new title, but not another action or setup', () => {
+  const runsOf = (setup, change) => {
+    const changed = { ...scenario, steps: [{ ...scenario.steps[0], ...change }] };
+    return new Store(directory, setup, IDENTITIES).runsOf(changed).released;
+  };
+  new Store(directory, { machine: 'a' }, IDENTITIES).add(scenario, 'released', runWith({}));
+  expect(runsOf({ machine: 'a' }, { title: 'Another' })).toHaveLength(1);
+  expect(runsOf({ machine: 'a' }, { actions: [['cut', 'servers', 5_001]] })).toEqual([]);
+  expect(runsOf({ machine: 'b' }, {})).toEqual([]);
+});
+
+test.each([
+  ['outage-servers-5', { disconnections: 1 }, false],
+  ['outage-servers-5', { disconnections: 1, sessionSeconds: 18 }, true],
+  ['outage-servers-3', { lostLeaderships: 1, sessionSeconds: 18 }, false],
+  ['outage-servers-8', { expired: 1 }, false],
+  ['outage-follower-8', { disconnections: 1 }, false],
+  ['outage-clients-8', { disconnections: 1 }, false],
+  ['leader-hangs', { readMs: 900 }, true],
+  ['follower-hangs', { readMs: 900 }, false],
+  ['import', { readMs: 900 }, false],
+])('in %s, %j is accepted: %s', (name, records, expected) => {
+  const runs = { quoll: [runWith(records)], zookeeper: [runWith({})] };
+  const [difference] = differencesOf(scenarioOf(name), runs);
+  expect(difference.accepted !== undefined).toBe(expected);
+});
+
+test('the table counts all clients, and times those of the healthy servers', () => {
+  const faulty = { isFaulty: true, expired: 2, writeGapMs: 20_000 };
+  const runs = {
+    quoll: [300, 400, 900].map((writeGapMs) => runWith({ expired: 1, writeGapMs }, faulty)),
+    zookeeper: [runWith({ writeGapMs: 11_040, unrecovered: 1 })],
+  };
+  const table = tableOf([{ scenario, runs }], ['Q', 'Z'], 'two cores');
+  const row = 'servers (no full recovery: Z) | 3 / 0 | 0 / 0 | 0 / 0 | 0.40 / 11.0 | 0.00 / 0.00 |';
+  expect(withTable(page('benchmarks.md'), table)).toContain(row);
+});
+
+test('the scenarios have distinct names and known actions', () => {
+  expect(new Set(SCENARIOS.map(({ name }) => name)).size).toBe(SCENARIOS.length);
+  const actions = SCENARIOS.flatMap(({ steps }) => steps.flatMap((step) => step.actions));
+  expect(new Set(actions.map(([name]) => name))).toEqual(new Set(Object.keys(ACTIONS)));
+  expect(() => scenarioOf('all-delay+rain')).toThrow('unknown scenario');
+});
