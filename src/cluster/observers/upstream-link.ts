@@ -9,6 +9,7 @@ import { inFrames, putTouches, takeBallot } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import { logRefusal, type PeerIo } from '../transport/listener.ts';
+import { OutageWatch } from '../transport/outage.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 
 /** The number of a report frame that the next frame continues. Its confirmation is ignored. */
@@ -19,6 +20,8 @@ export interface UpstreamListener {
   onWelcome(link: UpstreamLink): void;
   /** The member was unreachable, rejected the observer, or disconnected. */
   onGone(link: UpstreamLink): void;
+  /** The network has returned after an outage, but TCP may keep the link waiting. */
+  onOutageEnded(link: UpstreamLink): void;
   onRelayEpoch(link: UpstreamLink): void;
   /** Any frame that does not concern the link itself. */
   onNews(link: UpstreamLink, type: number, payload: Reader): void;
@@ -43,6 +46,7 @@ export class UpstreamLink implements FrameHandler {
   private readonly listener: UpstreamListener;
   private refusal: string | null = null;
   private isOver = false;
+  private outages: OutageWatch | null = null;
   private readonly end: () => void;
 
   constructor(options: {
@@ -63,9 +67,12 @@ export class UpstreamLink implements FrameHandler {
     const hello = { ...options.hello, purpose: Purpose.observing, toServerId };
     const taken = (frames: FrameStream): FrameHandler => {
       this.frames = frames;
+      const silenceMs = io.timeouts.configured.upstreamSilence.normalMs;
+      const onReturned = (): void => listener.onOutageEnded(this);
+      this.outages = new OutageWatch({ io, clock, address, frames, silenceMs, onReturned });
       return this;
     };
-    this.end = dial(io, clock, address, hello, taken, () => this.over());
+    this.end = dial(io, clock, address, hello, taken, () => this.over(), { isEager: true });
   }
 
   close(): void {
@@ -81,6 +88,7 @@ export class UpstreamLink implements FrameHandler {
     const silentMs = nowMs - frames.heardMs;
     this.isOverdue = silentMs > timeouts.configured.upstreamSilence.normalMs;
     if (timeouts.hasExpired('upstreamSilence', this.member.serverId, silentMs)) frames.destroy();
+    else this.outages?.check(nowMs);
   }
 
   /** Sends a keepalive. */
@@ -163,6 +171,7 @@ export class UpstreamLink implements FrameHandler {
 
   onClose(): void {
     this.frames = null;
+    this.outages?.stop();
     this.over();
   }
 

@@ -198,6 +198,10 @@ export class Upstream implements PeerPort, UpstreamListener {
     if (this.candidate === null) this.seek();
   }
 
+  onOutageEnded(link: UpstreamLink): void {
+    if (link === this.current && this.candidate === null) this.seek();
+  }
+
   onRelayEpoch(link: UpstreamLink): void {
     if (link !== this.current) return;
     this.leaderId = link.leaderId ?? this.leaderId;

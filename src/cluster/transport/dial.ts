@@ -1,14 +1,17 @@
 import type { Clock } from '../../io/clock.ts';
-import type { Peer } from '../../io/network.ts';
+import type { Peer, Stream } from '../../io/network.ts';
 import { type FrameHandler, FrameStream, FrameType } from './frames.ts';
 import { encodeHello, type Hello } from './hello.ts';
 import type { PeerIo } from './listener.ts';
+import { PROBE_EVERY_MS, probeNetwork } from './outage.ts';
 
 interface Manner {
   /** An untrusted peer may send only short frames. */
   readonly isTrusted?: boolean;
   /** Waits for the TCP connection no longer than the normal limit, even if that is raised. */
   readonly isBrief?: boolean;
+  /** If the network drops the connection request, repeats it as soon as the network returns. */
+  readonly isEager?: boolean;
 }
 
 /**
@@ -22,7 +25,7 @@ export function dial(
   hello: Hello,
   handler: (frames: FrameStream) => FrameHandler,
   failed: () => void,
-  { isTrusted = true, isBrief = false }: Manner = {},
+  { isTrusted = true, isBrief = false, isEager = false }: Manner = {},
 ): () => void {
   let frames: FrameStream | null = null;
   let phase: 'connect' | 'handshake' = 'connect';
@@ -34,39 +37,48 @@ export function dial(
     return clock.after(limitMs, () => {
       io.timeouts.timedOut(phase, address, limitMs);
       abandon();
-      failed();
+      fail();
     });
   };
-  const endPhase = (): void => {
+  const stopTimers = (): void => {
     stopWaiting();
+    stopProbe();
+  };
+  const endPhase = (): void => {
+    stopTimers();
     io.timeouts.waited(phase, address, io.nowMs() - sinceMs);
     sinceMs = io.nowMs();
   };
-  const abandon = io.network.connect(
-    address,
-    (stream) => {
-      endPhase();
-      const opened = new FrameStream(stream, io, { onFrame: () => {}, onClose: () => {} });
-      frames = opened;
-      if (isTrusted) opened.trust();
-      opened.handler = handler(opened);
-      encodeHello(opened.begin(FrameType.hello), hello, io.level);
-      opened.end();
-      return opened;
-    },
-    () => {
-      stopWaiting();
-      failed();
-    },
-    () => {
-      endPhase();
-      phase = 'handshake';
-      stopWaiting = wait();
-    },
-  );
+  const open = (stream: Stream): FrameStream => {
+    endPhase();
+    const opened = new FrameStream(stream, io, { onFrame: () => {}, onClose: () => {} });
+    frames = opened;
+    if (isTrusted) opened.trust();
+    opened.handler = handler(opened);
+    encodeHello(opened.begin(FrameType.hello), hello, io.level);
+    opened.end();
+    return opened;
+  };
+  const fail = (): void => {
+    stopTimers();
+    failed();
+  };
+  const reached = (): void => {
+    endPhase();
+    phase = 'handshake';
+    stopWaiting = wait();
+  };
+  const probe = (): void => {
+    stopProbe = probeNetwork(io, clock, address, () => {
+      abandon();
+      abandon = io.network.connect(address, open, fail, reached);
+    });
+  };
+  let abandon = io.network.connect(address, open, fail, reached);
   let stopWaiting = wait();
+  let stopProbe = isEager ? clock.after(PROBE_EVERY_MS, probe) : (): void => {};
   return () => {
-    stopWaiting();
+    stopTimers();
     if (frames === null) abandon();
     else frames.destroy();
   };

@@ -14,6 +14,8 @@ export type Acceptance = (hello: Greeting, frames: FrameStream) => FrameHandler 
 
 export interface PeerIo {
   readonly network: Network;
+  /** TCP without the handshakes of `network`. Absent: that has none. */
+  readonly plainNetwork?: Pick<Network, 'connect'>;
   readonly checksums: Checksums;
   readonly turn: Turn;
   readonly logger: Logger;

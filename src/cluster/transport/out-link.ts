@@ -8,11 +8,14 @@ import { type FrameHandler, type FrameStream, FrameType } from './frames.ts';
 import type { Welcome } from './gate.ts';
 import { type Hello, sameId, takeId } from './hello.ts';
 import { logRefusal, type PeerIo } from './listener.ts';
+import { OutageWatch } from './outage.ts';
 
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 500;
 /** Enough for one reason per address, plus a few that change. */
 const REASONS_MAX = 8;
+/** A keepalive is due every 500 ms. */
+const KEEPALIVE_MISSED_MS = 700;
 
 export interface OutLinkOptions {
   readonly io: PeerIo;
@@ -32,15 +35,17 @@ export interface OutLinkOptions {
   readonly beforeOpen?: (welcome: Welcome) => Promise<void> | null;
   /** Writes the payload of a keepalive. */
   readonly keepalive?: (writer: Writer) => void;
+  /** Also called, without `onClosed`, when a connection to the same process replaces the last. */
   readonly onOpen: () => void;
   readonly onClosed: () => void;
 }
 
 /**
  * The outgoing connection to one peer, redialled until `close`. Apart from the handshake and
- * keepalives, it carries data only from this replica to the peer.
+ * keepalives, it carries data only from this replica to the peer. After a network outage, a new
+ * connection is dialled beside the open one, and replaces it once the peer has accepted it.
  */
-export class OutLink implements FrameHandler {
+export class OutLink {
   readonly serverId: number;
   /** Null while there is no connection. */
   frames: FrameStream | null = null;
@@ -51,8 +56,11 @@ export class OutLink implements FrameHandler {
   private readonly options: OutLinkOptions;
   /** Each reason is logged once. A set, because each address may give a different reason. */
   private readonly loggedReasons = new Set<string>();
+  /** The connection that waits for the peer's welcome. */
   private dialled: FrameStream | null = null;
-  private address: Peer | undefined;
+  /** The welcome of the connection that is being replaced, even if that has closed meanwhile. */
+  private replaced: Welcome | null = null;
+  private outages: OutageWatch | null = null;
   private dialledMs = 0;
   private nextAddress = 0;
   private failures = 0;
@@ -96,13 +104,16 @@ export class OutLink implements FrameHandler {
   }
 
   /** Closes a connection that has been silent for its limit, and for at least `leastMs`. */
-  closeIfSilent(nowMs: number, leastMs: number): void {
-    const frames = this.dialled;
-    if (frames === null) return;
-    const silentMs = nowMs - frames.heardMs;
-    const name = this.frames === null ? 'welcome' : 'linkSilence';
+  checkSilence(nowMs: number, leastMs: number): void {
     const { timeouts } = this.options.io;
-    if (timeouts.hasExpired(name, this.serverId, silentMs, leastMs)) frames.destroy();
+    const check = (name: 'welcome' | 'linkSilence', frames: FrameStream | null): void => {
+      if (frames === null) return;
+      const silentMs = nowMs - frames.heardMs;
+      if (timeouts.hasExpired(name, this.serverId, silentMs, leastMs)) frames.destroy();
+    };
+    check('welcome', this.dialled);
+    check('linkSilence', this.frames);
+    this.outages?.check(nowMs);
   }
 
   sendKeepalive(): void {
@@ -117,6 +128,7 @@ export class OutLink implements FrameHandler {
   redial(): void {
     this.nextAddress = 0;
     this.dialled?.destroy();
+    this.frames?.destroy();
   }
 
   /**
@@ -127,6 +139,7 @@ export class OutLink implements FrameHandler {
     const { io } = this.options;
     const isOverdue =
       this.dialled === null &&
+      this.frames === null &&
       io.nowMs() - this.dialledMs > io.timeouts.configured.handshake.normalMs;
     if (!(this.isWaiting || isOverdue) || this.isClosed) return;
     this.giveUp();
@@ -137,51 +150,94 @@ export class OutLink implements FrameHandler {
     this.isClosed = true;
     this.giveUp();
     this.dialled?.destroy();
+    this.frames?.destroy();
   }
 
-  onFrame(type: number, payload: Reader): void {
+  private receive(frames: FrameStream, address: Peer, type: number, payload: Reader): void {
     if (type === FrameType.refused) {
-      this.refuse(payload.ustring() ?? '');
+      this.refuse(frames, payload.ustring() ?? '');
       return;
     }
-    const { address } = this;
-    if (type !== FrameType.welcome || this.frames !== null || address === undefined) return;
+    if (type !== FrameType.welcome || frames !== this.dialled) return;
     const identity = takeId(payload);
     const process = payload.remaining > 0 ? takeId(payload) : undefined;
     const welcome = { address, identity, process, extra: takeRest(payload).slice() };
     const reason = sameId(identity, this.options.identity ?? identity)
       ? (this.options.check?.(welcome) ?? null)
       : 'peer identity does not match the ensemble configuration';
-    if (reason !== null) this.refuse(reason);
-    const { dialled } = this;
-    if (reason !== null || dialled === null) return;
+    if (reason !== null) this.refuse(frames, reason);
+    if (frames !== this.dialled) return;
     const wait = this.options.beforeOpen?.(welcome) ?? null;
-    if (wait === null) this.open(dialled, welcome);
-    else void wait.then(() => this.open(dialled, welcome));
+    if (wait === null) this.open(frames, welcome);
+    else void wait.then(() => this.open(frames, welcome));
   }
 
-  onClose(): void {
-    const wasOpen = this.frames !== null;
-    this.frames = null;
-    this.dialled = null;
-    this.welcome = null;
-    if (this.isClosed) return;
-    if (wasOpen) this.options.onClosed();
+  private closed(frames: FrameStream): void {
+    if (frames === this.dialled) {
+      this.dialled = null;
+      this.attemptFailed();
+      return;
+    }
+    if (frames !== this.frames) return;
+    this.release();
+    // The peer closes the old connection when it accepts the new one, whose welcome comes later.
+    if (this.isClosed || this.dialled !== null) return;
+    this.giveUp();
+    this.replaced = null;
+    this.options.onClosed();
     this.retry();
   }
 
+  private attemptFailed(): void {
+    const { replaced } = this;
+    this.replaced = null;
+    if (this.isClosed || this.frames !== null) return;
+    if (replaced !== null) this.options.onClosed();
+    this.retry();
+  }
+
+  private release(): void {
+    const { frames } = this;
+    this.outages?.stop();
+    this.outages = null;
+    this.frames = null;
+    this.welcome = null;
+    frames?.destroy();
+  }
+
   private open(frames: FrameStream, welcome: Welcome): void {
-    if (this.isClosed || this.dialled !== frames || this.frames !== null) return;
+    if (this.isClosed || this.dialled !== frames) return;
+    const { io, clock, onOpen, onClosed } = this.options;
+    const { replaced } = this;
+    this.dialled = null;
+    this.replaced = null;
+    this.release();
+    if (replaced !== null && !isSameProcess(replaced, welcome)) onClosed();
     this.welcome = welcome;
     this.refusal = null;
     this.loggedReasons.clear();
     this.retryMs = RETRY_MS_MIN;
     frames.trust();
     this.frames = frames;
-    this.options.onOpen();
+    this.outages = new OutageWatch({
+      io,
+      clock,
+      address: welcome.address,
+      frames,
+      silenceMs: KEEPALIVE_MISSED_MS,
+      onReturned: () => this.replace(welcome),
+    });
+    onOpen();
   }
 
-  private refuse(reason: string): void {
+  /** Closing the open connection first would make both servers take the other for dead. */
+  private replace(welcome: Welcome): void {
+    if (this.replaced !== null) return;
+    this.replaced = welcome;
+    this.connect(welcome.address, false);
+  }
+
+  private refuse(frames: FrameStream, reason: string): void {
     const { io } = this.options;
     if (!this.loggedReasons.has(reason) && this.loggedReasons.size < REASONS_MAX) {
       this.loggedReasons.add(reason);
@@ -189,32 +245,38 @@ export class OutLink implements FrameHandler {
     }
     this.refusal = reason;
     this.retryMs = RETRY_MS_MAX;
-    this.dialled?.destroy();
+    frames.destroy();
   }
 
   private dial(): void {
     this.isWaiting = false;
-    const { clock, addresses, seenAt, level } = this.options;
-    const io = level === undefined ? this.options.io : { ...this.options.io, level: level() };
+    const { io, addresses, seenAt } = this.options;
     // Try configured addresses first, so that forged ones cannot divert the connection.
     const all = [...addresses, ...(seenAt?.() ?? [])];
     const address = all[this.nextAddress++ % all.length];
-    this.address = address;
     this.dialledMs = io.nowMs();
     if (address === undefined) {
       // The server has to call first.
       this.isWaiting = true;
       return;
     }
+    // Dead addresses have raised limits too, which must not delay the attempt at a live one.
+    this.connect(address, all.length > 1 && this.unanswered++ < all.length);
+  }
+
+  private connect(address: Peer, isBrief: boolean): void {
+    const { clock, hello, level } = this.options;
+    const io = level === undefined ? this.options.io : { ...this.options.io, level: level() };
     const begin = (frames: FrameStream): FrameHandler => {
       this.dialled = frames;
       this.unanswered = 0;
-      return this;
+      return {
+        onFrame: (type, payload) => this.receive(frames, address, type, payload),
+        onClose: () => this.closed(frames),
+      };
     };
-    // Dead addresses have raised limits too, which must not delay the attempt at a live one.
-    const isBrief = all.length > 1 && this.unanswered++ < all.length;
-    const manner = { isTrusted: false, isBrief };
-    this.giveUp = dial(io, clock, address, this.options.hello, begin, () => this.retry(), manner);
+    const manner = { isTrusted: false, isBrief, isEager: true };
+    this.giveUp = dial(io, clock, address, hello, begin, () => this.attemptFailed(), manner);
   }
 
   private retry(): void {
@@ -224,4 +286,9 @@ export class OutLink implements FrameHandler {
     this.giveUp = this.options.clock.after(this.retryMs, () => this.dial());
     this.retryMs = Math.min(this.retryMs * 2, RETRY_MS_MAX);
   }
+}
+
+/** A peer that names no process may have restarted. */
+function isSameProcess({ process: before }: Welcome, { process }: Welcome): boolean {
+  return before !== undefined && process !== undefined && sameId(before, process);
 }

@@ -459,7 +459,7 @@ export class Peers implements PeerPort, Connections {
     }
     this.overdue.clear();
     for (const [id, link] of this.outgoing) {
-      link.closeIfSilent(nowMs, leastMs);
+      link.checkSilence(nowMs, leastMs);
       const silentMs = nowMs - (link.frames?.heardMs ?? nowMs);
       if (silentMs > io.timeouts.configured.linkSilence.normalMs) this.overdue.add(id);
     }

@@ -15,6 +15,7 @@ export function createPeerIo(io: Io, configured: Timeouts, alwaysSecure = false)
   const timeouts = new PeerTimeouts(configured, nowMs);
   return {
     network,
+    plainNetwork: io.network,
     checksums,
     turn: new Turn(clock),
     logger,
