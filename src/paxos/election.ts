@@ -97,7 +97,10 @@ export class Election {
     this.ticks++;
     this.ticksSinceAnswer++;
     if (this.phase === 'idle') {
-      if (++this.acceptor.ticksSinceLeader < this.dueTicks || this.waitsLonger) return;
+      const silentTicks = ++this.acceptor.ticksSinceLeader;
+      if (hasLeader && silentTicks >= this.core.options.electionTicks)
+        this.core.patience.noteSilence(this.acceptor.leaderBallot.round);
+      if (silentTicks < this.dueTicks || this.waitsLonger) return;
       if (hasLeader) this.silentBallot = this.acceptor.leaderBallot;
       this.noteTimeout();
       this.start();
@@ -150,6 +153,7 @@ export class Election {
   onLeaderMessage(): void {
     this.hasStalled = false;
     this.silentBallot = null;
+    this.isUnanswered = false;
   }
 
   /** A part of a message has arrived, `ticks` after the peer's last whole one; see `Patience`. */
@@ -192,6 +196,14 @@ export class Election {
     this.start();
     // A peer that has not noticed the disconnect yet refuses, so ask again at the next tick.
     this.ticks = core.options.heartbeatTicks - 1;
+  }
+
+  /** A peer is reachable again, so the pause after an unanswered pre-vote ends. */
+  askAgain(): void {
+    const { acceptor, core } = this;
+    const awaitsCandidate = acceptor.ticksSincePromise < core.patience.electionTicks;
+    if (this.phase !== 'idle' || !this.isUnanswered || acceptor.hasLeader) return;
+    if (!awaitsCandidate && !core.isWriting) this.start();
   }
 
   /** A replica that needs no other vote would depose a leader whose connection only broke. */

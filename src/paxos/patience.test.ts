@@ -100,22 +100,73 @@ it('a long promise is sent once on each connection, however often the prepare is
   expect(repliesToPrepare()).toContain('promise');
 });
 
-it('short delays do not keep a timeout that long ones have raised', () => {
+/** A follower's `Patience`, with an election timeout of 40 ticks. */
+function following() {
   const patience = new Patience(40, 5, { syncTicks: 500, calmTicks: 1_500 });
-  const ballot = { round: 1, replica: 1 };
-  const heartbeat = {
-    type: 'heartbeat',
-    ballot,
-    configurationId: 1,
-    probe: 1,
-    decided: 0,
-  } as const;
-  const receiveAfter = (ticks: number, times: number): void => {
+  let round = 1;
+  const receiveAfter = (ticks: number, times = 1): void => {
+    const head = { ballot: { round, replica: 1 }, configurationId: 1 };
     for (let tick = 1; tick <= ticks * times; tick++) {
       patience.tick();
-      if (tick % ticks === 0) patience.onMessage(1, heartbeat, true);
+      if (tick % ticks > 0) continue;
+      patience.onMessage(1, { type: 'heartbeat', ...head, probe: 1, decided: 0 }, true);
     }
   };
+  /** The same leader returns under a new ballot. */
+  const endTerm = (): void => {
+    patience.noteSilence(round++);
+    receiveAfter(50);
+  };
+  receiveAfter(5);
+  return { patience, receiveAfter, endTerm, fallSilent: () => patience.noteSilence(round) };
+}
+
+it('late messages raise the timeout only after two terms have ended by silence', () => {
+  const { patience, receiveAfter, endTerm } = following();
+  receiveAfter(30, 10);
+  endTerm();
+  receiveAfter(30, 10);
+  expect(patience.electionTicks).toBe(40);
+  endTerm();
+  expect(patience.electionTicks).toBe(80);
+  receiveAfter(30, 200);
+  expect(patience.electionTicks).toBe(90);
+  receiveAfter(5, 300);
+  expect(patience.electionTicks).toBe(40);
+});
+
+it('silent terms raise nothing without a late message, or if they are far apart', () => {
+  const { patience, receiveAfter, endTerm } = following();
+  for (let term = 0; term < 3; term++) endTerm();
+  expect(patience.electionTicks).toBe(40);
+  receiveAfter(5, 300);
+  endTerm();
+  receiveAfter(30, 10);
+  expect(patience.electionTicks).toBe(40);
+});
+
+it('a silence after which the leader goes on ends no term', () => {
+  const { patience, receiveAfter, fallSilent, endTerm } = following();
+  for (let silence = 0; silence < 10; silence++) {
+    fallSilent();
+    receiveAfter(50);
+  }
+  endTerm();
+  expect(patience.electionTicks).toBe(40);
+});
+
+it('a replica whose pre-vote went unanswered asks again as soon as a peer connects', () => {
+  const { other, follower } = timedOut();
+  while (follower.role === 'candidate') follower.tick();
+  follower.drain();
+  follower.connected(other);
+  expect(follower.drain().sends.map(({ message }) => message.type)).toContain('preVote');
+});
+
+it('short delays do not keep a timeout that long ones have raised', () => {
+  const { patience, receiveAfter, endTerm } = following();
+  endTerm();
+  endTerm();
   receiveAfter(200, 8);
   expect(patience.electionTicks).toBe(500);
   for (let round = 0; round < 4; round++) {

@@ -9,8 +9,8 @@ export interface PatienceOptions {
   readonly calmTicks: number;
 }
 
-/** One late message may be a pause. This many from one peer in a short time are a pattern. */
-const LATE_MESSAGES_MIN = 3;
+/** One silent leader may be sick. If the next one falls silent too, all servers may be slow. */
+const SILENT_TERMS_MIN = 2;
 /** A delay that ended a leader's term may have been a real failure, so a pattern needs more. */
 const OUTAGES_MIN = 6;
 /** The timeout grows towards this multiple of a late message's delay. */
@@ -26,14 +26,14 @@ interface Contact {
   bytesAt: number;
   /** It has disconnected or asked for votes since, so it does not lead. */
   hasQuit: boolean;
-  /** The latest delays: those that the ballot has outlasted, and all of them. */
-  readonly lateAt: number[];
+  /** When the latest delays ended. */
   readonly delayedAt: number[];
 }
 
 /**
  * Adapts the timeouts of elections to what this replica has measured. They grow only on evidence
- * that live peers are slow, so a failure on a healthy network is detected in the normal time.
+ * that live peers are slow and that replacing the leader has not helped. So a failure on a healthy
+ * network is detected in the normal time, and a single slow leader is replaced.
  * Without `PatienceOptions` they never change.
  */
 export class Patience {
@@ -51,6 +51,13 @@ export class Patience {
   private neededAt = NEVER;
   private failedElectionAt = NEVER;
   private stuckAt = NEVER;
+  /** When a delay last ended that its ballot had outlasted. */
+  private lateAt = NEVER;
+  /** The round of the leader that is silent, or whose quorum is. */
+  private silentRound: number | null = null;
+  private readonly silentTermsAt: number[] = [];
+  /** When silence last ended a term soon after another. */
+  private unsettledAt = NEVER;
 
   constructor(electionTicks: number, heartbeatTicks: number, limits?: PatienceOptions) {
     this.electionTicks = this.normalTicks = electionTicks;
@@ -84,6 +91,7 @@ export class Patience {
   onMessage(peer: number, { type, ballot }: Message, isCurrent: boolean): void {
     if (type === 'preVote' && !isCheck(ballot)) this.quit(peer);
     if (type === 'preVote' || type === 'preVoteReply' || type === 'nack') return;
+    if (this.silentRound !== null) this.judgeSilence(this.silentRound, ballot.round, isCurrent);
     const contact = this.contactWith(peer);
     // During an election, the time between two messages says nothing about the network.
     const round = type === 'prepare' || type === 'promise' ? NEVER : ballot.round;
@@ -116,6 +124,11 @@ export class Patience {
     if (contact.bytesAt - contact.messageAt >= (this.syncTicks * 3) / 4) this.leaderWasStuck();
   }
 
+  /** The leader of this round, or its quorum, has been silent for the configured timeout. */
+  noteSilence(round: number): void {
+    this.silentRound = round;
+  }
+
   /** An election, or the leader that it chose, timed out before anything was decided. */
   electionFailed(): void {
     if (this.isRecent(this.failedElectionAt)) this.raise(2 * this.electionTicks);
@@ -138,15 +151,26 @@ export class Patience {
     this.stuckAt = this.now;
   }
 
-  private measure({ round, bytesAt, lateAt, delayedAt }: Contact, isCurrent: boolean): void {
+  /** A silence has ended a term if a later ballot is heard before the silent one resumes. */
+  private judgeSilence(silentRound: number, round: number, isCurrent: boolean): void {
+    if (round < silentRound || (round === silentRound && !isCurrent)) return;
+    this.silentRound = null;
+    if (round === silentRound) return;
+    if (!this.recurs(this.silentTermsAt, SILENT_TERMS_MIN, this.limits.calmTicks)) return;
+    this.unsettledAt = this.now;
+    // Without late messages, the leaders have failed on a healthy network.
+    if (this.isRecent(this.lateAt)) this.raise(2 * this.electionTicks);
+  }
+
+  private measure({ round, bytesAt, delayedAt }: Contact, isCurrent: boolean): void {
     const delayTicks = this.now - bytesAt;
     if (delayTicks <= this.lateTicks || round === NEVER) return;
-    const { calmTicks } = this.limits;
-    const isOftenLate = isCurrent && this.recurs(lateAt, LATE_MESSAGES_MIN, calmTicks / 2);
-    const isPattern = this.recurs(delayedAt, OUTAGES_MIN, calmTicks) || isOftenLate;
-    const isStillSlow = isCurrent && this.electionTicks > this.normalTicks;
+    if (isCurrent) this.lateAt = this.now;
+    const isPattern = this.recurs(delayedAt, OUTAGES_MIN, this.limits.calmTicks);
+    const mayGrow = this.isRecent(this.unsettledAt) || this.electionTicks > this.normalTicks;
+    if (!mayGrow || !(isCurrent || isPattern)) return;
     // It at most doubles, so that one long outage does not delay the next failover much.
-    if (isPattern || isStillSlow) this.raise(Math.min(MARGIN * delayTicks, 2 * this.electionTicks));
+    this.raise(Math.min(MARGIN * delayTicks, 2 * this.electionTicks));
   }
 
   /** Adds the present to `times`. True if it is the last of `count` within `withinTicks`. */
@@ -173,7 +197,6 @@ export class Patience {
         messageAt: 0,
         bytesAt: 0,
         hasQuit: false,
-        lateAt: [],
         delayedAt: [],
       };
       this.contacts.set(peer, contact);

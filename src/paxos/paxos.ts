@@ -317,6 +317,7 @@ export class Paxos {
     this.election.noteDecisions();
     if (this.leading === null) this.election.tick();
     else if (!this.leading.tick()) {
+      this.core.patience.noteSilence(this.leading.ballot.round);
       this.election.noteTimeout();
       this.stepDown();
     } else if (this.leading.isStuck) {
@@ -352,6 +353,7 @@ export class Paxos {
   connected(peer: number): void {
     this.acceptor.reconnected(peer);
     this.leading?.reconnected(peer);
+    if (this.leading === null) this.election.askAgain();
   }
 
   /** For a non-member (`isOutside`): sets the leader that a member has reported. */
@@ -450,6 +452,7 @@ export class Paxos {
     const { configurationId } = this.core;
     // Send decisions first, or the successor may ask for entries that have left memory here.
     this.leading.announce();
+    this.leading.hasHandedOver = true;
     this.core.send(successor, { type: 'handOver', ballot, configurationId });
     return true;
   }
@@ -550,7 +553,15 @@ export class Paxos {
     if (leading === null || !sameBallot(message.ballot, leading.ballot)) return;
     // A nack only for a stale configuration does not end leadership, because this may be the only
     // leader that can decide the remaining entries. If too many peers nack, it loses its quorum.
-    if (compareBallots(message.promised, leading.ballot) > 0) this.stepDown();
+    if (compareBallots(message.promised, leading.ballot) <= 0) return;
+    this.noteDeposed();
+    this.stepDown();
+  }
+
+  /** A leader that has paused learns only from its successor's ballot that it was silent. */
+  private noteDeposed(): void {
+    const { leading } = this;
+    if (leading?.hasHandedOver === false) this.core.patience.noteSilence(leading.ballot.round);
   }
 
   private lead(victory: Victory): void {
@@ -566,6 +577,7 @@ export class Paxos {
 
   /** Stops leading or campaigning, because a peer does so under a ballot that is not stale. */
   private yieldTo(): void {
+    this.noteDeposed();
     this.leading = null;
     if (this.election.phase !== 'idle') this.election.abandon();
   }
