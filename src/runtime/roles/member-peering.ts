@@ -43,6 +43,7 @@ import { MemberLeadership } from './member-leadership.ts';
 import { type Peering, type PeeringOptions, TICK_MS } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 import { Slowness } from './slowness.ts';
+import { UnsteadyFollowers } from './unsteady-followers.ts';
 
 export const NOT_A_MEMBER = "only a verified member may pass on an operator's request";
 /** How long a leader that shuts down waits for a successor. */
@@ -75,6 +76,7 @@ export class MemberPeering implements Peering {
   private readonly options: MemberPeeringOptions;
   private readonly fetcher: Fetcher;
   private readonly slowness: Slowness;
+  private readonly unsteady: UnsteadyFollowers;
   private readonly target: ReplicaTarget;
   private loggedCause = '';
   private replica: Replica | null = null;
@@ -95,6 +97,7 @@ export class MemberPeering implements Peering {
     const { serverId } = role.config;
     const { clusterId } = storage.identity;
     this.slowness = new Slowness(peerIo.nowMs);
+    this.unsteady = new UnsteadyFollowers(peerIo.nowMs, role.config.timeouts.election.normalMs);
     this.target = new ReplicaTarget(options, options.role.memory);
     this.admission = new MemberAdmission({
       ...options,
@@ -176,7 +179,7 @@ export class MemberPeering implements Peering {
   }
 
   get slowConditions(): Condition[] {
-    const { conditions } = this.slowness;
+    const conditions = [...this.slowness.conditions, ...this.unsteady.conditions];
     const extraMs = (this.replica?.paxos.extraTicks ?? 0) * TICK_MS;
     if (extraMs < NOTABLE_EXTRA_MS) return conditions;
     const timeoutMs = this.options.role.config.timeouts.election.normalMs + extraMs;
@@ -256,6 +259,7 @@ export class MemberPeering implements Peering {
     this.slowness.tick();
     this.peers.noteArrivals((id, { arriving }) => this.slowness.noteArriving(id, arriving));
     replica.tick(stalledMs);
+    this.unsteady.tick(replica.paxos);
   }
 
   private leaveSlowLinks({ syncLimitMs }: Timeouts): void {

@@ -107,6 +107,7 @@ export type ReasonCode =
   | 'disk-exhausted'
   | 'slow-link'
   | 'slow-peers'
+  | 'unsteady-follower'
   | 'starved-cpu'
   | 'disk-stalled'
   | 'slow-disk'
@@ -354,6 +355,12 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     isLogged: true,
     message: 'messages from other servers keep arriving late, so it waits longer for them',
     advice: 'Check for packet loss and latency between the servers, and for CPU limits on them.',
+  },
+  'unsteady-follower': {
+    ...NOTE,
+    isLogged: true,
+    message: 'a follower keeps falling silent while another one answers',
+    advice: 'Check the named servers for pauses, swapping and packet loss.',
   },
   'starved-cpu': {
     ...NOTE,
