@@ -47,7 +47,7 @@ export interface Timeouts extends ConnectionLimits {
   readonly heartbeatMs: number;
   /** Silence from the leader, or for the leader from its quorum. The maximum is `syncLimit`. */
   readonly election: AdaptiveLimit;
-  /** How long arriving bytes keep a leader that makes no progress. */
+  /** How long arriving bytes keep a leader that makes no progress, and a client waits at most. */
   readonly syncLimitMs: number;
   /** A process that has sent something within this time is not displaced by one with its id. */
   readonly callerAliveMs: number;
@@ -56,7 +56,7 @@ export interface Timeouts extends ConnectionLimits {
   /** Members of an existing ensemble dial a missing voter at least once in this time. */
   readonly contactMs: number;
   /**
-   * How long a member keeps its clients and observers while it cannot send to the leader. If the
+   * How long a member accepts clients and keeps observers while it cannot send to the leader. If the
    * first of the leader's two addresses is dead, reaching the second takes one `connect` timeout.
    */
   readonly leaderUnreachableMs: number;

@@ -20,7 +20,7 @@ function options(maxCnxns = 0) {
     replica: new TestServer().replica,
     hasRoom: () => true,
     isExhausted: () => false,
-    availability: { leaderlessMs: 0 },
+    availability: { isolation: null },
     service: () => serviceState(HEALTHY),
     localToken: null,
     descriptorsMax: 1_024,

@@ -44,7 +44,7 @@ interface ContextOptions {
   openBackup: ServerContext['openBackup'];
   fourLetterWord: ServerContext['fourLetterWord'];
   answerOperator?: ServerContext['answerOperator'];
-  availability: Pick<Availability, 'leaderlessMs'>;
+  availability: Pick<Availability, 'isolation'>;
   service: ServerContext['service'];
 }
 
@@ -106,7 +106,7 @@ export function createContext(options: ContextOptions): ServerContext {
     writable: hasRoom,
     attachable: () => !isExhausted(),
     service: oncePerTurn(replica.clock, options.service),
-    leaderlessMs: () => options.availability.leaderlessMs,
+    isolation: () => options.availability.isolation,
     memoryFull: () => state.isFull || state.acls.bytesUsed >= memory.aclBytes,
     fourLetterWord,
   };

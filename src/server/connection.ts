@@ -216,7 +216,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.isInputEnded = true;
     // Without a leader, the client has more likely given up. It must not count against the limits.
     const hasSession = this.phase === 'opening' || this.attachment !== null;
-    if (hasSession && this.context.leaderlessMs() > 0) this.stream.destroy();
+    if (hasSession && this.context.isolation() !== null) this.stream.destroy();
     else this.endIfAnswered();
     yield CLOSE_COST;
   }

@@ -50,6 +50,7 @@ export class Handshake {
   private password: Uint8Array = NO_PASSWORD;
   /** Clients before 3.4 leave the read-only byte out, and get a response without it. */
   private readOnlyByte = false;
+  private acceptsReadOnly = false;
   private askedMs = 0;
   /** An operator request is being answered; further input is ignored. */
   isOperator = false;
@@ -64,8 +65,11 @@ export class Handshake {
   }
 
   get mustFailOver(): boolean {
-    const { timeoutMs, caller } = this;
-    return timeoutMs !== null && shouldFailOver(caller.context.leaderlessMs(), timeoutMs);
+    const { timeoutMs, acceptsReadOnly, caller } = this;
+    if (timeoutMs === null) return false;
+    const isEstablished = caller.phase !== 'greeting' && caller.phase !== 'opening';
+    const client = { timeoutMs, acceptsReadOnly, isEstablished };
+    return shouldFailOver(caller.context.isolation(), client);
   }
 
   /** Answers a four-letter word or an operator request, if the connection starts with one. */
@@ -153,7 +157,7 @@ export class Handshake {
     const low = reader.i32();
     const password = reader.buffer() ?? NO_PASSWORD;
     this.readOnlyByte = reader.remaining > 0;
-    const acceptsReadOnly = this.readOnlyByte && reader.bool();
+    this.acceptsReadOnly = this.readOnlyByte && reader.bool();
     const isNew = high === 0 && low === 0;
     const admitted = throttle.admits(isNew, caller.nowMs);
     counters.tokenDeficit.record(throttle.deficit);
@@ -166,7 +170,7 @@ export class Handshake {
     }
     const readOnly = clients === 'read-only';
     // A logged session cannot be resumed without a quorum.
-    const isRefused = readOnly ? !acceptsReadOnly || !isNew : clients === 'existing-only';
+    const isRefused = readOnly ? !this.acceptsReadOnly || !isNew : clients === 'existing-only';
     // A second restore of one backup repeats the epochs of the first. The log then decides: it
     // either expires the session, or brings this server up to date before it answers.
     const isAhead = lastZxidSeen > state.zxid && (isNew || !mayBeRestored(state.zxid));

@@ -1,10 +1,41 @@
-/** Noticing a silent leader takes up to 1.6 s by default, so clients wait 3 s at most. */
-export const LEADERLESS_MS_MAX = 1_400;
-/** Leaves a client most of its session timeout to reach the majority. */
+/** A normal election takes less. */
+export const ELECTION_MS_MAX = 1_400;
+/**
+ * An idle client gives up by itself when its ping has been held for a third of the timeout. Its
+ * session may expire another third later, and it needs that time to reach the majority.
+ */
 const TIMEOUT_SHARE = 1 / 4;
 
-/** True if a client with this session timeout should stop waiting for a leader and fail over. */
-export function shouldFailOver(leaderlessMs: number, sessionTimeoutMs: number): boolean {
-  if (leaderlessMs === 0) return false;
-  return leaderlessMs >= Math.min(LEADERLESS_MS_MAX, sessionTimeoutMs * TIMEOUT_SHARE);
+/** A server's lack of contact with a leader. */
+export interface Isolation {
+  /** How long the server has been without a leader; 0 while it has one. */
+  readonly leaderlessMs: number;
+  /** It has a leader, but has been unable to send to it for `leaderUnreachableMs`. */
+  readonly isLeaderUnreachable: boolean;
+  /** How long it has been without a leader or unable to send to it, with no break in between. */
+  readonly isolatedMs: number;
+  /** It serves read-only clients. */
+  readonly isReadOnly: boolean;
+  readonly syncLimitMs: number;
+}
+
+/** A client that has asked for a session which needs a leader. */
+export interface WaitingClient {
+  readonly timeoutMs: number;
+  readonly acceptsReadOnly: boolean;
+  /** Its handshake has been answered. */
+  readonly isEstablished: boolean;
+}
+
+/**
+ * True if the client should stop waiting for this server and try another. An established client
+ * waits longer than a handshake, because recipes give up their locks at a disconnection.
+ */
+export function shouldFailOver(isolation: Isolation | null, client: WaitingClient): boolean {
+  if (isolation === null) return false;
+  const { leaderlessMs, isLeaderUnreachable, isolatedMs, isReadOnly, syncLimitMs } = isolation;
+  if (isReadOnly && client.acceptsReadOnly) return true;
+  const shareMs = client.timeoutMs * TIMEOUT_SHARE;
+  if (client.isEstablished && isolatedMs < Math.min(shareMs, syncLimitMs)) return false;
+  return isLeaderUnreachable || leaderlessMs >= Math.min(ELECTION_MS_MAX, shareMs);
 }

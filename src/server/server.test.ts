@@ -4,6 +4,7 @@ import { utf8Decode } from '../base/utf8.ts';
 import type { Writer } from '../base/writer.ts';
 import type { InstantPeer } from '../io/memory/instant-network.ts';
 import { Err, Op, Xid } from '../protocol/constants.ts';
+import type { Isolation } from './leaderless.ts';
 import {
   connectRequest,
   createBody,
@@ -128,24 +129,60 @@ describe('sessions', () => {
     expect(server.state.sessions.size).toBe(0);
   });
 
-  it('disconnect their clients after a wait without a leader', () => {
-    const server = new TestServer();
-    const ready = server.client();
-    server.log.automatic = false;
-    const early = server.client();
-    expect(early.closed).toBe(false);
-    const short = server.network.dial();
-    short.send(connectRequest({ timeoutMs: 4_000 }));
-    const probe = server.network.dial();
-    const closedAfter = (leaderlessMs: number) => {
-      server.leaderlessMs = leaderlessMs;
-      server.port.drop('leaderless');
-      return [short, ready, early, probe].map(({ closed }) => closed);
+  /** Two established clients, a handshake that waits, and a connection that has sent nothing. */
+  function isolated() {
+    const server = new TestServer({ maxSessionTimeoutMs: 60_000 });
+    const connect = (options: Parameters<typeof connectRequest>[0]) => {
+      const peer = server.network.dial();
+      peer.send(connectRequest(options));
+      server.clock.settle();
+      return peer;
     };
-    expect(closedAfter(900)).toEqual([false, false, false, false]);
-    expect(closedAfter(1_000)).toEqual([true, false, false, false]);
-    expect(closedAfter(1_400)).toEqual([true, true, true, false]);
-    expect(server.client().closed).toBe(true);
+    const peers = {
+      short: connect({ timeoutMs: 4_000 }),
+      usual: connect({ timeoutMs: 30_000 }),
+      long: connect({ timeoutMs: 60_000 }),
+      readOnly: connect({ timeoutMs: 30_000, readOnly: true }),
+      probe: server.network.dial(),
+    };
+    server.log.automatic = false;
+    const all = Object.entries({ ...peers, opening: connect({ timeoutMs: 30_000 }) });
+    const closedAfter = (isolatedMs: number, change: Partial<Isolation> = {}): string[] => {
+      const open = all.filter(([, { closed }]) => !closed);
+      const flags = { isLeaderUnreachable: false, isReadOnly: false, syncLimitMs: 10_000 };
+      server.isolation = { leaderlessMs: isolatedMs, isolatedMs, ...flags, ...change };
+      server.port.drop('leaderless');
+      return open.filter(([, { closed }]) => closed).map(([name]) => name);
+    };
+    return { connect, closedAfter };
+  }
+
+  it('wait for a leader for a quarter of their timeout, and their handshakes for an election', () => {
+    const { connect, closedAfter } = isolated();
+    expect(closedAfter(900)).toEqual([]);
+    expect(closedAfter(1_000)).toEqual(['short']);
+    expect(closedAfter(1_400)).toEqual(['opening']);
+    expect(connect({ timeoutMs: 30_000 }).closed).toBe(true);
+    expect(closedAfter(7_400)).toEqual([]);
+    expect(closedAfter(7_500)).toEqual(['usual', 'readOnly']);
+    expect(closedAfter(9_900)).toEqual([]);
+    expect(closedAfter(10_000)).toEqual(['long']);
+  });
+
+  it('wait as long for an unreachable leader, from the first loss of contact', () => {
+    const { closedAfter } = isolated();
+    const unreachable = { leaderlessMs: 0, isLeaderUnreachable: true };
+    expect(closedAfter(2_900, { leaderlessMs: 0 })).toEqual([]);
+    expect(closedAfter(3_000, unreachable)).toEqual(['short', 'opening']);
+    expect(closedAfter(7_400, unreachable)).toEqual([]);
+    expect(closedAfter(7_500, { leaderlessMs: 1_400 })).toEqual(['usual', 'readOnly']);
+    expect(closedAfter(10_000, unreachable)).toEqual(['long']);
+  });
+
+  it('are disconnected when the server turns read-only, if their clients accept that mode', () => {
+    const { closedAfter } = isolated();
+    closedAfter(1_900);
+    expect(closedAfter(2_000, { isReadOnly: true })).toEqual(['readOnly']);
   });
 
   it('lose a silent old connection after they have moved', () => {

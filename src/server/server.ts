@@ -52,14 +52,17 @@ export class ClientPort {
 
   /**
    * Disconnects clients that must find another server, or reconnect to this one in its new mode.
-   * They all stop being served now, and are closed in slices.
+   * They all stop being served now, and are closed in slices. Returns their number.
    */
-  drop(which: 'read-only' | 'leaderless' | 'all'): void {
-    for (const connection of this.context.connections) {
+  drop(which: 'read-only' | 'leaderless' | 'all'): number {
+    const { connections } = this.context;
+    const before = connections.size;
+    for (const connection of connections) {
       const { mustFailOver, readOnlySession } = connection;
       const isMeant = which === 'leaderless' ? mustFailOver : readOnlySession !== null;
       if (which === 'all' || isMeant) this.closing.add(connection.abandon());
     }
+    return before - connections.size;
   }
 
   /** Accepts no new connections or requests. Accepted requests are still answered. */

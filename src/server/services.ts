@@ -15,6 +15,7 @@ import type { Authenticator } from './auth.ts';
 import type { ChildLists } from './child-lists.ts';
 import type { ConnectionThrottle } from './connection-throttle.ts';
 import type { LargeReads } from './keeper/large-reads.ts';
+import type { Isolation } from './leaderless.ts';
 import type { OperatorHandler } from './operator-request.ts';
 import type { OutputPool } from './output-pool.ts';
 import type { InFlight } from './pending.ts';
@@ -100,8 +101,8 @@ export interface Services {
   attachable(): boolean;
   /** Decides which clients get a session. Too costly to call for each request. */
   readonly service: () => ServiceState;
-  /** How long the server has been without a leader; 0 while it has one. */
-  leaderlessMs(): number;
+  /** Null while the server hears a leader and can send to it. */
+  isolation(): Isolation | null;
   /** True while the znodes exceed their memory limit. Only writes that free memory are accepted. */
   memoryFull(): boolean;
   /** A snapshot of everything applied so far, for the client at this address. */

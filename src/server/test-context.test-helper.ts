@@ -92,7 +92,7 @@ export function createServerContext(
     writable: () => true,
     attachable: () => true,
     service: () => serviceState(HEALTHY),
-    leaderlessMs: () => 0,
+    isolation: () => null,
     memoryFull: () => false,
     fourLetterWord: (word) => (word === 'ruok' ? 'imok' : null),
   };

@@ -13,6 +13,7 @@ import { State } from '../state/state.ts';
 import type { AuditLog } from './audit/audit-log.ts';
 import type { ConnectionThrottle } from './connection-throttle.ts';
 import type { ServerContext, ServerLimits } from './context.ts';
+import type { Isolation } from './leaderless.ts';
 import { connectRequest, type Frame, replies } from './server.test-helper.ts';
 import { ClientPort } from './server.ts';
 import { HEALTHY, serviceState } from './service/state.ts';
@@ -72,7 +73,7 @@ export class TestServer {
   attachable = true;
   memoryFull = false;
   readOnly = false;
-  leaderlessMs = 0;
+  isolation: Isolation | null = null;
 
   constructor(limits: Partial<ServerLimits> = {}, extra: Extra = {}) {
     const { throttle, slowAppends } = extra;
@@ -107,7 +108,7 @@ export class TestServer {
       attachable: () => this.attachable,
       service: () =>
         serviceState({ ...HEALTHY, isReadOnly: this.readOnly, isDiskExhausted: !this.attachable }),
-      leaderlessMs: () => this.leaderlessMs,
+      isolation: () => this.isolation,
       memoryFull: () => this.memoryFull,
     };
     this.port = new ClientPort(this.context);

@@ -133,23 +133,39 @@ it('a stalled leader keeps leading if the election would need its promise', () =
   expect(asked).toEqual([]);
 });
 
-it('a server that hears the leader but cannot reach it drops its clients', () => {
+it('a server that hears the leader but cannot reach it rejects new clients', () => {
   const replica = { isLeading: false, heldUpMs: 0, reachesLeader: false };
   const { role, clock, dropped } = roleOf(replica);
   // Long enough to detect that one of the leader's addresses is dead, and try the next.
   clock.advance(2_500);
-  expect([dropped, refuses(role)]).toEqual([[], false]);
+  expect([role.isolation?.isLeaderUnreachable, refuses(role)]).toEqual([false, false]);
   clock.advance(1_000);
-  expect([dropped, refuses(role)]).toEqual([['all'], true]);
+  expect([role.isolation?.isLeaderUnreachable, refuses(role)]).toEqual([true, true]);
+  expect(new Set(dropped)).toEqual(new Set(['leaderless']));
   replica.reachesLeader = true;
   clock.advance(100);
-  expect(refuses(role)).toBe(false);
+  expect([role.isolation, refuses(role)]).toEqual([null, false]);
+});
+
+it('the waits for an unreachable and for a silent leader count as one', () => {
+  const replica = { isLeading: false, heldUpMs: 0, reachesLeader: false, hasLeader: true };
+  const { role, clock } = roleOf(replica);
+  clock.advance(2_000);
+  Object.assign(replica, { reachesLeader: true, hasLeader: false });
+  clock.advance(1_000);
+  expect(role.isolation).toMatchObject({ leaderlessMs: 1_000, isolatedMs: 3_000 });
+});
+
+it('a server whose disk hangs drops all clients, also if the leader is unreachable', () => {
+  const { clock, dropped } = roleOf({ isLeading: false, heldUpMs: 1_100, reachesLeader: false });
+  clock.advance(5_000);
+  expect(dropped).toContain('all');
 });
 
 it('a server that turns read-only drops the clients that wait for a session', () => {
   const { role, clock, dropped } = roleOf({ isLeading: false, heldUpMs: 0 }, null);
   clock.advance(1_900);
-  expect([role.facts.isReadOnly, role.leaderlessMs]).toEqual([false, 1_900]);
+  expect([role.facts.isReadOnly, role.isolation?.leaderlessMs]).toEqual([false, 1_900]);
   clock.advance(1_000);
   expect([role.facts.isReadOnly, dropped.at(-1)]).toEqual([true, 'leaderless']);
 });
@@ -159,7 +175,7 @@ it('clients that connected under a leader that came and went between two checks 
   const { role, clock, dropped } = roleOf(replica, null);
   clock.advance(5_000);
   replica.hasLeader = true;
-  expect(role.leaderlessMs).toBe(0);
+  expect(role.isolation).toBeNull();
   replica.hasLeader = false;
   dropped.length = 0;
   clock.advance(100);

@@ -5,7 +5,8 @@ import type { Logger } from '../../io/logger.ts';
 import { sameBallot } from '../../paxos/ballot.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { LEADERLESS_MS_MAX } from '../../server/leaderless.ts';
+import type { Isolation } from '../../server/leaderless.ts';
+import { REASONS } from '../../server/service/reasons.ts';
 import type { ReplicationFacts, ServiceState } from '../../server/service/state.ts';
 import type { DiskPolicy } from '../disk/policy.ts';
 import { LagWatch } from './lag-watch.ts';
@@ -14,7 +15,8 @@ import { LagWatch } from './lag-watch.ts';
 const READ_ONLY_AFTER_MS = 2_000;
 const CHECK_INTERVAL_MS = 100;
 
-type Drop = (which: 'read-only' | 'leaderless' | 'all') => void;
+/** Returns the number of clients that it has disconnected. */
+type Drop = (which: 'read-only' | 'leaderless' | 'all') => number;
 
 export interface AvailabilityOptions {
   readonly ensemble: EnsembleConfig;
@@ -37,8 +39,8 @@ export interface AvailabilityOptions {
 export interface Availability {
   readonly mode: ServerMode;
   readonly facts: ReplicationFacts;
-  /** How long the server has been without a leader; 0 while it has one. */
-  readonly leaderlessMs: number;
+  /** Null while the server hears a leader and can send to it. */
+  readonly isolation: Isolation | null;
   /** Starts the health checks; `drop` disconnects clients that should fail over. */
   start(drop: Drop, service: () => ServiceState): void;
   stop(): void;
@@ -55,6 +57,9 @@ export class EnsembleAvailability implements Availability {
   private refusing = false;
   /** Consecutive checks in which the leader was unreachable. */
   private unreachableChecks = 0;
+  /** Consecutive checks in which there was no leader, or it was unreachable. */
+  private isolatedChecks = 0;
+  private hasLoggedDrop = false;
   private stopChecking: () => void = () => {};
 
   constructor(options: AvailabilityOptions) {
@@ -81,15 +86,30 @@ export class EnsembleAvailability implements Availability {
       isVoter: isVoter(paxos.configuration, ensemble.serverId),
       hasLeader: replica.hasLeader,
       hasLeadersLog: this.hasLeadersLog,
-      reachesLeader: this.unreachableChecks < this.checksBeforeUnreachable,
+      reachesLeader: !this.isLeaderUnreachable,
       isReadOnly: this.readOnly,
       leavesClientsToFollowers: !ensemble.leaderServes && paxos.role === 'leader',
       canApply: !disk.refusesClients,
     };
   }
 
-  get leaderlessMs(): number {
-    return this.hearsLeader ? 0 : this.leaderlessChecks * CHECK_INTERVAL_MS;
+  get isolation(): Isolation | null {
+    if (this.isolatedChecks === 0 || this.isInContact) return null;
+    return {
+      leaderlessMs: this.hearsLeader ? 0 : this.leaderlessChecks * CHECK_INTERVAL_MS,
+      isLeaderUnreachable: this.isLeaderUnreachable,
+      isolatedMs: this.isolatedChecks * CHECK_INTERVAL_MS,
+      isReadOnly: this.readOnly,
+      syncLimitMs: this.options.ensemble.timeouts.syncLimitMs,
+    };
+  }
+
+  private get isInContact(): boolean {
+    return this.hearsLeader && this.options.reachesLeader();
+  }
+
+  private get isLeaderUnreachable(): boolean {
+    return this.unreachableChecks >= this.checksBeforeUnreachable;
   }
 
   /** A raised election timeout must not keep clients on the silent side of a partition. */
@@ -114,11 +134,11 @@ export class EnsembleAvailability implements Availability {
     const { clock } = this.options;
     this.stopChecking = clock.every(CHECK_INTERVAL_MS, () => {
       this.checkLeader(drop);
-      this.checkElection(drop);
       this.options.disk.check();
       this.checkLeaderReachable();
+      this.checkIsolation(drop);
       this.lag.check(CHECK_INTERVAL_MS);
-      const refusesClients = service().clients === 'disconnected';
+      const refusesClients = disconnectsAtOnce(service());
       if (refusesClients && !this.refusing) drop('all');
       this.refusing = refusesClients;
     });
@@ -129,15 +149,16 @@ export class EnsembleAvailability implements Availability {
   }
 
   /** The majority may have a leader, which expires the sessions that wait here. */
-  private checkElection(drop: Drop): void {
-    const { logger } = this.options;
+  private checkIsolation(drop: Drop): void {
     this.leaderlessChecks = this.hearsLeader ? 0 : this.leaderlessChecks + 1;
-    const { leaderlessMs } = this;
-    if (leaderlessMs === 0) return;
-    // Also past the limit: a leader that came and went between two checks lets clients in.
-    drop('leaderless');
-    if (leaderlessMs !== LEADERLESS_MS_MAX) return;
-    logger.info({ leaderlessMs }, 'no leader: disconnecting clients so that they fail over');
+    this.isolatedChecks = this.isInContact ? 0 : this.isolatedChecks + 1;
+    const { isolation } = this;
+    if (isolation === null) this.hasLoggedDrop = false;
+    // At every check, because each client has its own limit.
+    if (isolation === null || drop('leaderless') === 0 || this.hasLoggedDrop) return;
+    this.hasLoggedDrop = true;
+    const message = 'no leader: disconnecting clients so that they fail over';
+    this.options.logger.info({ leaderlessMs: isolation.isolatedMs }, message);
   }
 
   /** Under a one-way partition, this server receives everything but cannot answer its clients. */
@@ -145,7 +166,7 @@ export class EnsembleAvailability implements Availability {
     const { logger, replica, reachesLeader } = this.options;
     this.unreachableChecks = reachesLeader() ? 0 : this.unreachableChecks + 1;
     if (this.unreachableChecks !== this.checksBeforeUnreachable) return;
-    const message = 'leader unreachable: disconnecting clients so that they fail over';
+    const message = 'leader unreachable: rejecting new clients';
     logger.warn({ leader: replica.paxos.leaderId }, message);
   }
 
@@ -166,4 +187,11 @@ export class EnsembleAvailability implements Availability {
     this.readOnly = true;
     logger.warn({}, 'no leader: entering read-only mode');
   }
+}
+
+/** With an unreachable leader, `shouldFailOver` decides for each connected client. */
+function disconnectsAtOnce({ reasons }: ServiceState): boolean {
+  return reasons.some(
+    ({ code }) => code !== 'leader-unreachable' && REASONS[code].clients === 'disconnected',
+  );
 }

@@ -101,7 +101,7 @@ export class StandaloneRole implements ServerRole {
     let stopChecking = (): void => {};
     return {
       mode: 'standalone',
-      leaderlessMs: 0,
+      isolation: null,
       get facts() {
         return { ...HEALTHY, hasLeader: replica.hasLeader };
       },

@@ -3,25 +3,34 @@ import { Err } from '../../protocol/constants.ts';
 import type { SimServer } from '../server.ts';
 import { Bench, FORMED_US } from './bench.test-helper.ts';
 
-it.each(['leader', 'follower'])('a partitioned %s disconnects clients within 3 s', async (role) => {
-  const bench = new Bench(3, ['minSessionTimeout=20000']);
-  const { world, cluster, network } = bench;
-  await world.run(FORMED_US);
-  const isLeader = role === 'leader';
-  const server = cluster.servers.find((one) => (one === cluster.leader) === isLeader) as SimServer;
-  const actor = bench.client('c', server);
-  await world.run(500_000);
-  const others = cluster.servers.filter((one) => one !== server).map(({ name }) => name);
-  network.links.split([server.name], others);
-  let outcome = 'waiting';
-  void actor.create('/a').then((call) => {
-    outcome = call.outcome;
-  });
-  await world.run(2_000_000);
-  expect(outcome).toBe('waiting');
-  await world.run(1_000_000);
-  expect(outcome).toBe('unknown');
-});
+it.each([
+  ['leader', 5_000, 5],
+  ['follower', 5_000, 5],
+  ['follower', 3_000, 1],
+])(
+  'a partitioned %s keeps its clients for %i ms with syncLimit=%i',
+  async (role, keptMs, ticks) => {
+    const bench = new Bench(3, ['minSessionTimeout=20000', 'tickTime=3000', `syncLimit=${ticks}`]);
+    const { world, cluster, network } = bench;
+    await world.run(FORMED_US);
+    const isLeader = role === 'leader';
+    const server = cluster.servers.find(
+      (one) => (one === cluster.leader) === isLeader,
+    ) as SimServer;
+    const actor = bench.client('c', server);
+    await world.run(500_000);
+    const others = cluster.servers.filter((one) => one !== server).map(({ name }) => name);
+    network.links.split([server.name], others);
+    let outcome = 'waiting';
+    void actor.create('/a').then((call) => {
+      outcome = call.outcome;
+    });
+    await world.run(keptMs * 1_000);
+    expect(outcome).toBe('waiting');
+    await world.run(1_500_000);
+    expect(outcome).toBe('unknown');
+  },
+);
 
 it('a read on a server with a slower disk sees the write that was just acknowledged', async () => {
   const bench = new Bench(3);
