@@ -33,6 +33,7 @@ export interface HostNetwork {
   readonly packetPrng: Prng;
   readonly links: Links;
   readonly giveUpUs: number;
+  readonly retryUsMax: number;
   readonly fragmentation: number;
   readonly duplication: number;
   find(nameOrAddress: string): Host | null;

@@ -19,6 +19,11 @@ export class NetworkWorld implements HostNetwork {
   readonly prng: Prng;
   readonly links: Links = new Links();
   readonly giveUpUs: number = GIVE_UP_US;
+  /**
+   * The longest retransmission delay after a partition. A real kernel backs off for minutes, and
+   * the simulator's liveness checks would then measure that instead of the servers.
+   */
+  retryUsMax = 1_000_000;
   /** Share of writes that come in two pieces, one after the other. */
   fragmentation = 0.05;
   /** Share of packets that come twice. */

@@ -6,11 +6,6 @@ import type { Link } from './links.ts';
 const SEND_BUFFER_BYTES = 65_536;
 const RETRY_US = 200_000;
 /**
- * The longest retransmission delay after a partition. A real kernel backs off for minutes, and the
- * simulator's liveness checks would then measure that instead of the servers.
- */
-const RETRY_US_MAX = 1_000_000;
-/**
  * The longest transit time on a slow link. The arrival time is fixed when bytes are sent, so 5 kB
  * sent at 1 byte/ms would otherwise delay their receiver for 5 s after the link has recovered.
  */
@@ -195,7 +190,7 @@ export class Pipe {
 
   /** Tries again later, twice as late each time, until the sender's kernel gives up. */
   private stall(again: () => void): void {
-    const { world, giveUpUs } = this.sender.host.network;
+    const { world, giveUpUs, retryUsMax } = this.sender.host.network;
     if (this.stalledSinceUs < 0) this.stalledSinceUs = world.nowUs;
     if (world.nowUs - this.stalledSinceUs >= giveUpUs) {
       this.unsent.length = 0;
@@ -203,6 +198,6 @@ export class Pipe {
       return;
     }
     world.schedule(this.retryUs, again);
-    this.retryUs = Math.min(this.retryUs * 2, RETRY_US_MAX);
+    this.retryUs = Math.min(this.retryUs * 2, retryUsMax);
   }
 }

@@ -21,6 +21,9 @@ export type Scenario =
   | 'mixed-ensembles'
   | 'changes'
   | 'slow'
+  | 'outage'
+  | 'sick-leader'
+  | 'all-sick'
   | 'archive';
 
 /** A bug that another system had, or that a careless change could introduce. */

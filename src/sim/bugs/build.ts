@@ -3,7 +3,9 @@ import { runArchive } from '../archive/scenario.test-helper.ts';
 import { drawOptions, type Options } from '../options.ts';
 import { runChanges } from '../scenarios/changes.test-helper.ts';
 import { runRule } from '../scenarios/joining-rules.test-helper.ts';
+import { runOutage } from '../scenarios/outage.test-helper.ts';
 import { runPortMapping } from '../scenarios/port-mapping.test-helper.ts';
+import { runAllSick, runSickLeader } from '../scenarios/sick-leader.test-helper.ts';
 import { runSlow } from '../scenarios/slow.test-helper.ts';
 import { runStaleName } from '../scenarios/stale-name.test-helper.ts';
 import { runSuccession } from '../scenarios/succession.test-helper.ts';
@@ -18,6 +20,9 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number) => Promise<unknown>>> 
   'take-over': runTakeOver,
   changes: runChanges,
   slow: runSlow,
+  outage: runOutage,
+  'sick-leader': runSickLeader,
+  'all-sick': runAllSick,
   archive: runArchive,
   succession: runSuccession,
   'stale-name': runStaleName,

@@ -2,7 +2,7 @@ import { edit, type PlantedBug } from './bug.ts';
 
 const common = { layer: 'consensus', scenario: 'slow', breaks: 'slow but working' } as const;
 
-/** Failure detection that takes a slow peer for a dead one. */
+/** Failure detection that takes a slow peer for a dead one, or waits too long for a peer. */
 export const SLOWNESS_BUGS: readonly PlantedBug[] = [
   {
     ...common,
@@ -12,6 +12,7 @@ export const SLOWNESS_BUGS: readonly PlantedBug[] = [
   },
   {
     ...common,
+    scenario: 'all-sick',
     name: 'the election timeout never grows',
     edits: [edit('paxos/patience.ts', 'this.slowAt = this.now;', '')],
   },
@@ -25,5 +26,31 @@ export const SLOWNESS_BUGS: readonly PlantedBug[] = [
         'group.numbers[0] = number;',
       ),
     ],
+  },
+  {
+    ...common,
+    scenario: 'outage',
+    name: 'an established client waits no longer for a leader than a handshake',
+    edits: [edit('server/leaderless.ts', 'client.isEstablished &&', 'false &&')],
+    isFast: true,
+  },
+  {
+    ...common,
+    scenario: 'outage',
+    name: 'a server that is cut off keeps its clients for syncLimit',
+    edits: [edit('server/leaderless.ts', 'Math.min(shareMs, syncLimitMs)', 'syncLimitMs')],
+  },
+  {
+    ...common,
+    scenario: 'outage',
+    name: "an open connection waits for TCP's retransmission after an outage",
+    edits: [edit('cluster/transport/out-link.ts', 'this.outages?.check(nowMs);', '')],
+  },
+  {
+    ...common,
+    scenario: 'sick-leader',
+    name: "one peer's late messages raise the election timeout",
+    edits: [edit('paxos/patience.ts', 'this.isRecent(this.unsettledAt) ||', 'true ||')],
+    isFast: true,
   },
 ];

@@ -2,7 +2,6 @@ import type { ServerStatus } from '../../admin/status.ts';
 import { assert } from '../../base/assert.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { Client } from '../../client/client.ts';
-import { ConnectionLossError } from '../../client/errors.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 import type { SimServer } from '../server.ts';
 
@@ -19,11 +18,13 @@ const TICK_MS = 2_000;
 const SETTLING_MS = 40_000;
 const SETTLED_MS = 40_000;
 const BACK_TO_NORMAL_MS = 60_000;
+const BUSY_PAUSE_US = 200_000;
 
 /** Voters with ZooKeeper's usual tick, whose links, CPUs and disks can be made slow. */
 export class SlowEnsemble extends SimulatedEnsemble {
   elections = 0;
   lostSessions = 0;
+  disconnections = 0;
   private isStarved = false;
 
   constructor(seed: number, lines: readonly string[] = [], joined = 0, servers = 3) {
@@ -70,8 +71,18 @@ export class SlowEnsemble extends SimulatedEnsemble {
     const client = this.client(`client ${this.processes.length}`, options, 1, [name]);
     client.onState(({ state }) => {
       if (state === 'lost') this.lostSessions++;
+      if (state === 'suspended') this.disconnections++;
     });
     return client;
+  }
+
+  /** Each client repeats the request with short pauses, whether it succeeds or not. */
+  keepBusy(clients: readonly Client[], request: (client: Client) => Promise<unknown>): void {
+    const repeat = (client: Client): void => {
+      const later = (): void => void this.world.schedule(BUSY_PAUSE_US, () => repeat(client));
+      request(client).then(later, later);
+    };
+    for (const client of clients) repeat(client);
   }
 
   /** Limits what each of `senders` can send to all other servers together. */
@@ -145,20 +156,10 @@ export async function runSlow(seed: number): Promise<void> {
   const { everyone } = ensemble.cluster;
   const connect = (): Client[] => everyone.map((one) => ensemble.clientAt(one, sessionTimeoutMs));
   const [writers, bystanders] = [connect(), connect()];
-  // A server whose leader is silent for over 2 s must disconnect its clients, which then try again.
-  const mayFallSilent = mix.includes('loss') || mix.includes('cpu');
-  const call = (
-    request: () => Promise<unknown>,
-    retries = mayFallSilent ? 2 : 0,
-  ): Promise<unknown> =>
-    request().catch((error) => {
-      if (!(error instanceof ConnectionLossError) || retries === 0) throw error;
-      return call(request, retries - 1);
-    });
   const work = async (client: Client, untilMs: number): Promise<void> => {
     while (ensemble.nowMs < untilMs) {
-      await call(() => client.setData('/', new Uint8Array(valueBytes)));
-      await call(() => client.sync('/'));
+      await client.setData('/', new Uint8Array(valueBytes));
+      await client.sync('/');
       await new Promise<void>((resolve) => ensemble.world.schedule(2_000_000, resolve));
     }
   };
@@ -168,12 +169,14 @@ export async function runSlow(seed: number): Promise<void> {
     });
   const workFor = (ms: number): Promise<unknown> =>
     complete(writers.map((client) => work(client, ensemble.nowMs + ms)));
-  await complete(bystanders.map((client) => call(() => client.sync('/'))));
+  await complete(bystanders.map((client) => client.sync('/')));
   await workFor(SETTLING_MS);
   const { elections } = ensemble;
   await workFor(SETTLED_MS);
   const changes = ensemble.elections - elections;
-  assert(changes === 0, `${what}: the leader changed ${changes} more times`);
+  const mayFallSilent = mix.includes('loss') || mix.includes('cpu');
+  // Only two silent terms within 30 s raise the election timeout, and a third may precede them.
+  assert(changes <= (mayFallSilent ? 3 : 0), `${what}: the leader changed ${changes} more times`);
   assert(ensemble.lostSessions === 0, `${what}: ${ensemble.lostSessions} sessions were lost`);
   ensemble.heal();
   await ensemble.pass(BACK_TO_NORMAL_MS);

@@ -1,18 +1,32 @@
 import { describe, expect, it } from 'vitest';
 import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
+import type { Client } from '../../client/client.ts';
 import type { SimServer } from '../server.ts';
 import { reasonsOf } from './disks.test-helper.ts';
+import { runOutage } from './outage.test-helper.ts';
+import { runAllSick, runSickLeader } from './sick-leader.test-helper.ts';
 import { MIXES, runSlow, SlowEnsemble } from './slow.test-helper.ts';
 
 const FIRST = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
-const COUNT = fuzzCount(2 * MIXES.length);
 const VALUE = new Uint8Array(900_000);
 
-it.each(Array.from({ length: COUNT }, (_, i) => FIRST + i))('slow but working: seed %i', runSlow);
+const seeds = (count: number): number[] =>
+  Array.from({ length: fuzzCount(count) }, (_, i) => FIRST + i);
 
-async function formed(lines: readonly string[] = [], servers = 3) {
+it.each(seeds(2 * MIXES.length))('slow but working: seed %i', runSlow);
+it.each(seeds(12))('short outages between the servers: seed %i', runOutage);
+it.each(seeds(6))('a leader that falls ill gradually: seed %i', runSickLeader);
+it.each(seeds(6))('all servers fall ill: seed %i', runAllSick);
+
+async function formed(lines: readonly string[] = [], servers = 3, silentTerms = 0) {
   const ensemble = new SlowEnsemble(1, lines, 0, servers);
   await ensemble.pass(3_000);
+  for (let term = 0; term < silentTerms; term++) {
+    ensemble.network.links.split(ensemble.names, ensemble.names);
+    await ensemble.pass(3_500);
+    ensemble.network.links.heal();
+    await ensemble.pass(2_000);
+  }
   const leader = ensemble.cluster.leader as SimServer;
   const follower = ensemble.cluster.servers.find((one) => one !== leader) as SimServer;
   const [atLeader, atFollower] = [leader, follower].map((one) => ensemble.clientAt(one, 120_000));
@@ -23,7 +37,13 @@ async function formed(lines: readonly string[] = [], servers = 3) {
     await ensemble.world.run(120_000_000, isDone);
     return ensemble.nowMs - fromMs;
   };
-  return { ensemble, leader, follower, atLeader, atFollower, msUntil };
+  /** A quarter of its session timeout is about as long as an election. */
+  const impatientAt = async (server: SimServer): Promise<Client> => {
+    const client = ensemble.clientAt(server, 6_000);
+    await ensemble.until(client.sync('/'));
+    return client;
+  };
+  return { ensemble, leader, follower, atLeader, atFollower, msUntil, impatientAt };
 }
 
 describe('a slow link', () => {
@@ -167,10 +187,8 @@ it('the leader settles if every server freezes for 1.5 s again and again', async
 it.each(['leader', 'follower'] as const)(
   'a %s with raised timeouts disconnects its clients within 3 s of a silent partition',
   async (role) => {
-    const scene = await formed();
-    const { ensemble, leader, follower, msUntil } = scene;
-    const [server, client] =
-      role === 'leader' ? [leader, scene.atLeader] : [follower, scene.atFollower];
+    const { ensemble, leader, follower, msUntil, impatientAt } = await formed([], 3, 2);
+    const server = role === 'leader' ? leader : follower;
     const others = ensemble.names.filter((name) => name !== server.name);
     // Delays below the election timeout raise it, and a longer one then raises it further.
     for (const pauseMs of [600, 600, 600, 1_200]) {
@@ -181,6 +199,7 @@ it.each(['leader', 'follower'] as const)(
       for (const one of paused) one.resume();
       await ensemble.pass(500);
     }
+    const client = await impatientAt(server);
     expect([ensemble.elections, client.state]).toEqual([0, 'connected']);
     expect(ensemble.reasons).toContain('slow-peers');
     ensemble.network.links.split([server.name], others);
@@ -190,8 +209,10 @@ it.each(['leader', 'follower'] as const)(
 
 describe('a leader whose followers have been late', () => {
   async function raised(servers: number) {
-    const scene = await formed([], servers);
+    const scene = await formed([], servers, 2);
     const { ensemble, leader } = scene;
+    // A heartbeat that arrives in two parts would restart a follower's timer.
+    ensemble.network.fragmentation = 0;
     const followers = ensemble.cluster.servers.filter((one) => one !== leader);
     for (const pauseMs of [600, 600, 600, 1_200, 2_000]) {
       for (const one of followers) one.pause();
@@ -215,7 +236,8 @@ describe('a leader whose followers have been late', () => {
   });
 
   it('does not keep the clients of a follower that is cut off with it', async () => {
-    const { ensemble, leader, follower, others, atFollower, msUntil } = await raised(5);
+    const { ensemble, leader, follower, others, msUntil, impatientAt } = await raised(5);
+    const atFollower = await impatientAt(follower);
     const majority = others.filter((name) => name !== follower.name);
     ensemble.network.links.split([leader.name, follower.name], majority);
     expect(await msUntil(() => atFollower.state !== 'connected')).toBeLessThan(3_500);
