@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -41,5 +41,9 @@ describe('the code cache', () => {
     keepCompiled(path, fail);
     keepCompiled(join(directory, 'missing', 'program.cache'), () => data);
     expect(readdirSync(directory)).toEqual([]);
+    // Here the clean-up fails too.
+    mkdirSync(`${path}.${process.pid}`);
+    keepCompiled(path, () => data);
+    expect(readCompiled(path)).toBeUndefined();
   });
 });

@@ -17,7 +17,7 @@ export function readCompiled(path: string): Buffer | undefined {
   }
 }
 
-/** Atomically saves the result of `compile`, if the user may write there. */
+/** Atomically saves the result of `compile`, if the user may write there. It never throws. */
 export function keepCompiled(path: string, compile: () => Buffer): void {
   const unfinished = `${path}.${process.pid}`;
   try {
@@ -30,6 +30,14 @@ export function keepCompiled(path: string, compile: () => Buffer): void {
     renameSync(unfinished, path);
   } catch {
     // The next start is as slow as this one was.
-    rmSync(unfinished, { force: true });
+    tryRemove(unfinished);
+  }
+}
+
+function tryRemove(path: string): void {
+  try {
+    rmSync(path, { force: true });
+  } catch {
+    // In Yarn's read-only zip files, even the removal of a missing file fails.
   }
 }

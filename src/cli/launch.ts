@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
-import { setFlagsFromString } from 'node:v8';
 import { Script } from 'node:vm';
+import { trySetV8Flag } from '../io/node/v8-flags.ts';
 import { keepCompiled, readCompiled } from './compiled.ts';
 
 // Runs the program with V8's code cache from an earlier run, because compiling it takes a third of
@@ -33,19 +33,21 @@ if (process.argv[2] === 'serve' && script.cachedDataRejected !== false) {
   // Otherwise V8 flushes the code that ran only at startup. A server that was busy in its first
   // seconds left half of the program to be compiled at each later start, which took 90 ms. Set it
   // only after Node's modules have loaded, because their cache matches only the initial flags.
-  setFlagsFromString('--no-flush-bytecode');
+  trySetV8Flag('--no-flush-bytecode');
   setTimeout(learn, LEARNT_AFTER_MS).unref();
 }
 
 function learn(): void {
-  setFlagsFromString('--flush-bytecode');
+  trySetV8Flag('--flush-bytecode');
   keepCompiled(path, compile);
 }
 
 /** V8 accepts only a cache made under its initial flags, and `serve-host.ts` changes one. */
 function compile(): Buffer {
-  setFlagsFromString('--semi-space-growth-factor=2');
-  const data = script.createCachedData();
-  setFlagsFromString('--semi-space-growth-factor=1');
-  return data;
+  trySetV8Flag('--semi-space-growth-factor=2');
+  try {
+    return script.createCachedData();
+  } finally {
+    trySetV8Flag('--semi-space-growth-factor=1');
+  }
 }

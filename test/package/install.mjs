@@ -20,6 +20,7 @@ import { before, describe } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { chosenByArguments, removeOnSuccess, test } from '../lib/testing.mjs';
+import { checkOptionalSteps } from './optional-steps.mjs';
 import { packInto } from './pack.mjs';
 
 /** The TypeScript version is the minimum that docs/client/client.md states. */
@@ -62,8 +63,8 @@ function newProject(name) {
 }
 
 /** Starts the installed command, and writes to it with the installed client. */
-async function serveAndWrite(project, modules, command, ...args) {
-  const serve = [...args, 'serve', '--client-port', '0', '--data-dir', join(project, 'data')];
+async function serveAndWrite(project, modules, command) {
+  const serve = ['serve', '--client-port', '0', '--data-dir', join(project, 'data')];
   const server = spawn(command, serve, { cwd: project, timeout: HUNG_MS });
   const closed = once(server, 'close');
   closed.catch(() => {});
@@ -121,11 +122,14 @@ async function checkTools(t, tarball) {
   await t.test('Node.js, libraries', () => run(project, process.execPath, 'servers.mjs'));
   await t.test('Bun, libraries', () => run(project, bin('bun'), 'servers.mjs'));
   await t.test('Bun, quoll serve', () =>
-    serveAndWrite(project, modules, bin('bun'), join(modules, 'quoll/dist/quoll.cjs')),
+    checkOptionalSteps([bin('bun'), join(modules, 'quoll/dist/quoll.cjs')], {
+      cwd: project,
+      returnsMemory: false,
+    }),
   );
 }
 
-/** Each package manager installs the tarball with its defaults, and the native code then works. */
+/** Each package manager installs the tarball with its defaults, and native code and server work. */
 async function checkManagers(t, tarball) {
   const tools = newProject('managers');
   await run(tools, 'npm', ...INSTALL, ...MANAGERS);
@@ -146,10 +150,16 @@ async function checkManagers(t, tarball) {
     pnpm: { add: [tool('.bin/pnpm'), 'add', '--config.update-notifier=false', tarball], node },
     'yarn-1': { add: [tool('yarn/bin/yarn.js'), 'add', '--registry', registry, tarball], node },
     // Plug'n'Play has no node_modules.
-    'yarn-4': { add: [berry, 'add', `quoll@file:${tarball}`], node: [berry, 'node'] },
+    'yarn-4': {
+      add: [berry, 'add', `quoll@file:${tarball}`],
+      node: [berry, 'node'],
+      quoll: [berry, 'quoll'],
+    },
     bun: { add: [tool('.bin/bun'), 'add', tarball], node },
   };
-  for (const [name, { add, node }] of Object.entries(managers)) {
+  for (const [name, { add, node, quoll = ['node_modules/.bin/quoll'] }] of Object.entries(
+    managers,
+  )) {
     await t.test(name, async () => {
       const cwd = newProject(name);
       const exec = ([command, ...args]) =>
@@ -159,6 +169,7 @@ async function checkManagers(t, tarball) {
       assert.doesNotMatch(output, /warn|script|blocked|must be built|YN00(02|04|07|60|61)/i);
       cpSync(join(import.meta.dirname, 'consumer/native.mjs'), join(cwd, 'native.mjs'));
       await exec([...node, 'native.mjs']);
+      await checkOptionalSteps(quoll, { cwd, env });
     });
   }
 }

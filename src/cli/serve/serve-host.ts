@@ -1,6 +1,6 @@
-import { setFlagsFromString } from 'node:v8';
 import { startServer } from '../../entry/server.ts';
 import { pendingOutput } from '../../io/node/pending-output.ts';
+import { trySetV8Flag } from '../../io/node/v8-flags.ts';
 import { isDetached, type Terminal } from '../terminal.ts';
 import { createLogger } from './logging.ts';
 import type { ServeHost } from './serve.ts';
@@ -52,7 +52,7 @@ export function processHost(terminal: Terminal): ServeHost {
       // growing saved 25 MB of resident memory under load with a million znodes. Set it after
       // everything has loaded, because the code cache of Node's modules matches only the initial
       // flags.
-      const tuneHeap = (): void => setFlagsFromString('--semi-space-growth-factor=1');
+      const tuneHeap = (): void => trySetV8Flag('--semi-space-growth-factor=1');
       return startServer(config, { logger, stopped, tuneHeap, opensHttpByDefault: true });
     },
     onSignal: (callback) => {

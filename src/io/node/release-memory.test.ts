@@ -19,7 +19,19 @@ it('does not fail in a runtime that can neither expose its collector nor call C'
   vi.mocked(loadLibc).mockRejectedValue(new Error('no koffi'));
   const { releaseMemory } = await import('./release-memory.ts');
   await expect(releaseMemory()).resolves.toBeUndefined();
-  expect(setFlagsFromString).toHaveBeenCalledOnce();
+  expect(setFlagsFromString).toHaveBeenCalled();
+});
+
+it.each(['gc', 'malloc_trim'])('does not fail if %s throws', async (name) => {
+  const func = (declaration: string) => () => {
+    if (declaration.includes(name)) throw new Error('not implemented');
+    return 1;
+  };
+  vi.stubGlobal('gc', func('gc'));
+  onTestFinished(() => void vi.unstubAllGlobals());
+  vi.mocked(loadLibc).mockResolvedValue({ func } as never);
+  const { releaseMemory } = await import('./release-memory.ts');
+  await expect(releaseMemory()).resolves.toBeUndefined();
 });
 
 it.runIf(process.platform === 'linux')('trims without a free file descriptor', async () => {

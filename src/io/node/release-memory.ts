@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapStatistics } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { type Allocator, loadAllocator, trimHeap } from './trim-heap.ts';
+import { trySetV8Flag } from './v8-flags.ts';
 
 type Collect = (options?: { type: 'minor' }) => void;
 
@@ -16,6 +17,14 @@ let loading: Promise<Allocator | null> | undefined;
  * and returns free memory to the operating system. It never rejects.
  */
 export async function releaseMemory(): Promise<void> {
+  try {
+    await collectAndTrim();
+  } catch {
+    // The memory stays in use, which the caller and the metrics show.
+  }
+}
+
+async function collectAndTrim(): Promise<void> {
   collect ??= (globalThis.gc as Collect | undefined) ?? exposeCollector();
   collect();
   await sleep(SWEEP_MS);
@@ -31,14 +40,9 @@ export async function releaseMemory(): Promise<void> {
 
 /** The result does nothing in a runtime that lacks V8's flags, such as Bun. */
 function exposeCollector(): Collect {
-  let exposed: unknown;
-  try {
-    setFlagsFromString('--expose-gc');
-    exposed = runInNewContext('globalThis.gc');
-    // V8 accepts a code cache only under the flags that it was made with.
-    setFlagsFromString('--no-expose-gc');
-  } catch {
-    // The caller sees that the memory is still in use.
-  }
+  trySetV8Flag('--expose-gc');
+  const exposed: unknown = runInNewContext('globalThis.gc');
+  // V8 accepts a code cache only under the flags that it was made with.
+  trySetV8Flag('--no-expose-gc');
   return typeof exposed === 'function' ? (exposed as Collect) : () => {};
 }
