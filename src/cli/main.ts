@@ -1,12 +1,13 @@
 import { runCommandLine } from './program.ts';
 import { exitDespiteBlockedThreads } from './serve/serve-host.ts';
-import { restoreNohup } from './signals.ts';
+import { exitCleanlyAfterHangup, restoreNohup } from './signals.ts';
 import { processTerminal } from './terminal.ts';
 
 /** How long what is left open, such as a socket that does not close, may keep the process. */
 const LINGER_MS = 1000;
 
 restoreNohup();
+exitCleanlyAfterHangup();
 
 // `launch.ts` runs it as a script, and those can't wait at the top.
 void runCommandLine(process.argv.slice(2), processTerminal()).then((code) => {

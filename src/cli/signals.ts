@@ -1,3 +1,6 @@
+import { closeSync, openSync } from 'node:fs';
+import { devNull } from 'node:os';
+import { isatty } from 'node:tty';
 import { CommandError } from './exit-code.ts';
 import { isDetached } from './terminal.ts';
 
@@ -12,6 +15,25 @@ export const STOP_SIGNALS: readonly NodeJS.Signals[] = IGNORES_HANGUP
 /** Lets a process without a terminal outlive the SSH connection that started it. */
 export function restoreNohup(): void {
   if (IGNORES_HANGUP) process.on('SIGHUP', () => {});
+}
+
+/**
+ * On exit, Node.js restores the modes of the terminals that it had at the start, and many versions
+ * abort if one has hung up. It skips a descriptor that refers to another file by then.
+ */
+export function exitCleanlyAfterHangup(): void {
+  const terminals = [0, 1, 2].filter((fd) => isatty(fd));
+  process.on('exit', () => {
+    for (const fd of terminals.filter((one) => !isatty(one))) {
+      try {
+        closeSync(fd);
+        // It gets the lowest free descriptor, so that late output cannot reach another file.
+        openSync(devNull, 'r+');
+      } catch {
+        // The exit code matters more.
+      }
+    }
+  });
 }
 
 /** While `work` runs, the signals call `listener` instead of ending the process. */

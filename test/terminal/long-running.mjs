@@ -30,14 +30,22 @@ export async function checkHangup([source, target], directory) {
   await application.close();
   assert.equal((await end(follower)).code, 0, log());
 
+  assert.equal(await codeAfterHangup(join(directory, 'follow'), follow, /following/), 1);
+  const lock = [process.execPath, quollBinary, 'lock', '--server', target.address, '/hangup-lock'];
+  lock.push('--', 'sh', '-c', 'echo held; exec sleep 600');
+  assert.equal(await codeAfterHangup(join(directory, 'lock'), lock, /held/), 129);
+}
+
+/** Closes the terminal of a command once it has printed `pattern`. An abort gives 134. */
+async function codeAfterHangup(path, command, pattern) {
   // The wrapper passes the hangup on, as a login shell does, and survives to record the exit code.
-  const codePath = join(directory, 'follow.code');
+  const codePath = `${path}.code`;
   const script = `trap 'kill -HUP $!' HUP; "$@" & wait; wait $!; echo $? > "$0"`;
-  const words = ['sh', '-c', script, codePath, ...follow];
-  const { type, close } = await openTerminal(join(directory, 'follow.tmux'), words, {});
-  await type([], /following/).finally(close);
+  const words = ['sh', '-c', script, codePath, ...command];
+  const { type, close } = await openTerminal(`${path}-hangup.tmux`, words, {});
+  await type([], pattern).finally(close);
   const code = () => existsSync(codePath) && readFileSync(codePath, 'utf8').trim();
-  assert.notEqual(await eventually('it ends', code, LIMIT_MS), '0');
+  return Number(await eventually('it ends', code, LIMIT_MS));
 }
 
 export async function checkEnsembleOutput(directory) {
