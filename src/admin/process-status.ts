@@ -298,6 +298,10 @@ export class ProcessStatus implements ServerStatus {
     return this.config.enforceQuota;
   }
 
+  get isSecurePortClosed(): boolean {
+    return this.config.isSecurePortClosed;
+  }
+
   sequenceCounter(): number {
     return this.instance?.sequences.highest ?? 0;
   }

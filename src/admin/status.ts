@@ -196,6 +196,7 @@ export interface ServerStatus {
   /** Null before the first recovery. */
   replicaFacts?(): ReplicaFacts | null;
   readonly enforcesQuota?: boolean;
+  readonly isSecurePortClosed?: boolean;
   limitUsage?(): readonly LimitUsage[];
   /** True while a timeout for peers is longer than configured. */
   isBackedOff?(): boolean;

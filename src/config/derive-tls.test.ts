@@ -65,3 +65,25 @@ it('without stores, ignores the TLS port of a line unless it is the only port', 
   expect(start(';2181;2281').config?.clientTls).toBeNull();
   expect(start(';;2281').config).toBeNull();
 });
+
+it.each([
+  ['clientPort=2181', true],
+  ['clientPort=2181\nsecureClientPortAddress=127.0.0.1', true],
+  ['server.1=127.0.0.1:2888:3888;2181', true],
+  [`clientPort=2181\n${STORES[1]}`, true],
+  ['', false],
+  ['clientPortAddress=127.0.0.1', false],
+  ['server.1=127.0.0.1:2888:3888', false],
+  ['clientPort=2181\nclient.portUnification=true', false],
+  ['clientPort=2181\nssl.trustStore.location=t', false],
+  ['clientPort=2181\nssl.server.trustStore.location=t', false],
+  ['clientPort=2181\nssl.client.keyStore.location=k', false],
+  ['clientPort=2181\nssl.context.supplier.class=Supplier', false],
+])('with secureClientPort, no key store and %j, the server starts: %s', (lines, starts) => {
+  const { config, problems } = load({ file: `dataDir=/d\nsecureClientPort=2281\n${lines}` });
+  const severity = starts ? 'warning' : 'error';
+  expect(problems).toContainEqual(expect.objectContaining({ key: 'secureClientPort', severity }));
+  expect(config && [config.clientTls, config.isSecurePortClosed]).toEqual(
+    starts ? [null, true] : null,
+  );
+});

@@ -8,20 +8,34 @@ import { formatSource, type Problem } from './problem.ts';
 const PORT = 'secureClientPort';
 const ADDRESS = 'secureClientPortAddress';
 const UNIFICATION = 'client.portUnification';
+const KEY_STORE = 'ssl.keyStore.location';
+/** Each shows that the operator expects TLS on the client port. */
+const CLIENT_STORES = [
+  KEY_STORE,
+  'ssl.trustStore.location',
+  'ssl.server.trustStore.location',
+  'ssl.client.keyStore.location',
+  'ssl.context.supplier.class',
+];
 const PROTOCOLS = ['TLSv1.2', 'TLSv1.3'] as const;
 const HANDSHAKES_DEFAULT = 4_096;
 
 export function deriveClientTls(d: Derivation, own: OwnServer | null): ClientTlsConfig | null {
   const { settings } = d;
   const hasKey = settings.get(PORT) !== undefined;
-  const hasPort = hasKey || usesLinePort(d, own);
+  const hasPort = hasKey || own?.secureClient !== undefined;
   const isUnified = settings.boolean(UNIFICATION);
-  if (!hasPort && !own?.secureClient && settings.text(ADDRESS) !== undefined) {
+  if (keepsSecurePortClosed(d, own)) {
+    const message = `the TLS port stays closed without ${KEY_STORE}`;
+    report(d, 'warning', hasKey || own === null ? PORT : own.name, message);
+    return null;
+  }
+  if (!hasPort && settings.text(ADDRESS) !== undefined) {
     report(d, 'error', ADDRESS, `requires ${PORT}`);
   }
   if (!hasPort && !isUnified) {
-    if (settings.text('ssl.keyStore.location') !== undefined) {
-      report(d, 'warning', 'ssl.keyStore.location', `has no effect without ${PORT}`);
+    if (settings.text(KEY_STORE) !== undefined) {
+      report(d, 'warning', KEY_STORE, `has no effect without ${PORT}`);
     }
     return null;
   }
@@ -43,12 +57,19 @@ export function deriveClientTls(d: Derivation, own: OwnServer | null): ClientTls
   };
 }
 
-/** A reconfig may write a TLS port into the file of a server without stores. That must start. */
-function usesLinePort(d: Derivation, own: OwnServer | null): boolean {
-  if (own?.secureClient === undefined) return false;
-  if (own.client === null || d.settings.text('ssl.keyStore.location') !== undefined) return true;
-  report(d, 'warning', own.name, 'the TLS port stays closed without ssl.keyStore.location');
-  return false;
+/**
+ * Whether the server starts without the TLS port that it names. ZooKeeper serves its plaintext port
+ * when it has no key store. That port must be named too, so that plaintext is never a fallback.
+ */
+export function keepsSecurePortClosed({ settings }: Derivation, own: OwnServer | null): boolean {
+  const isSet = (key: string): boolean => settings.text(key) !== undefined;
+  if (settings.boolean(UNIFICATION)) return false;
+  if (settings.get(PORT) !== undefined) {
+    const hasPlaintext = settings.get('clientPort') !== undefined || own?.client != null;
+    return hasPlaintext && !CLIENT_STORES.some(isSet);
+  }
+  // A reconfig may write a TLS port into the file of any server, which must still start.
+  return own?.secureClient !== undefined && own.client !== null && !isSet(KEY_STORE);
 }
 
 /** As for the client port, a flag beats the server line, and two lines of a file must agree. */

@@ -9,7 +9,7 @@ import { deriveClientPort, deriveLimits, deriveSessions } from './derive-network
 import { authenticatesPeers, deriveQuorumTls } from './derive-quorum-security.ts';
 import { deriveSecurity } from './derive-security.ts';
 import { deriveStorage } from './derive-storage.ts';
-import { deriveClientTls } from './derive-tls.ts';
+import { deriveClientTls, keepsSecurePortClosed } from './derive-tls.ts';
 import type { HttpConfig } from './http-config.ts';
 import type { Problem } from './problem.ts';
 import { ignoredSecurityKeys } from './security-keys.ts';
@@ -54,6 +54,7 @@ export function deriveConfig(
     join: deriveJoin(d, manners),
     ...deriveClientPort(d, own),
     clientTls,
+    isSecurePortClosed: keepsSecurePortClosed(d, own),
     http: deriveHttp(d, machine.jmxExporter),
     ...deriveSessions(d, ensemble?.heartbeatIntervalMs ?? 0),
     timeouts: manners.timeouts,

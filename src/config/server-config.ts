@@ -45,6 +45,8 @@ export interface ServerConfig {
   readonly ioThreads: number;
   /** Null: clients cannot use TLS. */
   readonly clientTls: ClientTlsConfig | null;
+  /** The configuration names a TLS port for clients, but no key store. */
+  readonly isSecurePortClosed: boolean;
 
   readonly dataDir: string;
   /** Equal to `dataDir` unless the operator keeps the log on a disk of its own. */

@@ -69,6 +69,14 @@ const selfSigned = async (commonName: string, request = {}) =>
   );
 const fails = (text: RegExp) => ({ code: 2, err: expect.stringMatching(text) });
 
+it('only warns about a TLS port without a key store, as a start does', async () => {
+  const { preflight } = await site();
+  expect(await preflight(['secureClientPort=2281'])).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(/^warning: .*the TLS port stays closed/),
+  });
+});
+
 describe('the rehearsal of quorum TLS', () => {
   it('passes with good certificates, and warns about a peer that it cannot check', async () => {
     const { ca, preflight, servers, stores } = await site();

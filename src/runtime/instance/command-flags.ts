@@ -3,8 +3,10 @@ import { CommandFlag } from '../../state/command.ts';
 
 /** The settings that a leader puts into every command that it proposes. */
 export function flagsOf(config: ServerConfig): number {
+  // As in ZooKeeper, a TLS port makes x509 ACLs valid even without a key store.
+  const hasX509 = config.clientTls !== null || config.isSecurePortClosed || config.hasX509Provider;
   return (
-    (config.clientTls !== null || config.hasX509Provider ? CommandFlag.x509Enabled : 0) |
+    (hasX509 ? CommandFlag.x509Enabled : 0) |
     (config.enforceQuota ? CommandFlag.enforceQuota : 0) |
     (config.extendedTypesEnabled ? CommandFlag.extendedTypes : 0) |
     (config.saslEnabled ? CommandFlag.saslEnabled : 0) |
