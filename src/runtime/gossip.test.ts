@@ -55,9 +55,15 @@ async function untilKnown(ensemble: TestEnsemble, id: number, all: string[]): Pr
     .catch(() => expect(last).toEqual(all));
 }
 
+const UNENCRYPTED =
+  'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join; set gossip.keyFile, or require sslQuorum or quorum.auth';
 const ALL = ['alive 1/1', 'alive 2/1', 'alive 3/1'];
 
 describe('servers of an ensemble', () => {
+  it('do not warn of unencrypted traffic on loopback', async () => {
+    expect((await ensembleOf()).run(1).said.count(UNENCRYPTED)).toBe(0);
+  });
+
   it('find a voter at an unlisted address, which serves clients but forms no quorum', async () => {
     const ensemble = await ensembleOf();
     await untilKnown(ensemble, 1, ALL);
@@ -167,6 +173,7 @@ describe('a standalone server', () => {
     const run = await alone(`gossip.port=${port}`, 'gossip.address=localhost');
     await expect.poll(() => run.word('mbrs')).toContain(`\tlocalhost:${port}\t`);
     expect(await known(run)).toEqual(['alive 1/1']);
+    expect(run.said.count(UNENCRYPTED)).toBe(0);
   });
 
   it('gossips beyond loopback only with gossip.insecure', async () => {
@@ -175,10 +182,6 @@ describe('a standalone server', () => {
     await expect(alone(...lines)).rejects.toThrow('gossip.insecure=true');
     const run = await alone(...lines, 'gossip.insecure=true');
     await expect.poll(() => known(run)).toEqual(['alive 1/1']);
-    expect(
-      run.said.count(
-        'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join; set gossip.keyFile, or require sslQuorum or quorum.auth',
-      ),
-    ).toBe(1);
+    expect(run.said.count(UNENCRYPTED)).toBe(1);
   });
 });

@@ -2,7 +2,7 @@ import type { PeerListener } from '../../cluster/transport/listener.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import { sleep } from '../../io/clock.ts';
 import type { ListenOptions } from '../../io/network.ts';
-import type { ServerAddress } from '../../protocol/server-line.ts';
+import { isLoopbackHost, type ServerAddress } from '../../protocol/server-line.ts';
 import type { Io } from '../io.ts';
 import { QuorumPortError } from '../system-errors.ts';
 
@@ -21,6 +21,12 @@ export function quorumSockets(
     port: quorumPort,
     backlog: undefined,
   }));
+}
+
+/** Whether all members listen only on loopback addresses. */
+export function isOnLoopback({ quorumListenOnAllIPs, servers }: EnsembleConfig): boolean {
+  const hosts = servers.flatMap(({ addresses }) => addresses.map(({ host }) => host));
+  return !quorumListenOnAllIPs && hosts.every(isLoopbackHost);
 }
 
 /** Whether these failures to listen may end when DNS changes. */

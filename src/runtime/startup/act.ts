@@ -16,6 +16,7 @@ import { loopbackOnly } from '../loopback-guard.ts';
 import { type RoleHost, RoleRunner } from '../role-runner.ts';
 import { MemberRole } from '../roles/member.ts';
 import { ObserverRole } from '../roles/observer.ts';
+import { isOnLoopback } from '../roles/quorum-port.ts';
 import type { ServerRole } from '../roles/role.ts';
 import { StandaloneRole } from '../roles/standalone.ts';
 import { type Offer, restoreStandalone, seedMember, seedStandalone } from '../seed/bootstrap.ts';
@@ -214,6 +215,16 @@ class RoleStart {
     return zooKeeperEnd === null ? null : LateWrites.check(config, io, zooKeeperEnd);
   }
 
+  /** Whether another machine could reach a peer port of this server. */
+  private exposesPeerPort({ kind }: RolePlan, role: ServerRole): boolean {
+    const { config, io } = this;
+    if (kind === 'member' && role.config !== null) return !isOnLoopback(role.config);
+    // A standalone successor has a quorum port too, at which a caller can pose as its ancestor.
+    if (role.lineage != null) return true;
+    const gossips = io.datagrams !== undefined && usesGossip(config, role);
+    return (gossips || role.isReplicated) && !config.peersOnLoopback;
+  }
+
   private async startReplica(
     rolePlan: RolePlan,
     role: ServerRole,
@@ -221,12 +232,8 @@ class RoleStart {
   ): Promise<Outcome> {
     const { config, io, process, found } = this;
     const { status } = process;
-    const gossips = io.datagrams !== undefined && usesGossip(config, role);
-    // A standalone successor has a quorum port too, at which a caller can pose as its ancestor.
-    const hasPeerPort = gossips || role.isReplicated || role.lineage !== null;
-    if (hasPeerPort && !config.authenticatesPeers) {
+    if (!config.authenticatesPeers && this.exposesPeerPort(rolePlan, role))
       io.logger.warn({}, UNENCRYPTED);
-    }
     const runner = new RoleRunner({ ...config, ensemble: role.config }, io, role, process);
     this.runner = runner;
     if (!found.isFormatted) status.enter('bootstrapping');
