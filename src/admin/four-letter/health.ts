@@ -31,6 +31,8 @@ export interface Health extends Partial<ReplicaFacts> {
   readonly serverId: number;
   /** -1 without a TLS port. */
   readonly securePort: number;
+  /** A TLS port is configured, but no key store. */
+  readonly isSecurePortClosed?: boolean | undefined;
   readonly usedBytes: number;
   readonly volume: Volume | null;
   readonly refusesWrites: boolean;
@@ -66,6 +68,7 @@ export function healthText(status: ServerStatus): string {
     enforcesQuota: status.enforcesQuota,
     serverId: conf.serverId,
     securePort: conf.secureClientPort,
+    isSecurePortClosed: status.isSecurePortClosed,
     usedBytes: usedBytesOf(status, conf),
     volume: status.volume?.() ?? null,
     refusesWrites: hasReason(service, 'disk-full'),

@@ -51,6 +51,10 @@ const FINDINGS = {
     'note',
     'Give all voters the same value. The voter with the lowest id decides whether they restore.',
   ],
+  'tls-port-closed': [
+    'note',
+    'Set ssl.keyStore.location and ssl.trustStore.location, or remove the TLS port from its configuration.',
+  ],
   'not-inspected': [
     'note',
     'To check its disk, add an address that is reachable from here to --server.',
@@ -196,6 +200,8 @@ function* memberFindings(
   }
   for (const reason of service?.reasons ?? [])
     if (!isReplicated(reason)) yield reasonFinding(name, reason);
+  if (member.health?.isSecurePortClosed)
+    yield finding('tls-port-closed', `${name} has no key store, so its TLS port is closed`);
   if (isActive(member) && !isUp(member, link) && !followsWithoutVote(member, members)) {
     yield finding('lagging', `${name} is not in sync with the leader`);
   } else if (lag > LAG_MAX) {

@@ -71,6 +71,7 @@ async function check(
         conditions: diagnosis ? [{ code: diagnosis.cause, servers: diagnosis.servers }] : [],
       }),
       mode: () => (id === 1 ? 'leader' : 'follower'),
+      isSecurePortClosed: fault === 'keyless',
       volume: () => volume,
       sequenceCounter: () => sequenceCounter,
       diagnosis: () => diagnosis,
@@ -89,6 +90,7 @@ async function check(
 
 it.each([
   [[], ['healthy', 1]],
+  [['keyless'], ['healthy', 1, 'tls-port-closed']],
   [['unarchived'], ['degraded', 1, 'archive-behind']],
   [
     ['', '', 'down'],
