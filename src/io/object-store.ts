@@ -24,7 +24,7 @@ export interface ObjectStore {
 
 /** The objects that a versioned bucket keeps after they were deleted or overwritten. */
 export interface FirstVersions {
-  /** One page for everything below a directory. Null if the store cannot list versions as S3 does. */
+  /** One page for everything below a directory. Null if the store has no such listing. */
   list(directory: string, from: VersionPosition | null): Promise<VersionPage | null>;
   /** Null if there is no such version. */
   get(key: string, id: string): Promise<Uint8Array | null>;
