@@ -15,6 +15,8 @@ export interface Link {
 /** A host's network interface. Its connections take turns, one segment each. */
 export interface Uplink {
   readonly bytesPerMs: number;
+  /** Default: a full TLS record. On a very slow link, one of those would outlast a timeout. */
+  readonly segmentBytes?: number;
   busyUntilUs: number;
 }
 

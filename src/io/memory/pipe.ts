@@ -125,15 +125,16 @@ export class Pipe {
     const { world, prng } = this.sender.host.network;
     const [first] = queued;
     if (first === undefined) return;
-    const segment = first === 'end' ? first : first.subarray(0, SEGMENT_BYTES);
     const uplink = link.uplink ?? { bytesPerMs: link.bytesPerMs, busyUntilUs: 0 };
+    const { segmentBytes = SEGMENT_BYTES } = uplink;
+    const segment = first === 'end' ? first : first.subarray(0, segmentBytes);
     const wireUs = (segment.length * 1_000) / uplink.bytesPerMs;
     uplink.busyUntilUs = Math.ceil(Math.max(uplink.busyUntilUs, world.nowUs) + wireUs);
     world.schedule(uplink.busyUntilUs - world.nowUs, () => {
       // A closed receiver answers with a reset, which discards the backlog.
       if (this.receiver.isClosed) queued.length = 0;
       else if (first === 'end' || first.length === segment.length) queued.shift();
-      else queued[0] = first.subarray(SEGMENT_BYTES);
+      else queued[0] = first.subarray(segmentBytes);
       this.travel(segment, link.latencyUs + prng.exponential(link.jitterUs) + this.lostUs(segment));
       this.sendSegment();
     });
