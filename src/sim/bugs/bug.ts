@@ -24,6 +24,7 @@ export type Scenario =
   | 'outage'
   | 'sick-leader'
   | 'all-sick'
+  | 'verdicts'
   | 'archive';
 
 /** A bug that another system had, or that a careless change could introduce. */
@@ -41,6 +42,7 @@ export interface PlantedBug {
     | 'accidents'
     | 'archive'
     | 'changes'
+    | 'verdicts'
     | 'take-over';
   /** The invariant that it violates, with a paper or an incident if there is one. */
   readonly breaks: string;

@@ -11,12 +11,15 @@ import { runStaleName } from '../scenarios/stale-name.test-helper.ts';
 import { runSuccession } from '../scenarios/succession.test-helper.ts';
 import { runTakeOver } from '../scenarios/take-over.test-helper.ts';
 import { type Platform, type Result, Simulation, Verdict } from '../simulation.ts';
+import { runVerdicts } from '../verdicts/run.test-helper.ts';
 import type { Scenario } from './bug.ts';
 
 export type Judgement = Pick<Result, 'verdict' | 'reasons'>;
 
 /** Seeded scenarios that throw if they fail. */
-const SCENARIOS: Readonly<Record<Scenario, (seed: number) => Promise<unknown>>> = {
+const SCENARIOS: Readonly<
+  Record<Exclude<Scenario, 'verdicts'>, (seed: number) => Promise<unknown>>
+> = {
   'take-over': runTakeOver,
   changes: runChanges,
   slow: runSlow,
@@ -34,8 +37,12 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number) => Promise<unknown>>> 
   'mixed-ensembles': (seed) => runRule(5, seed),
 };
 
-export function runScenario(name: Scenario, seed: number): Promise<Judgement> {
-  return SCENARIOS[name](seed).then(
+export function runScenario(
+  name: Scenario,
+  seed: number,
+  focus: Partial<Options> = {},
+): Promise<Judgement> {
+  return (name === 'verdicts' ? runVerdicts(seed, focus) : SCENARIOS[name](seed)).then(
     () => ({ verdict: Verdict.ok, reasons: [] }),
     (error: unknown) => ({ verdict: Verdict.crash, reasons: [errorOf(error).message] }),
   );

@@ -86,7 +86,7 @@ export class Hunt {
     const onRejection = (error: unknown): number => crashes.push(`server ended: ${error}`);
     process.on('unhandledRejection', onRejection);
     const result = await (this.bug.scenario !== undefined
-      ? build.runScenario(this.bug.scenario, seed)
+      ? build.runScenario(this.bug.scenario, seed, this.bug.focus)
       : build.runSeed(seed, this.said, this.platform, this.print));
     // Node.js reports unhandled rejections after the microtasks of the current turn.
     await new Promise((resolve) => setImmediate(resolve));

@@ -12,6 +12,7 @@ import { STATE_BUGS } from './state.ts';
 import { STORAGE_BUGS } from './storage.ts';
 import { TAKE_OVER_BUGS } from './take-over.ts';
 import { TENANT_BUGS } from './tenants.ts';
+import { VERDICT_BUGS } from './verdicts.ts';
 
 /** Each is planted in its own build. The production code has no switch for any of them. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
@@ -28,4 +29,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...TAKE_OVER_BUGS,
   ...ARCHIVE_BUGS,
   ...BACK_TO_NORMAL_BUGS,
+  ...VERDICT_BUGS,
 ];

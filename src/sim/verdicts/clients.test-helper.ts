@@ -8,6 +8,7 @@ import type { Deployment } from './deployment.test-helper.ts';
 
 const SESSION_TIMEOUT_MS = 15_000;
 const VISIT_EVERY_US = 2_000_000;
+const STEADY_EVERY_MS = 20;
 const VISIT_US = 5_000_000;
 const VALUE = 'x'.repeat(3_000);
 /** A server notices a full disk when it needs a new log segment, so the load then rises. */
@@ -39,6 +40,16 @@ export class Clients {
       site.world.schedule(VISIT_US, end);
       void this.visit(actor);
     });
+  }
+
+  /** One client writes without a pause, until the result is called. */
+  writeSteadily(machine: number): () => void {
+    const { actor, end } = this.connect([machine]);
+    const write = async (): Promise<void> => {
+      for (;;) await Promise.all([actor.set('/data', 'x'), actor.client.pause(STEADY_EVERY_MS)]);
+    };
+    void write();
+    return end;
   }
 
   /** A recovery may lose the latest writes, and a choice between two ensembles all later ones. */

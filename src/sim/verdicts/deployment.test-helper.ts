@@ -1,4 +1,3 @@
-import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { CLIENT_PORT, simulatedConfig } from '../config.ts';
 import { Generations } from '../scenarios/lineage.test-helper.ts';
 
@@ -6,6 +5,7 @@ const MEMBERS_MAX = 5;
 const SPARES = 2;
 /** The restart delay of the supervisor. */
 const RESTART_US = 10_000_000;
+const GRACE_US = 10_000_000;
 /** The pause between the steps of a rolling restart. */
 const ROLLING_SECONDS = 3;
 
@@ -50,18 +50,22 @@ export class Deployment extends Generations {
   /** Where the operator means each server to run. */
   readonly layout: Map<number, number> = new Map();
   readonly causes: Set<Cause> = new Set();
-  /** The machines that a command has said it will make set their data aside. */
-  readonly announced: Set<number> = new Set();
+  /** By machine, the `setAsideCount` that the latest command has announced. */
+  readonly announced: Map<number, number> = new Map();
   /** The machines whose data is gone for good, until a recovery. */
   readonly lost: Set<number> = new Set();
   private readonly edited = new Map<number, File>();
   private readonly supervised = new Set<number>();
+  private readonly logs = new Map<number, Set<string>>();
   private spare = MEMBERS_MAX;
 
-  constructor(seed: number, shape: Shape) {
+  constructor(seed: number, shape: Shape, print: ((line: string) => void) | null) {
     super(seed, MEMBERS_MAX + SPARES);
     this.shape = shape;
-    for (const server of this.servers) server.level = LEVEL_SUPPORTED;
+    this.print = (line) => {
+      this.keepInLog(line);
+      print?.(line);
+    };
     for (let id = 1; id <= shape.voters + shape.observers; id++) this.layout.set(id, id);
     for (const id of this.layout.keys()) this.edit(id, { id, layout: new Map(this.layout) });
     this.supervise();
@@ -125,7 +129,6 @@ export class Deployment extends Generations {
   restart(machine: number): void {
     const server = this.server(machine);
     if (server.process !== null) server.kill();
-    this.errors.delete(machine);
     this.supervised.add(machine);
     server.start();
   }
@@ -148,7 +151,12 @@ export class Deployment extends Generations {
   /** Ends the process for good. */
   retire(machine: number, how: 'kill' | 'powerOff' | 'shutDown' | 'pause'): void {
     this.supervised.delete(machine);
-    this.server(machine)[how]();
+    const server = this.server(machine);
+    const { process } = server;
+    server[how]();
+    if (how !== 'shutDown') return;
+    // As any supervisor does, if the shutdown hangs.
+    this.world.schedule(GRACE_US, () => process?.isAlive && server.kill());
   }
 
   /** Stops a server until an operator starts it. */
@@ -179,6 +187,18 @@ export class Deployment extends Generations {
   setAsideCount(machine: number): number {
     const paths = this.server(machine).disk.paths();
     return paths.filter((path) => /\/set-aside\/\d+\/about$/.test(path)).length;
+  }
+
+  /** The warnings and errors of the machine's latest process, and the error that ended it. */
+  logOf(machine: number): string {
+    return [...(this.logs.get(machine) ?? [])].join('\n');
+  }
+
+  private keepInLog(line: string): void {
+    const [, machine, text] =
+      /^ *\S+ s(\d+) ((?:starts|ends|logs (?:warn|error)).*)/.exec(line) ?? [];
+    if (text?.startsWith('starts')) this.logs.set(Number(machine), new Set());
+    else if (text !== undefined) this.logs.get(Number(machine))?.add(text);
   }
 
   /** Runs until the work is done, and returns its result. Null if the time is over first. */

@@ -47,7 +47,7 @@ async function slowSnapshot(site: Deployment, clients: Clients): Promise<void> {
   await clients.enlargeTree(site.running);
   const others = site.machines.filter((one) => one !== machine);
   const pairs = others.map((from) => [from, machine] as const);
-  changeLinks(site, pairs, { uplink: { bytesPerMs: 8, busyUntilUs: 0 } });
+  changeLinks(site, pairs, { uplink: { bytesPerMs: 8, segmentBytes: 1_448, busyUntilUs: 0 } });
   site.restart(machine);
 }
 

@@ -86,6 +86,20 @@ async function newAddress(site: Deployment, keepsVolume: boolean): Promise<void>
   leaveServerLines(site);
 }
 
+function unmounted(site: Deployment): void {
+  const machine = anyMachine(site);
+  const server = site.server(machine);
+  const { disk } = server;
+  const putBack = disk.loseDirectory('/data');
+  site.leave('unmounted', [machine], () => {
+    putBack();
+    if (server.disk === disk) return;
+    // Later processes have refused to start, so the first one's disk is still the latest.
+    server.mount(disk);
+    if (site.mayRun(machine)) site.restart(machine);
+  });
+}
+
 function swappedDirectories(site: Deployment): Promise<void> {
   const machines = site.world.prng.chance(0.5) ? site.machines : [anyMachine(site)];
   for (const machine of machines) {
@@ -99,15 +113,20 @@ function swappedDirectories(site: Deployment): Promise<void> {
   return site.wait(1).then(() => {});
 }
 
-/** Runs `quoll recover`, which announces that all survivors set their data aside. */
-export async function recoverOn(site: Deployment, machine: number): Promise<boolean> {
+/**
+ * Runs `quoll recover`, which announces that all survivors set their data aside. Returns why it was
+ * refused or has failed, or null.
+ */
+export async function recoverOn(site: Deployment, machine: number): Promise<string | null> {
   const { refusal } = await site.ask(machine, { command: 'plan-recovery' });
   site.say('operator', `runs recover on s${machine}:`, refusal ?? 'accepted');
-  if (refusal !== null) return false;
-  for (const one of site.machines) site.announced.add(one);
-  site.lost.clear();
+  if (refusal !== null) return refusal;
+  for (const one of site.machines) site.announced.set(one, site.setAsideCount(one) + 1);
   await site.recover(machine);
-  return true;
+  await site.wait(3);
+  const { failure } = await site.ask(machine, { command: 'status' });
+  if (failure === null) site.lost.clear();
+  return failure;
 }
 
 /**
@@ -121,7 +140,6 @@ async function linesDifferAfterRecovery(site: Deployment): Promise<void> {
   for (const machine of others) site.retire(machine, 'powerOff');
   await site.wait(LEADERLESS_SECONDS);
   await recoverOn(site, survivor);
-  await site.wait(2);
   const layout = new Map([[site.file(survivor).id, survivor]]);
   await editSome(site, [survivor], layout);
   const returning = prng.chance(0.7) ? others : someOf(site, others);
@@ -156,8 +174,9 @@ export const LINE_MISTAKES: Readonly<Record<string, Fault>> = {
   movedVolume: (site) => newAddress(site, true),
 };
 
-/** It destroys a voter's data too. */
-export const REPLACEMENT: Readonly<Record<string, Fault>> = {
+/** These take a voter's data away, and do not mix with the mistakes above. */
+export const VOLUME_MISTAKES: Readonly<Record<string, Fault>> = {
+  unmounted,
   replacement: (site) => newAddress(site, false),
 };
 

@@ -1,5 +1,5 @@
 import type { Finding } from '../../cli/status/assess.ts';
-import { KEEP_CHOICES } from '../../runtime/operator/messages.ts';
+import { KEEP_CHOICES, type Keep } from '../../runtime/operator/messages.ts';
 import type { Cause, Deployment } from './deployment.test-helper.ts';
 import { recoverOn } from './mistakes.test-helper.ts';
 
@@ -14,22 +14,32 @@ function there(kind: Cause['kind']): Action {
   return (site, machine) => site.remove(kind, machine);
 }
 
-/** An operator who starts a server, or reads its log, sees why it exits or where its start hangs. */
+/** An operator who starts a server reads its log too, and sees if the start hangs on the disk. */
 const readLog: Action = async (site, machine) => {
   let hasActed = false;
   for (const one of machine === undefined ? site.machines : [machine]) {
-    if (site.server(one).isServing || !site.mayRun(one)) continue;
-    const error = site.errors.get(one);
-    if (error !== undefined && (await act(site, one, error, EXIT_ERRORS))) hasActed = true;
-    if (site.server(one).speed.stalled && (await site.remove('disk-speed', one))) hasActed = true;
+    const { isServing, speed } = site.server(one);
+    if (!site.mayRun(one) || (machine === undefined && isServing)) continue;
+    if (await act(site, one, site.logOf(one), LOGGED)) hasActed = true;
+    if (!isServing && speed.stalled && (await site.remove('disk-speed', one))) hasActed = true;
   }
   return hasActed;
+};
+
+/** Only if the data is really gone: the same error has other advice for an unmounted volume. */
+const replaceMember: Action = async (site, machine) => {
+  const isElsewhere = [...site.causes].some(({ kind }) => /unmounted|directories/.test(kind));
+  if (machine === undefined || isElsewhere) return false;
+  site.server(machine).wipe();
+  site.restart(machine);
+  return true;
 };
 
 const recover: Action = async (site, _, text) => {
   if (text.includes('Only if a majority') && site.lost.size === 0) return false;
   for (const machine of site.running.filter((one) => site.isVoter(one) && !site.lost.has(one))) {
-    if (await recoverOn(site, machine).catch(() => false)) return true;
+    const error = await recoverOn(site, machine).catch(String);
+    if (error === null || (await act(site, machine, error, LOGGED))) return true;
   }
   return false;
 };
@@ -38,26 +48,30 @@ const resolve: Action = async (site, machine, text) => {
   if (machine === undefined) return false;
   const advised = KEEP_CHOICES.filter((keep) => text.includes(`resolve --keep ${keep}`));
   for (const keep of site.world.prng.shuffled(advised)) {
-    try {
-      const { conflict, sides = [], fingerprint } = await site.ask(machine, { command: 'status' });
-      const keepsOwn = keep === 'this' || keep === conflict?.side;
-      const losers = keepsOwn ? sides.slice(1) : sides.slice(0, 1);
-      await site
-        .ask(machine, { command: 'resolve', keep, confirmed: fingerprint })
-        .catch((error) => {
-          // A server that gives way may close the connection first.
-          if (!(error instanceof SyntaxError)) throw error;
-        });
-      site.say('operator', `keeps the ${keep} ensemble`);
-      for (const id of losers.flatMap(({ servers }) => servers))
-        site.announced.add(site.layout.get(id) ?? 0);
-      return true;
-    } catch (error) {
-      site.say('operator', `cannot keep the ${keep} ensemble:`, String(error));
-    }
+    const refusal = await resolveOn(site, machine, keep).then(() => null, String);
+    site.say('operator', `runs resolve --keep ${keep} on s${machine}:`, refusal ?? 'accepted');
+    if (refusal === null) return true;
   }
   return false;
 };
+
+/** The command shows both sides, and announces that one of them sets its data aside. */
+async function resolveOn(site: Deployment, machine: number, keep: Keep): Promise<void> {
+  const { conflict, sides = [], fingerprint } = await site.ask(machine, { command: 'status' });
+  const keepsOwn = keep === 'this' || keep === conflict?.side;
+  const announced = sides.flatMap(({ servers }, i) =>
+    servers.map((id) => {
+      const one = site.layout.get(id) as number;
+      const isKept = keepsOwn === (i === 0);
+      return [one, site.setAsideCount(one) + (isKept ? 0 : 1)] as const;
+    }),
+  );
+  await site.ask(machine, { command: 'resolve', keep, confirmed: fingerprint }).catch((error) => {
+    // A server that gives way may close the connection before it answers.
+    if (!(error instanceof SyntaxError)) throw error;
+  });
+  for (const [one, count] of announced) site.announced.set(one, count);
+}
 
 type Phrases = readonly (readonly [RegExp, Action])[];
 
@@ -65,10 +79,14 @@ const START_ALL =
   /[Ss]tart (or reconnect )?(them|all|any|the (stopped|missing|other))\b|reach the quorum ports|finish the rolling restart/;
 const CORRECT_LINES = /[Cc]orrect (DNS or )?the server lines|the same server lines/;
 
-const EXIT_ERRORS: Phrases = [
+/** What the operator does about a phrase in a server's log, or in a command's error. */
+const LOGGED: Phrases = [
   [/swapped/, there('directories')],
-  [/ENOSPC/, there('disk-space')],
-  [/server lines/, everywhere('server-lines')],
+  [/ENOSPC|free disk space/, there('disk-space')],
+  [/not mounted, mount it/, there('unmounted')],
+  [/If the data is lost, move/, replaceMember],
+  [/disk stalled/, there('disk-speed')],
+  [/ends error=.*server lines/, everywhere('server-lines')],
 ];
 
 /**
@@ -85,6 +103,7 @@ const ADVICE: Phrases = [
   [/Free (disk space|space on the voters)/, everywhere('disk-space')],
   [/Check its (volume|disk latency)|latency of its volume/, there('disk-speed')],
   [/repair the disks/, everywhere('disk-speed')],
+  [/Mount the directory/, there('unmounted')],
   [CORRECT_LINES, everywhere('server-lines')],
   [/quoll recover/, recover],
   [/quoll resolve --keep/, resolve],

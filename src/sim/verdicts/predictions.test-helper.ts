@@ -12,7 +12,9 @@ const FAILOVER_SECONDS = 30;
 const POLL_SECONDS = 5;
 const ADVICE_ROUNDS_MAX = 15;
 
-export type Prediction = 'ready' | 'safe to stop' | 'survives' | 'healthy' | 'advice' | 'works';
+const STOPPING = ['safe to stop', 'survives', 'healthy'] as const;
+type Stopping = (typeof STOPPING)[number];
+type Prediction = Stopping | 'ready' | 'advice' | 'works';
 
 /** How often each prediction was tested. */
 export type Tally = Partial<Record<Prediction, number>>;
@@ -52,29 +54,42 @@ export class Predictions {
     }
   }
 
-  /** Stops one server that the command or the route allows to stop. */
-  async testSafeToStop(): Promise<void> {
-    const { site, commands } = this;
-    const { prng } = site.world;
-    const source = prng.pick(['isSafeByCommand', 'isSafeByRoute'] as const);
-    for (const machine of this.leaderFirst(site.running.filter((one) => site.isVoter(one)))) {
-      if (await commands[source](machine)) return this.stop('safe to stop', [machine]);
+  /** Tests one of the verdicts whose test stops servers. False if none of them allows that. */
+  async testByStopping(report: Report): Promise<boolean> {
+    const tests = {
+      'safe to stop': () => this.testSafeToStop(),
+      survives: () => this.testSurvival(report),
+      healthy: () => this.testHealthy(report),
+    };
+    for (const name of this.site.world.prng.shuffled(STOPPING))
+      if (await tests[name]()) return true;
+    return false;
+  }
+
+  /** Stops one voter that the command or the route allows to stop. */
+  private async testSafeToStop(): Promise<boolean> {
+    const { commands } = this;
+    for (const machine of this.runningVoters()) {
+      if (!(await commands.isSafeByCommand(machine)) && !(await commands.isSafeByRoute(machine)))
+        continue;
+      await this.stop('safe to stop', [machine]);
+      return true;
     }
+    return false;
   }
 
-  /** Stops as many voters as `quoll status` says may fail, which can be none. */
-  async testSurvival({ status, failuresTolerated }: Report): Promise<void> {
-    const { site } = this;
-    if (status === 'unavailable' || failuresTolerated === null) return;
-    const voters = this.leaderFirst(site.running.filter((one) => site.isVoter(one)));
-    await this.stop('survives', voters.slice(0, failuresTolerated));
+  /** Stops as many voters as `quoll status` says may fail. If that is none, writes must work now. */
+  private async testSurvival({ status, failuresTolerated: count }: Report): Promise<boolean> {
+    if (status === 'unavailable' || count === null) return false;
+    await this.stop('survives', this.runningVoters().slice(0, count));
+    return count > 0;
   }
 
-  /** A random order, in which the leader often comes first: its loss is the hardest. */
-  private leaderFirst(machines: readonly number[]): number[] {
+  /** In a random order, in which the leader often comes first: its loss is the hardest. */
+  private runningVoters(): number[] {
     const { site } = this;
     const leads = (one: number): number => Number(site.server(one).status?.mode() === 'leader');
-    const shuffled = site.world.prng.shuffled(machines);
+    const shuffled = site.world.prng.shuffled(site.running.filter((one) => site.isVoter(one)));
     return site.world.prng.chance(0.5) ? shuffled.sort((a, b) => leads(b) - leads(a)) : shuffled;
   }
 
@@ -93,9 +108,9 @@ export class Predictions {
   }
 
   /** After a restart of all servers, each has the acknowledged writes and the tree that it served. */
-  async testHealthy({ status }: Report): Promise<void> {
+  private async testHealthy({ status }: Report): Promise<boolean> {
     const { site, clients } = this;
-    if (status !== 'healthy') return;
+    if (status !== 'healthy') return false;
     const served = (await clients.list(site.world.prng.pick(site.running), WRITE_SECONDS)) ?? [];
     const expected = new Set([...clients.acknowledged, ...served]);
     const { running } = site;
@@ -113,6 +128,7 @@ export class Predictions {
         `after a restart of all, s${machine} ${outcome}`,
       );
     }
+    return true;
   }
 
   /** Follows advice until no finding is left, and returns that last report. */
@@ -131,7 +147,8 @@ export class Predictions {
         report = await commands.status();
       }
       const unannounced = machines.filter(
-        (one, i) => site.setAsideCount(one) !== before[i] && !site.announced.has(one),
+        (one, i) =>
+          site.setAsideCount(one) > Math.max(before[i] ?? 0, site.announced.get(one) ?? 0),
       );
       this.expect('advice', unannounced.length === 0, `s${unannounced} has set its data aside`);
     }
@@ -143,13 +160,16 @@ export class Predictions {
     const keyOf = (one: Finding): string => `${one.code} ${one.reason} ${subjectOf(site, one)}`;
     let report = first;
     let actedUs = site.world.nowUs;
+    let steps = 0;
     while (report.findings.some((one) => keyOf(one) === keyOf(finding))) {
       for (const one of this.relevantTo(finding, report)) {
         if (!(await follow(site, one))) continue;
         actedUs = site.world.nowUs;
+        steps++;
         break;
       }
-      if (site.world.nowUs - actedUs > site.detectionSeconds * 1_000_000)
+      const waitedSeconds = (site.world.nowUs - actedUs) / 1_000_000;
+      if (waitedSeconds > site.detectionSeconds || steps > ADVICE_ROUNDS_MAX)
         this.expect('advice', false, `it does not end: ${textOf(finding)}`);
       await site.wait(POLL_SECONDS);
       report = await commands.status();

@@ -7,10 +7,10 @@ import {
   DIRECTORY_MISTAKES,
   LINE_MISTAKES,
   RECOVERIES,
-  REPLACEMENT,
+  VOLUME_MISTAKES,
 } from './mistakes.test-helper.ts';
 import { Predictions, type Tally } from './predictions.test-helper.ts';
-import { testWorking } from './working.test-helper.ts';
+import { testUnderLoad, testWorking } from './working.test-helper.ts';
 
 export interface VerdictOptions {
   /** Default: drawn. */
@@ -24,7 +24,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   ...NETWORK_FAULTS,
   ...DATA_FAULTS,
   ...LINE_MISTAKES,
-  ...REPLACEMENT,
+  ...VOLUME_MISTAKES,
   ...DIRECTORY_MISTAKES,
   ...RECOVERIES,
 };
@@ -52,8 +52,8 @@ function drawFaults(prng: Prng, voters: number): string[] {
   const swapped = maybe(voters > 1 ? 0.08 : 0.3, oneOf(DIRECTORY_MISTAKES));
   if (voters === 1) return prng.shuffled([...others, ...swapped]);
   if (prng.chance(0.15)) return [oneOf(RECOVERIES), ...others];
-  const special = prng.chance(0.15)
-    ? [oneOf(REPLACEMENT)]
+  const special = prng.chance(0.2)
+    ? [oneOf(VOLUME_MISTAKES)]
     : [...maybe(0.25, oneOf(DATA_FAULTS)), ...maybe(0.35, oneOf(LINE_MISTAKES))];
   return prng.shuffled([...others, ...special, ...swapped]);
 }
@@ -70,8 +70,7 @@ export async function runVerdicts(
   const prng = new Prng(seed);
   const shape = drawShape(prng.fork(), options);
   const faults = options.faults ?? drawFaults(prng.fork(), shape.voters);
-  const site = new Deployment(seed, shape);
-  site.print = print;
+  const site = new Deployment(seed, shape, print);
   site.say('run', JSON.stringify({ ...shape, faults }));
   const commands = new Commands(site);
   const clients = new Clients(site);
@@ -82,7 +81,7 @@ export async function runVerdicts(
   clients.acknowledged.add('data');
   clients.keepWriting(prng.chance(0.5));
   await site.wait(prng.between(6, 10));
-  await testWorking(site, commands, predictions);
+  await testUnderLoad(site, commands, predictions, clients);
 
   for (const name of faults) {
     const fault = FAULTS[name];
@@ -97,10 +96,7 @@ export async function runVerdicts(
     await testWorking(site, commands, predictions);
   await predictions.testReady();
   let report = await commands.status();
-  if (prng.chance(0.6)) {
-    if (report.status === 'healthy' && prng.chance(0.5)) await predictions.testHealthy(report);
-    else if (prng.chance(0.5)) await predictions.testSafeToStop();
-    else await predictions.testSurvival(report);
+  if (prng.chance(0.8) && (await predictions.testByStopping(report))) {
     await site.awaitDetection();
     await predictions.testReady();
     report = await commands.status();
@@ -108,7 +104,6 @@ export async function runVerdicts(
 
   report = await predictions.testAdvice(report);
   if (site.causes.size === 0) await testWorking(site, commands, predictions);
-  if (prng.chance(0.6)) await predictions.testHealthy(report);
-  else await predictions.testSurvival(report);
+  await predictions.testByStopping(report);
   return predictions.tally;
 }

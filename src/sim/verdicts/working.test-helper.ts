@@ -1,6 +1,9 @@
+import type { Clients } from './clients.test-helper.ts';
 import type { Commands } from './commands.test-helper.ts';
 import type { Deployment } from './deployment.test-helper.ts';
 import { needsAction, type Predictions } from './predictions.test-helper.ts';
+
+const SAMPLES = 10;
 
 /**
  * The other direction: no verdict is stricter than the truth. The truth is known only while every
@@ -28,4 +31,28 @@ export async function testWorking(
     expect(await commands.isSafeByCommand(machine), `the command refuses to stop s${machine}`);
     expect(await commands.isSafeByRoute(machine), `the route refuses to stop s${machine}`);
   }
+}
+
+/** The same while clients write, and one server is always a few entries behind. */
+export async function testUnderLoad(
+  site: Deployment,
+  commands: Commands,
+  predictions: Predictions,
+  clients: Clients,
+): Promise<void> {
+  const { prng } = site.world;
+  const [slow, other = slow] = prng.shuffled(site.machines) as [number, ...number[]];
+  const names = site.machines.map((one) => `s${one}`);
+  const { speed } = site.server(slow);
+  speed.slowness = prng.magnitude(1, 100);
+  site.network.links.change(names, [`s${slow}`], { latencyUs: prng.magnitude(1_000, 100_000) });
+  const stopWriting = clients.writeSteadily(other);
+  for (let i = 0; i < SAMPLES; i++) {
+    await site.wait(prng.fraction() / 10);
+    predictions.expect('works', await commands.isReady(slow), `s${slow} lags, and is not ready`);
+  }
+  await testWorking(site, commands, predictions);
+  stopWriting();
+  speed.slowness = 1;
+  site.network.links.heal();
 }

@@ -1,0 +1,92 @@
+import { edit, type PlantedBug } from './bug.ts';
+
+function after(faults: readonly string[], servers = 3) {
+  return { layer: 'verdicts', scenario: 'verdicts', focus: { faults, servers } } as const;
+}
+
+const READY = 'a ready server opens a session';
+const SAFE = 'writes go on after a stop that is safe';
+const SURVIVES = 'writes go on after as many failures as the status allows';
+const HEALTHY = 'a healthy ensemble has its data after a restart';
+const ADVICE = 'a finding ends when its advice is followed';
+const WORKS = 'no verdict is stricter than the truth';
+const ELECTABLE = 'electorates(ready, broken).some(isQuorum)';
+
+/** Probes and reports that say something false about a server that is otherwise correct. */
+export const VERDICT_BUGS: readonly PlantedBug[] = [
+  {
+    ...after(['slowSnapshot']),
+    name: 'a follower is ready while it waits for a snapshot',
+    breaks: READY,
+    edits: [edit('runtime/roles/availability.ts', 'if (this.lag.isBehind) return false;', '')],
+  },
+  {
+    ...after(['stalledDisk'], 1),
+    name: 'a server is ready although no write completes',
+    breaks: READY,
+    edits: [edit('server/service/state.ts', ' && !rows.some((row) => row.delaysSessions)', '')],
+    isFast: true,
+  },
+  {
+    ...after(['replacement']),
+    name: 'safe-to-stop counts a vote that a peer ignores',
+    breaks: SAFE,
+    edits: [edit('admin/safe-to-stop.ts', ELECTABLE, 'isQuorum(ready)')],
+  },
+  {
+    ...after(['fullDisk']),
+    name: 'safe-to-stop counts a voter with a full disk',
+    breaks: SAFE,
+    edits: [edit('admin/safe-to-stop.ts', 'if (!service.countsForQuorum) {', 'if (false) {')],
+  },
+  {
+    ...after(['replacement']),
+    name: 'the failure tolerance counts a vote that a peer ignores',
+    breaks: SURVIVES,
+    edits: [edit('cli/status/assess.ts', 'idsOf(writable), broken)', 'idsOf(writable))')],
+  },
+  {
+    ...after(['fullDisk']),
+    name: 'the failure tolerance counts a voter with a full disk',
+    breaks: SURVIVES,
+    edits: [edit('cli/status/assess.ts', 'idsOf(writable), broken)', 'idsOf(up), broken)')],
+  },
+  {
+    ...after(['swappedDirectories'], 1),
+    name: 'a server with swapped directories starts empty',
+    breaks: HEALTHY,
+    edits: [edit('storage/unloaded-data.ts', 'const [first] = files;', 'const [first] = [];')],
+    isFast: true,
+  },
+  {
+    ...after(['partition']),
+    name: 'a voter that cannot reach the leader is not told to check the network',
+    breaks: ADVICE,
+    edits: [edit('server/service/reasons.ts', 'Check the network between the voters. ', '')],
+  },
+  {
+    ...after(['movedVolume']),
+    name: 'a voter without a vote is reported as lagging',
+    breaks: ADVICE,
+    edits: [edit('cli/status/assess.ts', ' && !followsWithoutVote(member, members)', '')],
+  },
+  {
+    ...after(['linesDifferAfterRecovery']),
+    name: 'resolve sets aside the data of the server that it runs on',
+    breaks: 'nothing is set aside that was not announced',
+    edits: [edit('runtime/lineage/resolve.ts', 'if (keepsOwn) lineage.release();', 'if (false);')],
+  },
+  {
+    ...after([]),
+    name: 'safe-to-stop refuses while a follower lags by one entry',
+    breaks: WORKS,
+    edits: [edit('admin/safe-to-stop.ts', 'link.lagSlots <= LAG_SLOTS_MAX', 'link.lagSlots === 0')],
+    isFast: true,
+  },
+  {
+    ...after(['stop'], 5),
+    name: 'safe-to-stop needs all other voters',
+    breaks: WORKS,
+    edits: [edit('admin/safe-to-stop.ts', ELECTABLE, 'notReady.length === 0')],
+  },
+];
