@@ -6,7 +6,7 @@ const MISTYPED = 99;
 /** Long enough for a survivor to report that it has no leader. */
 const LEADERLESS_SECONDS = 12;
 
-/** The files differ from what the operator means, until all are corrected and their servers restart. */
+/** The files stay wrong until the operator corrects all of them and restarts their servers. */
 function leaveServerLines(site: Deployment): void {
   site.leave('server-lines', site.machines, () => {
     for (const machine of site.machines) site.edit(machine, { layout: new Map(site.layout) });

@@ -76,7 +76,7 @@ async function resolveOn(site: Deployment, machine: number, keep: Keep): Promise
 type Phrases = readonly (readonly [RegExp, Action])[];
 
 const START_ALL =
-  /[Ss]tart (or reconnect )?(them|all|any|the (stopped|missing|other))\b|reach the quorum ports|finish the rolling restart/;
+  /[Ss]tart (or reconnect )?(them|all|any|the (stopped|missing|other))\b|finish the rolling/;
 const CORRECT_LINES = /[Cc]orrect (DNS or )?the server lines|the same server lines/;
 
 /** What the operator does about a phrase in a server's log, or in a command's error. */
@@ -97,6 +97,7 @@ const ADVICE: Phrases = [
   [/Start it\b/, there('stopped')],
   [START_ALL, everywhere('stopped')],
   [START_ALL, (site, _, text) => readLog(site, undefined, text)],
+  [/reach the quorum ports/, everywhere('stopped')],
   [/Start it\b|[Ii]ts log/, readLog],
   [/network|reconnect|quorum port|bandwidth|packet loss/, everywhere('network')],
   [/Free space in its|volume and free space/, there('disk-space')],

@@ -107,7 +107,7 @@ export class Predictions {
     );
   }
 
-  /** After a restart of all servers, each has the acknowledged writes and the tree that it served. */
+  /** After a restart of all servers, each has the acknowledged writes and the served tree. */
   private async testHealthy({ status }: Report): Promise<boolean> {
     const { site, clients } = this;
     if (status !== 'healthy') return false;
