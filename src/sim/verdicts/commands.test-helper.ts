@@ -1,8 +1,9 @@
 import { endpoints } from '../../admin/http/app.ts';
 import type { Call } from '../../admin/http/call.ts';
 import { HttpError } from '../../admin/http/errors.ts';
+import type { Assessment } from '../../cli/status/assess.ts';
 import type { StatusHost } from '../../cli/status/probe.ts';
-import { type Report, reportOf } from '../../cli/status/report.ts';
+import { reportOf } from '../../cli/status/report.ts';
 import { stopVerdict } from '../../cli/status/stop-verdict.ts';
 import { survey } from '../../cli/status/survey.ts';
 import type { Peer, Stream } from '../../io/network.ts';
@@ -12,6 +13,13 @@ import type { Deployment } from './deployment.test-helper.ts';
 /** As in `askWord`, which has a real timer. */
 const ANSWER_TIMEOUT_MS = 5_000;
 const ENDPOINTS = endpoints(new URL('file:///console/'));
+
+/** With the machine that it is about, if it is about one. */
+export type Finding = Assessment['findings'][number] & { readonly machine: number | undefined };
+
+export interface Report extends Assessment {
+  readonly findings: readonly Finding[];
+}
 
 export function peerOf(machine: number): Peer {
   return { host: `s${machine}`, port: CLIENT_PORT };
@@ -54,7 +62,18 @@ export class Commands {
     const report = reportOf(await site.settle(survey(this.host, site.machines.map(peerOf))));
     site.say('status', report.status, `survives=${report.failuresTolerated}`);
     for (const { code, message } of report.findings) site.say('status', `  ${code}:`, message);
-    return report;
+    let machine: number | undefined;
+    const findings = report.findings.map((finding): Finding => {
+      // "That server" is the one of the previous finding.
+      if (!finding.message.startsWith('that server')) machine = this.machineIn(finding.message);
+      return { ...finding, machine };
+    });
+    return { ...report, findings };
+  }
+
+  private machineIn(message: string): number | undefined {
+    const [, id, machine] = /^server (?:(\d+)|s(\d+):)/.exec(message) ?? [];
+    return machine === undefined ? this.site.layout.get(Number(id)) : Number(machine);
   }
 
   /** `quoll safe-to-stop`. */

@@ -1,5 +1,5 @@
-import type { Finding } from '../../cli/status/assess.ts';
 import { KEEP_CHOICES, type Keep } from '../../runtime/operator/messages.ts';
+import type { Finding } from './commands.test-helper.ts';
 import type { Cause, Deployment } from './deployment.test-helper.ts';
 import { recoverOn } from './mistakes.test-helper.ts';
 
@@ -77,7 +77,7 @@ type Phrases = readonly (readonly [RegExp, Action])[];
 
 const START_ALL =
   /[Ss]tart (or reconnect )?(them|all|any|the (stopped|missing|other))\b|finish the rolling/;
-const CORRECT_LINES = /[Cc]orrect (DNS or )?the server lines|the same server lines/;
+const CORRECT_LINES = /[Cc]orrect (DNS or )?the server lines|the same server lines|DNS and the server lines/;
 
 /** What the operator does about a phrase in a server's log, or in a command's error. */
 const LOGGED: Phrases = [
@@ -85,6 +85,7 @@ const LOGGED: Phrases = [
   [/ENOSPC|free disk space/, there('disk-space')],
   [/not mounted, mount it/, there('unmounted')],
   [/If the data is lost, move/, replaceMember],
+  [/unreachable (servers|voters)/, everywhere('network')],
   [/disk stalled/, there('disk-speed')],
   [/ends error=.*server lines/, everywhere('server-lines')],
 ];
@@ -123,15 +124,9 @@ async function act(
   return hasActed;
 }
 
-/** The machine that a finding's message begins with. */
-export function subjectOf(site: Deployment, { message }: Finding): number | undefined {
-  const [, id, machine] = /^server (?:(\d+)|s(\d+):)/.exec(message) ?? [];
-  return machine === undefined ? site.layout.get(Number(id)) : Number(machine);
-}
-
 /** Does what the advice says, and nothing else. False if that changes nothing. */
 export async function follow(site: Deployment, finding: Finding): Promise<boolean> {
-  const hasActed = await act(site, subjectOf(site, finding), finding.advice, ADVICE);
+  const hasActed = await act(site, finding.machine, finding.advice, ADVICE);
   if (hasActed) site.say('operator', 'has followed:', `${finding.message}. ${finding.advice}`);
   return hasActed;
 }

@@ -1,9 +1,7 @@
-import type { Finding } from '../../cli/status/assess.ts';
-import type { Report } from '../../cli/status/report.ts';
 import type { Clients } from './clients.test-helper.ts';
-import type { Commands } from './commands.test-helper.ts';
+import type { Commands, Finding, Report } from './commands.test-helper.ts';
 import type { Deployment } from './deployment.test-helper.ts';
-import { follow, subjectOf } from './operator.test-helper.ts';
+import { follow } from './operator.test-helper.ts';
 
 /** Twice `syncLimit`, after which a server itself calls a write delayed. */
 const WRITE_SECONDS = 10;
@@ -11,6 +9,8 @@ const WRITE_SECONDS = 10;
 const FAILOVER_SECONDS = 30;
 const POLL_SECONDS = 5;
 const ADVICE_ROUNDS_MAX = 15;
+/** Such advice says that the cause may be at another server. */
+const REFERS_ON = /"quoll status"|The leader's log has the reason/;
 
 const STOPPING = ['safe to stop', 'survives', 'healthy'] as const;
 type Stopping = (typeof STOPPING)[number];
@@ -157,7 +157,7 @@ export class Predictions {
 
   private async followUntilItEnds(finding: Finding, first: Report): Promise<Report> {
     const { site, commands } = this;
-    const keyOf = (one: Finding): string => `${one.code} ${one.reason} ${subjectOf(site, one)}`;
+    const keyOf = (one: Finding): string => `${one.code} ${one.reason} ${one.machine}`;
     let report = first;
     let actedUs = site.world.nowUs;
     let steps = 0;
@@ -179,14 +179,13 @@ export class Predictions {
 
   /**
    * The findings whose advice the operator may use to end this one. With one fault in place, those
-   * about the same server must be enough, unless the advice refers to the rest of the report.
+   * about the same server must be enough, unless the advice refers to other servers.
    */
   private relevantTo(finding: Finding, { findings }: Report): Finding[] {
     const { site } = this;
-    const subject = subjectOf(site, finding);
-    const related = findings.filter((one) => subjectOf(site, one) === subject);
+    const related = findings.filter((one) => one.machine === finding.machine);
     const isAlone = site.causes.size <= 1 && site.lost.size === 0 && site.announced.size === 0;
-    if (isAlone && !related.some(({ advice }) => advice.includes('"quoll status"'))) return related;
+    if (isAlone && !related.some(({ advice }) => REFERS_ON.test(advice))) return related;
     return [
       ...related,
       ...site.world.prng.shuffled(findings.filter((one) => !related.includes(one))),
