@@ -13,8 +13,6 @@ import { unwrittenShare } from './unwritten.ts';
 
 /** Phase 2: the state of a leader under one ballot. */
 export class Leader {
-  /** It has asked another voter to take over. */
-  hasHandedOver = false;
   readonly ballot: Ballot;
   /** The configuration whose voters elected it. */
   private readonly configurationId: number;

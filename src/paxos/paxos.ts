@@ -452,7 +452,6 @@ export class Paxos {
     const { configurationId } = this.core;
     // Send decisions first, or the successor may ask for entries that have left memory here.
     this.leading.announce();
-    this.leading.hasHandedOver = true;
     this.core.send(successor, { type: 'handOver', ballot, configurationId });
     return true;
   }
@@ -553,15 +552,7 @@ export class Paxos {
     if (leading === null || !sameBallot(message.ballot, leading.ballot)) return;
     // A nack only for a stale configuration does not end leadership, because this may be the only
     // leader that can decide the remaining entries. If too many peers nack, it loses its quorum.
-    if (compareBallots(message.promised, leading.ballot) <= 0) return;
-    this.noteDeposed();
-    this.stepDown();
-  }
-
-  /** A leader that has paused learns only from its successor's ballot that it was silent. */
-  private noteDeposed(): void {
-    const { leading } = this;
-    if (leading?.hasHandedOver === false) this.core.patience.noteSilence(leading.ballot.round);
+    if (compareBallots(message.promised, leading.ballot) > 0) this.stepDown();
   }
 
   private lead(victory: Victory): void {
@@ -577,7 +568,6 @@ export class Paxos {
 
   /** Stops leading or campaigning, because a peer does so under a ballot that is not stale. */
   private yieldTo(): void {
-    this.noteDeposed();
     this.leading = null;
     if (this.election.phase !== 'idle') this.election.abandon();
   }

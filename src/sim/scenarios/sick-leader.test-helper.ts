@@ -7,8 +7,9 @@ const SESSION_TIMEOUT_MS = 30_000;
 /** Each is less than twice the last, so that a timeout that follows them would never expire. */
 const PAUSES_MS = [550, 550, 550, 550, 550, 1_000, 1_000, 1_500, 2_000, 2_000, 3_000];
 const LOSSES = [0.05, 0.1, 0.2, 0.3, 0.45];
-/** A write waits for one election at most. */
-const GAP_MS_MAX = 3_500;
+/** In the last part of the illness, no write waits for the sick server. */
+const LAST_MS = 10_000;
+const WRITE_MS_MAX = 500;
 const ALL_SICK_MS = 150_000;
 /** Two silent terms in quick succession raise the timeout, which then takes a few more to grow. */
 const CHANGES_MAX = 6;
@@ -47,16 +48,16 @@ export async function runSickLeader(seed: number): Promise<void> {
   const healthy = cluster.servers.filter((one) => one !== sick);
   const writers = healthy.map((one) => ensemble.clientAt(one, SESSION_TIMEOUT_MS));
   await ensemble.until(Promise.all(writers.map((client) => client.sync('/'))));
-  let gapMs = 0;
+  let delayedMs = 0;
   ensemble.keepBusy(writers, async (client) => {
     const fromMs = ensemble.nowMs;
     await client.setData('/', 'x');
-    gapMs = Math.max(gapMs, Math.round(ensemble.nowMs - fromMs));
+    if (ensemble.nowMs - fromMs > WRITE_MS_MAX) delayedMs = ensemble.nowMs;
   });
   await (seed % 2 === 1 ? pauses : packetLoss)(ensemble, sick);
   assert(cluster.leader !== sick, `${WHAT}: it still leads`);
   assert(ensemble.disconnections === 0, `${WHAT}: clients of healthy servers were disconnected`);
-  assert(gapMs < GAP_MS_MAX, `${WHAT}: a write took ${gapMs} ms`);
+  assert(ensemble.nowMs - delayedMs > LAST_MS, `${WHAT}: it still delays writes`);
   const named = cluster.servers
     .flatMap(({ status }) => status?.service().reasons ?? [])
     .flatMap(({ servers = [] }) => servers);
