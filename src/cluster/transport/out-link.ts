@@ -234,6 +234,7 @@ export class OutLink {
   private replace(welcome: Welcome): void {
     if (this.replaced !== null) return;
     this.replaced = welcome;
+    this.options.io.logger.info({ server: this.serverId }, 'network outage ended: reconnecting');
     this.connect(welcome.address, false);
   }
 
