@@ -30,7 +30,7 @@ const IMPORTS: Record<string, readonly string[]> = {
   subtree: ['base', 'protocol'],
   admin: [...ENGINE, 'server', 'cluster', 'datadir', 'archive', 'subtree'],
   runtime: SERVER,
-  console: ['admin'],
+  console: ['base', 'admin'],
   client: ['base', 'protocol', 'io'],
   recipes: ['base', 'protocol', 'io', 'client'],
   sim: SERVER,

@@ -23,6 +23,9 @@ const STARTS_AS_JSON = /^\s*(\{\s*)?(\/[/*]\s|\/\*)|^\s*\{\s*("|\/\/)/;
 const STRING_OR_COMMENT = /"(?:[^"\\\n]|\\.)*"|\/\/.*|\/\*[\s\S]*?(?:\*\/|$)/g;
 /** Parsing takes time and stack for each level, and a policy has five. */
 const NESTING_MAX = 16;
+/** Text that would have the right type without its quotes. */
+const QUOTED = { number: /^\s*\d{1,20}(\.\d{1,20})?\s*$/, boolean: /^\s*(true|false)\s*$/ };
+const PERCENT = /^\s*(\d{1,2}(?:\.\d{1,6})?)\s*%\s*$/;
 const SIZE = /^(\d+(?:\.\d+)?) ?([kmgt])(ib|i|b|)$/i;
 
 class ShapeError extends Error implements Mistake {
@@ -141,7 +144,7 @@ function checkPath(value: unknown, at: At): void {
       expectType(letters, [...at, 'access', name], 'string');
     }
   }
-  if (typeof entry.bytes === 'string')
+  if (typeof entry.bytes === 'string' && !QUOTED.number.test(entry.bytes))
     Object.assign(entry, { bytes: parseSize(entry.bytes, [...at, 'bytes']) });
   checkScalars(entry, at, PATH_NUMBERS, PATH_FLAGS);
 }
@@ -178,10 +181,25 @@ function checkScalars(
   }
 }
 
-const EXPECTED = { string: 'text', number: 'a number without a unit', boolean: 'true or false' };
+const EXPECTED = {
+  string: 'text',
+  number: 'a number without a unit or separators, such as 10000',
+  boolean: 'true or false',
+};
 
 function expectType(value: unknown, at: At, type: keyof typeof EXPECTED): void {
-  if (typeof value !== type) throw new ShapeError(at, `expected ${EXPECTED[type]}`);
+  if (typeof value === type) return;
+  const text = typeof value === 'string' ? value : '';
+  if (type !== 'string' && QUOTED[type].test(text))
+    throw new ShapeError(at, `expected a ${type}; write ${text.trim()} without quotes`);
+  const isShare = type === 'number' && at.at(-1) === 'slowFrom';
+  throw new ShapeError(at, isShare ? shareAdvice(text) : `expected ${EXPECTED[type]}`);
+}
+
+function shareAdvice(text: string): string {
+  const percent = Number(PERCENT.exec(text)?.[1] ?? 0);
+  if (percent === 0) return 'expected a share above 0 and below 1, such as 0.8';
+  return `expected a share of the limit; write ${Number(`${percent}e-2`)} for ${percent}%`;
 }
 
 function listOf(value: unknown, at: At): unknown[] {

@@ -1,4 +1,5 @@
 import { printable } from '../../base/printable.ts';
+import { sizeLimitText, sizeUsedText } from '../../base/size-units.ts';
 import {
   type AffectedClients,
   aliasOf,
@@ -50,7 +51,7 @@ export function statusText({ version, document, paths, tenants, use }: PolicySta
     return [
       path + (entry.dryRun ? ' (dry run)' : ''),
       share(znodes, entry.znodes),
-      share(bytes, entry.bytes, bytesText),
+      entry.bytes === undefined ? bytesText(bytes) : sizeShare(bytes, entry.bytes),
       entry.protect ? 'yes' : '-',
       entry.access === undefined ? '-' : accessText(entry.access),
       slowFromText(entry, znodes, bytes),
@@ -85,12 +86,12 @@ function restrictionsText(use: EnsembleUse): string {
   return `${recordText(use)} Its refusals and delays:\n${rows}${rest}`;
 }
 
-function share(
-  used: number,
-  max: number | undefined,
-  text: (n: number) => string = String,
-): string {
-  return max === undefined ? text(used) : `${text(used)} of ${text(max)}`;
+function share(used: number, max: number | undefined): string {
+  return max === undefined ? String(used) : `${used} of ${max}`;
+}
+
+function sizeShare(used: number, max: number): string {
+  return `${sizeUsedText(used, max)} of ${sizeLimitText(max)}`;
 }
 
 /** A server that is down has no clients, so it matters only while some sessions are not found. */
@@ -144,7 +145,8 @@ function impactText(survey: Review): string {
     exceeded
       .filter(({ entry }) => i === 0 || !entry.startsWith('/'))
       .map(({ entry, limit, used, max }) => {
-        return [entry, limit, `${used} of ${max}`, entry.startsWith('/') ? 'all' : server];
+        const amount = limit === 'bytes' ? sizeShare(used, max) : share(used, max);
+        return [entry, limit, amount, entry.startsWith('/') ? 'all' : server];
       }),
   );
   return [

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import type { PolicyUsage, Restrictions, Usage } from '../../admin/http/api-types.ts';
+import { sizeLimitText, sizeUsedText } from '../../base/size-units.ts';
 import { formatBytes, formatCount, formatDuration, printable } from '../format.ts';
 import { useApi } from '../resource.ts';
 import { Badge, Card, Loaded, Note, PageHeader, PathLink, Table } from '../ui/parts.tsx';
@@ -13,13 +14,17 @@ function shareOf({ used, limit }: Usage): number {
   return limit === null ? 0 : limit === 0 ? 1 : used / limit;
 }
 
-function Meter({ of, format = formatCount }: { of: Usage; format?: (n: number) => string }): VNode {
-  if (of.limit === null) return <td>{format(of.used)}</td>;
+function Meter({ of, isSize = false }: { of: Usage; isSize?: boolean }): VNode {
+  const { used, limit } = of;
+  if (limit === null) return <td>{isSize ? formatBytes(used) : formatCount(used)}</td>;
+  const text = isSize
+    ? `${sizeUsedText(used, limit)} of ${sizeLimitText(limit)}`
+    : `${formatCount(used)} of ${formatCount(limit)}`;
   const share = shareOf(of);
   const tone = share >= 1 ? 'bad' : share >= WARNING_SHARE ? 'warning' : 'good';
   return (
     <td>
-      {format(of.used)} of {format(of.limit)} <Badge tone={tone}>{Math.floor(100 * share)} %</Badge>
+      {text} <Badge tone={tone}>{Math.floor(100 * share)} %</Badge>
     </td>
   );
 }
@@ -66,7 +71,7 @@ function Paths({ paths }: PolicyUsage): VNode {
             </td>
             <td class="mono">{perms}</td>
             <Meter of={znodes} />
-            <Meter of={bytes} format={formatBytes} />
+            <Meter of={bytes} isSize />
           </tr>
         ))}
       </Table>
