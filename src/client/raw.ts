@@ -24,6 +24,10 @@ export class RawSession {
     this.feeds = FEEDS.get(client) as Feeds;
   }
 
+  get timeoutMs(): number {
+    return this.feeds.engine.timeoutMs;
+  }
+
   newCall(type: number, body: Body): Call {
     const { request, reply } = operations.get(type) as Operation;
     const writer = new Writer(128);

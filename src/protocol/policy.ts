@@ -86,12 +86,33 @@ export interface WriteRules {
   readonly bypassesLimits: boolean;
   /** The enforced limits that count a visible place here, if the caller may read or fill them. */
   readonly limits: readonly SubtreeLimit[];
+  /** The enforced rates of the caller's tenant. Version 0.4.0 omits it. */
+  readonly rates?: TenantRates;
+}
+
+export interface TenantRates {
+  readonly readsPerSecond?: number | undefined;
+  readonly writesPerSecond?: number | undefined;
 }
 
 /** Null is no limit. */
 export interface SubtreeLimit extends PathUsage {
   readonly znodesMax: number | null;
   readonly bytesMax: number | null;
+  /** Absent unless `slowFrom` applies to the caller. Version 0.4.0 omits it. */
+  readonly allowances?: { readonly znodes?: Allowance; readonly bytes?: Allowance };
+}
+
+/** What `slowFrom` lets the caller add now, in znodes or in bytes. */
+export interface Allowance {
+  /** Growth up to this usage is never delayed. */
+  readonly threshold: number;
+  /** The usage that no write may pass. It rises by `perSecond`, until `burst` is unused. */
+  readonly ceiling: number;
+  readonly perSecond: number;
+  readonly burst: number;
+  /** What the caller has added. It must leave as much unused, up to half of the burst. */
+  readonly grown: number;
 }
 
 /** A path entry, and what its subtree holds. */

@@ -1,4 +1,5 @@
 import type { Reader } from '../base/reader.ts';
+import type { WriteRules } from '../protocol/policy.ts';
 import type { Attachment, Client } from '../replica/sessions/attachment.ts';
 import type { Identities } from '../state/identities.ts';
 import type { Asker } from '../state/query.ts';
@@ -39,6 +40,8 @@ export interface Meter {
   opening(timeoutMs: number): number;
   /** The admitted write is now the newest pending request. */
   submitted(): void;
+  /** Adds the rates and allowances that would delay the connection's requests. */
+  withDelays(rules: WriteRules): WriteRules;
 }
 
 /** Keeps the data of refused writes out of the log. */

@@ -215,8 +215,14 @@ export class FrameReader implements HeldInput {
     yield length / RESTORE_BYTES_PER_UNIT;
   }
 
-  private admit(gate: TenantGate, opcode: number): boolean {
-    this.isHeld = !gate.admits(opcode);
+  private admit(
+    gate: TenantGate,
+    opcode: number,
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+  ): boolean {
+    this.isHeld = !gate.admits(opcode, bytes, from, to);
     return !this.isHeld;
   }
 
@@ -229,7 +235,7 @@ export class FrameReader implements HeldInput {
     to: number,
   ): boolean {
     const opcode = view.getInt32(at);
-    if (!this.admit(gate, opcode)) return false;
+    if (!this.admit(gate, opcode, bytes, at + 4, to)) return false;
     const verdict = gate.judgeGrowth(opcode, bytes, at + 4, to);
     if (verdict === 'paused') this.pause();
     this.isHeld = verdict === 'held';
@@ -267,7 +273,8 @@ export class FrameReader implements HeldInput {
     const end = at + 4 + (this.handshake.framing?.xidHighBytes ?? 0) + REQUEST_HEADER_BYTES;
     if (end > to) return at;
     const { gate } = this;
-    if (gate !== null && !this.admit(gate, viewOf(bytes).getInt32(end - 4))) return at;
+    if (gate !== null && !this.admit(gate, viewOf(bytes).getInt32(end - 4), bytes, end, to))
+      return at;
     this.large = LargeFrame.begin(
       this.caller,
       Uint8Array.from(bytes.subarray(at + 4, end)),

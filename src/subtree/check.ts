@@ -1,32 +1,48 @@
 /**
- * The one check that a copy, move, load or undo passes before its first write: ACLs, the tenant
- * policy's access and `protect`, and the peak usage of tenant limits and hard quotas.
+ * The one check that a copy, move, load or undo passes before its first write: ACLs, hard quotas,
+ * and the tenant policy's keys, which `policy-keys.ts` lists.
  */
-import { checkAccess, type Work } from './access.ts';
+import type { TenantRates } from '../protocol/policy.ts';
+import type { Work } from './access.ts';
 import { fitsOneRequest } from './batches.ts';
 import { needsSetAcl } from './changes.ts';
 import { SubtreeError } from './errors.ts';
 import { mapPaced } from './pace.ts';
 import type { Plan } from './plan.ts';
-import { checkAllDeletable } from './policy.ts';
+import { rulesOf } from './policy.ts';
+import { checkPermitted, type Deleting, judgeLoad } from './policy-keys.ts';
+import { type Round, roundsOf } from './rounds.ts';
 import type { StepOptions } from './steps.ts';
 import { closedParents } from './temporary-acl.ts';
 import type { Change, LiveZnode, Place, Tree } from './tree.ts';
-import { type Forecast, forecast, growthOf, type Limit, readLimits } from './usage.ts';
+import {
+  type Finding,
+  type Forecast,
+  forecast,
+  fullText,
+  growthOf,
+  isQuota,
+  type Limit,
+  leavesNoRoom,
+  readLimits,
+} from './usage.ts';
 
 const UNWRITTEN = 'nothing was written';
 
-/** Writes that delete whole subtrees, given as all of their znodes. */
-export interface Removal extends Work {
-  readonly doomed: readonly LiveZnode[];
+/** Deletions that the caller sends itself. */
+export interface Removal extends Deleting {
+  /** Its write requests. */
+  rounds(): Promise<Round[]>;
 }
 
 export interface Additions {
   /** Znodes that the plan also deletes. Children come first. */
   readonly doomed?: readonly LiveZnode[];
+  /** Znodes that the caller reads again after it has begun to guard or write. */
+  readonly rereads?: readonly LiveZnode[];
   /** What the caller writes afterwards, in the same session. */
   readonly later?: Removal | undefined;
-  /** The plan and `later` are one multi, in which a quota does not add up the changes. */
+  /** The plan is part of `later`'s last multi, in which a quota does not add up the changes. */
   readonly isOneMulti?: boolean;
   /** The end of a refusal's message. */
   readonly outcome?: string;
@@ -40,36 +56,52 @@ export interface CheckedPlan extends Plan {
   readonly isReordered: boolean;
 }
 
-/** Throws if the server would refuse a write of the plan. Changes nothing. */
+/** Throws if the server would refuse a write of the plan, or delay it too long. Changes nothing. */
 export async function checkPlan(
   tree: Tree,
   plan: Plan,
   options: StepOptions,
-  { doomed = [], later, isOneMulti = false, outcome = UNWRITTEN }: Additions = {},
+  { doomed = [], rereads = [], later, isOneMulti = false, outcome = UNWRITTEN }: Additions = {},
 ): Promise<CheckedPlan> {
-  const { root, current } = plan;
+  const { root, current, counters } = plan;
   // Deleting last leaves more for the operator if the run is interrupted and given up.
   const usual = plan.changes.concat(await deletionsOf(doomed));
   const own = { root, current, changes: usual, doomed, acls: await aclPaths(tree, plan, usual) };
   const others = later === undefined ? [] : [later];
-  for (const work of [own, ...others]) await checkAllowed(tree, work, outcome, options);
+  for (const work of [own, ...others]) await checkPermitted(tree, work, outcome, options);
   const limits = await readLimits(tree, [root, ...others.map((work) => work.root)]);
-  const predict = async (changes: readonly Change[]): Promise<Forecast[]> => {
+  const rates = await readRates(tree, root);
+  const hasQuota = limits.some(isQuota);
+  const both = { get: (path: string) => current.get(path) ?? later?.current.get(path) };
+  const predict = async (changes: readonly Change[]): Promise<Finding[]> => {
     const all = await forecast(tree, limits, [{ ...own, changes }, ...others]);
-    return isOneMulti ? all.map(withinOneMulti) : all;
+    let rounds: Round[] = [];
+    if (mayDelay(limits, rates)) {
+      if (!isOneMulti)
+        rounds = await roundsOf(tree, { changes, counters, acls: own.acls, hasQuota });
+      rounds = rounds.concat((await later?.rounds()) ?? []);
+    }
+    const traffic = { tree, rounds, rereads, current: both };
+    return judgeLoad({
+      limits,
+      rates,
+      traffic,
+      forecasts: isOneMulti ? all.map(withinOneMulti) : all,
+    });
   };
   let changes = usual;
-  let forecasts = await predict(changes);
-  if (forecasts.some(mayBeRefused)) {
+  let findings = await predict(changes);
+  if (findings.some(mayFail)) {
     const reordered = await shrinkingFirst(usual, current);
     const lowest = await predict(reordered);
     // A plan that goes ahead although neither order fits must not delete first, and then fail.
-    if (forecasts.some(isRefused) || !lowest.some(mayBeRefused))
-      [changes, forecasts] = [reordered, lowest];
+    if (findings.some(fails) || !lowest.some(mayFail)) {
+      changes = reordered;
+      findings = lowest;
+    }
   }
-  const isReordered = changes !== usual;
-  const notes = [...plan.notes, ...judge(forecasts, outcome)];
-  return { ...plan, changes, notes, isReordered, hasQuota: limits.some(isQuota) };
+  const notes = [...plan.notes, ...warningsOf(findings, outcome)];
+  return { ...plan, changes, notes, isReordered: changes !== usual, hasQuota };
 }
 
 /** The same check for the source of a move to another session. */
@@ -79,9 +111,15 @@ export async function checkRemoval(
   outcome: string,
   options: StepOptions,
 ): Promise<void> {
-  await checkAllowed(tree, removal, outcome, options);
-  const forecasts = await forecast(tree, await readLimits(tree, [removal.root]), [removal]);
-  for (const note of judge(forecasts, outcome)) options.onNote?.(note);
+  const { root, current, doomed } = removal;
+  await checkPermitted(tree, removal, outcome, options);
+  const limits = await readLimits(tree, [root]);
+  const rates = await readRates(tree, root);
+  const forecasts = await forecast(tree, limits, [removal]);
+  const rounds = mayDelay(limits, rates) ? await removal.rounds() : [];
+  const traffic = { tree, rounds, rereads: doomed, current };
+  const findings = await judgeLoad({ limits, rates, forecasts, traffic });
+  for (const note of warningsOf(findings, outcome)) options.onNote?.(note);
 }
 
 /** Warnings of the limits that leave no room in a subtree as it is now. */
@@ -94,14 +132,13 @@ export function deletionsOf(doomed: readonly LiveZnode[]): Promise<Change[]> {
   return mapPaced(doomed, ({ path, stat }) => ({ kind: 'delete', path, version: stat.version }));
 }
 
-async function checkAllowed(
-  tree: Tree,
-  work: Removal,
-  outcome: string,
-  options: StepOptions,
-): Promise<void> {
-  await checkAllDeletable(tree, work.root, work.doomed, options);
-  await checkAccess(tree, work, outcome, options);
+async function readRates(tree: Tree, root: string): Promise<TenantRates> {
+  return (await rulesOf(tree, root))?.writes?.rates ?? {};
+}
+
+/** Listing a large plan's requests takes time and memory. */
+function mayDelay(limits: readonly Limit[], { writesPerSecond }: TenantRates): boolean {
+  return writesPerSecond !== undefined || limits.some(({ allowances }) => allowances !== undefined);
 }
 
 async function aclPaths(tree: Tree, plan: Plan, changes: readonly Change[]): Promise<string[]> {
@@ -130,42 +167,19 @@ function withinOneMulti(one: Forecast): Forecast {
     : one;
 }
 
-/** Throws for a limit that would refuse a write. Returns warnings of those that may or end full. */
-function judge(forecasts: readonly Forecast[], outcome: string): string[] {
-  const refusal = forecasts.find(isRefused);
-  if (refusal !== undefined) {
-    const message = `${excessText(refusal)}; ${outcome}. Raise the ${refusal.limit.kind}`;
-    throw new SubtreeError('quotaExceeded', message);
+/** Throws for the first finding that fails the run. */
+function warningsOf(findings: readonly Finding[], outcome: string): string[] {
+  for (const one of findings) {
+    if (one.effect === 'fails')
+      throw new SubtreeError('quotaExceeded', `${one.text}; ${outcome}. ${one.remedy}`);
   }
-  return forecasts.flatMap((one) => {
-    // ZooKeeper enforces no quota by default, and no harmless request shows whether it does.
-    if (mayBeRefused(one))
-      return `${excessText(one)}; if the servers have enforceQuota=true, the command may stop halfway`;
-    return one.after > one.before && leavesNoRoom(one) ? fullText(one) : [];
-  });
+  return findings.map(({ text }) => text);
 }
 
-function excessText({ limit, unit, max, before, peak }: Forecast): string {
-  return `${limit.path} would reach ${peak} ${unit}, but its ${limit.kind} is ${max} (${before} are in use)`;
+function fails({ effect }: Finding): boolean {
+  return effect === 'fails';
 }
 
-function isQuota({ kind }: Limit): boolean {
-  return kind === 'hard quota';
-}
-
-function isRefused(one: Forecast): boolean {
-  return mayBeRefused(one) && one.limit.applies === 'yes';
-}
-
-function mayBeRefused({ limit: { applies }, peak, max }: Forecast): boolean {
-  return peak > max && (applies === 'yes' || applies === 'unknown');
-}
-
-function leavesNoRoom({ limit, after, max }: Forecast): boolean {
-  return after >= max && limit.applies !== 'to no one';
-}
-
-function fullText({ limit, unit, after, max }: Forecast): string {
-  const bypass = limit.applies === 'not to this client' ? ', which the super user bypasses' : '';
-  return `${limit.path} ends with ${after} ${unit}, and its ${limit.kind} is ${max}${bypass}; applications cannot create anything there until you raise it`;
+function mayFail({ effect }: Finding): boolean {
+  return effect !== 'warns';
 }

@@ -66,17 +66,24 @@ export function stepChanges(parent: string, steps: number): Change[] {
   return Array.from({ length: steps }, () => step).flat();
 }
 
+/** The multis that raise a counter. */
+export function* stepBatches(
+  tree: Tree,
+  { path, steps }: PlannedCounter,
+): Generator<Change[], void> {
+  const fitting = Math.floor(tree.requestBytesMax / requestBytes(tree, stepChanges(path, 1)));
+  const batch = Math.max(1, Math.min(STEPS_PER_REQUEST, fitting));
+  for (let left = steps; left > 0; left -= batch) yield stepChanges(path, Math.min(left, batch));
+}
+
 /** Returns false if the ACL or a quota denies it. */
 export async function raiseCounter(
   tree: Tree,
-  { path, steps }: PlannedCounter,
+  counter: PlannedCounter,
   { signal }: StepOptions,
 ): Promise<boolean> {
-  const fitting = Math.floor(tree.requestBytesMax / requestBytes(tree, stepChanges(path, 1)));
-  const batch = Math.max(1, Math.min(STEPS_PER_REQUEST, fitting));
-  for (let left = steps; left > 0; left -= batch) {
+  for (const changes of stepBatches(tree, counter)) {
     signal?.throwIfAborted();
-    const changes = stepChanges(path, Math.min(left, batch));
     // The server may delete an empty container or TTL znode at any time.
     const isGone = unless(tree.commit(changes), 'noNode').then((result) => result === null);
     const outcome = await unless(isGone, 'noAuth', 'quotaExceeded');

@@ -7,6 +7,7 @@ import { rebase } from './paths.ts';
 import { type PlanOptions, planWrite } from './plan.ts';
 import { rulesOf } from './policy.ts';
 import type { Subtree } from './read.ts';
+import { roundsOf } from './rounds.ts';
 import type { Change, LiveZnode, Place } from './tree.ts';
 
 export interface FirstCopy {
@@ -40,9 +41,10 @@ export async function planFirstCopy(
     ({ path, data }): Change => ({ kind: 'create', path, data, acl: OPEN_ACL }),
   );
   const changes = (await deletionsOf(replaced)).concat(creations);
+  const rounds = () => roundsOf(tree, { changes, counters: [], acls: [], hasQuota: false });
   const plan = await checkPlan(tree, write, options, {
     doomed: surplus.toReversed(),
-    later: replaced.length === 0 ? undefined : { root, current, doomed: replaced, changes },
+    later: replaced.length === 0 ? undefined : { root, current, doomed: replaced, changes, rounds },
   });
   if (!(await rulesOf(tree, root))?.writes?.protects) return { plan, surplus };
   const note = `the tenant policy protects znodes in ${root}, so the command stops when the source deletes one of them; set protect after the move`;

@@ -52,9 +52,7 @@ export class Markers {
 
   /** Returns false if the znode is gone, or if its ACL or a quota allows no marker. */
   async add(parent: string): Promise<boolean> {
-    const create = this.creation(parent);
-    // The first two changes prove that the ACL also lets this client delete the marker.
-    const added = this.tree.commit([create, this.deletion(parent), create]);
+    const added = this.tree.commit(this.marking(parent));
     const codes = ['noAuth', 'quotaExceeded', 'noNode', 'noChildrenForEphemerals'] as const;
     if ((await unless(added, ...codes)) === null) return false;
     this.marked.add(parent);
@@ -104,6 +102,12 @@ export class Markers {
   async remove(parents: readonly string[] = [...this.marked]): Promise<void> {
     const marked = parents.filter((parent) => this.marked.delete(parent));
     await Promise.allSettled(marked.map((parent) => this.tree.commit([this.deletion(parent)])));
+  }
+
+  /** The first two changes prove that the ACL also lets this client delete the marker. */
+  marking(parent: string): Change[] {
+    const create = this.creation(parent);
+    return [create, this.deletion(parent), create];
   }
 
   creation(parent: string): Change {

@@ -11,7 +11,8 @@ import { type Plan, planWrite } from './plan.ts';
 import { refuseEntries } from './policy.ts';
 import { QuotaTransfer } from './quotas.ts';
 import { type ReadOptions, readSubtree } from './read.ts';
-import { type StepOptions, Steps } from './steps.ts';
+import type { Round } from './rounds.ts';
+import { type StepOptions, Steps, windowsOf } from './steps.ts';
 import type { Change, LiveZnode, Place, Tree } from './tree.ts';
 import {
   type ApplyOptions,
@@ -69,10 +70,15 @@ export async function moveSubtree(
   const multi = from.tree === to.tree ? oneMulti(source, unchecked) : null;
   const removal = await removalOf(source, from.path, znodes);
   const later = from.tree === to.tree ? removal : undefined;
-  const check = (isOneMulti: boolean): Promise<CheckedPlan> =>
-    checkPlan(to.tree, unchecked, options, { later, isOneMulti, outcome: UNMOVED });
+  const check = (atomic: readonly Change[] | null): Promise<CheckedPlan> =>
+    checkPlan(to.tree, unchecked, options, {
+      later: atomic === null ? later : { ...removal, rounds: () => atomicRounds(source, atomic) },
+      rereads: later?.doomed ?? [],
+      isOneMulti: atomic !== null,
+      outcome: UNMOVED,
+    });
   if (later === undefined) await checkRemoval(from.tree, removal, UNMOVED, options);
-  const plan = await check(multi !== null);
+  const plan = await check(multi);
   announce(plan, options);
   if (!options.force) refuseLowCounters(plan.counters, 'nothing was moved');
   const quotas = new QuotaTransfer(from, to);
@@ -94,7 +100,7 @@ export async function moveSubtree(
   const isAtomic = multi !== null && (await moveAtomically(source, plan, multi, options));
   const report = isAtomic
     ? await reportOf(plan)
-    : await applyPlan(to.tree, multi === null ? plan : await check(false), options);
+    : await applyPlan(to.tree, multi === null ? plan : await check(null), options);
   if (!options.force)
     refuseLowCounters(report.counters, 'the subtree is copied, and stays in the source');
   await quotas.copy();
@@ -137,7 +143,24 @@ async function removalOf(
     for (const level of levels)
       for (const znode of level) yield* [markers.creation(znode.path), ...markers.deletions(znode)];
   }
-  return { root, doomed, current: await byPath(znodes), changes: { [Symbol.iterator]: changes } };
+  const rounds = async (): Promise<Round[]> => {
+    const windows = levels.flatMap((level) => windowsOf(level));
+    const pairs = await mapPaced(windows, (some) => [
+      some.map(({ path }) => markers.marking(path)),
+      some.map((znode) => markers.deletions(znode)),
+    ]);
+    return pairs.flat();
+  };
+  const current = await byPath(znodes);
+  return { root, doomed, current, changes: { [Symbol.iterator]: changes }, rounds };
+}
+
+/** The requests of `moveAtomically`. */
+async function atomicRounds(
+  { markers, doomed }: Source,
+  multi: readonly Change[],
+): Promise<Round[]> {
+  return [...windowsOf(doomed.map(({ path }) => markers.marking(path))), [multi]];
 }
 
 /** The whole move as one transaction; null if it does not fit one. */

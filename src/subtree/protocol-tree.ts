@@ -21,6 +21,8 @@ import type { Change, ExactFields, ListingOptions, LiveZnode, Tree } from './tre
  * `noNode`, and with `isUnanswered` if that is not the server's answer.
  */
 export interface ProtocolSession {
+  /** Absent if a request may wait forever. */
+  readonly timeoutMs?: number;
   call<T extends Body>(type: number, body: Body): Promise<T>;
   /**
    * Subscribes to a subtree, and passes each page to the function that `start` returns until that
@@ -47,6 +49,7 @@ export function protocolTree(
     ...(hasRemoveRecursive ? { deleteAtomically } : {}),
     chroot,
     requestBytesMax,
+    requestTimeoutMs: session.timeoutMs ?? Number.POSITIVE_INFINITY,
     sync: () => tree.run('sync', Op.sync, { path: '/' }),
     getData: (path) =>
       tree.call<RecordOf<'GetDataResponse'>>('read', Op.getData, { path, watch: false }),
@@ -114,6 +117,8 @@ class ProtocolTree {
       const err = results[index]?.err ?? Err.marshallingError;
       if (err === Err.badVersion && kind === 'check the guard of')
         throw new SubtreeError('guarded', `the guard of ${path} was released or taken over`);
+      // One operation of a multi fails with SystemError only at a limit of a tenant with `oldClients`.
+      if (err === Err.systemError) throw requestError(Err.quotaExceeded, kind, path);
       if (err !== Err.ok) throw requestError(err, kind, path);
     }
   }

@@ -25,6 +25,12 @@ interface Shape<T> {
   readonly sizeOf?: (item: T) => number;
 }
 
+/** The items as `Steps.each` takes them together. */
+export function windowsOf<T>(items: readonly T[], window: number = WINDOW): T[][] {
+  const length = Math.ceil(items.length / window);
+  return Array.from({ length }, (_, i) => items.slice(i * window, (i + 1) * window));
+}
+
 /** Runs one phase of an operation, a window of znodes at a time. */
 export class Steps {
   private readonly options: StepOptions;

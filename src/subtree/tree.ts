@@ -69,6 +69,8 @@ export interface Tree {
   readonly chroot: string;
   /** The servers' `jute.maxbuffer`. */
   readonly requestBytesMax: number;
+  /** Infinity if a request may wait forever. */
+  readonly requestTimeoutMs: number;
   sync(): Promise<void>;
   getData(path: string): Promise<{ readonly data: Data; readonly stat: Stat }>;
   getChildren(path: string): Promise<{ readonly children: readonly string[]; readonly stat: Stat }>;

@@ -202,22 +202,29 @@ export async function checkUndo(
   plan: UndoPlan,
   options: StepOptions = {},
 ): Promise<UndoPlan<CheckedPlan>> {
-  return { ...plan, write: await checkPlan(tree, plan.write, options, { doomed: plan.doomed }) };
+  const additions = { doomed: plan.doomed, rereads: await replacedBy(plan) };
+  return { ...plan, write: await checkPlan(tree, plan.write, options, additions) };
+}
+
+/** The live znodes that the undo changes or deletes. */
+async function replacedBy({ write, doomed }: UndoPlan): Promise<LiveZnode[]> {
+  const updated = await mapPaced(write.targets, ({ action, current }) =>
+    action === 'update' ? current : null,
+  );
+  return updated.concat(doomed);
 }
 
 /** Fails rather than replace a change that the plan has not seen. A new plan continues it. */
 export async function applyUndo(
   tree: Tree,
-  { write, doomed, onlyMissing }: UndoPlan<CheckedPlan>,
+  plan: UndoPlan<CheckedPlan>,
   options: StepOptions = {},
 ): Promise<WriteReport> {
-  const updated = await mapPaced(write.targets, ({ action, current }) =>
-    action === 'update' ? current : null,
-  );
+  const { write, onlyMissing } = plan;
+  const znodes = await replacedBy(plan);
   const isExact = write.announcement !== null;
   // The operator may have taken minutes to confirm, and a version restarts with a new znode.
   const check = async (): Promise<void> => {
-    const znodes = updated.concat(doomed);
     await tree.sync();
     await new Steps(options, 'compare', znodes.length).each(znodes, async ({ path, stat }) => {
       const now = (await findZnode(tree, path, false, isExact))?.stat;

@@ -1,13 +1,14 @@
 /** Predicts what a series of changes does to the tenant limits and hard quotas that it touches. */
+import { sizeLimitText } from '../base/size-units.ts';
 import type { SubtreeLimit } from '../protocol/policy.ts';
 import type { Work } from './access.ts';
 import { eachPaced } from './pace.ts';
-import { nameOf, parentOf, rebase } from './paths.ts';
+import { isWithin, nameOf, parentOf, rebase } from './paths.ts';
 import { rulesOf } from './policy.ts';
 import { readQuotaUsage } from './quotas.ts';
 import type { Change, Tree } from './tree.ts';
 
-const UNITS = ['znodes', 'bytes'] as const;
+export const UNITS = ['znodes', 'bytes'] as const;
 
 type Amounts = Record<(typeof UNITS)[number], number>;
 
@@ -29,6 +30,11 @@ export interface Forecast {
   readonly peak: number;
   readonly after: number;
 }
+
+/** What a limit does to a run. */
+export type Finding =
+  | { readonly effect: 'fails'; readonly text: string; readonly remedy: string }
+  | { readonly effect: 'may fail' | 'warns'; readonly text: string };
 
 /** The limits above, at and below the roots. */
 export async function readLimits(tree: Tree, roots: readonly string[]): Promise<Limit[]> {
@@ -66,17 +72,16 @@ export async function forecast(
   const talliesAt = lookupOf(tallies);
   for (const { changes, current } of works) {
     await eachPaced(changes, (change) => {
-      const path = tree.chroot === '' ? change.path : rebase(change.path, '/', tree.chroot);
+      const path = absolutePath(tree, change);
       const growth = growthOf(change, current);
       const nameBytes = growth.znodes * Buffer.byteLength(nameOf(path));
       for (const { limit, now, peak } of talliesAt(path)) {
-        const isQuota = limit.kind === 'hard quota';
-        const bytes = growth.bytes + (isQuota ? 0 : nameBytes);
+        const bytes = growth.bytes + (isQuota(limit) ? 0 : nameBytes);
         now.znodes += growth.znodes;
         now.bytes += bytes;
         if (growth.znodes > 0) peak.znodes = Math.max(peak.znodes, now.znodes);
         // A quota also refuses data that shrinks, unless that brings the usage within it.
-        if (bytes > 0 || (isQuota && bytes < 0 && change.kind === 'set'))
+        if (bytes > 0 || (isQuota(limit) && bytes < 0 && change.kind === 'set'))
           peak.bytes = Math.max(peak.bytes, now.bytes);
       }
     });
@@ -91,11 +96,28 @@ export async function forecast(
 }
 
 /** In znodes, and in bytes of data. */
-export function growthOf(change: Change, current: Work['current']): Amounts {
+export function growthOf(change: Change, current: Pick<Work['current'], 'get'>): Amounts {
   if (change.kind === 'create') return { znodes: 1, bytes: change.data?.length ?? 0 };
   const before = current.get(change.path)?.stat.dataLength ?? 0;
   if (change.kind === 'delete') return { znodes: -1, bytes: -before };
   return { znodes: 0, bytes: change.kind === 'set' ? (change.data?.length ?? 0) - before : 0 };
+}
+
+/** What a change adds to a tenant limit. */
+export function growthIn(
+  tree: Tree,
+  limit: Limit,
+  change: Change,
+  current: Pick<Work['current'], 'get'>,
+): Amounts {
+  const path = absolutePath(tree, change);
+  if (!isWithin(path, limit.path)) return { znodes: 0, bytes: 0 };
+  const { znodes, bytes } = growthOf(change, current);
+  return { znodes, bytes: bytes + znodes * Buffer.byteLength(nameOf(path)) };
+}
+
+function absolutePath({ chroot }: Tree, { path }: Change): string {
+  return chroot === '' ? path : rebase(path, '/', chroot);
 }
 
 /** Returns a function that finds the limits that count a znode. */
@@ -103,7 +125,7 @@ function lookupOf(tallies: readonly Tally[]): (path: string) => readonly Tally[]
   const byPath = new Map<string, Tally[]>();
   for (const one of tallies)
     byPath.set(one.limit.path, [...(byPath.get(one.limit.path) ?? []), one]);
-  const isQuota = ({ limit }: Tally): boolean => limit.kind === 'hard quota';
+  const isOfQuota = ({ limit }: Tally): boolean => isQuota(limit);
   // Neighbours in a plan mostly have the same parent.
   let last: { parent: string; tallies: readonly Tally[] } | undefined;
   const find = (path: string): readonly Tally[] => {
@@ -119,6 +141,42 @@ function lookupOf(tallies: readonly Tally[]): (path: string) => readonly Tally[]
     return own === undefined ? last.tallies : inward(own, last.tallies);
   };
   const inward = (inner: readonly Tally[], outer: readonly Tally[]): readonly Tally[] =>
-    inner.concat(inner.some(isQuota) ? outer.filter((one) => !isQuota(one)) : outer);
+    inner.concat(inner.some(isOfQuota) ? outer.filter((one) => !isOfQuota(one)) : outer);
   return find;
+}
+
+/** Finds the limits of one unit that refuse a write, may refuse one, or end full. */
+export function judgeUsage(forecasts: readonly Forecast[], unit: keyof Amounts): Finding[] {
+  return forecasts.flatMap((one): Finding | [] => {
+    const { limit, peak, max, before, after } = one;
+    if (one.unit !== unit) return [];
+    const excess = `${limit.path} would reach ${peak} ${unit}, but its ${limitText(one)} (${before} are in use)`;
+    if (peak > max && limit.applies === 'yes')
+      return { effect: 'fails', text: excess, remedy: `Raise the ${limit.kind}` };
+    // ZooKeeper enforces no quota by default, and no harmless request shows whether it does.
+    if (peak > max && limit.applies === 'unknown') {
+      const text = `${excess}; if the servers have enforceQuota=true, the command may stop halfway`;
+      return { effect: 'may fail', text };
+    }
+    return after > before && leavesNoRoom(one) ? { effect: 'warns', text: fullText(one) } : [];
+  });
+}
+
+export function isQuota({ kind }: Limit): boolean {
+  return kind === 'hard quota';
+}
+
+export function leavesNoRoom({ limit, after, max }: Forecast): boolean {
+  return after >= max && limit.applies !== 'to no one';
+}
+
+export function fullText(one: Forecast): string {
+  const { limit, unit, after } = one;
+  const bypass = limit.applies === 'not to this client' ? ', which the super user bypasses' : '';
+  return `${limit.path} ends with ${after} ${unit}, and its ${limitText(one)}${bypass}; applications cannot create anything there until you raise it`;
+}
+
+/** Only a policy file has units. */
+function limitText({ limit, unit, max }: Forecast): string {
+  return `${limit.kind} is ${unit === 'bytes' && !isQuota(limit) ? sizeLimitText(max) : max}`;
 }

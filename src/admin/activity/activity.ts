@@ -11,6 +11,7 @@ import {
 import type { EnsembleUse, ServerUse, UseDetail } from '../../protocol/use.ts';
 import type { SessionId } from '../../replica/sessions/session-ids.ts';
 import type { ServerContext } from '../../server/context.ts';
+import { reportUse } from '../../server/policy/ephemeral-use.ts';
 import { countImported, impactOf } from '../../server/policy/impact.ts';
 import { Identities } from '../../state/identities.ts';
 import { Policy } from '../../state/policy/policy.ts';
@@ -209,8 +210,7 @@ export class Activity {
     if (question.about === 'sessions')
       return slices.result(localSessions(context, String(question.match)));
     if (question.about === 'policy') return slices.result(localImpact(context, question.document));
-    if (question.about === 'use')
-      return context.policyMonitor.record.report(question.detail, context.connections);
+    if (question.about === 'use') return slices.result(reportUse(context, question.detail));
     if (question.about === 'end' && from !== null) return this.endFor(from, question);
     throw new Error('unknown question');
   }

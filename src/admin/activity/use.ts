@@ -1,6 +1,12 @@
 // Merges the servers' records of use.
 import { TENANT_LIMITS } from '../../protocol/policy.ts';
-import type { ClientUse, PathUse, Restriction, ServerUse } from '../../protocol/use.ts';
+import {
+  type ClientUse,
+  isDelay,
+  type PathUse,
+  type Restriction,
+  type ServerUse,
+} from '../../protocol/use.ts';
 
 export function mergeUse(all: readonly ServerUse[]): ServerUse {
   const dropped = all.flatMap(({ droppedAgoMs }) => droppedAgoMs ?? []);
@@ -16,12 +22,13 @@ export function mergeUse(all: readonly ServerUse[]): ServerUse {
   };
 }
 
-/** One for each client, entry and top-level znode, the latest first. */
+/** One for each client and entry, and for refusals each top-level znode. The latest first. */
 export function mergeRestrictions(all: readonly Restriction[]): Restriction[] {
   return merge(
     [...all].sort((a, b) => a.agoMs - b.agoMs),
     ({ tenant, identity, address, entry, reason, isDryRun, path }) => {
-      return [tenant, identity, address, entry, reason, isDryRun, path.split('/', 2)];
+      const top = isDelay(reason) ? null : path.split('/', 2);
+      return [tenant, identity, address, entry, reason, isDryRun, top];
     },
     (latest, other) => ({ ...latest, count: latest.count + other.count }),
   );
@@ -32,7 +39,8 @@ function mergeClients(a: ClientUse, b: ClientUse): ClientUse {
   const peaks = { ...a.peaks };
   for (const key of TENANT_LIMITS) peaks[key] += b.peaks[key];
   const paths = merge([...a.paths, ...b.paths], ({ path, isBelow }) => [path, isBelow], mergePaths);
-  return { ...a, paths, peaks, isActive: a.isActive || b.isActive };
+  const ephemeralsIn = [...new Set([a, b].flatMap((one) => one.ephemeralsIn ?? []))];
+  return { ...a, paths, ephemeralsIn, peaks, isActive: a.isActive || b.isActive };
 }
 
 function mergePaths(a: PathUse, b: PathUse): PathUse {

@@ -37,9 +37,17 @@ const paths = {
   '/shared/writes': { access: ALL },
   '/others': { access: {}, znodes: 50 },
   '/others/reads': { access: { shop: 'r' } },
+  '/slow': { access: ALL, znodes: 200, slowFrom: 0.1 },
+  '/rated': { access: { writer: 'cdrwa', reader: 'cdrwa' } },
+  '/old': { access: { old: 'cdrwa' }, znodes: 12 },
 };
 const policy = `${run.directory}/policy.json`;
-const tenants = [{ name: 'shop', members: [memberOf('shop')] }];
+const tenants = [
+  { name: 'shop', members: [memberOf('shop')] },
+  { name: 'writer', members: [memberOf('writer')], writesPerSecond: 10 },
+  { name: 'reader', members: [memberOf('reader')], readsPerSecond: 100 },
+  { name: 'old', members: [memberOf('old')], oldClients: true },
+];
 writeFileSync(policy, JSON.stringify({ tenants, paths }));
 await runWithStdio(['tenants', 'apply', policy, '--data-dir', dataDir, '--yes']);
 await build(zk, '/source', DATA);
@@ -96,6 +104,74 @@ it('refuses a move whose peak exceeds the limit, and warns the super user of the
     code: 0,
     err: expect.stringContaining('/moving ends with 9 znodes, and its tenant limit is 7'),
   });
+});
+
+function children(count: number, data = ''): Record<string, string> {
+  return Object.fromEntries(Array.from({ length: count }, (_, i) => [`/n${i}`, data]));
+}
+
+/** The arguments of an undo to the present state. */
+function undoOf(path: string): string[] {
+  return ['undo', path, '--from', dataDir, '--until', String(zk.lastZxid), '-y', '--brief'];
+}
+
+it('refuses an undo, copy or move that slowFrom would hold, and leaves no guard', async () => {
+  await build(zk, '/slow/app', children(60));
+  const undo = undoOf('/slow/app');
+  const expectRefusal = async (...args: string[]) => {
+    const { code, err } = await quoll(...args, ...AS_SHOP);
+    expect([code, err]).toEqual([1, expect.stringMatching(/slowFrom.*wait for.*the super user/)]);
+  };
+  await expectRefusal('mv', '/slow/app', '/nested/out');
+  await zk.deleteRecursive('/slow/app');
+  for (const flags of [[], IN_BATCHES, ['--dry-run']]) await expectRefusal(...undo, ...flags);
+  expect(await zk.getChildren('/slow')).toEqual([]);
+  expect((await treeOf(zk).announcement())?.guards).toEqual([]);
+  expect((await quoll(...undo, ...AS_SUPER)).code).toBe(0);
+  await expectRefusal('cp', '/slow/app', '/slow/copy');
+  await zk.deleteRecursive('/slow/app');
+  await build(zk, '/slow/app', children(19));
+  // Beyond the threshold, but within the burst.
+  expect(await quoll('cp', '/source', '/slow/few', ...AS_SHOP)).toMatchObject({ code: 0, err: '' });
+});
+
+it('refuses an undo whose requests would time out waiting for a rate', async () => {
+  await build(zk, '/rated/many', children(400));
+  const many = undoOf('/rated/many');
+  await zk.deleteRecursive('/rated/many');
+  const asWriter = [...many, '--auth', 'digest:writer:pw'];
+  expect(await quoll(...asWriter, '--max-request-bytes', '45000')).toMatchObject({
+    code: 1,
+    err: expect.stringMatching(/writesPerSecond of 10 would delay a request.*nothing was written/),
+  });
+  expect(await quoll(...asWriter, ...IN_BATCHES, '--dry-run')).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('will delay the command by about 4'),
+  });
+  // No request follows a single multi.
+  expect((await quoll(...asWriter)).code).toBe(0);
+
+  await zk.create('/rated/large');
+  const large = undoOf('/rated/large');
+  await build(zk, '/rated/large', children(12, 'x'.repeat(1e6)));
+  expect(await quoll(...large, '--auth', 'digest:reader:pw')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('readsPerSecond of 100 would delay a request'),
+  });
+});
+
+it('moves with one marker at a time near a limit, also for a tenant with oldClients', async () => {
+  await build(zk, '/old/from', children(4));
+  const moved = await quoll(
+    'mv',
+    '/old/from',
+    '/old/to',
+    '--auth',
+    'digest:old:pw',
+    '--max-request-bytes',
+    '600',
+  );
+  expect([moved.code, await zk.getChildren('/old')], moved.err).toEqual([0, ['to']]);
 });
 
 it('refuses a follow that must delete protected znodes, and warns of later deletions', async () => {

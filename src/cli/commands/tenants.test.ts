@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
+import { connect } from '../../entry/client.ts';
 import { startHttp } from '../../entry/http.test-helper.ts';
 import { httpAs, memberOf, RawSession } from '../../entry/tenants.test-helper.ts';
 import { CreateMode, Err, Op } from '../../protocol/constants.ts';
@@ -170,6 +171,40 @@ it('shows everywhere which entry refuses whom, and hides its name from strangers
   expect(metrics).toContain(
     'quoll_policy_slow_from{entry="path#2",resource="znodes",dry_run="false"} 0',
   );
+});
+
+it('shows a size limit in the unit of the file', async () => {
+  const { tenants, file, operator } = await start();
+  await operator.create('/a', 'x'.repeat(2_999));
+  const applied = await tenants('apply', file({ '/a': { bytes: '500MB' as never } }));
+  expect(applied.out).toContain('+ /a: bytes 500MB\n');
+  expect((await tenants('show')).out).toContain(' 3 kB of 500 MB ');
+  const { out } = await tenants('check', file({ '/a': { bytes: '2KiB' as never } }));
+  expect(out).toMatch(/bytes 500MB -> 2KiB\n[\s\S]*bytes +2.93 KiB of 2 KiB/);
+});
+
+it('names the session and the path of a delayed request', async () => {
+  const { run, tenants, operator } = await start();
+  await operator.create('/shop');
+  const paths = { '/shop': { znodes: 3, slowFrom: 0.3 } };
+  await operator.setPolicy({ tenants: [{ name: 'default', readsPerSecond: 1 }], paths });
+  const zk = await connect(`127.0.0.1:${run.server.port}`, { closeTimeoutMs: 1 });
+  onTestFinished(() => zk.close());
+  await Promise.all([zk.exists('/shop/read'), zk.exists('/shop/read')]);
+  await zk.create('/shop/first');
+  zk.multi()
+    .check('/shop')
+    .create('/shop/held')
+    .commit()
+    .catch(() => {});
+  const session = `0x${zk.sessionId.toString(16)}`;
+  await expect
+    .poll(async () => (await tenants('show')).out, { timeout: 20_000 })
+    .toMatch(
+      new RegExp(
+        `slowFrom +delays .* ${session} +/shop/held\n.*readsPerSecond .* ${session} +/shop/read\n`,
+      ),
+    );
 });
 
 it('digest prompts on a terminal, without an echo', async () => {

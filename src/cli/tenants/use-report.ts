@@ -53,9 +53,11 @@ export function restrictionTable(restrictions: readonly Restriction[]): string {
     one.address,
     String(one.count),
     `${spanText(one.agoMs)} ago`,
+    one.session ?? '-',
     one.path || '-',
   ]);
-  return table('ENTRY RULE EFFECT TENANT IDENTITY ADDRESS TIMES LAST PATH'.split(' '), rows);
+  const head = 'ENTRY RULE EFFECT TENANT IDENTITY ADDRESS TIMES LAST SESSION PATH';
+  return table(head.split(' '), rows);
 }
 
 function verbOf({ reason }: Restriction): string {

@@ -36,7 +36,8 @@ export function clientTree(zk: Client, requestBytesMax: number): Tree {
       }
     }
   };
-  return protocolTree({ call: send, subscribe }, requestBytesMax, false, zk.chroot);
+  const session = { call: send, subscribe, timeoutMs: raw.timeoutMs };
+  return protocolTree(session, requestBytesMax, false, zk.chroot);
 }
 
 function translated(error: unknown, isUnanswered: boolean): unknown {

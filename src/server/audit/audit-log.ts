@@ -3,6 +3,7 @@ import { CommandKind } from '../../state/command.ts';
 import { ANY_SASL_USER, type Identities, URI_SCHEME } from '../../state/identities.ts';
 import { type Outcome, Verdict } from '../../state/outcome.ts';
 import { visibleUser } from '../auth.ts';
+import { sessionText } from '../session-text.ts';
 import { type AuditedRequest, describeOutcome, describeRequest } from './operations.ts';
 
 export type AuditRecord = Readonly<Record<string, string | number | undefined>>;
@@ -153,10 +154,6 @@ function actorOf({ identities, remoteAddress }: Client, session: Session | null)
     .map(visibleUser);
   const user = truncate(users.join(','));
   return { session: session === null ? undefined : sessionText(session), user, ip: remoteAddress };
-}
-
-function sessionText({ high, low }: Session): string {
-  return `0x${((BigInt(high >>> 0) << 32n) | BigInt(low >>> 0)).toString(16)}`;
 }
 
 function keyOf({ high, low, generation, sequence }: WriteId): string {

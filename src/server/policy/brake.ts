@@ -1,5 +1,5 @@
 import type { Clock } from '../../io/clock.ts';
-import type { PathEntry } from '../../protocol/policy.ts';
+import type { Allowance, PathEntry } from '../../protocol/policy.ts';
 import { bytesIn, findPath, znodesIn } from '../../state/policy/subtrees.ts';
 import type { State } from '../../state/state.ts';
 import type { Waiter, WaitQueue } from './queues.ts';
@@ -149,6 +149,13 @@ export class Brake implements WaitQueue {
     const isPaid = (tab?.credit ?? 0) >= growth && this.used + growth <= this.ceiling;
     const inherited = newcomer && this.successions?.inheritedBy(newcomer, this.measuredMs);
     return isPaid ? 0 : (inherited ?? 0) + (tab?.grown ?? 0) + growth;
+  }
+
+  /** Lets a command predict its delays; `subtree/delays.ts` repeats the rules of `judge`. */
+  allowanceOf(grower: Grower): Allowance {
+    const { threshold, ceiling, burst } = this;
+    const grown = Math.max(this.rankOf(grower, 1) - 1, 0);
+    return { threshold, ceiling, perSecond: 1_000 * this.perMs, burst, grown };
   }
 
   /** A connection has closed, and its session leaves this growth behind. */

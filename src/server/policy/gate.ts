@@ -1,5 +1,6 @@
 import { TOKEN_BYTES } from '../../base/limits.ts';
 import { Op } from '../../protocol/constants.ts';
+import type { SubtreeLimit, WriteRules } from '../../protocol/policy.ts';
 import type { Outcome } from '../../state/outcome.ts';
 import type { Tenant } from '../../state/policy/policy.ts';
 import type { Caller, Meter } from '../caller.ts';
@@ -10,6 +11,7 @@ import { Backlog } from './backlog.ts';
 import { Brake } from './brake.ts';
 import { GrowthGate } from './growth-gate.ts';
 import { RateQueue, type Waiter, type WaitQueue } from './queues.ts';
+import { requestPath } from './request-path.ts';
 
 /** Keeps a refused client from opening sessions in a tight loop, and lets an old session go. */
 const SESSION_DELAY_MS = 1_000;
@@ -18,6 +20,14 @@ const REPORT_EVERY_MS = 1_000;
 /** A session's opening and its closing are one write each. */
 const SESSION_TOKENS = 2;
 const NO_BODY = new DataView(new ArrayBuffer(0));
+
+/** A request, whose body is `bytes[from, to)`. Only the start of a large one has arrived. */
+interface Request {
+  readonly opcode: number;
+  readonly bytes: Uint8Array;
+  readonly from: number;
+  readonly to: number;
+}
 
 /** The frame stage of the connection. */
 export interface HeldInput {
@@ -60,6 +70,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   /** What it was last reported to wait for, and its delays since. */
   private reported: RateQueue | Brake | null = null;
   private reportedMs = 0;
+  private reportedPath = '';
   private unreported = 0;
 
   /** A session that is older than the policy is admitted. */
@@ -99,7 +110,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   }
 
   /** Whether the next request may run now. If not, the input is released to ask again later. */
-  admits(opcode: number): boolean {
+  admits(opcode: number, bytes: Uint8Array, from: number, to: number): boolean {
     const { caller } = this;
     const { tenant } = caller;
     if (tenant !== this.account.tenant && tenant !== null) this.authenticated(tenant);
@@ -108,14 +119,15 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     this.isAuthHeld = kind === 'auth';
     if (!this.hasSession && kind !== 'auth' && !this.admitsSession(opcode))
       return this.wait('session');
-    if (this.owesSession && kind !== 'auth' && !isFree(opcode) && !this.paysSession(kind))
-      return false;
+    const mustPay = this.owesSession && kind !== 'auth' && !isFree(opcode);
+    if (mustPay && !this.paysSession(kind, { opcode, bytes, from, to })) return false;
     const rate = kind === 'write' ? account.writes : account.reads;
     this.rate = rate === null || kind === 'auth' || isFree(opcode) ? null : rate;
     if (this.rate !== null) {
       // It also skips the turn's queue, or it could pass from the end of one queue to the other's.
       if (this.pass === this.rate) return true;
-      if (!this.hasToken(this.rate)) return this.wait(this.rate);
+      if (!this.hasToken(this.rate) && this.delays(this.rate, { opcode, bytes, from, to }))
+        return this.wait(this.rate);
     }
     if (caller.context.accounts.connectedCount < 2) return true;
     const { turns } = account;
@@ -140,7 +152,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     if (braked?.isSlowed) {
       const count = Number(!this.isSlowed);
       braked.brake.delayedRequests += count;
-      this.report(braked.brake, count);
+      this.report(braked.brake, count, { opcode, bytes, from, to });
     }
     if (braked === null || braked.brake.isDryRun) {
       this.isSlowed = false;
@@ -150,6 +162,25 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     braked.brake.setRank(this, braked.rank);
     this.wait(braked.brake);
     return 'held';
+  }
+
+  withDelays(rules: WriteRules): WriteRules {
+    const { caller } = this;
+    const { tenant, context } = caller;
+    if (tenant === null || tenant.isOperator) return rules;
+    const growth = this.growth ?? new GrowthGate(caller, this.openedMs);
+    const withAllowances = (limit: SubtreeLimit): SubtreeLimit => {
+      const brakes = context.accounts.brakes.of(limit.path);
+      const entries = brakes.map((brake) => [brake.resource, growth.allowanceOf(brake)]);
+      return brakes.length === 0 ? limit : { ...limit, allowances: Object.fromEntries(entries) };
+    };
+    const enforced = (rate: number): number | undefined =>
+      Number.isFinite(rate) && !tenant.isDryRun ? rate : undefined;
+    const rates = {
+      readsPerSecond: enforced(tenant.readsPerSecond),
+      writesPerSecond: enforced(tenant.writesPerSecond),
+    };
+    return { ...rules, limits: rules.limits.map(withAllowances), rates };
   }
 
   submitted(): void {
@@ -213,7 +244,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     const { account, waitsFor } = this;
     if (waitsFor === null || this.caller.phase !== 'ready') return;
     if (waitsFor instanceof RateQueue || (waitsFor instanceof Brake && this.isSlowed))
-      this.report(waitsFor, 0);
+      this.report(waitsFor, 0, null);
     if (waitsFor === 'session' && account.sessions < account.tenant.sessions) this.release(null, 0);
     else if (waitsFor === 'session' && nowMs >= this.refuseAtMs) this.endSession();
     else this.backlog.keepAlive(account, nowMs, stalledMs, !this.isAuthHeld);
@@ -261,10 +292,11 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
    * The first request of a new session waits for the write rate, whatever its kind. A write does so
    * anyway, and pays for the session with its own tokens.
    */
-  private paysSession(kind: string): boolean {
+  private paysSession(kind: string, request: Request): boolean {
     const { writes } = this.account;
     if (writes !== null && kind === 'write') return true;
-    if (writes !== null && this.pass !== writes && !this.hasToken(writes)) return this.wait(writes);
+    const lacksToken = writes !== null && this.pass !== writes && !this.hasToken(writes);
+    if (lacksToken && this.delays(writes, request)) return this.wait(writes);
     if (writes !== null && this.pass === writes) writes.delayedRequests++;
     this.chargeSession(writes);
     return true;
@@ -299,16 +331,19 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   }
 
   private hasToken(rate: RateQueue): boolean {
-    const { caller } = this;
-    if (rate.bucket.hasToken(caller.nowMs) && rate.waiters.size === 0) return true;
-    const { tenant } = this.account;
-    this.report(rate, 1);
-    if (tenant.isDryRun) rate.delayedRequests++;
-    return tenant.isDryRun;
+    return rate.bucket.hasToken(this.caller.nowMs) && rate.waiters.size === 0;
   }
 
-  /** `count` more requests wait for the limit. */
-  private report(limit: RateQueue | Brake, count: number): void {
+  /** Reports a request that has no token. False in a dry run. */
+  private delays(rate: RateQueue, request: Request): boolean {
+    const { tenant } = this.account;
+    this.report(rate, 1, request);
+    if (tenant.isDryRun) rate.delayedRequests++;
+    return !tenant.isDryRun;
+  }
+
+  /** `count` more requests wait for the limit. Without a request, the last path is repeated. */
+  private report(limit: RateQueue | Brake, count: number, request: Request | null): void {
     const { accounts, policyMonitor } = this.caller.context;
     const nowMs = accounts.clock.monotonicMs();
     this.unreported += count;
@@ -318,7 +353,15 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
       limit instanceof Brake
         ? ({ tenant, entry: limit.entry, reason: 'slowFrom', isDryRun: limit.isDryRun } as const)
         : { tenant, entry: tenant, reason: limit.name, isDryRun };
-    policyMonitor.delayed(what, this.caller, this.unreported);
+    if (request !== null) {
+      const body = request.bytes.subarray(request.from, request.to);
+      this.reportedPath = requestPath(
+        request.opcode,
+        body,
+        limit instanceof Brake ? limit.entry : '/',
+      );
+    }
+    policyMonitor.delayed({ ...what, path: this.reportedPath }, this.caller, this.unreported);
     this.reported = limit;
     this.reportedMs = nowMs;
     this.unreported = 0;

@@ -1,5 +1,6 @@
 import { Reader } from '../../base/reader.ts';
 import { Err, Op } from '../../protocol/constants.ts';
+import type { Allowance } from '../../protocol/policy.ts';
 import { isNodeWrite } from '../../protocol/traits.ts';
 import type { Outcome } from '../../state/outcome.ts';
 import { identityText } from '../auth.ts';
@@ -58,6 +59,11 @@ export class GrowthGate {
       }
     }
     return found;
+  }
+
+  allowanceOf(brake: Brake): Allowance {
+    brake.measure();
+    return brake.allowanceOf({ session: this.session, newcomer: this.newcomer });
   }
 
   /** The examined write is now the connection's newest pending request. */

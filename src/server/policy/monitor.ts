@@ -1,10 +1,12 @@
 import type { Clock } from '../../io/clock.ts';
 import { CURRENT_MS, type DelayReason, isDelay } from '../../protocol/use.ts';
+import type { SessionId } from '../../replica/sessions/session-ids.ts';
 import type { Identities } from '../../state/identities.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
 import type { Refusal } from '../../state/policy/refusal.ts';
 import { identityText } from '../auth.ts';
 import type { Refusals } from '../refusals.ts';
+import { sessionText } from '../session-text.ts';
 import { type ClientRecord, type Restricted, UseRecord } from './use-record.ts';
 
 const REFUSED = 'request refused by the tenant policy';
@@ -28,6 +30,7 @@ export type Current = Pick<Restricted, 'tenant' | 'entry' | 'reason' | 'isDryRun
 export interface Subject {
   readonly remoteAddress: string;
   readonly identities: Identities;
+  readonly attachment: SessionId | null;
   readonly use: ClientRecord | null;
 }
 
@@ -73,8 +76,8 @@ export class PolicyMonitor {
   }
 
   /** `count` requests have begun to wait since the last call for this connection. */
-  delayed(what: Current & { reason: DelayReason }, from: Subject, count: number): void {
-    this.note({ ...what, path: '' }, from, count);
+  delayed(what: Restricted & { reason: DelayReason }, from: Subject, count: number): void {
+    this.note(what, from, count);
   }
 
   forgetEntriesExcept(policy: Policy | null): void {
@@ -85,12 +88,16 @@ export class PolicyMonitor {
     this.latest.clear();
   }
 
-  private note(what: Restricted, { use, identities, remoteAddress }: Subject, count: number): void {
+  private note(what: Restricted, from: Subject, count: number): void {
+    const { attachment, use, identities, remoteAddress } = from;
     const { tenant, entry, reason, isDryRun, path } = what;
     const key = `${tenant} ${reason} ${isDryRun} ${entry}`;
     if (this.latest.size < CURRENT_MAX || this.latest.has(key))
       this.latest.set(key, { what, at: this.record.second });
-    if (use !== null) this.record.restricted(use, what, `${key} ${topOf(path)}`, count);
+    const session = attachment === null ? undefined : sessionText(attachment);
+    // One queue delays a client's requests to all paths, so they share an entry.
+    const row = isDelay(reason) ? key : `${key} ${topOf(path)}`;
+    if (use !== null) this.record.restricted(use, { ...what, session }, row, count);
     const identity = use?.identity ?? identityText(identities);
     const fields = isDelay(reason)
       ? { identity, tenant, entry, limit: reason }

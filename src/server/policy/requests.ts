@@ -17,7 +17,6 @@ import { isWithin } from '../../state/policy/places.ts';
 import { Policy, type Tenant } from '../../state/policy/policy.ts';
 import { findPath, protectorIn } from '../../state/policy/subtrees.ts';
 import { writeRules } from '../../state/policy/write-rules.ts';
-import type { Tree } from '../../state/tree/tree.ts';
 import type { Caller, ServerView } from '../caller.ts';
 import { currentUsage, pathUsage } from './usage.ts';
 
@@ -38,7 +37,11 @@ export function getPolicy(caller: Caller, reader: Reader, xid: number): void {
     return;
   }
   const withUse = (use: EnsembleUse): PolicyStatus => {
-    const paths = new Set(use.clients.flatMap((client) => client.paths.map(({ path }) => path)));
+    const paths = new Set(
+      use.clients.flatMap((one) =>
+        one.paths.map(({ path }) => path).concat(one.ephemeralsIn ?? []),
+      ),
+    );
     const sizes = [...withAncestors(paths)].map((path) => pathUsage(context.state.tree, path));
     return { ...statusOf(context), use, sizes };
   };
@@ -125,7 +128,7 @@ export function readRules(
   if (tenant === null || to - from < length) return null;
   if (!equalBytes(bytes, from, RULES_PREFIX, 0, length)) return null;
   const path = utf8Decode(bytes, from + length - 1, to);
-  const rules = subtreeRules(tenant, caller.context.state.tree, path);
+  const rules = subtreeRules(caller, tenant, path);
   if (rules === null) return Err.noAuth;
   replies.encodedBytes += ENTRY_COST_BYTES * tenant.policy.entries.length;
   const data = utf8Encode(JSON.stringify(rules));
@@ -136,7 +139,12 @@ export function readRules(
 }
 
 /** Null if the tenant may not see the path. */
-function subtreeRules(tenant: Tenant, tree: Tree, path: string): SubtreeRules | null {
+function subtreeRules(
+  { context, meter }: Caller,
+  tenant: Tenant,
+  path: string,
+): SubtreeRules | null {
+  const { tree } = context.state;
   const { places, entries } = tenant.policy;
   const place = places.of(path);
   if (!place.allows(tenant, SEE)) return null;
@@ -146,12 +154,13 @@ function subtreeRules(tenant: Tenant, tree: Tree, path: string): SubtreeRules | 
   // Where the caller may neither read nor delete, the answer would show whether znodes exist.
   const protector =
     forbidsDelete && hidesZnodes ? null : protectorIn(tree, findPath(tree, path), place);
+  const writes = writeRules(tenant, tree, place);
   return {
     forbidsDelete,
     protectedBy: protector === null || isSeen(protector) ? protector : path,
     entries: entries
       .filter((entry) => isWithin(entry, path) && isSeen(entry))
       .slice(0, ENTRIES_MAX),
-    writes: writeRules(tenant, tree, place),
+    writes: meter?.withDelays(writes) ?? writes,
   };
 }

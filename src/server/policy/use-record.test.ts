@@ -5,7 +5,8 @@ import { Op, Perm } from '../../protocol/constants.ts';
 import { Identities } from '../../state/identities.ts';
 import { TRAVERSE } from '../../state/policy/place.ts';
 import { createRequest, encoded } from '../keeper/keeper.test-helper.ts';
-import { pathBody, request } from '../server.test-helper.ts';
+import { createBody, pathBody, request } from '../server.test-helper.ts';
+import { reportUse } from './ephemeral-use.ts';
 import { A, auth, B, READ, Shared, times, WRITE, watch } from './shared.test-helper.ts';
 import { UseRecord } from './use-record.ts';
 
@@ -59,6 +60,23 @@ it('misses no sibling, permission or later second of a znode that it has just re
   server.clock.advance(3_000);
   server.exchange(peer, ...reads);
   expect(record.report('all').clients[0]?.paths.map(({ agoMs }) => agoMs)).toEqual([0, 0, 0, 0]);
+});
+
+it('reports where a client owns ephemerals that the record has not seen it create', () => {
+  const server = new Shared({});
+  const ephemeral = (path: string) => request(1, Op.create, createBody(path, '', 1));
+  const first = server.open(A);
+  const parents = Array.from({ length: 40 }, (_, i) => `/n/a/${i}`);
+  server.exchange(first, create('/n/a'), ...parents.map((path) => create(path)));
+  server.exchange(first, ...parents.map((path) => ephemeral(`${path}/e`)), ephemeral('/leader'));
+  server.resume(first, B);
+  const work = reportUse(server.context, 'all');
+  let step = work.next();
+  while (!step.done) step = work.next();
+  expect(step.value.clients.find(({ address }) => address === B)).toMatchObject({
+    paths: [],
+    ephemeralsIn: [...parents.slice(0, 32), '/n/a', '/leader'],
+  });
 });
 
 it('keeps the peaks of each identity after its connections have gone', () => {

@@ -33,7 +33,7 @@ const MEMBER_SCHEMES = ['digest', 'sasl', 'x509', 'uri'];
 
 /** What an entry did to a request. */
 export interface Restricted
-  extends Pick<Restriction, 'tenant' | 'entry' | 'reason' | 'isDryRun' | 'path'> {
+  extends Pick<Restriction, 'tenant' | 'entry' | 'reason' | 'isDryRun' | 'path' | 'session'> {
   readonly perms?: number;
 }
 
@@ -43,6 +43,8 @@ interface User {
   readonly watched: { readonly size: number };
   readonly knownUse: ClientRecord | null;
 }
+
+type EphemeralSubtrees = ReadonlyMap<ClientRecord, ReadonlySet<string>>;
 
 /** The use of all connections that have the same identities and address. */
 export class ClientRecord implements UseSink {
@@ -174,7 +176,11 @@ export class UseRecord implements UseBudget {
     if (this.second - this.expiredAt >= EXPIRE_EVERY_SECONDS) this.expire();
   }
 
-  report(detail: UseDetail, connections: Iterable<User> = []): ServerUse {
+  report(
+    detail: UseDetail,
+    connections: Iterable<User> = [],
+    ephemerals: EphemeralSubtrees = new Map(),
+  ): ServerUse {
     const clients = [...this.clients.values()];
     const agoMs = (at: number): number => 1_000 * (this.second - at);
     const restrictions = clients
@@ -188,7 +194,7 @@ export class UseRecord implements UseBudget {
       .sort((a, b) => a.agoMs - b.agoMs);
     const omitted = restrictions.splice(RESTRICTIONS_REPORTED_MAX);
     return {
-      clients: detail === 'all' ? this.uses(connections) : [],
+      clients: detail === 'all' ? this.uses(connections, ephemerals) : [],
       restrictions,
       reachMs: Math.min(
         Math.floor(this.clock.monotonicMs() - this.startedMs),
@@ -202,13 +208,15 @@ export class UseRecord implements UseBudget {
     return this.clients.size >= CLIENTS_MAX || this.nodes >= NODES_MAX;
   }
 
-  private uses(connections: Iterable<User>): ClientUse[] {
-    const connected = new Set<ClientRecord | null>();
-    for (const { phase, knownUse } of connections) if (phase === 'ready') connected.add(knownUse);
+  private uses(connections: Iterable<User>, ephemerals: EphemeralSubtrees): ClientUse[] {
+    const connected = new Map<ClientRecord | null, number>();
+    for (const { phase, knownUse } of connections)
+      if (phase === 'ready') connected.set(knownUse, (connected.get(knownUse) ?? 0) + 1);
     return Array.from(this.clients.values(), (client) => ({
-      ...useOf(client),
+      ...useOf(client, connected.get(client) ?? 0),
+      ephemeralsIn: [...(ephemerals.get(client) ?? [])],
       isActive: connected.has(client) || client.isExpected(this.second),
-    })).filter(({ paths }) => paths.length > 0);
+    })).filter(({ paths, ephemeralsIn }) => paths.length + ephemeralsIn.length > 0);
   }
 
   /** Drops the clients that were seen least recently. */
@@ -245,7 +253,8 @@ function membersOf({ list }: Identities): string[] {
   return named.map(({ scheme, id }) => `${scheme}:${id}`).sort();
 }
 
-function useOf(client: ClientRecord): Omit<ClientUse, 'isActive'> {
+/** Its peaks include what the last tick has not seen. */
+function useOf(client: ClientRecord, connected: number): Omit<ClientUse, 'isActive'> {
   const { identities, address, paths, peaks, reads, writes } = client;
   const readsPerSecond = Math.max(peaks.readsPerSecond, reads);
   const writesPerSecond = Math.max(peaks.writesPerSecond, writes);
@@ -253,6 +262,11 @@ function useOf(client: ClientRecord): Omit<ClientUse, 'isActive'> {
     members: membersOf(identities),
     address,
     paths: paths.entries(),
-    peaks: { ...peaks, readsPerSecond, writesPerSecond },
+    peaks: {
+      ...peaks,
+      sessions: Math.max(peaks.sessions, connected),
+      readsPerSecond,
+      writesPerSecond,
+    },
   };
 }

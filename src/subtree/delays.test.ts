@@ -1,0 +1,106 @@
+/** Compares the predicted delays with those of a server on a simulated clock. */
+import { expect, it } from 'vitest';
+import { Reader } from '../base/reader.ts';
+import { utf8Decode } from '../base/utf8.ts';
+import { Writer } from '../base/writer.ts';
+import { decodeRecord } from '../protocol/codec.ts';
+import { Op } from '../protocol/constants.ts';
+import { encodeMultiRequest, type MultiOp } from '../protocol/multi.ts';
+import { RULES_PATH, type SubtreeRules, type WriteRules } from '../protocol/policy.ts';
+import { A, answers, PING, Shared } from '../server/policy/shared.test-helper.ts';
+import { pathBody, rawFrames, request } from '../server/server.test-helper.ts';
+import { OPEN_ACL } from './acl.ts';
+import { stepChanges } from './counters.ts';
+import { judgeSlowFrom, judgeWriteRate, type Traffic } from './delays.ts';
+import { protocolTree } from './protocol-tree.ts';
+import type { Change } from './tree.ts';
+
+const REPLY_HEADER_BYTES = 16;
+
+function creates(name: string, count: number): Change[] {
+  return Array.from({ length: count }, (_, i) => {
+    return { kind: 'create', path: `/n/${name}-${i}`, data: null, acl: OPEN_ACL };
+  });
+}
+
+/** One connection of tenant `a`. Its timeout is so short that every wait is reported. */
+function sessionOn(server: Shared) {
+  const peer = server.open(A, { timeoutMs: 20_000 });
+  let waitedMs = 0;
+  const call = async (_: number, parts: unknown): Promise<never> => {
+    const body = new Writer();
+    encodeMultiRequest(body, parts as MultiOp[]);
+    const before = answers(peer).length;
+    server.exchange(
+      peer,
+      request(1, Op.multi, (out) => out.raw(body.written())),
+    );
+    for (; answers(peer).length === before; waitedMs += 250) {
+      if (waitedMs % 5_000 === 0) peer.send(PING);
+      server.clock.advance(250);
+    }
+    return (parts as MultiOp[]).map(() => ({ err: 0 })) as never;
+  };
+  const tree = protocolTree({ call, timeoutMs: 1 }, 2 ** 20);
+  return {
+    rules(): WriteRules {
+      server.exchange(peer, request(1, Op.getData, pathBody(`${RULES_PATH}/n`, false)));
+      const body = (rawFrames(peer).at(-1) as Uint8Array).subarray(REPLY_HEADER_BYTES);
+      const data = decodeRecord(new Reader(body), 'GetDataResponse').data as Uint8Array;
+      return (JSON.parse(utf8Decode(data, 0, data.length)) as SubtreeRules).writes as WriteRules;
+    },
+    traffic: (requests: Change[][]): Traffic => {
+      return { tree, rounds: requests.map((one) => [one]), rereads: [], current: new Map() };
+    },
+    /** Returns the seconds that each has waited. */
+    async send(requests: Change[][]): Promise<number[]> {
+      const waits: number[] = [];
+      for (const changes of requests) {
+        waitedMs = 0;
+        await tree.commit(changes);
+        waits.push(waitedMs / 1_000);
+      }
+      return waits;
+    },
+  };
+}
+
+// The threshold is 800, the burst 20, and one more znode is allowed every 22 s.
+it.each<[string, Change[][], Change[][], boolean]>([
+  ['batches that end at the threshold', [], [creates('a', 400), creates('b', 399)], false],
+  ['one multi that uses the whole burst', [], [creates('a', 819)], false],
+  ['one multi that exceeds the burst', [], [creates('a', 822)], true],
+  ['batches, which get half of the burst', [], [creates('a', 805), creates('b', 8)], true],
+  ['a session that has grown before', [creates('a', 805)], [creates('b', 8)], true],
+  ['the steps of a counter', [creates('a', 799)], [stepChanges('/n', 23)], true],
+])('predicts how long slowFrom holds %s', async (_, earlier, requests, isDelayed) => {
+  const server = new Shared({});
+  server.apply({}, { '/n': { znodes: 1_000, slowFrom: 0.8 } });
+  const session = sessionOn(server);
+  await session.send(earlier);
+  const limits = session.rules().limits.map((one) => {
+    return { ...one, kind: 'tenant limit', applies: 'yes' } as const;
+  });
+  const [finding] = await judgeSlowFrom(session.traffic(requests), limits);
+  const predicted = Number(/wait for (\d+) s/.exec(finding?.text ?? '')?.[1] ?? 0);
+  const waited = (await session.send(requests)).reduce((a, b) => a + b);
+  expect(waited > 0).toBe(isDelayed);
+  expect(Math.abs(predicted - waited)).toBeLessThan(isDelayed ? 1.5 : 0.1);
+});
+
+it('predicts the longest wait for a write rate', async () => {
+  const session = sessionOn(new Shared({ writesPerSecond: 10 }));
+  const requests = [creates('a', 100), creates('b', 300), creates('c', 900)];
+  const rate = session.rules().rates?.writesPerSecond ?? 0;
+  const [finding] = await judgeWriteRate(session.traffic(requests), rate);
+  const predicted = Number(/by (\d+) s/.exec(finding?.text ?? '')?.[1]);
+  expect(Math.abs(predicted - Math.max(...(await session.send(requests))))).toBeLessThan(1.5);
+});
+
+it('reports no rate and no allowance of a dry run', () => {
+  const server = new Shared({});
+  const entry = { znodes: 1_000, slowFrom: 0.8, dryRun: true };
+  server.apply({ writesPerSecond: 10, readsPerSecond: 10, dryRun: true }, { '/n': entry });
+  const { limits, rates } = sessionOn(server).rules();
+  expect([limits, rates]).toEqual([[], {}]);
+});
