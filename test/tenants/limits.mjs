@@ -61,6 +61,7 @@ test('applications survive their first policy and its limits', { timeout: 900_00
         Object.entries(document.paths).map(([path, { access }]) => [path, access]),
         [['/', {}], ...NAMES.map((name) => [`/${name}`, { [name]: 'cdrwa' }])],
       );
+      ok(Object.values(document.paths).every(({ slowFrom }) => slowFrom === undefined));
       await rejects((await as('dubbo')).getChildren('/kafka'), NoAuthError);
       return document;
     },
@@ -72,9 +73,8 @@ test('applications survive their first policy and its limits', { timeout: 900_00
   const limit = async (change, tenantsOf = draft.tenants) => {
     const paths = { ...draft.paths };
     for (const name of LIMITED) {
-      const { slowFrom: _, ...entry } = paths[`/${name}`];
       const znodes = 1 + (await own[name].getAllChildrenNumber(`/${name}`));
-      paths[`/${name}`] = { ...entry, ...change(znodes) };
+      paths[`/${name}`] = { ...paths[`/${name}`], ...change(znodes) };
     }
     await applyPolicy(dataDirectory, tenantsOf, paths);
   };
@@ -107,6 +107,16 @@ test('applications survive their first policy and its limits', { timeout: 900_00
       WAIT_MS,
     );
   const electController = () => own.kafka.delete('/kafka/controller');
+
+  await step(t, 'at 80 % of its drafted limit, Kafka creates and serves a topic', async () => {
+    const count = 0.8 * draft.paths['/kafka'].znodes;
+    const paths = Array.from({ length: count }, (_, i) => `/kafka/old/${i}`);
+    await own.kafka.create('/kafka/old');
+    await Promise.all(paths.map((path) => own.kafka.create(path)));
+    await kafka.use(3);
+    ok(!/^\/kafka +\w+ +(delays|refuses) /m.test(await tenants(['show'])));
+    await own.kafka.deleteRecursive('/kafka/old');
+  });
 
   await step(t, 'beside a runaway writer that slowFrom holds, they lock and delete', async () => {
     await prepare('slow');

@@ -23,7 +23,7 @@ protection from deletion, and limits. The file is JSON or YAML:
   tenants:
     - { name: kafka, members: ["sasl:kafka", "ip:10.1.0.0/16"] }
   paths:
-    /kafka: { access: { kafka: cdrwa }, bytes: 256MiB, slowFrom: 0.8 }
+    /kafka: { access: { kafka: cdrwa }, bytes: 256MiB }
 
 Locally, read access to the server's data directory authorizes the command. Remotely, it requires
 the super user.

@@ -62,7 +62,7 @@ export async function show(args: TenantsArguments, { terminal }: Streams): Promi
 }
 
 export async function suggest(args: TenantsArguments, { terminal }: Streams): Promise<number> {
-  const { use, sizes = [], level = 0 } = await asOperator(args, (client) => client.status('all'));
+  const { use, sizes = [] } = await asOperator(args, (client) => client.status('all'));
   if (use === undefined)
     throw new CommandError('the server keeps no record of use; upgrade it to 0.4.0 or later');
   if (use.clients.length === 0) {
@@ -71,7 +71,7 @@ export async function suggest(args: TenantsArguments, { terminal }: Streams): Pr
       `the record of use is empty, so a draft would refuse every client; ${advice}`,
     );
   }
-  const { text, warnings } = suggestion(use, sizes, level);
+  const { text, warnings } = suggestion(use, sizes);
   terminal.out(text);
   for (const warning of [...warnings, SECRET]) printWarning(terminal, warning);
   return ExitCode.ok;

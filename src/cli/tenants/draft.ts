@@ -58,8 +58,12 @@ export function topsOf(client: ClientUse): string[] {
   return [...new Set(tops)].filter((top) => top !== '/').sort();
 }
 
-function successesOf({ paths }: ClientUse): PathUse[] {
-  return paths.filter(({ path, used }) => used !== 0 && !isSystemSubtree(path));
+/** An ephemeral znode shows a create, even if that is older than the record. */
+function successesOf({ paths, ephemeralsIn = [] }: ClientUse): PathUse[] {
+  const owned = ephemeralsIn.map(
+    (path): PathUse => ({ path, isBelow: true, used: Perm.create, tried: 0, agoMs: 0 }),
+  );
+  return [...paths, ...owned].filter(({ path, used }) => used !== 0 && !isSystemSubtree(path));
 }
 
 function rankOf(member: string): string {
@@ -129,12 +133,16 @@ function isDivisible(path: string, uses: readonly Use[]): boolean {
   );
 }
 
-/** A tenant that creates znodes gets every permission, because it may not have deleted any yet. */
+/**
+ * A writer gets every permission, because it may need the others only at a restart or a failover.
+ * On the root, they would open every path without an entry, so there that takes a create.
+ */
 function grant(path: string, uses: readonly Use[]): void {
+  const earnsAll = path === '/' ? Perm.create : WRITES;
   const bits = new Map<DraftTenant, number>();
   for (const { tenant, used } of uses) bits.set(tenant, (bits.get(tenant) ?? 0) | used);
   for (const [tenant, used] of bits)
-    tenant.grants.set(path, lettersOfUse(used & Perm.create ? Perm.all : used));
+    tenant.grants.set(path, lettersOfUse(used & earnsAll ? Perm.all : used));
 }
 
 /** Addresses with the same grants are the hosts of one application. */

@@ -31,7 +31,7 @@ async function draft(...clients: ClientUse[]) {
     servers: 1,
     missing: [],
   };
-  const { text, warnings } = suggestion(use, [{ path: '/kafka', znodes: 30_000, bytes: 1e8 }], 5);
+  const { text, warnings } = suggestion(use, [{ path: '/kafka', znodes: 30_000, bytes: 1e8 }]);
   const document = await parsePolicyFile('draft', Buffer.from(text));
   const access = Object.entries(document.paths).map(([path, entry]) => [path, entry.access]);
   return { text, warnings, document, access: Object.fromEntries(access) };
@@ -62,7 +62,6 @@ it('groups hosts, lists addresses last, and leaves headroom', async () => {
       access: { monitor: 'r', kafka: 'cdrwa' },
       znodes: 200_000,
       bytes: 500 * 2 ** 20,
-      slowFrom: 0.8,
     },
   });
   expect(warnings).toEqual([]);
@@ -81,8 +80,31 @@ it('divides a parent whose children have different writers, and no other', async
     '/': {},
     '/dubbo': { a: 'cdrwa', b: 'cdrwa' },
     '/teams/a': { a: 'cdrwa' },
-    '/teams/b': { b: 'w' },
+    '/teams/b': { b: 'cdrwa' },
   });
+});
+
+it('gives writers and owners of ephemerals every permission, but not on the root', async () => {
+  const { access, text } = await draft(
+    client('10.0.0.1', ['sasl:sets'], { '/': 'w', '/app/state': 'w' }),
+    client('10.0.0.2', ['sasl:deletes'], { '//*': 'd', '/app/queue/*': 'd' }),
+    { ...client('10.0.0.3', ['sasl:quiet'], {}), ephemeralsIn: ['/app/members'] },
+    client('10.0.0.4', ['sasl:reads'], { '/app': 'r' }),
+  );
+  expect(access).toEqual({
+    '/': { sets: 'w', deletes: 'd' },
+    '/app': { sets: 'cdrwa', deletes: 'cdrwa', quiet: 'cdrwa', reads: 'r' },
+  });
+  expect(text).toContain('# Only reads were recorded for reads. Change r to cdrwa');
+});
+
+it('does not tie a tenant to the name of its ephemeral znode', async () => {
+  const worker = (name: string): ClientUse => ({
+    ...client('10.0.0.1', [`sasl:${name}`], { [`/workers/${name}-0001`]: 'c' }),
+    ephemeralsIn: ['/workers'],
+  });
+  const { access } = await draft(worker('a'), worker('b'));
+  expect(access).toEqual({ '/': {}, '/workers': { a: 'cdrwa', b: 'cdrwa' } });
 });
 
 it('grants nothing for attempts, and says so', async () => {

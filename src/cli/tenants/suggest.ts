@@ -24,7 +24,6 @@ const LIMITS_MIN: Peaks = {
 const ZNODES_MIN = 10_000;
 const MIB_MIN = 20;
 const MIB = 1_048_576;
-const SLOW_FROM_LEVEL = 5;
 
 export const SECRET =
   'the draft is secret: it may have password hashes, from which weak passwords can be guessed';
@@ -35,11 +34,7 @@ export interface Suggestion {
   readonly warnings: readonly string[];
 }
 
-export function suggestion(
-  use: EnsembleUse,
-  sizes: readonly PathUsage[],
-  level: number,
-): Suggestion {
+export function suggestion(use: EnsembleUse, sizes: readonly PathUsage[]): Suggestion {
   const tenants = draftTenants(use.clients);
   const paths = [...new Set(['/', ...tenants.flatMap(({ grants }) => [...grants.keys()])])].sort();
   const sizeOf = new Map(sizes.map((size) => [size.path, size]));
@@ -60,7 +55,7 @@ export function suggestion(
     '  # Every other client. Its refused writes take a place in the log too.',
     '  - { name: default, writesPerSecond: 100 }',
     'paths:',
-    ...paths.flatMap((path) => pathLines(path, tenants, sizeOf.get(path), level)),
+    ...paths.flatMap((path) => pathLines(path, tenants, sizeOf.get(path))),
   ];
   return { text: `${lines.join('\n')}\n`, warnings };
 }
@@ -89,19 +84,25 @@ function pathLines(
   path: string,
   tenants: readonly DraftTenant[],
   { znodes, bytes }: Omit<PathUsage, 'path'> = { znodes: 0, bytes: 0 },
-  level: number,
 ): string[] {
   const grants = accessOf(path, tenants).map(([name, letters]) => `${quoted(name)}: ${letters}`);
   const access = `    access: ${grants.length === 0 ? '{}' : `{ ${grants.join(', ')} }`}`;
   if (path === '/') return ['  "/":  # applies to every path that has no entry below', access];
   return [
     `  ${quoted(path)}:`,
+    ...readerLines(accessOf(path, tenants)),
     access,
     `    znodes: ${withHeadroom(znodes, ZNODES_MIN)}  # now ${znodes}`,
     `    bytes: ${withHeadroom(bytes / MIB, MIB_MIN)}MiB  # now ${bytesText(bytes)}`,
-    level >= SLOW_FROM_LEVEL
-      ? '    slowFrom: 0.8'
-      : `    # slowFrom: 0.8  # needs feature level ${SLOW_FROM_LEVEL}`,
+  ];
+}
+
+function readerLines(access: readonly [string, string][]): string[] {
+  const readers = access.filter(([, letters]) => letters === 'r').map(([name]) => name);
+  if (readers.length === 0) return [];
+  return [
+    `    # Only reads were recorded for ${listText(readers)}. Change r to cdrwa for an application`,
+    '    # that writes here at times, such as at its start, after a failover or in a periodic job.',
   ];
 }
 
