@@ -1,6 +1,12 @@
 import { ATOMIC_CHANGES_MAX, fitsOneRequest } from './batches.ts';
 import { needsSetAcl } from './changes.ts';
-import { type CheckedPlan, checkPlan, checkRemoval, type Removal } from './check.ts';
+import {
+  type Additions,
+  type CheckedPlan,
+  checkPlan,
+  checkRemoval,
+  type Removal,
+} from './check.ts';
 import { stepChanges } from './counters.ts';
 import { hasCode, RaceError, SubtreeError, unless } from './errors.ts';
 import { isMarker, isStaying, Markers, unmarkedError } from './move-markers.ts';
@@ -71,12 +77,7 @@ export async function moveSubtree(
   const removal = await removalOf(source, from.path, znodes);
   const later = from.tree === to.tree ? removal : undefined;
   const check = (atomic: readonly Change[] | null): Promise<CheckedPlan> =>
-    checkPlan(to.tree, unchecked, options, {
-      later: atomic === null ? later : { ...removal, rounds: () => atomicRounds(source, atomic) },
-      rereads: later?.doomed ?? [],
-      isOneMulti: atomic !== null,
-      outcome: UNMOVED,
-    });
+    checkPlan(to.tree, unchecked, options, additionsOf(source, later, atomic));
   if (later === undefined) await checkRemoval(from.tree, removal, UNMOVED, options);
   const plan = await check(multi);
   announce(plan, options);
@@ -155,12 +156,20 @@ async function removalOf(
   return { root, doomed, current, changes: { [Symbol.iterator]: changes }, rounds };
 }
 
-/** The requests of `moveAtomically`. */
-async function atomicRounds(
+/** `later` is undefined if another session deletes the source. */
+function additionsOf(
   { markers, doomed }: Source,
-  multi: readonly Change[],
-): Promise<Round[]> {
-  return [...windowsOf(doomed.map(({ path }) => markers.marking(path))), [multi]];
+  later: Removal | undefined,
+  multi: readonly Change[] | null,
+): Additions {
+  if (later === undefined) return { outcome: UNMOVED };
+  const additions = { later, rereads: doomed, outcome: UNMOVED };
+  if (multi === null) return additions;
+  const rounds = async (): Promise<Round[]> => [
+    ...windowsOf(doomed.map(({ path }) => markers.marking(path))),
+    [multi],
+  ];
+  return { ...additions, later: { ...later, rounds }, isOneMulti: true };
 }
 
 /** The whole move as one transaction; null if it does not fit one. */
