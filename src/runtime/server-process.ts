@@ -237,6 +237,13 @@ export class ServerProcess implements RunningServer {
   private async startAgain(): Promise<void> {
     const { signal } = this.ending;
     if (signal.aborted) return;
+    if (this.lineage.cannotRejoin) {
+      // It has nothing to serve, but its ports stay open to report the lines that it needs.
+      this.lineage.attach(null);
+      void this.lineage.setAsideWatch.refresh();
+      this.status.enter('bootstrapping');
+      return;
+    }
     await this.startRole({ ...this.io, stopped: signal });
     // The change may have moved the file away.
     await this.listener.writeLocalAccess();

@@ -37,7 +37,9 @@ const RESOLVE_HELP = `
 After a recovery or a restore, servers of the old ensemble may come back with writes that the new
 one lacks, or may never have stopped. Two servers may also have been recovered separately. This
 command shows both sides, and refuses to keep one without a reachable quorum. The servers shown for
-the other side set their data aside, where "quoll log" and "quoll restore" can read it, and join.
+the other side set their data aside, where "quoll log" and "quoll restore" can read it. Before it
+asks, the command says which side has client writes since the split, whether those servers can join
+the kept ensemble, and which server lines they need for that.
 
 It acts once and stores no choice: if another old server returns later, run it again. Unless the
 server lines of both ensembles have an address in common, run it on a server of the ensemble that

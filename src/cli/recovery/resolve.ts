@@ -3,7 +3,8 @@ import { confirm, NoAnswerError, type OperatorClient } from '../connection/opera
 import { CommandError } from '../exit-code.ts';
 import type { Stdio } from '../stdio.ts';
 import type { Terminal } from '../terminal.ts';
-import { sidesText } from './sides.ts';
+import { rejoiningText } from './rejoining.ts';
+import { sidesText, writesText } from './sides.ts';
 
 const RESOLVED_WAIT_MS = 15_000;
 /** By the side of the server: its own ensemble, and the other one. */
@@ -25,19 +26,20 @@ export async function resolveConflict(
   terminal: Terminal,
   stdin: Stdio['stdin'],
 ): Promise<void> {
-  const before = await client.send({ command: 'status' });
+  const before = await client.send({ command: 'status', keep });
   const { serverId, conflict, sides = [], fingerprint } = before;
   if (conflict === null) throw new CommandError(`${client.server} knows of no second ensemble`);
   const [own, other] = SIDE_NAMES[conflict.side] ?? SIDE_NAMES.sibling;
   const keepsOwn = keep === 'this' || keep === conflict.side;
   const [winner, loser] = keepsOwn ? [own, other] : [other, own];
-  if (sides.length > 0) terminal.out(`${sidesText(sides)}\n`);
+  if (sides.length > 0) terminal.out(`${sidesText(sides)}\n${writesText(sides)}`);
   terminal.out(`Server ${Number(serverId)} belongs to ${own} ensemble.\n`);
   terminal.out(
     keepsOwn && sides.length === 1
       ? `No server of ${loser} ensemble answers, so none will set its data aside.\n`
-      : `The servers shown for ${loser} ensemble will set their data aside and join ${winner} one.\n` +
-          `Writes that only ${loser} ensemble has will no longer be served.\n`,
+      : `The servers shown for ${loser} ensemble will set their data aside.\n` +
+          `Writes that only ${loser} ensemble has will no longer be served.\n` +
+          rejoiningText(before.rejoining, winner),
   );
   if (!yes) await confirm(`Keep ${winner} ensemble?`, terminal, stdin);
   await client

@@ -7,14 +7,13 @@ import { sameId } from '../transport/hello.ts';
 import type { Ancestor } from './ancestor.ts';
 import { comparePositions, type Position, type ReadableLog } from './position.ts';
 
-const READ_BYTES = 1_048_576;
+export const READ_BYTES = 1_048_576;
 const HAS_ALL = 'the new ensemble has all writes of this server';
 const ENDS_EARLIER =
   'the new ensemble was made from a later point, which cannot be compared with this log';
 
 export interface OwnLog {
   readonly storage: ReadableLog;
-  readonly position: Position | null;
   readonly decidedSlot: number;
   /** The known first entries of leaders, oldest first. */
   readonly openings: readonly Anchor[];
@@ -24,7 +23,10 @@ export interface OwnLog {
  * Null if the log has, or may have, a client's write that the successor lacks. Undecided entries
  * count, because a leader may have acknowledged them. Elections and sessions do not.
  */
-export async function whyToGiveWay(own: OwnLog, ancestor: Ancestor): Promise<string | null> {
+export async function whyToGiveWay(
+  own: OwnLog & { readonly position: Position | null },
+  ancestor: Ancestor,
+): Promise<string | null> {
   const { storage, position } = own;
   const { end, decidedSlot, position: source } = ancestor;
   const after = async (slot: number, why = HAS_ALL) =>
@@ -42,7 +44,10 @@ export async function whyToGiveWay(own: OwnLog, ancestor: Ancestor): Promise<str
  * The last slot up to which both histories agree; null if the hashes do not tell. Two histories
  * part only at the first entry of some leader.
  */
-async function sharedUpTo(own: OwnLog, { openings = [], end }: Ancestor): Promise<number | null> {
+export async function sharedUpTo(
+  own: OwnLog,
+  { openings = [], end }: Ancestor,
+): Promise<number | null> {
   for (const [i, opening] of [...openings.entries()].reverse()) {
     if (!(await contains(own, opening))) continue;
     const next = [openings[i + 1], own.openings.find(({ slot }) => slot > opening.slot)];
@@ -50,7 +55,7 @@ async function sharedUpTo(own: OwnLog, { openings = [], end }: Ancestor): Promis
   }
   const oldest = openings[0]?.slot ?? Infinity;
   const unshared = own.openings.find(({ slot }) => slot >= oldest);
-  return unshared === undefined ? null : unshared.slot - 1;
+  return unshared === undefined ? null : Math.min(end.slot, unshared.slot - 1);
 }
 
 async function hasWritesAfter(storage: ReadableLog, after: number): Promise<boolean> {
@@ -63,13 +68,17 @@ async function hasWritesAfter(storage: ReadableLog, after: number): Promise<bool
   return false;
 }
 
-async function contains({ storage, openings }: OwnLog, { slot, hash }: Anchor): Promise<boolean> {
+export async function contains(
+  { storage, openings }: OwnLog,
+  { slot, hash }: Anchor,
+): Promise<boolean> {
   const { tail } = storage.log;
   const [found] = slot >= tail.slot ? [tail] : ((await storage.readLog(slot, 1)) ?? []);
   return [found, ...openings].some((one) => one?.slot === slot && sameId(one.hash, hash));
 }
 
-function hasClientWrite(entry: Entry): boolean {
+/** A request that failed counts too: the log does not have the results. */
+export function hasClientWrite(entry: Entry): boolean {
   const batch = new Reader();
   const header = new CommandHeader();
   openEntry(batch, entry);

@@ -16,6 +16,7 @@ import {
   takeAncestors,
   withDetails,
 } from './ancestor.ts';
+import { type Dispute, putDispute, takeDispute } from './dispute.ts';
 import { type Position, putPosition, takePosition } from './position.ts';
 
 /** Version 0.3.0 reads the second bit as "it has had clients", and then keeps its data. */
@@ -43,6 +44,8 @@ export interface LineageNote {
   readonly details: Details | null;
   /** Null from versions before 0.4.0. */
   readonly live: Live | null;
+  /** Absent unless it knows of another ensemble, and up to version 0.4.0. */
+  readonly dispute?: Dispute | undefined;
 }
 
 export interface Details {
@@ -92,7 +95,7 @@ export function isOfEnsemble(one: Pick<LineageNote, 'clusterId'>, id: Uint8Array
 /**
  * `serverId:i32 flags:u8 hasCluster:bool [clusterId:16] count:i32 id:i32* ancestors position
  * [used isAtHome:bool hasQuorum:bool rank:f64 unused:f64 zxid:f64 timeMs:f64 znodes:f64
- * ancestorDetails [runId:i32 leaderlessMs:f64 addresses heldBy setsAside releases]]`
+ * ancestorDetails [runId:i32 leaderlessMs:f64 addresses heldBy setsAside releases [dispute]]]`
  */
 export function putNote(writer: Writer, note: LineageNote): void {
   const { hasLeader, isDamaged, isRecovering, details, live } = note;
@@ -120,6 +123,7 @@ export function putNote(writer: Writer, note: LineageNote): void {
     for (const flag of [rival.isNamed, rival.isFirstHand]) writer.bool(flag);
   });
   for (const runs of [live.setsAside, live.releases]) putList(writer, runs, (id) => writer.i32(id));
+  if (note.dispute !== undefined) putDispute(writer, note.dispute);
 }
 
 export function takeNote(reader: Reader): LineageNote {
@@ -135,6 +139,7 @@ export function takeNote(reader: Reader): LineageNote {
     details: reader.remaining > 0 ? takeDetails(reader) : null,
     ancestors: withDetails(reader, ancestors),
     live: reader.remaining > 0 ? takeLive(reader) : null,
+    dispute: reader.remaining > 0 ? takeDispute(reader) : undefined,
   };
 }
 

@@ -1,6 +1,7 @@
 import { type Heard, idsOf } from '../survey.ts';
 import type { LineageNote } from './note.ts';
 import { hasQuorum } from './relatives.ts';
+import type { WritesAnswer } from './side-writes.ts';
 
 /** One of the histories between which an operator chooses. */
 export interface Side {
@@ -8,8 +9,10 @@ export interface Side {
   readonly servers: readonly number[];
   readonly addresses: readonly string[];
   readonly hasQuorum: boolean;
-  /** Of its most advanced server; null if none reports it. */
+  /** The last transaction of its most advanced server, also a session's. Null if unreported. */
   readonly last: { readonly zxid: number; readonly timeMs: number; readonly znodes: number } | null;
+  /** Only for `quoll resolve`, and absent up to version 0.4.0. */
+  readonly writesSinceSplit?: WritesAnswer;
 }
 
 export type Member = Pick<Heard<LineageNote>, 'serverId' | 'address' | 'reply'>;

@@ -1,6 +1,7 @@
 import type { EnsembleConflict, LineageStatus } from '../../admin/status.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
+import { type JoinSettings, lineText, type NumberedLine } from '../../cluster/lineage/dispute.ts';
 import {
   type PeerAnswer,
   planRecovery,
@@ -14,9 +15,10 @@ import type { SetAside } from '../../datadir/set-aside.ts';
 import type { Condition } from '../../server/service/state.ts';
 import type { Io } from '../io.ts';
 import { type OperatorFields, type OperatorTable, Refusal } from '../operator/dispatcher.ts';
-import type { OperatorStatus, RecoveryReport } from '../operator/messages.ts';
+import { KEEP_CHOICES, type OperatorStatus, type RecoveryReport } from '../operator/messages.ts';
+import { compareWrites, rejoiningOf, selfIn, shownBy } from './comparison.ts';
 import type { Lineage } from './lineage.ts';
-import { CHANGED, resolve, selfIn, shownBy } from './resolve.ts';
+import { CHANGED, resolve } from './resolve.ts';
 import { SetAsideWatch } from './set-aside-watch.ts';
 
 const REPLY_MS = 100;
@@ -32,6 +34,8 @@ export class LineageCommands implements LineageStatus {
   private readonly io: Io;
   private readonly isServing: () => boolean;
   private failure: string | null = null;
+  /** What `quoll resolve` had this server need, if the previous role has set its data aside. */
+  private linesToSet: readonly NumberedLine[] | null = null;
 
   constructor(config: ServerConfig, io: Io, isServing: () => boolean) {
     this.config = config;
@@ -44,7 +48,14 @@ export class LineageCommands implements LineageStatus {
     // `recover` restarts the role, and the other survivors must still see that it has run.
     const { isRecovering = false, departure = null } = this.current ?? {};
     if (next !== null) next.isRecovering = isRecovering && departure === null;
+    if (next !== null) next.dispute.settings = joinSettingsOf(this.config);
+    this.linesToSet = this.current?.hasLeft ? this.current.dispute.linesToSet : null;
     this.current = next;
+  }
+
+  /** True if this is a standalone server that has just given up its data for another ensemble. */
+  get cannotRejoin(): boolean {
+    return this.config.ensemble === null && this.current?.hasLeft === true;
   }
 
   get conflict(): EnsembleConflict | null {
@@ -53,7 +64,16 @@ export class LineageCommands implements LineageStatus {
 
   get conditions(): Condition[] {
     const { conflict = null, misplaced = null } = this.current?.plan ?? {};
-    return [conflict, misplaced, this.current?.self.obstacle].filter((found) => found != null);
+    return [conflict, misplaced, this.obstacle].filter((found) => found != null);
+  }
+
+  private get obstacle(): Condition | null {
+    const { current, linesToSet } = this;
+    const obstacle = current?.self.obstacle ?? null;
+    if (linesToSet === null) return obstacle;
+    const isBlocked = obstacle?.code === 'bootstrap-blocked' && linesToSet.length > 0;
+    if (current !== null && !isBlocked) return obstacle;
+    return { code: 'awaiting-server-lines', detail: linesToSet.map(lineText).join(' ') };
   }
 
   get setAside(): readonly SetAside[] {
@@ -68,7 +88,7 @@ export class LineageCommands implements LineageStatus {
       return before;
     };
     return {
-      status: { audit: null, run: () => Promise.resolve(this.status()) },
+      status: { audit: null, run: ({ keep }) => this.statusFor(keep) },
       'plan-recovery': { audit: null, run: ({ keep }) => planOf(this.member(), keep) },
       recover: { audit: 'recover', run: changing(this.recover.bind(this)) },
       resolve: { audit: 'resolve', run: changing(resolve) },
@@ -78,6 +98,21 @@ export class LineageCommands implements LineageStatus {
   private member(): Lineage {
     if (this.current !== null) return this.current;
     throw new Refusal('this server is standalone, a dynamic observer, or restarting');
+  }
+
+  private async statusFor(choice: unknown): Promise<OperatorStatus> {
+    const { current } = this;
+    const keep = KEEP_CHOICES.find((one) => one === choice);
+    if (keep === undefined || current === null) return this.status();
+    const dueSlots = await compareWrites(current);
+    const { conflict } = current.plan;
+    if (conflict === null || current !== this.current) return this.status();
+    const { lines, ...rejoining } = rejoiningOf(current, conflict, keep);
+    return {
+      ...this.status(),
+      ...shownBy(current, conflict, dueSlots),
+      rejoining: { ...rejoining, lines: lines.map(lineText) },
+    };
   }
 
   private status(): OperatorStatus {
@@ -122,6 +157,12 @@ export class LineageCommands implements LineageStatus {
     // Starting over closes all connections, so the reply to the operator goes first.
     this.io.clock.after(REPLY_MS, () => void restart().catch(fail));
   }
+}
+
+function joinSettingsOf({ ensemble, join }: ServerConfig): JoinSettings {
+  const { autoReplace, applyServerLines } = ensemble ?? join;
+  const appliesLines = applyServerLines !== 'never';
+  return { isStandalone: ensemble === null, autoReplace, appliesLines };
 }
 
 async function planOf(lineage: Lineage, keep: unknown): Promise<RecoveryReport> {

@@ -32,6 +32,7 @@ import { readSuperblocks } from '../../storage/superblock.ts';
 import type { Io } from '../io.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';
 import { Neighbors } from './neighbors.ts';
+import { OwnDispute } from './own-dispute.ts';
 import { type LineageInstance, type Memory, OwnHistory } from './own-history.ts';
 
 const ROUND_MS = 1_000;
@@ -61,6 +62,7 @@ export interface LineageSelf {
 export class Lineage {
   readonly self: LineageSelf;
   readonly own: OwnHistory;
+  readonly dispute: OwnDispute;
   readonly directories: Directories;
   readonly neighbors: Neighbors;
   plan: ServicePlan = { holds: [], holdsElections: false, conflict: null, misplaced: null };
@@ -70,6 +72,8 @@ export class Lineage {
   order: typeof NO_ORDER = NO_ORDER;
   /** Set once an operator has given up this server's data. */
   departure: StartOverRequest | null = null;
+  /** Its data has been moved aside, by an operator's choice or for a successor. */
+  hasLeft = false;
   readonly io: Io;
   private readonly runId: number;
   private ancestors: readonly Ancestor[] = [];
@@ -91,6 +95,7 @@ export class Lineage {
     this.directories = directories;
     this.runId = new Reader(io.secrets.randomBytes(4)).i32();
     this.own = new OwnHistory(io.clock, this.timeouts);
+    this.dispute = new OwnDispute(this.own, self.servers);
     const { survey, serverId } = self;
     const inFile = peerAddresses(self.servers, null).filter((one) => one.serverId !== serverId);
     this.neighbors = new Neighbors({
@@ -120,6 +125,7 @@ export class Lineage {
         this.noteForeign(hello);
         putNote(frames.begin(FrameType.lineage), this.note);
         frames.end();
+        this.searchWrites();
         return null;
       });
     }
@@ -208,6 +214,7 @@ export class Lineage {
       listed: servers.map(({ id }) => id),
       details: { ...own, isAtHome, rank: siblingRank(voters, ancestors, inFile) },
       live: { ...own, ...this.order, runId, heldBy, addresses },
+      dispute: clusterId === null && this.order === NO_ORDER ? undefined : this.dispute.describe(),
     };
   }
 
@@ -226,6 +233,11 @@ export class Lineage {
   async ask(peers: readonly PeerAddress[] = this.neighbors.peers()): Promise<void> {
     await this.neighbors.ask(peers);
     this.review();
+  }
+
+  /** Brings the note's evidence of client writes up to date, in the background. */
+  searchWrites(): void {
+    this.dispute.refresh().catch(this.retry);
   }
 
   /** Ends the holds that have resulted from contacts until now. */
@@ -248,6 +260,7 @@ export class Lineage {
         this.io.logger.error({ error, reason: detail }, 'cannot change the data directory');
         throw error;
       });
+      this.hasLeft = true;
     };
     return { reason: detail, change };
   }
@@ -271,8 +284,12 @@ export class Lineage {
     for (const { reply, contactMs } of neighbors.all)
       if (reply.live?.releases.includes(runId))
         this.releasedMs = Math.max(this.releasedMs, contactMs);
-    if (neighbors.all.some((one) => ordersToLeave(one, runId))) this.leave();
-    if (this.departure !== null) return;
+    const giver = neighbors.all.find((one) => ordersToLeave(one, runId));
+    if (giver !== undefined) {
+      this.dispute.linesToSet = giver.reply.dispute?.linesToSet ?? [];
+      this.leave();
+      return;
+    }
     const membership = own.instance?.replica.state.membership;
     const isAlone = membership?.number === 1 && membership.members.length === 1;
     const facts = {
@@ -284,6 +301,7 @@ export class Lineage {
       conflicts: own.instance?.peering.admissionStatus?.conflicts ?? [],
     };
     this.plan = planService(facts, before.holds);
+    this.dispute.update(this.clusterId, neighbors.all, this.plan.conflict !== null);
     for (const key of ['conflict', 'misplaced'] as const) {
       const found = this.plan[key];
       if (found === null || found.code === before[key]?.code) continue;
@@ -306,6 +324,7 @@ export class Lineage {
     if (departure) return;
     this.review();
     void this.save();
+    this.searchWrites();
     if (instance?.replica.hasLeader === false) own.refreshPosition().catch(this.retry);
     // Members that do not reach the other ensemble themselves learn of it from this server.
     const hasNews = this.note.live?.heldBy.some(({ isFirstHand }) => isFirstHand);

@@ -2,38 +2,13 @@ import type { EnsembleConflict } from '../../admin/status.ts';
 import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
 import { hasQuorum } from '../../cluster/lineage/relatives.ts';
 import type { Neighbor } from '../../cluster/lineage/service-plan.ts';
-import { type Member, type Side, sideOf } from '../../cluster/lineage/sides.ts';
 import { idsOf } from '../../cluster/survey.ts';
 import { type OperatorFields, Refusal } from '../operator/dispatcher.ts';
 import { KEEP_CHOICES, type Keep } from '../operator/messages.ts';
+import { keepsOwnSide, rejoiningOf, runsOf, shownBy } from './comparison.ts';
 import { type Lineage, NO_ORDER } from './lineage.ts';
 
 export const CHANGED = 'the servers have changed since the comparison; run the command again';
-const OTHER_SIDE = { old: 'new', new: 'old', sibling: 'other' } as const;
-
-export function selfIn({ self, note }: Lineage): Member {
-  const [own] = self.servers.find(({ id }) => id === self.serverId)?.addresses ?? [];
-  const address = { host: own?.host ?? '', port: own?.quorumPort ?? 0 };
-  return { serverId: self.serverId, address, reply: note };
-}
-
-/** This server's side first, then each other ensemble that answers. */
-export function shownBy(
-  lineage: Lineage,
-  { side, rival }: EnsembleConflict,
-): { sides: Side[]; fingerprint: string } {
-  const rivals = lineage.neighbors.inContact(rival);
-  const own = [selfIn(lineage), ...lineage.neighbors.inContact('member')];
-  const others = rivals
-    .map(({ reply }) => rivals.filter((one) => isOfEnsemble(one.reply, reply.clusterId)))
-    .flatMap((group, i) => (group[0] === rivals[i] ? sideOf(OTHER_SIDE[side], group) : []));
-  const sides = [sideOf(side === 'sibling' ? 'this' : side, own), ...others];
-  return { sides, fingerprint: [...new Set(runsOf([...own, ...rivals]))].sort().join() };
-}
-
-function runsOf(servers: readonly Member[]): number[] {
-  return servers.flatMap(({ reply }) => reply.live?.runId ?? []);
-}
 
 /** Carries out the operator's choice on the servers that are in contact now, and stores nothing. */
 export async function resolve(lineage: Lineage, args: OperatorFields, from: string): Promise<void> {
@@ -48,7 +23,7 @@ export async function resolve(lineage: Lineage, args: OperatorFields, from: stri
   if (refusal !== null) throw new Refusal(refusal);
   lineage.io.logger.warn({ keep, from }, 'the operator has chosen between two ensembles');
   const [members, rivals] = [neighbors.inContact('member'), neighbors.inContact(conflict.rival)];
-  const keepsOwn = keep === 'this' || keep === conflict.side;
+  const keepsOwn = keepsOwnSide(conflict, keep);
   const [kept, losers] = keepsOwn ? [members, rivals] : [rivals, members];
   const tell = async (all: Neighbor[], hasActed: (now: LineageNote, to: Neighbor) => boolean) => {
     const told = await Promise.all(all.map((to) => neighbors.tell(to, (now) => hasActed(now, to))));
@@ -56,6 +31,7 @@ export async function resolve(lineage: Lineage, args: OperatorFields, from: stri
     if (failed) throw new Refusal(`${failed.text} did not confirm the choice; see "quoll status"`);
   };
   try {
+    lineage.dispute.linesToSet = rejoiningOf(lineage, conflict, keep).lines;
     lineage.order = { ...NO_ORDER, setsAside: runsOf(losers) };
     await tell(losers, (now, to) => !isOfEnsemble(now, to.reply.clusterId));
     lineage.order = { ...NO_ORDER, releases: runsOf(kept) };
@@ -64,13 +40,15 @@ export async function resolve(lineage: Lineage, args: OperatorFields, from: stri
     await tell(kept, ({ live }) => !live?.heldBy.some(({ isFirstHand }) => isFirstHand));
   } finally {
     lineage.order = NO_ORDER;
+    if (lineage.departure === null) lineage.dispute.linesToSet = [];
   }
 }
 
-function refusalOf(lineage: Lineage, { side, rival }: EnsembleConflict, keep: Keep): string | null {
+function refusalOf(lineage: Lineage, conflict: EnsembleConflict, keep: Keep): string | null {
+  const { side, rival } = conflict;
   const { plan, note, neighbors, order } = lineage;
   const [members, rivals] = [neighbors.inContact('member'), neighbors.inContact(rival)];
-  const keepsOwn = keep === 'this' || keep === side;
+  const keepsOwn = keepsOwnSide(conflict, keep);
   const witnesses = members.filter(({ text }) => plan.holds.some(({ source }) => source === text));
   if (order !== NO_ORDER) return 'another "quoll resolve" is running on this server';
   if (side === 'sibling' && (keep === 'old' || keep === 'new'))

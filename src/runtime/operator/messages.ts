@@ -2,11 +2,13 @@ import type { SessionList, Top } from '../../admin/activity/report.ts';
 import type { EnsembleConflict } from '../../admin/status.ts';
 import type { Transferred } from '../../cluster/leadership/transfer.ts';
 import type { RecoveryPlan } from '../../cluster/lineage/recovery-plan.ts';
+import type { Rejoining } from '../../cluster/lineage/rejoining.ts';
 import type { Side } from '../../cluster/lineage/sides.ts';
 
 /** The JSON of an operator request (`server/operator-request.ts`), without its credentials. */
 export type OperatorCommand =
-  | { readonly command: 'status' }
+  /** With `keep`, the server first asks its peers again, and says what that choice would do. */
+  | { readonly command: 'status'; readonly keep?: Keep }
   | { readonly command: 'shed'; readonly percent: number; readonly overSeconds: number }
   | { readonly command: 'shed-progress' }
   | { readonly command: 'top' }
@@ -40,6 +42,8 @@ export interface OperatorStatus {
   readonly sides?: readonly Side[];
   /** Identifies the running servers in `sides`. Absent from versions before 0.4.0. */
   readonly fingerprint?: string;
+  /** Only if the request has `keep`. Absent up to version 0.4.0. */
+  readonly rejoining?: Omit<Rejoining, 'lines'> & { readonly lines: readonly string[] };
   readonly setAside: readonly string[];
   /** Why the last `recover` has failed. */
   readonly failure: string | null;

@@ -28,7 +28,7 @@ export interface ReasonRow {
   readonly finding?: string;
   /** Set if nothing else logs it. The server then logs when it begins and ends. */
   readonly isLogged?: boolean;
-  /** It explains why there is no leader, and so replaces `no-leader`. */
+  /** It explains why there is no leader, and so replaces `no-leader` or `bootstrapping`. */
   readonly isLeaderless?: boolean;
   /** It follows from the replicated state, so every server has it and `quoll status` shows it once. */
   readonly isReplicated?: boolean;
@@ -93,6 +93,7 @@ export type ReasonCode =
   | 'foreign-volume'
   | 'several-ensembles'
   | 'awaiting-admission'
+  | 'awaiting-server-lines'
   | 'bootstrap-blocked'
   | 'duplicate-process'
   | 'voter-without-vote'
@@ -267,6 +268,13 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     ...LEADERLESS,
     message: 'its data directory is empty, and no leader has admitted it yet',
     advice: `Check myid, and start the other voters. If its address is new, give all servers the same server lines, with that address. ${RUN_STATUS}`,
+  },
+  'awaiting-server-lines': {
+    ...LEADERLESS,
+    isLogged: true,
+    message: 'it has set its data aside, and needs other server lines to join the kept ensemble',
+    advice:
+      'Give it and the servers of that ensemble the same server lines, with one line for each server. Restart those whose lines have changed.',
   },
   'bootstrap-blocked': {
     ...LEADERLESS,

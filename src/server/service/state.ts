@@ -141,7 +141,8 @@ function conditionsOf(facts: ServiceFacts): Condition[] {
   const { phase, conditions } = facts;
   const isExplained = conditions.some(({ code }) => REASONS[code].isLeaderless);
   const codes: ReasonCode[] = [];
-  if (phase !== 'running') codes.push(phase === 'stopped' ? 'stopping' : phase);
+  if (phase === 'bootstrapping') codes.push(...(isExplained ? [] : [phase]));
+  else if (phase !== 'running') codes.push(phase === 'stopped' ? 'stopping' : phase);
   else if (facts.isReadOnly) codes.push('read-only');
   else if (!facts.hasLeader && !isExplained) codes.push('no-leader');
   else if (facts.hasLeader && !facts.hasLeadersLog) codes.push('catching-up');
