@@ -302,7 +302,7 @@ test("shows the ensemble's load, and hides the identities of others", async () =
 
 test('shows the members and charts', async () => {
   await link('Ensemble').click();
-  await see('3 of 3 voters alive. The ensemble tolerates 1 failure.');
+  await see('3 of 3 voters alive. A quorum needs 2.');
   await page
     .getByRole('row', { name: /dynamic observer alive/ })
     .nth(1)

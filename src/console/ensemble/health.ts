@@ -56,10 +56,8 @@ export function healthOf(ensemble: Ensemble): Health {
       detail: `This server does not know the health of ${plural(unknown, 'voter')}.`,
     };
   }
-  const margin =
-    alive > quorum
-      ? `The ensemble tolerates ${plural(alive - quorum, 'failure')}.`
-      : 'One more failure can stop writes.';
+  // Gossip shows neither the disks of the other voters, nor whether they exchange votes.
+  const margin = alive > quorum ? `A quorum needs ${quorum}.` : 'One more failure can stop writes.';
   const detail = `${count} ${margin}`;
   return alive === voters.length
     ? { tone: 'good', title: 'Healthy', detail }
