@@ -258,6 +258,8 @@ export class ProcessStatus implements ServerStatus {
     if (instance === null) return serviceState({ ...HEALTHY, ...facts, hasLeader: false });
     const { disk } = instance;
     conditions.push(...instance.conditions());
+    const unreached = instance.admission?.()?.unreached ?? [];
+    if (unreached.length > 0) conditions.push({ code: 'voter-unreachable', servers: unreached });
     const { guarding } = instance.replica.state;
     if (guarding !== 'none')
       conditions.push({ code: guarding === 'held' ? 'subtree-guarded' : 'guard-abandoned' });

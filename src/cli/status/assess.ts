@@ -131,8 +131,10 @@ export function assess({ members, quorum }: Survey): Assessment {
   } else if (up.length === 0) {
     const general = finding('no-service', 'no server is known to be serving requests');
     // A server that turns this command away may be serving all others.
-    const obstacle = members.find((one) => one.obstacle !== undefined)?.obstacle;
-    findings.unshift(obstacle ? { ...general, advice: 'See the findings below.' } : general);
+    const isExplained =
+      members.some(({ obstacle }) => obstacle !== undefined) ||
+      members.every(({ service }) => service?.reasons.length);
+    findings.unshift(isExplained ? { ...general, advice: 'See the findings below.' } : general);
   } else if (quorum === null ? !up.some(hasUsableDisk) : !isQuorum(writable)) {
     findings.unshift(finding('no-writes', 'too few servers have a disk that accepts writes'));
   }
@@ -172,9 +174,9 @@ function isUp(member: Member, link?: FollowerStatus): boolean {
 /** The leader reports such a voter as out of sync, although it has the whole log. */
 function followsWithoutVote({ id }: Member, members: readonly Member[]): boolean {
   const { reasons = [] } = members.find(({ mode }) => mode === 'leader')?.service ?? {};
-  return reasons.some(
-    ({ code, servers = [] }) => code === 'voter-without-vote' && servers.some((one) => one === id),
-  );
+  return reasons
+    .filter(({ code }) => code === 'voter-without-vote' || code === 'voter-unreachable')
+    .some(({ servers = [] }) => servers.some((one) => one === id));
 }
 
 function* memberFindings(

@@ -9,6 +9,7 @@ import type { Replica } from '../../replica/replica.ts';
 import type { Candidacy } from '../leadership/candidacy.ts';
 import type { Gate, Welcome } from '../transport/gate.ts';
 import type { Greeting, Hello } from '../transport/hello.ts';
+import { announcedBy } from './addresses.ts';
 import type { PeerMemory } from './peer-memory.ts';
 import { Processes, type ProcessesOptions, processName } from './processes.ts';
 import {
@@ -28,6 +29,8 @@ export const CONFLICTING_HISTORY =
   'conflicting log: a peer has decided other entries than this server; a data directory was rolled back or copied';
 const UNLISTED =
   'a voter connects from an unlisted address: it follows without a vote; if it has moved, update the server lines or run reconfig';
+const UNREACHED =
+  'a voter does not answer at its listed address: it follows without a vote until it does';
 /** A restarted voter is verified within a round trip. */
 const POLLS_BEFORE_UNLISTED = 6;
 /** The peers have saved their new addresses by then. */
@@ -56,6 +59,8 @@ interface Caller {
   isOwn: boolean | null;
   report: PeerReport | null;
   unverifiedPolls: number;
+  /** Why it has been without a vote for `POLLS_BEFORE_UNLISTED`. */
+  cause: 'unlisted' | 'unreached' | null;
 }
 
 /** A verified peer's welcome. Its claim of a rollback is believed unless the histories conflict. */
@@ -121,8 +126,9 @@ export class Admission implements Gate {
 
   get status(): Omit<AdmissionStatus, 'isRolledBack' | 'awaited' | 'serverAhead' | 'trustsLog'> {
     return {
-      unlisted: this.select(({ unverifiedPolls }) => unverifiedPolls >= POLLS_BEFORE_UNLISTED),
-      unlistedBy: this.select((one) => !one.isConflicting && one.report?.countsReceiver === false),
+      unlisted: this.select(({ cause }) => cause === 'unlisted'),
+      unreached: this.select(({ cause }) => cause === 'unreached'),
+      unlistedBy: this.select((one) => !one.isConflicting && this.isUnlistedIn(one.report)),
       votesWith: this.select(
         ({ isCounted, report }) => isCounted === true && report?.countsReceiver !== false,
       ).filter((id) => this.options.connections().welcomeOf(id) !== null),
@@ -161,13 +167,36 @@ export class Admission implements Gate {
       if (!this.isHere(id)) continue;
       this.collect(id);
       if (peer.isCounted !== true) this.changed(id);
-      const isUnverified = this.isExcluded(id) && !peer.isConflicting && peer.isOwn !== false;
+      const isFit = !peer.isConflicting && peer.isOwn !== false;
+      const isUnverified =
+        isFit && this.isExcluded(id) && !this.processes.isVerified(id, peer.hello);
       peer.unverifiedPolls = isUnverified ? peer.unverifiedPolls + 1 : 0;
-      if (peer.unverifiedPolls !== POLLS_BEFORE_UNLISTED) continue;
-      const announced = this.options.connections().callerOf(id)?.line;
+      const before = peer.cause;
+      peer.cause = peer.unverifiedPolls < POLLS_BEFORE_UNLISTED ? null : this.causeOf(peer);
+      if (peer.cause === null || peer.cause === before) continue;
       const listed = this.options.directory.configured(id);
-      this.options.logger.warn({ server: id, announced, listed }, UNLISTED);
+      const message = peer.cause === 'unlisted' ? UNLISTED : UNREACHED;
+      this.options.logger.warn({ server: id, announced: peer.hello.line, listed }, message);
     }
+  }
+
+  /**
+   * Another address in a caller's hello does not show a move: it may be another spelling, a port
+   * mapping or a wildcard. A caller is unlisted only if it has also answered at an unlisted address.
+   */
+  private causeOf({ hello, cause }: Caller): Caller['cause'] {
+    const { connections, directory } = this.options;
+    const id = hello.serverId;
+    if (announcedBy(hello)?.addresses.some((one) => directory.lists(id, one))) return 'unreached';
+    const welcome = connections().welcomeOf(id);
+    const hasAnswered = welcome !== null && processName(welcome) === processName(hello);
+    return hasAnswered || cause === 'unlisted' ? 'unlisted' : 'unreached';
+  }
+
+  /** A peer that lists this server's address, and has not verified it there, may only be slow. */
+  private isUnlistedIn(report: PeerReport | null): boolean {
+    if (report?.countsReceiver !== false) return false;
+    return !this.options.directory.own.some((one) => report.used.current.includes(one));
   }
 
   /** Call when the listed addresses have changed. */
@@ -337,7 +366,7 @@ export class Admission implements Gate {
     if (known?.hello === hello || (isNamed && processName(known.hello) === processName(hello)))
       return known;
     const blank = { isCounted: null, isConflicting: false, report: null, unverifiedPolls: 0 };
-    const peer = { hello, ...blank, isOwn: hello.process === undefined ? true : null };
+    const peer = { hello, ...blank, cause: null, isOwn: hello.process === undefined ? true : null };
     this.callers.set(hello.serverId, peer);
     return peer;
   }

@@ -63,6 +63,11 @@ export class Directory {
     return [...this.logged(id), ...this.inFiles(id)].some((one) => sameAddress(one, address));
   }
 
+  /** The addresses in this server's own line, as `host:port`. */
+  get own(): string[] {
+    return addressTexts(addressesOf(this.options.files, this.options.serverId));
+  }
+
   /** The other voters in the log, and those in the files that have not been removed. */
   get otherVoters(): number[] {
     const { files, membership, memory, serverId } = this.options;

@@ -2,6 +2,8 @@
 export interface AdmissionStatus {
   /** Voters that follow without a vote, because they are not at an address that is listed here. */
   readonly unlisted: readonly number[];
+  /** Voters that follow without a vote, and may only be slow to answer at a listed address. */
+  readonly unreached: readonly number[];
   /** Voters that have not found this voter at an address that they list. */
   readonly unlistedBy: readonly number[];
   /** Peers that are connected both ways, and count this server's vote as it counts theirs. */

@@ -49,6 +49,8 @@ const STRANGERS_MAX = 64;
 export class PeerListener {
   /** Returns the reason if the caller's credentials do not permit this hello. */
   authorize: (hello: Greeting, stream: Stream) => string | null = () => null;
+  /** A hello has arrived, so other servers can reach this port. */
+  hasBeenCalled = false;
   private readonly io: PeerIo;
   private readonly serverId: number;
   private readonly acceptances = new Map<number, Acceptance>();
@@ -130,6 +132,7 @@ export class PeerListener {
       return;
     }
     const hello = reachableAt(decodeHello(payload), frames.stream.remoteAddress);
+    this.hasBeenCalled = true;
     const accepted = this.decide(hello, frames);
     if (accepted === null) {
       // A one-off query proves no identity, so it stays under the unidentified limit and timeout.

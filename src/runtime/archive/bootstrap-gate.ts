@@ -24,6 +24,8 @@ import { type Restored, restore } from '../../datadir/restore.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { epochOf, zxidText } from '../../datadir/zookeeper/format.ts';
 import { sleep } from '../../io/clock.ts';
+import { REASONS } from '../../server/service/reasons.ts';
+import type { Condition } from '../../server/service/state.ts';
 import { StorageError } from '../../storage/errors.ts';
 import type { Io } from '../io.ts';
 import { abortable } from '../roles/bootstrap.ts';
@@ -41,14 +43,14 @@ const RETRY_CORRUPT_MS = 60_000;
 const PERMIT_MS_MAX = 5_000;
 const LOG_EVERY_MS = 60_000;
 const POLL_MS = 20;
+/** A server that waits for the archive asks five times a second. */
+const REQUEST_AGE_MS_MAX = 2_000;
 
 const UNREACHABLE =
   'bootstrap is waiting for the archive, which may have the data of this ensemble; check the store, or remove quoll.archive.url';
 const LOST = 'the archive is empty, but this ensemble or the ZooKeeper that it replaces had data';
 const WAITING = 'bootstrap is waiting until uploads to the archive have stopped';
 const HIDDEN = 'bootstrap is waiting because the archive has deleted objects that can be restored';
-const HIDDEN_ADVICE =
-  'To restore them, run "quoll restore URL --hidden --into DATADIR" on each stopped server. To start empty, set quoll.archive.url to another prefix, or run "quoll archive remove URL --hidden --history ID"';
 const VERSIONS_FORBIDDEN =
   'cannot check whether the archive was deleted; allow s3:ListBucketVersions and s3:GetObjectVersion';
 const VERSIONS_UNSUPPORTED = 'cannot check whether the archive was deleted in this kind of store';
@@ -89,6 +91,9 @@ export class BootstrapGate implements CreationGate {
   private checked: (ArchiveFacts['cleared'] & { readonly atMs: number }) | null = null;
   private nextCheckMs = Number.NEGATIVE_INFINITY;
   private hiddenUntilMs = Number.NEGATIVE_INFINITY;
+  private requestedMs = Number.NEGATIVE_INFINITY;
+  /** The result of the last check that has ended. */
+  private outcome: 'cleared' | 'hidden' | 'waiting' = 'waiting';
   private readonly loggedMs = new Map<string, number>();
   private isStopped = false;
 
@@ -110,7 +115,15 @@ export class BootstrapGate implements CreationGate {
     return { mayRestore: config.archive.restoresAtBootstrap, cleared };
   }
 
+  /** Empty unless the archive is what this server waits for. */
+  get conditions(): Condition[] {
+    const isAsked = this.io.clock.monotonicMs() - this.requestedMs < REQUEST_AGE_MS_MAX;
+    if (!isAsked || this.isStopped || this.outcome === 'cleared') return [];
+    return [{ code: this.outcome === 'hidden' ? 'archive-objects-hidden' : 'awaiting-archive' }];
+  }
+
   request(request: ArchiveRequest): void {
+    this.requestedMs = this.io.clock.monotonicMs();
     if (this.io.clock.monotonicMs() >= this.nextCheckMs && !this.isStopped)
       void this.check(request);
   }
@@ -172,6 +185,8 @@ export class BootstrapGate implements CreationGate {
       }
       this.report(error);
     }
+    const isHidden = clock.monotonicMs() < this.hiddenUntilMs;
+    this.outcome = this.permit !== null ? 'cleared' : isHidden ? 'hidden' : 'waiting';
     this.nextCheckMs = clock.monotonicMs() + pauseMs;
   }
 
@@ -247,7 +262,8 @@ export class BootstrapGate implements CreationGate {
     if (hidden.kind === 'forbidden') this.log('warn', VERSIONS_FORBIDDEN, hidden.reason);
     if (hidden.kind === 'unsupported') this.log('warn', VERSIONS_UNSUPPORTED, hidden.reason);
     if (hidden.kind !== 'found') return false;
-    this.log('error', HIDDEN, `${archive.name}: ${hiddenText(hidden.histories)}. ${HIDDEN_ADVICE}`);
+    const { advice } = REASONS['archive-objects-hidden'];
+    this.log('error', HIDDEN, `${archive.name}: ${hiddenText(hidden.histories)}. ${advice}`);
     this.hiddenUntilMs = clock.monotonicMs() + this.markMs;
     return true;
   }

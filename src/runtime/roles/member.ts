@@ -1,3 +1,4 @@
+import type { ProcessStatus } from '../../admin/process-status.ts';
 import { assert } from '../../base/assert.ts';
 import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import { initialNotes } from '../../cluster/admission/initial-notes.ts';
@@ -53,6 +54,7 @@ import type { StartOverRequest } from '../startup/start-over.ts';
 import type { BootstrapResult } from './bootstrap.ts';
 import { convertStandaloneData } from './conversion.ts';
 import { fetchFirstSnapshot } from './first-snapshot.ts';
+import { LoopbackWatch } from './loopback-watch.ts';
 import { MemberPeering } from './member-peering.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 import { openQuorumPort } from './quorum-port.ts';
@@ -80,6 +82,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   readonly gate: BootstrapGate | null;
   private handoff: Uint8Array | null = null;
   private cancelHandoffTimer = (): void => {};
+  private stopReporting = (): void => {};
   private readonly text: string;
   private readonly published: PublishedAddress;
   private bootstrapper: EnsembleBootstrap | null = null;
@@ -152,6 +155,16 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     await openQuorumPort(role.listener, config, io);
     role.lineage.start();
     return role;
+  }
+
+  /** Reports a quorum port that the peers cannot reach, until the role closes. */
+  reportTo(status: ProcessStatus): void {
+    const watch = new LoopbackWatch(this.config, this.listener, this.io);
+    const unregister = status.report(() => watch.conditions);
+    this.stopReporting = () => {
+      watch.stop();
+      unregister();
+    };
   }
 
   withConfiguration(recovered: Recovered): Recovered {
@@ -350,6 +363,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
 
   async close(): Promise<void> {
     this.bootstrapper?.stop();
+    this.stopReporting();
     this.survey.stop();
     this.cancelHandoffTimer();
     this.published.stop();

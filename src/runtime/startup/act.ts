@@ -111,7 +111,8 @@ class RoleStart {
   }
 
   async run(plan: RolePlan, source: Source): Promise<Outcome> {
-    const { listener, openHttp } = this.process;
+    const { listener, openHttp, status } = this.process;
+    const stopReporting = status.report(() => this.gate?.conditions ?? []);
     let outcome: Outcome | null = null;
     try {
       listener.holdsClients = plan.kind === 'standalone';
@@ -130,6 +131,7 @@ class RoleStart {
       outcome = await this.startReplica(plan, role, lateWrites);
       return outcome;
     } finally {
+      stopReporting();
       this.gate?.stop();
       if (outcome === null || 'next' in outcome) await this.release();
     }
@@ -195,6 +197,7 @@ class RoleStart {
       case 'member': {
         const member = await MemberRole.open(io, plan.ensemble, config, this.gate);
         this.role = member;
+        member.reportTo(this.process.status);
         this.process.lineage.attach(member.lineage);
         // It has waited for its own name to resolve, which may be the client address too.
         await this.process.listener.listen();

@@ -70,7 +70,11 @@ export function lostDataError(dataDir: string, source: Source, found: Found): Er
   if (source.kind === 'no-zookeeper-data') return noZooKeeperDataError(dataDir, found);
   if (source.kind !== 'spent-seed' || found.isFormatted) return undefined;
   const what = 'the directory had Quoll data, which is now missing';
-  return unusable(dataDir, what, 'Restore a backup, or use an empty directory');
+  return unusable(
+    dataDir,
+    what,
+    'Restore a backup, or use an empty directory. To join an ensemble, add its server lines',
+  );
 }
 
 export function noZooKeeperDataError(dataDir: string, { misplaced }: Found): StorageError {

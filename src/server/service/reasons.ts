@@ -95,8 +95,12 @@ export type ReasonCode =
   | 'awaiting-admission'
   | 'awaiting-server-lines'
   | 'bootstrap-blocked'
+  | 'awaiting-archive'
+  | 'archive-objects-hidden'
   | 'duplicate-process'
   | 'voter-without-vote'
+  | 'voter-unreachable'
+  | 'loopback-address'
   | 'zookeeper-has-run'
   | 'certificate-expired'
   | 'ignored-security-key'
@@ -281,6 +285,17 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'it has found no ensemble, and cannot create one yet',
     advice: 'Start all listed servers with the same server lines. Its log has the details.',
   },
+  'awaiting-archive': {
+    ...LEADERLESS,
+    message: 'its data directory is empty, and it waits for the archive, which may have the data',
+    advice: 'If this lasts, search its log for "bootstrap" to find the cause and the next step.',
+  },
+  'archive-objects-hidden': {
+    ...LEADERLESS,
+    message: 'not starting empty, because the archive has deleted objects that can be restored',
+    advice:
+      'To restore them, run "quoll restore URL --hidden --into DATADIR" on each stopped server. To start empty, set quoll.archive.url to another prefix, or run "quoll archive remove URL --hidden --history ID".',
+  },
   'duplicate-process': {
     ...NEEDS_OPERATOR,
     message: 'two processes use the same server id',
@@ -290,6 +305,19 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     ...NEEDS_OPERATOR,
     message: 'voters follow without a vote, because they are not at their listed addresses',
     advice: CORRECT_LINES,
+  },
+  'voter-unreachable': {
+    ...WARNING,
+    message: 'voters connect to it, but have no vote until they answer at their listed addresses',
+    advice:
+      'Check their load, the network, DNS and the server lines. Stop any that runs on a copied data directory.',
+  },
+  'loopback-address': {
+    ...NEEDS_OPERATOR,
+    isLogged: true,
+    message: 'its own host name resolves to a loopback address, where its peers cannot reach it',
+    advice:
+      'Correct its name in /etc/hosts or in its server line, or set quorumListenOnAllIPs=true, and restart it.',
   },
   'zookeeper-has-run': {
     ...WARNING,

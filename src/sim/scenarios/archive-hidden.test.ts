@@ -51,6 +51,8 @@ describe('a versioned bucket', () => {
     const next = launch(site, size);
     await site.wait(30);
     expect([serves(next), said(site, WAITING)]).toEqual([false, true]);
+    for (const status of next.statuses.values())
+      expect(status.service().reasons).toMatchObject([{ code: 'archive-objects-hidden' }]);
 
     for (const [key, bytes] of objects) site.bucket.objects.set(key, bytes);
     await next.start();

@@ -88,6 +88,29 @@ describe('safe-to-stop', () => {
   });
 });
 
+describe('a voter without a vote', () => {
+  const UNLISTED = 'a voter connects from an unlisted address';
+
+  it('is not called unlisted if it is only slow to answer at its address', async () => {
+    const site = await Site.formed();
+    const [slow] = site.followers;
+    const { network } = site;
+    const find = network.find.bind(network);
+    // Its name leads to a machine that drops packets, so calls to it time out.
+    network.links.split([`s${SPARE}`], ['s1', 's2', 's3']);
+    network.find = (host) => find(host === `s${slow}` ? `s${SPARE}` : host);
+    site.run([slow], ALL);
+    await site.wait(8);
+    expect(site.status(site.leader).service().reasons).toMatchObject([
+      { code: 'voter-unreachable', servers: [slow] },
+    ]);
+    expect(site.reasons(slow)).not.toContain('unlisted-address');
+    expect(site.count(UNLISTED)).toBe(0);
+    network.find = find;
+    await site.until(() => ALL.every((id) => site.reasons(id).length === 0));
+  });
+});
+
 describe('readiness', () => {
   it('waits for a follower that returns to the same leader, until it has caught up', async () => {
     const site = await Site.formed();
