@@ -6,10 +6,10 @@ import { Kept } from '../terminal.test-helper.ts';
 import { resolveConflict } from './resolve.ts';
 
 /** Runs the command on a successor that then reports no conflict, and this cluster id. */
-async function resolved(keep: Keep, clusterId: string | null): Promise<string> {
+async function resolved(keep: Keep, clusterId: string | null, more = {}): Promise<string> {
   const conflict = { side: 'new', code: 'contested-ensemble' };
   const client = {
-    send: async () => ({ serverId: 1, clusterId: 'new', conflict }),
+    send: async () => ({ serverId: 1, clusterId: 'new', conflict, ...more }),
     until: async () => ({ serverId: 1, clusterId, conflict: null }),
   } as unknown as OperatorClient;
   const kept = new Kept();
@@ -27,4 +27,27 @@ it.each([
 
 it('fails if the server has restarted on the data that it should have set aside', async () => {
   await expect(resolved('old', 'new')).rejects.toThrow('the conflict persists');
+});
+
+const SIDE = { servers: [1], addresses: ['zk1:2888'], hasQuorum: true, last: null };
+
+it('prints the writes of each side, and the lines that a server needs to join', async () => {
+  const sides = [
+    { ...SIDE, name: 'new', writesSinceSplit: 'no' },
+    { ...SIDE, name: 'old', writesSinceSplit: 'yes' },
+  ];
+  const rejoining = {
+    servers: [{ serverId: 1, prospect: 'is-standalone' }],
+    lines: ['server.1=zk1:2888:3888', 'server.2=zk2:2888:3888'],
+  };
+  const out = await resolved('old', null, { sides, rejoining });
+  expect(out).toContain('Client writes since the split: new: no, old: yes.');
+  expect(out).toMatch(/Server 1 cannot join .*\n.*\n {2}server\.1=.*\n {2}server\.2=.*\nKept/);
+});
+
+it('promises nothing that a server of version 0.4.0 cannot check', async () => {
+  const sides = ['new', 'old'].map((name) => ({ ...SIDE, name }));
+  const out = await resolved('old', null, { sides });
+  expect(out).toContain('new: unknown, old: unknown');
+  expect(out).toContain('too old to check');
 });
