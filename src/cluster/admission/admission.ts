@@ -182,7 +182,7 @@ export class Admission implements Gate {
 
   /**
    * Another address in a caller's hello does not show a move: it may be another spelling, a port
-   * mapping or a wildcard. A caller is unlisted only if it has also answered at an unlisted address.
+   * mapping or a wildcard. The caller must also have answered at an unlisted address.
    */
   private causeOf({ hello, cause }: Caller): Caller['cause'] {
     const { connections, directory } = this.options;
