@@ -4,6 +4,7 @@ import { scratchDirectory } from '../../test/lib/builds.mjs';
 import { ACTIONS } from '../../test/slow/lib/actions.mjs';
 import { combine } from '../../test/slow/lib/records.mjs';
 import { SCENARIOS, scenarioOf } from '../../test/slow/lib/scenarios.mjs';
+import { ACCEPTED } from './accepted.mjs';
 import { differencesOf, isWorse } from './faults.mjs';
 import { tableOf, withTable } from './report.mjs';
 import { complete } from './schedule.mjs';
@@ -106,6 +107,12 @@ test.each([
   const runs = { quoll: [runWith(records)], zookeeper: [runWith({})] };
   const [difference] = differencesOf(scenarioOf(name), runs);
   expect(difference.accepted !== undefined).toBe(expected);
+});
+
+test('the manual gives a reason for each accepted difference', () => {
+  const [, section] = page('reference/compatibility.md').split('## Accepted differences');
+  const titles = [...section.split('\n## ')[0].matchAll(/^\| (.*?) \|/gm)].map((row) => row[1]);
+  expect(titles.slice(2)).toEqual(Object.keys(ACCEPTED));
 });
 
 test('the table counts all clients, and times those of the healthy servers', () => {
