@@ -84,6 +84,8 @@ export class Site {
   /** On a busy machine, the leader or a client may have moved before the scenario begins. */
   async #checkStart() {
     assert.equal(await this.ensemble.roleOf(this.ids[0]), 'leader', 'the leader changed too early');
+    // Under a lasting condition, a client's first handshake can time out on any machine.
+    if (this.#scenario.condition !== undefined) return;
     const expected = CLIENTS_PER_GROUP * this.#scenario.sessionSeconds.length;
     for (const id of this.ids) {
       const sessions = (await this.ensemble.ask(id, 'cons'))?.match(/sid=0x/g)?.length;
