@@ -164,7 +164,9 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   'leader-unreachable': {
     ...DISCONNECTS,
     message: 'rejecting clients, because its messages do not reach the leader',
-    advice: "Check that it can connect to the leader's quorum port.",
+    // After a start, it sends nothing to a peer while it is saving its notes (`StartState`).
+    advice:
+      "Check that it can connect to the leader's quorum port. Check its volume too, because a hung disk can hold messages back.",
   },
   'writes-delayed': {
     ...WARNING,

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Cause } from '../../admin/diagnosis.ts';
 import { serverLine, simulatedConfig } from '../config.ts';
+import { stall } from '../disk-timing.ts';
 import { Generations } from './lineage.test-helper.ts';
 
 const ALL = [1, 2, 3];
@@ -279,4 +280,20 @@ it('an empty server at a new address is admitted once the advice is followed', a
   expect(reason?.advice).toContain('give all servers the same server lines, with that address');
   site.listMove();
   await site.until(() => site.serving().includes(SPARE) && site.reasons(SPARE).length === 0);
+});
+
+it('a server whose disk hangs before it has greeted the leader advises checking the volume', async () => {
+  const site = await Site.formed();
+  site.network.links.split(['s1'], ['s2']);
+  site.kill(3);
+  site.run([1], ALL);
+  await site.until(() => site.server(1).isServing);
+  const resume = stall(site.server(1).speed);
+  await site.wait(5);
+  site.run([3], ALL);
+  site.network.links.heal();
+  await site.until(() => site.reasons(1).includes('leader-unreachable'));
+  expect(site.statuses.get(1)?.service().reasons[0]?.advice).toContain('Check its volume');
+  resume();
+  await site.until(() => site.reasons(1).length === 0);
 });
