@@ -77,7 +77,8 @@ type Phrases = readonly (readonly [RegExp, Action])[];
 
 const START_ALL =
   /[Ss]tart (or reconnect )?(them|all|any|the (stopped|missing|other))\b|finish the rolling/;
-const CORRECT_LINES = /[Cc]orrect (DNS or )?the server lines|the same server lines|DNS and the server lines/;
+const CORRECT_LINES =
+  /[Cc]orrect (DNS or )?the server lines|the same server lines|DNS and the server lines/;
 
 /** What the operator does about a phrase in a server's log, or in a command's error. */
 const LOGGED: Phrases = [

@@ -10,7 +10,7 @@ const FAILOVER_SECONDS = 30;
 const POLL_SECONDS = 5;
 const ADVICE_ROUNDS_MAX = 15;
 /** Such advice says that the cause may be at another server. */
-const REFERS_ON = /"quoll status"|The leader's log has the reason/;
+const REFERS_ON = /See the findings below|"quoll status"|The leader's log has the reason/;
 
 const STOPPING = ['safe to stop', 'survives', 'healthy'] as const;
 type Stopping = (typeof STOPPING)[number];
@@ -157,11 +157,10 @@ export class Predictions {
 
   private async followUntilItEnds(finding: Finding, first: Report): Promise<Report> {
     const { site, commands } = this;
-    const keyOf = (one: Finding): string => `${one.code} ${one.reason} ${one.machine}`;
     let report = first;
     let actedUs = site.world.nowUs;
     let steps = 0;
-    while (report.findings.some((one) => keyOf(one) === keyOf(finding))) {
+    while (report.findings.some((one) => isSame(one, finding))) {
       for (const one of this.relevantTo(finding, report)) {
         if (!(await follow(site, one))) continue;
         actedUs = site.world.nowUs;
@@ -178,19 +177,21 @@ export class Predictions {
   }
 
   /**
-   * The findings whose advice the operator may use to end this one. With one fault in place, those
-   * about the same server must be enough, unless the advice refers to other servers.
+   * The findings whose advice the operator may use to end this one, its own first. With one fault
+   * in place, those about the same server must be enough, unless they refer to other servers.
    */
   private relevantTo(finding: Finding, { findings }: Report): Finding[] {
     const { site } = this;
     const related = findings.filter((one) => one.machine === finding.machine);
     const isAlone = site.causes.size <= 1 && site.lost.size === 0 && site.announced.size === 0;
-    if (isAlone && !related.some(({ advice }) => REFERS_ON.test(advice))) return related;
-    return [
-      ...related,
-      ...site.world.prng.shuffled(findings.filter((one) => !related.includes(one))),
-    ];
+    const isEnough = isAlone && !related.some(({ advice }) => REFERS_ON.test(advice));
+    const shuffled = site.world.prng.shuffled(isEnough ? related : findings);
+    return [...shuffled.filter((one) => isSame(one, finding)), ...shuffled];
   }
+}
+
+function isSame(one: Finding, other: Finding): boolean {
+  return one.code === other.code && one.reason === other.reason && one.machine === other.machine;
 }
 
 function textOf({ message, advice }: Finding): string {
