@@ -14,21 +14,26 @@ function there(kind: Cause['kind']): Action {
   return (site, machine) => site.remove(kind, machine);
 }
 
-/** An operator who starts a server reads its log too, and sees if the start hangs on the disk. */
+/** No server reports a disk that hangs without a log write. But a start or a command hangs too. */
+async function repairHungDisk(site: Deployment, machine: number): Promise<boolean> {
+  return site.server(machine).speed.stalled !== undefined && site.remove('disk-speed', machine);
+}
+
+/** An operator who starts a server reads its log too. */
 const readLog: Action = async (site, machine) => {
   let hasActed = false;
   for (const one of machine === undefined ? site.machines : [machine]) {
-    const { isServing, speed } = site.server(one);
+    const { isServing } = site.server(one);
     if (!site.mayRun(one) || (machine === undefined && isServing)) continue;
     if (await act(site, one, site.logOf(one), LOGGED)) hasActed = true;
-    if (!isServing && speed.stalled && (await site.remove('disk-speed', one))) hasActed = true;
+    if (!isServing && (await repairHungDisk(site, one))) hasActed = true;
   }
   return hasActed;
 };
 
 /** Only if the data is really gone: the same error has other advice for an unmounted volume. */
 const replaceMember: Action = async (site, machine) => {
-  const isElsewhere = [...site.causes].some(({ kind }) => /unmounted|directories/.test(kind));
+  const isElsewhere = [...site.causes].some(({ kind }) => kind === 'unmounted');
   if (machine === undefined || isElsewhere) return false;
   site.server(machine).wipe();
   site.restart(machine);
@@ -40,6 +45,7 @@ const recover: Action = async (site, _, text) => {
   for (const machine of site.running.filter((one) => site.isVoter(one) && !site.lost.has(one))) {
     const error = await recoverOn(site, machine).catch(String);
     if (error === null || (await act(site, machine, error, LOGGED))) return true;
+    if (error.includes('timed out') && (await repairHungDisk(site, machine))) return true;
   }
   return false;
 };
