@@ -45,7 +45,8 @@ const recover: Action = async (site, _, text) => {
   for (const machine of site.running.filter((one) => site.isVoter(one) && !site.lost.has(one))) {
     const error = await recoverOn(site, machine).catch(String);
     if (error === null || (await act(site, machine, error, LOGGED))) return true;
-    if (error.includes('timed out') && (await repairHungDisk(site, machine))) return true;
+    const hasNoAnswer = /timed out|SyntaxError/.test(error);
+    if (hasNoAnswer && (await repairHungDisk(site, machine))) return true;
   }
   return false;
 };

@@ -78,7 +78,7 @@ export class Predictions {
     return false;
   }
 
-  /** Stops as many voters as `quoll status` says may fail. If that is none, writes must work now. */
+  /** Stops as many voters as `quoll status` says may fail. With none, writes must work now. */
   private async testSurvival({ status, failuresTolerated: count }: Report): Promise<boolean> {
     if (status === 'unavailable' || count === null) return false;
     await this.stop('survives', this.runningVoters().slice(0, count));
