@@ -33,7 +33,7 @@ async function run(files: Record<string, Uint8Array>, lines: string[], isJson: b
 it('reports the shortest timeout and what would change for clients', async () => {
   const { code, out, err } = await preflight(history.files(), 'localSessionsEnabled=true');
   expect(code).toBe(0);
-  expect(out).toMatch(/shortest timeout 6000 ms.*verified at.*is ready/s);
+  expect(out).toMatch(/shortest timeout 6000 ms.*verified at.*"quoll backup".*is ready/s);
   expect(err).toMatch(/local sessions.*ACLs use the scheme "sasl"/s);
 });
 

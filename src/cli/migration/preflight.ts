@@ -10,7 +10,7 @@ import { NodeDisk } from '../../io/node/disk.ts';
 import { nodeGunzip } from '../../io/node/gunzip.ts';
 import { processMemory } from '../../io/node/process-facts.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
-import { inspect, openReader } from '../../runtime/seed/preflight.ts';
+import { BACKUP_ADVICE, inspect, openReader } from '../../runtime/seed/preflight.ts';
 import { inspectDirectory } from '../../runtime/startup/inspect.ts';
 import { noZooKeeperDataError, planStart } from '../../runtime/startup/plan.ts';
 import type { StoreConfig } from '../../security/tls/config.ts';
@@ -27,6 +27,8 @@ import {
 } from '../terminal.ts';
 import { type Check, startChecks } from './preflight-start.ts';
 
+const BACKUP_NOTE = `Backups of ZooKeeper's files will contain no writes after the take-over. ${BACKUP_ADVICE}.`;
+
 interface Loaded {
   readonly status: ZooKeeperStatus;
   readonly loadMs: number;
@@ -42,7 +44,7 @@ export async function runPreflight(
   let data: object | null = null;
   const code = await runChecks(loaded, terminal, clients, (found) => {
     if (isJson) data = factsOf(found);
-    else terminal.out(describe(found));
+    else terminal.out(`${describe(found)}${BACKUP_NOTE}\n`);
   });
   const ready = code === ExitCode.ok;
   if (isJson) printJson(terminal, { ready, data });

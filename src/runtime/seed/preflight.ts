@@ -15,6 +15,11 @@ import type { Io } from '../io.ts';
 const MIB = 1_048_576;
 const NEARLY_FULL = 0.8;
 
+/** Such a job keeps succeeding after a take-over, so nothing else would show that it is useless. */
+export const BACKUP_ADVICE: string =
+  'Change backup jobs that copy version-2 to run "quoll backup", or set quoll.archive.url. ' +
+  'See "After a take-over" in docs/migrating/from-zookeeper.md';
+
 export function openReader(
   { dataDir, dataLogDir, maxTreeBytes, ignoresDigest }: ServerConfig,
   {

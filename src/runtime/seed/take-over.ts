@@ -21,12 +21,13 @@ import type { Offer } from './bootstrap.ts';
 import { type CancelWindow, syncClosedWindow } from './cancel.ts';
 import { type FencedEnd, readFencedEnd, writeFencedEnd } from './late-writes.ts';
 import { OpenLog } from './open-log.ts';
-import { inspect, openReader } from './preflight.ts';
+import { BACKUP_ADVICE, inspect, openReader } from './preflight.ts';
 import { preload } from './preload.ts';
 import { rehearseHandshakes, rehearseQuorumPort } from './rehearsal.ts';
 import { removeStaleStage, Stage } from './stage.ts';
 
 const PROGRESS_EVERY_MS = 5_000;
+const OUTDATED_BACKUPS = "backups of ZooKeeper's files will contain no writes after the take-over";
 const GROWING = 'the transaction log is still growing';
 
 interface Ports {
@@ -61,6 +62,7 @@ export async function completeTakeOver(
   await disk.syncDirectory(pathsOf(dataDir).own);
   await writeFence(disk, dataLogDir, 'complete');
   logger.info({}, 'take-over complete');
+  logger.warn({ advice: BACKUP_ADVICE }, OUTDATED_BACKUPS);
 }
 
 async function loadAndFence(

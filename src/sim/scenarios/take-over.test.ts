@@ -50,6 +50,7 @@ describe('a take-over', () => {
     const migration = await new Migration({ observers: 1 }).install(...files);
     migration.start();
     await expectTakenOver(migration);
+    expect(migration.count("backups of ZooKeeper's files")).toBe(migration.servers.length);
     expect(await migration.resume(2, session, 9 * EPOCH)).toBe('resumed');
     for (const [i, server] of migration.servers.entries()) {
       expect(await fenceOf(migration, server)).toBe('complete');
