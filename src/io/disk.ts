@@ -91,6 +91,11 @@ export interface Disk {
   space(directory: string): Promise<DiskSpace>;
   /** Tells a file or directory from another one at the same path. Null if there is none. */
   idOf(path: string): Promise<string | null>;
+  /**
+   * False if permissions or a read-only file system keep this process from changing the file or
+   * directory. True if it does not exist. Changes nothing.
+   */
+  isWritable(path: string): Promise<boolean>;
   /** ELOCKED, with a message that names the holder, while another process has it. */
   lock(directory: string): Promise<DirectoryLock>;
 }

@@ -61,6 +61,10 @@ export class GuardedDisk implements Disk {
     return this.unguarded.idOf(path);
   }
 
+  isWritable(path: string): Promise<boolean> {
+    return this.unguarded.isWritable(path);
+  }
+
   lock(directory: string): Promise<DirectoryLock> {
     return this.unguarded.lock(directory);
   }

@@ -4,7 +4,7 @@ import type { StorageParts } from './parts.ts';
 import type { Segment } from './segment.ts';
 import { SmallFiles } from './small-files.ts';
 import type { Snapshots } from './snapshots.ts';
-import { isFormatted, SUPERBLOCK_COPIES } from './superblock.ts';
+import { isFormatted, SUPERBLOCK_COPIES, superblockName } from './superblock.ts';
 
 /** The ids of the directories when storage was opened (`Disk.idOf`). */
 export interface DirectoryIds {
@@ -86,6 +86,22 @@ export class NeededFiles {
       isLogBroken: hasGap || open.length > 0,
       needsSnapshot: hasGap || isActiveLost || snapshot.length > 0,
     };
+  }
+
+  /** The directories in which storage creates files, and the files that a start opens to write. */
+  async findUnwritable(): Promise<string[]> {
+    const { disk, paths } = this.parts;
+    const { own, logParent, log, snapshots } = paths;
+    const superblocks = Array.from(
+      { length: SUPERBLOCK_COPIES },
+      (_, copy) => `${own}/${superblockName(copy)}`,
+    );
+    const segments = this.log.openSegments.map(({ file }) => file.path);
+    const unwritable: string[] = [];
+    for (const path of new Set([own, logParent, log, snapshots, ...superblocks, ...segments])) {
+      if (!(await disk.isWritable(path))) unwritable.push(path);
+    }
+    return unwritable;
   }
 
   /**

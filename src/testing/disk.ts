@@ -72,6 +72,10 @@ export class ProgramDisk implements Disk {
     return this.hear(this.inner.idOf(path));
   }
 
+  isWritable(path: string): Promise<boolean> {
+    return this.hear(this.inner.isWritable(path));
+  }
+
   async lock(directory: string): Promise<DirectoryLock> {
     const lock = this.holding(this.inner.lock(directory), (one) => one.release());
     const { release } = await this.hear(lock);

@@ -68,6 +68,8 @@ export class SimDisk implements Disk {
    * write or a sync, the data stays visible until a reboot.
    */
   fault: (operation: Operation, path: string) => DiskErrorCode | null = () => null;
+  /** The paths that `isWritable` denies. Only `fault` makes an operation on them fail. */
+  readonly unwritable: Set<string> = new Set();
   /** How many bytes of an offered write are taken. */
   shorten: (bytes: number) => number = (bytes) => bytes;
 
@@ -257,6 +259,10 @@ export class SimDisk implements Disk {
     const totalBytes = this.capacityBytes;
     const freeBytes = Math.max(0, totalBytes - this.usedBytes());
     return Promise.resolve({ device: 0, totalBytes, freeBytes });
+  }
+
+  isWritable(path: string): Promise<boolean> {
+    return Promise.resolve(!this.unwritable.has(path));
   }
 
   idOf(path: string): Promise<string | null> {

@@ -17,7 +17,7 @@ afterEach(async () => {
   await removeDirectory(directory);
 });
 
-function fail(name: 'write' | 'chmod' | 'fsync', fields: object): void {
+function fail(name: 'write' | 'chmod' | 'fsync' | 'access', fields: object): void {
   vi.spyOn(fs, name).mockImplementation((...args: unknown[]) => {
     (args.at(-1) as (error: Error) => void)(Object.assign(new Error('injected'), fields));
   });
@@ -72,4 +72,14 @@ test.each([
   await expect(run()).resolves.toBeUndefined();
   fail(name, { code: 'EIO' });
   await expect(run()).rejects.toMatchObject({ code: 'EIO' });
+});
+
+test('a path is unwritable only if permissions or the file system forbid writing', async () => {
+  expect(await disk.isWritable(directory)).toBe(true);
+  expect(await disk.isWritable(`${directory}/missing`)).toBe(true);
+  // Injected, because permissions do not bind root.
+  for (const code of ['EACCES', 'EPERM', 'EROFS']) {
+    fail('access', { code });
+    expect(await disk.isWritable(directory)).toBe(false);
+  }
 });

@@ -17,7 +17,7 @@ import { lockDirectory } from './lock.ts';
 import { type LockLease, leaseCovering } from './lock-lease.ts';
 import { giveToOwner } from './owner.ts';
 
-const { O_CREAT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR } = constants;
+const { O_CREAT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR, R_OK, W_OK } = constants;
 
 const FLAGS: Readonly<Record<OpenMode, number>> = {
   read: O_RDONLY,
@@ -25,6 +25,9 @@ const FLAGS: Readonly<Record<OpenMode, number>> = {
   write: O_RDWR,
   writeDurable: O_RDWR | O_DSYNC,
 };
+
+/** EPERM is for the immutable attribute. */
+const NOT_WRITABLE: readonly string[] = ['EACCES', 'EPERM', 'EROFS'];
 
 const UNKNOWN_SPACE: DiskSpace = {
   device: -1,
@@ -121,6 +124,12 @@ export class NodeDisk implements Disk {
 
   idOf(path: string): Promise<string | null> {
     return idAt(path);
+  }
+
+  isWritable(path: string): Promise<boolean> {
+    return new Promise((resolve) => {
+      fs.access(path, R_OK | W_OK, (error) => resolve(!NOT_WRITABLE.includes(error?.code ?? '')));
+    });
   }
 
   lock(directory: string): Promise<DirectoryLock> {

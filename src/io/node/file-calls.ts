@@ -1,4 +1,5 @@
 import {
+  access,
   chmod,
   close,
   fchown,
@@ -20,6 +21,7 @@ import {
 
 export type FileCalls = Pick<
   typeof import('node:fs'),
+  | 'access'
   | 'chmod'
   | 'close'
   | 'fchown'
@@ -44,6 +46,7 @@ export type FileCalls = Pick<
  * thread has called `useFileThreads`. Treat results as plain data: a `Stats` may lack its methods.
  */
 export const fs: FileCalls = {
+  access,
   chmod,
   close,
   fchown,

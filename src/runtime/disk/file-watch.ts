@@ -8,7 +8,7 @@ import type { Condition } from '../../server/service/state.ts';
 import type { Losses } from '../../storage/needed-files.ts';
 import type { Storage } from '../../storage/storage.ts';
 
-/** A check takes about twenty file system calls. */
+/** A check takes about thirty file system calls. */
 const CHECK_MS = 5_000;
 /** Between the steps of a repair. An `rm -r` in progress ends before the first one. */
 const REPAIR_STEP_MS = 100;
@@ -17,6 +17,8 @@ const FILES_LOGGED_MAX = 8;
 const MISSING = 'files needed for a restart are missing; exclude the data directory from cleanup';
 const DETACHED =
   'data directory was removed, emptied or unmounted: acknowledging no writes until it is back';
+const UNWRITABLE =
+  'data directory is not writable: the server will exit when it next needs a new file';
 
 export interface FileWatchOptions {
   readonly clock: Clock;
@@ -41,6 +43,7 @@ export class FileWatch {
   /** A snapshot was requested for the current losses. */
   private hasRequested = false;
   private hasFailed = false;
+  private isWritable = true;
   private checking: Promise<void> = Promise.resolve();
   private cancelTimer: () => void = () => {};
   private isStopped = false;
@@ -58,9 +61,11 @@ export class FileWatch {
   }
 
   get conditions(): Condition[] {
-    if (this.losses === null) return [];
+    const conditions: Condition[] = this.isWritable ? [] : [{ code: 'data-directory-unwritable' }];
+    if (this.losses === null) return conditions;
     if (this.isDetached) return [{ code: 'data-directory-lost' }];
-    return [{ code: this.options.replica.writes.isHeld ? 'log-missing' : 'files-missing' }];
+    const code = this.options.replica.writes.isHeld ? 'log-missing' : 'files-missing';
+    return [...conditions, { code }];
   }
 
   start(): void {
@@ -93,6 +98,8 @@ export class FileWatch {
   private async check(isLast: boolean): Promise<void> {
     const { logger, onFatal } = this.options;
     try {
+      // First, because the inspection fails in a directory that this process may not enter.
+      await this.checkWritable();
       const found = await this.inspect();
       if (this.isStopped && !isLast) return;
       if (this.isIntact(found)) this.end();
@@ -104,6 +111,16 @@ export class FileWatch {
       else if (!this.hasFailed) logger.warn({ error }, 'cannot check or restore the data files');
       this.hasFailed = true;
     }
+  }
+
+  /** Writes through open descriptors still succeed after a change of the owner or the mode. */
+  private async checkWritable(): Promise<void> {
+    const { storage, logger } = this.options;
+    const files = await storage.neededFiles.findUnwritable();
+    if (this.isWritable === (files.length === 0)) return;
+    this.isWritable = files.length === 0;
+    if (this.isWritable) logger.info({}, 'data directory is writable again');
+    else logger.error({ files: files.slice(0, FILES_LOGGED_MAX) }, UNWRITABLE);
   }
 
   /** Only an inspection between two writes is certain. */

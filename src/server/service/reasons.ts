@@ -120,6 +120,7 @@ export type ReasonCode =
   | 'files-missing'
   | 'log-missing'
   | 'data-directory-lost'
+  | 'data-directory-unwritable'
   | 'writes-delayed'
   | 'subtree-guarded'
   | 'guard-abandoned'
@@ -434,6 +435,13 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     countsForQuorum: false,
     message: 'acknowledging no writes until it has replaced deleted log or snapshot files',
     advice: `Do not restart it until this ends, and free disk space if it lasts. ${STOP_CLEANER}`,
+  },
+  'data-directory-unwritable': {
+    ...WARNING,
+    countsForQuorum: false,
+    message: 'its data directory is not writable, so it will exit when it next needs a new file',
+    advice:
+      'Its log names the paths. Correct their owner and mode, or repair the volume if it has become read-only. The server cannot restart until then.',
   },
   'data-directory-lost': {
     ...NOT_SERVING,

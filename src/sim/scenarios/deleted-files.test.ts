@@ -104,6 +104,23 @@ it('a missing log stops acknowledgements until a snapshot is durable', async () 
   await expectAllAfterPowerFailure();
 });
 
+it('a directory or file that is not writable is reported until it is writable again', async () => {
+  const { bench, server, create } = await written(3, 'follower');
+  const [segment] = DELETIONS['the active segment'](server);
+  const inside = ['', '/log', '/snapshots', '/superblock.2'].map((name) => `/data/quoll${name}`);
+  for (const path of [...inside, segment]) {
+    server.disk.unwritable.add(path);
+    await bench.until(() => reasonsOf(server).includes('data-directory-unwritable'), 6);
+    expect(server.status?.service()).toMatchObject({
+      countsForQuorum: false,
+      acceptsSessions: true,
+    });
+    server.disk.unwritable.clear();
+    await bench.until(() => reasonsOf(server).length === 0, 6);
+  }
+  expect(await create()).toBe(Err.ok);
+});
+
 it('a shutdown right after the deletion restores the files', async () => {
   const { bench, server, expectAllAfterPowerFailure } = await written(1);
   remove(server, DELETIONS['all but one superblock'](server));
