@@ -46,10 +46,10 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     edits: [edit('cli/status/assess.ts', 'idsOf(writable), broken)', 'idsOf(writable))')],
   },
   {
-    ...after(['fullDisk']),
-    name: 'the failure tolerance counts a voter with a full disk',
-    breaks: SURVIVES,
-    edits: [edit('cli/status/assess.ts', 'idsOf(writable), broken)', 'idsOf(up), broken)')],
+    ...after(['unwritable'], 1),
+    name: 'a data directory that is not writable is not reported',
+    breaks: HEALTHY,
+    edits: [edit('runtime/disk/file-watch.ts', 'await this.checkWritable();', '')],
   },
   {
     ...after(['swappedDirectories'], 1),

@@ -93,7 +93,7 @@ export class Clients {
   }
 
   private async visit(actor: Actor): Promise<void> {
-    const isAnyFull = [...this.site.causes].some(({ kind }) => kind === 'disk-space');
+    const isAnyFull = this.site.has('disk-space');
     await this.create(actor);
     for (let i = 0; i < (isAnyFull ? VALUES_TO_FILL : 1); i++) await actor.set('/data', VALUE);
     await actor.client.leave();

@@ -170,6 +170,10 @@ export class Deployment extends Generations {
     this.causes.add({ kind, machines, remove });
   }
 
+  has(kind: Cause['kind']): boolean {
+    return [...this.causes].some((one) => one.kind === kind);
+  }
+
   /** Removes the causes of a kind, from one machine or from all. False if there was none. */
   async remove(kind: Cause['kind'], machine?: number): Promise<boolean> {
     const found = [...this.causes].filter(

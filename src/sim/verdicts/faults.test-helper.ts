@@ -57,6 +57,19 @@ function deleteFiles(site: Deployment): void {
   for (const path of disk.paths()) if (kind.test(path)) disk.loseEntry(path);
 }
 
+/** The directory gets another owner. Open files still work. */
+function unwritable(site: Deployment): void {
+  const machine = anyMachine(site);
+  const server = site.server(machine);
+  server.disk.unwritable.add('/data/quoll');
+  server.disk.fault = (operation, path) =>
+    /open|rename|remove/.test(operation) && /^\/data\/quoll\/[^/]+$/.test(path) ? 'OTHER' : null;
+  site.leave('permissions', [machine], () => {
+    server.disk.unwritable.clear();
+    server.disk.fault = () => null;
+  });
+}
+
 /** Faults that destroy no data, and that a standalone server can have too. */
 export const SERVER_FAULTS: Readonly<Record<string, Fault>> = {
   stop: (site) =>
@@ -70,6 +83,7 @@ export const SERVER_FAULTS: Readonly<Record<string, Fault>> = {
       server.disk.capacityBytes = Number.POSITIVE_INFINITY;
     });
   },
+  unwritable,
   stalledDisk: (site) => {
     const machine = anyMachine(site);
     site.leave('disk-speed', [machine], stall(site.server(machine).speed));

@@ -33,8 +33,7 @@ const readLog: Action = async (site, machine) => {
 
 /** Only if the data is really gone: the same error has other advice for an unmounted volume. */
 const replaceMember: Action = async (site, machine) => {
-  const isElsewhere = [...site.causes].some(({ kind }) => kind === 'unmounted');
-  if (machine === undefined || isElsewhere) return false;
+  if (machine === undefined || site.has('unmounted')) return false;
   site.server(machine).wipe();
   site.restart(machine);
   return true;
@@ -94,6 +93,7 @@ const LOGGED: Phrases = [
   [/not mounted, mount it/, there('unmounted')],
   [/If the data is lost, move/, replaceMember],
   [/unreachable (servers|voters)/, everywhere('network')],
+  [/: OTHER|not writable/, there('permissions')],
   [/disk stalled/, there('disk-speed')],
   [/ends error=.*server lines/, everywhere('server-lines')],
 ];
@@ -113,6 +113,7 @@ const ADVICE: Phrases = [
   [/Free (disk space|space on the voters)/, everywhere('disk-space')],
   [/Check its (volume|disk latency)|latency of its volume/, there('disk-speed')],
   [/repair the disks/, everywhere('disk-speed')],
+  [/Correct their owner and mode/, there('permissions')],
   [/Mount the directory/, there('unmounted')],
   [CORRECT_LINES, everywhere('server-lines')],
   [/quoll recover/, recover],

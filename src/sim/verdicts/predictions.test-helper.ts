@@ -50,6 +50,8 @@ export class Predictions {
       const refused = refuses();
       const outcome = await clients.tryWrite([machine], refused ? 5 : WRITE_SECONDS);
       const isTrue = outcome === 'written' || (outcome === 'no write' && (refused || refuses()));
+      // A full disk's reserve can run out at any moment, which is a new fault.
+      if (!isTrue && site.has('disk-space') && !(await commands.isReady(machine))) continue;
       this.expect('ready', isTrue, `s${machine} was ready, but a client got ${outcome}`);
     }
   }
