@@ -15,7 +15,7 @@
 
 bool isWiped;
 
-/* Rule NEW_IDENTITY (planEntrance, OutLink.onFrame): an empty disk has a new identity, under which
+/* Rule NEW_IDENTITY (planEntrance, OutLink.receive): an empty disk has a new identity, under which
    it neither enters as the old voter nor is accepted by its peers. So server 2 merely falls silent.
    Without the rule it votes, and has forgotten everything. */
 inline wipe(x) {
