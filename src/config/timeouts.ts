@@ -56,8 +56,9 @@ export interface Timeouts extends ConnectionLimits {
   /** Members of an existing ensemble dial a missing voter at least once in this time. */
   readonly contactMs: number;
   /**
-   * How long a member accepts clients and keeps observers while it cannot send to the leader. If the
-   * first of the leader's two addresses is dead, reaching the second takes one `connect` timeout.
+   * How long a member accepts clients and keeps observers while it cannot send to the leader. If
+   * the first of the leader's two addresses is dead, reaching the second takes one `connect`
+   * timeout.
    */
   readonly leaderUnreachableMs: number;
   /**
