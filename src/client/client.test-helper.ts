@@ -10,6 +10,8 @@ export class CuttingProxy {
   accepted = 0;
   /** The bytes that the server has sent. */
   replyBytes = 0;
+  /** How often the client has sent bytes after it had received some. */
+  roundTrips = 0;
 
   private constructor(target: () => number) {
     this.server = createServer((near) => {
@@ -100,11 +102,15 @@ export class CuttingProxy {
       socket.on('error', end);
       socket.on('close', end);
     }
+    let isAnswered = true;
     near.on('data', (bytes) => {
+      if (isAnswered) this.roundTrips += 1;
+      isAnswered = false;
       if (this.mode === 'stall') return;
       if (this.onBytes(bytes)) far.write(bytes);
     });
     far.on('data', (bytes) => {
+      isAnswered = true;
       this.replyBytes += bytes.length;
       if (this.mode !== 'stall') near.write(bytes);
     });

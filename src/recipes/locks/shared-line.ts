@@ -60,6 +60,11 @@ class Line {
   readonly session: bigint;
   contenders = 0;
   listingsSent = 0;
+  /**
+   * Another client's rival that was still there after a later one had gone. Checks stop at it, or
+   * each waiter that gives up behind a long queue would cost a listing.
+   */
+  survivor: Rival | null = null;
   private readonly zk: Client;
   private readonly names: LineNames;
   /** Ordered by rank. */
@@ -121,7 +126,7 @@ class Line {
     return this.rivals[this.countAhead(rank) - 1];
   }
 
-  /** Forgets a rival whose znode is gone. */
+  /** Forgets a rival whose znode is gone, or that will never be granted. */
   remove(name: string): void {
     const rival = this.byName.get(name);
     if (rival === undefined) return;
@@ -157,13 +162,14 @@ class Line {
   }
 
   /**
-   * The other clients' rivals directly ahead of a rank, up to our own previous contender. Null if
-   * a listing is cheaper than a request for each.
+   * The other clients' rivals directly ahead of a rank, up to our own previous contender or the
+   * survivor. Null if a listing is cheaper than a request for each.
    */
   private othersAhead(rank: number): Rival[] | null {
     const others: Rival[] = [];
     const size = Math.max(this.rivals.length, this.contenders);
     for (let i = this.countAhead(rank) - 1; this.rivals[i]?.isOwn === false; i--) {
+      if (this.rivals[i] === this.survivor) break;
       if (others.push(this.rivals[i] as Rival) * NAMES_PER_REQUEST > size) return null;
     }
     return others;
@@ -218,6 +224,8 @@ class Waiter implements Gate {
   private readonly line: Line;
   /** Later contenders wait for an earlier one first, and share a listing after that. */
   private readonly firstListing: Promise<Listing> | null;
+  /** The name of our znode, until it is granted. */
+  private waitingAs: string | null = null;
 
   constructor(zk: Client, line: Line) {
     this.zk = zk;
@@ -227,7 +235,12 @@ class Waiter implements Gate {
     this.firstListing?.catch(() => {});
   }
 
+  /**
+   * A contender that leaves without a grant excludes no other, even before its znode is deleted. If
+   * the line kept it, the next contender would spend a round trip to find that it has gone.
+   */
   leave(): void {
+    if (this.waitingAs !== null) this.line.remove(this.waitingAs);
     this.line.leave();
   }
 
@@ -238,9 +251,11 @@ class Waiter implements Gate {
     const rank = rankOfOwn(place);
     const sentBefore = line.listingsSent;
     line.addOwn(name, rank);
+    this.waitingAs = name;
     let listing = this.firstListing;
     /** Whether the last reply has shown our znode. An operator may delete it while it waits. */
     let isSeen = false;
+    let hasChecked = false;
     for (;;) {
       if (listing !== null) {
         const { serial, names } = await unlessAborted(listing, signal);
@@ -253,18 +268,23 @@ class Waiter implements Gate {
       const nearest = line.nearestAhead(rank);
       if (nearest !== undefined) {
         if (!waits && (isSeen || (await line.exists(nearest.name, { signal })))) return 'taken';
+        if (hasChecked && !nearest.isOwn) line.survivor = nearest;
+        hasChecked = false;
         isSeen = false;
         if (waits && !(await this.isGoneAfterChange(nearest.name, signal))) continue;
         // If our own contender was granted, the line has already forgotten the rivals before it.
         if (nearest.isOwn) continue;
         const check = line.checkOthersAhead(rank);
+        hasChecked = true;
         if (check === null) listing = line.list();
         else await unlessAborted(check, signal);
       } else if (!line.covers(name)) listing = line.list();
-      else if (isSeen) return 'first';
+      else if (isSeen) break;
       else if (await line.exists(name, { signal })) isSeen = true;
       else return 'lost';
     }
+    this.waitingAs = null;
+    return 'first';
   }
 
   private async isGoneAfterChange(name: string, signal: AbortSignal): Promise<boolean> {
