@@ -27,7 +27,8 @@ export function candidacy(
     const revoke = (): void => leadership.revoke('the leader has stepped down');
     closing.addEventListener('abort', revoke);
     try {
-      if (!closing.aborted) await lead(leadership);
+      // A leadership can be lost on arrival. A listener on its signal would then never be called.
+      if (!closing.aborted && leadership.isHeld) await lead(leadership);
     } finally {
       closing.removeEventListener('abort', revoke);
       // The signal must fire before the release lets the next candidate lead.

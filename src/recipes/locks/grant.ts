@@ -3,6 +3,7 @@ import type { CallOptions } from '../../client/engine.ts';
 import { NoNodeError } from '../../client/errors.ts';
 import type { CreatedNode } from '../../client/reply.ts';
 import { warnOfRetry } from '../../client/warnings.ts';
+import { cleanUp } from '../common/cleanup.ts';
 import { awaitCleanup } from '../common/deadline.ts';
 import { removeEphemeral } from '../common/ephemeral.ts';
 import { parentPath } from '../common/paths.ts';
@@ -150,14 +151,23 @@ export class HeldNode implements Grant {
   };
 }
 
-/** Runs `task`, then releases the grant, also if the task throws. */
-export async function runWith<G extends Grant, T>(
-  grant: G,
-  task: (grant: G) => Promise<T> | T,
-): Promise<T> {
-  try {
-    return await task(grant);
-  } finally {
-    await grant.release();
+/**
+ * Whether a new grant is already lost, as when the process was paused before it read the reply. If
+ * so, this releases it in the background, because its session may have survived.
+ */
+export function discardIfLost(zk: Client, grant: Grant): boolean {
+  if (grant.isHeld) return false;
+  void cleanUp(zk, grant.path, () => grant.release());
+  return true;
+}
+
+/** Repeats `obtain` until it returns a grant that is still held, or null. */
+export async function untilHeld<G extends Grant | null>(
+  zk: Client,
+  obtain: () => Promise<G>,
+): Promise<G> {
+  for (;;) {
+    const grant = await obtain();
+    if (grant === null || !discardIfLost(zk, grant)) return grant;
   }
 }

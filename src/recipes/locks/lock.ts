@@ -3,7 +3,8 @@ import type { CallOptions } from '../../client/engine.ts';
 import type { CreatedNode } from '../../client/reply.ts';
 import { type Wait, waitWithinLimits } from '../common/deadline.ts';
 import { awaitTurn, type Contest, tryTurn } from './contender.ts';
-import { type Grant, runWith } from './grant.ts';
+import { type Grant, untilHeld } from './grant.ts';
+import { runWith } from './run.ts';
 
 /** A lock with a wait queue: a Mutex, or one side of a ReadWriteLock. */
 export class Lock<G extends Grant = Grant> {
@@ -24,22 +25,28 @@ export class Lock<G extends Grant = Grant> {
    * the reason of `signal`, and then leaves the queue.
    */
   acquire(options: CallOptions = {}): Promise<G> {
-    return waitWithinLimits(this.zk, options, acquiring(this.path), async (signal) => {
-      return this.grantOf(await awaitTurn(this.zk, this.contest, signal));
-    });
+    return waitWithinLimits(this.zk, options, acquiring(this.path), (signal) =>
+      untilHeld(this.zk, async () => this.grantOf(await awaitTurn(this.zk, this.contest, signal))),
+    );
   }
 
   /** Like {@link acquire}, but returns null instead of waiting. */
   tryAcquire(options: CallOptions = {}): Promise<G | null> {
-    return waitWithinLimits(this.zk, options, acquiring(this.path), async (signal) => {
-      const turn = await tryTurn(this.zk, this.contest, signal);
-      return turn === null ? null : this.grantOf(turn);
-    });
+    return waitWithinLimits(this.zk, options, acquiring(this.path), (signal) =>
+      untilHeld(this.zk, async () => {
+        const turn = await tryTurn(this.zk, this.contest, signal);
+        return turn === null ? null : this.grantOf(turn);
+      }),
+    );
   }
 
-  /** Acquires the lock, runs `task`, and releases the lock, also if the task throws. */
-  async run<T>(task: (grant: G) => Promise<T> | T, options?: CallOptions): Promise<T> {
-    return runWith(await this.acquire(options), task);
+  /**
+   * Acquires the lock, runs `task`, and releases the lock, also if the task throws. `options` limit
+   * the wait for the lock, and then again the wait for the release, which gets at least two seconds.
+   * A release that takes longer continues in the background, and does not change the result.
+   */
+  run<T>(task: (grant: G) => Promise<T> | T, options?: CallOptions): Promise<T> {
+    return runWith(this.zk, this, task, options);
   }
 }
 

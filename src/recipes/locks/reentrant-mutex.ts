@@ -2,8 +2,9 @@ import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { unlessAborted } from '../../client/within.ts';
 import { tooLate, withinLimits } from '../common/deadline.ts';
-import { type Grant, runWith } from './grant.ts';
+import type { Grant } from './grant.ts';
 import { type LockOptions, Mutex } from './mutex.ts';
+import { runWith } from './run.ts';
 
 /**
  * A mutex whose holder may acquire it again. JavaScript has no threads to identify a holder, so the
@@ -35,8 +36,9 @@ export class ReentrantMutex {
     });
   }
 
-  async run<T>(task: (grant: Grant) => Promise<T> | T, options?: CallOptions): Promise<T> {
-    return runWith(await this.acquire(options), task);
+  /** Like a {@link Mutex}'s `run`. */
+  run<T>(task: (grant: Grant) => Promise<T> | T, options?: CallOptions): Promise<T> {
+    return runWith(this.zk, this, task, options);
   }
 
   /**

@@ -10,10 +10,11 @@ import { childPath } from '../common/paths.ts';
 import { acrossSessions, childrenOf, isSo, UNLIMITED } from '../common/waiting.ts';
 import { rankOfOwn, ranksOf } from './arrival-order.ts';
 import { awaitTurn, type Contest, type Decide, listingGate, tryTurn } from './contender.ts';
-import { type Grant, HeldNode, runWith } from './grant.ts';
+import { type Grant, HeldNode, untilHeld } from './grant.ts';
 import { curatorName } from './line.ts';
 import { acquiring } from './lock.ts';
 import { contendersOf, type Participant } from './participants.ts';
+import { runWith } from './run.ts';
 import { lineAt } from './shared-line.ts';
 
 const DOOR = { own: curatorName('lock-'), rivals: /lock-(-?\d{10})$/ };
@@ -67,11 +68,13 @@ export class Semaphore {
 
   /** Waits for a lease, with no default timeout. Throws like a lock's `acquire`. */
   acquire(options: CallOptions = {}): Promise<Grant> {
-    return waitWithinLimits(this.zk, options, acquiring(this.path), async (signal) => {
-      const door = await awaitTurn(this.zk, this.door, signal);
-      const lease = awaitTurn(this.zk, this.leases, signal);
-      return new HeldNode(this.zk, await lease.finally(() => this.leave(door)));
-    });
+    return waitWithinLimits(this.zk, options, acquiring(this.path), (signal) =>
+      untilHeld(this.zk, async () => {
+        const door = await awaitTurn(this.zk, this.door, signal);
+        const lease = awaitTurn(this.zk, this.leases, signal);
+        return new HeldNode(this.zk, await lease.finally(() => this.leave(door)));
+      }),
+    );
   }
 
   /**
@@ -80,21 +83,23 @@ export class Semaphore {
    */
   tryAcquire(options: CallOptions = {}): Promise<Grant | null> {
     const { zk, leases } = this;
-    return waitWithinLimits(zk, options, acquiring(this.path), async (signal) => {
-      // A caller that is certain to fail creates no znode, which would count against others.
-      const names = await acrossSessions(async () => {
-        await zk.sync(leases.directory, { signal, ...UNLIMITED });
-        return childrenOf(zk, leases.directory, { signal, ...UNLIMITED });
-      });
-      if (names.filter((name) => LEASES.test(name)).length >= this.count.value) return null;
-      const turn = await tryUnlessCrowded(zk, leases, this.count.value, signal);
-      return turn === null ? null : new HeldNode(zk, turn);
-    });
+    return waitWithinLimits(zk, options, acquiring(this.path), (signal) =>
+      untilHeld(zk, async () => {
+        // A caller that is certain to fail creates no znode, which would count against others.
+        const names = await acrossSessions(async () => {
+          await zk.sync(leases.directory, { signal, ...UNLIMITED });
+          return childrenOf(zk, leases.directory, { signal, ...UNLIMITED });
+        });
+        if (names.filter((name) => LEASES.test(name)).length >= this.count.value) return null;
+        const turn = await tryUnlessCrowded(zk, leases, this.count.value, signal);
+        return turn === null ? null : new HeldNode(zk, turn);
+      }),
+    );
   }
 
-  /** Acquires a lease, runs `task`, and releases the lease, also if the task throws. */
-  async run<T>(task: (grant: Grant) => Promise<T> | T, options?: CallOptions): Promise<T> {
-    return runWith(await this.acquire(options), task);
+  /** Acquires a lease, runs `task`, and releases the lease, like a lock's `run`. */
+  run<T>(task: (grant: Grant) => Promise<T> | T, options?: CallOptions): Promise<T> {
+    return runWith(this.zk, this, task, options);
   }
 
   /** The holders, oldest first. The first waiter also has a lease znode, and is left out. */

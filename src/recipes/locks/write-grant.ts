@@ -10,7 +10,7 @@ import { childPath } from '../common/paths.ts';
 import { insistently, UNLIMITED } from '../common/waiting.ts';
 import { withToken } from './arrival-order.ts';
 import type { Contest } from './contender.ts';
-import { type Grant, HeldNode } from './grant.ts';
+import { discardIfLost, type Grant, HeldNode } from './grant.ts';
 import { LockLostError } from './session-guard.ts';
 import { announceReplacement } from './shared-line.ts';
 
@@ -18,7 +18,7 @@ export interface WriteGrant extends Grant {
   /**
    * Exchanges the write lock for a read lock with the same fencing token. No writer can come in
    * between. The write lock counts as released from this call on, and if the call fails neither
-   * lock is held. Throws LockLostError if the write lock was lost or released before.
+   * lock is held. Throws LockLostError if the write lock was released before, or is lost.
    */
   downgrade(options?: CallOptions): Promise<Grant>;
 }
@@ -61,7 +61,10 @@ export class HeldWriteNode extends HeldNode implements WriteGrant {
     }
     // The writer's stat supplies the session and the token. The reader's own czxid would exceed
     // the tokens of the waiting writers.
-    return new HeldNode(zk, reader);
+    const grant = new HeldNode(zk, reader);
+    // Queueing again would let a writer come in between.
+    if (discardIfLost(zk, grant)) throw grant.signal.reason;
+    return grant;
   }
 
   private async swap(reader: string): Promise<void> {

@@ -91,8 +91,6 @@ export class OwnedPartitions {
 
   private async run(ownership: Ownership): Promise<void> {
     const { partition, signal } = ownership;
-    // The lock can be lost between its grant and this call. A listener would then never be called.
-    if (!ownership.isHeld) return;
     this.running.set(partition, ownership);
     this.snapshot = null;
     signal.addEventListener('abort', () => {

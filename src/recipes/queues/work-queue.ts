@@ -15,7 +15,7 @@ import { childPath } from '../common/paths.ts';
 import { childrenOf, insistently, isSo, persistently, UNLIMITED } from '../common/waiting.ts';
 import { ranksOf } from '../locks/arrival-order.ts';
 import { awaitTurn, type Contest } from '../locks/contender.ts';
-import { HeldNode, type Holding } from '../locks/grant.ts';
+import { discardIfLost, HeldNode, type Holding } from '../locks/grant.ts';
 import { MUTEX_NAMES } from '../locks/mutex.ts';
 import { LockLostError } from '../locks/session-guard.ts';
 import { lineAt } from '../locks/shared-line.ts';
@@ -106,7 +106,7 @@ export abstract class WorkQueue<T> {
     return 0;
   }
 
-  /** Null if the consumer lock was lost, or the item is undecodable or already done. */
+  /** Null if the consumer lock or the claim was lost, or the item is undecodable or already done. */
   private async takeOne(signal: AbortSignal): Promise<Job<T> | null> {
     const door = await awaitTurn(this.zk, this.door, signal);
     try {
@@ -165,7 +165,7 @@ export abstract class WorkQueue<T> {
     // The id keeps a consumer that lost its claim from mistaking the next one's for its own.
     const prefix = `${name.replace('item', 'taken')}-${zk.newId()}-`;
     const creation = createOnce(zk, this.items, prefix, this.options, signal);
-    let job: Job<T> | null = null;
+    let held: HeldNode | null = null;
     try {
       const claim = await unlessAborted(creation, signal);
       const limits = { signal, ...UNLIMITED };
@@ -174,13 +174,14 @@ export abstract class WorkQueue<T> {
         persistently(() => zk.getData(item, limits)),
       ]);
       const found = isOurs ? this.decode(name, data) : null;
-      if (found !== null) job = new Job(zk, item, found.value, new HeldNode(zk, claim));
-      return job;
+      if (found === null) return null;
+      held = new HeldNode(zk, claim);
+      return discardIfLost(zk, held) ? null : new Job(zk, item, found.value, held);
     } catch (error) {
       if (error instanceof NoNodeError) return null;
       throw error;
     } finally {
-      if (job === null) discard(zk, creation);
+      if (held === null) discard(zk, creation);
     }
   }
 
