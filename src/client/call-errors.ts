@@ -2,8 +2,10 @@
 import { OP_SUBSCRIBE } from '../protocol/changes.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { operations } from '../protocol/operations.ts';
+import type { ConnectionError } from './connection-error.ts';
 import type { Call } from './core/call.ts';
-import { errorOf, type ZooKeeperError } from './errors.ts';
+import type { SessionState } from './core/deliveries.ts';
+import { type ErrorDetails, errorOf, type ZooKeeperError } from './errors.ts';
 
 export interface FailureContext {
   readonly chroot: string;
@@ -44,6 +46,30 @@ export function failureOf(call: Call, context: FailureContext): ZooKeeperError {
   const chroot = call.isAbsolute ? '' : context.chroot;
   const note = causeOf(call, context);
   return errorOf(note === null ? { ...details, chroot } : { ...details, chroot, note });
+}
+
+/** A client or its engine. */
+interface Connection {
+  readonly state: SessionState;
+  readonly server: string | null;
+  readonly connectionError: ConnectionError | null;
+}
+
+/** The timeout of a method that is not a single request. It names the cause of an outage. */
+export function timeoutOf(
+  { state, server, connectionError }: Connection,
+  details: Omit<ErrorDetails, 'code' | 'cause'>,
+): ZooKeeperError {
+  const code = Err.operationTimeout;
+  if (state === 'connected') return errorOf({ ...details, code });
+  const outage = `no server was connected; ${whyDisconnected(connectionError, server)}`;
+  const note = details.note === undefined ? outage : `${details.note}; ${outage}`;
+  return errorOf({ ...details, code, note, cause: connectionError?.cause });
+}
+
+export function whyDisconnected(failure: ConnectionError | null, address: string | null): string {
+  if (failure === null) return `no response from ${address ?? 'any server'}`;
+  return `last attempt: ${failure.message}`;
 }
 
 export function tooLong(length: string, bytesMax: number): string {

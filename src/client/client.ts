@@ -1,8 +1,8 @@
 import type { Prng } from '../base/prng.ts';
 import type { Clock } from '../io/clock.ts';
 import { Err, Op } from '../protocol/constants.ts';
-import { onAbort } from './abort.ts';
 import { isByteStream, readStream, type Sendable } from './byte-stream.ts';
+import { timeoutOf } from './call-errors.ts';
 import {
   CREATE_RECURSIVE_RULES,
   CREATE_RULES,
@@ -160,7 +160,8 @@ export class Client extends Operations {
     const limits = checkOptions('connected', options, CALL_RULES);
     if (this.state === 'connected') return;
     if (this.state === 'closed') throw this.reason ?? closedError();
-    await waitForConnection(this, this.engine, limits);
+    const late = (): Error => connectTimeout(this.engine, limits.timeoutMs ?? 0);
+    await within(this.engine, limits, late, (signal) => waitForConnection(this, signal));
   }
 
   /**
@@ -170,8 +171,7 @@ export class Client extends Operations {
   async followMembers(options: FollowOptions = {}): Promise<() => void> {
     const checked = checkOptions('followMembers', options, FOLLOW_RULES);
     const following = new Following(this, this.engine, this.prng.fork(), checked);
-    const late = (): Error =>
-      errorOf({ code: Err.operationTimeout, operation: 'followMembers', path: null });
+    const late = (): Error => timeoutOf(this, { operation: 'followMembers', path: null });
     try {
       await within(this.engine, checked, late, (signal) => unlessAborted(following.look(), signal));
     } catch (error) {
@@ -334,34 +334,15 @@ export class Client extends Operations {
   }
 }
 
-function waitForConnection(
-  client: Client,
-  engine: Engine,
-  { signal, timeoutMs = Number.POSITIVE_INFINITY }: CallOptions,
-): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const endings: (() => void)[] = [];
-    const stop = (): void => {
-      for (const end of endings) end();
-    };
-    const fail = (error: unknown): void => {
-      stop();
-      reject(error);
-    };
-    const abort = (): void => fail(signal?.reason);
-    if (signal?.aborted === true) return abort();
-    endings.push(onAbort(signal, abort));
-    if (timeoutMs !== Number.POSITIVE_INFINITY) {
-      endings.push(engine.clock.after(timeoutMs, () => fail(connectTimeout(engine, timeoutMs))));
-    }
-    const stopListening = client.onState(({ state }) => {
-      if (state === 'closed') fail(client.closeReason ?? closedError());
-      if (state !== 'connected') return;
-      stop();
-      resolve();
+function waitForConnection(client: Client, signal: AbortSignal): Promise<void> {
+  let stopListening = (): void => {};
+  const connected = new Promise<void>((resolve, reject) => {
+    stopListening = client.onState(({ state }) => {
+      if (state === 'connected') resolve();
+      else if (state === 'closed') reject(client.closeReason ?? closedError());
     });
-    endings.push(stopListening);
   });
+  return unlessAborted(connected, signal).finally(stopListening);
 }
 
 function hex(value: number | bigint, digits: number): string {

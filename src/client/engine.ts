@@ -5,7 +5,7 @@ import type { Diagnostics, Tracer } from '../io/diagnostics.ts';
 import type { Network, Peer, Stream, StreamHandler } from '../io/network.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { onAbort } from './abort.ts';
-import { detailsOf, failureOf, unreadable } from './call-errors.ts';
+import { detailsOf, failureOf, unreadable, whyDisconnected } from './call-errors.ts';
 import { withOptions } from './call-rules.ts';
 import { formatAddress } from './connect-string.ts';
 import {
@@ -16,7 +16,7 @@ import {
   kindOf,
 } from './connection-error.ts';
 import type { Call } from './core/call.ts';
-import type { StateChange as Transition } from './core/deliveries.ts';
+import type { SessionState, StateChange as Transition } from './core/deliveries.ts';
 import type { Session } from './core/session.ts';
 import type { WatchEvent, WatchTarget } from './core/watch-table.ts';
 import type { ClientLog } from './log.ts';
@@ -106,6 +106,10 @@ export class Engine {
     OBSERVERS.set(this, this.observers);
   }
 
+  get state(): SessionState {
+    return this.session.state;
+  }
+
   /** Why the last connection or attempt failed. */
   get connectionError(): ConnectionError | null {
     return this.lastFailure;
@@ -127,8 +131,7 @@ export class Engine {
   describeConnection(): string {
     const { lastFailure, address } = this;
     if (this.session.state === 'connected') return `connected to ${address}`;
-    if (lastFailure === null) return `no response from ${address ?? 'any server'}`;
-    return `last attempt: ${lastFailure.message}`;
+    return whyDisconnected(lastFailure, address);
   }
 
   /** Reads the monotonic clock, and tells the session of any machine suspend since last time. */

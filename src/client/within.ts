@@ -16,12 +16,19 @@ export async function within<T>(
   signal?.throwIfAborted();
   const controller = new AbortController();
   const unsubscribe = onAbort(signal, () => controller.abort(signal?.reason));
+  let timeout: Error | null = null;
+  const expire = (): void => {
+    timeout = late();
+    controller.abort(timeout);
+  };
   const stopTimer =
-    timeoutMs === Number.POSITIVE_INFINITY
-      ? () => {}
-      : clock.after(timeoutMs, () => controller.abort(late()));
+    timeoutMs === Number.POSITIVE_INFINITY ? () => {} : clock.after(timeoutMs, expire);
   try {
     return await task(controller.signal);
+  } catch (error) {
+    // The error's stack shows only the timer. After an `await`, the async stack shows the caller.
+    if (timeout !== null && error === timeout) Error.captureStackTrace?.(timeout);
+    throw error;
   } finally {
     stopTimer();
     unsubscribe();

@@ -39,6 +39,13 @@ async function duringOutage(test: () => Promise<void>): Promise<void> {
 /** Also checks that calls which share a signal share one listener on it. */
 async function expectLimitsHonoured(call: Finish): Promise<void> {
   await expect(call({ timeoutMs: '5' as never })).rejects.toThrow(q.OperationTimeoutError);
+  const timeout = await (async function theCaller() {
+    return await call({ timeoutMs: 1, signal: undefined });
+  })().catch((error: Error) => error);
+  expect(timeout).toMatchObject({
+    message: expect.stringContaining(`last attempt: ${flaky.proxy.address}`),
+    stack: expect.stringContaining('theCaller'),
+  });
   const controller = new AbortController();
   const { signal } = controller;
   const calls = Promise.all(Array.from({ length: 12 }, () => call({ signal }).catch(String)));

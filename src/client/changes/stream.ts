@@ -4,6 +4,7 @@ import { formatPosition, type Position, parsePosition, Scope } from '../../proto
 import { Err, Op } from '../../protocol/constants.ts';
 import { isValidPath } from '../../protocol/paths.ts';
 import { onAbort } from '../abort.ts';
+import { timeoutOf } from '../call-errors.ts';
 import { Call, ERR_CLOSING } from '../core/call.ts';
 import type { As } from '../data.ts';
 import type { Engine } from '../engine.ts';
@@ -229,7 +230,7 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
       ...checkOptions(method, options, CALL_RULES),
     };
     const details = { operation: 'changes', path: this.path };
-    const late = (): Error => errorOf({ ...details, code: Err.operationTimeout });
+    const late = (): Error => timeoutOf(this.engine, details);
     let look = (): void => {};
     const wait = (signal: AbortSignal): Promise<void> =>
       new Promise((resolve, reject) => {

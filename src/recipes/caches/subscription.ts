@@ -71,7 +71,7 @@ export class Subscription {
   async caughtUp(path: string, mzxid: number | null, options: CallOptions = {}): Promise<void> {
     const { follower } = this;
     if (follower === null) return;
-    const late = (): Error => notShownError(path);
+    const late = (): Error => notShownError(this.zk, path);
     await within(this.zk, options, late, (signal) =>
       unlessAborted(follower.caughtUp(path, mzxid), signal),
     );

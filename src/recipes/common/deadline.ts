@@ -1,11 +1,11 @@
+import { timeoutOf } from '../../client/call-errors.ts';
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
-import { errorOf, type ZooKeeperError } from '../../client/errors.ts';
+import type { ZooKeeperError } from '../../client/errors.ts';
 import { tracedWait } from '../../client/observers.ts';
 import { CALL_RULES, checkOptions } from '../../client/options.ts';
 import { warnOfRefusal } from '../../client/warnings.ts';
 import { unlessAborted, within } from '../../client/within.ts';
-import { Err } from '../../protocol/constants.ts';
 import { parentPath } from './paths.ts';
 
 /** The error for an expired `timeoutMs`. `why` is the cause to report if the client is connected. */
@@ -15,8 +15,7 @@ export function tooLate(
   path: string,
   why = 'the operation did not finish in time',
 ): ZooKeeperError {
-  const note = zk.state === 'connected' ? why : 'no server was connected';
-  return errorOf({ code: Err.operationTimeout, operation, path, note });
+  return timeoutOf(zk, { operation, path, ...(zk.state === 'connected' ? { note: why } : {}) });
 }
 
 /** `within` for a public method. It warns about unknown keys: `{ timeout }` would wait forever. */

@@ -1,10 +1,10 @@
+import { timeoutOf } from '../../client/call-errors.ts';
 import type { Client } from '../../client/client.ts';
 import { ERR_CLOSING } from '../../client/core/call.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { errorOf } from '../../client/errors.ts';
 import { warnOnce } from '../../client/options.ts';
 import { unlessAborted } from '../../client/within.ts';
-import { Err } from '../../protocol/constants.ts';
 import { tooLate, withinLimits } from './deadline.ts';
 
 /** Starts the work and resolves when it is ready. The work must be undone when `stop` fires. */
@@ -89,10 +89,9 @@ export function warnUnlessStarted(state: RecipeState, path: string): void {
 }
 
 /** The write has been applied, so a caller must not assume the opposite. */
-export function notShownError(path: string): Error {
+export function notShownError(zk: Client, path: string): Error {
   const note = 'the write succeeded, but the local copy did not catch up in time';
-  const code = Err.operationTimeout;
-  return errorOf({ code, operation: 'follow', path, isOutcomeUnknown: true, note });
+  return timeoutOf(zk, { operation: 'follow', path, isOutcomeUnknown: true, note });
 }
 
 export function closedError(operation: string, path: string): Error {

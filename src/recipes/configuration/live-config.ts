@@ -1,3 +1,4 @@
+import { timeoutOf } from '../../client/call-errors.ts';
 import type { Client } from '../../client/client.ts';
 import type { Codec } from '../../client/data.ts';
 import type { CallOptions } from '../../client/engine.ts';
@@ -266,8 +267,7 @@ export class LiveConfig<Input, Output = Input> {
       }
     });
     await this.subscription.caughtUp(path, mzxid, limits);
-    const late = (): Error =>
-      errorOf({ code: Err.operationTimeout, operation: 'update', path, isOutcomeUnknown: true });
+    const late = (): Error => timeoutOf(zk, { operation: 'update', path, isOutcomeUnknown: true });
     await within(zk, limits, late, (signal) => unlessAborted(this.validated(), signal));
   }
 

@@ -1,10 +1,10 @@
+import { timeoutOf } from '../../client/call-errors.ts';
 import type { Client } from '../../client/client.ts';
 import type { Codec } from '../../client/data.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import {
   BadVersionError,
   ConnectionLossError,
-  errorOf,
   NodeExistsError,
   NoNodeError,
   SessionExpiredError,
@@ -12,7 +12,6 @@ import {
 } from '../../client/errors.ts';
 import type { AclEntry } from '../../client/reply.ts';
 import { withOneDeadline } from '../../client/within.ts';
-import { Err } from '../../protocol/constants.ts';
 import {
   bytesOf,
   codecOf,
@@ -113,7 +112,7 @@ export class AtomicValue<T> {
     const { zk, path, codec } = this;
     let isOutcomeUnknown = false;
     const late = (): ZooKeeperError =>
-      errorOf({ code: Err.operationTimeout, operation: 'update', path, isOutcomeUnknown });
+      timeoutOf(zk, { operation: 'update', path, isOutcomeUnknown });
     const apply = async (signal: AbortSignal): Promise<Versioned<T>> => {
       for (;;) {
         const { value: stored, version } = await acrossSessions(() => this.stored({ signal }));

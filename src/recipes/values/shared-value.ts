@@ -157,7 +157,7 @@ export class SharedValue<T> extends AtomicValue<T> {
     await within(
       zk,
       limits,
-      () => notShownError(path),
+      () => notShownError(zk, path),
       (signal) => unlessAborted(shown, signal),
     );
     return result;
