@@ -53,8 +53,7 @@ export async function readStream(
     const note = tooLong(`more than ${bytesMax}`, bytesMax);
     return errorOf({ ...call, code: Err.badArguments, note });
   };
-  const limits = signal === undefined ? { timeoutMs } : { timeoutMs, signal };
-  return within(engine, limits, late, (own) =>
+  return within(engine, { signal, timeoutMs }, late, (own) =>
     unlessAborted(collect(stream, bytesMax, overflow, own), own),
   );
 }

@@ -265,7 +265,7 @@ export class Client extends Operations {
   /** The data and stat of a znode and its descendants, by path. Not an atomic snapshot. */
   async readTree<const A extends As = 'bytes'>(
     path: string,
-    options: CallOptions & { readonly as?: A } = {},
+    options: CallOptions & { readonly as?: A | undefined } = {},
   ): Promise<Map<string, NodeData<Decoded<A>>>> {
     const checked = checkOptions('readTree', options, DATA_RULES);
     return readTree(this.listingOf(checked), path);
@@ -316,7 +316,9 @@ export class Client extends Operations {
     return withOneDeadline(this.engine, limitsOf(options));
   }
 
-  private listingOf<A extends As>(options: CallOptions & { readonly as?: A }): Listing<A> {
+  private listingOf<A extends As>(
+    options: CallOptions & { readonly as?: A | undefined },
+  ): Listing<A> {
     const format = options.as === undefined ? {} : { as: options.as };
     return { zk: this, extensions: this.extensions, format, limits: this.deadlineOf(options) };
   }

@@ -10,12 +10,12 @@ import { warnOfRetry } from './warnings.ts';
 
 export interface FollowOptions extends CallOptions {
   /** Selects the servers to connect to if possible, such as the observers. */
-  readonly prefer?: (member: MemberServer) => boolean;
+  readonly prefer?: ((member: MemberServer) => boolean) | undefined;
   /**
    * How to choose among the preferred servers, or among all: `nearest`, by round-trip time;
    * `leastLoaded`, by connections, which spreads clients evenly; or `any`, the default.
    */
-  readonly choose?: ServerChoice;
+  readonly choose?: ServerChoice | undefined;
 }
 
 /** The longest interval between lookups. It is randomised, so that clients do not poll together. */

@@ -11,15 +11,15 @@ export interface NodeOptions {
    * - `ephemeral`: until this session ends; it cannot have children
    * - `container`: until shortly after its last child is deleted
    */
-  readonly mode?: 'persistent' | 'ephemeral' | 'container';
+  readonly mode?: 'persistent' | 'ephemeral' | 'container' | undefined;
   /** Short for `mode: 'ephemeral'`. */
-  readonly ephemeral?: boolean;
+  readonly ephemeral?: boolean | undefined;
   /** Appends a number to the path, greater than all earlier ones under the same parent. */
-  readonly sequential?: boolean;
+  readonly sequential?: boolean | undefined;
   /** The server deletes the znode if it has no children and was not changed for this long. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
   /** Default: the client's `acl` option. */
-  readonly acl?: readonly AclEntry[];
+  readonly acl?: readonly AclEntry[] | undefined;
 }
 
 export const OPEN_ACL: readonly AclEntry[] = [{ scheme: 'world', id: 'anyone', perms: Perm.all }];

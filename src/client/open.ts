@@ -28,7 +28,7 @@ export interface ClientOptions {
   /** The timeout of a call that sets none. Default: 30,000; `Infinity` for no limit. */
   readonly requestTimeoutMs?: number;
   /** Aborts `connect`. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** Credentials to send on every connection. The client closes if one is rejected. */
   readonly auth?: readonly Credential[];
   /** Authenticates with SASL at the start of every connection; see `digestMd5` and `kerberos`. */
@@ -151,7 +151,7 @@ export async function connectClient(
     RULES,
   );
   try {
-    await client.connected({ timeoutMs, ...(signal === undefined ? {} : { signal }) });
+    await client.connected({ timeoutMs, signal });
     return client;
   } catch (error) {
     await client.close();

@@ -53,31 +53,34 @@ import { restoreWidestWatch } from './watch-overlap.ts';
 
 export interface ReadOptions extends CallOptions {
   /** Notified once, of the first change after the state that this read returns. */
-  readonly watch?: Watcher;
+  readonly watch?: Watcher | undefined;
 }
 
 export interface GetDataOptions<A extends As> extends ReadOptions {
-  readonly as?: A;
+  readonly as?: A | undefined;
 }
 
 export interface VersionOptions extends CallOptions {
-  /** The version that the znode must have. Default: any. */
+  /**
+   * The version that the znode must have. Default: any. The type excludes `undefined`, so that a
+   * missing version does not make a write unconditional by mistake.
+   */
   readonly version?: number;
 }
 
 export interface SetDataOptions<A extends As> extends VersionOptions {
-  readonly as?: A;
+  readonly as?: A | undefined;
 }
 
 export interface CreateOptions<A extends As> extends CallOptions, NodeOptions {
-  readonly as?: A;
+  readonly as?: A | undefined;
 }
 
 export interface WatchOptions extends CallOptions {
   /** Also watches all descendants. There are then no `childrenChanged` events. */
-  readonly recursive?: boolean;
+  readonly recursive?: boolean | undefined;
   /** Receives each event, as an alternative to iterating over the watch. */
-  readonly onEvent?: (event: WatchEvent) => void;
+  readonly onEvent?: ((event: WatchEvent) => void) | undefined;
 }
 
 /** A kind of watch. `data` includes the watches that `exists` sets. */
@@ -85,10 +88,10 @@ export type WatchSelection = 'data' | 'children' | 'persistent' | 'recursive' | 
 
 export interface ReconfigOptions extends CallOptions {
   /** Lines such as `server.4=host:2888:3888;2181`. */
-  readonly joining?: readonly string[];
-  readonly leaving?: readonly number[];
+  readonly joining?: readonly string[] | undefined;
+  readonly leaving?: readonly number[] | undefined;
   /** The whole new membership, as an alternative to `joining` and `leaving`. */
-  readonly members?: readonly string[];
+  readonly members?: readonly string[] | undefined;
   /** The version that the configuration must have. Default: any. */
   readonly fromVersion?: bigint;
 }
@@ -367,7 +370,7 @@ export class Operations {
   private submitData<T>(
     call: Call,
     data: unknown,
-    options: CallOptions & { readonly as?: As },
+    options: CallOptions & { readonly as?: As | undefined },
   ): Promise<T> {
     if (isByteStream(data, options.as)) return this.submitStream(call, data, options);
     call.data = encodeData(data, options.as);

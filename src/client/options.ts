@@ -4,9 +4,9 @@ import { misuseOf } from './misuse.ts';
 /** The limits of one call. */
 export interface CallOptions {
   /** Rejects the call with the signal's reason. A request that was sent may still be applied. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** How long to wait for the reply, in milliseconds; `Infinity` for no limit. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
 }
 
 /**

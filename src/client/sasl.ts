@@ -13,7 +13,7 @@ export interface DigestMd5Options {
   readonly user: string;
   readonly password: string;
   /** The service name of ZooKeeper's servers. Default: `zookeeper/zk-sasl-md5`. */
-  readonly digestUri?: string;
+  readonly digestUri?: string | undefined;
 }
 
 const NONCE_BYTES = 16;

@@ -23,7 +23,7 @@ const REFUSED_WHOLE: ReadonlySet<number> = new Set([Err.notEmpty, Err.noAuth, Er
 
 export interface CreateRecursiveOptions<A extends As> extends CreateOptions<A> {
   /** The mode of missing parents, which are created without data. Default: `persistent`. */
-  readonly parents?: 'persistent' | 'container';
+  readonly parents?: 'persistent' | 'container' | undefined;
 }
 
 /**

@@ -41,7 +41,11 @@ export function withOneDeadline(
   options: CallOptions = {},
 ): CallOptions {
   const { timeoutMs } = limitsOf(options);
-  if (timeoutMs === undefined) return { ...options };
+  if (timeoutMs === undefined) {
+    // Callers spread the result over their defaults, which an undefined value would replace.
+    const { timeoutMs: _, ...rest } = options ?? {};
+    return rest;
+  }
   const endMs = clock.monotonicMs() + timeoutMs;
   return {
     ...options,

@@ -19,7 +19,7 @@ export interface EmbeddingOptions {
    * Aborts a start in progress, which may be waiting for other servers: `startServer` rejects with
    * the signal's reason. To stop a server that is listening, call `close`.
    */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The server could not start, or has ended by itself. The message says what to do. */

@@ -99,6 +99,7 @@ function checkTypes(report, examples) {
   for (const [i, { language, code }] of examples.entries()) {
     if (language === 'ts') write(`types/${i}.ts`, code);
   }
+  write('types/unset-options.ts', unsetOptions);
   const compilerOptions = {
     ...{ target: 'es2023', lib: ['es2023', 'esnext.disposable'], types: ['node'], strict: true },
     ...{ module: 'nodenext', noEmit: true, skipLibCheck: false, exactOptionalPropertyTypes: true },
@@ -106,6 +107,16 @@ function checkTypes(report, examples) {
   write('tsconfig.json', JSON.stringify({ compilerOptions, include: ['types'] }));
   run(report, 'the declarations', join(root, 'node_modules/.bin/tsc'), ['-p', project], []);
 }
+
+const unsetOptions = `
+import { type Client, Mutex } from 'quoll';
+export async function use(zk: Client, signal?: AbortSignal, timeoutMs?: number, data?: string) {
+  zk.changes('/a', { signal });
+  await new Mutex(zk, '/a', { data }).run(() => {}, { signal, timeoutMs });
+  const node = await zk.getData('/a', { signal, timeoutMs, watch: undefined, as: 'string' });
+  return node.data satisfies string;
+}
+`;
 
 const serving = `
 import { startServer } from 'quoll/testing';

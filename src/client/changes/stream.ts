@@ -225,10 +225,8 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
     options: CallOptions | undefined,
     isMet: () => boolean,
   ): Promise<void> {
-    const limits = {
-      timeoutMs: this.engine.timeoutMs,
-      ...checkOptions(method, options, CALL_RULES),
-    };
+    const { signal, timeoutMs = this.engine.timeoutMs } = checkOptions(method, options, CALL_RULES);
+    const limits = { signal, timeoutMs };
     const details = { operation: 'changes', path: this.path };
     const late = (): Error => timeoutOf(this.engine, details);
     let look = (): void => {};

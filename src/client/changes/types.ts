@@ -4,18 +4,18 @@ import type { As } from '../data.ts';
 
 export interface ChangesOptions<A extends As = 'bytes'> {
   /** Each scope includes the znode itself, which need not exist. Default: `subtree`. */
-  readonly scope?: 'node' | 'children' | 'subtree';
+  readonly scope?: 'node' | 'children' | 'subtree' | undefined;
   /** Starts after this position or zxid. Default: now. */
   readonly from?: string | number | bigint | null | undefined;
   /** Starts with a consistent listing of the znodes. Cannot be combined with `from`. */
-  readonly initial?: boolean;
-  readonly as?: A;
+  readonly initial?: boolean | undefined;
+  readonly as?: A | undefined;
   /** False leaves the values out. */
-  readonly data?: boolean;
+  readonly data?: boolean | undefined;
   /** How much the server may send ahead of the loop. Default: 1 MiB. */
-  readonly bufferBytes?: number;
+  readonly bufferBytes?: number | undefined;
   /** Ends the stream with the signal's reason. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 interface ChangeOf<Type extends ChangeType, Data, S> {

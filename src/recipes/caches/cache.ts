@@ -8,15 +8,15 @@ import type { Reach } from './mirror.ts';
 /** A cache creates no znodes, so `acl` has no effect on it. */
 export interface CacheOptions<A extends As> extends AclOptions {
   /** The format, as for `getData`. A znode that cannot be decoded is left out. */
-  readonly as?: A;
+  readonly as?: A | undefined;
   /**
    * - `tree`, the default: the znode and its descendants
    * - `children`: only its children
    * - `node`: only the znode
    */
-  readonly reach?: Reach;
+  readonly reach?: Reach | undefined;
   /** Called for a znode that cannot be read or decoded. */
-  readonly onError?: OnNodeError;
+  readonly onError?: OnNodeError | undefined;
 }
 
 /**

@@ -15,9 +15,9 @@ import { insistently, persistently, UNLIMITED } from './waiting.ts';
 
 export interface EphemeralOptions {
   /** The znode's data, which identifies its owner to operators and other clients. */
-  readonly data?: Encodable<'bytes'>;
+  readonly data?: Encodable<'bytes'> | undefined;
   /** The ACL of the znode and of any parents that are created. Default: the client's. */
-  readonly acl?: readonly AclEntry[];
+  readonly acl?: readonly AclEntry[] | undefined;
 }
 
 /**

@@ -11,7 +11,7 @@ import { copyOf } from './copies.ts';
 
 export interface AclOptions {
   /** The ACL of every znode that the recipe creates, parents included. Default: the client's. */
-  readonly acl?: readonly AclEntry[];
+  readonly acl?: readonly AclEntry[] | undefined;
 }
 
 export const NODE_KEYS: readonly ('data' | 'acl')[] = ['data', 'acl'];

@@ -27,19 +27,19 @@ const OPTION_KEYS = ['fallback', 'as', 'onError', 'history', 'acl'] as const;
 
 export interface LiveConfigOptions<Output> extends AclOptions {
   /** The value until a valid document exists. Without it, `start` throws if there is none. */
-  readonly fallback?: Output;
+  readonly fallback?: Output | undefined;
   /** The document's format. Default: JSON. */
-  readonly as?: Codec<unknown> | 'json' | 'string' | 'utf8' | 'bytes';
+  readonly as?: Codec<unknown> | 'json' | 'string' | 'utf8' | 'bytes' | undefined;
   /**
    * Called when a document is rejected, with an {@link InvalidConfigError} or a client error.
    * Default: a warning.
    */
-  readonly onError?: (error: Error) => void;
+  readonly onError?: ((error: Error) => void) | undefined;
   /**
    * How many versions this client's writes keep, the current one included, as children of the
    * znode. Default: 0, which records none.
    */
-  readonly history?: number;
+  readonly history?: number | undefined;
 }
 
 /** One version of a configuration, as it was stored. */

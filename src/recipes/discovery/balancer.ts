@@ -7,25 +7,25 @@ import { roundRobin, type Strategy } from './strategies.ts';
 
 export interface BalancerOptions<P> {
   /** Default: `roundRobin()`. */
-  readonly strategy?: Strategy<P>;
+  readonly strategy?: Strategy<P> | undefined;
   /** How long an instance is avoided after a request to it has failed. Default: 5,000. */
-  readonly restMs?: number;
+  readonly restMs?: number | undefined;
   /** Limits the choice, for example to one zone or one Dubbo version. */
-  readonly filter?: (instance: ServiceInstance<P>) => boolean;
+  readonly filter?: ((instance: ServiceInstance<P>) => boolean) | undefined;
 }
 
 export interface PickOptions {
   /** The key that `sticky` hashes, such as a user id. */
-  readonly key?: string;
+  readonly key?: string | undefined;
   /** The ids of instances to exclude. */
-  readonly except?: ReadonlySet<string>;
+  readonly except?: ReadonlySet<string> | undefined;
 }
 
 export interface RunOptions extends PickOptions {
   /** The signal that the request uses. Cancelling does not count against the instance. */
   readonly signal?: AbortSignal | null | undefined;
   /** Whether an error is the instance's fault. Default: every error except a cancellation. */
-  readonly isFailure?: (error: unknown) => boolean;
+  readonly isFailure?: ((error: unknown) => boolean) | undefined;
 }
 
 /** The service has no enabled instance. */

@@ -4,9 +4,9 @@ import type { ServiceInstance } from './service-instance.ts';
 
 export interface ServiceFetchOptions {
   /** How many instances are tried. Default: 3. */
-  readonly attempts?: number;
+  readonly attempts?: number | undefined;
   /** The `fetch` that sends each attempt. Default: the global one. */
-  readonly fetch?: typeof globalThis.fetch;
+  readonly fetch?: typeof globalThis.fetch | undefined;
 }
 
 export interface ServiceRequest extends RequestInit {

@@ -17,9 +17,9 @@ export interface ServiceOptions extends AclOptions {
    * - `dubbo`: Dubbo's interface-level registry. The path is `/dubbo/INTERFACE`, and a payload
    *   holds the parameters of the provider's URL.
    */
-  readonly layout?: 'curator' | 'dubbo';
+  readonly layout?: 'curator' | 'dubbo' | undefined;
   /** Called for an instance that cannot be read or decoded; it is left out. */
-  readonly onError?: OnNodeError;
+  readonly onError?: OnNodeError | undefined;
 }
 
 export interface HealthOptions {
@@ -28,9 +28,9 @@ export interface HealthOptions {
    * of 400 or above, or takes longer than `everyMs`, which fires the signal. The first check runs
    * before other clients see the instance.
    */
-  readonly check?: HealthCheck;
+  readonly check?: HealthCheck | undefined;
   /** Default: 5,000. */
-  readonly everyMs?: number;
+  readonly everyMs?: number | undefined;
 }
 
 type GivenInstance<P> = Given<Omit<InstanceOptions<P>, 'payload'>> &

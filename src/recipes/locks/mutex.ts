@@ -13,7 +13,7 @@ export interface LockOptions extends EphemeralOptions {
    * The library whose znode names to use, so that its programs can share the path. Default:
    * `curator`.
    */
-  readonly names?: 'curator' | 'kazoo';
+  readonly names?: 'curator' | 'kazoo' | undefined;
 }
 
 const RIVALS = /(?:lock-|__lock__)(-?\d{10})$/;

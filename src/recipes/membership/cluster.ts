@@ -16,7 +16,7 @@ import { Group, type GroupOptions, Member } from './group.ts';
 
 export interface JoinOptions extends CallOptions {
   /** Whether the member is a candidate for leader. Default: true. */
-  readonly stands?: boolean;
+  readonly stands?: boolean | undefined;
 }
 
 /**

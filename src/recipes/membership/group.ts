@@ -12,9 +12,9 @@ import { PersistentNode } from './persistent-node.ts';
 
 export interface GroupOptions<A extends As> extends AclOptions {
   /** The format of the members' data, as for `getData`. Default: `string`. */
-  readonly as?: A;
+  readonly as?: A | undefined;
   /** Called for a member whose data cannot be read or decoded; it is left out. */
-  readonly onError?: OnNodeError;
+  readonly onError?: OnNodeError | undefined;
 }
 
 /**

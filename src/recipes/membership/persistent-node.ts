@@ -22,7 +22,7 @@ import { isRefusedForNow, persistently, UNLIMITED } from '../common/waiting.ts';
 
 export interface PersistentNodeOptions extends EphemeralOptions {
   /** The mode of parents that have to be created. Default: `container`. */
-  readonly parents?: 'container' | 'persistent';
+  readonly parents?: 'container' | 'persistent' | undefined;
 }
 
 /** The data of one call of `set`, or the initial data. */

@@ -21,7 +21,7 @@ export interface PartitionAssignmentOptions extends AclOptions {
    * Called when a task throws, or a member cannot read the plan or lock a partition. All of these
    * are retried after a second. By default a task's error is uncaught, and the others warn once.
    */
-  readonly onError?: OnNodeError;
+  readonly onError?: OnNodeError | undefined;
 }
 
 export interface PartitionOwner {

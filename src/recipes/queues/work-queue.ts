@@ -22,12 +22,12 @@ import { lineAt } from '../locks/shared-line.ts';
 
 export interface QueueOptions {
   /** The ACL of all the queue's znodes. Default: the client's. */
-  readonly acl?: readonly AclEntry[];
+  readonly acl?: readonly AclEntry[] | undefined;
   /**
    * Called for an item that cannot be decoded. This consumer then skips it, and it stays in the
    * queue for one that can. By default `take` throws, once per item.
    */
-  readonly onError?: OnNodeError;
+  readonly onError?: OnNodeError | undefined;
 }
 
 const ITEM = /^item-(\d{16})-(-?\d{10})$/;

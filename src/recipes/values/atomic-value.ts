@@ -28,7 +28,7 @@ import { acrossSessions } from '../common/waiting.ts';
 
 export interface ValueOptions {
   /** The znode's ACL. Default: the client's. */
-  readonly acl?: readonly AclEntry[];
+  readonly acl?: readonly AclEntry[] | undefined;
 }
 
 export interface Versioned<T> {

@@ -14,7 +14,7 @@ import { AtomicValue, type ValueOptions } from './atomic-value.ts';
 export type CounterFormat = 'long' | 'int' | 'text';
 
 export interface CounterOptions extends ValueOptions {
-  readonly format?: CounterFormat;
+  readonly format?: CounterFormat | undefined;
 }
 
 /** A shared integer with atomic additions: Curator's DistributedAtomicLong. */

@@ -13,9 +13,9 @@ import { addVersionBump } from '../common/version-bump.ts';
 
 export interface SharedMapOptions<V> extends AclOptions {
   /** The format of the values. Default: JSON. */
-  readonly as?: Codec<V> | 'json' | 'string' | 'bytes';
+  readonly as?: Codec<V> | 'json' | 'string' | 'bytes' | undefined;
   /** Called for a znode that cannot be read or decoded; it is left out. */
-  readonly onError?: OnNodeError;
+  readonly onError?: OnNodeError | undefined;
 }
 
 /** A key's state on the server. */

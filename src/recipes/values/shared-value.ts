@@ -25,7 +25,7 @@ export interface SharedValueOptions extends ValueOptions {
    * Called when the znode can no longer be read or decoded. `value` keeps the last good one.
    * Default: a warning.
    */
-  readonly onError?: OnNodeError;
+  readonly onError?: OnNodeError | undefined;
 }
 
 /** An atomic value with a live local copy in `value`: Curator's SharedValue. */
