@@ -23,6 +23,7 @@ import type { CallOptions, Engine } from './engine.ts';
 import { errorOf, type ZooKeeperError } from './errors.ts';
 import { Escape } from './escape.ts';
 import { Extensions } from './extensions.ts';
+import { inspectAsJson } from './inspect.ts';
 import { Listeners, type ListenOptions } from './listeners.ts';
 import { type ChildrenWithData, getChildrenWithData, type Listing } from './listing.ts';
 import { Following, type FollowOptions } from './members.ts';
@@ -309,6 +310,10 @@ export class Client extends Operations {
   /** The state, the session id as a decimal string, and the server. */
   toJSON(): object {
     return this.engine.toJSON();
+  }
+
+  static {
+    inspectAsJson(Client);
   }
 
   /** One deadline for all requests of a method. */

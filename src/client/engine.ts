@@ -19,6 +19,7 @@ import type { Call } from './core/call.ts';
 import type { SessionState, StateChange as Transition } from './core/deliveries.ts';
 import type { Session } from './core/session.ts';
 import type { WatchEvent, WatchTarget } from './core/watch-table.ts';
+import { inspectAsJson } from './inspect.ts';
 import type { ClientLog } from './log.ts';
 import { OBSERVERS, type Observers } from './observers.ts';
 import { CALL_RULES, type CallOptions, checkValue, Option } from './options.ts';
@@ -125,6 +126,10 @@ export class Engine {
   toJSON(): object {
     const { state, sessionId } = this.session;
     return { state, sessionId: String(sessionId), server: this.server };
+  }
+
+  static {
+    inspectAsJson(Engine);
   }
 
   /** For error messages: the server in use, or why there is none. */

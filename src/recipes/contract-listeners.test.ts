@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as q from '../entry/client.ts';
 import { anything, RECIPES } from './contract.test-helper.ts';
@@ -128,6 +129,27 @@ describe('the option immediate', () => {
     map.onChange(() => map.onChange(into(heard), { immediate: true }));
     await change();
     expect(heard).toEqual(['added 2']);
+  });
+});
+
+describe('console.log', () => {
+  it('shows a client by its state, session and server', () => {
+    expect(inspect(zk, { breakLength: Number.POSITIVE_INFINITY })).toBe(
+      `Client { state: 'connected', sessionId: '${zk.sessionId}', server: '${zk.server}' }`,
+    );
+  });
+
+  it('shows recipes and grants briefly', async () => {
+    const warnings = captureWarnings();
+    const values = [
+      ...Object.values(RECIPES).map((make) => make(zk, '/shown', {}).live),
+      ...[new q.Mutex(zk, '/a'), new q.ReadWriteLock(zk, '/a'), new q.Semaphore(zk, '/a', 1)],
+      ...[new q.Queue(zk, '/a', q.json()), new q.Counter(zk, '/a'), zk.multi()],
+      await new q.Mutex(zk, '/shown/mutex').acquire(),
+      await new q.ReentrantMutex(zk, '/shown/reentrant').acquire(),
+    ];
+    for (const value of values) expect(inspect(value).split('\n').length).toBeLessThan(40);
+    expect(warnings).toEqual([]);
   });
 });
 

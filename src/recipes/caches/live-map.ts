@@ -1,3 +1,4 @@
+import { inspectAsJson } from '../../client/inspect.ts';
 import { isImmediate, Listeners, type ListenOptions, notify } from '../../client/listeners.ts';
 import { Guarded } from '../common/copies.ts';
 import { type Change, ChangeQueue, changeOf } from './change-queue.ts';
@@ -48,6 +49,10 @@ export class LiveMap<V> implements ReadonlyMap<string, V> {
   /** The entries as an object. Logging a map that is not started neither throws nor warns. */
   toJSON(): Record<string, V> {
     return Object.fromEntries(mapped(this.content, ([key, entry]) => [key, entry.read()] as const));
+  }
+
+  static {
+    inspectAsJson(LiveMap);
   }
 
   /**

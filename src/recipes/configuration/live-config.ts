@@ -3,6 +3,7 @@ import type { Client } from '../../client/client.ts';
 import type { Codec } from '../../client/data.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { BadVersionError, errorOf, NodeExistsError, NoNodeError } from '../../client/errors.ts';
+import { inspectAsJson } from '../../client/inspect.ts';
 import type { ListenOptions } from '../../client/listeners.ts';
 import type { NodeData } from '../../client/reply.ts';
 import { warnOf, warnOfRefusal } from '../../client/warnings.ts';
@@ -255,6 +256,10 @@ export class LiveConfig<Input, Output = Input> {
   toJSON(): object {
     const { path, state, version } = this;
     return { path, state, version, value: this.inForce.get(path) };
+  }
+
+  static {
+    inspectAsJson(LiveConfig);
   }
 
   private async write(make: Make, options: CallOptions | undefined): Promise<void> {

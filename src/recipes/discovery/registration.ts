@@ -1,5 +1,6 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
+import { inspectAsJson } from '../../client/inspect.ts';
 import { warnOfRetry } from '../../client/warnings.ts';
 import { unlessAborted } from '../../client/within.ts';
 import type { Subscription } from '../caches/subscription.ts';
@@ -78,6 +79,10 @@ export class Registration<P> implements AsyncDisposable {
 
   toJSON(): object {
     return { path: this.publication.path, ...this.accepted };
+  }
+
+  static {
+    inspectAsJson(Registration);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,5 +1,6 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
+import { inspectAsJson } from '../../client/inspect.ts';
 import { Listeners, type ListenOptions } from '../../client/listeners.ts';
 import { unlessAborted } from '../../client/within.ts';
 import type { Background } from '../common/background.ts';
@@ -101,6 +102,10 @@ export class LeaderLatch {
 
   toJSON(): object {
     return { path: this.path, state: this.candidacy.state, isLeader: this.isLeader };
+  }
+
+  static {
+    inspectAsJson(LeaderLatch);
   }
 
   private changed(held: Holding | null): void {

@@ -1,5 +1,6 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
+import { inspectAsJson } from '../../client/inspect.ts';
 import type { Background } from '../common/background.ts';
 import { awaitCleanup } from '../common/deadline.ts';
 import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
@@ -65,6 +66,10 @@ export class LeaderSelector {
 
   toJSON(): object {
     return { path: this.path, state: this.candidacy.state };
+  }
+
+  static {
+    inspectAsJson(LeaderSelector);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

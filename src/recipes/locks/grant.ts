@@ -1,6 +1,7 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { NoNodeError } from '../../client/errors.ts';
+import { inspectAsJson } from '../../client/inspect.ts';
 import type { CreatedNode } from '../../client/reply.ts';
 import { warnOfRetry } from '../../client/warnings.ts';
 import { cleanUp } from '../common/cleanup.ts';
@@ -104,6 +105,10 @@ export class HeldNode implements Grant {
   toJSON(): object {
     const { path, fencingToken, isHeld } = this;
     return { path, fencingToken, isHeld };
+  }
+
+  static {
+    inspectAsJson(HeldNode);
   }
 
   private async giveBack(remove: () => Promise<void>): Promise<void> {

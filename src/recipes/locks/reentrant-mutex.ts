@@ -1,5 +1,6 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
+import { inspectAsJson } from '../../client/inspect.ts';
 import { unlessAborted } from '../../client/within.ts';
 import { tooLate, withinLimits } from '../common/deadline.ts';
 import type { Grant } from './grant.ts';
@@ -121,6 +122,10 @@ class Share implements Grant {
   toJSON(): object {
     const { path, fencingToken, isHeld } = this;
     return { path, fencingToken, isHeld };
+  }
+
+  static {
+    inspectAsJson(Share);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,6 +1,7 @@
 import type { Client } from '../../client/client.ts';
 import { type As, type Decoded, decodeBytes, type Encodable } from '../../client/data.ts';
 import type { CallOptions } from '../../client/engine.ts';
+import { inspectAsJson } from '../../client/inspect.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { FollowedMap, type OnNodeError } from '../caches/followed-map.ts';
 import type { Subscription } from '../caches/subscription.ts';
@@ -87,6 +88,10 @@ export class Member<A extends As> implements AsyncDisposable {
 
   toJSON(): object {
     return { id: this.id, path: this.node.path };
+  }
+
+  static {
+    inspectAsJson(Member);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

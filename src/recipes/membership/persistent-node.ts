@@ -8,6 +8,7 @@ import {
   NotReadOnlyError,
   SessionExpiredError,
 } from '../../client/errors.ts';
+import { inspectAsJson } from '../../client/inspect.ts';
 import { Listeners } from '../../client/listeners.ts';
 import { warnOfRefusal } from '../../client/warnings.ts';
 import { unlessAborted } from '../../client/within.ts';
@@ -117,6 +118,10 @@ export class PersistentNode {
 
   toJSON(): object {
     return { path: this.path, state: this.background.state };
+  }
+
+  static {
+    inspectAsJson(PersistentNode);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

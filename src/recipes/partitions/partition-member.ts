@@ -1,4 +1,5 @@
 import type { CallOptions } from '../../client/engine.ts';
+import { inspectAsJson } from '../../client/inspect.ts';
 import type { ReadOptions } from '../../client/operations.ts';
 import { Background } from '../common/background.ts';
 import { awaitCleanup } from '../common/deadline.ts';
@@ -69,6 +70,10 @@ export class PlanFollower implements PartitionMember {
 
   toJSON(): object {
     return { id: this.id, path: this.node.path, owned: [...this.owned.keys()] };
+  }
+
+  static {
+    inspectAsJson(PlanFollower);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -2,6 +2,7 @@ import type { Client } from '../../client/client.ts';
 import type { Codec } from '../../client/data.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { errorOf, NodeExistsError, NoNodeError, SessionExpiredError } from '../../client/errors.ts';
+import { inspectAsJson } from '../../client/inspect.ts';
 import type { ReadOptions } from '../../client/operations.ts';
 import type { AclEntry, CreatedNode } from '../../client/reply.ts';
 import { unlessAborted, withOneDeadline } from '../../client/within.ts';
@@ -319,6 +320,10 @@ export class Job<T> implements Pick<Holding, 'signal' | 'isHeld' | 'fencingToken
   toJSON(): object {
     const { item: path, data, fencingToken, isHeld } = this;
     return { path, data, fencingToken, isHeld };
+  }
+
+  static {
+    inspectAsJson(Job);
   }
 
   /** Makes the item available again. Does nothing after `done`. */

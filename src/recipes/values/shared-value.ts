@@ -2,6 +2,7 @@ import type { Client } from '../../client/client.ts';
 import type { Codec } from '../../client/data.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { ClosedError } from '../../client/errors.ts';
+import { inspectAsJson } from '../../client/inspect.ts';
 import { isImmediate, Listeners, type ListenOptions, notify } from '../../client/listeners.ts';
 import type { ReadOptions } from '../../client/operations.ts';
 import { warnOfRetry } from '../../client/warnings.ts';
@@ -133,6 +134,10 @@ export class SharedValue<T> extends AtomicValue<T> {
   toJSON(): object {
     const { path, state, version } = this;
     return { path, state, version, value: this.latest?.value.read() };
+  }
+
+  static {
+    inspectAsJson(SharedValue);
   }
 
   /** Stops updating `value`. */
