@@ -10,9 +10,10 @@ export interface Codec<T> {
 
 /**
  * The format in which data is read and written:
- * - `bytes`, the default: a Uint8Array, which is empty for null data
- * - `nullable`: like `bytes`, but null for null data
  * - `string`, or `utf8`: UTF-8 text
+ * - `bytes`, the default: a Uint8Array, which is empty for null data. It is not a Buffer, so its
+ *   `toString()` does not decode text
+ * - `nullable`: like `bytes`, but null for null data
  * - `json`: the result of JSON.parse; for a typed one use {@link json}
  * - a codec of your own
  */

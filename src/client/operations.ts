@@ -165,7 +165,10 @@ export class Operations {
     return this.read('exists', new Call(Op.exists, path, readStat), options);
   }
 
-  /** The znode's data and stat. Throws NoNodeError, in which case no watch is set. */
+  /**
+   * The znode's data and stat. For text, call `getData(path, { as: 'string' })`; the default is a
+   * Uint8Array. Throws NoNodeError, in which case no watch is set.
+   */
   getData<const A extends As = 'bytes'>(
     path: string,
     options?: GetDataOptions<A>,

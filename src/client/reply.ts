@@ -6,6 +6,10 @@ import { type As, decodeData } from './data.ts';
 
 /** A znode's data and its stat at that moment. */
 export interface NodeData<T> {
+  /**
+   * For text, read with `{ as: 'string' }`. The default is a Uint8Array and not a Buffer, so its
+   * `toString()` returns `104,105` for `hi`.
+   */
   readonly data: T;
   readonly stat: Stat;
 }
