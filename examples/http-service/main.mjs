@@ -1,24 +1,13 @@
 // Runs the service until SIGTERM or SIGINT. README.md lists the environment variables.
-import { context, trace } from '@opentelemetry/api';
-import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
-import {
-  BasicTracerProvider,
-  ConsoleSpanExporter,
-  SimpleSpanProcessor,
-} from '@opentelemetry/sdk-trace-base';
+import { ConsoleSpanExporter } from '@opentelemetry/sdk-trace-base';
 import pino from 'pino';
 import { Greeter } from './service.mjs';
-import { traceQuoll } from './tracing.mjs';
+import { startTracing } from './tracing.mjs';
 
 const { env } = process;
 const logger = pino();
 
-if (env.TRACE) {
-  const spanProcessors = [new SimpleSpanProcessor(new ConsoleSpanExporter())];
-  trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors }));
-  context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
-  traceQuoll();
-}
+if (env.TRACE) startTracing(new ConsoleSpanExporter());
 
 const greeter = new Greeter({
   servers: env.QUOLL_SERVER || '127.0.0.1:2181',

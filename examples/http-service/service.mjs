@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster, LiveConfig, Mutex, open, Service, ZooKeeperError } from 'quoll';
+import { LeaderSelector, LiveConfig, Mutex, open, Service, ZooKeeperError } from 'quoll';
 import { z } from 'zod';
 import { inRequestSpan } from './tracing.mjs';
 
@@ -19,8 +19,8 @@ export class Greeter {
   #stopping = new AbortController();
   #http = createServer((request, response) => this.#handle(request, response));
   #registration = null;
-  #member = null;
-  #work = Promise.resolve();
+  #selector;
+  #leadership = null;
 
   /** `report({ fencingToken, signal })` is the work that only the leader does. */
   constructor(options) {
@@ -33,6 +33,7 @@ export class Greeter {
       fallback: schema.parse({}),
       onError: (err) => logger.warn({ err }, 'configuration rejected'),
     });
+    this.#selector = new LeaderSelector(this.zk, `${ROOT}/leader`, (term) => this.#lead(term));
   }
 
   get url() {
@@ -46,7 +47,7 @@ export class Greeter {
   }
 
   get isLeader() {
-    return this.#member?.election.isLeader === true;
+    return this.#leadership?.isHeld === true;
   }
 
   async listen() {
@@ -63,49 +64,33 @@ export class Greeter {
     config.onChange(({ value }) => this.#log.info({ config: value }, 'configuration in effect'), {
       immediate: true,
     });
-    this.#member = await new Cluster(zk, `${ROOT}/cluster`).join(zk.newId(), this.url, { signal });
-    // The first member leads before `join` resolves, so only `immediate` reports that.
-    this.#member.election.onChange((isLeader) => this.#elected(isLeader), { immediate: true });
+    await this.#selector.start({ signal });
     // Last, so that callers find only an instance that can serve them.
     const instance = { address: this.#options.host, port: this.#http.address().port };
     this.#registration = await new Service(zk, `${ROOT}/instances`).register(instance, { signal });
   }
 
   /**
-   * Takes at most three times `cleanupMs`. Without a timeout, `close` and `leave` would wait during
-   * an outage until the session is lost, which can outlast a container's grace period.
+   * Takes at most three times `cleanupMs`. Without a timeout, a recipe's `close` would wait during an
+   * outage until the session is lost, which can outlast a container's grace period.
    */
   async stop() {
     this.#stopping.abort();
     const timeoutMs = this.#options.cleanupMs;
-    await Promise.all([
-      this.#cleanUp('deregister', this.#registration?.close({ timeoutMs })),
-      this.#cleanUp('leave', this.#member?.leave({ timeoutMs })),
-    ]);
+    const warn = (err) => this.#log.warn({ err }, 'cleanup not confirmed');
+    // The selector fires the leader's signal, and leaves the election when `#lead` has returned.
+    const resigned = this.#selector.close({ timeoutMs: 2 * timeoutMs }).catch(warn);
+    await this.#registration?.close({ timeoutMs }).catch(warn);
     const drained = new Promise((resolve) => this.#http.close(resolve));
-    await Promise.race([
-      Promise.all([drained, this.#work]),
-      sleep(timeoutMs, null, { ref: false }),
-    ]);
+    await Promise.all([resigned, Promise.race([drained, sleep(timeoutMs, null, { ref: false })])]);
     this.#http.closeAllConnections();
     // This also ends the recipes, and deletes the znodes that are left.
     await this.zk.close();
   }
 
-  /** The end of the session deletes whatever a failed cleanup leaves. */
-  async #cleanUp(step, done) {
-    await done?.catch((err) => this.#log.warn({ step, err }, 'cleanup not confirmed'));
-  }
-
-  #elected(isLeader) {
-    this.#log.info({ isLeader }, 'leadership');
-    const { leadership } = this.#member.election;
-    // The work of an earlier term ends first.
-    if (leadership !== null) this.#work = this.#work.then(() => this.#lead(leadership));
-  }
-
   /** The signal fires before another instance can lead. */
   async #lead(leadership) {
+    this.#leadership = leadership;
     const { signal } = leadership;
     while (leadership.isHeld) {
       try {
@@ -149,13 +134,8 @@ export class Greeter {
   }
 
   /** Stands for any work that one request at a time may do, across all instances. */
-  async #drawTicket() {
-    const limits = { timeoutMs: REQUEST_MS };
-    const lock = await new Mutex(this.zk, `${ROOT}/lock`).acquire(limits);
-    try {
-      return lock.fencingToken;
-    } finally {
-      await this.#cleanUp('release', lock.release(limits));
-    }
+  #drawTicket() {
+    const mutex = new Mutex(this.zk, `${ROOT}/lock`);
+    return mutex.run(({ fencingToken }) => fencingToken, { timeoutMs: REQUEST_MS });
   }
 }

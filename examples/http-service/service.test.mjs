@@ -5,18 +5,13 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { context, trace } from '@opentelemetry/api';
-import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
-import {
-  BasicTracerProvider,
-  InMemorySpanExporter,
-  SimpleSpanProcessor,
-} from '@opentelemetry/sdk-trace-base';
+import { SpanStatusCode } from '@opentelemetry/api';
+import { InMemorySpanExporter } from '@opentelemetry/sdk-trace-base';
 import pino from 'pino';
 import { connect, Service } from 'quoll';
 import { startServer } from 'quoll/testing';
 import { Greeter } from './service.mjs';
-import { traceQuoll } from './tracing.mjs';
+import { startTracing } from './tracing.mjs';
 
 /** Longer than any test may take, so that no test passes because a session has expired. */
 const sessionTimeoutMs = 600_000;
@@ -35,16 +30,16 @@ async function setUp(t) {
   const until = async (isSo) => {
     while (!(await isSo())) await sleep(10, null, { signal: t.signal });
   };
-  const launch = async () => {
+  const launch = async (options) => {
     const [lines, reports] = [[], []];
     const logger = pino({}, { write: (line) => lines.push(JSON.parse(line)) });
     const report = ({ fencingToken }) => reports.push(fencingToken);
     const servers = server.connectString;
-    const greeter = new Greeter({ servers, sessionTimeoutMs, logger, report });
+    const greeter = new Greeter({ servers, sessionTimeoutMs, logger, report, ...options });
     greeters.push(greeter);
     await greeter.listen();
-    const ask = async (path, method = 'GET') => {
-      const response = await fetch(greeter.url + path, { method });
+    const ask = async (path, method = 'GET', headers = {}) => {
+      const response = await fetch(greeter.url + path, { method, headers });
       return { status: response.status, ...(await response.json()) };
     };
     return { greeter, lines, reports, ask, started: greeter.start() };
@@ -69,6 +64,26 @@ test('only the leader works, and the next one takes over when it stops', LIMITS,
   assert.ok(b.reports[0] > a.reports[0]);
   await instances.sync();
   assert.deepEqual(urls(), [b.greeter.url]);
+});
+
+test('a leader that stops keeps the leadership until its work has ended', LIMITS, async (t) => {
+  const { zk, until, launch } = await setUp(t);
+  let finish = null;
+  const report = () => new Promise((resolve) => (finish = resolve));
+  const a = await launch({ report, cleanupMs: 60_000 });
+  await until(() => finish !== null);
+  const b = await launch();
+  await b.started;
+
+  const stopped = a.greeter.stop();
+  await until(async () => (await zk.exists('/greeter/instances')).numChildren === 1);
+  await a.greeter.zk.sync();
+  const { numChildren: candidates } = await zk.exists('/greeter/leader');
+  const reports = b.reports.length;
+  finish();
+  assert.deepEqual({ candidates, reports }, { candidates: 2, reports: 0 });
+  await stopped;
+  await until(() => b.reports.length > 0);
 });
 
 test('a new configuration takes effect, and an invalid one does not', LIMITS, async (t) => {
@@ -107,16 +122,15 @@ test('leads and registers again after its session has expired', LIMITS, async (t
   await until(async () => (await zk.exists('/greeter/instances'))?.numChildren === 1);
 });
 
-test("the spans of a lock wait and its calls are children of the request's", LIMITS, async (t) => {
+test('traces requests with their lock waits and calls, and nothing else', LIMITS, async (t) => {
   const exporter = new InMemorySpanExporter();
-  const spanProcessors = [new SimpleSpanProcessor(exporter)];
-  trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors }));
-  context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
-  traceQuoll();
+  startTracing(exporter);
   const { until, launch } = await setUp(t);
   const { ask, started } = await launch();
   await started;
-  await Promise.all([ask('/ticket', 'POST'), ask('/ticket', 'POST')]);
+  const traceId = 'ab'.repeat(16);
+  const headers = { traceparent: `00-${traceId}-${'cd'.repeat(8)}-01` };
+  await Promise.all([ask('/ticket', 'POST', headers), ask('/ticket', 'POST', headers)]);
 
   const named = (name) => exporter.getFinishedSpans().filter((span) => span.name === name);
   await until(() => named('POST').length === 2);
@@ -127,6 +141,11 @@ test("the spans of a lock wait and its calls are children of the request's", LIM
       .filter(ofLock)
       .map((span) => span.parentSpanContext?.spanId);
     assert.deepEqual(new Set(parents), new Set(requests), name);
+  }
+  // The start has made calls outside any request, and the first lock has met NoNode.
+  for (const span of exporter.getFinishedSpans()) {
+    assert.equal(span.spanContext().traceId, traceId, span.name);
+    assert.notEqual(span.status.code, SpanStatusCode.ERROR, span.name);
   }
 });
 
