@@ -4,7 +4,7 @@ const INSPECT = Symbol.for('nodejs.util.inspect.custom');
 type Inspect = (value: unknown, options: object) => string;
 
 /**
- * Makes `console.log` print the instances of a class as their `toJSON` shows them. Their fields
+ * Makes the console print the instances of a class as their `toJSON` shows them. Their fields
  * would fill pages with buffers and callbacks, and can lead to the client's credentials.
  */
 export function inspectAsJson(type: { readonly prototype: { toJSON(): object } }): void {

@@ -42,7 +42,7 @@ export class Lock<G extends Grant = Grant> {
 
   /**
    * Acquires the lock, runs `task`, and releases the lock, also if the task throws. `options` limit
-   * the wait for the lock, and then again the wait for the release, which gets at least two seconds.
+   * the wait for the lock, and separately that for the release, which gets at least two seconds.
    * A release that takes longer continues in the background, and does not change the result.
    */
   run<T>(task: (grant: G) => Promise<T> | T, options?: CallOptions): Promise<T> {

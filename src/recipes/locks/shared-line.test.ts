@@ -134,7 +134,7 @@ interface Waiting {
   /** Makes tasks wait, and returns a function that ends that. */
   block(path: string): Promise<() => Promise<unknown>>;
   wait(client: Client, path: string, limits: CallOptions): Promise<unknown>;
-  /** The child of the path in which only waiters have znodes. Default: the path, with the holder. */
+  /** The child in which only waiters have znodes. Default: the path itself, with the holder. */
   readonly door?: string;
 }
 

@@ -107,7 +107,7 @@ export abstract class WorkQueue<T> {
     return 0;
   }
 
-  /** Null if the consumer lock or the claim was lost, or the item is undecodable or already done. */
+  /** Null if the consumer lock or the claim was lost, or the item is undecodable or done. */
   private async takeOne(signal: AbortSignal): Promise<Job<T> | null> {
     const door = await awaitTurn(this.zk, this.door, signal);
     try {
