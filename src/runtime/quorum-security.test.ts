@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { Writer } from '../base/writer.ts';
 import { FrameType } from '../cluster/transport/frames.ts';
 import { encodeHello, Purpose } from '../cluster/transport/hello.ts';
@@ -13,6 +13,7 @@ import { Op } from '../protocol/constants.ts';
 import { EXPIRED, TestCa } from '../security/tls/certificates.test-helper.ts';
 import { pathBody, setBody } from '../server/server.test-helper.ts';
 import { ensembleOf, type TestEnsemble } from './ensemble.test-helper.ts';
+import * as quorumPort from './roles/quorum-port.ts';
 import { freePorts, type TestRun } from './running-server.test-helper.ts';
 
 const JAAS = `QuorumServer { a.DigestLoginModule required user_peer="secret"; };
@@ -85,6 +86,9 @@ async function alive(run: TestRun): Promise<number> {
 const warns = (run: TestRun, text: string) => run.said.messages.some((one) => one.includes(text));
 
 it.each(['TLS', 'SASL'] as const)('enables %s by three rolling restarts', async (kind) => {
+  // Only servers that other machines can reach warn of unauthenticated peers.
+  const loopback = vi.spyOn(quorumPort, 'isOnLoopback').mockReturnValue(false);
+  onTestFinished(() => loopback.mockRestore());
   let stage: string[] = [];
   // With two voters, every write needs a server of each stage.
   const ensemble = await ensembleOf((await credentials()).lines, { size: 2, linesOf: () => stage });
