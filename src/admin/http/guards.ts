@@ -38,6 +38,13 @@ export function principalOf(request: Request, stream: Stream, host: HttpHost): P
   const isTrusted = clientTls !== null && http.admin?.tls?.identifiesClients === true;
   const subject = isTrusted ? credentials?.subject : undefined;
   if (status.isPlaintextClosed() || !reachesPlaintextPort(address, config)) {
+    if (config.isSecurePortClosed) {
+      throw new HttpError(
+        403,
+        'tlsRequired',
+        'the client port requires TLS from this address, and the server has no ssl.keyStore.location',
+      );
+    }
     if (credentials === undefined) {
       throw new HttpError(
         403,
@@ -60,8 +67,8 @@ export function principalOf(request: Request, stream: Stream, host: HttpHost): P
 /** Secured servers often keep a plaintext port on loopback or on an internal interface. */
 function reachesPlaintextPort(address: string, config: ServerConfig): boolean {
   const { clientTls, clientPortAddress: host } = config;
-  if (clientTls === null) return true;
-  if (clientTls.clientPortMode === 'closed') return false;
+  if (clientTls === null && !config.isSecurePortClosed) return true;
+  if (clientTls?.clientPortMode === 'closed') return false;
   if (host === undefined || isWildcardHost(host)) return true;
   return isLoopbackHost(address) || host === config.http.admin?.host;
 }
