@@ -72,6 +72,8 @@ it.each([
   ['server.1=127.0.0.1:2888:3888;2181', true],
   [`clientPort=2181\n${STORES[1]}`, true],
   ['', false],
+  ['clientPort=2281', false],
+  ['server.1=127.0.0.1:2888:3888;2281', false],
   ['clientPortAddress=127.0.0.1', false],
   ['server.1=127.0.0.1:2888:3888', false],
   ['clientPort=2181\nclient.portUnification=true', false],

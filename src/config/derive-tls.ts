@@ -64,9 +64,12 @@ export function deriveClientTls(d: Derivation, own: OwnServer | null): ClientTls
 export function keepsSecurePortClosed({ settings }: Derivation, own: OwnServer | null): boolean {
   const isSet = (key: string): boolean => settings.text(key) !== undefined;
   if (settings.boolean(UNIFICATION)) return false;
-  if (settings.get(PORT) !== undefined) {
-    const hasPlaintext = settings.get('clientPort') !== undefined || own?.client != null;
-    return hasPlaintext && !CLIENT_STORES.some(isSet);
+  const secure = settings.get(PORT)?.value;
+  if (secure !== undefined) {
+    const plaintext = [settings.get('clientPort')?.value, own?.client?.port];
+    // Otherwise the port that is meant for TLS would serve plaintext.
+    const isDistinct = secure === 0 || !plaintext.includes(secure);
+    return plaintext.some((port) => port !== undefined) && isDistinct && !CLIENT_STORES.some(isSet);
   }
   // A reconfig may write a TLS port into the file of any server, which must still start.
   return own?.secureClient !== undefined && own.client !== null && !isSet(KEY_STORE);
