@@ -135,7 +135,7 @@ export function assess({ members, quorum }: Survey): Assessment {
       members.some(({ obstacle }) => obstacle !== undefined) ||
       members.every(({ service }) => service?.reasons.length);
     findings.unshift(isExplained ? { ...general, advice: 'See the findings below.' } : general);
-  } else if (quorum === null ? !up.some(hasUsableDisk) : !isQuorum(writable)) {
+  } else if (quorum === null ? !up.some(hasUsableDisk) : !isQuorum(up.filter(stillWrites))) {
     findings.unshift(finding('no-writes', 'too few servers have a disk that accepts writes'));
   }
 
@@ -158,10 +158,18 @@ function brokenLinksAmong({ members, quorum }: Survey): BrokenLink[] {
 }
 
 /** Without the membership, an observer that serves shows that a quorum exists. */
-function hasUsableDisk({ mode, service }: Member): boolean {
-  return mode === 'observer'
-    ? service?.acceptsSessions === true
-    : service?.countsForQuorum !== false;
+function hasUsableDisk(member: Member): boolean {
+  return member.mode === 'observer'
+    ? member.service?.acceptsSessions === true
+    : stillWrites(member);
+}
+
+/** A server with an unwritable directory is not relied on, but appends to its open files. */
+function stillWrites({ service }: Member): boolean {
+  if (service?.countsForQuorum !== false) return true;
+  // The code of a later version has no row.
+  const causes = service.reasons.filter(({ code }) => REASONS[code]?.countsForQuorum !== true);
+  return causes.length > 0 && causes.every(({ code }) => code === 'data-directory-unwritable');
 }
 
 /** The leader's view counts too, because a client port may be unreachable only from here. */

@@ -68,7 +68,10 @@ async function check(
         volume,
         archive,
         sequenceCounter,
-        conditions: diagnosis ? [{ code: diagnosis.cause, servers: diagnosis.servers }] : [],
+        conditions: [
+          ...(diagnosis ? [{ code: diagnosis.cause, servers: diagnosis.servers }] : []),
+          ...(fault === 'unwritable' ? [{ code: 'data-directory-unwritable' as const }] : []),
+        ],
       }),
       mode: () => (id === 1 ? 'leader' : 'follower'),
       isSecurePortClosed: fault === 'keyless',
@@ -151,6 +154,11 @@ it.each([
 ])('assesses %j as %j, also from the fields of 0.2.0', async (faults, expected) => {
   expect(await check(faults)).toEqual(expected);
   expect(await check(faults, { isReleased: true })).toEqual(expected);
+});
+
+it('with unwritable directories, reports that writes go on but no failure is survived', async () => {
+  const finding = 'data-directory-unwritable';
+  expect(await check(['unwritable', 'unwritable'])).toEqual(['degraded', 0, finding, finding]);
 });
 
 it('names the servers that hold the feature level back', () => {
