@@ -1,8 +1,16 @@
 // Runs scenarios on one build, several at once because they mostly wait.
+import { setTimeout } from 'node:timers/promises';
 import { pauseMs } from '../../lib/waiting.mjs';
 import { Site } from './site.mjs';
 
 const WARM_UP_MS = 3_000;
+/** Ends a run in which an action hangs, such as the restart of a server that never exits. */
+const RUN_MS_MAX = 480_000;
+
+async function expire() {
+  await setTimeout(RUN_MS_MAX, null, { ref: false });
+  throw new Error(`the scenario did not end within ${RUN_MS_MAX} ms`);
+}
 
 /**
  * Gives each scenario a new ensemble of `kind`. No scenario begins until all have started, because
@@ -16,7 +24,7 @@ export async function measure(scenarios, kind, { limitMs, keeps }) {
   await pauseMs(WARM_UP_MS);
   const finish = async (site, index) => {
     const outcome = await starts[index]
-      .then(async () => ({ steps: await site.run() }))
+      .then(async () => ({ steps: await Promise.race([site.run(), expire()]) }))
       .catch((error) => ({ error }));
     await site.stop();
     if (outcome.error || keeps(scenarios[index], outcome.steps))
