@@ -412,6 +412,13 @@ describe('closing', () => {
     expect(await iterated).toEqual(['connected', 'closed']);
     expect(heard).toEqual(['connected', 'closed']);
   });
+
+  it('connects with a polyfilled signal that has no throwIfAborted', async () => {
+    const signal = Object.assign(new EventTarget(), { aborted: false }) as AbortSignal;
+    await using other = open(servers);
+    await other.connected({ signal });
+    expect(other.state).toBe('connected');
+  });
 });
 
 describe('multi', () => {

@@ -13,7 +13,8 @@ export async function within<T>(
   task: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const { signal, timeoutMs = Number.POSITIVE_INFINITY } = limitsOf(options);
-  signal?.throwIfAborted();
+  // Polyfills such as `abort-controller` have no `throwIfAborted`.
+  if (signal?.aborted === true) throw signal.reason;
   const controller = new AbortController();
   const unsubscribe = onAbort(signal, () => controller.abort(signal?.reason));
   let timeout: Error | null = null;
@@ -40,15 +41,15 @@ export function withOneDeadline(
   { clock }: { readonly clock: Clock },
   options: CallOptions = {},
 ): CallOptions {
-  const { timeoutMs } = limitsOf(options);
-  if (timeoutMs === undefined) {
-    // Callers spread the result over their defaults, which an undefined value would replace.
-    const { timeoutMs: _, ...rest } = options ?? {};
-    return rest;
-  }
+  const { signal, timeoutMs } = limitsOf(options);
+  // Callers spread the result over their defaults, which an undefined value would replace.
+  const { timeoutMs: _, ...own } = options ?? {};
+  // A copy lacks an inherited signal, such as that of an AbortController, a Request or a grant.
+  const rest = signal === undefined ? own : { ...own, signal };
+  if (timeoutMs === undefined) return rest;
   const endMs = clock.monotonicMs() + timeoutMs;
   return {
-    ...options,
+    ...rest,
     get timeoutMs() {
       return Math.max(endMs - clock.monotonicMs(), 0);
     },

@@ -86,6 +86,19 @@ describe.each(Object.entries(LOCKS))('%s.run', (_, lockAt) => {
     expect(run.outcome).toBe('result');
   });
 
+  it('stops waiting for the lock when an inherited signal fires', async () => {
+    const path = `/${zk.newId()}`;
+    const stop = new AbortController();
+    let waiter: Promise<unknown> | undefined;
+    await lockAt(path).run(() => {
+      waiter = lockAt(path)
+        .run(() => 'ran', stop)
+        .catch(String);
+      stop.abort('stopped');
+    });
+    expect(await waiter).toBe('stopped');
+  });
+
   it('without limits, waits for the release and throws its error', async () => {
     const run = await runStalled();
     await vi.advanceTimersByTimeAsync(60_000);
