@@ -9,7 +9,9 @@ type Inspect = (value: unknown, options: object) => string;
  */
 export function inspectAsJson(type: { readonly prototype: { toJSON(): object } }): void {
   Object.defineProperty(type.prototype, INSPECT, {
-    value(this: { toJSON(): object }, depth: number | null, options: object, inspect: Inspect) {
+    value(this: { toJSON(): object }, depth: number | null, options: object, inspect?: Inspect) {
+      // Chai 4 passes no `inspect`, and formats the result itself.
+      if (inspect === undefined) return this.toJSON();
       const { name } = this.constructor;
       if (depth !== null && depth < 0) return `[${name}]`;
       return `${name} ${inspect(this.toJSON(), { ...options, depth })}`;

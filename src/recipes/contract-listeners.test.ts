@@ -139,6 +139,10 @@ describe('console.log', () => {
     );
   });
 
+  it("gives the same fields to chai 4, which does not pass Node.js's third argument", () => {
+    expect(Reflect.get(zk, inspect.custom).call(zk, 2, {})).toEqual(zk.toJSON());
+  });
+
   it('shows recipes and grants briefly', async () => {
     const warnings = captureWarnings();
     const values = [
