@@ -21,6 +21,11 @@ const greeter = new Greeter({
 let stopped = null;
 function stop() {
   stopped ??= greeter.stop().then(() => logger.info('stopped'));
+  // Only an exit ends work that ignores its signal. The leadership then ends with the session.
+  setTimeout(() => {
+    logger.error('stop timed out');
+    process.exit(1);
+  }, 8_000).unref();
 }
 process.once('SIGTERM', stop);
 process.once('SIGINT', stop);

@@ -21,6 +21,7 @@ export class Greeter {
   #registration = null;
   #selector;
   #leadership = null;
+  #work = null;
 
   /** `report({ fencingToken, signal })` is the work that only the leader does. */
   constructor(options) {
@@ -33,7 +34,11 @@ export class Greeter {
       fallback: schema.parse({}),
       onError: (err) => logger.warn({ err }, 'configuration rejected'),
     });
-    this.#selector = new LeaderSelector(this.zk, `${ROOT}/leader`, (term) => this.#lead(term));
+    this.#selector = new LeaderSelector(this.zk, `${ROOT}/leader`, (leadership) => {
+      this.#leadership = leadership;
+      this.#work = this.#lead(leadership);
+      return this.#work;
+    });
   }
 
   get url() {
@@ -71,26 +76,27 @@ export class Greeter {
   }
 
   /**
-   * Takes at most three times `cleanupMs`. Without a timeout, a recipe's `close` would wait during an
-   * outage until the session is lost, which can outlast a container's grace period.
+   * Waits for the leader's work, and at most three times `cleanupMs` for the rest. Without a timeout,
+   * a recipe's `close` would wait during an outage until the session is lost.
    */
   async stop() {
     this.#stopping.abort();
     const timeoutMs = this.#options.cleanupMs;
     const warn = (err) => this.#log.warn({ err }, 'cleanup not confirmed');
     // The selector fires the leader's signal, and leaves the election when `#lead` has returned.
-    const resigned = this.#selector.close({ timeoutMs: 2 * timeoutMs }).catch(warn);
+    void this.#selector.close();
     await this.#registration?.close({ timeoutMs }).catch(warn);
     const drained = new Promise((resolve) => this.#http.close(resolve));
-    await Promise.all([resigned, Promise.race([drained, sleep(timeoutMs, null, { ref: false })])]);
+    await Promise.race([drained, sleep(timeoutMs, null, { ref: false })]);
     this.#http.closeAllConnections();
+    // No timeout, because closing the client lets another instance lead.
+    await this.#work;
     // This also ends the recipes, and deletes the znodes that are left.
     await this.zk.close();
   }
 
   /** The signal fires before another instance can lead. */
   async #lead(leadership) {
-    this.#leadership = leadership;
     const { signal } = leadership;
     while (leadership.isHeld) {
       try {

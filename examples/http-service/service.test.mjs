@@ -70,14 +70,15 @@ test('a leader that stops keeps the leadership until its work has ended', LIMITS
   const { zk, until, launch } = await setUp(t);
   let finish = null;
   const report = () => new Promise((resolve) => (finish = resolve));
-  const a = await launch({ report, cleanupMs: 60_000 });
+  const a = await launch({ report, cleanupMs: 100 });
   await until(() => finish !== null);
   const b = await launch();
   await b.started;
 
   const stopped = a.greeter.stop();
-  await until(async () => (await zk.exists('/greeter/instances')).numChildren === 1);
-  await a.greeter.zk.sync();
+  // Timers fire in order, so each of the stop's timeouts has passed after this one.
+  await sleep(500);
+  await zk.sync();
   const { numChildren: candidates } = await zk.exists('/greeter/leader');
   const reports = b.reports.length;
   finish();
