@@ -6,6 +6,7 @@ import type { TenantRates } from '../protocol/policy.ts';
 import type { Work } from './access.ts';
 import { fitsOneRequest } from './batches.ts';
 import { needsSetAcl } from './changes.ts';
+import type { Rereads } from './delays.ts';
 import { SubtreeError } from './errors.ts';
 import { mapPaced } from './pace.ts';
 import type { Plan } from './plan.ts';
@@ -32,14 +33,16 @@ const UNWRITTEN = 'nothing was written';
 /** Deletions that the caller sends itself. */
 export interface Removal extends Deleting {
   /** Its write requests. */
-  rounds(): Promise<Round[]>;
+  rounds(hasQuota: boolean): Promise<Round[]>;
+  readonly rereads: Rereads;
 }
 
 export interface Additions {
   /** Znodes that the plan also deletes. Children come first. */
   readonly doomed?: readonly LiveZnode[];
-  /** Znodes that the caller reads again after it has begun to guard or write. */
-  readonly rereads?: readonly LiveZnode[];
+  readonly rereads?: Rereads;
+  /** As for `applyPlan`. */
+  readonly guardsExisting?: boolean;
   /** What the caller writes afterwards, in the same session. */
   readonly later?: Removal | undefined;
   /** The plan is part of `later`'s last multi, in which a quota does not add up the changes. */
@@ -61,9 +64,11 @@ export async function checkPlan(
   tree: Tree,
   plan: Plan,
   options: StepOptions,
-  { doomed = [], rereads = [], later, isOneMulti = false, outcome = UNWRITTEN }: Additions = {},
+  additions: Additions = {},
 ): Promise<CheckedPlan> {
-  const { root, current, counters } = plan;
+  const { doomed = [], later, isOneMulti, guardsExisting = false, outcome = UNWRITTEN } = additions;
+  const { root, current } = plan;
+  const rereads = [additions, later].flatMap((one) => one?.rereads ?? []);
   // Deleting last leaves more for the operator if the run is interrupted and given up.
   const usual = plan.changes.concat(await deletionsOf(doomed));
   const own = { root, current, changes: usual, doomed, acls: await aclPaths(tree, plan, usual) };
@@ -77,9 +82,9 @@ export async function checkPlan(
     const all = await forecast(tree, limits, [{ ...own, changes }, ...others]);
     let rounds: Round[] = [];
     if (mayDelay(limits, rates)) {
-      if (!isOneMulti)
-        rounds = await roundsOf(tree, { changes, counters, acls: own.acls, hasQuota });
-      rounds = rounds.concat((await later?.rounds()) ?? []);
+      const writing = { acls: own.acls, hasQuota, guardsExisting };
+      if (!isOneMulti) rounds = await roundsOf(tree, { ...plan, changes }, writing);
+      rounds = rounds.concat((await later?.rounds(hasQuota)) ?? []);
     }
     const traffic = { tree, rounds, rereads, current: both };
     return judgeLoad({
@@ -111,13 +116,13 @@ export async function checkRemoval(
   outcome: string,
   options: StepOptions,
 ): Promise<void> {
-  const { root, current, doomed } = removal;
+  const { root, current, rereads } = removal;
   await checkPermitted(tree, removal, outcome, options);
   const limits = await readLimits(tree, [root]);
   const rates = await readRates(tree, root);
   const forecasts = await forecast(tree, limits, [removal]);
-  const rounds = mayDelay(limits, rates) ? await removal.rounds() : [];
-  const traffic = { tree, rounds, rereads: doomed, current };
+  const rounds = mayDelay(limits, rates) ? await removal.rounds(limits.some(isQuota)) : [];
+  const traffic = { tree, rounds, rereads, current };
   const findings = await judgeLoad({ limits, rates, forecasts, traffic });
   for (const note of warningsOf(findings, outcome)) options.onNote?.(note);
 }

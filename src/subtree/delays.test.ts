@@ -14,6 +14,7 @@ import { stepChanges } from './counters.ts';
 import { judgeSlowFrom, judgeWriteRate, type Traffic } from './delays.ts';
 import { protocolTree } from './protocol-tree.ts';
 import type { Change } from './tree.ts';
+import type { Limit } from './usage.ts';
 
 const REPLY_HEADER_BYTES = 16;
 
@@ -23,8 +24,12 @@ function creates(name: string, count: number): Change[] {
   });
 }
 
-/** One connection of tenant `a`. Its timeout is so short that every wait is reported. */
-function sessionOn(server: Shared) {
+function deletes(name: string, count: number): Change[] {
+  return creates(name, count).map(({ path }) => ({ kind: 'delete', path, version: -1 }));
+}
+
+/** One connection of tenant `a`. */
+function sessionOn(server: Shared, timeoutMs = Number.POSITIVE_INFINITY) {
   const peer = server.open(A, { timeoutMs: 20_000 });
   let waitedMs = 0;
   const call = async (_: number, parts: unknown): Promise<never> => {
@@ -41,7 +46,7 @@ function sessionOn(server: Shared) {
     }
     return (parts as MultiOp[]).map(() => ({ err: 0 })) as never;
   };
-  const tree = protocolTree({ call, timeoutMs: 1 }, 2 ** 20);
+  const tree = protocolTree({ call, timeoutMs }, 2 ** 20);
   return {
     rules(): WriteRules {
       server.exchange(peer, request(1, Op.getData, pathBody(`${RULES_PATH}/n`, false)));
@@ -49,8 +54,16 @@ function sessionOn(server: Shared) {
       const data = decodeRecord(new Reader(body), 'GetDataResponse').data as Uint8Array;
       return (JSON.parse(utf8Decode(data, 0, data.length)) as SubtreeRules).writes as WriteRules;
     },
+    limits(): Limit[] {
+      return this.rules().limits.map((one) => ({ ...one, kind: 'tenant limit', applies: 'yes' }));
+    },
     traffic: (requests: Change[][]): Traffic => {
-      return { tree, rounds: requests.map((one) => [one]), rereads: [], current: new Map() };
+      return {
+        tree,
+        rounds: requests.map((one) => ({ requests: [one] })),
+        rereads: [],
+        current: new Map(),
+      };
     },
     /** Returns the seconds that each has waited. */
     async send(requests: Change[][]): Promise<number[]> {
@@ -78,18 +91,42 @@ it.each<[string, Change[][], Change[][], boolean]>([
   server.apply({}, { '/n': { znodes: 1_000, slowFrom: 0.8 } });
   const session = sessionOn(server);
   await session.send(earlier);
-  const limits = session.rules().limits.map((one) => {
-    return { ...one, kind: 'tenant limit', applies: 'yes' } as const;
-  });
-  const [finding] = await judgeSlowFrom(session.traffic(requests), limits);
-  const predicted = Number(/wait for (\d+) s/.exec(finding?.text ?? '')?.[1] ?? 0);
+  const [finding] = await judgeSlowFrom(session.traffic(requests), session.limits());
+  const predicted = Number(/by about (\d+) s/.exec(finding?.text ?? '')?.[1] ?? 0);
   const waited = (await session.send(requests)).reduce((a, b) => a + b);
   expect(waited > 0).toBe(isDelayed);
   expect(Math.abs(predicted - waited)).toBeLessThan(isDelayed ? 1.5 : 0.1);
 });
 
+it('does not refuse to refill the room that deletions have just freed', async () => {
+  const server = new Shared({});
+  const session = sessionOn(server, 20_000);
+  await session.send([creates('a', 990)]);
+  server.apply({}, { '/n': { znodes: 1_000, slowFrom: 0.8 } });
+  await session.send([creates('b', 1)]);
+  const requests = [deletes('a', 100), creates('c', 100)];
+  const [finding] = await judgeSlowFrom(session.traffic(requests), session.limits());
+  expect(finding?.effect).toBe('may fail');
+  expect(await session.send(requests)).toEqual([0, 0]);
+});
+
+// The second batch waits 25 s for the first. Each renewal of a guard waits for what came before it.
+it.each([
+  ['an unguarded batch', 100, null, 'fails'],
+  ['a guarded batch', 100, 620, 'warns'],
+  ['a guarded batch whose renewals time out too', 500, 1_020, 'fails'],
+])('judges a write rate that makes %s time out', async (_, count, guardedZnodes, effect) => {
+  const renewal = guardedZnodes === null ? undefined : [{ guardedZnodes }];
+  const rounds = [creates('a', 520), creates('b', count)].map((one) => ({
+    requests: [one],
+    renewal,
+  }));
+  const traffic = { ...sessionOn(new Shared({}), 20_000).traffic([]), rounds };
+  expect(await judgeWriteRate(traffic, 20)).toMatchObject([{ effect }]);
+});
+
 it('predicts the longest wait for a write rate', async () => {
-  const session = sessionOn(new Shared({ writesPerSecond: 10 }));
+  const session = sessionOn(new Shared({ writesPerSecond: 10 }), 20_000);
   const requests = [creates('a', 100), creates('b', 300), creates('c', 900)];
   const rate = session.rules().rates?.writesPerSecond ?? 0;
   const [finding] = await judgeWriteRate(session.traffic(requests), rate);

@@ -1,13 +1,15 @@
 /** Plans how `cp --follow` makes its destination equal to the source, before it follows. */
 
 import { OPEN_ACL } from './acl.ts';
+import { BATCH_CHANGES, batchesOf } from './batches.ts';
 import { type CheckedPlan, checkPlan, deletionsOf } from './check.ts';
+import { MIRROR_WINDOW } from './mirror.ts';
 import { byPath, mapPaced } from './pace.ts';
 import { rebase } from './paths.ts';
 import { type PlanOptions, planWrite } from './plan.ts';
 import { rulesOf } from './policy.ts';
 import type { Subtree } from './read.ts';
-import { roundsOf } from './rounds.ts';
+import { inWindows, type Round } from './rounds.ts';
 import type { Change, LiveZnode, Place } from './tree.ts';
 
 export interface FirstCopy {
@@ -41,10 +43,15 @@ export async function planFirstCopy(
     ({ path, data }): Change => ({ kind: 'create', path, data, acl: OPEN_ACL }),
   );
   const changes = (await deletionsOf(replaced)).concat(creations);
-  const rounds = () => roundsOf(tree, { changes, counters: [], acls: [], hasQuota: false });
+  const rounds = async (isSingly: boolean): Promise<Round[]> =>
+    inWindows(
+      await batchesOf(tree, changes, isSingly ? 1 : BATCH_CHANGES),
+      isSingly ? undefined : MIRROR_WINDOW,
+    );
+  const removal = { root, current, doomed: replaced, changes, rounds, rereads: [] };
   const plan = await checkPlan(tree, write, options, {
     doomed: surplus.toReversed(),
-    later: replaced.length === 0 ? undefined : { root, current, doomed: replaced, changes, rounds },
+    later: replaced.length === 0 ? undefined : removal,
   });
   if (!(await rulesOf(tree, root))?.writes?.protects) return { plan, surplus };
   const note = `the tenant policy protects znodes in ${root}, so the command stops when the source deletes one of them; set protect after the move`;

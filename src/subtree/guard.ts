@@ -6,6 +6,8 @@ import { Steps } from './steps.ts';
 import type { Change, Tree } from './tree.ts';
 
 export const UNDO_LABEL = 'undo';
+/** For a guarded batch whose connection is lost, or whose request times out. */
+export const BATCH_ATTEMPTS_MAX = 5;
 
 /** The guards that this session can meet, by its own paths. One above its chroot is at `/`. */
 export function guardsOf({ chroot }: Tree, announcement: ExactAnnouncement | null): GuardInfo[] {
@@ -24,6 +26,16 @@ export function guardedError({ path, label, isSessionOpen }: GuardInfo): Subtree
 
 export function unguardedText(path: string): string {
   return `other clients can use the existing znodes of ${path} while the undo is partly done; guarding them needs the admin permission on all of them`;
+}
+
+/** No one else writes under a guard, so one znode shows whether a lost batch was applied. */
+export function witnessOf(
+  batch: readonly Change[],
+  guarded: readonly string[],
+): Change | undefined {
+  return batch.find(
+    ({ kind, path }) => kind !== 'raise' && guarded.some((top) => isWithin(path, top)),
+  );
 }
 
 /** Removes the guards in a subtree, whatever state that is in. Returns their paths. */
@@ -105,7 +117,7 @@ export class HeldGuards {
     this.session = guards.find(({ path }) => paths.includes(path))?.session;
   }
 
-  covers(path: string): boolean {
+  private covers(path: string): boolean {
     return this.held.some((top) => isWithin(path, top));
   }
 

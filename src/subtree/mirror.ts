@@ -11,6 +11,8 @@ import type { Change, LiveZnode, Place, Stamps, Znode } from './tree.ts';
 
 /** The server removes containers and TTL znodes by itself, which can fail a round or two. */
 const CONFLICTS_MAX = 5;
+/** Batches in flight. */
+export const MIRROR_WINDOW = 2;
 
 /** A znode of the destination, under the path of its source. */
 interface Copy extends Znode {
@@ -252,7 +254,7 @@ export class Mirror {
       const batches = await batchesOf(tree, round.changes, writesSingly ? 1 : BATCH_CHANGES);
       const steps = new Steps(this.options, 'write', null);
       await steps.each(batches, (batch) => tree.commit(batch), {
-        window: writesSingly ? undefined : 2,
+        window: writesSingly ? undefined : MIRROR_WINDOW,
       });
       await steps.each(round.acls, ({ path, acl, stat }) =>
         tree.setAcl(this.copyPath(path), acl ?? OPEN_ACL, stat.aversion - 1),

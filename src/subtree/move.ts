@@ -17,7 +17,7 @@ import { type Plan, planWrite } from './plan.ts';
 import { refuseEntries } from './policy.ts';
 import { QuotaTransfer } from './quotas.ts';
 import { type ReadOptions, readSubtree } from './read.ts';
-import type { Round } from './rounds.ts';
+import { inWindows, type Round } from './rounds.ts';
 import { type StepOptions, Steps, windowsOf } from './steps.ts';
 import type { Change, LiveZnode, Place, Tree } from './tree.ts';
 import {
@@ -144,16 +144,16 @@ async function removalOf(
     for (const level of levels)
       for (const znode of level) yield* [markers.creation(znode.path), ...markers.deletions(znode)];
   }
+  const rereads = levels.flatMap((level) => windowsOf(level));
   const rounds = async (): Promise<Round[]> => {
-    const windows = levels.flatMap((level) => windowsOf(level));
-    const pairs = await mapPaced(windows, (some) => [
-      some.map(({ path }) => markers.marking(path)),
-      some.map((znode) => markers.deletions(znode)),
+    const pairs = await mapPaced(rereads, (some) => [
+      { requests: some.map(({ path }) => markers.marking(path)) },
+      { requests: some.map((znode) => markers.deletions(znode)) },
     ]);
     return pairs.flat();
   };
   const current = await byPath(znodes);
-  return { root, doomed, current, changes: { [Symbol.iterator]: changes }, rounds };
+  return { root, doomed, current, changes: { [Symbol.iterator]: changes }, rounds, rereads };
 }
 
 /** `later` is undefined if another session deletes the source. */
@@ -162,14 +162,13 @@ function additionsOf(
   later: Removal | undefined,
   multi: readonly Change[] | null,
 ): Additions {
-  if (later === undefined) return { outcome: UNMOVED };
-  const additions = { later, rereads: doomed, outcome: UNMOVED };
-  if (multi === null) return additions;
+  if (later === undefined || multi === null) return { later, outcome: UNMOVED };
   const rounds = async (): Promise<Round[]> => [
-    ...windowsOf(doomed.map(({ path }) => markers.marking(path))),
-    [multi],
+    ...inWindows(doomed.map(({ path }) => markers.marking(path))),
+    { requests: [multi] },
   ];
-  return { ...additions, later: { ...later, rounds }, isOneMulti: true };
+  const atomic = { ...later, rounds, rereads: windowsOf(doomed) };
+  return { later: atomic, isOneMulti: true, outcome: UNMOVED };
 }
 
 /** The whole move as one transaction; null if it does not fit one. */

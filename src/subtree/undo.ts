@@ -10,7 +10,7 @@ import { byPath, eachPaced, mapPaced, sortByPath } from './pace.ts';
 import { checkWritable, isWithin, parentOf } from './paths.ts';
 import { type Plan, planWrite } from './plan.ts';
 import { findZnode, isSameData, type ReadOptions, readSubtree, ZNODE_HEAP_BYTES } from './read.ts';
-import { type StepOptions, Steps } from './steps.ts';
+import { type StepOptions, Steps, windowsOf } from './steps.ts';
 import type { LiveZnode, Stamps, Tree, Znode } from './tree.ts';
 import { applyPlan, type WriteReport } from './write.ts';
 
@@ -202,7 +202,11 @@ export async function checkUndo(
   plan: UndoPlan,
   options: StepOptions = {},
 ): Promise<UndoPlan<CheckedPlan>> {
-  const additions = { doomed: plan.doomed, rereads: await replacedBy(plan) };
+  const additions = {
+    doomed: plan.doomed,
+    rereads: windowsOf(await replacedBy(plan)),
+    guardsExisting: !plan.onlyMissing,
+  };
   return { ...plan, write: await checkPlan(tree, plan.write, options, additions) };
 }
 

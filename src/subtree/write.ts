@@ -17,7 +17,7 @@ import {
   type SubtreeErrorCode,
   unless,
 } from './errors.ts';
-import { HeldGuards, unguardedText } from './guard.ts';
+import { BATCH_ATTEMPTS_MAX, HeldGuards, unguardedText, witnessOf } from './guard.ts';
 import { eachPaced, mapPaced } from './pace.ts';
 import { somePaths } from './paths.ts';
 import { type Plan, type PlanOptions, planWrite } from './plan.ts';
@@ -25,9 +25,6 @@ import { findZnode, type ReadOptions, readSubtree, type Subtree } from './read.t
 import { type StepOptions, Steps } from './steps.ts';
 import { TemporaryAcls } from './temporary-acl.ts';
 import type { Change, Place, Tree } from './tree.ts';
-
-/** For one transaction whose connection is lost. */
-const ATTEMPTS_MAX = 5;
 
 export interface ApplyOptions extends StepOptions {
   /** Gives the guards up after a failure, for a caller that cannot release them later. */
@@ -233,10 +230,10 @@ class Run {
     });
   }
 
-  /** No one else writes under a guard, so one znode shows whether a lost batch was applied. */
+  /** `delays.ts` predicts how long a delay these attempts outlast. */
   private async commitOnce(batch: readonly Change[]): Promise<void> {
     const { tree, guards } = this;
-    const witness = batch.find(({ kind, path }) => kind !== 'raise' && guards.covers(path));
+    const witness = witnessOf(batch, guards.paths);
     for (let attempt = 1; ; attempt++) {
       try {
         if (attempt > 1) await guards.renew();
@@ -244,7 +241,8 @@ class Run {
         return await this.commit(batch);
       } catch (error) {
         this.hasWritten ||= isInDoubt(error);
-        if (!isInDoubt(error) || witness === undefined || attempt === ATTEMPTS_MAX) throw error;
+        if (!isInDoubt(error) || witness === undefined || attempt === BATCH_ATTEMPTS_MAX)
+          throw error;
         this.options.signal?.throwIfAborted();
       }
     }

@@ -38,6 +38,8 @@ const paths = {
   '/others': { access: {}, znodes: 50 },
   '/others/reads': { access: { shop: 'r' } },
   '/slow': { access: ALL, znodes: 200, slowFrom: 0.1 },
+  '/hundreds': { access: ALL },
+  '/gentle': { access: ALL, znodes: 1_000, slowFrom: 0.01 },
   '/rated': { access: { writer: 'cdrwa', reader: 'cdrwa' } },
   '/old': { access: { old: 'cdrwa' }, znodes: 12 },
 };
@@ -120,11 +122,12 @@ it('refuses an undo, copy or move that slowFrom would hold, and leaves no guard'
   const undo = undoOf('/slow/app');
   const expectRefusal = async (...args: string[]) => {
     const { code, err } = await quoll(...args, ...AS_SHOP);
-    expect([code, err]).toEqual([1, expect.stringMatching(/slowFrom.*wait for.*the super user/)]);
+    expect([code, err]).toEqual([1, expect.stringMatching(/slowFrom.*gives up.*the super user/)]);
   };
   await expectRefusal('mv', '/slow/app', '/nested/out');
   await zk.deleteRecursive('/slow/app');
-  for (const flags of [[], IN_BATCHES, ['--dry-run']]) await expectRefusal(...undo, ...flags);
+  for (const flags of [[], ['--max-request-bytes', '4000'], ['--dry-run']])
+    await expectRefusal(...undo, ...flags);
   expect(await zk.getChildren('/slow')).toEqual([]);
   expect((await treeOf(zk).announcement())?.guards).toEqual([]);
   expect((await quoll(...undo, ...AS_SUPER)).code).toBe(0);
@@ -135,18 +138,50 @@ it('refuses an undo, copy or move that slowFrom would hold, and leaves no guard'
   expect(await quoll('cp', '/source', '/slow/few', ...AS_SHOP)).toMatchObject({ code: 0, err: '' });
 });
 
+it('only warns of delays that the command outlasts, however long they take together', async () => {
+  await build(zk, '/hundreds', children(200));
+  const copy = (bytes: number, ...flags: string[]) =>
+    quoll(
+      'cp',
+      '/hundreds',
+      '/gentle',
+      '--dry-run',
+      `--max-request-bytes=${bytes}`,
+      ...flags,
+      ...AS_SHOP,
+    );
+  const slow = { code: 0, err: expect.stringMatching(/slowFrom.*will delay.* by about 1\d min/) };
+  const refused = (seconds: number) => ({
+    code: 1,
+    err: expect.stringContaining(`gives up after ${seconds} s`),
+  });
+  // One znode is allowed every 4.5 s. The batches have about 3, 15 and 55 znodes.
+  expect(await copy(800)).toMatchObject(slow);
+  expect(await copy(4_000)).toMatchObject(slow);
+  expect(await copy(14_000)).toMatchObject(refused(100));
+  // Each of these batches is a whole subtree, which needs no guard, and so gets one attempt.
+  await zk.create('/gentle');
+  expect(await copy(800, '--merge')).toMatchObject(slow);
+  expect(await copy(4_000, '--merge')).toMatchObject(refused(20));
+});
+
 it('refuses an undo whose requests would time out waiting for a rate', async () => {
-  await build(zk, '/rated/many', children(400));
-  const many = undoOf('/rated/many');
+  await build(zk, '/rated/many', children(600));
+  const asWriter = [...undoOf('/rated/many'), '--auth', 'digest:writer:pw'];
+  // Few writes, but the guard of the existing subtree counts for each of its znodes.
+  for (let i = 0; i < 10; i++) await zk.delete(`/rated/many/n${i}`);
+  expect(await quoll(...asWriter, ...IN_BATCHES, '--dry-run')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('writesPerSecond of 10 would delay a request'),
+  });
   await zk.deleteRecursive('/rated/many');
-  const asWriter = [...many, '--auth', 'digest:writer:pw'];
-  expect(await quoll(...asWriter, '--max-request-bytes', '45000')).toMatchObject({
+  expect(await quoll(...asWriter, '--max-request-bytes', '66000')).toMatchObject({
     code: 1,
     err: expect.stringMatching(/writesPerSecond of 10 would delay a request.*nothing was written/),
   });
   expect(await quoll(...asWriter, ...IN_BATCHES, '--dry-run')).toMatchObject({
     code: 0,
-    err: expect.stringContaining('will delay the command by about 4'),
+    err: expect.stringContaining('will delay the command by about 6'),
   });
   // No request follows a single multi.
   expect((await quoll(...asWriter)).code).toBe(0);
