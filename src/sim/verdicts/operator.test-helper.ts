@@ -76,6 +76,8 @@ async function resolveOn(site: Deployment, machine: number, keep: Keep): Promise
     // A server that gives way may close the connection before it answers.
     if (!(error instanceof SyntaxError)) throw error;
   });
+  // No server stores the choice, so a successor that was absent can still replace the kept side.
+  if (keepsOwn && sides.length === 1) return;
   for (const [one, count] of announced) site.announced.set(one, count);
 }
 
