@@ -115,6 +115,7 @@ const ADVICE: Phrases = [
   [/Free (disk space|space on the voters)/, everywhere('disk-space')],
   [/Check its (volume|disk latency)|latency of its volume/, there('disk-speed')],
   [/repair the disks/, everywhere('disk-speed')],
+  [/repair the disks/, everywhere('permissions')],
   [/Correct their owner and mode/, there('permissions')],
   [/Mount the directory/, there('unmounted')],
   [CORRECT_LINES, everywhere('server-lines')],
