@@ -112,13 +112,18 @@ function following() {
       patience.onMessage(1, { type: 'heartbeat', ...head, probe: 1, decided: 0 }, true);
     }
   };
+  const fallSilent = (): void => patience.noteSilence(round);
   /** The same leader returns under a new ballot. */
-  const endTerm = (): void => {
-    patience.noteSilence(round++);
+  const nextTerm = (): void => {
+    round++;
     receiveAfter(50);
   };
+  const endTerm = (): void => {
+    fallSilent();
+    nextTerm();
+  };
   receiveAfter(5);
-  return { patience, receiveAfter, endTerm, fallSilent: () => patience.noteSilence(round) };
+  return { patience, receiveAfter, fallSilent, nextTerm, endTerm };
 }
 
 it('late messages raise the timeout only after two terms have ended by silence', () => {
@@ -153,6 +158,17 @@ it('a silence after which the leader goes on ends no term', () => {
   }
   endTerm();
   expect(patience.electionTicks).toBe(40);
+});
+
+it('messages that waited in a socket do not show that a silent leader goes on', () => {
+  const { patience, receiveAfter, fallSilent, nextTerm } = following();
+  receiveAfter(30);
+  for (let term = 0; term < 2; term++) {
+    fallSilent();
+    receiveAfter(1, 5);
+    nextTerm();
+  }
+  expect(patience.electionTicks).toBe(80);
 });
 
 it('a replica whose pre-vote went unanswered asks again as soon as a peer connects', () => {

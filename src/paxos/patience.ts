@@ -55,6 +55,7 @@ export class Patience {
   private lateAt = NEVER;
   /** The round of the leader that is silent, or whose quorum is. */
   private silentRound: number | null = null;
+  private silentAt = NEVER;
   private readonly silentTermsAt: number[] = [];
   /** When silence last ended a term soon after another. */
   private unsettledAt = NEVER;
@@ -124,9 +125,13 @@ export class Patience {
     if (contact.bytesAt - contact.messageAt >= (this.syncTicks * 3) / 4) this.leaderWasStuck();
   }
 
-  /** The leader of this round, or its quorum, has been silent for the configured timeout. */
+  /**
+   * The leader of this round, or its quorum, has been silent for the configured timeout. Or this
+   * replica has stalled, and may have been the silent one.
+   */
   noteSilence(round: number): void {
     this.silentRound = round;
+    this.silentAt = this.now;
   }
 
   /** An election, or the leader that it chose, timed out before anything was decided. */
@@ -151,9 +156,13 @@ export class Patience {
     this.stuckAt = this.now;
   }
 
-  /** A silence has ended a term if a later ballot is heard before the silent one resumes. */
+  /**
+   * A silence has ended a term if a later ballot is heard before the silent one resumes. The first
+   * messages after a silence do not show that it has, because they may have waited in a socket.
+   */
   private judgeSilence(silentRound: number, round: number, isCurrent: boolean): void {
-    if (round < silentRound || (round === silentRound && !isCurrent)) return;
+    const hasResumed = isCurrent && this.now - this.silentAt > this.normalTicks;
+    if (round < silentRound || (round === silentRound && !hasResumed)) return;
     this.silentRound = null;
     if (round === silentRound) return;
     if (!this.recurs(this.silentTermsAt, SILENT_TERMS_MIN, this.limits.calmTicks)) return;

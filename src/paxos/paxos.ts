@@ -338,6 +338,7 @@ export class Paxos {
 
   /** Resets the election timer after a local stall, during which silence proves nothing. */
   stalled(): void {
+    if (this.leaderId !== null) this.core.patience.noteSilence(this.ballot.round);
     this.election.stalled();
   }
 

@@ -11,8 +11,8 @@ const LOSSES = [0.05, 0.1, 0.2, 0.3, 0.45];
 const LAST_MS = 10_000;
 const WRITE_MS_MAX = 500;
 const ALL_SICK_MS = 150_000;
-/** Two silent terms in quick succession raise the timeout, which then takes a few more to grow. */
-const CHANGES_MAX = 6;
+/** Two silent terms in quick succession raise the timeout. Single ones may precede them. */
+const CHANGES_MAX = 4;
 
 type Illness = (ensemble: SlowEnsemble, sick: SimServer) => Promise<void>;
 

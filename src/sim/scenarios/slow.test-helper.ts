@@ -2,6 +2,7 @@ import type { ServerStatus } from '../../admin/status.ts';
 import { assert } from '../../base/assert.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { Client } from '../../client/client.ts';
+import { CALM_MS } from '../../config/timeouts.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 import type { SimServer } from '../server.ts';
 
@@ -17,6 +18,8 @@ const TICK_MS = 2_000;
 /** The leader may change while the timeouts adapt. */
 const SETTLING_MS = 40_000;
 const SETTLED_MS = 40_000;
+/** A shorter term may have been lost in a duel of two candidates. */
+const TERM_MS_MIN = 3_000;
 const BACK_TO_NORMAL_MS = 60_000;
 const BUSY_PAUSE_US = 200_000;
 
@@ -25,6 +28,7 @@ export class SlowEnsemble extends SimulatedEnsemble {
   elections = 0;
   lostSessions = 0;
   disconnections = 0;
+  private readonly electedMs: number[] = [];
   private isStarved = false;
 
   constructor(seed: number, lines: readonly string[] = [], joined = 0, servers = 3) {
@@ -36,6 +40,7 @@ export class SlowEnsemble extends SimulatedEnsemble {
     super(seed, said);
     const count = (): void => {
       this.elections++;
+      this.electedMs.push(this.nowMs);
       this.cluster.whenSomebodyLeads(count);
     };
     this.cluster.whenSomebodyLeads(count);
@@ -47,6 +52,14 @@ export class SlowEnsemble extends SimulatedEnsemble {
 
   get nowMs(): number {
     return this.world.nowUs / 1_000;
+  }
+
+  /** The changes of leader after two terms have ended within 30 s, which raises the timeout. */
+  get changesAfterTwoTerms(): number {
+    const { electedMs } = this;
+    const endsMs = electedMs.filter((ms, i) => ms - (electedMs[i - 1] ?? ms) >= TERM_MS_MIN);
+    const second = endsMs.findIndex((ms, i) => ms - (endsMs[i - 1] ?? -CALM_MS) < CALM_MS);
+    return second < 0 ? 0 : endsMs.length - second - 1;
   }
 
   private get statuses(): ServerStatus[] {
@@ -176,7 +189,8 @@ export async function runSlow(seed: number): Promise<void> {
   const changes = ensemble.elections - elections;
   const mayFallSilent = mix.includes('loss') || mix.includes('cpu');
   // Only two silent terms within 30 s raise the election timeout, and a third may precede them.
-  assert(changes <= (mayFallSilent ? 3 : 0), `${what}: the leader changed ${changes} more times`);
+  const allowed = mayFallSilent && ensemble.changesAfterTwoTerms === 0 ? 3 : 0;
+  assert(changes <= allowed, `${what}: the leader changed ${changes} more times`);
   assert(ensemble.lostSessions === 0, `${what}: ${ensemble.lostSessions} sessions were lost`);
   ensemble.heal();
   await ensemble.pass(BACK_TO_NORMAL_MS);

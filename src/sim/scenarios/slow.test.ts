@@ -184,6 +184,22 @@ it('the leader settles if every server freezes for 1.5 s again and again', async
   expect(await freeze(8)).toBe(0);
 });
 
+it('two terms that end by a pause raise the timeout on their leaders too', async () => {
+  const { ensemble } = await formed();
+  const { cluster } = ensemble;
+  for (let term = 0; term < 2; term++) {
+    const leader = cluster.leader as SimServer;
+    for (const pauseMs of [600, 2_000]) {
+      leader.pause();
+      await ensemble.pass(pauseMs);
+      leader.resume();
+      await ensemble.pass(2_000);
+    }
+  }
+  expect(ensemble.elections).toBe(2);
+  expect(cluster.servers.map(({ status }) => status?.isBackedOff?.())).toEqual([true, true, true]);
+});
+
 it.each(['leader', 'follower'] as const)(
   'a %s with raised timeouts disconnects its clients within 3 s of a silent partition',
   async (role) => {
