@@ -164,6 +164,17 @@ describe('liveness', () => {
     expect(rig.session.lastZxid).toBe(11);
   });
 
+  it('pings as often while watch events arrive', () => {
+    const rig = Rig.attached();
+    for (let ping = 1; ping <= 3; ping++) {
+      rig.nowMs += THIRD_MS - 1;
+      rig.notify('nodeDataChanged', '/a');
+      rig.wake();
+      expect([rig.nowMs, rig.sent()]).toEqual([1_000 + ping * THIRD_MS, ['ping']]);
+      rig.header(Xid.ping, 500);
+    }
+  });
+
   it('drops a connection that is silent for two thirds of the timeout, after a second check', () => {
     const rig = Rig.attached();
     rig.wake();

@@ -394,6 +394,8 @@ export class Session {
 
   private receive(nowMs: number): void {
     const effect = this.replies.route(this.reader, this.input.isCut, nowMs);
+    // The reply to a ping allows the next one, which may be due before the planned check.
+    this.wakeAtMs = Math.min(this.wakeAtMs, this.liveness.nextCheckMs(nowMs));
     if (effect === null) return;
     if (effect === 'closed') this.finish(0);
     else if (effect === 'authFailed') this.finish(Err.authFailed);
