@@ -14,14 +14,21 @@ const OUTAGES = 5;
 /** From the return of the network to a completed write, on a member and on a dynamic observer. */
 const RESUME_MS_MAX = 1_300;
 const OBSERVER_RESUME_MS_MAX = 2_500;
-/** Beyond a quarter of the session timeout: the time to notice a silent leader. */
-const NOTICE_MS_MAX = 2_000;
+/**
+ * Beyond a quarter of the session timeout: the time to notice which messages are lost. Simulated
+ * TCP needs no acknowledgements, so a server whose own are lost hears its peers until they close
+ * the connections, which a raised limit delays up to `syncLimit`.
+ */
+const NOTICE_MS_MAX = { incoming: 2_000, outgoing: 11_000, both: 2_000 } as const;
+/** Two ticks. */
+const SESSION_MS_MIN = 4_000;
 /** As on Linux. */
 const RETRY_US_MAX = 120_000_000;
 
 /**
  * Busy and idle clients ride out short outages between the servers, and their writes resume
- * promptly. The clients of a server that stays cut off move, and keep their sessions.
+ * promptly. The clients of a server that stays cut off, in one direction or both, move and keep
+ * their sessions.
  */
 export async function runOutage(seed: number): Promise<void> {
   const { sessionTimeoutMs, outageMs } = GOALS[seed % GOALS.length] as (typeof GOALS)[number];
@@ -68,7 +75,8 @@ async function cutOff(
   sessionTimeoutMs: number,
 ): Promise<void> {
   const { network, names, world } = ensemble;
-  const movers = [6_000, 6_000, sessionTimeoutMs, sessionTimeoutMs].map((timeoutMs, i) => {
+  const timeoutsMs = [SESSION_MS_MIN, 6_000, sessionTimeoutMs].flatMap((ms) => [ms, ms]);
+  const movers = timeoutsMs.map((timeoutMs, i) => {
     const client = ensemble.client(`mover ${i}`, { sessionTimeoutMs: timeoutMs });
     network.links.split(
       [`mover ${i}`],
@@ -84,8 +92,10 @@ async function cutOff(
     (client) => client.exists('/'),
   );
   await ensemble.pass(world.prng.between(0, sessionTimeoutMs / 3));
-  network.links.split([name], names);
-  await ensemble.pass(sessionTimeoutMs / 4 + NOTICE_MS_MAX);
+  const lost = world.prng.pick(['incoming', 'outgoing', 'both'] as const);
+  if (lost !== 'incoming') network.links.change([name], names, { isCut: true });
+  if (lost !== 'outgoing') network.links.change(names, [name], { isCut: true });
+  await ensemble.pass(sessionTimeoutMs / 4 + NOTICE_MS_MAX[lost]);
   assert(stranded.state !== 'connected', `${WHAT}: ${name} is cut off, and keeps its clients`);
   await ensemble.pass(sessionTimeoutMs);
   await ensemble.until(Promise.all(movers.map((client) => client.sync('/'))));
