@@ -24,6 +24,7 @@ import { type Diagnosis, mostUrgent } from './diagnosis.ts';
 import { ensembleStatus } from './ensemble-status.ts';
 import { type GossipSource, gossipStatus } from './gossip-status.ts';
 import { clientPortUsage, LimitConditions, type LimitUsage, tlsUsage } from './limit-usage.ts';
+import { Latencies } from './metrics/latencies.ts';
 import { type ReplicaFacts, replicaFacts } from './replica-facts.ts';
 import type { StopVerdict } from './safe-to-stop.ts';
 import type { SequenceCounters } from './sequence-counters.ts';
@@ -124,6 +125,7 @@ export class ProcessStatus implements ServerStatus {
   readonly whitelist: readonly string[];
   readonly startedMs: number;
   readonly loopDelay: ReturnType<ProcessProbe['measureLoopDelay']>;
+  readonly latencies: Latencies = new Latencies();
   phase: ServerPhase = 'starting';
   ensemble: EnsembleStatus | null = null;
   gossip: GossipStatus | null = null;

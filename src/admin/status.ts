@@ -1,5 +1,5 @@
 import type { ArchiveStatus } from '../archive/upload/archiver.ts';
-import type { Summary } from '../base/summary.ts';
+import type { Histogram, Summary } from '../base/summary.ts';
 import type { AdmissionStatus } from '../cluster/admission/status.ts';
 import type { ServicePlan } from '../cluster/lineage/service-plan.ts';
 import type { TransportSecurity } from '../io/transport-security.ts';
@@ -68,7 +68,7 @@ export interface EnsembleStatus {
   leaderUptimeMs(): number;
   readonly elections: number;
   /** From losing a leader to having one, in ms. */
-  readonly electionMs: Summary;
+  readonly electionMs: Histogram;
   ballotRound(): number;
   /** 0 if no leader is known. */
   leaderId(): number;

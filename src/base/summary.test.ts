@@ -28,11 +28,14 @@ describe('a summary', () => {
     expect(once).toEqual(singly);
   });
 
-  it('forgets everything at a reset', () => {
+  it('forgets everything but its totals at a reset', () => {
     const histogram = new Histogram();
     histogram.recordTimes(1_000, 9);
     histogram.reset();
-    expect(histogram).toEqual(new Histogram());
+    expect(histogram).toMatchObject({ ...new Summary() });
+    histogram.record(3);
+    expect(histogram.quantile(1)).toBe(3);
+    expect(histogram.totals([10])).toEqual({ atMost: [1], count: 10, sum: 9_003 });
   });
 });
 
@@ -49,6 +52,47 @@ describe('a histogram', () => {
         expect(histogram.quantile(share)).toBeLessThanOrEqual(exact + exact / 32);
       }),
     );
+  });
+
+  it('counts a value within a bound only if it is, and always if it is 1/32 below', () => {
+    const value = fc.double({ min: 0, max: 20_000, noNaN: true });
+    const bounds = [0.25, 1, 2.5, 1_000, 10_000];
+    const nearBound = fc
+      .tuple(fc.constantFrom(...bounds), fc.integer({ min: 950, max: 1_050 }))
+      .map(([bound, thousandths]) => (bound * thousandths) / 1_000);
+    fc.assert(
+      fc.property(fc.array(fc.oneof(value, nearBound)), (list) => {
+        const histogram = new Histogram(0.001);
+        for (const one of list) histogram.record(one);
+        const { atMost, count } = histogram.totals(bounds);
+        const upTo = (bound: number) => list.filter((one) => one <= bound).length;
+        expect(count).toBe(list.length);
+        for (const [i, bound] of bounds.entries()) {
+          expect(atMost[i]).toBeLessThanOrEqual(upTo(bound));
+          expect(atMost[i]).toBeGreaterThanOrEqual(upTo(bound - bound / 32));
+        }
+      }),
+    );
+  });
+
+  it('counts beyond 32 bits', () => {
+    const histogram = new Histogram();
+    histogram.recordTimes(1, 2 ** 32);
+    histogram.record(50);
+    expect(histogram.quantile(0.99)).toBe(1);
+    expect(histogram.totals([10])).toMatchObject({ atMost: [2 ** 32], count: 2 ** 32 + 1 });
+  });
+
+  it("continues another's totals, and keeps its own quantiles", () => {
+    const first = new Histogram();
+    first.record(1);
+    first.reset();
+    first.record(2);
+    const second = new Histogram();
+    second.record(50);
+    second.addToTotals(first);
+    expect(second.totals([10])).toEqual({ atMost: [2], count: 3, sum: 53 });
+    expect([second.count, second.quantile(0.5)]).toEqual([1, 50]);
   });
 
   it('is exact below 64 steps of its resolution', () => {

@@ -39,12 +39,27 @@ const STEPS = 1 << STEPS_LOG2;
 const BUCKETS = STEPS * (31 - STEPS_LOG2 + 1);
 const TICKS_MAX = 2_147_483_647;
 
+/** Latencies have a resolution of one microsecond. */
+export const LATENCY_RESOLUTION_MS = 0.001;
+
+/** All that a histogram has recorded, regardless of resets. */
+export interface Totals {
+  /** For each bound, the number of values that do not exceed it. */
+  readonly atMost: readonly number[];
+  readonly count: number;
+  readonly sum: number;
+}
+
 /**
  * A summary with quantiles, from buckets whose width grows with the value. A sample reservoir would
  * need randomness, and would drop the rare slow values.
  */
 export class Histogram extends Summary {
-  private readonly buckets = new Uint32Array(BUCKETS);
+  /** A busy server would overflow 32 bits within a day. */
+  private readonly buckets = new Float64Array(BUCKETS);
+  /** The part of the totals that is not in `buckets` and `sum`. Recording never touches it. */
+  private readonly earlierBuckets = new Float64Array(BUCKETS);
+  private earlierSum = 0;
   private readonly ticksPerUnit: number;
 
   /** `resolution` is the bucket width near 0, in the unit of the values. */
@@ -69,7 +84,34 @@ export class Histogram extends Summary {
     return this.max;
   }
 
+  /** `bounds` ascend. A value less than 1/32 below a bound may count as above it, never vice versa. */
+  totals(bounds: readonly number[]): Totals {
+    let bucket = 0;
+    let count = 0;
+    const countBelow = (ticks: number): number => {
+      for (; bucket < BUCKETS && highest(bucket) < ticks; bucket++) count += this.totalOf(bucket);
+      return count;
+    };
+    const atMost = bounds.map((bound) => countBelow(Math.floor(bound * this.ticksPerUnit)));
+    return { atMost, count: countBelow(Infinity), sum: this.earlierSum + this.sum };
+  }
+
+  /** Adds the totals of a histogram with the same resolution. The other statistics do not change. */
+  addToTotals(other: Histogram): void {
+    for (let bucket = 0; bucket < BUCKETS; bucket++)
+      this.earlierBuckets[bucket] = (this.earlierBuckets[bucket] as number) + other.totalOf(bucket);
+    this.earlierSum += other.earlierSum + other.sum;
+  }
+
+  private totalOf(bucket: number): number {
+    return (this.earlierBuckets[bucket] as number) + (this.buckets[bucket] as number);
+  }
+
+  /** Resets everything but the totals. */
   override reset(): void {
+    for (let bucket = 0; bucket < BUCKETS; bucket++)
+      this.earlierBuckets[bucket] = this.totalOf(bucket);
+    this.earlierSum += this.sum;
     super.reset();
     this.buckets.fill(0);
   }

@@ -1,5 +1,5 @@
 import { NamespaceTraffic } from '../base/namespace-traffic.ts';
-import { Summary } from '../base/summary.ts';
+import { Histogram, LATENCY_RESOLUTION_MS, Summary } from '../base/summary.ts';
 import type { Writer } from '../base/writer.ts';
 import { CommandKind } from '../state/command.ts';
 import { ChangeKind, type Changes } from '../state/outcome.ts';
@@ -35,7 +35,7 @@ export class ReplicaStats {
   /** When this replica last began to lead, on the monotonic clock. */
   ledSinceMs = 0;
   /** The duration of each period without a leader. */
-  readonly electionMs: Summary = new Summary();
+  readonly electionMs: Histogram = new Histogram();
   /** Those that ended with this replica leading. */
   readonly leaderUnavailableMs: Summary = new Summary();
   /** As in ZooKeeper, every server counts the writes that it applies. */
@@ -43,7 +43,7 @@ export class ReplicaStats {
   ttlZnodesCreated = 0;
   ttlZnodesDeleted = 0;
   /** Writing a batch to the log, until it was durable. */
-  readonly appendMs: Summary = new Summary();
+  readonly appendMs: Histogram = new Histogram(LATENCY_RESOLUTION_MS);
   readonly batchBytes: Summary = new Summary();
 
   private lookingSinceMs: number | null = null;

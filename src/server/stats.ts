@@ -1,5 +1,5 @@
 import { NamespaceTraffic } from '../base/namespace-traffic.ts';
-import { Histogram, Summary } from '../base/summary.ts';
+import { Histogram, LATENCY_RESOLUTION_MS, Summary } from '../base/summary.ts';
 import { OperationCounts } from './operation-counts.ts';
 
 /** The traffic of one connection or the whole server. Only numbers, so that counting is cheap. */
@@ -35,9 +35,6 @@ export class Traffic {
     return this.latencyCount === 0 ? 0 : this.latencyMsTotal / this.latencyCount;
   }
 }
-
-/** Latencies have a resolution of one microsecond. */
-const LATENCY_RESOLUTION_MS = 0.001;
 
 /** What the whole server counts beyond its traffic; `metrics/series.ts` has the names. */
 export class Counters {

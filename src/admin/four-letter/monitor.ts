@@ -93,6 +93,10 @@ class MonitorLines implements MetricsSink {
     this.gauge(`sum_${name}`, summary.sum);
   }
 
+  summaryWithMedian(name: string, histogram: Histogram): void {
+    this.summary(name, histogram);
+  }
+
   histogram(name: string, histogram: Histogram): void {
     this.summary(name, histogram);
     for (const [prefix, share] of QUANTILES) {

@@ -11,6 +11,9 @@ import type { HttpSocket } from './socket.ts';
 
 export const TEXT_FORMAT = 'text/plain; version=0.0.4; charset=utf-8';
 const QUANTILES = [0.5, 0.9, 0.99];
+const MS_PER_SECOND = 1_000;
+/** The bounds of the histograms' buckets. Queries name them, so they must not change. */
+const BOUNDS_MS = [0.25, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 10_000];
 
 /** `/metrics`. It also answers without a leader, when alerts need it most. */
 export function metricsResponse(
@@ -43,6 +46,10 @@ export function metricsResponse(
   sink.gauge('process_open_fds', status.openFileDescriptors());
   sink.gauge('process_max_fds', status.maxFileDescriptors());
   sink.gauge('quoll_tree_limit_bytes', config.maxTreeBytes);
+  const { readMs, writeMs, fsyncMs } = status.latencies;
+  sink.durations('quoll_read_duration_seconds', readMs);
+  sink.durations('quoll_write_duration_seconds', writeMs);
+  sink.durations('quoll_fsync_duration_seconds', fsyncMs);
   if (status.clients !== null) {
     const { context } = status.clients;
     // Like `mntr`, it has no session, so the address decides.
@@ -100,11 +107,26 @@ class PrometheusText implements MetricsSink, LabelledSink {
     this.sample(name, 'summary', `_sum{key=${quoted(key)}}`, sum);
   }
 
+  summaryWithMedian(name: string, histogram: Histogram): void {
+    this.sample(name, 'summary', '{quantile="0.5"}', histogram.quantile(0.5));
+    this.summary(name, histogram);
+  }
+
   histogram(name: string, histogram: Histogram): void {
     for (const share of QUANTILES) {
       this.sample(name, 'summary', `{quantile="${share}"}`, histogram.quantile(share));
     }
     this.summary(name, histogram);
+  }
+
+  /** A metric of Prometheus's type histogram, in seconds. */
+  durations(name: string, histogramMs: Histogram): void {
+    const { atMost, count, sum } = histogramMs.totals(BOUNDS_MS);
+    for (const [i, boundMs] of BOUNDS_MS.entries())
+      this.sample(name, 'histogram', `_bucket{le="${boundMs / MS_PER_SECOND}"}`, atMost[i] ?? 0);
+    this.sample(name, 'histogram', '_bucket{le="+Inf"}', count);
+    this.sample(name, 'histogram', '_count', count);
+    this.sample(name, 'histogram', '_sum', sum / MS_PER_SECOND);
   }
 
   toString(): string {

@@ -1,4 +1,4 @@
-import { Summary } from '../../base/summary.ts';
+import { Histogram } from '../../base/summary.ts';
 import { Event } from '../../protocol/constants.ts';
 import type { ServerContext } from '../../server/context.ts';
 import type { ServerStatus } from '../status.ts';
@@ -95,22 +95,23 @@ function emitCounters(status: ServerStatus, context: ServerContext, sink: Metric
   sink.counter('watch_bytes', counters.watchBytes);
   sink.counter('large_requests_rejected', counters.largeRequestsRejected);
   sink.counter('fsync_threshold_exceed_count', stats.slowAppends);
+  sink.counter('digest_mismatches_count', context.replica.digests.mismatchCount);
   // Alert rules read it. Quoll exits at such an error, so a server that answers has had none.
   sink.counter('unrecoverable_error_count', 0);
 }
 
-const NEVER = new Summary();
+const NEVER = new Histogram();
 
 function emitSummaries(status: ServerStatus, context: ServerContext, sink: MetricsSink): void {
   const { counters, replica } = context;
   const { storage } = status;
-  sink.summary('fsynctime', replica.stats.appendMs);
+  sink.summaryWithMedian('fsynctime', replica.stats.appendMs);
   sink.summary('snapshottime', storage.snapshotMs);
   sink.summary('dbinittime', storage.loadMs);
   sink.summary('startup_snap_load_time', storage.snapshotLoadMs);
   sink.summary('startup_txns_loaded', storage.replayedCommands);
   sink.summary('startup_txns_load_time', storage.replayMs);
-  sink.summary('election_time', status.ensemble?.electionMs ?? NEVER);
+  sink.summaryWithMedian('election_time', status.ensemble?.electionMs ?? NEVER);
   sink.summary('unavailable_time', status.ensemble?.electionMs ?? NEVER);
   sink.summary(
     'leader_unavailable_time',

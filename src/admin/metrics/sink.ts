@@ -12,6 +12,8 @@ export interface MetricsSink {
   counter(name: string, value: number): void;
   summary(name: string, summary: Summary): void;
   keyedSummary(name: string, key: string, summary: Summary): void;
+  /** As in ZooKeeper, Prometheus gets the median and `mntr` does not. */
+  summaryWithMedian(name: string, histogram: Histogram): void;
   /** A summary with quantiles. */
   histogram(name: string, histogram: Histogram): void;
 }

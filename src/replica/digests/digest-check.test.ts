@@ -31,6 +31,7 @@ describe('state comparison between replicas', () => {
     group.clock.advance(100);
     expect([group.fatal, group.disputes]).toEqual([[], []]);
     const { digests } = group.replica(leader);
+    expect(digests.mismatchCount).toBe(0);
     expect(digests.compared).toBeGreaterThanOrEqual(3);
     const [one] = group.followers();
     expect(group.replica(one).digests.newest).toEqual(digests.newest);
@@ -45,6 +46,7 @@ describe('state comparison between replicas', () => {
     write(group, leader, client, DIGEST_EVERY_SLOTS);
     group.clock.advance(100);
     expect(group.fatal.map(([id]) => id)).toEqual([one]);
+    expect(group.replica(leader).digests.mismatchCount).toBe(1);
     const [, error] = group.fatal[0] as [number, Error];
     expect(error).toBeInstanceOf(DivergedError);
     expect(error.message).toContain(`run "quoll replace ${one}"`);
@@ -73,6 +75,7 @@ describe('state comparison between replicas', () => {
     write(group, leader, client, 3 * DIGEST_EVERY_SLOTS);
     const { lastSlot } = group.replica(leader).paxos;
     expect(group.disputes).toEqual([[leader, expect.any(Number)]]);
+    expect(group.replica(leader).digests.mismatchCount).toBe(1);
     group.create(leader, client, '/more');
     group.clock.advance(1_000);
     expect([group.has(leader, '/more'), group.fatal]).toEqual([false, []]);

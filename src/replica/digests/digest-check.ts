@@ -55,6 +55,8 @@ export class DigestCheck {
   readonly own: StateDigest[] = [];
   /** Receive each new digest, in addition to the leader. */
   readonly listeners: Set<(digest: StateDigest) => void> = new Set();
+  /** Mismatches and disputes. The leader counts them, because a replica that differs stops. */
+  mismatchCount = 0;
   private readonly votes = new DigestVotes();
   private leaderId: number | null = null;
   private ballot: Ballot | null = null;
@@ -138,6 +140,7 @@ export class DigestCheck {
     if (ballot === null) return;
     const voters = paxos.configuration.quorums.voters.map(({ id }) => id);
     const { mismatches, disputedSlot } = this.votes.judge(voters);
+    this.mismatchCount += mismatches.length;
     for (const { id, digest } of mismatches) {
       if (id === serverId) this.onDigestMismatch(digest);
       else peers.sendDigestMismatch(id, ballot, digest);
@@ -148,6 +151,7 @@ export class DigestCheck {
   private setDisputed(slot: number | null): void {
     if (slot === this.disputedSlot) return;
     this.disputedSlot = slot;
+    if (slot !== null) this.mismatchCount++;
     this.options.onDispute(slot);
   }
 }

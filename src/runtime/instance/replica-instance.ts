@@ -133,6 +133,7 @@ export class ReplicaInstance {
       diagnosis: () => peering.diagnosis ?? null,
     });
     this.context = this.createContext(disk);
+    status.latencies.follow(this.context);
     this.clientPort = new ClientPort(this.context);
   }
 

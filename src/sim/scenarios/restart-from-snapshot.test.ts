@@ -1,6 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
+import type { ProcessStatus } from '../../admin/process-status.ts';
 import type { ServerStatus } from '../../admin/status.ts';
 import { Prng } from '../../base/prng.ts';
+import type { Histogram } from '../../base/summary.ts';
 import type { DiskErrorCode } from '../../io/disk.ts';
 import type { Operation } from '../../io/memory/disk.ts';
 import { NetworkWorld } from '../../io/memory/network.ts';
@@ -291,5 +293,20 @@ describe('process status', () => {
     await scene.until(() => status.serving());
     expect(status.ensemble?.decidedSlot()).toBeGreaterThan(WRITES / 2);
     expect(scene.statuses).toHaveLength(3);
+  });
+
+  it('continues the totals of the latency histograms after a snapshot install', async () => {
+    const scene = await Scene.behind();
+    const status = scene.statuses.find(({ conf }) => conf.serverId === 3) as ProcessStatus;
+    await scene.until(() => status.phase === 'installing-snapshot');
+    const histograms = () => Object.values<Histogram>({ ...status.latencies });
+    for (const histogram of histograms()) histogram.recordTimes(60_000, 7);
+    await scene.until(() => status.serving());
+    expect(status.latencies.fsyncMs).toBe(status.clients?.context.replica.stats.appendMs);
+    for (const histogram of histograms()) {
+      const { atMost, count } = histogram.totals([50_000]);
+      expect(count - Number(atMost[0])).toBe(7);
+      expect(histogram.max).toBeLessThan(60_000);
+    }
   });
 });
