@@ -84,7 +84,7 @@ export class Histogram extends Summary {
     return this.max;
   }
 
-  /** `bounds` ascend. A value less than 1/32 below a bound may count as above it, never vice versa. */
+  /** `bounds` ascend. A value up to 1/32 below a bound may count as above it, never vice versa. */
   totals(bounds: readonly number[]): Totals {
     let bucket = 0;
     let count = 0;

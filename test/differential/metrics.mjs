@@ -1,5 +1,6 @@
 // Compares every `mntr` series that has ZooKeeper's name, on three servers of each kind.
 //   node test/differential/metrics.mjs
+import { readFileSync } from 'node:fs';
 import { testWithReport } from '../lib/report.mjs';
 import { measure } from './metrics-workload.mjs';
 
@@ -67,12 +68,32 @@ function differences(role, ours, theirs) {
   });
 }
 
+/** The series that the manual lists as absent, as patterns for keys of `mntr`. */
+function listedAsAbsent() {
+  const page = new URL('../../docs/reference/compatibility.md', import.meta.url);
+  const [, section] = /^## Absent metrics$(.*?)^## /ms.exec(readFileSync(page, 'utf8'));
+  const names = section.match(/^\|.*/gm).flatMap((row) => row.match(/(?<=`)[\w*]+(?=`)/g) ?? []);
+  const prefix = '((avg|min|max|cnt|sum|p\\d+)_)?(\\d+_)?';
+  return names.map((name) => new RegExp(`^${prefix}${name.replaceAll('*', '.*')}$`));
+}
+
+/** The names that some server reports. */
+const namesOf = (servers) =>
+  new Set(Object.values(servers).flatMap(({ after }) => [...after.keys()]));
+
 testWithReport('mntr agrees with ZooKeeper', { timeout: 480_000 }, async (report) => {
   const zookeeper = await measure('zookeeper-3.10.0');
   const quoll = await measure('quoll');
   for (const [role, ours] of Object.entries(quoll)) {
     report.check(`the ${role} server counts alike`, differences(role, ours, zookeeper[role]));
   }
+  const absent = listedAsAbsent();
+  const isListed = (name) => absent.some((pattern) => pattern.test(name));
+  const served = namesOf(quoll);
+  report.check(
+    'the manual lists exactly the absent series',
+    [...namesOf(zookeeper)].filter((name) => served.has(name) === isListed(name)),
+  );
   const early = [...quoll.leader.after].map(([name, text]) => `zk_${name}\t${text}\n`).join('');
   const late = ['synced_followers', 'pending_syncs', 'learners', 'quorum_size'].filter(
     (name) => !new RegExp(`^zk_${name}\t\\d+\n`, 'm').test(early.slice(0, 1024)),
