@@ -96,7 +96,7 @@ export class Histogram extends Summary {
     return { atMost, count: countBelow(Infinity), sum: this.earlierSum + this.sum };
   }
 
-  /** Adds the totals of a histogram with the same resolution. The other statistics do not change. */
+  /** Adds the totals of a histogram with the same resolution. Other statistics do not change. */
   addToTotals(other: Histogram): void {
     for (let bucket = 0; bucket < BUCKETS; bucket++)
       this.earlierBuckets[bucket] = (this.earlierBuckets[bucket] as number) + other.totalOf(bucket);

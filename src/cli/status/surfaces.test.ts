@@ -9,6 +9,7 @@ import {
 } from '../../admin/four-letter/words.test-helper.ts';
 import { ensembleOf } from '../../admin/http/api/ensemble.ts';
 import { endpoints } from '../../admin/http/app.ts';
+import { Latencies } from '../../admin/metrics/latencies.ts';
 import { load } from '../../config/load.test-helper.ts';
 import { healthOf } from '../../console/ensemble/health.ts';
 import { connectRequest } from '../../server/server.test-helper.ts';
@@ -28,7 +29,8 @@ const ALERTS = readFileSync(
 function statusOf(codes: ReasonCode[], more = {}) {
   const facts = { conditions: codes.map((code) => ({ code })) };
   const whitelist = [...WORDS, 'hlth'];
-  return { ...STATUS, whitelist, ...statusWith(facts), volume: () => null, clients: null, ...more };
+  const process = { volume: () => null, clients: null, latencies: new Latencies() };
+  return { ...STATUS, whitelist, ...statusWith(facts), ...process, ...more };
 }
 
 /** Three voters, of which the leader, server 1, has the reason. */
