@@ -93,7 +93,7 @@ export interface Disk {
   idOf(path: string): Promise<string | null>;
   /**
    * False if permissions or a read-only file system keep this process from changing the file or
-   * directory. True if it does not exist. Changes nothing.
+   * directory. True if it does not exist. May create and remove a temporary file in a directory.
    */
   isWritable(path: string): Promise<boolean>;
   /** ELOCKED, with a message that names the holder, while another process has it. */

@@ -1,4 +1,4 @@
-import { chmodSync, readFileSync, statSync } from 'node:fs';
+import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { NodeDisk } from './disk.ts';
@@ -17,7 +17,10 @@ afterEach(async () => {
   await removeDirectory(directory);
 });
 
-function fail(name: 'write' | 'chmod' | 'fsync' | 'access', fields: object): void {
+function fail(
+  name: 'write' | 'chmod' | 'fsync' | 'access' | 'open' | 'unlink',
+  fields: object,
+): void {
   vi.spyOn(fs, name).mockImplementation((...args: unknown[]) => {
     (args.at(-1) as (error: Error) => void)(Object.assign(new Error('injected'), fields));
   });
@@ -80,6 +83,18 @@ test('a path is unwritable only if permissions or the file system forbid writing
   // Injected, because permissions do not bind root.
   for (const code of ['EACCES', 'EPERM', 'EROFS']) {
     fail('access', { code });
+    fail('unlink', { code });
     expect(await disk.isWritable(directory)).toBe(false);
   }
+  fail('open', { code: 'EACCES' });
+  expect(await disk.isWritable(`${directory}/file`)).toBe(false);
+});
+
+test('a path is writable if only access(2) denies it, as with CAP_DAC_OVERRIDE', async () => {
+  writeFileSync(`${directory}/file`, 'kept');
+  fail('access', { code: 'EACCES' });
+  expect(await disk.isWritable(directory)).toBe(true);
+  expect(await disk.isWritable(`${directory}/file`)).toBe(true);
+  expect(readdirSync(directory)).toEqual(['file']);
+  expect(readFileSync(`${directory}/file`, 'utf8')).toBe('kept');
 });

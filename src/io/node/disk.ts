@@ -126,10 +126,11 @@ export class NodeDisk implements Disk {
     return idAt(path);
   }
 
-  isWritable(path: string): Promise<boolean> {
-    return new Promise((resolve) => {
-      fs.access(path, R_OK | W_OK, (error) => resolve(!NOT_WRITABLE.includes(error?.code ?? '')));
-    });
+  async isWritable(path: string): Promise<boolean> {
+    const access = run(path, 'access', (done) => fs.access(path, R_OK | W_OK, done));
+    // access(2) ignores the capabilities of a user other than root, and a network file system may
+    // answer it from the mode alone. Only a denied attempt is proof.
+    return !(await isDenied(access)) || !(await isDenied(tryWriting(path)));
   }
 
   lock(directory: string): Promise<DirectoryLock> {
@@ -240,6 +241,34 @@ class NodeFile implements DiskFile {
   async close(): Promise<void> {
     await run(this.path, 'close', (done) => fs.close(this.fd, done));
   }
+}
+
+/** Opens a file for writing, or lists a directory and creates and removes a file in it. */
+async function tryWriting(path: string): Promise<void> {
+  const openAndClose = async (file: string, flags: number): Promise<void> => {
+    const fd = await call<number>(file, 'open', (done) => fs.open(file, flags, 0o600, done));
+    await run(file, 'close', (done) => fs.close(fd, done));
+  };
+  try {
+    return await openAndClose(path, O_RDWR);
+  } catch (error) {
+    if (systemCode(error) !== 'EISDIR') throw error;
+  }
+  await call<string[]>(path, 'list', (done) => fs.readdir(path, done));
+  const probe = `${path}/writable.tmp`;
+  await openAndClose(probe, O_RDWR | O_CREAT);
+  await run(probe, 'remove', (done) => fs.unlink(probe, done));
+}
+
+function isDenied(attempt: Promise<void>): Promise<boolean> {
+  return attempt.then(
+    () => false,
+    (error: unknown) => NOT_WRITABLE.includes(systemCode(error)),
+  );
+}
+
+function systemCode(error: unknown): string {
+  return (error instanceof DiskError && (error.cause as Failure)?.code) || '';
 }
 
 async function idAt(path: string): Promise<string | null> {
