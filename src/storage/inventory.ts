@@ -7,7 +7,9 @@ import { SNAPSHOT_EXTENSION } from './snapshot-file.ts';
 import { isSuperblockName } from './superblock.ts';
 import { type Fence, isZooKeeperFile, readFence, zxidInName } from './zookeeper-fence.ts';
 
-const ZOOKEEPER_LOG_MAGIC = 'ZKLG';
+const ZOOKEEPER_MAGIC = /^(ZKLG|ZKSN)$/;
+const MAGIC_BYTES = 4;
+const COMPRESSED = /\.(gz|snappy)$/;
 
 export type Placement =
   /** Where its product reads it. */
@@ -142,25 +144,30 @@ async function withoutAliases<T extends DataFile>(disk: Disk, files: readonly T[
 
 async function findZooKeeperFileAt(disk: Disk, place: Place): Promise<ZooKeeperDataFile | null> {
   const { kind, folder, placement } = place;
-  const files = (await listIfThere(disk, folder))
+  const names = await listIfThere(disk, folder).catch((error: unknown) => {
+    // A server needs only to enter the configured directories, and not to list them.
+    if (placement === 'top-level' && error instanceof DiskError) return [];
+    throw error;
+  });
+  const files = names
     .filter((name) => name.startsWith(kind) && isZooKeeperFile(name))
     .map((name) => ({ ...place, path: `${folder}/${name}`, zxid: zxidInName(name) }));
   const newest = files.sort((a, b) => a.zxid - b.zxid).at(-1);
   if (newest === undefined) return null;
   if (placement !== 'top-level')
     return newest.zxid < 0 ? { ...newest, placement: 'renamed' } : newest;
-  // Outside `version-2`, a name such as `log.1` may be any program's.
+  // Outside `version-2`, a name such as `log.1` or `snapshot.db` may be any program's.
   for (const file of files.filter(({ zxid }) => zxid >= 0).reverse()) {
-    if (kind === 'snapshot' || (await isZooKeeperLog(disk, file.path))) return file;
+    if (COMPRESSED.test(file.path) || (await hasZooKeeperMagic(disk, file.path))) return file;
   }
   return null;
 }
 
-async function isZooKeeperLog(disk: Disk, path: string): Promise<boolean> {
-  const bytes = new Uint8Array(ZOOKEEPER_LOG_MAGIC.length);
+async function hasZooKeeperMagic(disk: Disk, path: string): Promise<boolean> {
+  const bytes = new Uint8Array(MAGIC_BYTES);
   try {
     const length = await withFile(disk, path, (file) => file.read(bytes, 0));
-    return utf8Decode(bytes, 0, length) === ZOOKEEPER_LOG_MAGIC;
+    return ZOOKEEPER_MAGIC.test(utf8Decode(bytes, 0, length));
   } catch (error) {
     if (error instanceof DiskError) return false;
     throw error;

@@ -80,7 +80,8 @@ export async function findUsedSegment(
     const sequence = numberInName(name, SEGMENT_EXTENSION);
     if (sequence < 0) continue;
     const { segment } = await findSegment(place, sequence);
-    if (await isUsed(place, segment)) return segment.path;
+    // Without the cluster's id the scan accepts no record, and would read the whole file.
+    if (segment.firstSlot > 0 || (await isUsed(place, segment))) return segment.path;
   }
   return null;
 }

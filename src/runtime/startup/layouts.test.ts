@@ -170,6 +170,7 @@ describe('a dataDir without a superblock', () => {
     ['set-aside data', [quoll('/d/quoll/set-aside/1', '/l/quoll/set-aside/1', 'snapshot')]],
     ["other servers' subdirectories", [quoll('/d/2', '/l/2'), ...zooKeeper('/d/3', '/l/3')]],
     ['a backup and a rotated text log', [put('/d', { 'a.qsnap': TEXT, 'log.1': TEXT })]],
+    ["other programs' snapshots", [put('/d', { 'snapshot.db': TEXT, 'snapshot.20240101': TEXT })]],
   ])('is empty with %s', async (_, steps) => {
     const disk = await diskWith(steps);
     expect(await planned(disk)).toBe('empty');
@@ -300,6 +301,23 @@ describe('a dataDir with its own data', () => {
     await storage.close();
     expect(entries).toHaveLength(1);
     expect(strayFiles(await takeInventory(ioOf(disk), pathsOf('/d', '/l')))).toEqual(stray);
+  });
+
+  it('opens after a restore if dataLogDir can be entered but not listed', async () => {
+    const disk = await diskWith([seed]);
+    disk.fault = (operation, path) => (operation === 'list' && path === '/l' ? 'OTHER' : null);
+    expect(await planned(disk)).toBe('spent-seed');
+  });
+
+  it('is listed without reading its log a second time', async () => {
+    const disk = await diskWith([quoll('/d', '/l')]);
+    const reads: string[] = [];
+    disk.fault = (operation, path) => {
+      if (operation === 'read') reads.push(path);
+      return null;
+    };
+    await takeInventory(ioOf(disk), pathsOf('/d', '/l'));
+    expect(reads).toEqual(['/l/quoll/log/0000000000000000.qlog']);
   });
 
   it('can join its peers after it has been set aside with stray data', async () => {
