@@ -45,9 +45,9 @@ function replacesLeader(name) {
   ]);
 }
 
-const answersDuringImport = goal('import', 'no read waits for most of the import', (step) => {
+const answersDuringImport = goal('import', 'no read takes a quarter of the import', (step) => {
   const { readMs } = combine(step.groups);
-  return readMs > step.actionsMs / 2 ? [`a read took ${readMs} of ${step.actionsMs} ms`] : [];
+  return readMs > step.actionsMs / 4 ? [`a read took ${readMs} of ${step.actionsMs} ms`] : [];
 });
 
 /**
