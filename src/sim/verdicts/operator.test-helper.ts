@@ -31,9 +31,9 @@ const readLog: Action = async (site, machine) => {
   return hasActed;
 };
 
-/** Only if the data is really gone: the same error has other advice for an unmounted volume. */
-const replaceMember: Action = async (site, machine) => {
-  if (machine === undefined || site.has('unmounted')) return false;
+const mountOrReplace: Action = async (site, machine) => {
+  if (machine === undefined) return false;
+  if (await site.remove('unmounted', machine)) return true;
   site.server(machine).wipe();
   site.restart(machine);
   return true;
@@ -92,8 +92,7 @@ const CORRECT_LINES =
 const LOGGED: Phrases = [
   [/swapped/, there('directories')],
   [/ENOSPC|free disk space/, there('disk-space')],
-  [/not mounted, mount it/, there('unmounted')],
-  [/If the data is lost, move/, replaceMember],
+  [/not mounted, mount it.*If the data is lost, move/, mountOrReplace],
   [/unreachable (servers|voters)/, everywhere('network')],
   [/: OTHER|not writable/, there('permissions')],
   [/disk stalled/, there('disk-speed')],

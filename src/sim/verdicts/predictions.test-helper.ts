@@ -163,7 +163,7 @@ export class Predictions {
     let actedUs = site.world.nowUs;
     let steps = 0;
     while (report.findings.some((one) => isSame(one, finding))) {
-      for (const one of this.relevantTo(finding, report)) {
+      for (const one of [...(steps === 0 ? [finding] : []), ...this.relevantTo(finding, report)]) {
         if (!(await follow(site, one))) continue;
         actedUs = site.world.nowUs;
         steps++;
@@ -179,16 +179,16 @@ export class Predictions {
   }
 
   /**
-   * The findings whose advice the operator may use to end this one, its own first. With one fault
+   * The findings whose advice the operator may use to end this one. With one fault
    * in place, those about the same server must be enough, unless they refer to other servers.
    */
   private relevantTo(finding: Finding, { findings }: Report): Finding[] {
     const { site } = this;
     const related = findings.filter((one) => one.machine === finding.machine);
-    const isAlone = site.causes.size <= 1 && site.lost.size === 0 && site.announced.size === 0;
+    const isAnyEmptied = site.servers.some(({ wipes }) => wipes > 0);
+    const isAlone = site.causes.size + Number(isAnyEmptied) <= 1 && site.announced.size + site.lost.size === 0;
     const isEnough = isAlone && !related.some(({ advice }) => REFERS_ON.test(advice));
-    const shuffled = site.world.prng.shuffled(isEnough ? related : findings);
-    return [...shuffled.filter((one) => isSame(one, finding)), ...shuffled];
+    return site.world.prng.shuffled(isEnough ? related : findings);
   }
 }
 
