@@ -83,7 +83,8 @@ function whyNotReady(id: number, reports: readonly VoterReport[]): string | null
   if (report === undefined) return 'does not answer';
   const { service } = report;
   if (!service.countsForQuorum) {
-    if (hasReason(service, 'disk-full')) return 'has a full disk';
+    if (hasReason(service, 'disk-full') || hasReason(service, 'reserve-in-use'))
+      return 'has a full disk';
     if (hasReason(service, 'data-directory-unwritable'))
       return 'cannot write to its data directory';
     return hasReason(service, 'disk-stalled') ? 'has a stalled disk' : 'is not serving';

@@ -87,10 +87,11 @@ export class DiskPolicy {
   }
 
   get conditions(): Condition[] {
-    const { clock, replica, slowWriteMs } = this.options;
+    const { clock, replica, slowWriteMs, hasRoom } = this.options;
     const { fastestRecentMs: tookMs, lastEndMs } = replica.writes;
     const conditions: Condition[] = [];
     if (this.fullDisk === 'quorum') conditions.push({ code: 'quorum-disks-full' });
+    if (!hasRoom() && this.acceptsWrites) conditions.push({ code: 'reserve-in-use' });
     if (tookMs >= slowWriteMs && clock.monotonicMs() - lastEndMs < SLOW_MEMORY_MS)
       conditions.push({ code: 'slow-disk', detail: `${Math.round(tookMs)} ms for a write` });
     return conditions;

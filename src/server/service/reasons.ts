@@ -107,6 +107,7 @@ export type ReasonCode =
   | 'membership-mismatch'
   | 'low-disk'
   | 'snapshot-failed'
+  | 'reserve-in-use'
   | 'disk-full'
   | 'quorum-disks-full'
   | 'disk-exhausted'
@@ -360,6 +361,12 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'its last snapshot found no disk space, so the log is not trimmed',
     advice:
       'Free space in its dataDir, or raise its disk quota. It then tries again by itself; "quoll backup" from this server does so at once.',
+  },
+  'reserve-in-use': {
+    ...WARNING,
+    countsForQuorum: false,
+    message: 'its disk is full, so writes go on only while the other voters are a quorum',
+    advice: FREE_SPACE,
   },
   'disk-full': {
     ...WARNING,

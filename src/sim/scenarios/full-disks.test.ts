@@ -109,6 +109,22 @@ it('a dynamic observer refuses writes while most disks are full, and keeps servi
   expect(await grow(bench, observer, 3)).toBe(Err.ok);
 });
 
+it('a full follower that still accepts writes counts for no quorum', async () => {
+  const bench = await DiskBench.formed(3);
+  const follower = bench.followers[0] as SimServer;
+  fill(follower);
+  for (let i = 0; i < 400 && reasonsOf(follower).length === 0; i++)
+    await grow(bench, bench.leader, 1);
+  expect(reasonsOf(follower)).toEqual(['reserve-in-use']);
+  expect(follower.status?.service()).toMatchObject({
+    acceptsSessions: true,
+    acceptsWrites: true,
+    countsForQuorum: false,
+  });
+  free(follower);
+  await bench.until(() => reasonsOf(follower).length === 0, 60);
+});
+
 it('one full follower stops no write', async () => {
   const bench = await DiskBench.formed(3);
   fill(bench.followers[0] as SimServer);
