@@ -46,6 +46,12 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     edits: [edit('cli/status/assess.ts', 'idsOf(writable), broken)', 'idsOf(writable))')],
   },
   {
+    ...after(['fullDisk']),
+    name: 'a follower with a full disk counts while its reserve lasts',
+    breaks: SURVIVES,
+    edits: [edit('runtime/disk/policy.ts', '!hasRoom() && this.acceptsWrites', 'false')],
+  },
+  {
     ...after(['unwritable'], 1),
     name: 'a data directory that is not writable is not reported',
     breaks: HEALTHY,

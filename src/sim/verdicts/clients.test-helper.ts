@@ -20,11 +20,14 @@ export class Clients {
   /** The children of the root that must never be lost. */
   readonly acknowledged: Set<string> = new Set();
   private readonly site: Deployment;
+  /** The load is so light that the small reserve of a full disk lasts, as a real one does. */
+  private readonly sparesReserve: boolean;
   private isRecording = true;
   private count = 0;
 
   constructor(site: Deployment) {
     this.site = site;
+    this.sparesReserve = site.world.prng.chance(0.5);
   }
 
   /** Writes for the rest of the run. Followers without clients have to notice faults unaided. */
@@ -92,10 +95,16 @@ export class Clients {
     });
   }
 
+  private get valueCount(): number {
+    const { site } = this;
+    if (!site.has('disk-space')) return 1;
+    const isNoticed = site.machines.some((one) => site.logOf(one).includes('disk full'));
+    return isNoticed && this.sparesReserve ? 0 : VALUES_TO_FILL;
+  }
+
   private async visit(actor: Actor): Promise<void> {
-    const isAnyFull = this.site.has('disk-space');
     await this.create(actor);
-    for (let i = 0; i < (isAnyFull ? VALUES_TO_FILL : 1); i++) await actor.set('/data', VALUE);
+    for (let i = this.valueCount; i > 0; i--) await actor.set('/data', VALUE);
     await actor.client.leave();
   }
 

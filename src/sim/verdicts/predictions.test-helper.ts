@@ -186,7 +186,8 @@ export class Predictions {
     const { site } = this;
     const related = findings.filter((one) => one.machine === finding.machine);
     const isAnyEmptied = site.servers.some(({ wipes }) => wipes > 0);
-    const isAlone = site.causes.size + Number(isAnyEmptied) <= 1 && site.announced.size + site.lost.size === 0;
+    const isAlone =
+      site.causes.size + Number(isAnyEmptied) <= 1 && site.announced.size + site.lost.size === 0;
     const isEnough = isAlone && !related.some(({ advice }) => REFERS_ON.test(advice));
     return site.world.prng.shuffled(isEnough ? related : findings);
   }
