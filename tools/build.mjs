@@ -36,10 +36,12 @@ const constants = {
   QUOLL_BUILT_AT: JSON.stringify(new Date().toISOString()),
   QUOLL_FORGE_MODULE: JSON.stringify(`./${libraries['node-forge']}.cjs`),
 };
+/** Quoll's own separate bundles, by the name under which they are imported. */
+const bundles = { './http.ts': 'http', '../../entry/problems.ts': 'problems' };
 const separateFiles = {
   name: 'separate-files',
   resolveDynamicImport(id) {
-    const name = id === './http.ts' ? 'http' : libraries[id];
+    const name = bundles[id] ?? libraries[id];
     return name === undefined ? null : { id: `./${name}.cjs`, external: true };
   },
 };
@@ -63,6 +65,7 @@ for (const [name, input] of Object.entries(entries)) {
   writeFileSync(`dist/${name}.cjs`, `'use strict';\n${code}`);
 }
 await writeWithoutMap('io-thread', 'src/entry/io-thread.ts', constants);
+await writeWithoutMap('problems', 'src/entry/problems.ts', {});
 write('http', await bundle('src/entry/http.ts', constants, 'cjs'), 'cjs');
 const program = await bundle('src/cli/main.ts', constants, 'cjs');
 const hash = writeProgram(program);

@@ -22,6 +22,8 @@ test('a release has a working tarball and chart, and their checksums', async () 
   assert(manifests.includes(`image: "quoll:${version}"`));
   await run('tar', '-xzf', tarball);
   assert((await run(process.execPath, 'package/dist/quoll.cjs', '--version')).includes(version));
+  const explain = ['package/dist/quoll.cjs', 'explain', 'QuollWritesRefused'];
+  assert.match(await run(process.execPath, ...explain), /Safe to delete/);
   const { scripts } = JSON.parse(readFileSync(`${directory}/package/package.json`, 'utf8'));
   assert.equal(scripts.prepare, undefined);
   await assert.rejects(release(), { code: 1, stderr: /is not empty/ });

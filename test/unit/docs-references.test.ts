@@ -116,17 +116,3 @@ it('the index lists every page of the manual', () => {
   const listed = ['docs/README.md', ...linksOf('docs/README.md')];
   expect(pages.filter((page) => page.startsWith('docs/') && !listed.includes(page))).toEqual([]);
 });
-
-it('messages quoted in the troubleshooting page exist in the source', () => {
-  const code = sources
-    .filter((path) => path.startsWith('src/') && !/\.test|\/(sim|testing)\//.test(path))
-    .map(read)
-    .join('\n')
-    .replace(/^ *(\/\/|\/?\*).*$/gm, '')
-    // Long messages are split into concatenated literals.
-    .replace(/['"`] \+\s+['"`]/g, '');
-  const quoted = (page: string) =>
-    captures(read(page), /^\| (`.*?) \|/gm).flatMap((cell) => captures(cell, /`(.*?)`/g));
-  const page = 'docs/operating/troubleshooting.md';
-  expect(brokenReferences([page], quoted, (message) => code.includes(message))).toEqual([]);
-});

@@ -30,13 +30,14 @@ const IMPORTS: Record<string, readonly string[]> = {
   subtree: ['base', 'protocol'],
   admin: [...ENGINE, 'server', 'cluster', 'datadir', 'archive', 'subtree'],
   runtime: SERVER,
-  console: ['base', 'admin'],
+  problems: ['server'],
+  console: ['base', 'admin', 'problems'],
   client: ['base', 'protocol', 'io'],
   recipes: ['base', 'protocol', 'io', 'client'],
   sim: SERVER,
   testing: ['base', 'client', 'protocol', 'config', 'io', 'replica', 'runtime'],
-  entry: [...SERVER, 'client', 'recipes', 'testing'],
-  cli: [...SERVER, 'client', 'recipes', 'subtree', 'entry'],
+  entry: [...SERVER, 'client', 'recipes', 'testing', 'problems'],
+  cli: [...SERVER, 'client', 'recipes', 'subtree', 'entry', 'problems'],
 };
 
 const PURE = [
@@ -178,12 +179,18 @@ describe('style', () => {
   it('imports its own modules at the top of a file', () => {
     // With one import() of a module, the bundler makes that one and all it needs functions that run
     // on demand. Their constants are variables then, and writes took 5 to 11 % more CPU time.
-    // entry/http.ts is exempt: it is a separate bundle. So is the console, which runs in a browser.
+    // entry/http.ts and entry/problems.ts are separate bundles, and the console runs in a browser.
+    const dynamic = /(?<!typeof )\bimport\(\s*'\.(?!\/http\.ts'|[./]*entry\/problems\.ts')/;
     const offenders = sources.filter(
-      ({ text, isTest, folder }) =>
-        !isTest && folder !== 'console' && /(?<!typeof )\bimport\(\s*'\.(?!\/http\.ts')/.test(text),
+      ({ text, isTest, folder }) => !isTest && folder !== 'console' && dynamic.test(text),
     );
     expect(offenders.map(({ name }) => name)).toEqual([]);
+  });
+
+  it('keeps the catalogue of problems out of the program that a server loads', () => {
+    const texts = /problems\/(catalogue\.ts|entries\/)|entry\/problems\.ts/;
+    const importers = sources.filter((s) => !s.isTest && imports(s).some((to) => texts.test(to)));
+    expect(importers.map(({ name }) => name)).toEqual(['entry/problems.ts']);
   });
 
   it('keeps packages out of the cores and the client', () => {

@@ -3,7 +3,7 @@ import { type Command, Help } from 'commander';
 /** The sections of `quoll --help`, by task. Every command must be in one. */
 export const GROUPS: Readonly<Record<string, string>> = {
   'Run a server:': 'serve ensemble config certs',
-  'Check health:': 'status members sessions top 4lw bench',
+  'Check health:': 'status explain members sessions top 4lw bench',
   'Restart and maintain:': 'safe-to-stop wait transfer-leadership shed pre-stop tenants',
   'Read znodes:': 'shell ls get exists stat watch tree find du diff',
   'Change znodes:': 'create set edit rm txn acl cp mv dump load lock',

@@ -12,6 +12,7 @@ import { registerConfig } from './config.ts';
 import { registerCutover } from './cutover.ts';
 import { registerEditing } from './editing.ts';
 import { registerEnsemble } from './ensemble.ts';
+import { registerExplain } from './explain.ts';
 import { registerExport } from './export.ts';
 import { registerFourLetterWord } from './four-letter-word.ts';
 import { registerImport } from './import.ts';
@@ -41,6 +42,7 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerEnsemble,
   registerReplace,
   registerStatus,
+  registerExplain,
   registerWait,
   registerSafeToStop,
   registerShed,

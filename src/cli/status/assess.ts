@@ -2,6 +2,7 @@ import type { FollowerStatus } from '../../admin/status.ts';
 import { type BrokenLink, brokenLinks, brokenLinksText } from '../../admin/vote-links.ts';
 import { formatAddress } from '../../client/connect-string.ts';
 import { Quorums } from '../../paxos/quorum.ts';
+import { FINDINGS } from '../../problems/findings.ts';
 import { REASONS } from '../../server/service/reasons.ts';
 import { type Reason, reasonText } from '../../server/service/state.ts';
 import { featureLevelOf } from './feature-level.ts';
@@ -10,65 +11,6 @@ import type { Member, Survey } from './survey.ts';
 import { failureTolerance } from './tolerance.ts';
 
 export const LAG_MAX = 10_000;
-
-/** Severity and advice by finding. A note does not affect the exit code. */
-const FINDINGS = {
-  'no-service': ['error', 'Check --server and the TLS options, and start the stopped servers.'],
-  'no-quorum': ['error', 'Start or reconnect the missing voters.'],
-  'no-writes': ['error', 'Free disk space, or repair the disks. Writes resume without a restart.'],
-  'several-leaders': [
-    'warning',
-    'If this lasts, check that the servers have the same server lines and that --server names one ensemble.',
-  ],
-  'membership-unknown': [
-    'warning',
-    'Add conf (ZooKeeper) or hlth (Quoll) to 4lw.commands.whitelist, or pass credentials.',
-  ],
-  unreachable: ['warning', 'Start it, or check its log and the network.'],
-  'connection-limit': [
-    'warning',
-    'Search its log for "too many connections". Run this command from another host, or restart the client that leaks connections, or raise maxClientCnxns or maxCnxns. A proxy in front of a stopped server looks the same.',
-  ],
-  'certificate-expired': ['warning', REASONS['certificate-expired'].advice],
-  'tls-mismatch': [
-    'warning',
-    'Pass --tls-ca and --tls-cert for a TLS port, and no TLS option for a plaintext one. Its log has the reason.',
-  ],
-  'other-ensemble': [
-    'warning',
-    'Check --server, DNS and the server lines, and that this server has its own volume. Do not empty it before you know whose data it has.',
-  ],
-  'other-member': [
-    'warning',
-    'Check its volume and its myid file, and that DNS and the server lines are right. Do not empty a volume before you know whose data it has.',
-  ],
-  lagging: ['warning', 'If this lasts, check its disk latency, CPU and network.'],
-  'votes-not-exchanged': [
-    'warning',
-    "Give these servers the same server lines, and check that they can connect to each other's quorum ports.",
-  ],
-  'archive-settings-differ': [
-    'note',
-    'Give all voters the same value. The voter with the lowest id decides whether they restore.',
-  ],
-  'tls-port-closed': [
-    'note',
-    'Set ssl.keyStore.location and ssl.trustStore.location, or remove the TLS port from its configuration.',
-  ],
-  'not-inspected': [
-    'note',
-    'To check its disk, add an address that is reachable from here to --server.',
-  ],
-  'limited-checks': [
-    'note',
-    'Add hlth to 4lw.commands.whitelist, and upgrade servers that do not have it.',
-  ],
-  'feature-level-held': [
-    'note',
-    'To use the newer features, upgrade these servers, or raise or remove quoll.maxFeatureLevel on them.',
-  ],
-  'mixed-versions': ['note', 'Finish the rolling upgrade.'],
-} as const;
 
 export interface Finding {
   /** A key of `FINDINGS`, or the finding of a reason that a server reports. */

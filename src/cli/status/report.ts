@@ -82,8 +82,8 @@ export function reportText(report: Report, colours: boolean): string {
     ...[disk.diskUsedBytes, disk.diskFreeBytes].map((n) => (n === null ? '-' : bytesText(n))),
   ]);
   const findings = report.findings.map(
-    ({ severity, message, advice }) =>
-      `${paint(colours, COLOURS[severity], severity)}: ${printable(message)}\n  ${printable(advice)}\n`,
+    ({ code, reason = code, severity, message, advice }) =>
+      `${paint(colours, COLOURS[severity], severity)}: ${printable(message)}\n  ${printable(advice)}\n  More: quoll explain ${printable(reason)}\n`,
   );
   const status = paint(colours, COLOURS[report.status], report.status);
   const level = report.featureLevel

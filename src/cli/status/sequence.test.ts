@@ -36,6 +36,7 @@ it('warns of a sequence counter from a snapshot, until its znode is deleted', as
   expect(await status()).toContain(
     'warning: a znode is running out of sequence numbers (147483647 left)',
   );
+  expect(await status()).toContain('\n  More: quoll explain sequence-near-end\n');
   const zk = await connect(server);
   onTestFinished(() => zk.close());
   await zk.create('/queue/next', '');

@@ -33,7 +33,7 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: No pod of {{ .Release.Namespace }}/{{ include "quoll.name" . }} is running
-            description: Run kubectl describe on the StatefulSet and its pods.
+            description: For the steps, run quoll explain QuollNoPods
     {{- end }}
 {{- end }}
 {{- if .Values.monitoring.dashboard }}

@@ -1,0 +1,88 @@
+import { type ClientHandling, REASONS, type ReasonRow } from '../server/service/reasons.ts';
+import { ARCHIVE } from './entries/archive.ts';
+import { CLIENTS } from './entries/clients.ts';
+import { DISKS } from './entries/disks.ts';
+import { COPIES_AND_CONFLICTS, ELECTIONS, STATUS } from './entries/ensemble.ts';
+import { GOSSIP } from './entries/gossip.ts';
+import { SHARED_LIMITS } from './entries/limits.ts';
+import { MONITORING } from './entries/monitoring.ts';
+import { SECURITY } from './entries/security.ts';
+import { MIGRATION, STARTUP } from './entries/startup.ts';
+import { FINDINGS } from './findings.ts';
+import { type Details, type Entries, type Problem, type Severity, UNAFFECTED } from './problem.ts';
+
+export interface Section {
+  readonly title: string;
+  readonly problems: readonly Problem[];
+}
+
+const ENTRIES: Readonly<Record<string, Entries>> = {
+  'Checks of the whole ensemble': STATUS,
+  'Startup and bootstrap': STARTUP,
+  'Elections, failover and partitions': ELECTIONS,
+  'Copied volumes and second ensembles': COPIES_AND_CONFLICTS,
+  'Disks and corruption': DISKS,
+  'Continuous backup': ARCHIVE,
+  'Clients and tenants': CLIENTS,
+  'Shared limits': SHARED_LIMITS,
+  'TLS, authentication and encryption': SECURITY,
+  'Gossip and dynamic observers': GOSSIP,
+  'Take-over from ZooKeeper': MIGRATION,
+  'HTTP, metrics and logs': MONITORING,
+};
+
+const CLIENTS_SEE: Readonly<Record<ClientHandling, string>> = {
+  served: UNAFFECTED,
+  waiting: 'This server opens no session and completes no write.',
+  'existing-only': 'Connected clients can read, but this server opens no session.',
+  'read-only': 'Only clients that accept read-only mode get a session, and their writes fail.',
+  disconnected: 'This server disconnects its clients, which then try the other servers.',
+};
+
+const reasons = new Map<string, ReasonRow>(Object.entries(REASONS));
+const findings = new Map<string, readonly [Severity, string]>(Object.entries(FINDINGS));
+
+/** Joins an entry with the row that the server or `quoll status` has for the same code. */
+function problemOf([code, details]: [string, Details]): Problem {
+  const reason = reasons.get(code);
+  const [findingSeverity, findingAdvice] = findings.get(code) ?? [];
+  const advice = reason?.advice ?? findingAdvice;
+  const severity = findingSeverity ?? reason?.severity ?? details.severity;
+  const title = reason?.message ?? details.title;
+  const clients = details.clients ?? (reason && CLIENTS_SEE[reason.clients]);
+  if (severity === undefined || title === undefined || clients === undefined)
+    throw new Error(`the problem ${code} needs a severity, a title and what clients see`);
+  const { steps = [], causes, alerts = [], logs = [], see = [] } = details;
+  return {
+    code,
+    severity,
+    title,
+    steps: advice === undefined ? steps : [advice, ...steps],
+    clients,
+    causes,
+    alerts,
+    logs: reason?.isLogged || details.logsMessage ? [title, ...logs] : logs,
+    see,
+  };
+}
+
+export const SECTIONS: readonly Section[] = Object.entries(ENTRIES).map(([title, entries]) => ({
+  title,
+  problems: Object.entries(entries).map(problemOf),
+}));
+
+export const PROBLEMS: readonly Problem[] = SECTIONS.flatMap(({ problems }) => problems);
+
+/** The problem with this code, or those that the alert of this name reports. */
+export function problemsNamed(name: string): Problem[] {
+  const isName = (one: string): boolean => one.toLowerCase() === name.toLowerCase();
+  return PROBLEMS.filter(({ code, alerts }) => isName(code) || alerts.some(isName));
+}
+
+/** The problems whose code, title, alert or log message contains the text. */
+export function problemsMentioning(text: string): Problem[] {
+  const wanted = text.toLowerCase().split('; ')[0] ?? '';
+  return PROBLEMS.filter(({ code, title, alerts, logs }) =>
+    [code, title, ...alerts, ...logs].some((one) => one.toLowerCase().includes(wanted)),
+  );
+}

@@ -1,0 +1,135 @@
+import { type Entries, type OwnEntry, UNAFFECTED } from '../problem.ts';
+
+const FAILURES = 'docs/operating/archive.md#failures';
+const EMPTY_SERVERS = 'docs/operating/archive.md#empty-servers';
+const DELETED_OBJECTS = 'docs/operating/archive.md#restore-deleted-objects';
+const WARNING = { severity: 'warning', clients: UNAFFECTED } as const;
+
+export const ARCHIVE: Entries = {
+  'archive-behind': {
+    steps: [
+      'If the servers have stopped before the last upload, do not delete their volumes until a server has run again and uploaded the remaining writes.',
+    ],
+    causes:
+      'The store is failing or slow. The oldest write that is not yet archived has waited 30 seconds longer than `quoll.archive.intervalMs`, and `quoll_archive_behind` is 1.',
+    alerts: ['QuollArchiveBehind'],
+    logs: ['stopping before the last writes are archived'],
+    see: [FAILURES],
+  },
+  'archive-failing': {
+    steps: ['Fix what the field `error` names. Uploads resume without a restart.'],
+    causes:
+      'The store is unreachable, is full or refuses the credentials, or the server cannot read its own transaction log. The message is logged once a minute.',
+    logs: ['archive request failed'],
+    see: [FAILURES],
+  },
+  'archive-missing': {
+    steps: [
+      'Run that command against a member. It is also the right choice if you have moved to a new endpoint with an empty bucket of the same name. If you change `quoll.archive.url` itself, the command is not needed.',
+    ],
+    causes: 'The archive lacks objects that the server has seen there before.',
+    logs: ['the archive is missing or is another one'],
+    see: [FAILURES],
+  },
+  'archive-url-changed': {
+    ...WARNING,
+    title: 'the server uploads to another archive than before',
+    steps: ['If you did not intend that, set `quoll.archive.url` back to the field `previous`.'],
+    causes: '`quoll.archive.url` was changed since the last start.',
+    logs: ['the archive URL has changed'],
+  } satisfies OwnEntry,
+  'archive-restore-blocked': {
+    clients: 'No change, but if all disks were lost now, the automatic restore would not work.',
+    causes:
+      '`restoreAtBootstrap` is set, and there are four causes: the archive has a second history; its only history belongs to another ensemble; it has a newer format than the server can read; or a server lacks the encryption key or read access. The histories are checked every five minutes.',
+    logsMessage: true,
+    see: ['docs/operating/archive.md#histories'],
+  },
+  'archive-retention-overdue': {
+    causes:
+      'Objects are still in the archive 30 minutes after their retention period, because another server has recorded in the archive that it still needs them. Either that server belongs to a clone of the ensemble, or its clock is ahead.',
+    see: ['docs/operating/archive.md#retention'],
+  },
+  'archive-settings-differ': {
+    title: 'only some servers restore from the archive automatically',
+    clients: UNAFFECTED,
+    causes: 'Only some servers have `quoll.archive.restoreAtBootstrap`.',
+    see: [EMPTY_SERVERS],
+  },
+  'archive-delete-forbidden': {
+    ...WARNING,
+    title: 'obsolete objects stay in the archive',
+    steps: [
+      'No action is needed if the bucket locks its objects. Otherwise allow `s3:DeleteObject`.',
+    ],
+    causes:
+      'The bucket locks its objects against deletion, or the credentials lack that permission.',
+    logs: ['the store forbids deleting obsolete archive objects'],
+  } satisfies OwnEntry,
+  'archive-gap': {
+    ...WARNING,
+    title: 'the archive lacks a range of transactions',
+    steps: [
+      'Uploads continue from a snapshot without any action, but you cannot restore to a point in the gap.',
+      'To outlast longer outages, raise `autopurge.snapRetainCount`.',
+    ],
+    causes:
+      "The servers deleted old parts of their transaction logs before those parts were uploaded. Either the store was down for a long time, or uploads are slower than the ensemble's writes.",
+    logs: ['the log was trimmed before it was archived'],
+    see: [FAILURES],
+  } satisfies OwnEntry,
+  'archive-damaged': {
+    ...WARNING,
+    title: 'objects in the archive are missing or corrupt',
+    steps: [
+      "Run `quoll archive verify`, and check the bucket's lifecycle rules. If the archive is incomplete, the server uploads a new snapshot by itself.",
+      'If an automatic restore has failed on a corrupt object and the bucket keeps versions, restore with `--hidden`.',
+    ],
+    clients: 'No change while the ensemble runs. A restore can fail or lack writes.',
+    causes:
+      "A snapshot's upload was interrupted, objects were deleted, or the store has lost or corrupted an object.",
+    logs: [
+      'the archive is incomplete',
+      'cannot read an archived object',
+      'the archive is damaged',
+      'the bucket may have intact versions of corrupt archive objects',
+    ],
+    see: ['docs/operating/archive.md#list-and-verify', DELETED_OBJECTS],
+  } satisfies OwnEntry,
+  'awaiting-archive': {
+    steps: [
+      'If the line has the field `servers`, read the logs of those servers, and give all voters the same archive.',
+      'If the archive has data, run `quoll restore URL --history ID`. To start empty, use another prefix.',
+    ],
+    causes:
+      "The store is unreachable, or has data that the servers may not restore by themselves. An automatic restore waits until nothing has been uploaded for 90 seconds. Bootstrap also waits for servers that cannot read their archive, or whose archive has data that this server's archive lacks.",
+    logs: [
+      'bootstrap is waiting for the archive, which may have the data of this ensemble',
+      'bootstrap is waiting until uploads to the archive have stopped',
+      'bootstrap is waiting for servers whose archive is unread or has other data',
+      'bootstrap blocked: not starting an empty ensemble beside the archive',
+    ],
+    see: [EMPTY_SERVERS],
+  },
+  'archive-objects-hidden': {
+    causes: "The archive's objects were deleted, and the bucket has kept their versions.",
+    logs: ['bootstrap is waiting because the archive has deleted objects that can be restored'],
+    see: [DELETED_OBJECTS],
+  },
+  'archive-versions-unchecked': {
+    severity: 'warning',
+    title: 'an empty server cannot see deleted objects in the archive',
+    steps: [
+      'Allow `s3:ListBucketVersions` and `s3:GetObjectVersion`.',
+      "If the store cannot list versions and you expected data, stop the servers and recover the objects with the store's tools.",
+    ],
+    clients: 'They get an empty tree if the archive looks empty.',
+    causes:
+      'The store forbids listing object versions, or cannot list them. The server uses only the objects that are visible.',
+    logs: [
+      'cannot check whether the archive was deleted',
+      'cannot check whether the archive was deleted in this kind of store',
+    ],
+    see: [DELETED_OBJECTS],
+  } satisfies OwnEntry,
+};

@@ -1,0 +1,160 @@
+import { type Entries, type OwnEntry, SLOWER, UNAFFECTED } from '../problem.ts';
+
+const GUARDS = 'docs/operating/shell.md#guards';
+const TENANTS = 'docs/operating/tenants.md#monitor';
+const REQUEST_LIMITS = 'docs/reference/limits.md#requests-and-watches';
+const IO_THREADS = 'docs/operating/deploy.md#io-threads';
+const KEPT_OUT = 'Other clients cannot use the subtree.';
+
+export const CLIENTS: Entries = {
+  'request-too-large': {
+    severity: 'warning',
+    title: 'a request exceeds the size limit',
+    steps: ['Send less data, or raise `jute.maxbuffer`. The field `from` names the client.'],
+    clients: 'The request fails, and most clients are disconnected.',
+    causes: 'A request is larger than `jute.maxbuffer`.',
+    logs: [
+      'connection closed: request exceeds the size limit',
+      'request rejected: it exceeds the size limit',
+    ],
+    see: [REQUEST_LIMITS],
+  } satisfies OwnEntry,
+  'read-too-large': {
+    severity: 'warning',
+    title: 'a batched read from a ClickHouse client is too large or too slow',
+    steps: ['Give the Quoll server more memory, or lower `max_block_size` in ClickHouse.'],
+    clients: 'The read fails, or the connection is closed.',
+    causes: 'The request or its reply exceeds a limit, or it keeps other large reads waiting.',
+    logs: [
+      'multiRead rejected: the request exceeds its share of memory',
+      'read rejected: the reply exceeds its size limit',
+      'connection closed: its large read kept other large reads waiting',
+    ],
+    see: [REQUEST_LIMITS],
+  } satisfies OwnEntry,
+  'wrong-protocol': {
+    severity: 'warning',
+    title: 'a client uses the wrong protocol',
+    steps: ['Correct the client or health check that the field `from` names.'],
+    clients: 'The connection is closed.',
+    causes: 'A TLS or HTTP client, or a port scanner, has connected to the plaintext client port.',
+    logs: [
+      'connection closed: TLS handshake on the plaintext client port',
+      'connection closed: HTTP request on the client port, which serves the ZooKeeper protocol',
+      'connection closed: invalid frame length, not a ZooKeeper request',
+    ],
+  } satisfies OwnEntry,
+  'client-ahead': {
+    severity: 'warning',
+    title: 'a client has seen newer data than this server has',
+    steps: [
+      'No action is needed if the server is only lagging. Otherwise restart the client, so that it forgets the zxid that it has seen.',
+    ],
+    clients: 'That client cannot connect to this server.',
+    causes: 'The server is lagging, or its data was reset or replaced by an old copy.',
+    logs: ['connection rejected: the client has seen a later zxid than this server'],
+  } satisfies OwnEntry,
+  'file-descriptors-low': {
+    severity: 'warning',
+    title: 'the server is near its limit of open files',
+    steps: [
+      'Raise the limit (`ulimit -n`) and restart the server, or find the client that leaks connections with `quoll sessions`.',
+    ],
+    clients: 'No change yet. At the limit, new connections are closed.',
+    causes: 'Each connection takes a file descriptor, and over 85 % of them are in use.',
+    alerts: ['QuollFileDescriptorsLow'],
+  } satisfies OwnEntry,
+  'io-saturated': {
+    clients: SLOWER,
+    causes: 'The server is so busy that I/O threads would help it.',
+    see: [IO_THREADS],
+  },
+  'io-threads-failed': {
+    severity: 'warning',
+    title: 'the I/O threads are unavailable or have failed',
+    steps: [
+      'If the log line names the package `koffi`, install Quoll again with its optional dependencies.',
+      'Otherwise report the error as a bug, and set `quoll.ioThreads=0`.',
+    ],
+    clients:
+      'The server works without the threads if they cannot start, and exits if one fails later.',
+    causes: 'The field `reason` or the error has the cause.',
+    logs: [
+      'I/O threads are unavailable, so quoll.ioThreads is ignored',
+      'an I/O thread has failed',
+    ],
+    see: [IO_THREADS],
+  } satisfies OwnEntry,
+  'sequence-near-end': {
+    clients:
+      'No change yet. At the end of the counter, every sequential child gets the same number, so locks and queues fail.',
+    causes:
+      'A znode has used three quarters of its sequence numbers. Each create of a child uses one.',
+    alerts: ['QuollSequenceNearEnd'],
+    logs: ['the sequence counter of a znode is near its end'],
+    see: ['docs/operating/monitoring.md#sequence-counters'],
+  },
+  'subtree-guarded': {
+    clients: KEPT_OUT,
+    causes: 'A running `quoll undo`, `cp` or `mv` has set a guard.',
+    see: [GUARDS],
+  },
+  'guard-abandoned': {
+    steps: ['`quoll status` lists the guards that you may see. With `--data-dir`, it lists all.'],
+    clients: KEPT_OUT,
+    causes: 'A `quoll undo`, `cp` or `mv` was interrupted, and its guard still blocks the subtree.',
+    see: [GUARDS],
+  },
+  'quota-not-enforced': {
+    clients: 'They can write beyond their hard quotas.',
+    causes: '`enforceQuota=true` is not set.',
+  },
+  'soft-quota-exceeded': {
+    severity: 'warning',
+    title: 'a subtree exceeds its soft quota',
+    steps: ['Delete znodes in the subtree that the log line names, or raise its quota.'],
+    clients: UNAFFECTED,
+    causes: 'The subtree has more znodes or bytes than its quota. A soft quota refuses nothing.',
+    logs: ['soft quota exceeded'],
+  } satisfies OwnEntry,
+  'tenant-refused': {
+    steps: [
+      'Fix the client, or change the policy with `quoll tenants apply` or `quoll tenants rollback`.',
+    ],
+    clients:
+      'Their requests fail. A client that loses read access through a new policy is disconnected.',
+    causes: 'A tenant has reached a limit, or has used a path that the policy denies it.',
+    alerts: ['QuollTenantRefused'],
+    logs: [
+      'request refused by the tenant policy',
+      'connection closed: the new tenant policy takes away read access',
+    ],
+    see: [TENANTS],
+  },
+  'tenant-delayed': {
+    steps: ['Make the client send fewer requests, or raise the limit with `quoll tenants apply`.'],
+    clients:
+      "The tenant's requests take longer. A connection whose requests wait for a session timeout is closed.",
+    causes: 'A tenant is above its rate, or writes to a subtree that is beyond `slowFrom`.',
+    alerts: ['QuollTenantDelayed'],
+    logs: [
+      "requests delayed by the tenant's rate limit",
+      "connection closed: its requests waited for the tenant's limit for a session timeout",
+    ],
+    see: ['docs/operating/tenants.md#rates-and-fair-shares'],
+  },
+  'tenant-near-limit': {
+    severity: 'warning',
+    title: 'an entry of the tenant policy is near its limit',
+    steps: [
+      'Run `quoll tenants show`, which names the writers.',
+      'Stop them, delete znodes, or raise the limit with `quoll tenants apply`.',
+    ],
+    clients:
+      'Beyond `slowFrom`, writes that enlarge the subtree are delayed, and it may be full in an hour. A full subtree also refuses locks.',
+    causes: 'The entry has used 80 % of a limit, or has grown beyond its threshold `slowFrom`.',
+    alerts: ['QuollTenantNearLimit', 'QuollTenantGrowthSlowed'],
+    logs: ['writes delayed because their subtree is near its limit'],
+    see: ['docs/operating/tenants.md#slow-down-before-the-limit'],
+  } satisfies OwnEntry,
+};

@@ -1,0 +1,218 @@
+import { CANNOT_CONNECT, type Entries, type OwnEntry, UNAFFECTED } from '../problem.ts';
+
+const FULL = 'docs/operating/disk-faults.md#full-disk';
+const HUNG = 'docs/operating/disk-faults.md#hung-disk';
+const DELETED = 'docs/operating/disk-faults.md#deleted-files';
+const DIVERGED = 'docs/operating/disk-faults.md#diverged-state';
+const SMALL = 'docs/operating/disk-faults.md#small-volumes';
+
+const SEE_DISK_FULL = 'For what is safe to delete, run `quoll explain disk-full`.';
+const WAIT_FOR_DISK =
+  "They can write while the other voters form a quorum. A standalone server's writes wait.";
+
+export const DISKS: Entries = {
+  'disk-full': {
+    steps: [
+      'Safe to delete: the files of other programs, and, once you no longer need their writes, `quoll/set-aside` and the `*.lost` files in `quoll/log`.',
+      "After a take-over, ZooKeeper's snapshots and logs in `version-2` can go too if you will stay with Quoll. Keep `log.7fffffffffffffff`, which stops ZooKeeper from starting.",
+      'As a last resort, delete all but the two newest `.qsnap` files in `quoll/snapshots`. `quoll undo` then reaches less far back.',
+      'Do not delete anything else in `quoll`, above all no `.qlog` or `superblock` file, and keep `myid`. Acknowledged writes could be lost.',
+      'Writes resume without a restart. If freeing space will take long and the other voters with space form a quorum, stop this member, so that its clients move to other servers.',
+    ],
+    clients:
+      'Reads continue. Writes fail with `SystemError`, unless the leader has space and the voters with space form a quorum. On a dynamic observer they always fail.',
+    causes:
+      'There is no space for the log or a snapshot. The volume is too small for the tree, another program has filled it, or `quoll.purge=false` keeps all old files.',
+    alerts: ['QuollWritesRefused'],
+    logs: [
+      'disk full: rejecting writes, still serving reads',
+      'disk full: transferring leadership',
+      'disk full: cannot follow the new leader',
+      'disk full: no space for the snapshot from a peer',
+      'disk full: cannot restart from the received snapshot',
+    ],
+    see: [FULL],
+  },
+  'quorum-disks-full': {
+    steps: [SEE_DISK_FULL],
+    clients: 'Reads continue, and writes fail with `SystemError`.',
+    causes:
+      'This server has space, but so many other voters are full or stopped that the rest do not form a quorum.',
+    alerts: ['QuollWritesRefused'],
+    logs: ['disk full: rejecting writes, because too few other voters have space'],
+    see: [FULL],
+  },
+  'writes-refused': {
+    severity: 'warning',
+    title: 'a server refuses writes because of a full disk',
+    steps: ['Free space on the voters whose disks are full.', SEE_DISK_FULL],
+    clients: 'Reads continue, and writes can fail with `SystemError`.',
+    causes: 'The reason is `disk-full` or `quorum-disks-full`.',
+  } satisfies OwnEntry,
+  'disk-exhausted': {
+    steps: [SEE_DISK_FULL],
+    causes:
+      'The disk has stayed full, and the log has used the space that the server had reserved.',
+    see: [FULL],
+  },
+  'low-disk': {
+    steps: [SEE_DISK_FULL],
+    clients: 'No change until the disk is full.',
+    causes:
+      "Free space is below two thresholds at once: 10 % of the volume, and the size of the server's files plus 1 GiB. The alert also fires below twice the size of the tree plus 256 MiB.",
+    alerts: ['QuollDiskSpaceLow'],
+    see: [SMALL],
+  },
+  'fewer-snapshots': {
+    severity: 'warning',
+    title: 'the server keeps fewer snapshots than configured',
+    steps: ['Enlarge the volume, or lower `autopurge.snapRetainCount`.'],
+    clients: UNAFFECTED,
+    causes: 'The volume is too small for that many snapshots.',
+    logs: ['low disk space: keeping fewer snapshots than autopurge.snapRetainCount'],
+    see: [SMALL],
+  } satisfies OwnEntry,
+  'snapshot-failed': {
+    steps: [SEE_DISK_FULL],
+    clients: 'No change, but the transaction log grows until a snapshot succeeds.',
+    causes: "The snapshot did not fit on the server's disk or in its disk quota.",
+    alerts: ['QuollSnapshotsFailing'],
+    logs: ['disk full: cannot write a snapshot, so the log is not trimmed'],
+    see: [FULL],
+  },
+  'slow-disk': {
+    clients: 'Every write that needs this server for its quorum is delayed.',
+    causes:
+      'The volume is slow, or other programs load it. The note appears after three log writes in a row that took at least as long as `detail` says. The log also reports each write that exceeds `fsync.warningthresholdms`.',
+    alerts: ['QuollSlowFsync'],
+    logs: ['slow fsync of the transaction log'],
+    see: ['docs/operating/disk-faults.md#slow-disk'],
+  },
+  'disk-stalled': {
+    steps: ['Check the device and `dmesg`.'],
+    clients: WAIT_FOR_DISK,
+    causes:
+      'A write to the disk has not completed for over a second. Until it does, the server counts as failed in the summary of `quoll status`.',
+    alerts: ['QuollDiskStalled'],
+    logs: [
+      'disk stalled: keeping new log entries in memory',
+      'disk stalled: transferring leadership',
+      'disk stalled: shutting down with writes in flight',
+    ],
+    see: [HUNG],
+  },
+  'cannot-apply': {
+    causes: 'The disk has stayed full or stalled while the other servers kept writing.',
+    logs: [
+      'disk full: disconnecting clients so that they fail over',
+      'disk stalled: disconnecting clients so that they fail over',
+    ],
+    see: [FULL, HUNG],
+  },
+  'files-missing': {
+    steps: [
+      'If the server cannot restore the files, fix what the field `error` names: a full or failing disk, or changed permissions. It tries again every five seconds, and logs when the files are complete.',
+    ],
+    causes: 'A cleanup program or an operator has deleted the files that the field `files` lists.',
+    logs: ['files needed for a restart are missing', 'cannot check or restore the data files'],
+    see: [DELETED],
+  },
+  'log-missing': {
+    clients: WAIT_FOR_DISK,
+    causes: 'A cleanup program or an operator has deleted recent log segments or snapshots.',
+    see: [DELETED],
+  },
+  'data-directory-lost': {
+    steps: [
+      'Do not restart the server before you have tried the steps for deleted files in the manual.',
+    ],
+    causes: "The server's files are no longer at their paths.",
+    logs: [
+      'data directory was removed, emptied or unmounted: acknowledging no writes until it is back',
+    ],
+    see: [DELETED],
+  },
+  'data-directory-unwritable': {
+    clients: 'No change until the server exits.',
+    causes: 'The owner or mode of its files has changed, or the volume has become read-only.',
+    logs: ['data directory is not writable: the server will exit when it next needs a new file'],
+    see: ['docs/operating/disk-faults.md#unwritable-directory'],
+  },
+  'file-not-saved': {
+    severity: 'warning',
+    title: 'the server cannot write or move a file in its data directory',
+    steps: ['Fix what the field `error` or `reason` names.'],
+    clients:
+      'Usually no change. Without a saved change buffer, change streams may have to start over after the restart.',
+    causes: 'The disk is full or failing, or the permissions of the directory are wrong.',
+    logs: [
+      'cannot write the local-access token',
+      'cannot save the change buffer',
+      'cannot save the DNS answers',
+      'cannot save the join addresses',
+      'cannot save the notes about peers',
+      'cannot store the published address',
+      'cannot change the data directory',
+      'conflicting log: cannot set the data aside',
+    ],
+  } satisfies OwnEntry,
+  'corrupt-data': {
+    severity: 'error',
+    title: 'the server has found a corrupt snapshot or transaction log',
+    steps: [
+      'Leave the server running, so that it can replace the file from its memory or its peers.',
+      'Take a backup, and replace the disk.',
+    ],
+    clients: 'No change, unless the ensemble needs the vote of a server that is being repaired.',
+    causes:
+      'The background check of the files (the scrubber), or a read of the log, has found a checksum mismatch. A server that finds corruption in its log at startup does not vote until its peers have repaired the log.',
+    logs: [
+      'corrupt snapshot: writing a new one',
+      'corrupt transaction log: writing a snapshot to replace it',
+      'corrupt transaction log, already covered by a snapshot',
+      'transaction log is corrupt',
+      'log corruption will be repaired from peers',
+    ],
+    see: ['docs/operating/disk-faults.md#corrupt-data'],
+  } satisfies OwnEntry,
+  'repaired-at-startup': {
+    severity: 'warning',
+    title: 'the server has repaired or skipped a file at startup',
+    steps: [
+      'Read the field `warning`. A torn write needs no action, because it was never acknowledged.',
+      'For corruption, run `quoll explain corrupt-data`.',
+    ],
+    clients: 'No change after a torn write.',
+    causes: 'A crash has interrupted a write, or a file is corrupt or missing.',
+    logs: ['storage', 'torn write after a crash'],
+    see: [
+      'docs/operating/disk-faults.md#corrupt-data',
+      'docs/operating/disk-faults.md#missing-log',
+    ],
+  } satisfies OwnEntry,
+  diverged: {
+    severity: 'error',
+    title: "the server's data differs from that of the majority",
+    steps: [
+      'Do not let a supervisor restart the server, which has exited with code 20.',
+      'Keep a copy of its data directory for a bug report, check the hardware, and replace the server.',
+    ],
+    clients: CANNOT_CONNECT,
+    causes:
+      'Faulty memory, a faulty disk or a bug has changed the checksum of its data (its state digest).',
+    logs: ['diverged from the majority'],
+    see: [DIVERGED],
+  } satisfies OwnEntry,
+  'digest-mismatch': {
+    severity: 'error',
+    title: 'servers have different data, and no majority shows which is right',
+    steps: [
+      'Start the missing servers.',
+      'If that is impossible, compare `zk_quoll_state_digest` in `mntr`, and replace the server that has diverged.',
+    ],
+    clients: 'Writes have stopped, and reads can stop too.',
+    causes: 'The state digests differ while too few servers are running.',
+    logs: ['state digest mismatch with no majority: writes are blocked'],
+    see: [DIVERGED],
+  } satisfies OwnEntry,
+};

@@ -1,0 +1,171 @@
+import { REASONS } from '../../server/service/reasons.ts';
+import { type Entries, type OwnEntry, UNAFFECTED } from '../problem.ts';
+
+const RENEW = 'docs/operating/security.md#renew-certificates';
+const QUORUM_TLS = 'docs/operating/security.md#tls-between-servers';
+const ENABLE_ENCRYPTION = 'docs/operating/security.md#enable-encryption-without-downtime';
+const ROTATE = 'docs/operating/security.md#rotate-the-key';
+const SASL = 'docs/operating/sasl.md';
+const WARNING = { severity: 'warning', clients: UNAFFECTED } as const;
+const PEERS_APART = 'No change while the servers that can connect form a quorum.';
+
+export const SECURITY: Entries = {
+  'certificate-expired': {
+    clients: 'New TLS connections fail.',
+    causes: "The server's TLS certificate, or the certificate of one of its issuers, has expired.",
+    alerts: ['QuollCertificateExpiring'],
+    logs: ['TLS certificate has expired'],
+    see: [RENEW],
+  },
+  'certificate-expiring': {
+    severity: 'warning',
+    title: 'a certificate expires soon',
+    steps: [REASONS['certificate-expired'].advice],
+    clients: 'No change until it has expired.',
+    causes: 'The certificate was not renewed. The alert fires seven days before it expires.',
+    alerts: ['QuollCertificateExpiring'],
+    logs: ['TLS certificate expires soon'],
+    see: [RENEW],
+  } satisfies OwnEntry,
+  'reload-failed': {
+    severity: 'error',
+    title: 'the server cannot load changed certificates or keys',
+    steps: [
+      'Correct the file, or the line of the key file, that the log line names. Do so before you restart the server.',
+    ],
+    clients: 'No change, because the server keeps the previous certificates or keys.',
+    causes: 'The new file is unreadable, incomplete or invalid.',
+    logs: ['cannot reload TLS certificates', 'invalid key file'],
+    see: [RENEW, ROTATE],
+  } satisfies OwnEntry,
+  'same-ca-name': {
+    severity: 'warning',
+    title: 'two CAs in the trust store have the same subject name',
+    steps: ['Give the new CA another name.'],
+    clients: 'Clients or peers whose certificates come from one of the two CAs may be rejected.',
+    causes: 'A new CA was created with the name of the old one.',
+    logs: ['two trusted certificates have the same name, so the holders of one may be rejected'],
+    see: ['docs/operating/security.md#change-the-ca'],
+  } satisfies OwnEntry,
+  'tls-port-closed': {
+    title: 'the TLS port for clients is closed',
+    clients: 'They cannot connect to that port.',
+    causes: 'The server has a TLS port for clients in its configuration, but no key store.',
+    see: ['docs/operating/security.md#tls-for-clients'],
+  },
+  'tls-handshake-failed': {
+    severity: 'warning',
+    title: 'a TLS handshake has failed',
+    steps: [
+      'Read the field `reason`.',
+      'If it is `the caller gave up` or `the caller closed the connection`, read the log of the caller, which is the client or peer that opened the connection. If the caller logs no reason, check for a slow network or a shortage of CPU time.',
+    ],
+    clients: 'The caller cannot connect.',
+    causes:
+      "One side has rejected the other's certificate or TLS version, or the caller has timed out.",
+    logs: ['TLS handshake failed'],
+  } satisfies OwnEntry,
+  'authentication-failed': {
+    severity: 'warning',
+    title: 'a client or peer cannot authenticate',
+    steps: ['Read the field `reason`, and correct the credentials.'],
+    clients: 'Their authentication fails.',
+    causes:
+      'The credentials are wrong. For Kerberos, the usual causes are an outdated keytab, a ticket for another host name, and clock skew.',
+    logs: ['client authentication failed', 'quorum authentication failed'],
+    see: [SASL, 'docs/operating/security.md#sasl-between-servers'],
+  } satisfies OwnEntry,
+  'sasl-not-configured': {
+    severity: 'warning',
+    title: 'a client uses SASL, and the server does not',
+    steps: ['Configure SASL, or start Java clients with `-Dzookeeper.sasl.client=false`.'],
+    clients: 'Their SASL authentication fails.',
+    causes: 'The client has a JAAS `Client` section, and the server has no `Server` section.',
+    logs: ['client attempted SASL, which is not configured'],
+    see: [SASL],
+  } satisfies OwnEntry,
+  'sasl-exchanges-full': {
+    severity: 'warning',
+    title: 'too many clients are in the middle of SASL authentication',
+    steps: [
+      'If this lasts, check the client that the field `from` names, and others that keep reconnecting.',
+    ],
+    clients: 'Connections that begin another exchange are closed.',
+    causes: 'Many clients authenticate at once, or begin an exchange and do not finish it.',
+    logs: ['connection closed: too many SASL exchanges in progress'],
+    see: ['docs/operating/sasl.md#limits-and-failures'],
+  } satisfies OwnEntry,
+  'operator-rejected': {
+    ...WARNING,
+    title: "an operator's command was not authorized",
+    steps: [
+      "Run the command on the server's machine with `--data-dir`, or as the super user.",
+      'If the command was not yours, check the address in the field `from`.',
+    ],
+    causes: 'The caller has neither the local access token nor the credentials of the super user.',
+    logs: ['operator request rejected'],
+    see: ['docs/operating/security.md#local-access-token'],
+  } satisfies OwnEntry,
+  'ignored-security-key': {
+    clients: 'A protection that you have configured may not apply to them.',
+    causes: 'An unknown configuration key looks like a security setting. It may be misspelled.',
+  },
+  'peers-unencrypted': {
+    ...WARNING,
+    title: 'any host that reaches the peer ports can join',
+    steps: [
+      'Enable encryption, or quorum TLS or SASL.',
+      'When all servers have the key, remove the line `plain` from the key file.',
+    ],
+    causes:
+      'The server does not require a cluster key, quorum TLS or quorum SASL from its peers, and peer traffic is not confined to loopback addresses.',
+    logs: [
+      'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join',
+      'key file contains "plain": peers without a key are accepted',
+    ],
+    see: [
+      ENABLE_ENCRYPTION,
+      'docs/operating/security.md#enable-quorum-tls-or-sasl-without-downtime',
+    ],
+  } satisfies OwnEntry,
+  'archive-accepts-plain': {
+    ...WARNING,
+    title: 'the server accepts unencrypted objects in an encrypted archive',
+    steps: [
+      "Remove the line `plain` from the archive's key file when you need no unencrypted object.",
+    ],
+    causes: 'The key file has the line `plain`.',
+    logs: ['archive key file contains "plain": unencrypted objects are accepted'],
+    see: ['docs/operating/archive.md#encryption'],
+  } satisfies OwnEntry,
+  'cluster-key-mismatch': {
+    severity: 'warning',
+    title: "the servers' cluster keys do not match",
+    steps: ['Use the same key file everywhere.'],
+    clients: PEERS_APART,
+    causes:
+      'A server has no `gossip.keyFile`, or one with other shared secrets. The message is logged once a minute.',
+    logs: [
+      'rejected unencrypted connection: peer has no gossip.keyFile',
+      'rejected connection: peer has a different gossip.keyFile',
+      'encryption key rejected by peer',
+      'peer did not answer the encryption handshake',
+    ],
+    see: [ROTATE],
+  } satisfies OwnEntry,
+  'quorum-tls-weak': {
+    ...WARNING,
+    title: 'quorum TLS accepts more certificates than those of the servers',
+    steps: [
+      'If host names are not verified, give each server a certificate that names its host.',
+      'If peers dial with client certificates, sign those with a CA of their own, and set `ssl.quorum.server.trustStore.location` to that CA.',
+    ],
+    causes:
+      "The server's certificate does not name its host, or the servers' calling certificates come from the same CA as those of clients.",
+    logs: [
+      "quorum TLS: host names are not verified, because this server's certificate does not name its host",
+      'quorum TLS: peers dial with client certificates, so a client of the same CA may act as a peer',
+    ],
+    see: [QUORUM_TLS],
+  } satisfies OwnEntry,
+};

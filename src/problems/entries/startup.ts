@@ -1,0 +1,277 @@
+import { CANNOT_CONNECT, type Entries, type OwnEntry, UNAFFECTED } from '../problem.ts';
+
+const REPLACE = 'docs/operating/recovery.md#replace-a-lost-disk';
+const GROW = 'docs/operating/reconfigure.md#grow-a-standalone-server-into-an-ensemble';
+const TAKE_OVER = 'docs/migrating/from-zookeeper.md#troubleshooting';
+const ZOOKEEPER_RUNS = 'docs/migrating/from-zookeeper.md#if-zookeeper-keeps-running';
+const RESTART_TIME = 'docs/operating/upgrade.md#shutdown-and-restart-time';
+const DOES_NOT_START = { severity: 'error', clients: CANNOT_CONNECT } as const;
+const WAITS = { severity: 'warning', clients: CANNOT_CONNECT } as const;
+
+export const STARTUP: Entries = {
+  starting: { causes: 'The process has just started.' },
+  recovering: { causes: 'The server is reading its data directory.', see: [RESTART_TIME] },
+  stopping: { causes: 'The server is shutting down, usually after a signal.', see: [RESTART_TIME] },
+  'server-failed': {
+    ...DOES_NOT_START,
+    title: 'the server has exited with an error',
+    steps: [
+      'Fix what the field `error` names, and start the server again. The exit code gives the kind of error.',
+      'Report an unexpected error as a bug.',
+    ],
+    causes: 'An I/O error, an unusable data directory or port, or a bug.',
+    logs: ['server failed', 'unexpected error, exiting'],
+    see: ['docs/operating/troubleshooting.md#exit-codes'],
+  } satisfies OwnEntry,
+  'configuration-warning': {
+    severity: 'warning',
+    title: 'a setting is ignored or doubtful',
+    steps: [
+      'Correct what the fields `key` and `detail` name, and restart the server. `quoll config` checks the result.',
+    ],
+    clients: 'That depends on the setting.',
+    causes: 'A key is unknown, has no effect in Quoll, or has different values in two places.',
+    logs: ['configuration'],
+    see: ['docs/reference/configuration.md'],
+  } satisfies OwnEntry,
+  bootstrapping: {
+    steps: ['Start the other servers.'],
+    causes:
+      'The server has no data, and needs its peers in order to create (bootstrap) a new ensemble or to join an existing one.',
+    logs: ['empty data directory: waiting for peers to bootstrap'],
+  },
+  'bootstrap-blocked': {
+    steps: [
+      'For unreachable voters, check DNS, ports and firewalls.',
+      'If the peers differ, make their groups, weights and quorum sizes match too.',
+      'If the initial data cannot be chosen, read the field `reason`. Restore the same backup on every voter, or see the take-over problems.',
+    ],
+    causes:
+      "Bootstrap needs all voters, and their configuration files must describe the same ensemble. If the ensemble is to start from existing data (a take-over of ZooKeeper's data, an import or a restore), that data may be missing, or differ between voters.",
+    logs: [
+      'bootstrap is waiting for unreachable servers',
+      'bootstrap blocked: peers have different server lines, groups, weights or quorum sizes',
+      'bootstrap blocked: cannot choose the initial data',
+    ],
+    see: [
+      'docs/operating/deploy.md#bootstrap-an-ensemble',
+      'docs/operating/backup.md#restore-a-backup',
+      TAKE_OVER,
+    ],
+  },
+  'awaiting-admission': {
+    steps: ['If this lasts, check the conditions for replacing a server.'],
+    causes:
+      "The server's data directory is empty, but the ensemble already has a voter with this server's id.",
+    logs: ['empty data directory: waiting for the leader to admit this server'],
+    see: [REPLACE],
+  },
+  'awaiting-first-snapshot': {
+    ...WAITS,
+    title: "the server waits for the ensemble's initial data",
+    steps: [
+      'Start the voter that has the data.',
+      "If its disk is lost, repeat the restore. If the data came from a take-over instead, `quoll import` ZooKeeper's files on every voter.",
+    ],
+    causes:
+      'The ensemble was created from data that only one voter has, and that voter became unreachable before this server had copied the data.',
+    logs: ['waiting for the first snapshot from a peer'],
+    see: ['docs/migrating/import-and-export.md'],
+  } satisfies OwnEntry,
+  'loopback-address': {
+    clients: 'They cannot use this server if it reaches no quorum.',
+    causes:
+      "The quorum port listens only on loopback, while other voters are on other machines. Debian's `/etc/hosts` gives a machine's own name such an address.",
+  },
+  'cannot-listen': {
+    severity: 'error',
+    title: 'the server cannot listen on an address of its server line',
+    steps: [
+      'Waiting for the host name is normal while a pod starts.',
+      'Otherwise free the port, correct the server line, or set `quorumListenOnAllIPs=true`.',
+      'If the message says `retrying`, no restart is needed once the port is free.',
+    ],
+    clients: 'They cannot use this server if its peers cannot reach it.',
+    causes:
+      'The port is in use, the host name does not resolve, or the address belongs to another machine. This also applies to an additional address in the line, and to one that a `reconfig` has set.',
+    logs: [
+      "waiting for this server's host name to resolve to a local address",
+      "cannot listen on an address of this server's line",
+      'cannot listen on the quorum port',
+      'cannot listen on the quorum port, so old servers cannot find this one',
+    ],
+  } satisfies OwnEntry,
+  'wrong-identity': {
+    ...DOES_NOT_START,
+    title: "the data directory does not match the server's id",
+    steps: [
+      'Correct `myid`.',
+      'If the directory was copied, use an empty one. If the disk was lost, replace the server.',
+    ],
+    causes: '`myid` is wrong, the directory was copied, or the disk was lost.',
+    logs: ['the ensemble knows it under another identity', 'data directory belongs to server'],
+    see: [REPLACE],
+  } satisfies OwnEntry,
+  'standalone-data': {
+    ...WAITS,
+    title: 'a standalone or rescued server cannot grow into an ensemble yet',
+    steps: [
+      'Start the new servers with empty data directories.',
+      'Give the server that has the data the lowest id in the server lines.',
+    ],
+    causes:
+      'Too few of the new servers are running, its peers already have other data, or its id is not the lowest.',
+    logs: [
+      'standalone or rescued data: waiting for peers with empty data directories',
+      'data directory belongs to a standalone server',
+    ],
+    see: [GROW],
+  } satisfies OwnEntry,
+  'missing-server-lines': {
+    severity: 'error',
+    title: 'a member was started without the server lines of its ensemble',
+    steps: [
+      'Put the server lines back into the configuration file, unless you are shrinking the ensemble to one server.',
+    ],
+    clients: 'They cannot use this server unless it reaches a quorum of its ensemble.',
+    causes: 'The configuration is that of a standalone server, but the data is that of a member.',
+    logs: [
+      'data directory belongs to an ensemble with voters',
+      'standalone configuration with the data of an ensemble: starting as a member until the voters agree to shrink to one',
+    ],
+    see: ['docs/operating/reconfigure.md#shrink-an-ensemble'],
+  } satisfies OwnEntry,
+  'membership-mismatch': {
+    clients: UNAFFECTED,
+    causes:
+      "Edited server lines have not been applied, because the voters' configuration files disagree or a server is missing.",
+    alerts: ['QuollMembershipMismatch'],
+    logs: ['the server lines still differ from the membership'],
+    see: ['docs/operating/reconfigure.md#edit-the-server-lines'],
+  },
+  'outdated-server-lines': {
+    severity: 'warning',
+    title: 'the configuration file does not list the current voters',
+    steps: [
+      'Copy the server lines from `/zookeeper/config` into the file. To change the voters instead, run `reconfig`.',
+    ],
+    clients: UNAFFECTED,
+    causes:
+      'The file was edited without a `reconfig`. Or it was not updated after a `reconfig`, as when the file or its directory is read-only.',
+    logs: [
+      'the server lines differ from the current voters',
+      'cannot update the server lines after reconfig',
+    ],
+    see: ['docs/operating/reconfigure.md#use-reconfig'],
+  } satisfies OwnEntry,
+  'version-too-old': {
+    ...DOES_NOT_START,
+    title: 'this version of Quoll is too old for the data',
+    steps: ['Upgrade this server.'],
+    causes: 'The ensemble or the snapshot needs a newer version.',
+    logs: ['this replica is too old', 'this version of Quoll cannot decode it'],
+    see: ['docs/operating/upgrade.md'],
+  } satisfies OwnEntry,
+  'feature-level-above-max': {
+    severity: 'warning',
+    title: 'quoll.maxFeatureLevel was set too late',
+    steps: ['Remove the key. A downgrade needs a backup.'],
+    clients: UNAFFECTED,
+    causes:
+      'The ensemble had already raised its feature level when the key was set, and a feature level is never lowered.',
+    logs: ['the feature level is already above quoll.maxFeatureLevel'],
+    see: ['docs/operating/upgrade.md#downgrade'],
+  } satisfies OwnEntry,
+  'unloaded-data': {
+    ...DOES_NOT_START,
+    title: 'the server does not start with an empty tree beside other data',
+    steps: [
+      'Correct the setting or the mount. The message names a file and the likely cause.',
+      "If `dataDir` holds ZooKeeper's files, migrate the data.",
+    ],
+    causes:
+      '`dataDir` has no data that the server can open, but `dataDir` or `dataLogDir` holds other data of Quoll or ZooKeeper. The two directories may be swapped, a volume may not be mounted, or a setting may name `quoll` or `version-2` instead of its parent.',
+    logs: [
+      'found a ZooKeeper data file and no Quoll data',
+      'that would not be loaded',
+      'but no superblock',
+    ],
+    see: ['docs/migrating/from-zookeeper.md'],
+  } satisfies OwnEntry,
+  'stray-data': {
+    severity: 'warning',
+    title: 'the directories hold data that the server does not use',
+    steps: [
+      'Check `dataDir` and `dataLogDir`, because the stray data may be the data that you want.',
+      'If it is not, move it away.',
+    ],
+    clients: 'No change, if the server has opened the right data.',
+    causes:
+      'The server has opened its own data, but its directories also hold the data files in the field `files`.',
+    logs: ['ignoring stray data in dataDir or dataLogDir'],
+  } satisfies OwnEntry,
+};
+
+export const MIGRATION: Entries = {
+  'zookeeper-has-run': {
+    clients: 'Clients of ZooKeeper and of Quoll see different data.',
+    causes: "ZooKeeper's transaction log has grown since Quoll took over the data.",
+    alerts: ['QuollZooKeeperStillRunning'],
+    logs: [
+      'ZooKeeper has run since the take-over',
+      'split brain: ZooKeeper has logged client writes since the take-over',
+    ],
+    see: [ZOOKEEPER_RUNS],
+  },
+  'zookeeper-unchecked': {
+    severity: 'warning',
+    title: 'the server cannot tell whether ZooKeeper is running',
+    steps: [
+      'Make sure yourself that all ZooKeeper servers are stopped, and cannot start again.',
+      'The field `reason` says why the check failed.',
+    ],
+    clients: 'No change if ZooKeeper is stopped.',
+    causes: "The server cannot read ZooKeeper's log, or see which processes have it open.",
+    logs: ["cannot check ZooKeeper's log", "cannot check whether ZooKeeper's log is open"],
+    see: [ZOOKEEPER_RUNS],
+  } satisfies OwnEntry,
+  'no-zookeeper-data': {
+    severity: 'warning',
+    title: 'there is no ZooKeeper data to take over',
+    steps: [
+      'No action is needed if the peers have data. Otherwise correct `dataDir`, or declare a first installation.',
+    ],
+    clients: 'They wait until a peer has data. A first installation starts with an empty tree.',
+    causes: '`quoll.takeOver` is set, but `dataDir` and `dataLogDir` hold no ZooKeeper data.',
+    logs: ['take-over: no ZooKeeper data found'],
+    see: ['docs/migrating/from-zookeeper.md#if-there-is-no-zookeeper-data'],
+  } satisfies OwnEntry,
+  'take-over-warning': {
+    severity: 'warning',
+    title: 'something will be different after the take-over',
+    steps: ['Read the field `what`, and follow the field `advice` if the line has one.'],
+    clients: 'That depends on the warning.',
+    causes:
+      "The data uses something that this server's configuration does not allow, or is near a limit. Also, ZooKeeper's files no longer change after a take-over, so a backup of them gets no new writes.",
+    logs: [
+      'take-over warning',
+      "backups of ZooKeeper's files will contain no writes after the take-over",
+    ],
+    see: ['docs/migrating/from-zookeeper.md#after-a-take-over', TAKE_OVER],
+  } satisfies OwnEntry,
+  'preload-incomplete': {
+    severity: 'warning',
+    title: 'preloading cannot shorten the pause as much as it should',
+    steps: [
+      'Before the cutover, fix what the field `reason` names, or free `neededBytes` of disk space.',
+    ],
+    clients: 'The pause at the take-over is longer.',
+    causes:
+      "The server cannot read ZooKeeper's files, or the volume has too little space for the snapshots of both servers.",
+    logs: [
+      "cannot follow ZooKeeper's files",
+      'low disk space: the first snapshot will be written during the pause',
+    ],
+    see: ['docs/migrating/from-zookeeper.md#shorten-the-pause-by-preloading'],
+  } satisfies OwnEntry,
+};
