@@ -33,14 +33,15 @@ import {
 } from './fixture.mjs';
 import { historyTests } from './history.mjs';
 
-test('loads under 60 kB compressed, 200 kB more for the editor, and has a strict policy', async () => {
+test('loads under 62 kB compressed, the editor and the problems on demand, and has a strict policy', async () => {
   const folder = `${projectRoot}/dist/console`;
-  const sizeOf = (isEditor) =>
+  const sizeOf = (pattern) =>
     readdirSync(folder)
-      .filter((name) => name.startsWith('code-editor') === isEditor)
+      .filter((name) => pattern.test(name))
       .reduce((sum, name) => sum + gzipSync(readFileSync(`${folder}/${name}`)).length, 0);
-  assert.ok(sizeOf(false) < 60_000);
-  assert.ok(sizeOf(true) < 200_000);
+  assert.ok(sizeOf(/^(?!code-editor|catalogue)/) < 62_000);
+  assert.ok(sizeOf(/^code-editor/) < 200_000);
+  assert.ok(sizeOf(/^catalogue/) < 40_000);
   const loaded = await page.evaluate(() => performance.getEntries().map(({ name }) => name));
   assert.doesNotMatch(String(loaded), /code-editor/);
   const policy = response.headers()['content-security-policy'];
@@ -316,6 +317,26 @@ test('shows the members and charts', async () => {
   if (options.screenshots !== undefined) await pauseMs(20_000);
   await screenshot('ensemble');
   await screenshot('ensemble-dark', 'dark');
+});
+
+test("shows the entry of each problem, or the server's advice for an unknown one", async () => {
+  const json = await (await fetch(new URL('/api/v1/ensemble', page.url()))).json();
+  json.reasons = [
+    { code: 'disk-full', severity: 'warning', message: 'its disk is full', advice: 'Free space.' },
+    { code: 'from-a-later-version', severity: 'note', message: 'news', advice: 'Wait a little.' },
+  ];
+  await page.route('**/api/v1/ensemble*', (route) => route.fulfill({ json }));
+  try {
+    await link('Ensemble').click();
+    await card('Problems').getByText('disk-full', { exact: true }).click();
+    await see('Safe to delete', card('Problems'));
+    await card('Problems').getByText('from-a-later-version').click();
+    await see('Wait a little.', card('Problems'));
+    await screenshot('problems');
+  } finally {
+    await page.unroute('**/api/v1/ensemble*');
+  }
+  await card('Problems').getByText('from-a-later-version').waitFor({ state: 'detached' });
 });
 
 test('fits a phone, and remembers the theme', async () => {

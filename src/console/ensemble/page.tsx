@@ -5,6 +5,7 @@ import { Badge, Card, Facts, Note, PageHeader, Table } from '../ui/parts.tsx';
 import { Chart, type ChartSpec } from './chart.tsx';
 import { MEMBER_TONES, nameOf } from './health.ts';
 import type { Monitor } from './monitor.ts';
+import { Problems } from './problems.tsx';
 import { Topology } from './topology.tsx';
 
 const CHARTS: ChartSpec[] = [
@@ -87,6 +88,7 @@ export function EnsemblePage({ ensemble, isStale, health, stats, samples }: Moni
       </PageHeader>
       {ensemble !== null && (
         <div class={isStale ? 'stack stale' : 'stack'}>
+          {ensemble.reasons.length > 0 && <Problems reasons={ensemble.reasons} />}
           {stats !== null && (
             <Facts
               kind="tiles"
