@@ -33,6 +33,12 @@ export const DISKS: Entries = {
     ],
     see: [FULL],
   },
+  'reserve-in-use': {
+    steps: [SEE_DISK_FULL, 'Stop no other voter meanwhile.'],
+    clients: 'They can write while the other voters form a quorum.',
+    causes: 'The disk is full, and the log is using the space that the server had reserved.',
+    see: [FULL],
+  },
   'quorum-disks-full': {
     steps: [SEE_DISK_FULL],
     clients: 'Reads continue, and writes fail with `SystemError`.',

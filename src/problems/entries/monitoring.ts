@@ -8,7 +8,7 @@ export const MONITORING: Entries = {
     title: 'the server runs without an HTTP port',
     steps: [
       'Correct what the field `reason` names. The field `key` names the setting of the port.',
-      "The server tries the JMX exporter's port again every 5 seconds. For TLS, use `metricsProvider.httpsPort` instead of that port.",
+      "The server tries the JMX exporter's port (`quoll.metrics.jmxExporter`) again every 5 seconds. For TLS, use `metricsProvider.httpsPort` instead of that port.",
       'If the server cannot load its HTTP code, restart it.',
     ],
     clients: 'No change on the client port. Probes, metrics and the console on that port fail.',
