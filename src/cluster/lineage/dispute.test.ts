@@ -82,7 +82,7 @@ it.each<[string, (Partial<WriteEvidence> | number)[], string]>([
 ])('client writes since the split, from %s', (_, servers, answer) => {
   const side = servers.map((one) =>
     typeof one === 'number'
-      ? { clusterId: OLD, ancestors: [], details: { zxid: one } }
+      ? { clusterId: OLD, ancestors: [], hasLeader: true, details: { zxid: one } }
       : {
           ...{ clusterId: OLD, ancestors: [], details: { zxid: 100 } },
           dispute: disputeOf([], { writes: { ...CLEAN, ...one } }),
@@ -90,6 +90,13 @@ it.each<[string, (Partial<WriteEvidence> | number)[], string]>([
   );
   const successor = { ancestors: [RECORD] } as LineageNote;
   expect(writesSinceSplit(side as LineageNote[], [successor])).toBe(answer);
+});
+
+it('client writes are unknown beside an unread log that no leader has decided', () => {
+  const note = { clusterId: OLD, ancestors: [], hasLeader: false, details: { zxid: 100 } };
+  const side = [note, { ...note, dispute: disputeOf([], { writes: CLEAN }) }];
+  const successor = { ancestors: [RECORD] } as LineageNote;
+  expect(writesSinceSplit(side as unknown as LineageNote[], [successor])).toBe('unknown');
 });
 
 describe('rejoining', () => {
@@ -124,6 +131,19 @@ describe('rejoining', () => {
     expect(servers.map(({ prospect }) => prospect).join(' ')).toBe(prospects);
     expect(lines.map(({ id }) => id)).toEqual(ids);
   });
+});
+
+it('an old server keeps a snapshot that covers undecided entries of the successor', async () => {
+  // A deposed leader was rescued. Slots 6 to 8 of this server were decided without that leader.
+  const record = { ...RECORD, decidedSlot: 5 };
+  const entryAt = (slot: number) =>
+    ({ ...anchor(100 + slot), slot, kind: EntryKind.opening, body: new Uint8Array() }) as Entry;
+  const readLog = async (slot: number) => (slot > 8 ? [entryAt(slot)] : null);
+  const storage = { log: { tail: entryAt(12) }, readLog };
+  for (const opening of [entryAt(9), entryAt(12)]) {
+    const own = { storage, position: null, decidedSlot: 12, openings: [opening] };
+    expect(await whyToGiveWay(own, record)).toBeNull();
+  }
 });
 
 it('an old server that has only a snapshot of the entries after the split keeps its data', async () => {

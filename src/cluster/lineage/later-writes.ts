@@ -32,7 +32,10 @@ export async function whyToGiveWay(
   const after = async (slot: number, why = HAS_ALL) =>
     (await hasWritesAfter(storage, slot)) ? null : why;
   if (await contains(own, end)) return after(end.slot);
-  const shared = await sharedUpTo(own, ancestor);
+  const bound = branchBound(own, ancestor);
+  // Only the successor's decided entries are sure to be those that an installed snapshot covers.
+  const assumed = bound === null ? null : Math.min(bound, decidedSlot);
+  const shared = (await sharedUpTo(own, ancestor)) ?? assumed;
   // Decided entries off the successor's history are a conflict, however short this log is.
   if (shared !== null && own.decidedSlot > shared) return after(shared);
   const why = shared === null ? ENDS_EARLIER : HAS_ALL;
@@ -53,6 +56,14 @@ export async function sharedUpTo(
     const next = [openings[i + 1], own.openings.find(({ slot }) => slot > opening.slot)];
     return Math.min(end.slot, ...next.map((one) => (one?.slot ?? Infinity) - 1));
   }
+  return null;
+}
+
+/**
+ * If `sharedUpTo` does not tell: the slot after which the histories differ. They may part earlier,
+ * because a server forgets the leaders before a snapshot that it installs.
+ */
+export function branchBound(own: OwnLog, { openings = [], end }: Ancestor): number | null {
   const oldest = openings[0]?.slot ?? Infinity;
   const unshared = own.openings.find(({ slot }) => slot >= oldest);
   return unshared === undefined ? null : Math.min(end.slot, unshared.slot - 1);

@@ -43,8 +43,10 @@ function writesAgainst(
   const evidence = witnesses.flatMap(({ dispute }) => dispute?.writes ?? []);
   if (evidence.some(({ hasWrite }) => hasWrite)) return 'yes';
   const zxidOf = ({ details }: LineageNote): number => details?.zxid ?? Infinity;
+  // Without a leader, a log may end in acknowledged writes that its zxid does not show.
   const isCovered = (one: LineageNote): boolean =>
-    witnesses.some((witness) => zxidOf(witness) >= zxidOf(one));
+    witnesses.includes(one) ||
+    (one.hasLeader && witnesses.some((witness) => zxidOf(witness) >= zxidOf(one)));
   const parent = side.flatMap(({ ancestors }) => ancestors)[0];
   const hasNoInheritedWrite = record !== undefined || beganWithin(parent, rival);
   const isProven = side.every(isCovered) && cleanUpTo(evidence) >= dueSlot;

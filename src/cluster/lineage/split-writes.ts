@@ -1,5 +1,12 @@
 import type { Ancestor } from './ancestor.ts';
-import { contains, hasClientWrite, type OwnLog, READ_BYTES, sharedUpTo } from './later-writes.ts';
+import {
+  branchBound,
+  contains,
+  hasClientWrite,
+  type OwnLog,
+  READ_BYTES,
+  sharedUpTo,
+} from './later-writes.ts';
 
 /** The data with which a successor begins ends at this slot. */
 const FIRST_SLOT = 1;
@@ -82,6 +89,6 @@ async function boundsOf(
   if (record === undefined) return { agreedSlot: FIRST_SLOT, apartSlot: FIRST_SLOT };
   const { end, decidedSlot } = record;
   if (await contains(own, end)) return { agreedSlot: end.slot, apartSlot: end.slot };
-  const apartSlot = (await sharedUpTo(own, record)) ?? end.slot;
+  const apartSlot = (await sharedUpTo(own, record)) ?? branchBound(own, record) ?? end.slot;
   return { agreedSlot: Math.min(apartSlot, decidedSlot, own.decidedSlot), apartSlot };
 }
