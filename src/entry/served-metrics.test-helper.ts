@@ -53,7 +53,13 @@ function addOptionalParts(status: ProcessStatus): void {
     electionMs: new Histogram(),
     peerState: () => 'leading - broadcast',
     followers: () => [{ id: 2, role: 'voter', isSynced: true, isConnected: true, lagSlots: 0 }],
-    admission: () => ({ conflicts: [], isRolledBack: false, unlisted: [], duplicates: [] }),
+    admission: () => ({
+      conflicts: [],
+      isRolledBack: false,
+      unlisted: [],
+      unreached: [],
+      duplicates: [],
+    }),
   });
   status.gossip = withZeros({
     members: () => [],

@@ -205,7 +205,7 @@ const REPLICATION: MetricGroup = {
     quoll_rolled_back:
       "1 if this server's data directory is an [older copy](../operating/copied-volumes.md), which a peer has detected. The value returns to 0 once a leader has repaired the data. Alert when it is 1 for minutes.",
     quoll_unlisted_voters:
-      'Voters that receive the log but may not vote, because they connect from an address that is not in their server line. Alert when it is above 0 for minutes.',
+      'Voters that receive the log but may not vote, because they do not answer at the address in their server line. They may have moved, be copies, or be slow. Alert when it is above 0 for minutes.',
     quoll_duplicate_servers:
       'Server ids for which this server is refusing a second process, because another process already runs with that id. Alert when it is above 0 for minutes.',
   },

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { monitorText } from '../../admin/four-letter/monitor.ts';
 import type { ProcessStatus } from '../../admin/process-status.ts';
 import type { StopVerdict } from '../../admin/safe-to-stop.ts';
 import { serverLine, simulatedConfig } from '../config.ts';
@@ -106,6 +107,9 @@ describe('a voter without a vote', () => {
     ]);
     expect(site.reasons(slow)).not.toContain('unlisted-address');
     expect(site.count(UNLISTED)).toBe(0);
+    // A copy with the same server lines looks like this too, so the alert must cover it.
+    const leader = site.status(site.leader);
+    expect(monitorText(leader, leader.clients.context)).toContain('quoll_unlisted_voters\t1\n');
     network.find = find;
     await site.until(() => ALL.every((id) => site.reasons(id).length === 0));
   });
