@@ -305,6 +305,7 @@ export const ELECTIONS: Entries = {
     clients: LESS_TOLERANT,
     causes:
       "The voter has connected, but this server's calls to its listed address fail or time out. Its vote does not count here until one succeeds.",
+    alerts: ['QuollVoterNotCounted'],
     logs: [
       'a voter does not answer at its listed address: it follows without a vote until it does',
     ],
