@@ -19,6 +19,7 @@ it('prints every problem that an alert reports, whatever the case of its name', 
   const { problems } = JSON.parse(out) as { problems: { code: string }[] };
   expect(problems.map(({ code }) => code)).toEqual([
     'rolled-back',
+    'voter-unreachable',
     'duplicate-process',
     'voter-without-vote',
   ]);
