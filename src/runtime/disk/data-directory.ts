@@ -11,8 +11,7 @@ const NO_SPACE = 'disk full: rejecting writes, still serving reads; free disk sp
 
 /** Opens and recovers the server's storage, once for each replica instance. */
 export class DataDirectory {
-  /** False while the log's disk is full. */
-  hasRoom = true;
+  private storage: Storage | null = null;
   private readonly config: ServerConfig;
   private readonly io: RoleIo;
   private readonly role: ServerRole;
@@ -21,6 +20,11 @@ export class DataDirectory {
     this.config = config;
     this.io = io;
     this.role = role;
+  }
+
+  /** False while the log's disk is full. */
+  get hasRoom(): boolean {
+    return this.storage?.log.hasRoom ?? true;
   }
 
   /** Formats an empty directory with `clusterId`, or with a new id if that is null. */
@@ -42,11 +46,11 @@ export class DataDirectory {
       repair: role.isDynamic,
       snapRetainCount: config.purge ? config.snapRetainCount : Number.POSITIVE_INFINITY,
       onRoom: (hasRoom) => {
-        this.hasRoom = hasRoom;
         if (hasRoom) logger.info({}, 'disk space available: accepting writes');
         else logger.error({ directory: config.dataLogDir }, NO_SPACE);
       },
     });
+    this.storage = storage;
     io.disk.isInPlace = () => storage.isInPlace();
     return storage;
   }

@@ -125,6 +125,28 @@ it('a full follower that still accepts writes counts for no quorum', async () =>
   await bench.until(() => reasonsOf(follower).length === 0, 60);
 });
 
+it('a full disk is forgotten if space returns just as a snapshot is installed', async () => {
+  const bench = await DiskBench.formed(3, ['snapSizeLimitInKb=64']);
+  const follower = bench.followers[0] as SimServer;
+  fill(follower);
+  for (let i = 0; i < 400 && reasonsOf(follower).length === 0; i++)
+    await grow(bench, bench.leader, 1);
+  follower.kill();
+  await grow(bench, bench.leader);
+  follower.start();
+  await bench.until(() => reasonsOf(follower).includes('reserve-in-use'));
+  const isReceived = () => follower.status?.phase !== 'running';
+  // The snapshot finds space before the log does.
+  follower.disk.fault = (kind, path) =>
+    /write|preallocate/.test(kind) && /reserve|\/log\//.test(path) && !isReceived()
+      ? 'ENOSPC'
+      : null;
+  free(follower);
+  await bench.until(isReceived);
+  follower.disk.fault = () => null;
+  await bench.until(() => reasonsOf(follower).length === 0, 60);
+});
+
 it('one full follower stops no write', async () => {
   const bench = await DiskBench.formed(3);
   fill(bench.followers[0] as SimServer);
