@@ -91,7 +91,10 @@ export class Predictions {
   private runningVoters(): number[] {
     const { site } = this;
     const leads = (one: number): number => Number(site.server(one).status?.mode() === 'leader');
-    const shuffled = site.world.prng.shuffled(site.running.filter((one) => site.isVoter(one)));
+    // A new server has no vote until the membership has changed.
+    const votes = (one: number): boolean =>
+      site.isVoter(one) && site.server(one).status?.ensemble?.isObserver() !== true;
+    const shuffled = site.world.prng.shuffled(site.running.filter(votes));
     return site.world.prng.chance(0.5) ? shuffled.sort((a, b) => leads(b) - leads(a)) : shuffled;
   }
 
