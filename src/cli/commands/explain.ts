@@ -30,7 +30,7 @@ export function registerExplain(program: Command, { terminal }: CommandContext):
       const width = Math.min(terminal.outColumns?.() || WIDTH_MAX, WIDTH_MAX);
       if (json) printJson(terminal, { problems });
       else if (name === undefined) terminal.out(listText(problems));
-      else terminal.out(problems.map((problem) => problemText(problem, width)).join('\n'));
+      else terminal.out(entriesText(problems, width));
     });
 }
 
@@ -46,6 +46,15 @@ function unknownName(name: string, similar: readonly Problem[]): InvocationError
 function listText(problems: readonly Problem[]): string {
   const rows = problems.map(({ code, severity, title }) => [code, severity, title]);
   return columns([['code', 'severity', 'problem'], ...rows]);
+}
+
+/** The steps of one problem can harm a server that has another, so the reader must choose first. */
+function entriesText(problems: readonly Problem[], width: number): string {
+  const entries = problems.map((problem) => problemText(problem, width));
+  if (problems.length === 1) return entries.join('');
+  const codes = problems.map(({ code }) => code).join(', ');
+  const choice = `This alert stands for several problems: ${codes}. Run "quoll status" to see which of them you have, and follow only its steps.`;
+  return [`${wrapped(choice, '', width).trimEnd()}\n`, ...entries].join('\n');
 }
 
 function problemText(problem: Problem, width: number): string {

@@ -25,7 +25,7 @@ export const ARCHIVE: Entries = {
   },
   'archive-missing': {
     steps: [
-      'Run that command against a member. It is also the right choice if you have moved to a new endpoint with an empty bucket of the same name. If you change `quoll.archive.url` itself, the command is not needed.',
+      '`quoll archive begin`, run against a member, resumes the uploads without the missing objects. It is also the right choice if you have moved to a new endpoint with an empty bucket of the same name. If you change `quoll.archive.url` itself, the command is not needed.',
     ],
     causes: 'The archive lacks objects that the server has seen there before.',
     logs: ['the archive is missing or is another one'],
@@ -39,6 +39,9 @@ export const ARCHIVE: Entries = {
     logs: ['the archive URL has changed'],
   } satisfies OwnEntry,
   'archive-restore-blocked': {
+    steps: [
+      "Do not remove a history that is another ensemble's backup. Give this ensemble its own prefix in `quoll.archive.url` instead.",
+    ],
     clients: 'No change, but if all disks were lost now, the automatic restore would not work.',
     causes:
       '`restoreAtBootstrap` is set, and there are four causes: the archive has a second history; its only history belongs to another ensemble; it has a newer format than the server can read; or a server lacks the encryption key or read access. The histories are checked every five minutes.',
@@ -82,8 +85,8 @@ export const ARCHIVE: Entries = {
     ...WARNING,
     title: 'objects in the archive are missing or corrupt',
     steps: [
-      "Run `quoll archive verify`, and check the bucket's lifecycle rules. If the archive is incomplete, the server uploads a new snapshot by itself.",
-      'If an automatic restore has failed on a corrupt object and the bucket keeps versions, restore with `--hidden`.',
+      "Run `quoll archive verify URL`, and check the bucket's lifecycle rules. If the archive is incomplete, the server uploads a new snapshot by itself.",
+      'If an automatic restore has failed on a corrupt object and the bucket keeps versions, run `quoll restore URL --hidden --into DATADIR` on each stopped server.',
     ],
     clients: 'No change while the ensemble runs. A restore can fail or lack writes.',
     causes:
@@ -99,7 +102,7 @@ export const ARCHIVE: Entries = {
   'awaiting-archive': {
     steps: [
       'If the line has the field `servers`, read the logs of those servers, and give all voters the same archive.',
-      'If the archive has data, run `quoll restore URL --history ID`. To start empty, use another prefix.',
+      'If the archive has data, run `quoll restore URL --history ID --into DATADIR` on each stopped server. To start empty, use another prefix.',
     ],
     causes:
       "The store is unreachable, or has data that the servers may not restore by themselves. An automatic restore waits until nothing has been uploaded for 90 seconds. Bootstrap also waits for servers that cannot read their archive, or whose archive has data that this server's archive lacks.",

@@ -14,7 +14,8 @@ export const DISKS: Entries = {
   'disk-full': {
     steps: [
       'Safe to delete: the files of other programs, and, once you no longer need their writes, `quoll/set-aside` and the `*.lost` files in `quoll/log`.',
-      "After a take-over, ZooKeeper's snapshots and logs in `version-2` can go too if you will stay with Quoll. Keep `log.7fffffffffffffff`, which stops ZooKeeper from starting.",
+      "ZooKeeper's snapshots and logs in `version-2` can go too, but only if Quoll has served clients since the take-over, you will stay with Quoll, and no server reports `zookeeper-has-run`. Otherwise they may hold writes that exist nowhere else. Keep `log.7fffffffffffffff`, which stops ZooKeeper from starting.",
+      'If `quoll.purge=false` is set, remove that key and restart the server, which then deletes its old snapshots and logs.',
       'As a last resort, delete all but the two newest `.qsnap` files in `quoll/snapshots`. `quoll undo` then reaches less far back.',
       'Do not delete anything else in `quoll`, above all no `.qlog` or `superblock` file, and keep `myid`. Acknowledged writes could be lost.',
       'Writes resume without a restart. If freeing space will take long and the other voters with space form a quorum, stop this member, so that its clients move to other servers.',
@@ -147,7 +148,9 @@ export const DISKS: Entries = {
   'file-not-saved': {
     severity: 'warning',
     title: 'the server cannot write or move a file in its data directory',
-    steps: ['Fix what the field `error` or `reason` names.'],
+    steps: [
+      'Fix what the field `error` or `reason` names. If `quoll recover` has failed, run it again.',
+    ],
     clients:
       'Usually no change. Without a saved change buffer, change streams may have to start over after the restart.',
     causes: 'The disk is full or failing, or the permissions of the directory are wrong.',
@@ -167,7 +170,8 @@ export const DISKS: Entries = {
     title: 'the server has found a corrupt snapshot or transaction log',
     steps: [
       'Leave the server running, so that it can replace the file from its memory or its peers.',
-      'Take a backup, and replace the disk.',
+      'Take a backup, and replace the disk. Run `quoll safe-to-stop` before you stop a member.',
+      'If a standalone server has exited because of its log, run `quoll check DIR`, and follow the steps for corrupt data in the manual.',
     ],
     clients: 'No change, unless the ensemble needs the vote of a server that is being repaired.',
     causes:
@@ -201,7 +205,8 @@ export const DISKS: Entries = {
     title: "the server's data differs from that of the majority",
     steps: [
       'Do not let a supervisor restart the server, which has exited with code 20.',
-      'Keep a copy of its data directory for a bug report, check the hardware, and replace the server.',
+      'Keep a copy of its data directory for a bug report, and check the hardware.',
+      'Move `quoll` out of `dataDir` and `dataLogDir`, and replace the server as after a lost disk.',
     ],
     clients: CANNOT_CONNECT,
     causes:
@@ -213,12 +218,13 @@ export const DISKS: Entries = {
     severity: 'error',
     title: 'servers have different data, and no majority shows which is right',
     steps: [
-      'Start the missing servers.',
-      'If that is impossible, compare `zk_quoll_state_digest` in `mntr`, and replace the server that has diverged.',
+      'Start the missing servers with their data. A majority then decides, and the server that has diverged exits.',
+      'If that is impossible, you have to choose. `zk_quoll_state_digest` in `mntr` shows which servers agree, but not which are right, so check their hardware and their logs.',
+      'Keep a copy of every data directory, stop the servers that you distrust, and recover from quorum loss on one of the others.',
     ],
     clients: 'Writes have stopped, and reads can stop too.',
     causes: 'The state digests differ while too few servers are running.',
     logs: ['state digest mismatch with no majority: writes are blocked'],
-    see: [DIVERGED],
+    see: [DIVERGED, 'docs/operating/recovery.md#recover-from-quorum-loss'],
   } satisfies OwnEntry,
 };

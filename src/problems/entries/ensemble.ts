@@ -349,7 +349,7 @@ export const COPIES_AND_CONFLICTS: Entries = {
   'conflicting-history': {
     steps: [
       'The voters form two groups with different logs, and the group that has no leader sets its data aside.',
-      'If both groups have a leader, choose the group whose writes to discard, stop its servers, and empty their data directories.',
+      'If both groups have a leader, choose the group whose writes to discard. Stop its servers, move `quoll` out of their `dataDir` and `dataLogDir`, and start them with the server lines of the other group.',
     ],
     clients: 'Without a leader, writes wait. Clients of the two groups see different data.',
     causes:
@@ -364,7 +364,7 @@ export const COPIES_AND_CONFLICTS: Entries = {
     title: 'a server has set its data aside',
     steps: [
       'Run `quoll log DIR` on the directory that the log line names, and repeat the writes that you need.',
-      'Remove that directory. Quoll never deletes it.',
+      'Remove that directory, and the one of the same name below a separate `dataLogDir`. Quoll never deletes them.',
     ],
     clients: 'Writes that only this server had are gone from the tree.',
     causes:

@@ -7,7 +7,7 @@ export const GOSSIP: Entries = {
   'member-suspected': {
     severity: 'warning',
     title: 'a peer does not answer the probes with which gossip detects failed servers',
-    steps: ['Check that server.'],
+    steps: ['Run `quoll status`, and check the server that the log line names.'],
     clients: 'If the peer is down, its clients move to other servers.',
     causes:
       'The peer is down, slow or partitioned. If it is a dynamic observer, the message is logged at `debug` level.',
@@ -41,7 +41,6 @@ export const GOSSIP: Entries = {
     title: 'a dynamic observer fetches the log from its voter',
     steps: [
       'If this is frequent, check the metric `zk_gossip_health_score`, which rises when the server is slow or loses packets.',
-      'The messages `observer connected to upstream server` and `observer is receiving the log by gossip` report normal operation.',
     ],
     clients: "The observer's clients may read older data meanwhile.",
     causes: 'Gossip delivers the log too slowly.',

@@ -69,7 +69,7 @@ const DETAILS: Readonly<Record<LimitName, Details>> = {
   },
 };
 
-const see = ['docs/reference/limits.md', 'docs/operating/monitoring.md#shared-limits'];
+const see = ['docs/reference/limits.md'];
 
 function entriesOf(name: LimitName): [string, Details][] {
   const { effect, nearShare } = LIMITS[name];

@@ -114,8 +114,8 @@ export const SECURITY: Entries = {
     ...WARNING,
     title: 'any host that reaches the peer ports can join',
     steps: [
-      'Enable encryption, or quorum TLS or SASL.',
-      'When all servers have the key, remove the line `plain` from the key file.',
+      'Enable encryption, or quorum TLS or SASL. Follow the steps in the manual, because a simple rolling restart can lose the quorum.',
+      'Remove the line `plain` from the key file only when the key is the first line on every server.',
     ],
     causes:
       'The server does not require a cluster key, quorum TLS or quorum SASL from its peers, and peer traffic is not confined to loopback addresses.',

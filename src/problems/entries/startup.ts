@@ -105,8 +105,8 @@ export const STARTUP: Entries = {
     ...DOES_NOT_START,
     title: "the data directory does not match the server's id",
     steps: [
-      'Correct `myid`.',
-      'If the directory was copied, use an empty one. If the disk was lost, replace the server.',
+      'Check `myid`, and that the server has its own volume.',
+      'If the directory was copied, start with one that holds only `myid`. If the disk was lost, run `quoll replace ID` against a running member, and start this server again.',
     ],
     causes: '`myid` is wrong, the directory was copied, or the disk was lost.',
     logs: ['the ensemble knows it under another identity', 'data directory belongs to server'],
@@ -116,8 +116,9 @@ export const STARTUP: Entries = {
     ...WAITS,
     title: 'a standalone or rescued server cannot grow into an ensemble yet',
     steps: [
-      'Start the new servers with empty data directories.',
-      'Give the server that has the data the lowest id in the server lines.',
+      'If the server waits for its peers, start the new servers with data directories that hold only `myid`.',
+      'If its peers have the data of another ensemble, decide which data to keep. Stop the servers with the other data, and move `quoll` out of their `dataDir` and `dataLogDir`.',
+      'If its id is not the lowest, start it once with only its own server line and `standaloneEnabled=false`.',
     ],
     causes:
       'Too few of the new servers are running, its peers already have other data, or its id is not the lowest.',
@@ -214,6 +215,9 @@ export const STARTUP: Entries = {
 
 export const MIGRATION: Entries = {
   'zookeeper-has-run': {
+    steps: [
+      'Repeat the writes that you need on Quoll, and then remove `quoll/zookeeper-end` in `dataDir` on every voter. If clients have written to ZooKeeper, a voter refuses its next start until then.',
+    ],
     clients: 'Clients of ZooKeeper and of Quoll see different data.',
     causes: "ZooKeeper's transaction log has grown since Quoll took over the data.",
     alerts: ['QuollZooKeeperStillRunning'],
@@ -239,7 +243,7 @@ export const MIGRATION: Entries = {
     severity: 'warning',
     title: 'there is no ZooKeeper data to take over',
     steps: [
-      'No action is needed if the peers have data. Otherwise correct `dataDir`, or declare a first installation.',
+      'No action is needed if the peers have data. Otherwise correct `dataDir` or its mount. For a first installation only, set `quoll.firstInstall=true`.',
     ],
     clients: 'They wait until a peer has data. A first installation starts with an empty tree.',
     causes: '`quoll.takeOver` is set, but `dataDir` and `dataLogDir` hold no ZooKeeper data.',

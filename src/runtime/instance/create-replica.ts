@@ -122,7 +122,6 @@ function logDigestMismatch(logger: Logger, slot: number | null): void {
   logger.error(
     { slot },
     'state digest mismatch with no majority: writes are blocked; ' +
-      'start the missing servers, or compare zk_quoll_state_digest in mntr and ' +
-      'replace the server that diverged',
+      'start the missing servers, or run "quoll explain digest-mismatch"',
   );
 }
