@@ -6,6 +6,9 @@ import { chainEntries, type Entry } from './entry.ts';
 import type { Nack, PreVote, PreVoteReply, Promise1b } from './messages.ts';
 import { isCheck, needsCheck, PromiseChecks } from './promise-checks.ts';
 
+/** For this many election timeouts, a leader that has failed leaves the election to the others. */
+const STAND_BACK_TIMEOUTS = 3;
+
 /** One replica's promise, with the chunks received so far. */
 export interface Promised {
   readonly accepted: Ballot;
@@ -41,6 +44,8 @@ export class Election {
   private hadLeader = false;
   /** Added to each timeout, so that other voters campaign first. */
   private extraTicks = 0;
+  /** The ticks that remain of `standBack`. */
+  private standBackTicks = 0;
   private readonly grants = new Set<number>();
   private readonly promises = new Map<number, Promised>();
   private readonly checks = new PromiseChecks();
@@ -73,6 +78,16 @@ export class Election {
     this.dueTicks += this.extraTicks;
   }
 
+  /**
+   * This replica has lost its quorum, perhaps to a bad link. One follower may keep it for seconds
+   * longer than another, on its delayed messages. If it campaigned with the first one's grant, its
+   * late prepare would depose the leader that the two then elect. It still sends pre-votes, which
+   * show that it no longer leads.
+   */
+  standBack(): void {
+    this.standBackTicks = STAND_BACK_TIMEOUTS * this.core.options.electionTicks;
+  }
+
   private get mayLead(): boolean {
     const { isVoter, isLogVoid, lacksStopSign, isHeld } = this.core;
     return isVoter && !isLogVoid && !lacksStopSign && !isHeld;
@@ -88,6 +103,8 @@ export class Election {
    */
   tick(): void {
     if (this.core.options.isOutside === true) return;
+    if (this.standBackTicks > 0 && --this.standBackTicks === 0 && this.phase === 'preVoting')
+      this.start();
     // The timeout is short after a start or a disconnect. Restore it once a leader is known.
     const { hasLeader } = this.acceptor;
     if (hasLeader && !this.hadLeader) this.postpone();
@@ -151,6 +168,7 @@ export class Election {
   }
 
   onLeaderMessage(): void {
+    this.standBackTicks = 0;
     this.hasStalled = false;
     this.silentBallot = null;
     this.isUnanswered = false;
@@ -337,7 +355,7 @@ export class Election {
   }
 
   private countGrants(): void {
-    if (this.elects(this.grants, this.grants)) this.campaign();
+    if (this.standBackTicks === 0 && this.elects(this.grants, this.grants)) this.campaign();
   }
 
   /**

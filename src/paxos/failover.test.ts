@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { testChain } from './testing/chain.ts';
+import { loneOptions } from './testing/lone.ts';
 import { IDS, running } from './trio.test-helper.ts';
+
+const ELECTION_TICKS = loneOptions(testChain).electionTicks;
 
 /** An ensemble with a leader; `first` is the follower with the higher id. */
 function start() {
@@ -58,5 +62,45 @@ describe('when the leader disconnects', () => {
     trio.run(10);
     expect([trio.leaders, trio.core(leader).ballot]).toEqual([[leader], ballot]);
     expect(trio.core(first).leaderId).toBe(leader);
+  });
+});
+
+describe('a leader that has lost its quorum', () => {
+  function deposed() {
+    const scene = start();
+    const { trio, leader } = scene;
+    while (trio.core(leader).role === 'leader') {
+      trio.core(leader).tick();
+      trio.core(leader).drain();
+    }
+    return scene;
+  }
+
+  it('does not outbid the followers while one of them still waits for it', () => {
+    const { trio, leader, first, second } = deposed();
+    const { promised } = trio.core(leader);
+    // Delayed messages keep the timer of `second` from running, and the leader's prepares are late.
+    trio.passes = (from, { message }) => from !== leader || message.type === 'preVote';
+    for (let tick = 0; tick < 2 * ELECTION_TICKS; tick++) {
+      for (const id of [leader, first]) trio.core(id).tick();
+      trio.exchange(4);
+    }
+    expect(trio.core(leader).promised).toEqual(promised);
+    while (trio.leaders.length === 0) {
+      for (const id of [first, second]) trio.core(id).tick();
+      trio.exchange(4);
+    }
+    const { leaders } = trio;
+    const { ballot } = trio.core(first);
+    trio.passes = () => true;
+    trio.run();
+    expect([trio.leaders, trio.core(leader).ballot]).toEqual([leaders, ballot]);
+  });
+
+  it('leads again if no other voter is elected', () => {
+    const { trio, leader } = deposed();
+    trio.passes = (from, { message }) => from === leader || message.type !== 'preVote';
+    trio.run(5 * ELECTION_TICKS);
+    expect(trio.leaders).toEqual([leader]);
   });
 });

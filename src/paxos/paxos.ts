@@ -319,9 +319,11 @@ export class Paxos {
     else if (!this.leading.tick()) {
       this.core.patience.noteSilence(this.leading.ballot.round);
       this.election.noteTimeout();
+      this.election.standBack();
       this.stepDown();
     } else if (this.leading.isStuck) {
       this.core.patience.leaderWasStuck();
+      this.election.standBack();
       this.stepDown();
       this.onStuck();
     } else if (this.leading.shouldRenew) {
