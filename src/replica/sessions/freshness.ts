@@ -45,6 +45,10 @@ export class Freshness {
   private waiting = new Set<Client>();
   /** The sessions that have had to wait since the last report. */
   private readonly asked = new Set<Attachment>();
+  /** A waiting client has requested a report since the last confirmation. */
+  private isRequested = false;
+  /** Clients whose output has waited for their first grant, which the next report carries. */
+  private readonly firstGranted: Client[] = [];
   /** Output waits, which `reportAwaited` might not release. */
   needsFullReport = false;
   /** The first client has started to wait, so send a report without waiting for the heartbeat. */
@@ -63,8 +67,9 @@ export class Freshness {
     if (nowMs - lease.heardMs >= timeoutMs * PING_SHARE) attachment.heldSinceMs = nowMs;
     const isHeld = confirmedMs < attachment.heldSinceMs;
     if (!isHeld && nowMs - confirmedMs < windowOf(attachment)) return true;
+    const isPatient = this.isPassedOver(attachment) || this.isUnderWay(attachment, nowMs);
     lease.heardMs = Math.max(lease.heardMs, nowMs);
-    this.wait(attachment, this.isPassedOver(attachment));
+    this.wait(attachment, isPatient);
     attachment.askedMs = nowMs;
     return false;
   }
@@ -93,6 +98,7 @@ export class Freshness {
 
   /** The report to send now, or null if none is needed. */
   report(attachments: Iterable<Attachment>, nowMs: number): TouchReport | null {
+    this.grants?.noteUnconfirmed(nowMs - this.oldestSentMs);
     const sessions: SentTouch[] = [];
     let everyMs = Number.POSITIVE_INFINITY;
     for (const attachment of attachments) {
@@ -116,10 +122,17 @@ export class Freshness {
    * report in every turn, so its cost must not grow with the number of the other sessions.
    */
   reportAwaited(isAttached: (one: Attachment) => boolean, nowMs: number): TouchReport | null {
+    this.grants?.noteUnconfirmed(nowMs - this.oldestSentMs);
     const sessions: SentTouch[] = [];
     for (const attachment of this.asked)
       if (isAttached(attachment)) this.addTouch(sessions, attachment, nowMs);
     return sessions.length > 0 || this.waiting.size > 0 ? this.send(sessions, nowMs, false) : null;
+  }
+
+  /** Infinity if no report waits for confirmation. */
+  private get oldestSentMs(): number {
+    const [oldest] = this.sent.values();
+    return oldest?.leftMs ?? Number.POSITIVE_INFINITY;
   }
 
   private send(sessions: readonly SentTouch[], nowMs: number, isFull: boolean): TouchReport {
@@ -128,6 +141,7 @@ export class Freshness {
     this.lastMs = nowMs;
     const report = { number: this.nextNumber(), sessions, leftMs: nowMs, isFull };
     this.sent.set(report.number, report);
+    if (this.firstGranted.length > 0) this.resume(this.firstGranted.splice(0));
     return report;
   }
 
@@ -188,8 +202,10 @@ export class Freshness {
       if (!isLive || !(isWaiting || isActiveAgain(attachment, nowMs))) return false;
       touches.push({ high, low, attachment });
     } else {
+      const isFirst = attachment.grantedMs === Number.POSITIVE_INFINITY;
       const grant = this.grants.next(attachment, isWaiting && isLive, this.lastNumber + 1, nowMs);
       if (grant === null) return false;
+      if (isFirst && isWaiting && this.needsFullReport) this.firstGranted.push(client);
       touches.push({ high, low, attachment, grant });
     }
     attachment.reportedMs = nowMs;
@@ -204,19 +220,37 @@ export class Freshness {
     return askedMs <= this.lastMs && reportedMs < askedMs;
   }
 
+  /**
+   * The request has waited before, and a report in flight may release it. If each confirmation of
+   * an earlier report caused another, the reports on a slow link would grow with every heartbeat.
+   */
+  private isUnderWay(attachment: Attachment, nowMs: number): boolean {
+    const { lease, askedMs, reportedMs, heldSinceMs, grantedMs } = attachment;
+    if (askedMs < lease.heardMs || grantedMs <= nowMs) return false;
+    return reportedMs >= Math.max(this.oldestSentMs, heldSinceMs);
+  }
+
   private wait(attachment: Attachment, isPatient: boolean): void {
-    if (this.waiting.size === 0 && !isPatient) this.onAwaited();
+    if (!isPatient && (this.waiting.size === 0 || !this.isRequested)) {
+      this.isRequested = true;
+      this.onAwaited();
+    }
     this.waiting.add(attachment.client);
     this.asked.add(attachment);
   }
 
   private raise(confirmedMs: number): void {
     this.confirmedMs = Math.max(this.confirmedMs, confirmedMs);
+    this.isRequested = false;
     if (this.waiting.size === 0) return;
     const { waiting } = this;
     this.waiting = new Set();
-    // After a failover, every active client is waiting.
-    this.run(each(waiting, RESUME_COST, (client) => client.onFresh()));
+    this.resume(waiting);
+  }
+
+  /** After a failover, every active client is waiting. */
+  private resume(clients: Iterable<Client>): void {
+    this.run(each(clients, RESUME_COST, (client) => client.onFresh()));
   }
 }
 

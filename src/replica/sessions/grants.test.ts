@@ -139,3 +139,34 @@ it('a replica gives up a grant when it shortens it, even if a confirmation follo
   freshness.confirmed(long?.number ?? 0, 2_010);
   expect(freshness.mayAnswer(attachment, 2_020)).toBe(false);
 });
+
+describe('while a confirmation takes 1.6 s', () => {
+  const CONFIRMATION_MS = 1_600;
+
+  /** A client that is always busy. Returns when it was held, and how many reports it requested. */
+  function runBusyClient() {
+    const { freshness, attachment } = new Pair();
+    freshness.grants = new Grants(TICK_MS, 100);
+    const inFlight = new Map<number, number>();
+    const heldAtMs: number[] = [];
+    let requested = 0;
+    freshness.onAwaited = () => requested++;
+    for (let nowMs = 0; nowMs < 20_000; nowMs += STEP_MS) {
+      const number = inFlight.get(nowMs - CONFIRMATION_MS);
+      if (number !== undefined) freshness.confirmed(number, nowMs);
+      if (!freshness.mayAnswer(attachment, nowMs)) heldAtMs.push(nowMs);
+      else attachment.usedMs = attachment.lease.heardMs = nowMs;
+      const report = nowMs % 100 === 0 ? freshness.report([attachment], nowMs) : null;
+      if (report !== null) inFlight.set(nowMs, report.number);
+    }
+    return { heldAtMs, requested };
+  }
+
+  it('a busy client is not held again once the first long grant is confirmed', () => {
+    expect(runBusyClient().heldAtMs.at(-1)).toBeLessThan(CONFIRMATION_MS + TIMEOUT_MS / 16);
+  });
+
+  it('the confirmations of shorter grants cause no further reports', () => {
+    expect(runBusyClient().requested).toBe(1);
+  });
+});

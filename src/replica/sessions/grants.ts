@@ -20,6 +20,7 @@ export class Grants {
   private readonly slackMs: number;
   private readonly heartbeatMs: number;
   private roundTripMs = 0;
+  private unconfirmedMs = 0;
 
   constructor(tickTimeMs: number, heartbeatMs: number) {
     this.slackMs = tickTimeMs / 2;
@@ -34,6 +35,11 @@ export class Grants {
   /** Grants grow on a slow link, where they would otherwise end before they are confirmed. */
   noteRoundTrip(tookMs: number): void {
     this.roundTripMs = Math.max(tookMs, this.roundTripMs * DECAY);
+  }
+
+  /** The oldest report in flight shows a longer round trip before its confirmation does. */
+  noteUnconfirmed(waitedMs: number): void {
+    this.unconfirmedMs = waitedMs;
   }
 
   /** The grant that report `serial` should carry for this session, or null if none is due. */
@@ -52,11 +58,14 @@ export class Grants {
 
   private renewal(attachment: Attachment, isWaiting: boolean, nowMs: number): number | null {
     const { timeoutMs, grantedMs, reportedMs } = attachment;
-    const delaysMs = DELAYS_PER_GRANT * Math.max(this.heartbeatMs, this.roundTripMs);
+    const delaysMs =
+      DELAYS_PER_GRANT * Math.max(this.heartbeatMs, this.roundTripMs, this.unconfirmedMs);
     const windowMs = Math.min(Math.max(this.slackMs, delaysMs), timeoutMs * EXPIRY_SLACK);
     if (grantedMs === Number.POSITIVE_INFINITY) return nowMs + windowMs;
     const mayBeLost = reportedMs === Number.NEGATIVE_INFINITY;
-    if (!isWaiting && !mayBeLost && grantedMs - nowMs > windowMs / 2) return null;
+    // A window that the timeout limits is renewed before half-way, or it would end unconfirmed.
+    const isDue = grantedMs - nowMs <= Math.max(windowMs, delaysMs) / 2;
+    if (!isWaiting && !mayBeLost && !isDue) return null;
     return Math.max(grantedMs, nowMs + windowMs);
   }
 

@@ -113,6 +113,27 @@ describe('a slow link', () => {
   });
 });
 
+it('with a round trip of 600 ms, a first session and its writes take one each', async () => {
+  const ensemble = new SlowEnsemble(1);
+  const { cluster, names } = ensemble;
+  await ensemble.pass(3_000);
+  ensemble.network.links.change(names, names, { latencyUs: 300_000 });
+  await ensemble.pass(2_000);
+  const follower = cluster.servers.find((one) => one !== cluster.leader) as SimServer;
+  const zk = ensemble.clientAt(follower, 6_000);
+  const roundTripsOf = async (request: () => Promise<unknown>): Promise<number> => {
+    const fromMs = ensemble.nowMs;
+    await ensemble.until(request());
+    const tookMs = ensemble.nowMs - fromMs;
+    await ensemble.pass(500);
+    return Math.round(tookMs / 60) / 10;
+  };
+  expect(await roundTripsOf(() => zk.exists('/'))).toBe(1);
+  // The first grant is renewed only after the first report's two round trips.
+  await ensemble.until(zk.sync('/'));
+  for (let i = 0; i < 8; i++) expect(await roundTripsOf(() => zk.setData('/', 'x'))).toBe(1);
+});
+
 it('a dynamic observer names its slow link and its starved CPU, until they end', async () => {
   const ensemble = new SlowEnsemble(1, [], 1);
   await ensemble.pass(5_000);
