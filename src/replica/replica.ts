@@ -431,6 +431,7 @@ export class Replica {
     if (stalledMs > 0) this.paxos.stalled();
     this.paxos.tick();
     if (this.runAhead.update()) this.turn.wake();
+    if (this.proposer.tick()) this.turn.wake();
     this.forwarder.relayReports();
     this.readDelay.tick(nowMs);
     if (this.readIndexes.retryLost(nowMs)) this.turn.wake();

@@ -98,6 +98,19 @@ describe('a leader proposes', () => {
     expect(bench.lastBody.length).toBe(2 * length);
   });
 
+  it('one more batch at each tick while decisions are slow, up to a limit', () => {
+    const bench = new Bench();
+    const { proposer, paxos } = bench;
+    paxos.lastSlot = 2;
+    paxos.decidedSlot = 0;
+    expect(proposer.tick()).toBe(false);
+    for (let slot = 3; slot <= 65; slot++) {
+      bench.arrive(WRITE);
+      expect([proposer.propose(true), proposer.tick()]).toEqual([false, true]);
+      expect([proposer.propose(false), proposer.propose(true)]).toEqual([false, slot <= 64]);
+    }
+  });
+
   it('a full batch immediately, however many are undecided', () => {
     const bench = new Bench();
     bench.paxos.decidedSlot = 0;

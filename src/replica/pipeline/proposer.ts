@@ -16,6 +16,11 @@ import type { ProposalQueue } from './proposal-queue.ts';
  * than more batches, since each costs every replica a synced write and several messages.
  */
 const SLOTS_UNDECIDED_MAX = 2;
+/**
+ * Up to this many, one more batch is proposed at each tick. On a slow link, a write would otherwise
+ * wait for the round trip of earlier ones before its own begins.
+ */
+const SLOTS_UNDECIDED_AT_TICK_MAX = 64;
 /** Full batches are proposed ahead of a busy disk up to this size, and share its next write. */
 const UNWRITTEN_BYTES_MAX = 4_194_304;
 /** With one batch per turn, readers that make the turns long would starve large writes. */
@@ -47,6 +52,8 @@ export class Proposer {
   private proposed: Proposed[] = [];
   /** When the last call of `propose` left full batches for the next turn. */
   private backlogSinceMs: number | null = null;
+  /** Commands have been waiting at a tick since the last batch. */
+  private isOverdue = false;
 
   constructor(options: ProposerOptions) {
     this.options = options;
@@ -69,7 +76,8 @@ export class Proposer {
     const skipsDisk = !diskIsIdle && undecided === 0 && paxos.runsAhead;
     const room = UNWRITTEN_BYTES_MAX - (skipsDisk ? 0 : unwrittenBytes);
     if (!paxos.isOpen || room <= 0) return false;
-    const isAhead = !(diskIsIdle || skipsDisk) || undecided >= SLOTS_UNDECIDED_MAX;
+    const undecidedMax = this.isOverdue ? SLOTS_UNDECIDED_AT_TICK_MAX : SLOTS_UNDECIDED_MAX;
+    const isAhead = !(diskIsIdle || skipsDisk) || undecided >= undecidedMax;
     if (isAhead && !this.hasFullBatch) return false;
     if (groupCommit?.shouldWait() === true) return false;
     let bytes = this.proposeBatch();
@@ -85,11 +93,19 @@ export class Proposer {
     return true;
   }
 
+  /** True if `propose` should be called, because a batch has waited long enough for decisions. */
+  tick(): boolean {
+    if (this.isOverdue || this.options.proposals.pendingBytes === 0) return false;
+    this.isOverdue = true;
+    return true;
+  }
+
   /** Returns the size of the batch, or 0 if there is none. */
   private proposeBatch(): number {
     const { paxos, proposals, stats } = this.options;
     const batch = proposals.take();
     if (batch === null) return 0;
+    this.isOverdue = false;
     stats.noteProposal(batch);
     const slot = paxos.propose(EntryKind.batch, batch.written());
     this.proposed.push({ slot, batch });
