@@ -103,8 +103,12 @@ test.each([
   ['leader-hangs', { readMs: 900 }, true],
   ['follower-hangs', { readMs: 900 }, false],
   ['import', { readMs: 900 }, false],
+  ['all-delay', { readMs: 900, sessionSeconds: 6 }, true],
+  ['all-delay', { readMs: 2_000, sessionSeconds: 6 }, false],
+  ['all-delay', { readMs: 900 }, false],
 ])('in %s, %j is accepted: %s', (name, records, expected) => {
-  const runs = { quoll: [runWith(records)], zookeeper: [runWith({})] };
+  const twice = (run) => [...run, ...run];
+  const runs = { quoll: [twice(runWith(records))], zookeeper: [twice(runWith({}))] };
   const [difference] = differencesOf(scenarioOf(name), runs);
   expect(difference.accepted !== undefined).toBe(expected);
 });
