@@ -10,6 +10,11 @@ export const DISK_FULL_RETRY_MS = 1_000;
  * costs more than it saves. If the process itself stalled, the next check sees the write complete.
  */
 const CHECKS_BEFORE_TRANSFER = 10;
+/**
+ * One write may fill all disks, and the followers report theirs only every 500 ms. A successor
+ * whose disk is full could not store its ballot, and would stay without a leader.
+ */
+const FULL_CHECKS_BEFORE_TRANSFER = 7;
 /** Four seconds: disconnected clients lose their requests in flight. */
 const CHECKS_BEFORE_DISCONNECT = 40;
 /** A disk that has been stalled for `longStallMs` has had its time, so the checks count tenfold. */
@@ -54,6 +59,7 @@ export class DiskPolicy {
   private readonly options: DiskPolicyOptions;
   private stalledChecks = 0;
   private heldUpChecks = 0;
+  private fullChecks = 0;
   private lastTick: number;
   /** Sampled by `check`, because every write asks for it. */
   private isQuorumFull = false;
@@ -147,8 +153,11 @@ export class DiskPolicy {
     const { tick } = this;
     const isNewTick = tick !== this.lastTick;
     this.lastTick = tick;
+    this.fullChecks = isFull ? this.fullChecks + 1 : 0;
     if (!replica.isLeading) return;
-    const withSpace = isFull && isNewTick ? (voters()?.successorWithSpace ?? null) : null;
+    const overdueChecks = this.fullChecks - FULL_CHECKS_BEFORE_TRANSFER;
+    const seeksSpace = overdueChecks === 0 || (overdueChecks > 0 && isNewTick);
+    const withSpace = seeksSpace ? (voters()?.successorWithSpace ?? null) : null;
     const isDue = withSpace !== null || this.shouldLeaveStalledDisk;
     if (!isDue || !replica.handOver(withSpace ?? undefined)) return;
     const heldUpMs = replica.runAhead.stalledMs;

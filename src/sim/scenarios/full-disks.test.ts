@@ -72,6 +72,17 @@ it('when all reserves are used up, the leader stays and connected clients read',
   await bench.until(() => servers.every((server) => reasonsOf(server).length === 0), 60);
 });
 
+it('the leader stays if one write uses up all reserves, whenever in a tick that is', async () => {
+  for (let offset = 0; offset < 0.5; offset += 0.05) {
+    const bench = await DiskBench.formed(3);
+    const { servers } = bench.cluster;
+    await bench.wait(offset);
+    for (const { disk } of servers) disk.fault = (kind) => (kind === 'write' ? 'ENOSPC' : null);
+    expect(await bench.answer(bench.connect(bench.leader).exists('/'), 2)).toBeNull();
+    expect(servers.flatMap(reasonsOf)).not.toContain('no-leader');
+  }
+});
+
 it('a full leader hands over to the follower that has space, and to no other', async () => {
   const bench = await DiskBench.formed(3);
   const [roomy, full] = bench.followers as [SimServer, SimServer];
