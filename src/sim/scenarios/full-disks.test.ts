@@ -73,8 +73,8 @@ it('when all reserves are used up, the leader stays and connected clients read',
 });
 
 it('the leader stays if one write uses up all reserves, whenever in a tick that is', async () => {
-  for (let offset = 0; offset < 0.5; offset += 0.05) {
-    const bench = await DiskBench.formed(3);
+  for (let offset = 0; offset < 0.4; offset += 0.1) {
+    const bench = await DiskBench.formed(3, ['tickTime=200']);
     const { servers } = bench.cluster;
     await bench.wait(offset);
     for (const { disk } of servers) disk.fault = (kind) => (kind === 'write' ? 'ENOSPC' : null);

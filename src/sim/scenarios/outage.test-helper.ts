@@ -99,8 +99,9 @@ async function cutOff(
   assert(stranded.state !== 'connected', `${WHAT}: ${name} is cut off, and keeps its clients`);
   await ensemble.pass(sessionTimeoutMs);
   await ensemble.until(Promise.all(movers.map((client) => client.sync('/'))));
-  const isKept = movers.every(({ sessionId }, i) => sessionId === sessions[i]);
-  assert(isKept, `${WHAT}: a client of ${name} lost its session`);
+  const expired = timeoutsMs.filter((_, i) => movers[i]?.sessionId !== sessions[i]);
+  const what = `${name} lost its ${lost} messages, and sessions of ${expired} ms expired`;
+  assert(expired.length === 0, `${WHAT}: ${what}`);
 }
 
 function connected(client: Client): Promise<void> {

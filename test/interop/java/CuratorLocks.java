@@ -59,7 +59,9 @@ final class CuratorLocks {
         }
       });
       section.verify(clients.get(0), 100);
-      equal(clients.get(0).getChildren().forPath(root + "/lock"), List.of(), "left behind");
+      // The lock's parent is a container, which the server may have deleted already.
+      var parent = clients.get(0).checkExists().forPath(root + "/lock");
+      equal(parent == null ? 0 : parent.getNumChildren(), 0, "left behind");
     }
   }
 
