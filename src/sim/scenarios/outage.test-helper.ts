@@ -75,7 +75,10 @@ async function cutOff(
   sessionTimeoutMs: number,
 ): Promise<void> {
   const { network, names, world } = ensemble;
-  const timeoutsMs = [SESSION_MS_MIN, 6_000, sessionTimeoutMs].flatMap((ms) => [ms, ms]);
+  // After repeated outages, replacing a leader may take `syncLimit`, and short sessions give up.
+  const isFailoverSlow = ensemble.cluster.leader?.name === name && ensemble.isBackedOff;
+  const shortMs = isFailoverSlow ? [] : [SESSION_MS_MIN, 6_000];
+  const timeoutsMs = [...shortMs, sessionTimeoutMs].flatMap((ms) => [ms, ms]);
   const movers = timeoutsMs.map((timeoutMs, i) => {
     const client = ensemble.client(`mover ${i}`, { sessionTimeoutMs: timeoutMs });
     network.links.split(
