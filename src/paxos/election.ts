@@ -328,15 +328,30 @@ export class Election {
       from !== core.promised.replica && acceptor.ticksSincePromise < electionTicks;
     const isNew = compareBallots(message.ballot, core.promised) > 0;
     const mayVote = !core.isLogVoid && !core.isHeld;
+    const granted = isNew && !behind && !isLeading && !hearsLeader && !awaitsOther && mayVote;
     if (message.configurationId > core.configurationId) core.output.fetchFrom = from;
     core.send(from, {
       type: 'preVoteReply',
       ballot: message.ballot,
       configurationId: core.configurationId,
-      granted: isNew && !behind && !isLeading && !hearsLeader && !awaitsOther && mayVote,
+      granted,
       promised: core.promised,
       behind,
     });
+    if (granted) this.askInsteadOf(from);
+  }
+
+  /**
+   * A leader that has fallen silent and now asks for votes may be standing back. The ensemble would
+   * then have no leader until this replica's timer expires, so it starts its own pre-vote at once.
+   */
+  private askInsteadOf(peer: number): void {
+    const { acceptor, core } = this;
+    const ballot = acceptor.hasLeader ? acceptor.leaderBallot : this.silentBallot;
+    if (ballot?.replica !== peer || !sameBallot(ballot, core.promised)) return;
+    if (this.phase !== 'idle' || this.extraTicks > 0 || core.isWriting) return;
+    this.silentBallot = ballot;
+    this.start();
   }
 
   onPreVoteReply(from: number, message: PreVoteReply): void {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { Role } from './paxos.ts';
 import { testChain } from './testing/chain.ts';
 import { loneOptions } from './testing/lone.ts';
 import { IDS, running } from './trio.test-helper.ts';
@@ -95,6 +96,24 @@ describe('a leader that has lost its quorum', () => {
     trio.passes = () => true;
     trio.run();
     expect([trio.leaders, trio.core(leader).ballot]).toEqual([leaders, ballot]);
+  });
+
+  it('has a successor as soon as its pre-vote reaches a follower that pauses between its own', () => {
+    const { trio, leader, first, second } = deposed();
+    trio.down.add(second);
+    trio.passes = () => false;
+    const tickUntil = (id: number, role: Role): void => {
+      while (trio.core(id).role !== role) {
+        trio.exchange(4);
+        trio.core(id).tick();
+      }
+    };
+    tickUntil(first, 'candidate');
+    tickUntil(first, 'follower');
+    tickUntil(leader, 'candidate');
+    trio.passes = () => true;
+    trio.exchange(10);
+    expect(trio.leaders).toEqual([first]);
   });
 
   it('leads again if no other voter is elected', () => {
