@@ -42,6 +42,8 @@ export class Freshness {
   private lastNumber = 0;
   private lastMs = Number.NEGATIVE_INFINITY;
   private readonly sent = new Map<number, Sent>();
+  /** Sessions are being reported again, and no confirmation has arrived since. */
+  private mayBeIgnored = false;
   private waiting = new Set<Client>();
   /** The sessions that have had to wait since the last report. */
   private readonly asked = new Set<Attachment>();
@@ -98,7 +100,7 @@ export class Freshness {
 
   /** The report to send now, or null if none is needed. */
   report(attachments: Iterable<Attachment>, nowMs: number): TouchReport | null {
-    this.grants?.noteUnconfirmed(nowMs - this.oldestSentMs);
+    this.noteUnconfirmed(nowMs);
     const sessions: SentTouch[] = [];
     let everyMs = Number.POSITIVE_INFINITY;
     for (const attachment of attachments) {
@@ -122,11 +124,16 @@ export class Freshness {
    * report in every turn, so its cost must not grow with the number of the other sessions.
    */
   reportAwaited(isAttached: (one: Attachment) => boolean, nowMs: number): TouchReport | null {
-    this.grants?.noteUnconfirmed(nowMs - this.oldestSentMs);
+    this.noteUnconfirmed(nowMs);
     const sessions: SentTouch[] = [];
     for (const attachment of this.asked)
       if (isAttached(attachment)) this.addTouch(sessions, attachment, nowMs);
     return sessions.length > 0 || this.waiting.size > 0 ? this.send(sessions, nowMs, false) : null;
+  }
+
+  /** A new leader ignores reports until it has opened, so their age says nothing about the link. */
+  private noteUnconfirmed(nowMs: number): void {
+    this.grants?.noteUnconfirmed(this.mayBeIgnored ? 0 : nowMs - this.oldestSentMs);
   }
 
   /** Infinity if no report waits for confirmation. */
@@ -158,6 +165,7 @@ export class Freshness {
   confirmed(number: number, nowMs: number): void {
     const report = this.sent.get(number);
     if (report === undefined) return;
+    this.mayBeIgnored = false;
     for (const older of this.sent.keys()) if (older <= number) this.sent.delete(older);
     this.grants?.noteRoundTrip(nowMs - report.leftMs);
     for (const { attachment, grant } of report.sessions) {
@@ -176,6 +184,7 @@ export class Freshness {
     this.lastMs = Number.NEGATIVE_INFINITY;
     for (const attachment of [...attachments, ...this.closed]) {
       attachment.reportedMs = attachment.askedMs = Number.NEGATIVE_INFINITY;
+      this.mayBeIgnored = true;
     }
   }
 

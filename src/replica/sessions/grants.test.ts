@@ -140,6 +140,15 @@ it('a replica gives up a grant when it shortens it, even if a confirmation follo
   expect(freshness.mayAnswer(attachment, 2_020)).toBe(false);
 });
 
+it('a report that a new leader has ignored does not lengthen the next grant', () => {
+  const { freshness, attachment } = new Pair();
+  freshness.grants = new Grants(TICK_MS, 10);
+  freshness.forget([attachment]);
+  expect(freshness.report([attachment], 0)).not.toBeNull();
+  expect(freshness.mayAnswer(attachment, 900)).toBe(false);
+  expect(freshness.report([attachment], 900)?.sessions[0]?.grant?.windowMs).toBe(TICK_MS / 2);
+});
+
 describe('while a confirmation takes 1.6 s', () => {
   const CONFIRMATION_MS = 1_600;
 
