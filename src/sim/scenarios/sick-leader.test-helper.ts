@@ -41,7 +41,9 @@ const packetLoss: Illness = async (ensemble, { name }) => {
  * stay connected. Throws if not.
  */
 export async function runSickLeader(seed: number): Promise<void> {
-  const ensemble = new SlowEnsemble(seed, [], 0, seed % 5 === 0 ? 5 : 3);
+  const illness = seed % 2 === 1 ? pauses : packetLoss;
+  // Only silence ends a term. Under loss, three of four followers may never time out at once.
+  const ensemble = new SlowEnsemble(seed, [], 0, seed % 5 === 0 && illness === pauses ? 5 : 3);
   const { cluster } = ensemble;
   await ensemble.pass(3_000);
   const sick = cluster.leader as SimServer;
@@ -54,7 +56,7 @@ export async function runSickLeader(seed: number): Promise<void> {
     await client.setData('/', 'x');
     if (ensemble.nowMs - fromMs > WRITE_MS_MAX) delayedMs = ensemble.nowMs;
   });
-  await (seed % 2 === 1 ? pauses : packetLoss)(ensemble, sick);
+  await illness(ensemble, sick);
   assert(cluster.leader !== sick, `${WHAT}: it still leads`);
   assert(ensemble.disconnections === 0, `${WHAT}: clients of healthy servers were disconnected`);
   assert(ensemble.nowMs - delayedMs > LAST_MS, `${WHAT}: it still delays writes`);
