@@ -14,7 +14,14 @@ import { fileURLToPath } from 'node:url';
 
 export const projectRoot = resolve(fileURLToPath(import.meta.url), '../../..');
 /** Oldest first. */
-export const releasedCommits = ['cd1e077', 'e47a573', '2ebbdcff', 'f88a6c9f', 'f2a0e274'];
+export const releasedCommits = [
+  'cd1e077',
+  'e47a573',
+  '2ebbdcff',
+  'f88a6c9f',
+  'f2a0e274',
+  'aaaac7ce',
+];
 export const releasedCommit = releasedCommits.at(-1);
 
 /** A new, empty directory under .tmp/. The caller removes it. */
