@@ -4,14 +4,15 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { killAll } from '../../test/lib/commands.mjs';
 import { OwnServer } from '../servers.mjs';
 import { median } from '../stats.mjs';
 import { directory, packages } from './packages.mjs';
 
-const here = new URL('.', import.meta.url).pathname;
-const root = new URL('../../', import.meta.url).pathname;
+const here = fileURLToPath(new URL('.', import.meta.url));
+const root = fileURLToPath(new URL('../../', import.meta.url));
 const { values: options } = parseArgs({
   options: {
     rounds: { type: 'string', default: '3' },

@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { rolldown } from 'rolldown';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
@@ -15,7 +16,7 @@ let startServer: typeof import('./embedded.ts').startServer;
 beforeAll(async () => {
   const input = { server: 'embedded.ts', 'server-thread': 'embedded-thread.ts' };
   for (const [name, file] of Object.entries(input)) {
-    const path = new URL(file, import.meta.url).pathname;
+    const path = fileURLToPath(new URL(file, import.meta.url));
     const build = await rolldown({ input: path, external: [/^node:/] });
     await build.write({ file: join(built, `${name}.js`), codeSplitting: false });
   }

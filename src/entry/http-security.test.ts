@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { endpoints } from '../admin/http/app.ts';
 import { createCommands } from '../admin/http/commands/table.ts';
+import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { digestOf, freePort, TestRun } from '../runtime/running-server.test-helper.ts';
 import { ACCESS } from '../security/access.ts';
 import { TestCa } from '../security/tls/certificates.test-helper.ts';
@@ -28,8 +29,8 @@ async function tlsOnly() {
     'clientPortAddress=',
     'secureClientPort=0',
     'secureClientPortAddress=127.0.0.1',
-    `ssl.keyStore.location=${(await ca.issue('server')).path}`,
-    `ssl.trustStore.location=${ca.path}`,
+    `ssl.keyStore.location=${escapePath((await ca.issue('server')).path)}`,
+    `ssl.trustStore.location=${escapePath(ca.path)}`,
   ];
   return { ca, lines };
 }
@@ -141,8 +142,8 @@ it('does not take a certificate of the quorum CA as a client identity', async ()
     ...lines,
     'admin.forceHttps=true',
     'admin.needClientAuth=true',
-    `ssl.quorum.keyStore.location=${peer.path}`,
-    `ssl.quorum.trustStore.location=${ca.path}`,
+    `ssl.quorum.keyStore.location=${escapePath(peer.path)}`,
+    `ssl.quorum.trustStore.location=${escapePath(ca.path)}`,
   );
   await expectLockedOut(http.with(peer.tls));
   await expect(http.with({ ca: ca.pem }).get('/livez')).rejects.toThrow();
@@ -190,9 +191,9 @@ it('gives no identity to a certificate that ssl.server.trustStore excludes', asy
   const applications = await TestCa.create();
   const { http } = await startHttp(
     ...lines,
-    `ssl.server.trustStore.location=${applications.path}`,
-    `ssl.quorum.keyStore.location=${(await ca.issue('peer')).path}`,
-    `ssl.quorum.trustStore.location=${ca.path}`,
+    `ssl.server.trustStore.location=${escapePath(applications.path)}`,
+    `ssl.quorum.keyStore.location=${escapePath((await ca.issue('peer')).path)}`,
+    `ssl.quorum.trustStore.location=${escapePath(ca.path)}`,
     'admin.forceHttps=true',
   );
   await expectLockedOut(http.with((await ca.issue('ann')).tls));
@@ -204,8 +205,8 @@ it('serves metrics over TLS to the holders of a trusted certificate only', async
   await startHttp(
     'metricsProvider.httpHost=127.0.0.1',
     `metricsProvider.httpsPort=${port}`,
-    `metricsProvider.ssl.keyStore.location=${(await ca.issue('server')).path}`,
-    `metricsProvider.ssl.trustStore.location=${ca.path}`,
+    `metricsProvider.ssl.keyStore.location=${escapePath((await ca.issue('server')).path)}`,
+    `metricsProvider.ssl.trustStore.location=${escapePath(ca.path)}`,
   );
   const scrape = (scheme: string, tls = {}) =>
     new HttpClient(`${scheme}://127.0.0.1:${port}`, tls).get('/metrics');

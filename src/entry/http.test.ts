@@ -4,6 +4,7 @@ import { connect, type Socket } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';
 import { assert, expect, it, onTestFinished, vi } from 'vitest';
 import type { Member } from '../admin/http/api-types.ts';
+import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { load } from '../config/load.test-helper.ts';
 import { silentLogger } from '../io/logger.ts';
 import { TestEnsemble } from '../runtime/ensemble.test-helper.ts';
@@ -31,7 +32,7 @@ it.each([
 
 it('opens the default port only if asked, and applies the whitelist there', async () => {
   const { config } = load({
-    file: `dataDir=${newDirectory()}\nclientPort=0\nclientPortAddress=127.0.0.1\n4lw.commands.whitelist=conf`,
+    file: `dataDir=${escapePath(newDirectory())}\nclientPort=0\nclientPortAddress=127.0.0.1\n4lw.commands.whitelist=conf`,
   });
   assert(config !== null);
   const embedded = await startServer(config, { logger: silentLogger });

@@ -1,6 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { assert, expect, it, onTestFinished } from 'vitest';
+import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { load } from '../config/load.test-helper.ts';
 import { silentLogger } from '../io/logger.ts';
 import { freePort, newDirectory, Said } from '../runtime/running-server.test-helper.ts';
@@ -17,7 +18,7 @@ async function start(rules: string | null, port?: number) {
   const [file, address] = [`${directory}/rules.yaml`, `127.0.0.1:${port ?? (await freePort())}`];
   if (rules !== null) writeFileSync(file, rules);
   const { config } = load({
-    file: `dataDir=${directory}/data\nclientPort=0\nclientPortAddress=127.0.0.1`,
+    file: `dataDir=${escapePath(directory)}/data\nclientPort=0\nclientPortAddress=127.0.0.1`,
     environment: { KAFKA_OPTS: `-javaagent:jmx_prometheus_javaagent.jar=${address}:${file}` },
   });
   assert(config !== null);

@@ -1,5 +1,6 @@
 import { mkdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { connect } from '../entry/client.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { GuardAction } from '../protocol/exact.ts';
@@ -14,7 +15,7 @@ async function start(name = 'audit.log') {
   const directory = newDirectory();
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const path = `${directory}/${name}`;
-  const run = await TestRun.start(['audit.enable=true', `quoll.auditLogFile=${path}`], {
+  const run = await TestRun.start(['audit.enable=true', `quoll.auditLogFile=${escapePath(path)}`], {
     directory,
   });
   const records = () =>

@@ -3,6 +3,7 @@ import { copyFileSync, mkdirSync, renameSync, symlinkSync, writeFileSync } from 
 import { connect as connectTcp, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
+import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { connect, type TlsOptions } from '../entry/client.ts';
 import { RawSession } from '../entry/tenants.test-helper.ts';
 import { Op } from '../protocol/constants.ts';
@@ -19,8 +20,8 @@ async function start(lines: string[] = [], given?: TestCa) {
   const defaults = [
     'secureClientPort=0',
     'secureClientPortAddress=127.0.0.1',
-    `ssl.keyStore.location=${own.path}`,
-    `ssl.trustStore.location=${ca.path}`,
+    `ssl.keyStore.location=${escapePath(own.path)}`,
+    `ssl.trustStore.location=${escapePath(ca.path)}`,
     '4lw.commands.whitelist=*',
     `quoll.ioThreads=${process.env.QUOLL_TEST_IO_THREADS ?? 0}`,
   ];
@@ -159,7 +160,7 @@ it('reloads through a symlink swap, and keeps its certificates after a bad reloa
     return issued;
   };
   await publish('first');
-  const { run, port, tls } = await start([`ssl.keyStore.location=${link}/tls.pem`], ca);
+  const { run, port, tls } = await start([`ssl.keyStore.location=${escapePath(link)}/tls.pem`], ca);
   const zk = await session(port, tls);
   const second = await publish('second', { nowMs: Date.now() - 360 * 86_400_000 });
   await run.server.reload();
@@ -182,7 +183,7 @@ it('reloads through a symlink swap, and keeps its certificates after a bad reloa
 it('reports an expired certificate until it is replaced, and stays in service', async () => {
   const ca = await TestCa.create();
   const { path } = await ca.issue('expired', EXPIRED);
-  const { run, own } = await start([`ssl.keyStore.location=${path}`], ca);
+  const { run, own } = await start([`ssl.keyStore.location=${escapePath(path)}`], ca);
   const service = async () => JSON.parse(await run.word('hlth')).service;
   const codes = async () => (await service()).reasons.map(({ code }) => code);
   await expect.poll(codes, PATIENT).toContain('certificate-expired');
@@ -222,7 +223,9 @@ it.each([
 
 it('verifies clients with ssl.server.trustStore alone, if it is set', async () => {
   const applications = await TestCa.create();
-  const { port, tls } = await start([`ssl.server.trustStore.location=${applications.path}`]);
+  const { port, tls } = await start([
+    `ssl.server.trustStore.location=${escapePath(applications.path)}`,
+  ]);
   expect(await probe(port, (await applications.issue('app')).tls)).not.toBeNull();
   expect(await probe(port, tls)).toBeNull();
 });

@@ -1,5 +1,6 @@
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { connect } from '../entry/client.ts';
 import { NodeDatagrams } from '../io/node/datagrams.ts';
 import { NodeNetwork } from '../io/node/network.ts';
@@ -164,7 +165,7 @@ it('moves its listeners and rewrites the dynamic file after a reconfig', SLOW, a
   const both = old.text.replace(':participant', `|127.0.0.1:${second.quorum}:${second.gossip}`);
   writeFileSync(file, `# members\n${both}\n`, { mode: 0o640 });
   const { mode } = statSync(file);
-  const lines = [...RECONFIG, `clientPort=${old.client}`, `dynamicConfigFile=${file}`];
+  const lines = [...RECONFIG, `clientPort=${old.client}`, `dynamicConfigFile=${escapePath(file)}`];
   const run = await start(1, lines, { directory });
   const zk = await clientOf(run);
   const connected = await run.client(40_000);

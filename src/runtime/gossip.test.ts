@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
+import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { Err } from '../protocol/constants.ts';
 import { TestEnsemble } from './ensemble.test-helper.ts';
 import { freePort, TestRun } from './running-server.test-helper.ts';
@@ -120,7 +121,7 @@ describe('servers of an ensemble', () => {
   it('exclude a server with a different key until it has theirs', async () => {
     const [ours, theirs] = [keyFile(), keyFile()];
     writeFileSync(theirs, readFileSync(ours));
-    const linesOf = (id: number) => [`gossip.keyFile=${id === 3 ? theirs : ours}`];
+    const linesOf = (id: number) => [`gossip.keyFile=${escapePath(id === 3 ? theirs : ours)}`];
     const ensemble = await ensembleOf([], { linesOf });
     for (const id of ensemble.ids) await untilKnown(ensemble, id, ALL);
     const [first, third] = [ensemble.run(1), ensemble.run(3)];
@@ -139,7 +140,10 @@ describe('servers of an ensemble', () => {
   });
 
   it('replicate with a cluster key when gossip is disabled', async () => {
-    const ensemble = await ensembleOf([`gossip.keyFile=${keyFile()}`, 'gossip.enabled=false']);
+    const ensemble = await ensembleOf([
+      `gossip.keyFile=${escapePath(keyFile())}`,
+      'gossip.enabled=false',
+    ]);
     for (const id of ensemble.ids) {
       expect(await (await ensemble.run(id).client()).create(`/${id}`)).toBe(0);
     }

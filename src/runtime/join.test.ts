@@ -1,5 +1,6 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { pathBody } from '../server/server.test-helper.ts';
 import { TestEnsemble } from './ensemble.test-helper.ts';
@@ -125,7 +126,7 @@ describe('a dynamic observer', () => {
     onTestFinished(() => rmSync(directory, { recursive: true }));
     const keyFile = `${directory}/keys`;
     writeFileSync(keyFile, Buffer.alloc(32, 7).toString('base64'));
-    const ensemble = await ensembleOf([`gossip.keyFile=${keyFile}`]);
+    const ensemble = await ensembleOf([`gossip.keyFile=${escapePath(keyFile)}`]);
     const stop = new AbortController();
     const lines = [`gossip.join=${ensemble.joinAddress(1)}`];
     const start = TestRun.start(lines, { directory, stopped: stop.signal });
@@ -133,7 +134,7 @@ describe('a dynamic observer', () => {
     await ensemble.run(1).said.times(1, refused);
     stop.abort(new Error('enough'));
     await expect(start).rejects.toThrow('enough');
-    const observer = await ensemble.join([`gossip.keyFile=${keyFile}`]);
+    const observer = await ensemble.join([`gossip.keyFile=${escapePath(keyFile)}`]);
     await observer.server.serving();
     expect(await (await observer.client()).create('/a')).toBe(Err.ok);
   });

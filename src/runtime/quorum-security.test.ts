@@ -5,6 +5,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { Writer } from '../base/writer.ts';
 import { FrameType } from '../cluster/transport/frames.ts';
 import { encodeHello, Purpose } from '../cluster/transport/hello.ts';
@@ -31,9 +32,9 @@ async function credentials(hosts = ['127.0.0.1']) {
   const own = await ca.issue('member', { hosts });
   writeFileSync(`${ca.directory}/jaas.conf`, JAAS);
   const lines = [
-    `ssl.quorum.keyStore.location=${own.path}`,
-    `ssl.quorum.trustStore.location=${ca.path}`,
-    `java.security.auth.login.config=${ca.directory}/jaas.conf`,
+    `ssl.quorum.keyStore.location=${escapePath(own.path)}`,
+    `ssl.quorum.trustStore.location=${escapePath(ca.path)}`,
+    `java.security.auth.login.config=${escapePath(ca.directory)}/jaas.conf`,
     'quorum.auth.learner.saslLoginContext=Learner',
   ];
   return { ca, own, lines };
@@ -116,7 +117,7 @@ it.each(['TLS', 'SASL', 'TLS, SASL and a key file'])(
     writeFileSync(`${ca.directory}/keys`, randomBytes(32).toString('base64'));
     if (kind.includes('TLS')) lines.push('sslQuorum=true');
     if (kind.includes('SASL')) lines.push(...SASL);
-    if (kind.includes('key')) lines.push(`gossip.keyFile=${ca.directory}/keys`);
+    if (kind.includes('key')) lines.push(`gossip.keyFile=${escapePath(ca.directory)}/keys`);
     const ensemble = await ensembleOf(lines);
     const first = ensemble.run(1);
     expect(await (await first.client()).create('/large', 'x'.repeat(900_000))).toBe(0);
@@ -233,8 +234,8 @@ it('dials with its client key store, and verifies callers with its server trust 
     [
       ...lines,
       'sslQuorum=true',
-      `ssl.quorum.client.keyStore.location=${caller.path}`,
-      `ssl.quorum.server.trustStore.location=${callers.path}`,
+      `ssl.quorum.client.keyStore.location=${escapePath(caller.path)}`,
+      `ssl.quorum.server.trustStore.location=${escapePath(callers.path)}`,
     ],
     { size: 2 },
   );
@@ -253,7 +254,7 @@ it('keeps out the clients of a CA that both trust stores list', async () => {
   const both = `${callers.directory}/both.pem`;
   writeFileSync(both, ca.pem + callers.pem);
   const ensemble = await ensembleOf(
-    [...lines, 'sslQuorum=true', `ssl.quorum.server.trustStore.location=${both}`],
+    [...lines, 'sslQuorum=true', `ssl.quorum.server.trustStore.location=${escapePath(both)}`],
     { size: 2 },
   );
   for (const { tls } of [own, await callers.issue('caller', { usage: 'client' })]) {

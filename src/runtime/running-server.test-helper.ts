@@ -4,6 +4,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Reader } from '../base/reader.ts';
+import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { Writer } from '../base/writer.ts';
 import { loadConfig } from '../config/load.ts';
 import { formatProblem } from '../config/problem.ts';
@@ -117,7 +118,9 @@ export class TestRun {
       file: 'zoo.cfg',
       readFile: (path) =>
         files[path] ??
-        (path === 'zoo.cfg' ? text.replaceAll('$DIR', directory) : readFileSync(path, 'utf8')),
+        (path === 'zoo.cfg'
+          ? text.replaceAll('$DIR', escapePath(directory))
+          : readFileSync(path, 'utf8')),
       environment: {},
       definitions: [],
       flags: [],

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { expect, it } from 'vitest';
+import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { askWord } from '../cli/connection/ask-word.ts';
 import { effectiveSettings } from '../config/describe.ts';
 import { CONFIG_KEYS } from '../config/keys.ts';
@@ -51,16 +52,16 @@ it('keeps secrets out of logs, audit records, four-letter words, errors and data
   const output: unknown[] = [];
   const keep = (...values: unknown[]) => void output.push(values);
   const start = (password: string) => {
-    const file = `dataDir=${dataDir}
+    const file = `dataDir=${escapePath(dataDir)}
       clientPort=0
       clientPortAddress=127.0.0.1
       admin.enableServer=false
       client.portUnification=true
       4lw.commands.whitelist=*,csnp,rqld,ydld
       audit.enable=true
-      ssl.keyStore.location=${path}
+      ssl.keyStore.location=${escapePath(path)}
       ssl.keyStore.password=${password}
-      ssl.trustStore.location=${ca.path}
+      ssl.trustStore.location=${escapePath(ca.path)}
       DigestAuthenticationProvider.superDigest=${superDigest}
       SASLAuthenticationProvider.superPassword=${MARKER}
       java.security.auth.login.config=jaas`;

@@ -1,4 +1,5 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { CommandHeader, CommandKind } from './command.ts';
@@ -9,7 +10,7 @@ import { Harness } from './testing/harness.ts';
 const LEVELS = Array.from({ length: LEVEL_SUPPORTED }, (_, i) => i + 1);
 
 function fileOf(level: number): string {
-  return new URL(`testdata/level-${level}.txt`, import.meta.url).pathname;
+  return fileURLToPath(new URL(`testdata/level-${level}.txt`, import.meta.url));
 }
 
 /**

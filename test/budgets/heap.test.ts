@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { build } from 'rolldown';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { withoutChecks } from '../../tools/without-checks.mjs';
@@ -50,7 +51,7 @@ const figures = new Map<string, Figures>();
 beforeAll(async () => {
   const file = join(directory, 'child.mjs');
   await build({
-    input: new URL('./child.ts', import.meta.url).pathname,
+    input: fileURLToPath(new URL('./child.ts', import.meta.url)),
     platform: 'node',
     external: [/^node:/],
     logLevel: 'silent',

@@ -52,7 +52,7 @@ export const reapIntervalMs = 500;
 
 function configText(settings) {
   const lines = Object.entries(settings).map(([key, value]) => `${key}=${value}`);
-  return `${lines.join('\n')}\n`;
+  return `${lines.join('\n').replaceAll('\\', '\\\\')}\n`;
 }
 
 /** What every server of a test or a benchmark gets. */

@@ -4,13 +4,14 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { checkPackage, createPackageFromTarballData } from '@arethetypeswrong/core';
 import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { testWithReport } from '../lib/report.mjs';
 import { packInto } from './pack.mjs';
 
-const root = new URL('../../', import.meta.url).pathname;
+const root = fileURLToPath(new URL('../../', import.meta.url));
 const project = join(root, '.tmp', `package-${process.pid}`);
 const installed = join(project, 'node_modules/quoll');
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));

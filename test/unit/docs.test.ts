@@ -1,12 +1,13 @@
 import { execFile } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import * as client from '../../src/entry/client.ts';
 import { TestRun } from '../../src/runtime/running-server.test-helper.ts';
 
-const ROOT = new URL('../../', import.meta.url).pathname;
+const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const EXAMPLES = join(ROOT, '.tmp', `docs-${process.pid}`);
 const ADDRESS = 'localhost:2181';
 const ENTRIES = { quoll: 'client', 'quoll/testing': 'testing' };

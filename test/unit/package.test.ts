@@ -1,10 +1,12 @@
 import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
 import { describe, expect, it } from 'vitest';
+import { withSlashes } from '../../src/base/testing/platform.test-helper.ts';
 import * as node from '../../src/entry/client.ts';
 import * as browser from '../../src/entry/client-browser.ts';
 
-const ROOT = new URL('../../', import.meta.url).pathname;
+const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
 interface Bundle {
   readonly code: string;
@@ -16,7 +18,7 @@ async function bundle(entry: string, format: 'esm' | 'cjs'): Promise<Bundle> {
   const build = await rolldown({ input: `${ROOT}src/entry/${entry}.ts`, external: [/^node:/] });
   const { output } = await build.generate({ format, codeSplitting: false });
   const [{ code, imports, moduleIds }] = output;
-  return { code, imports, modules: moduleIds.map((id) => id.slice(ROOT.length)) };
+  return { code, imports, modules: moduleIds.map((id) => withSlashes(id.slice(ROOT.length))) };
 }
 
 describe('the package', () => {

@@ -1,8 +1,10 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join, posix, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { withSlashes } from '../../src/base/testing/platform.test-helper.ts';
 
-const SRC = new URL('../../src/', import.meta.url).pathname;
+const SRC = fileURLToPath(new URL('../../src/', import.meta.url));
 const COLUMNS_MAX = 100;
 const FUNCTION_LINES_MAX = 70;
 
@@ -79,7 +81,7 @@ function walk(directory: string): string[] {
 }
 
 const sources: Source[] = walk(SRC).map((path) => {
-  const name = relative(SRC, path);
+  const name = withSlashes(relative(SRC, path));
   const text = readFileSync(path, 'utf8');
   const isTest = /\.(test|fuzz|test-helper)\.ts$|\/testing\//.test(name);
   return { name, folder: name.split('/')[0] ?? '', text, lines: text.split('\n'), isTest };
@@ -126,7 +128,9 @@ function importCycles(folder: string): string[] {
     const source = files.get(name);
     if (source === undefined || visited.has(name)) return [];
     visited.add(name);
-    return imports(source).flatMap((target) => visit(join(name, '..', target), [...path, name]));
+    return imports(source).flatMap((target) =>
+      visit(posix.join(name, '..', target), [...path, name]),
+    );
   };
   return [...files.keys()].flatMap((name) => visit(name, []));
 }
@@ -142,7 +146,7 @@ describe('style', () => {
       .flatMap((source) =>
         imports(source)
           .filter((target) => target.startsWith('.'))
-          .map((target) => relative(SRC, join(SRC, source.name, '..', target)))
+          .map((target) => posix.join(source.name, '..', target))
           .filter((target) => {
             const folder = target.split('/')[0] ?? '';
             if (target.startsWith('../')) return target !== '../package.json';
@@ -244,7 +248,7 @@ describe('style', () => {
     const targets = new Set(
       sources.flatMap((source) =>
         [...source.text.matchAll(/(?:from|import\()\s*'(\.[^']+)'/g)].map((match) =>
-          relative(SRC, join(SRC, source.name, '..', match[1] as string)),
+          posix.join(source.name, '..', match[1] as string),
         ),
       ),
     );

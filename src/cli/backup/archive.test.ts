@@ -8,7 +8,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { hostname } from 'node:os';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
@@ -51,7 +53,7 @@ async function write(lines: string[], directory: string, paths: string[]): Promi
 
 function settings(archive: string): string[] {
   mkdirSync(archive, { recursive: true });
-  return [`quoll.archive.url=${archive}`, 'quoll.archive.intervalMs=10'];
+  return [`quoll.archive.url=${escapePath(archive)}`, 'quoll.archive.intervalMs=10'];
 }
 
 function copy(): string {
@@ -78,7 +80,7 @@ beforeAll(async () => {
   zxids.push(...(await write(lines, `${root}/server`, ['/a', '/b', '/c'])));
   // A change of the key uploads a snapshot.
   cpSync(`${root}/plain`, `${root}/mixed`, { recursive: true });
-  const encrypted = [...settings(`${root}/mixed`), `quoll.archive.keyFile=${keyFile}`];
+  const encrypted = [...settings(`${root}/mixed`), `quoll.archive.keyFile=${escapePath(keyFile)}`];
   const run = await TestRun.start(encrypted, { directory: `${root}/server` });
   await run.said.times(1, 'snapshot archived');
   await run.end(true);
@@ -98,7 +100,13 @@ it('restores the newest state, or that at a zxid or a time', async () => {
   await run.end();
   const { time } = JSON.parse((await quoll('log', archive, '--path', '/b', '--json')).out);
   for (const until of [zxids[1], time]) {
-    const { out } = await quoll('restore', `file://${archive}/`, '--until', until, '--dry-run');
+    const { out } = await quoll(
+      'restore',
+      `${pathToFileURL(archive)}/`,
+      '--until',
+      until,
+      '--dry-run',
+    );
     expect(out).toContain(`zxid ${zxids[1]}, `);
   }
   const beyond = await quoll('restore', archive, '--until', '0x999', '--dry-run');
@@ -273,7 +281,7 @@ it('tells an empty, a missing and a later archive apart', async () => {
 });
 
 it('reads an archive of format 1', async () => {
-  const archive = new URL('../../archive/testdata/format-1', import.meta.url).pathname;
+  const archive = fileURLToPath(new URL('../../archive/testdata/format-1', import.meta.url));
   const { out } = await quoll('archive', 'verify', archive, '--key-file', `${root}/both`);
   expect(out).toMatch(/8 znodes\nDigests +\d+ compared\nVerified/);
 });
@@ -297,9 +305,9 @@ it.each([
   ],
   ['quoll.archive.url=/backup\nquoll.archive.retention=7', 'such as 7d'],
   ['quoll.archive.url=/backup\nquoll.archive.retention=0d', 'such as 7d'],
-  [`quoll.archive.url=/backup\nquoll.archive.keyFile=${root}/absent`, 'cannot read'],
+  [`quoll.archive.url=/backup\nquoll.archive.keyFile=${escapePath(root)}/absent`, 'cannot read'],
 ])('refuses %j without showing a password', async (lines, message) => {
-  writeFileSync(`${root}/zoo.cfg`, `dataDir=${root}/unused\n${lines}\n`);
+  writeFileSync(`${root}/zoo.cfg`, `dataDir=${escapePath(root)}/unused\n${lines}\n`);
   const { code, out, err } = await quoll('config', `${root}/zoo.cfg`);
   expect([code, err]).toEqual([2, expect.stringContaining(message)]);
   expect(out + err).not.toContain('hunter2');

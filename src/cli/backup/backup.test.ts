@@ -11,6 +11,7 @@ import {
 import { writeFile } from 'node:fs/promises';
 import { Writable } from 'node:stream';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import type { Client } from '../../client/client.ts';
 import { restore } from '../../datadir/restore.ts';
 import { History } from '../../datadir/zookeeper/testing/history.ts';
@@ -182,8 +183,8 @@ it('uses the local token over TLS when there is no plaintext port', async () => 
     'clientPortAddress=',
     'secureClientPort=0',
     'secureClientPortAddress=127.0.0.1',
-    `ssl.keyStore.location=${path}`,
-    `ssl.trustStore.location=${ca.path}`,
+    `ssl.keyStore.location=${escapePath(path)}`,
+    `ssl.trustStore.location=${escapePath(ca.path)}`,
   ]);
   onTestFinished(() => secure.end());
   const file = `${secure.directory}/tls.qsnap`;

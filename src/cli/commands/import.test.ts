@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { Writable } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { sample } from '../../datadir/zookeeper/reader.test-helper.ts';
 import { writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { connect } from '../../entry/client.ts';
@@ -29,7 +30,7 @@ async function site(history = sample()) {
   writeFileSync(`${root}/zk/myid`, '7\n');
   writeFileSync(
     `${root}/source.cfg`,
-    `\ufeffdataDir=${root}/zk \r\ndataLogDir=${root}/logs\r\ntickTime=soon\r\n`,
+    `\ufeffdataDir=${escapePath(root)}/zk \r\ndataLogDir=${escapePath(root)}/logs\r\ntickTime=soon\r\n`,
   );
   return {
     root,

@@ -1,6 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { afterAll, expect, it } from 'vitest';
+import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { startEnsemble, startServer } from '../../entry/testing.ts';
 import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
@@ -121,7 +122,7 @@ it('connects by TLS, with a Java properties file or with options', async ({ onTe
   const [ca, cert, file] = [`${dir}/ca.pem`, `${dir}/client-ops.pem`, `${dir}/client.properties`];
   writeFileSync(
     file,
-    `zookeeper.client.secure=true\nzookeeper.ssl.trustStore.location=${ca}\nzookeeper.ssl.keyStore.location=${cert}`,
+    `zookeeper.client.secure=true\nzookeeper.ssl.trustStore.location=${escapePath(ca)}\nzookeeper.ssl.keyStore.location=${escapePath(cert)}`,
   );
   const target = ['--server', `127.0.0.1:${run.server.securePort}`];
   const { out } = await runWithStdio(['shell', ...target, '-client-configuration', file, 'whoami']);

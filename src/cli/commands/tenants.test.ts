@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
+import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { startHttp } from '../../entry/http.test-helper.ts';
 import { httpAs, memberOf, RawSession } from '../../entry/tenants.test-helper.ts';
@@ -36,7 +37,10 @@ async function start(...lines: string[]) {
 
 it('applies, shows and removes a policy, and audits that', async () => {
   const audit = `${newDirectory()}/audit.log`;
-  const { tenants, quoll, file } = await start('audit.enable=true', `quoll.auditLogFile=${audit}`);
+  const { tenants, quoll, file } = await start(
+    'audit.enable=true',
+    `quoll.auditLogFile=${escapePath(audit)}`,
+  );
   const paths = { '/': { access: {} }, '/a/b/shop': { access: { shop: 'cdrwa' }, znodes: 9 } };
   expect((await tenants('apply', file(paths))).out).toContain('Created /a.\nCreated /a/b.\n');
   expect((await tenants('show')).out).toMatch(/\/a\/b\/shop +0 of 9/);

@@ -1,12 +1,13 @@
 import { mkdirSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';
+import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const archive = `${newDirectory()}/archive`;
 mkdirSync(archive);
-const SETTINGS = [`quoll.archive.url=${archive}`, 'quoll.archive.intervalMs=10'];
+const SETTINGS = [`quoll.archive.url=${escapePath(archive)}`, 'quoll.archive.intervalMs=10'];
 const quoll = (...args: string[]) => runWithStdio(args);
 
 function archived(text: string) {

@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { afterAll, expect, it, vi } from 'vitest';
+import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
 import { build, contents, exactly, raise } from '../../subtree/subtree.test-helper.ts';
@@ -15,7 +16,7 @@ const run = await TestRun.start([
   SUPER,
   'extendedTypesEnabled=true',
   'enforceQuota=true',
-  `quoll.archive.url=${archive}`,
+  `quoll.archive.url=${escapePath(archive)}`,
   'quoll.archive.intervalMs=10',
 ]);
 const server = `127.0.0.1:${run.server.port}`;

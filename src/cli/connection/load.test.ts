@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
+import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { TestRun } from '../../runtime/running-server.test-helper.ts';
 import { TestCa } from '../../security/tls/certificates.test-helper.ts';
 import { ExitCode, explain } from '../exit-code.ts';
@@ -20,9 +21,9 @@ it('connects with TLS, SASL and digest credentials from files and variables', as
   const jaas = file('jaas', JAAS);
   const run = await TestRun.start([
     'client.portUnification=true',
-    `ssl.keyStore.location=${server.path}`,
-    `ssl.trustStore.location=${ca.path}`,
-    `java.security.auth.login.config=${jaas}`,
+    `ssl.keyStore.location=${escapePath(server.path)}`,
+    `ssl.trustStore.location=${escapePath(ca.path)}`,
+    `java.security.auth.login.config=${escapePath(jaas)}`,
   ]);
   onTestFinished(() => run.end());
   const peer = { host: '127.0.0.1', port: run.server.port };

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { startServer } from '../../entry/server.ts';
 import { silentLogger } from '../../io/logger.ts';
@@ -39,7 +40,11 @@ async function site() {
   await writeFiles(new NodeDisk(), `${directory}/version-2`, history.files());
   file('myid', '1');
   const load = (lines: string[]) => {
-    const common = [`dataDir=${directory}`, 'clientPort=0', 'clientPortAddress=127.0.0.1'];
+    const common = [
+      `dataDir=${escapePath(directory)}`,
+      'clientPort=0',
+      'clientPortAddress=127.0.0.1',
+    ];
     const path = file('zoo.cfg', [...common, ...lines].join('\n'));
     return loadProcessConfig(path, { flags: [], definitions: [] });
   };
@@ -57,8 +62,8 @@ async function site() {
   };
   const stores = (prefix: string, keyStore: string, trusted = ca.pem) => [
     prefix === 'ssl' ? 'client.portUnification=true' : 'sslQuorum=true',
-    `${prefix}.keyStore.location=${keyStore}`,
-    `${prefix}.trustStore.location=${file('trust.pem', trusted)}`,
+    `${prefix}.keyStore.location=${escapePath(keyStore)}`,
+    `${prefix}.trustStore.location=${escapePath(file('trust.pem', trusted))}`,
   ];
   return { ca, file, load, preflight, servers, stores };
 }
@@ -202,7 +207,11 @@ it('tries the quorum password', async () => {
       Server { M required user_a=b; };`;
     const keys = ['quorum.auth.enableSasl=true', 'quorum.auth.learnerRequireSasl=true'];
     const path = file('jaas', jaas);
-    return preflight([...keys, `java.security.auth.login.config=${path}`, ...(await servers())]);
+    return preflight([
+      ...keys,
+      `java.security.auth.login.config=${escapePath(path)}`,
+      ...(await servers()),
+    ]);
   };
   expect((await check('right')).code).toBe(0);
   expect(await check('wrong')).toMatchObject(fails(/quorum authentication fails: wrong cred/));
@@ -210,7 +219,10 @@ it('tries the quorum password', async () => {
 
 it('fails if the audit log cannot be created', async () => {
   const { ca, preflight } = await site();
-  const audit = ['audit.enable=true', `quoll.auditLogFile=${ca.directory}/missing/audit.log`];
+  const audit = [
+    'audit.enable=true',
+    `quoll.auditLogFile=${escapePath(ca.directory)}/missing/audit.log`,
+  ];
   expect(await preflight(audit)).toMatchObject(fails(/cannot write the audit log/));
 });
 

@@ -1,6 +1,7 @@
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
+import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
@@ -21,7 +22,12 @@ async function run(files: Record<string, Uint8Array>, lines: string[], isJson: b
   await writeFiles(new NodeDisk(), `${directory}/version-2`, files);
   writeFileSync(
     `${directory}/zoo.cfg`,
-    [`dataDir=${directory}`, 'clientPort=2181', 'clientPortAddress=127.0.0.1', ...lines].join('\n'),
+    [
+      `dataDir=${escapePath(directory)}`,
+      'clientPort=2181',
+      'clientPortAddress=127.0.0.1',
+      ...lines,
+    ].join('\n'),
   );
   const before = readdirSync(directory, { recursive: true });
   const loaded = loadProcessConfig(`${directory}/zoo.cfg`, { flags: [], definitions: [] });

@@ -1,5 +1,6 @@
 import { connect as connectTcp } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
+import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { membersIn } from '../../client/member-list.ts';
 import { connect } from '../../entry/client.ts';
 import { HTTP_LINES, HttpClient } from '../../entry/http.test-helper.ts';
@@ -18,7 +19,10 @@ it('serves the TLS ports of the server lines, and follows a reconfig to TLS only
   const ca = await TestCa.create();
   const own = await ca.issue('server');
   const [moved = 0, ...tlsPorts] = await freePorts(4);
-  const lines = [`ssl.keyStore.location=${own.path}`, `ssl.trustStore.location=${ca.path}`];
+  const lines = [
+    `ssl.keyStore.location=${escapePath(own.path)}`,
+    `ssl.trustStore.location=${escapePath(ca.path)}`,
+  ];
   const ensemble = await ensembleOf(
     [...lines, ...HTTP_LINES, 'reconfigEnabled=true', 'skipACL=yes'],
     {

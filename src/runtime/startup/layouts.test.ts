@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { requireData } from '../../datadir/offline.ts';
 import { rescueInPlace } from '../../datadir/rescue-in-place.ts';
@@ -184,7 +185,7 @@ describe('a dataDir without a superblock', () => {
     ['two directories', CONFIGURED],
   ])('can be formatted in %s after a crash at any step of formatting', async (_, directories) => {
     const { dataDir, dataLogDir } = directories;
-    const lines = [`dataLogDir=${dataLogDir}`];
+    const lines = [`dataLogDir=${escapePath(dataLogDir)}`];
     const outcomes = new Set<string>();
     for (let crashAt = 1, crashed = true; crashed; crashAt++) {
       const disk = new SimDisk();

@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { pathToFileURL } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { onTestFinished } from 'vitest';
 import { silentLogger } from '../../logger.ts';
 import { IoThreads } from './io-threads.ts';
@@ -17,7 +17,7 @@ async function bundle(): Promise<URL> {
   const { rolldown } = await import('rolldown');
   const directory = mkdtempSync(`${tmpdir()}/quoll-io-thread-`);
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
-  const input = new URL('../../../entry/io-thread.ts', import.meta.url).pathname;
+  const input = fileURLToPath(new URL('../../../entry/io-thread.ts', import.meta.url));
   const file = `${directory}/io-thread.cjs`;
   await (await rolldown({ input, external: [/^node:/] })).write({ file, format: 'cjs' });
   return pathToFileURL(file);
