@@ -12,6 +12,7 @@ import { basename, dirname, join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
+import { packDirectory, unpackDirectory } from '../lib/packed-directory.mjs';
 
 export const testdata = join(projectRoot, 'test/release/testdata');
 export const voters = ['member-1', 'member-2', 'member-3'];
@@ -53,6 +54,7 @@ export function layoutsOf(commit) {
 
 const archiveKey = Buffer.from('a key for test data, not secret.').toString('base64');
 const isArchived = (name) => name === 'archived' || name === 'encrypted';
+const packedArchive = (commit, name) => join(testdata, commit, `${name}-archive.json`);
 
 /** No session expires and no znode is reaped while trees are compared. */
 export const stableSettings = {
@@ -157,27 +159,23 @@ export class Deployment {
     return path;
   }
 
-  /** Pairs of a directory in use and its name in testdata/COMMIT. */
-  #folders() {
-    return this.names.flatMap((name) => [
-      [this.dataDirectory(name), name],
-      ...(isArchived(name) ? [[this.archiveDirectory(name), `${name}-archive`]] : []),
-    ]);
-  }
-
   /** Compresses each file: log segments are preallocated and mostly zeros. */
   save(commit) {
     const options = { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } };
     const compress = (path, bytes) =>
       writeFileSync(`${path}.br`, brotliCompressSync(bytes, options), { mode: 0o600 });
-    for (const [directory, name] of this.#folders()) {
-      copyFiles(directory, join(testdata, commit, name), compress);
+    for (const name of this.names) {
+      copyFiles(this.dataDirectory(name), join(testdata, commit, name), compress);
+      if (isArchived(name)) packDirectory(this.archiveDirectory(name), packedArchive(commit, name));
     }
   }
 
   restore(commit) {
-    for (const [directory, name] of this.#folders()) {
-      copyFiles(join(testdata, commit, name), directory, writeExpanded);
+    for (const name of this.names) {
+      copyFiles(join(testdata, commit, name), this.dataDirectory(name), writeExpanded);
+      if (isArchived(name)) {
+        unpackDirectory(packedArchive(commit, name), this.archiveDirectory(name));
+      }
     }
   }
 

@@ -8,8 +8,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { hostname } from 'node:os';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { unpackDirectory } from '../../../test/lib/packed-directory.mjs';
 import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
@@ -281,7 +282,8 @@ it('tells an empty, a missing and a later archive apart', async () => {
 });
 
 it('reads an archive of format 1', async () => {
-  const archive = fileURLToPath(new URL('../../archive/testdata/format-1', import.meta.url));
+  const archive = `${root}/format-1`;
+  unpackDirectory(new URL('../../archive/testdata/format-1.json', import.meta.url), archive);
   const { out } = await quoll('archive', 'verify', archive, '--key-file', `${root}/both`);
   expect(out).toMatch(/8 znodes\nDigests +\d+ compared\nVerified/);
 });
