@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { METRIC_GROUPS, type MetricGroup } from '../admin/metrics/descriptions.test-helper.ts';
+import { METRIC_GROUPS, type MetricGroup } from '../admin/metrics/descriptions.ts';
 import { type ServedMetric, servedMetrics } from './served-metrics.test-helper.ts';
 
 const INTRODUCTION = `# Metrics

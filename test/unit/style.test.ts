@@ -30,7 +30,7 @@ const IMPORTS: Record<string, readonly string[]> = {
   datadir: [...ENGINE, 'cluster'],
   archive: [...ENGINE, 'cluster', 'datadir'],
   subtree: ['base', 'protocol'],
-  admin: [...ENGINE, 'server', 'cluster', 'datadir', 'archive', 'subtree'],
+  admin: [...ENGINE, 'server', 'cluster', 'datadir', 'archive', 'subtree', 'problems'],
   runtime: SERVER,
   problems: ['server'],
   console: ['base', 'admin', 'problems'],
@@ -44,6 +44,7 @@ const IMPORTS: Record<string, readonly string[]> = {
 
 const PURE = [
   ...CORES,
+  'admin/health',
   'client/core',
   'server/service',
   'cluster/admission/election-plan.ts',

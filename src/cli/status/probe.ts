@@ -1,4 +1,5 @@
 import type { Health } from '../../admin/four-letter/health.ts';
+import type { Probe } from '../../admin/health/facts.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { parseBoundedJson } from '../../base/json-size.ts';
 import type { Peer } from '../../io/network.ts';
@@ -12,29 +13,6 @@ export interface StatusHost {
   closesAtOnce?(server: Peer): Promise<boolean>;
   /** Opens a session to read /zookeeper/config. */
   readConfig(server: Peer): Promise<{ text: string; sessionId: bigint }>;
-}
-
-/** What one server reports about itself. A field is undefined if no enabled word reports it. */
-export interface Probe {
-  readonly peer?: Peer;
-  /** Why there is no answer. */
-  readonly error?: string;
-  /** Set if something answers at the address, so that starting the server is no remedy. */
-  readonly obstacle?:
-    | 'connection-limit'
-    | 'certificate-expired'
-    | 'tls-mismatch'
-    | 'other-ensemble'
-    | 'other-member';
-  readonly id?: number | undefined;
-  /** As in `srvr`; undefined while the server neither serves nor counts for a quorum. */
-  readonly mode?: string | undefined;
-  readonly version?: string | undefined;
-  readonly membership?: string | undefined;
-  readonly usedBytes?: number | undefined;
-  /** Undefined if there is no answer. */
-  readonly service?: ServiceState;
-  readonly health?: Health;
 }
 
 /** A value from the answer to `srvr`, `mntr`, `conf` or `dirs`. */

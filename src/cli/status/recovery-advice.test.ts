@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { healthText } from '../../admin/four-letter/health.ts';
 import { STATUS, statusWith } from '../../admin/four-letter/words.test-helper.ts';
+import { withRecovery } from '../../admin/health/recovery-advice.ts';
 import { REASONS } from '../../server/service/reasons.ts';
-import { withRecovery } from './recovery-advice.ts';
 import { reportOf } from './report.ts';
 import { survey } from './survey.ts';
 

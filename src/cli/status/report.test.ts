@@ -3,12 +3,12 @@ import { expect, it } from 'vitest';
 import { mostUrgent } from '../../admin/diagnosis.ts';
 import { healthText } from '../../admin/four-letter/health.ts';
 import { STATUS, statusWith } from '../../admin/four-letter/words.test-helper.ts';
+import { featureLevelOf } from '../../admin/health/feature-level.ts';
+import { failureTolerance } from '../../admin/health/tolerance.ts';
 import type { EnsembleStatus } from '../../admin/status.ts';
 import { Quorums } from '../../paxos/quorum.ts';
-import { featureLevelOf } from './feature-level.ts';
 import { reportOf } from './report.ts';
 import { survey } from './survey.ts';
-import { failureTolerance } from './tolerance.ts';
 
 const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`).join('\n');
 

@@ -1,9 +1,9 @@
+import { type Assessment, assess, shortVersion } from '../../admin/health/assess.ts';
+import type { Survey } from '../../admin/health/facts.ts';
+import { type FeatureLevel, featureLevelOf } from '../../admin/health/feature-level.ts';
 import { printable } from '../../base/printable.ts';
 import { formatAddress } from '../../client/connect-string.ts';
 import { bytesText, columns, paint } from '../terminal.ts';
-import { type Assessment, assess, shortVersion } from './assess.ts';
-import { type FeatureLevel, featureLevelOf } from './feature-level.ts';
-import type { Survey } from './survey.ts';
 
 const COLOURS = {
   healthy: 'green',

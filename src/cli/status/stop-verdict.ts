@@ -1,3 +1,5 @@
+import { LAG_MAX } from '../../admin/health/assess.ts';
+import type { Member } from '../../admin/health/facts.ts';
 import {
   judgeStop,
   NOT_A_VOTER,
@@ -8,9 +10,8 @@ import {
 } from '../../admin/safe-to-stop.ts';
 import { formatAddress } from '../../client/connect-string.ts';
 import type { Peer } from '../../io/network.ts';
-import { LAG_MAX } from './assess.ts';
 import type { StatusHost } from './probe.ts';
-import { type Member, survey } from './survey.ts';
+import { survey } from './survey.ts';
 
 /** Whether it is safe to stop the server at `peer`, or its fellow member `id`. */
 export async function stopVerdict(host: StatusHost, peer: Peer, id?: number): Promise<StopVerdict> {

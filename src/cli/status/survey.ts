@@ -1,8 +1,8 @@
+import type { Member, Probe, Survey } from '../../admin/health/facts.ts';
 import { parseProperties } from '../../base/properties.ts';
 import { formatAddress } from '../../client/connect-string.ts';
 import { joinedIn } from '../../client/member-list.ts';
 import type { Peer } from '../../io/network.ts';
-import type { QuorumSpec } from '../../paxos/quorum.ts';
 import {
   type EnsembleText,
   isVoter,
@@ -10,26 +10,10 @@ import {
   parseEnsemble,
 } from '../../protocol/ensemble-text.ts';
 import { isLoopbackHost, isWildcardHost } from '../../protocol/server-line.ts';
-import type { Reason } from '../../server/service/state.ts';
 import { parseMembers } from './members.ts';
-import { field, type Probe, probe, probeSeed, type StatusHost } from './probe.ts';
+import { field, probe, probeSeed, type StatusHost } from './probe.ts';
 
 const PARALLEL_MAX = 64;
-
-export interface Member extends Probe {
-  /** Transactions behind the leader. */
-  readonly lag?: number;
-  /** Known only through gossip, which reports it alive. */
-  readonly isDynamic?: boolean;
-  /** What the server of another ensemble reports. It may know how the two are related. */
-  readonly foreignReasons?: readonly Reason[];
-}
-
-export interface Survey {
-  readonly members: readonly Member[];
-  /** Null for a standalone server, or if no server reported the membership. */
-  readonly quorum: QuorumSpec | null;
-}
 
 type GossipRows = ReturnType<typeof parseMembers>;
 

@@ -43,7 +43,7 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     ...after(['replacement']),
     name: 'the failure tolerance counts a vote that a peer ignores',
     breaks: SURVIVES,
-    edits: [edit('cli/status/assess.ts', 'idsOf(writable), broken)', 'idsOf(writable))')],
+    edits: [edit('admin/health/assess.ts', 'idsOf(writable), broken)', 'idsOf(writable))')],
   },
   {
     ...after(['fullDisk']),
@@ -74,7 +74,7 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     ...after(['movedVolume']),
     name: 'a voter without a vote is reported as lagging',
     breaks: ADVICE,
-    edits: [edit('cli/status/assess.ts', ' && !followsWithoutVote(member, members)', '')],
+    edits: [edit('admin/health/assess.ts', ' && !followsWithoutVote(member, members)', '')],
   },
   {
     ...after(['linesDifferAfterRecovery']),

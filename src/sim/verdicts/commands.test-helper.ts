@@ -1,7 +1,7 @@
+import type { Assessment } from '../../admin/health/assess.ts';
 import { endpoints } from '../../admin/http/app.ts';
 import type { Call } from '../../admin/http/call.ts';
 import { HttpError } from '../../admin/http/errors.ts';
-import type { Assessment } from '../../cli/status/assess.ts';
 import type { StatusHost } from '../../cli/status/probe.ts';
 import { reportOf } from '../../cli/status/report.ts';
 import { stopVerdict } from '../../cli/status/stop-verdict.ts';

@@ -1,13 +1,13 @@
-import type { FollowerStatus } from '../../admin/status.ts';
-import { type BrokenLink, brokenLinks, brokenLinksText } from '../../admin/vote-links.ts';
-import { formatAddress } from '../../client/connect-string.ts';
+import { addressText } from '../../cluster/gossip/address.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import { FINDINGS } from '../../problems/findings.ts';
 import { REASONS } from '../../server/service/reasons.ts';
 import { type Reason, reasonText } from '../../server/service/state.ts';
+import type { FollowerStatus } from '../status.ts';
+import { type BrokenLink, brokenLinks, brokenLinksText } from '../vote-links.ts';
+import type { Member, Survey } from './facts.ts';
 import { featureLevelOf } from './feature-level.ts';
 import { recoveryAdvice, withRecovery } from './recovery-advice.ts';
-import type { Member, Survey } from './survey.ts';
 import { failureTolerance } from './tolerance.ts';
 
 export const LAG_MAX = 10_000;
@@ -148,7 +148,7 @@ function* memberFindings(
   members: readonly Member[],
 ): Generator<Finding> {
   const { id, peer, error, obstacle, service, lag = 0 } = member;
-  const name = `server ${id ?? (peer && formatAddress(peer))}`;
+  const name = `server ${id ?? (peer && addressText(peer))}`;
   if (error !== undefined) {
     // Its peers do not notice that a server turns clients away. Other errors may be ours alone.
     const refusesClients = obstacle === 'connection-limit' || obstacle === 'certificate-expired';

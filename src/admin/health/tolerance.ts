@@ -1,5 +1,5 @@
-import { type BrokenLink, electorates } from '../../admin/vote-links.ts';
 import type { QuorumSpec, Voter } from '../../paxos/quorum.ts';
+import { type BrokenLink, electorates } from '../vote-links.ts';
 
 /**
  * How many more voters can fail in the worst case. Negative if `up` is not a quorum. N failures

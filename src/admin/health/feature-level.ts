@@ -1,4 +1,4 @@
-import type { Member } from './survey.ts';
+import type { Member } from './facts.ts';
 
 export interface FeatureLevel {
   readonly level: number;

@@ -1,5 +1,5 @@
 import { Quorums } from '../../paxos/quorum.ts';
-import type { Member, Survey } from './survey.ts';
+import type { Member, Survey } from './facts.ts';
 
 const COMMANDS =
   'run "quoll recover" on a running survivor, or "quoll recover DIR --into NEW" on a stopped one';
