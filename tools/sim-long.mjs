@@ -1,11 +1,12 @@
-// Runs 50,000 seeds of the simulator, in chunks: each commit draws its own from its hash, unless
+// Runs 50,000 seeds of the simulator, in chunks, beginning with the committed seed unless
 // `--from S` names the first. `--runs N` and `--jobs N` are as for `npm run sim`, and so is every
 // other option. After each chunk it says where to go on, so that a run can be broken off.
 
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
+import { SEED } from '../test/lib/seed.mjs';
 
 const words = process.argv.slice(2);
-const from = Number(taken('--from') ?? firstSeed());
+const from = Number(taken('--from') ?? SEED);
 const runs = Number(taken('--runs') ?? 50_000);
 const jobs = taken('--jobs') ?? '2';
 const CHUNK = 1_000;
@@ -25,10 +26,4 @@ process.exitCode = worst;
 function taken(name) {
   const at = words.indexOf(name);
   return at < 0 ? undefined : words.splice(at, 2)[1];
-}
-
-/** As `.ci/run` has it. */
-function firstSeed() {
-  const hash = execFileSync('git', ['rev-parse', '--short=7', 'HEAD'], { encoding: 'utf8' });
-  return Number.parseInt(hash.trim().slice(0, 7), 16) + 1;
 }

@@ -9,7 +9,7 @@ it('matches as a regular expression does', () => {
     const pattern = new RegExp(`^${glob.replaceAll('?', '.').replaceAll('*', '.*')}$`);
     expect(matchesGlob(glob, text)).toBe(pattern.test(text));
   });
-  fc.assert(property, { numRuns: 2_000, seed: 1 });
+  fc.assert(property, { numRuns: 2_000 });
 });
 
 it('ends with many wildcards', () => {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { SEED } from '../../test/lib/seed.mjs';
 import { type RunOptions, run } from './testing/chaos.ts';
 
 const COUNT = Number(process.env.QUOLL_FUZZ_COUNT ?? 10);
 /** The initial number of members in each run. 0 lets the seed choose from 2 to 40. */
 const MEMBERS = Number(process.env.QUOLL_FUZZ_MEMBERS ?? 0);
-const SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 
 /** Short runs of few members, unless many runs were asked for. */
 function bounds(): RunOptions {

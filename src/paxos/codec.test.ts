@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { SEED } from '../../test/lib/seed.mjs';
 import { Prng } from '../base/prng.ts';
 import { DecodeError, Reader } from '../base/reader.ts';
 import { fuzzCount } from '../base/testing/runs.test-helper.ts';
@@ -8,7 +9,6 @@ import { decodeMessage, encodeMessage } from './codec.ts';
 import type { Message } from './messages.ts';
 
 const FUZZ_COUNT = fuzzCount(20_000);
-const FUZZ_SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 
 const count = fc.nat({ max: 2 ** 40 });
 const ballot = fc.record({ round: count, replica: fc.nat({ max: 255 }) });
@@ -140,7 +140,7 @@ describe('codec of messages', () => {
   });
 
   it('rejects a message that is truncated at any byte or has trailing bytes', () => {
-    for (const value of fc.sample(message, { numRuns: 50, seed: FUZZ_SEED })) {
+    for (const value of fc.sample(message, { numRuns: 50, seed: SEED })) {
       const bytes = encoded(value);
       for (let length = 0; length < bytes.length; length++) {
         const reader = new Reader(bytes.slice(0, length));
@@ -168,8 +168,8 @@ describe('codec of messages', () => {
   });
 
   it('decodes corrupt bytes to a message or a DecodeError, and checks counts', () => {
-    const prng = new Prng(FUZZ_SEED).fork();
-    const samples = fc.sample(message, { numRuns: 200, seed: FUZZ_SEED }).map(encoded);
+    const prng = new Prng(SEED).fork();
+    const samples = fc.sample(message, { numRuns: 200, seed: SEED }).map(encoded);
     let refused = 0;
     for (let i = 0; i < FUZZ_COUNT; i++) {
       const bytes = prng.pick(samples).slice();

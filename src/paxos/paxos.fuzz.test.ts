@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { SEED } from '../../test/lib/seed.mjs';
 import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import { EPISODES, run } from './testing/chaos.ts';
 
 const COUNT = fuzzCount(2_000);
-const SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 /** They take five times as long as others. */
 const EPISODES_EVERY = 16;
 const RUNS_AHEAD_EVERY = 3;

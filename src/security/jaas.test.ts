@@ -5,7 +5,7 @@ import { load, messages } from '../config/load.test-helper.ts';
 import { JaasError, parseJaas } from './jaas.ts';
 import { digestLogin, digestUsers, kerberosLogin } from './jaas-logins.ts';
 
-const RUNS = { numRuns: fuzzCount(10_000), seed: Number(process.env.QUOLL_FUZZ_SEED ?? 1) };
+const RUNS = { numRuns: fuzzCount(10_000) };
 const SAMPLE = `/* two
 lines */ Server {
   org.apache.kafka.common.security.plain.PlainLoginModule REQUIRED // comment

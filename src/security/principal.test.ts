@@ -72,6 +72,5 @@ it('rejects a mutated rule at startup, or maps every name to a non-empty id', ()
   );
   fc.assert(property, {
     numRuns: fuzzCount(10_000),
-    seed: Number(process.env.QUOLL_FUZZ_SEED ?? 1),
   });
 });

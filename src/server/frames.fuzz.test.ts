@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { SEED } from '../../test/lib/seed.mjs';
 import { Reader } from '../base/reader.ts';
 import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import type { Writer } from '../base/writer.ts';
@@ -23,7 +24,6 @@ import { TestServer } from './test-server.test-helper.ts';
 
 /** `.ci/long` sets a million; the share here keeps `npm test` short. */
 const COUNT = fuzzCount(20_000);
-const SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 const FRAMES_PER_CONNECTION = 20;
 
 /** A small seeded random generator. */

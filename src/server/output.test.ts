@@ -98,6 +98,6 @@ describe('shared bodies', () => {
       expect(Buffer.concat(expected).equals(peer.received)).toBe(true);
       expect([output.bytes, pool.unreadBytes]).toEqual([0, 0]);
     });
-    fc.assert(property, { numRuns: 100, seed: 1 });
+    fc.assert(property, { numRuns: 100 });
   });
 });

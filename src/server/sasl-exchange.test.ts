@@ -200,6 +200,5 @@ it('accepts a mutated response only with its user and proof intact', () => {
   );
   fc.assert(property, {
     numRuns: fuzzCount(5_000),
-    seed: Number(process.env.QUOLL_FUZZ_SEED ?? 1),
   });
 });

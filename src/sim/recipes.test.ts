@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { SEED } from '../../test/lib/seed.mjs';
 import { barrier, doubleBarrier } from './recipes/barriers.test-helper.ts';
 import { cluster, counter, sharedMap } from './recipes/data.test-helper.ts';
 import { Drill, type Exercise } from './recipes/drill.test-helper.ts';
@@ -19,10 +20,9 @@ const EXERCISES: Readonly<Record<string, (seed: number) => Exercise>> = {
   bursts,
 };
 const NAMES = (process.env.QUOLL_RECIPES ?? Object.keys(EXERCISES).join()).split(',');
-const FIRST_SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 const RUNS = Number(process.env.QUOLL_FUZZ_COUNT ?? NAMES.length);
 const CASES = Array.from({ length: RUNS }, (_, i) => {
-  const seed = FIRST_SEED + i;
+  const seed = SEED + i;
   return [seed, NAMES[seed % NAMES.length] as string] as const;
 });
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { parseArgs } from 'node:util';
+import { SEED } from '../lib/seed.mjs';
 import { test } from '../lib/testing.mjs';
 import { runCrowd } from './crowd.ts';
 import { generateCrowd } from './crowd-generator.ts';
@@ -21,7 +22,7 @@ const { values } = parseArgs({
     a: { type: 'string', default: 'zookeeper-3.10.0' },
     b: { type: 'string', default: 'quoll' },
     ops: { type: 'string', default: '20000' },
-    seed: { type: 'string', default: String(Date.now() % 1_000_000) },
+    seed: { type: 'string', default: String(SEED) },
     /** Stop after so many differences of different kinds. */
     differences: { type: 'string', default: '20' },
     /** lockstep, concurrent, timers, or all. */

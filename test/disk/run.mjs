@@ -4,13 +4,14 @@
 import { writeSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { testWithReport } from '../lib/report.mjs';
+import { SEED } from '../lib/seed.mjs';
 import { chosen } from '../lib/testing.mjs';
 
 const { values: options } = parseArgs({
   options: {
     only: { type: 'string' },
     rounds: { type: 'string', default: '12' },
-    seed: { type: 'string', default: String(Date.now() % 1_000_000_000) },
+    seed: { type: 'string', default: String(SEED) },
     binary: { type: 'string', default: 'dist/quoll.cjs' },
     'limit-s': { type: 'string', default: '600' },
   },

@@ -4,6 +4,7 @@
 
 import { parseArgs } from 'node:util';
 import { scratchDirectory } from '../lib/builds.mjs';
+import { SEED } from '../lib/seed.mjs';
 import { fourLetterWord, freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess, step, test } from '../lib/testing.mjs';
 import { pauseMs } from '../lib/waiting.mjs';
@@ -15,7 +16,7 @@ import { sequenceRoot, sharedRoot, Worker } from './lib/worker.mjs';
 const { values: options } = parseArgs({
   options: {
     rounds: { type: 'string', default: '5' },
-    seed: { type: 'string', default: String(Date.now() % 1_000_000_000) },
+    seed: { type: 'string', default: String(SEED) },
     workers: { type: 'string', default: '6' },
     peer: { type: 'string', default: 'quoll' },
     binary: { type: 'string', default: 'dist/quoll.cjs' },

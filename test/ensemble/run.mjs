@@ -5,6 +5,7 @@ import { readdirSync, writeSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { Random } from '../durability/lib/random.mjs';
 import { testWithReport } from '../lib/report.mjs';
+import { SEED } from '../lib/seed.mjs';
 import { chosen } from '../lib/testing.mjs';
 
 const scenarios = readdirSync(`${import.meta.dirname}/scenarios`).map((name) => name.slice(0, -4));
@@ -18,7 +19,7 @@ const { values: options } = parseArgs({
     kills: { type: 'string', default: '1000' },
     rounds: { type: 'string', default: '2' },
     servers: { type: 'string', default: '3' },
-    seed: { type: 'string', default: String(Date.now() % 1_000_000_000) },
+    seed: { type: 'string', default: String(SEED) },
     binary: { type: 'string', default: 'dist/quoll.cjs' },
     /** For each scenario. */
     'limit-s': { type: 'string', default: '600' },

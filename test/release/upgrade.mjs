@@ -9,6 +9,7 @@ import { Random } from '../durability/lib/random.mjs';
 import { withCrowd } from '../ensemble/lib/scenario.mjs';
 import { buildRelease, releasedCommits } from '../lib/builds.mjs';
 import { testWithReport } from '../lib/report.mjs';
+import { SEED } from '../lib/seed.mjs';
 import { fourLetterWord } from '../lib/servers.mjs';
 import { chosen } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
@@ -124,7 +125,7 @@ const { values } = parseArgs({
   options: {
     from: { type: 'string', default: releasedCommits.join(',') },
     only: { type: 'string' },
-    seed: { type: 'string', default: String(Date.now() % 1_000_000_000) },
+    seed: { type: 'string', default: String(SEED) },
     binary: { type: 'string', default: 'dist/quoll.cjs' },
     'full-load': { type: 'boolean', default: false },
   },

@@ -9,6 +9,7 @@ import { quoll } from '../lib/commands.mjs';
 import { Kdc, kerberosSection, realm } from '../lib/kdc.mjs';
 import { SecuredKafka } from '../lib/secured-kafka.mjs';
 import { SecuredSite, saslPassword, storePassword } from '../lib/secured-site.mjs';
+import { SEED } from '../lib/seed.mjs';
 import { removeOnSuccess, test } from '../lib/testing.mjs';
 import { startAudited } from './audited-server.mjs';
 import * as clients from './clients.mjs';
@@ -163,7 +164,7 @@ check('malformed Kerberos tokens are rejected, and the server keeps working', as
     const attempt = connect(`127.0.0.1:${port}`, { sasl }).then((zk) => zk.exists('/'));
     await assert.rejects(attempt, { name: 'AuthFailedError' });
   });
-  await fc.assert(property, { numRuns: 100, seed: Number(process.env.QUOLL_FUZZ_SEED ?? 1) });
+  await fc.assert(property, { numRuns: 100, seed: SEED });
   assert.equal(await peers.kazoo()(port, { login: 'alice' }), principal);
 });
 

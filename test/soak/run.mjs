@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Random } from '../durability/lib/random.mjs';
 import { testWithReport } from '../lib/report.mjs';
+import { SEED } from '../lib/seed.mjs';
 import { freePort, projectRoot, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess } from '../lib/testing.mjs';
 import { pauseMs } from '../lib/waiting.mjs';
@@ -31,7 +32,7 @@ import { growth, sample } from './lib/samples.mjs';
 const { values: options } = parseArgs({
   options: {
     minutes: { type: 'string', default: '60' },
-    seed: { type: 'string', default: String(Date.now() % 1_000_000_000) },
+    seed: { type: 'string', default: String(SEED) },
     binary: { type: 'string', default: 'dist/quoll.cjs' },
     planted: { type: 'boolean' },
   },

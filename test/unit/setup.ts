@@ -1,4 +1,8 @@
+import fc from 'fast-check';
 import { expect } from 'vitest';
+import { SEED } from '../lib/seed.mjs';
+
+fc.configureGlobal({ seed: SEED });
 
 // Vitest compares typed arrays element by element, which dominates tests of whole trees and logs.
 // Arrays that differ take the default path, so failures keep their diff.

@@ -58,7 +58,7 @@ async function runAll(jobs, options) {
     const rest = jobs.filter((job) => !setup.includes(job));
     await runQueue(longestFirst(rest), limits, run);
   }
-  runner.printSummary(script);
+  runner.printSummary((failed) => [script, ...failed.map(({ name }) => name)].join(' '));
   return runner.isGood;
 }
 

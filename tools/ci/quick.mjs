@@ -91,7 +91,7 @@ async function check(request, environment) {
   const skipped = request.jobs.filter((job) => !ended.includes(job) && !unfinished.includes(job));
   const hasSetupFailed = runner.results.some(({ job, failure }) => failure && job.kind === 'setup');
   const base = `--base '${request.base}'`;
-  runner.printSummary(`npm run quick -- ${base}`);
+  runner.printSummary((failed) => `npm run quick -- ${base} ${namesOf(failed).join(' ')}`);
   printNames('stopped at the time limit, without a result', namesOf(unfinished));
   printNames(
     `left out ${hasSetupFailed ? 'after the failure' : 'for lack of time'}`,

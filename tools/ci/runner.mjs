@@ -1,24 +1,20 @@
 // Runs jobs with their environment and log files, and prints their results.
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { SEED } from '../../test/lib/seed.mjs';
 import { canIsolate, runJob } from './job.mjs';
-import { costliestJobs, failedJobs, lineOf } from './summary.mjs';
+import { costliestJobs, failedJobs, lineOf, secondTries } from './summary.mjs';
 
 /** A failed job's output is printed up to this length; its log file has all of it. */
 const OUTPUT_CHARACTERS_MAX = 16_000;
 
 export function sharedEnvironment() {
-  // Each version of src/ draws its own share of the seeded tests, so a change to the manual or to
-  // a benchmark cannot change their results.
-  const tree = execFileSync('git', ['rev-parse', 'HEAD:src'], { encoding: 'utf8' });
-  const SEED = String(Number.parseInt(tree.slice(0, 7), 16) + 1);
   const [, LTS] = /^ARG NODE_IMAGE=node:(\d+)/m.exec(readFileSync('deploy/docker/Dockerfile'));
   return {
     ...process.env,
     // Vitest uses colours if CI or FORCE_COLOR has any value, unless NO_COLOR is set too.
     ...{ CI: 'true', FORCE_COLOR: '0', NO_COLOR: '1' },
-    ...{ SEED, QUOLL_FUZZ_SEED: SEED },
+    SEED: String(SEED),
     ...{ LTS, LTS_HOME: resolve(`.tmp/node-${LTS}`) },
     PATH: `${resolve('node_modules/.bin')}:${process.env.PATH}`,
   };
@@ -90,17 +86,18 @@ export class Runner {
     console.log(lineOf(result));
   }
 
-  /** `script` is the command that repeats a job. */
-  printSummary(script) {
-    const { results } = this;
-    const failed = results.filter(({ failure }) => failure !== null).map(withLog);
+  /** `commandFor` returns the command that repeats the given jobs. */
+  printSummary(commandFor) {
+    const results = this.results.map(withLog);
+    const failed = results.filter(({ failure }) => failure !== null);
     for (const result of failed) if (result.logPath !== undefined) printOutput(result);
     const cpuSeconds = results.reduce((sum, result) => sum + result.cpuSeconds, 0);
     const times = `${process.uptime().toFixed(0)} s wall, ${cpuSeconds.toFixed(0)} s CPU`;
-    console.log(`\n=== summary (${times}, seed ${this.#online.SEED})`);
-    for (const line of [...costliestJobs(results), ...failedJobs(failed)]) console.log(line);
-    const names = failed.map(({ job }) => job.name).join(' ');
-    if (failed.length > 0) console.log(`to repeat the failed jobs: ${script} ${names}`);
+    console.log(`\n=== summary (${times})`);
+    const lines = [...costliestJobs(results), ...secondTries(results), ...failedJobs(failed)];
+    for (const line of lines) console.log(line);
+    const jobs = failed.map(({ job }) => job);
+    if (failed.length > 0) console.log(`to repeat the failed jobs: ${commandFor(jobs)}`);
     console.log(`${results.length - failed.length} passed, ${failed.length} failed`);
   }
 }

@@ -29,6 +29,13 @@ export function costliestJobs(results) {
   return lines;
 }
 
+/** Names each step that tools/ci/twice.sh has repeated, even in a job that passed. */
+export function secondTries(results) {
+  return results.flatMap(({ job, log }) =>
+    (log.match(/^tried twice: .*/gm) ?? []).map((line) => `${job.name} ${line}`),
+  );
+}
+
 /** Each of `failed` is a job's result, with the text of its log as `log`. */
 export function failedJobs(failed) {
   const share = Math.max(1, Math.floor(FAILURE_LINES_MAX / failed.length) - 1);

@@ -7,7 +7,7 @@ import { StorageError } from '../../storage/errors.ts';
 import { adler32 } from './adler32.ts';
 import { contents, type Files, read, sample, snappy } from './reader.test-helper.ts';
 
-const RUNS = { numRuns: fuzzCount(600), seed: Number(process.env.QUOLL_FUZZ_SEED ?? 1) };
+const RUNS = { numRuns: fuzzCount(600) };
 const byte = fc.oneof(fc.constantFrom(0, 1, 14, 19, 21, 0x2f, 0x7f, 0x80, 0xff), fc.nat(255));
 const edits = fc.array(fc.tuple(fc.noBias(fc.nat()), byte), { minLength: 1, maxLength: 3 });
 const history = sample();

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { SEED } from '../../../test/lib/seed.mjs';
 import { removeHistory } from '../../archive/remove.ts';
 import { TUNING } from '../../archive/tuning.ts';
 import { parseKeyLines } from '../../base/key-lines.ts';
@@ -11,7 +12,6 @@ import type { SimServer } from '../server.ts';
 
 const SMALL_LOG = 'snapSizeLimitInKb=4';
 const SHORT = 'quoll.archive.retention=20s';
-const FIRST_SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 const SEEDS = Number(process.env.QUOLL_FUZZ_COUNT ?? 2);
 
 /** Needs the short retention. */
@@ -436,7 +436,7 @@ test('after a key rotation and the retention, the old key is no longer needed', 
   await drain(site, ensemble);
 });
 
-test.each(Array.from({ length: SEEDS }, (_, i) => FIRST_SEED + i))(
+test.each(Array.from({ length: SEEDS }, (_, i) => SEED + i))(
   'the archive is exact and catches up under random faults, seed %i',
   (seed) => expect(runArchive(seed)).resolves.toBeUndefined(),
 );

@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { SEED } from '../../../test/lib/seed.mjs';
 import { Prng } from '../../base/prng.ts';
 import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
 import { CuttingProxy } from '../../client/client.test-helper.ts';
@@ -18,7 +19,6 @@ import { entering, MECHANISMS, QUICK, Scene } from '../../recipes/recipes.test-h
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 
 const RUNS = fuzzCount(2);
-const SEED = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 const SEEDS = Array.from({ length: RUNS }, (_, i) => SEED + i);
 const REACHES = ['node', 'children', 'tree'] as const;
 

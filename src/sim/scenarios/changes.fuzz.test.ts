@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
+import { SEED } from '../../../test/lib/seed.mjs';
 import { runChanges } from './changes.test-helper.ts';
 
-const FIRST = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 const COUNT = Number(process.env.QUOLL_FUZZ_COUNT ?? 12);
 
 it('change streams equal the decided history, through failures and moves', async () => {
   const total = { transactions: 0, listings: 0, tooOld: 0 };
-  for (let seed = FIRST; seed < FIRST + COUNT; seed++) {
+  for (let seed = SEED; seed < SEED + COUNT; seed++) {
     const report = await runChanges(seed).catch((cause) => {
       throw new Error(`seed ${seed}: ${cause.message}`, { cause });
     });

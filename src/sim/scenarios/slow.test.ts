@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { SEED } from '../../../test/lib/seed.mjs';
 import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
 import type { Client } from '../../client/client.ts';
 import type { SimServer } from '../server.ts';
@@ -7,11 +8,10 @@ import { runOutage } from './outage.test-helper.ts';
 import { runAllSick, runSickLeader } from './sick-leader.test-helper.ts';
 import { MIXES, runSlow, SlowEnsemble } from './slow.test-helper.ts';
 
-const FIRST = Number(process.env.QUOLL_FUZZ_SEED ?? 1);
 const VALUE = new Uint8Array(900_000);
 
 const seeds = (count: number): number[] =>
-  Array.from({ length: fuzzCount(count) }, (_, i) => FIRST + i);
+  Array.from({ length: fuzzCount(count) }, (_, i) => SEED + i);
 
 it.each(seeds(2 * MIXES.length))('slow but working: seed %i', runSlow);
 it.each(seeds(12))('short outages between the servers: seed %i', runOutage);

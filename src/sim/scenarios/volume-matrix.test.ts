@@ -1,15 +1,15 @@
 import { it } from 'vitest';
+import { SEED } from '../../../test/lib/seed.mjs';
 import { Prng } from '../../base/prng.ts';
 import { sampleOf } from '../../base/testing/runs.test-helper.ts';
 import { MATRIX, type MatrixCase, nameOf, wrongCount } from '../matrix/cases.ts';
 import { runMatrixCase } from '../matrix/run.test-helper.ts';
 
 /** QUOLL_MATRIX is a regular expression for the names of the cases. `.` runs all of them. */
-const { QUOLL_MATRIX: pattern, QUOLL_FUZZ_SEED = '1', QUOLL_TRACE } = process.env;
-const seed = Number(QUOLL_FUZZ_SEED);
+const { QUOLL_MATRIX: pattern, QUOLL_TRACE } = process.env;
 
 function sample(cases: readonly MatrixCase[], count: number): MatrixCase[] {
-  const prng = new Prng(seed);
+  const prng = new Prng(SEED);
   const left = [...cases];
   return Array.from({ length: count }, () => left.splice(prng.below(left.length), 1)).flat();
 }
@@ -22,5 +22,5 @@ function chosen(): readonly MatrixCase[] {
 }
 
 it.each(chosen().map((one) => [nameOf(one), one] as const))('%s', (_, matrixCase) =>
-  runMatrixCase(matrixCase, seed + MATRIX.indexOf(matrixCase), QUOLL_TRACE ? console.log : null),
+  runMatrixCase(matrixCase, SEED + MATRIX.indexOf(matrixCase), QUOLL_TRACE ? console.log : null),
 );

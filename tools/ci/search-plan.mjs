@@ -1,0 +1,34 @@
+// What `npm run search` runs with new seeds. Each search is a function from a seed to a command.
+
+const SEEDED_TEST = /from '(fast-check|[^']*\/seed\.mjs)'/;
+const FILES_PER_COMMAND = 5;
+/** A longer job would overrun the time of a search by too much. */
+const JOB_SECONDS_MAX = 100;
+
+const SIMULATIONS = [
+  (seed) => `node tools/sim.mjs --seed ${seed} --runs 20`,
+  (seed) => `node tools/sim.mjs --seed ${seed} --runs 5 --verdicts`,
+  (seed) => `node tools/sim.mjs --seed ${seed} --runs 2 --backToNormal true`,
+];
+
+function testSearches(files, read) {
+  const tests = files.filter((file) => file.endsWith('.test.ts') && SEEDED_TEST.test(read(file)));
+  const count = Math.ceil(tests.length / FILES_PER_COMMAND);
+  return Array.from({ length: count }, (_, group) => {
+    // Slow tests share a folder, so neighbouring files go to different commands.
+    const share = tests.filter((_, index) => index % count === group);
+    return (seed) => `QUOLL_FUZZ_SEED=${seed} npx vitest run --maxWorkers=1 ${share.join(' ')}`;
+  });
+}
+
+function jobSearches(jobs) {
+  return jobs
+    .filter(({ kind, seconds }) => ['idle', 'waits'].includes(kind) && seconds <= JOB_SECONDS_MAX)
+    .filter(({ command }) => command.includes('$SEED'))
+    .map((job) => (seed) => `QUOLL_FUZZ_SEED=${seed} .ci/run ${job.name}`);
+}
+
+/** The searches of each area. `jobs` are the CI jobs that this machine can run. */
+export function planSearch({ files, read, jobs }) {
+  return { sim: SIMULATIONS, tests: testSearches(files, read), processes: jobSearches(jobs) };
+}
