@@ -4,6 +4,7 @@ import { listExitCodes } from './commands/exit-codes-help.ts';
 import { groupCommands } from './commands/groups.ts';
 import { COMMANDS } from './commands/index.ts';
 import { registerServe } from './commands/serve.ts';
+import { addConfigOption } from './defaults/config-option.ts';
 import { newProgram, runProgram } from './run-program.ts';
 import { translateShellArguments } from './shell/start-options.ts';
 import type { Stdio } from './stdio.ts';
@@ -58,6 +59,7 @@ export function createProgram(
     .addHelpText('after', EXAMPLES)
     .showHelpAfterError("(see 'quoll --help')");
   for (const register of commands) register(program, context);
+  addConfigOption(program);
   groupCommands(program);
   listExitCodes(program);
   return program;

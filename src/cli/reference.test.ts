@@ -17,6 +17,7 @@ arguments. For the keys of \`zoo.cfg\`, see [Configuration](configuration.md).
 /** Each set is read from one command, and replaces the same options wherever all of them occur. */
 const SHARED: Readonly<Record<string, readonly [command: string, flags: RegExp]>> = {
   Server: ['serve', /./],
+  Configuration: ['ls', /^--config /],
   Client: ['ls', /^--server /],
   Operator: ['shed', /^--(data-dir|server) /],
   Connection: ['ls', /^--(tls|auth|sasl|jaas|kerberos)/],

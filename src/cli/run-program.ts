@@ -1,6 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
 import { Command, CommanderError } from 'commander';
 import { withoutPasswords } from '../subtree/digest.ts';
+import { keepOwnership } from './data-files/ownership.ts';
+import { PrintedCommands } from './defaults/printed-commands.ts';
 import { CommandError, ExitCode, explain } from './exit-code.ts';
 import { JsonFailures } from './json-failures.ts';
 import { printFailure, type Terminal } from './terminal.ts';
@@ -32,20 +34,29 @@ export async function runProgram(
   build: (terminal: Terminal, setExitCode: (code: number) => void) => Command,
   translate: (program: Command) => readonly string[] = () => args,
 ): Promise<number> {
+  const printed = new PrintedCommands(target);
   // A guess, for arguments that cannot be parsed.
-  const failures = new JsonFailures(target, args.includes('--json'));
+  const failures = new JsonFailures(printed.terminal, args.includes('--json'));
   const { terminal } = failures;
   let code: number = ExitCode.ok;
   try {
     const program = build(terminal, (result) => {
       code = result;
     });
+    printed.follow(program);
     let runsServers = false;
+    let restoreOwners = (): void => {};
     program.hook('preAction', (_, command) => {
       failures.isEnabled = command.opts().json === true;
       runsServers = SERVER_COMMANDS.includes(command.name());
     });
-    await program.parseAsync(translate(program), { from: 'user' });
+    // A command's own hooks run in order, so this one sees the directories from `--config`.
+    for (const command of program.commands) {
+      command.hook('preAction', () => {
+        restoreOwners = keepOwnership(command, terminal);
+      });
+    }
+    await program.parseAsync(translate(program), { from: 'user' }).finally(() => restoreOwners());
     if (code === ExitCode.ok && !runsServers) await checkOutput(terminal);
   } catch (error) {
     // Commander has printed its own errors, and throws for --help and --version too.

@@ -29,11 +29,15 @@ import { printWarning, type Terminal } from '../terminal.ts';
 
 export interface ArchiveArguments {
   readonly history?: string;
-  readonly endpoint?: string;
-  readonly region?: string;
-  readonly pathStyle?: boolean;
-  readonly keyFile?: string;
+  readonly endpoint?: string | undefined;
+  readonly region?: string | undefined;
+  readonly pathStyle?: boolean | undefined;
+  readonly keyFile?: string | undefined;
   readonly hidden?: boolean;
+}
+
+export interface NamedArchive extends ArchiveArguments {
+  readonly url: string;
 }
 
 const FLAGS = {

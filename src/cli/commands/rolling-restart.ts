@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import type { Health } from '../../admin/four-letter/health.ts';
 import type { StopVerdict } from '../../admin/safe-to-stop.ts';
 import { errorOf } from '../../base/error-of.ts';
@@ -7,18 +7,14 @@ import { parseBoundedJson } from '../../base/json-size.ts';
 import { printable } from '../../base/printable.ts';
 import { formatAddress } from '../../client/connect-string.ts';
 import type { Peer } from '../../io/network.ts';
-import { isWildcardHost } from '../../protocol/server-line.ts';
 import { hasReason, reasonText } from '../../server/service/state.ts';
 import type { CommandContext } from '../command.ts';
-import { loadProcessConfig } from '../configuration/load-config.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { type Connection, loadConnection, loadEnsembleConnection } from '../connection/load.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
 import { environmentServer, parseServer } from '../connection/server-address.ts';
 import { DEFAULT_SERVER, integerParser } from '../connection/servers.ts';
-import { loadTls } from '../connection/tls.ts';
 import { durationOption } from '../durations.ts';
-import { InvocationError } from '../exit-code.ts';
 import { statusHost } from '../status/host.ts';
 import { field, probe } from '../status/probe.ts';
 import { stopVerdict } from '../status/stop-verdict.ts';
@@ -51,7 +47,6 @@ Exit codes: 0 safe, 1 cannot tell, 2 invalid arguments, 4 not safe.`;
 
 interface TargetArguments extends ConnectionArguments {
   readonly server?: string;
-  readonly config?: string;
   readonly timeout: number;
 }
 
@@ -65,7 +60,7 @@ export function registerWait(program: Command, { terminal, setExitCode }: Comman
   addConnectionOptions(command)
     .addHelpText('after', WAIT_HELP)
     .action(async (args: TargetArguments & { pid?: number }) => {
-      const peer = await targetOf(args);
+      const peer = targetOf(args);
       const connection = await loadConnection(args);
       const hasExited = (): boolean => args.pid !== undefined && !isRunning(args.pid);
       const isDelegatingLeader = delegatingLeaderCheck(connection, peer);
@@ -95,7 +90,7 @@ export function registerSafeToStop(program: Command, context: CommandContext): v
   addConnectionOptions(command)
     .addHelpText('after', STOP_HELP)
     .action(async (args: TargetArguments & { id?: number; json?: boolean }) => {
-      const peer = await targetOf(args);
+      const peer = targetOf(args);
       const host = statusHost(await loadEnsembleConnection(args, [peer]));
       const verdict = await poll(
         () => stopVerdict(host, peer, args.id),
@@ -116,13 +111,11 @@ function outcomeOf({ safe, code }: StopVerdict): [exitCode: number, label: strin
 }
 
 function addTargetOptions(command: Command, timeoutSeconds: number): Command {
-  const config = new Option('--config <zoo.cfg>', 'take the address from the file of the server');
   return command
     .option(
       '--server <host:port>',
       `client address of the server (default: the first in QUOLL_SERVER, or ${DEFAULT_SERVER})`,
     )
-    .addOption(config.conflicts('server'))
     .addOption(
       durationOption('--timeout', 'how long to keep trying', {
         bare: 's',
@@ -131,19 +124,8 @@ function addTargetOptions(command: Command, timeoutSeconds: number): Command {
     );
 }
 
-async function targetOf(args: TargetArguments): Promise<Peer> {
-  const { server, config: file } = args;
-  if (file === undefined) return parseServer(server ?? environmentServer() ?? DEFAULT_SERVER);
-  const { config } = loadProcessConfig(file, { definitions: [], flags: [] });
-  if (config === null) throw new InvocationError(`${file} is invalid; run quoll config ${file}`);
-  const usesTls = (await loadTls(args, process.env)) !== null;
-  if (!usesTls && config.clientTls?.clientPortMode === 'closed') {
-    throw new InvocationError(`${file} has only a TLS port; pass the TLS options`);
-  }
-  const plain = { host: config.clientPortAddress, port: config.clientPort };
-  const { host, port } = (usesTls ? config.clientTls?.securePort : null) ?? plain;
-  if (port === 0) throw new InvocationError(`${file} has no fixed client port; pass --server`);
-  return { host: host === undefined || isWildcardHost(host) ? 'localhost' : host, port };
+function targetOf({ server }: TargetArguments): Peer {
+  return parseServer(server ?? environmentServer() ?? DEFAULT_SERVER);
 }
 
 async function poll<T>(

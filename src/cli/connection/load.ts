@@ -17,7 +17,7 @@ export async function loadConnection(
   env: Environment = process.env,
 ): Promise<Connection> {
   const authentication = loadAuthentication(args, env, readFile);
-  return { network: new Dialer(await loadTls(args, env)), authentication };
+  return { network: await dialerOf(args, env, () => false), authentication };
 }
 
 /**
@@ -30,5 +30,18 @@ export async function loadEnsembleConnection(
 ): Promise<Connection> {
   const authentication = loadAuthentication(args, process.env, readFile);
   const isFound = (host: string): boolean => given.every((peer) => peer.host !== host);
-  return { network: new Dialer(await loadTls(args, process.env), isFound), authentication };
+  return { network: await dialerOf(args, process.env, isFound), authentication };
+}
+
+async function dialerOf(
+  args: ConnectionArguments,
+  env: Environment,
+  isFound: (host: string) => boolean,
+): Promise<Dialer> {
+  const { tlsDefaults } = args;
+  const given = await loadTls(args, env);
+  if (tlsDefaults === undefined) return new Dialer(given, isFound);
+  // A name from the file is that of one server, and the command may connect to others too.
+  const acceptsOwnName = tlsDefaults.serverName === undefined ? isFound : () => true;
+  return new Dialer({ ...tlsDefaults, ...given }, acceptsOwnName);
 }

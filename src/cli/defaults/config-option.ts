@@ -1,0 +1,39 @@
+/** `--config` and QUOLL_CONFIG: what a command line leaves out comes from a server's zoo.cfg. */
+import { type Command, Option } from 'commander';
+import { loadProcessConfig } from '../configuration/load-config.ts';
+import { InvocationError } from '../exit-code.ts';
+import { setConnectionDefaults } from './connection.ts';
+import { fullName, hasOption, leafCommands } from './options.ts';
+import { OPERANDS, setSourceDefaults } from './sources.ts';
+
+const HELP = "take addresses, TLS settings, directories and the archive from a server's file";
+
+/** Adds the option to every command that connects to a server or reads a server's data. */
+export function addConfigOption(program: Command): void {
+  for (const command of leafCommands(program)) {
+    const hasOperand = Object.hasOwn(OPERANDS, fullName(command));
+    // `explain` only repeats the option in the commands that it prints.
+    if (!(hasOperand || hasOption(command, 'tlsCa') || command.name() === 'explain')) continue;
+    command.addOption(new Option('--config <zoo.cfg>', HELP).env('QUOLL_CONFIG'));
+    const [operand] = command.registeredArguments;
+    const needsOperand = hasOperand && operand?.required === true;
+    if (needsOperand) operand.argOptional();
+    command.hook('preAction', async () => {
+      await setDefaults(command);
+      if (needsOperand && command.processedArgs[0] === undefined)
+        command.error(`error: missing required argument '${operand.name()}', or --config`);
+    });
+  }
+}
+
+async function setDefaults(command: Command): Promise<void> {
+  const file: string | undefined = command.getOptionValue('config');
+  if (file === '' && command.getOptionValueSource('config') === 'cli')
+    throw new InvocationError('--config has an empty value; check for an unset shell variable');
+  if (!file) return;
+  const loaded = loadProcessConfig(file, { definitions: [], flags: [] });
+  setSourceDefaults(command, file, loaded);
+  const { into, offline } = command.opts();
+  if (hasOption(command, 'tlsCa') && into === undefined && !offline)
+    await setConnectionDefaults(command, file, loaded);
+}

@@ -1,0 +1,30 @@
+import type { Command } from 'commander';
+import type { LoadedConfig } from '../../config/load.ts';
+import { formatProblem } from '../../config/problem.ts';
+import { InvocationError } from '../exit-code.ts';
+
+export function leafCommands(parent: Command): Command[] {
+  return parent.commands.flatMap((one) => (one.commands.length > 0 ? leafCommands(one) : one));
+}
+
+/** Such as `archive list`. */
+export function fullName(command: Command): string {
+  const { parent } = command;
+  return parent?.parent ? `${fullName(parent)} ${command.name()}` : command.name();
+}
+
+export function hasOption({ options }: Command, name: string): boolean {
+  return options.some((option) => option.attributeName() === name);
+}
+
+/** Sets an option as if it had been typed, unless it was. */
+export function setDefault(command: Command, name: string, value: unknown): void {
+  if (value !== undefined && command.getOptionValueSource(name) !== 'cli')
+    command.setOptionValueWithSource(name, value, 'cli');
+}
+
+export function invalidFile(file: string, { problems }: LoadedConfig): InvocationError {
+  const error = problems.find(({ severity }) => severity === 'error');
+  const reason = error === undefined ? 'it does not set dataDir' : formatProblem(error);
+  return new InvocationError(`cannot take the settings from ${file}: ${reason}`);
+}

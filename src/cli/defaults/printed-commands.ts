@@ -1,0 +1,50 @@
+import type { Command } from 'commander';
+import { printable } from '../../base/printable.ts';
+import { shellWord } from '../../base/shell-word.ts';
+import type { Terminal } from '../terminal.ts';
+import { fullName, hasOption, leafCommands } from './options.ts';
+
+/** Their standard output has advice, and no data of users. */
+const ADVISING = /^(status|explain|safe-to-stop|recover|rescue|resolve|restore|check|archive)\b/;
+/** A command in quotes, which may have been wrapped over several lines. */
+const QUOTED = /(["`])quoll\s+([^"`]+)\1/g;
+/** Placeholders for what the file supplies. */
+const SUPPLIED = / (--data-dir DIR|--into DATADIR|--config FILE|URL)\b|(?<=^check) DIR\b/g;
+
+/** Adds the running command's `--config` to the commands that its advice names. */
+export class PrintedCommands {
+  /** What the command writes to. */
+  readonly terminal: Terminal;
+  private file = '';
+  private names: readonly string[] = [];
+  private isAdvising = false;
+
+  constructor(target: Terminal) {
+    this.terminal = {
+      ...target,
+      out: (text) => target.out(this.isAdvising ? this.completed(text) : text),
+      err: (text) => target.err(this.completed(text)),
+    };
+  }
+
+  follow(program: Command): void {
+    program.hook('preAction', (_, command) => {
+      const { config = '', json } = command.opts();
+      this.file = json ? '' : config;
+      this.isAdvising = ADVISING.test(fullName(command));
+      this.names = leafCommands(program)
+        .filter((one) => hasOption(one, 'config'))
+        .map(fullName);
+    });
+  }
+
+  private completed(text: string): string {
+    if (this.file === '') return text;
+    return text.replace(QUOTED, (whole, quote: string, words: string) => {
+      const line = words.replace(/\s*\n\s*/g, ' ').replace(SUPPLIED, '');
+      const takesFile = this.names.some((name) => `${line} `.startsWith(`${name} `));
+      if (!takesFile || line.includes('--config')) return whole;
+      return `${quote}quoll ${line} --config ${printable(shellWord(this.file))}${quote}`;
+    });
+  }
+}

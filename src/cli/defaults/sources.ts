@@ -1,0 +1,68 @@
+import { resolve } from 'node:path';
+import type { Command } from 'commander';
+import type { LoadedConfig } from '../../config/load.ts';
+import type { Settings } from '../../config/settings.ts';
+import type { NamedArchive } from '../backup/archive-source.ts';
+import { InvocationError } from '../exit-code.ts';
+import { fullName, invalidFile, setDefault } from './options.ts';
+
+/** What the file supplies as a command's first argument. */
+export const OPERANDS: Readonly<Record<string, 'file' | 'dataDir' | 'archive'>> = {
+  config: 'file',
+  preflight: 'file',
+  cutover: 'file',
+  'cancel-take-over': 'file',
+  check: 'dataDir',
+  log: 'dataDir',
+  export: 'dataDir',
+  rescue: 'dataDir',
+  restore: 'archive',
+  'archive list': 'archive',
+  'archive verify': 'archive',
+  'archive remove': 'archive',
+};
+
+/**
+ * Fills in the data that a command reads or writes. The file's other keys may be invalid, as they
+ * are when `myid` was lost with the disk.
+ */
+export function setSourceDefaults(command: Command, file: string, loaded: LoadedConfig): void {
+  const { processedArgs: operands } = command;
+  const isRescue = command.name() === 'recover' && command.opts().into !== undefined;
+  const name = isRescue ? 'rescue' : fullName(command);
+  const kind = name === 'undo' ? 'dataDir' : OPERANDS[name];
+  if (kind === 'file') operands[0] ??= file;
+  if (kind === 'file' || kind === undefined) return;
+  const { settings } = loaded;
+  const dataDir = settings.text('dataDir');
+  if (dataDir === undefined || settings.get('dataDir')?.source.kind === 'default')
+    throw invalidFile(file, loaded);
+  const archive = archiveIn(settings);
+  const given: string | undefined = name === 'undo' ? command.opts().from : operands[0];
+  const source = given ?? (kind === 'archive' ? archive?.url : dataDir);
+  if (source === undefined)
+    throw new InvocationError(`${file} does not set quoll.archive.url; name the source`);
+  if (name === 'undo') setDefault(command, 'from', source);
+  else operands[0] = source;
+  if (name === 'restore') setDefault(command, 'into', dataDir);
+  if (name === 'rescue') setDefault(command, 'archive', archive);
+  // A copy must not be read together with the log or the endpoint of the original.
+  if (resolve(source) === resolve(dataDir))
+    setDefault(command, 'dataLogDir', settings.text('dataLogDir'));
+  if (archive !== undefined && resolve(source) === resolve(archive.url)) {
+    for (const [option, value] of Object.entries(archive)) setDefault(command, option, value);
+  }
+}
+
+function archiveIn(settings: Settings): NamedArchive | undefined {
+  const url = settings.text('quoll.archive.url');
+  if (url === undefined) return undefined;
+  const pathStyle = 'quoll.archive.pathStyle';
+  return {
+    url,
+    endpoint: settings.text('quoll.archive.endpoint'),
+    region: settings.text('quoll.archive.region'),
+    keyFile: settings.text('quoll.archive.keyFile'),
+    pathStyle: settings.get(pathStyle) === undefined ? undefined : settings.boolean(pathStyle),
+  };
+}
