@@ -30,11 +30,6 @@ export const ACCEPTED = {
     difference.record === 'expired' &&
     isAgainstZooKeeper(difference) &&
     outlastsSessionEverywhere(difference),
-  'Clients of a server that is cut off': ({ record, scenario, isFaulty, build }) =>
-    record === 'writeGapMs' &&
-    scenario.includes('-cut') &&
-    isFaulty &&
-    build === 'released-f2a0e274',
   'Clients of a leader with heavy packet loss': (difference) =>
     isDisconnection(difference) &&
     isAgainstZooKeeper(difference) &&
