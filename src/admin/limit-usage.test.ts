@@ -40,8 +40,18 @@ it('a limit is reported and logged before it is reached, and for a minute after 
 it('measures every limit of the client port', () => {
   const server = new TestServer({ connectionsMax: 3, connectionsPerAddressMax: 2 });
   for (const address of '111234') server.network.dial(`10.0.0.${address}`);
-  const usages = clientPortUsage(server.context);
-  expect(usages).toContainEqual({ name: 'connections', used: 3, max: 3, refused: 2 });
+  const usages = clientPortUsage(server.context, 0);
+  expect(usages).toContainEqual({
+    name: 'connections',
+    used: 3,
+    max: 3,
+    refused: 2,
+    setting: 'ulimit -n',
+  });
+  expect(new LimitConditions(server.clock, () => usages).current()).toContainEqual({
+    code: 'connections-full',
+    detail: '100 % in use; ulimit -n allows 3',
+  });
   expect(usages).toContainEqual({ name: 'address-connections', used: 2, max: 2, refused: 1 });
   const others = Object.keys(LIMITS).filter((name) => !usages.some((one) => one.name === name));
   expect(others).toEqual(['tls-handshakes', 'http-requests', 'http-sessions']);

@@ -19,9 +19,11 @@ export interface LimitUsage {
   readonly max: number;
   /** Requests and connections that it has refused so far. */
   readonly refused: number;
+  /** The setting that determines `max`, if several can. */
+  readonly setting?: string;
 }
 
-export function clientPortUsage(context: ServerContext): LimitUsage[] {
+export function clientPortUsage(context: ServerContext, maxCnxns: number): LimitUsage[] {
   const { state, replica, limits, counters, inFlight, pool } = context;
   const { memory } = limits;
   const perAddress = new Map<string, number>();
@@ -52,7 +54,15 @@ export function clientPortUsage(context: ServerContext): LimitUsage[] {
     ),
     // The history is always full; what matters is whether a stream has lost its place.
     usage('change-history', 0, 0, context.subscriptions?.overrun ?? 0),
-    usage('connections', context.connections.size, limits.connectionsMax, counters.overTotalLimit),
+    {
+      ...usage(
+        'connections',
+        context.connections.size,
+        limits.connectionsMax,
+        counters.overTotalLimit,
+      ),
+      setting: limits.connectionsMax === maxCnxns ? 'maxCnxns' : 'ulimit -n',
+    },
     usage(
       'address-connections',
       busiest,
@@ -112,9 +122,13 @@ export class LimitConditions {
 
   private conditionsOf(usages: readonly LimitUsage[], nowMs: number): Condition[] {
     return usages.flatMap((one): Condition[] => {
-      const { name, used, max } = one;
+      const { name, used, max, setting } = one;
       const share = max > 0 ? used / max : 0;
-      const detail = share > 0 ? { detail: `${Math.floor(100 * share)} % in use` } : {};
+      const origin = setting === undefined ? '' : `; ${setting} allows ${max}`;
+      const detail =
+        share > 0 || origin !== ''
+          ? { detail: `${Math.floor(100 * share)} % in use${origin}` }
+          : {};
       // Whether the tree is full is a fact of the service state, which no sample may delay.
       const isFull = name !== 'tree' && (this.hasRefusedLately(one, nowMs) || share >= 1);
       if (isFull) return [{ code: `${name}-full`, ...detail }];

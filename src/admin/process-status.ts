@@ -20,6 +20,7 @@ import {
 } from '../server/service/state.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { Activity } from './activity/activity.ts';
+import { CorruptFiles } from './corrupt-files.ts';
 import { type Diagnosis, mostUrgent } from './diagnosis.ts';
 import { ensembleStatus } from './ensemble-status.ts';
 import { type GossipSource, gossipStatus } from './gossip-status.ts';
@@ -127,6 +128,7 @@ export class ProcessStatus implements ServerStatus {
   readonly startedMs: number;
   readonly loopDelay: ReturnType<ProcessProbe['measureLoopDelay']>;
   readonly latencies: Latencies = new Latencies();
+  readonly corruptFiles: CorruptFiles;
   phase: ServerPhase = 'starting';
   ensemble: EnsembleStatus | null = null;
   gossip: GossipStatus | null = null;
@@ -162,6 +164,8 @@ export class ProcessStatus implements ServerStatus {
     this.log = new ServiceLog(logger);
     const limits = new LimitConditions(clock, () => this.limitUsage());
     this.report(() => limits.current());
+    this.corruptFiles = new CorruptFiles(clock);
+    this.report(() => this.corruptFiles.conditions);
     this.config = config;
     this.clock = clock;
     this.process = process;
@@ -195,6 +199,7 @@ export class ProcessStatus implements ServerStatus {
     this.ensemble = ensemble === null ? null : ensembleStatus({ ...instance, ensemble });
     this.gossip = gossip === null ? null : gossipStatus(gossip);
     this.storage = storageStatus(instance);
+    for (const file of instance.storage.report.corruptFiles) this.corruptFiles.add(file);
     // Recovery blocks the event loop, but delays no request.
     this.loopDelay?.reset();
     this.sample();
@@ -239,7 +244,7 @@ export class ProcessStatus implements ServerStatus {
   limitUsage(): LimitUsage[] {
     const { clients } = this;
     return [
-      ...(clients === null ? [] : clientPortUsage(clients.context)),
+      ...(clients === null ? [] : clientPortUsage(clients.context, this.config.maxCnxns)),
       ...tlsUsage(this.tls('client')),
       ...this.limitSources.flatMap((source) => source()),
     ];
@@ -263,6 +268,7 @@ export class ProcessStatus implements ServerStatus {
     conditions.push(...instance.conditions());
     const unreached = instance.admission?.()?.unreached ?? [];
     if (unreached.length > 0) conditions.push({ code: 'voter-unreachable', servers: unreached });
+    if (instance.replica.digests.isDisputed) conditions.push({ code: 'digest-mismatch' });
     const { guarding } = instance.replica.state;
     if (guarding !== 'none')
       conditions.push({ code: guarding === 'held' ? 'subtree-guarded' : 'guard-abandoned' });

@@ -179,6 +179,7 @@ export interface ServerStatus {
   readonly tls?: TransportSecurity['status'];
   /** Whether ZooKeeper's log has grown since the take-over. */
   readonly lateWrites?: { readonly isDetected: boolean };
+  readonly corruptFiles?: { readonly count: number };
   readonly lineage?: LineageStatus;
   /** Null or absent if this server does not archive. */
   readonly archive?: ArchiveStatus | null;

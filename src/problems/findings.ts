@@ -19,7 +19,7 @@ export const FINDINGS = {
   unreachable: ['warning', 'Start it, or check its log, its volume and the network.'],
   'connection-limit': [
     'warning',
-    'Search its log for "too many connections". Run this command from another host, or restart the client that leaks connections, or raise maxClientCnxns or maxCnxns. A proxy in front of a stopped server looks the same.',
+    'Search its log for "too many connections". Run this command from another host, or restart the client that leaks connections, or raise maxClientCnxns, maxCnxns or the limit of open files (ulimit -n). A proxy in front of a stopped server looks the same.',
   ],
   'certificate-expired': ['warning', REASONS['certificate-expired'].advice as string],
   'tls-mismatch': [

@@ -133,6 +133,41 @@ it.each(['TLS', 'SASL', 'TLS, SASL and a key file'])(
   },
 );
 
+it.each([
+  ['another key', 'cluster-key-mismatch'],
+  ['no key', 'cluster-key-mismatch'],
+  ['another CA', 'peer-certificate-rejected'],
+  ['another password', 'peer-login-rejected'],
+])('a server with %s reports %s until its peer stops', async (slip, code) => {
+  const [{ ca, lines }, other] = [await credentials(), await credentials()];
+  const keyOf = ({ directory }: TestCa, byte: number) => {
+    writeFileSync(`${directory}/keys`, Buffer.alloc(32, byte).toString('base64'));
+    return [`gossip.keyFile=${escapePath(directory)}/keys`];
+  };
+  writeFileSync(`${other.ca.directory}/jaas.conf`, JAAS.replaceAll('secret', 'other'));
+  const [right, wrong] = {
+    'another key': [keyOf(ca, 1), keyOf(other.ca, 2)],
+    'no key': [keyOf(ca, 1), []],
+    'another CA': [lines, lines.with(0, other.lines[0])].map((all) => [...all, 'sslQuorum=true']),
+    'another password': [lines, other.lines].map((all) => [...all, ...SASL]),
+  }[slip];
+  let current = right;
+  const ensemble = await ensembleOf([], { size: 2, linesOf: () => current });
+  await ensemble.stopServer(2);
+  current = wrong;
+  await ensemble.startServer(2);
+  const reasonAt = async (id: number) =>
+    JSON.parse(await ensemble.run(id).word('hlth')).service.reasons.find(
+      (one) => one.code === code,
+    );
+  await ensemble.until(async () => (await reasonAt(2))?.servers.join() === '1');
+  // A server without a key just closes the connection, as a proxy of a stopped server does.
+  if (slip !== 'no key')
+    await ensemble.until(async () => (await reasonAt(1))?.servers.join() === '2');
+  await ensemble.stopServer(1);
+  await ensemble.until(async () => (await reasonAt(2)) === undefined);
+});
+
 it('installs a snapshot over TLS', async () => {
   const lines = [...(await credentials()).lines, 'sslQuorum=true'];
   const ensemble = await ensembleOf([...lines, 'snapSizeLimitInKb=64'], { size: 2 });

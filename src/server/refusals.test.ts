@@ -57,6 +57,15 @@ it('distinguishes oversized requests, TLS and HTTP', () => {
   );
 });
 
+it.each(['PROXY TCP4 10.0.0.1 10.0.0.2 4000 2181\r\n', '\r\n\r\n\0\r\nQUIT\n'])(
+  'recognizes the PROXY header %j',
+  (header) => {
+    const { server, said } = talkative();
+    server.network.dial().send(utf8Encode(header));
+    expect(said).toMatchObject([{ message: expect.stringContaining('PROXY protocol header') }]);
+  },
+);
+
 it('logs a client that is disconnected for not reading', () => {
   const { server, said } = talkative({ frameBytesMax: 2_000_000 });
   Object.assign(server.context, { pool: new OutputPool(1) });

@@ -16,7 +16,11 @@ const TLS =
   'connection closed: TLS handshake on the plaintext client port; check the TLS setting of the client';
 const HTTP =
   'connection closed: HTTP request on the client port, which serves the ZooKeeper protocol';
+const PROXY =
+  'connection closed: PROXY protocol header on the client port; turn that protocol off in the load balancer';
 
+/** The first four bytes of a PROXY header in version 1 ("PROX") and in version 2. */
+const PROXY_HEADERS = [0x50524f58, 0x0d0a0d0a];
 /** The first two bytes of a TLS handshake. */
 const TLS_HANDSHAKE = 0x1603;
 /** The first four letters of an HTTP request. */
@@ -88,6 +92,7 @@ export class Refusals {
 /** Recognizes another protocol by the four bytes in place of the first frame's length. */
 function detectProtocol(length: number): string | null {
   if (length >>> 16 === TLS_HANDSHAKE) return TLS;
+  if (PROXY_HEADERS.includes(length)) return PROXY;
   const letters = [24, 16, 8, 0].map((shift) => (length >>> shift) & 255);
   return HTTP_METHODS.test(String.fromCharCode(...letters)) ? HTTP : null;
 }

@@ -260,6 +260,7 @@ export class LogRecovery {
     if (at >= 0) {
       const where = `${segment.path}, byte ${scan.offset}`;
       report.warnings.push(`${where}: skipped corrupt entries that ${this.base?.file} covers`);
+      report.corruptFiles.push(segment.path);
     }
     return at;
   }
@@ -340,6 +341,7 @@ export class LogRecovery {
     const { slot, message, finding } = broken.error;
     const fate = acceptLoss ? 'accepted loss' : 'log corruption will be repaired from peers';
     report.warnings.push(`${fate}: ${finding}`);
+    report.corruptFiles.push(broken.error.file);
     if (!acceptLoss) report.damage = { slot, message };
     const isPart = broken.offset > SEGMENT_HEADER_BYTES;
     const whole = isPart ? broken.index + 1 : broken.index;

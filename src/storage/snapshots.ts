@@ -20,7 +20,7 @@ export interface SnapshotsOptions {
   readonly directory: string;
   readonly clusterId: Uint8Array;
   readonly reserve: Reserve;
-  readonly onWarning: (warning: string) => void;
+  readonly onWarning: (warning: string, file: string) => void;
 }
 
 /** The snapshots of one directory. One is written at a time. */
@@ -60,7 +60,7 @@ export class Snapshots {
         );
       } catch (error) {
         if (!this.isLost(slot, error)) throw error;
-        onWarning(`skipping unreadable snapshot: ${error.message}`);
+        onWarning(`skipping unreadable snapshot: ${error.message}`, path);
       }
     }
     this.known.sort((a, b) => a.slot - b.slot);

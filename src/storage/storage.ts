@@ -72,7 +72,13 @@ async function openLocked(
   locks: readonly DirectoryLock[],
 ): Promise<Storage> {
   const { checksums } = options;
-  const report: RecoveryReport = { tornBytes: 0, damage: null, lossFiles: [], warnings: [] };
+  const report: RecoveryReport = {
+    tornBytes: 0,
+    damage: null,
+    lossFiles: [],
+    corruptFiles: [],
+    warnings: [],
+  };
   const places = [paths.own, paths.logParent];
   for (const directory of new Set([...places, paths.log, paths.snapshots])) {
     await removeTemporaries(disk, directory);
@@ -164,7 +170,7 @@ export class Storage {
       directory: parts.paths.snapshots,
       clusterId: parts.superblock.current.clusterId,
       reserve: parts.reserve,
-      onWarning: (warning) => this.warn(warning),
+      onWarning: (warning, file) => this.noteCorrupt(file, warning),
     });
   }
 
@@ -276,7 +282,10 @@ export class Storage {
         const damage = error instanceof DecodeError ? await this.damageOf(info, error) : error;
         if (!this.snapshots.isLost(info.slot, damage)) throw damage;
         this.snapshots.forget(info);
-        this.warn(`falling back to the snapshot before ${info.file}: ${damage.message}`);
+        this.noteCorrupt(
+          info.file,
+          `falling back to the snapshot before ${info.file}: ${damage.message}`,
+        );
       }
     }
     this.base = null;
@@ -512,7 +521,8 @@ export class Storage {
     for (const lock of this.locks) await lock.release();
   }
 
-  private warn(warning: string): void {
+  private noteCorrupt(file: string, warning: string): void {
+    this.report.corruptFiles.push(file);
     this.report.warnings.push(warning);
   }
 }

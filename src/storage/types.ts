@@ -58,6 +58,8 @@ export interface RecoveryReport {
   damage: { readonly slot: number; readonly message: string } | null;
   /** Files with the data that `acceptLoss` or `repair` discarded. */
   readonly lossFiles: string[];
+  /** The snapshots and log segments in which corruption was found. */
+  readonly corruptFiles: string[];
   /** One sentence each; they name the file. */
   readonly warnings: string[];
 }

@@ -145,6 +145,7 @@ const STORAGE: MetricGroup = {
       '1 while a write to the log has been pending for over a second. The server may keep serving despite a [hung disk](../operating/disk-faults.md#hung-disk). Alert when it is 1.',
     snapshottime:
       "Time to write a snapshot, in milliseconds. The count reflects Quoll's own snapshot schedule.",
+    quoll_corrupt_files_found: 'Corrupt snapshots and log segments found since the process started',
     snapshot_error_count: 'Snapshots that could not be written',
     quoll_snapshot_count: 'Snapshots on disk',
     quoll_log_bytes_since_snapshot: 'Size of the log after the newest snapshot',

@@ -33,7 +33,8 @@ it('says how to choose among the problems of an alert', async () => {
   expect((await explain('QuollWritesRefused')).out).toMatch(
     /^This alert stands for several problems: disk-full, quorum-disks-full\. Run\s"quoll\sstatus"/,
   );
-  expect((await explain('QuollNoLeader')).out).toMatch(/^no-leader /);
+  expect((await explain('QuollNoLeader')).out).toMatch(/: no-writes, no-quorum, no-election\./);
+  expect((await explain('QuollServerDown')).out).toMatch(/^unreachable /);
 });
 
 it('lists all codes without an argument', async () => {

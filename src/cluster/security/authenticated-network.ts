@@ -5,6 +5,7 @@ import type { Secrets } from '../../io/secrets.ts';
 import type { HandshakeChannel, PeerHandshake } from '../../io/transport-security.ts';
 import type { Rollout } from '../../security/peers/config.ts';
 import { EncryptedStream } from '../transport/encrypted-stream.ts';
+import { SaslRejection } from '../transport/rejections.ts';
 import { AUTH_MESSAGE, MessageChannel } from './message-channel.ts';
 
 export interface AuthenticationOptions extends Rollout {
@@ -37,7 +38,8 @@ export function authenticatedNetwork(network: Network, options: AuthenticationOp
           if (pending === null) return;
           pending = null;
           if (error === null) stream.handler = open(stream);
-          else failed(error);
+          else
+            failed(stream.hasReceived ? new SaslRejection(error.message, { cause: error }) : error);
         });
         return stream;
       };
@@ -55,6 +57,7 @@ const CLOSED = 'the connection closed during the handshake; see the log of the p
 
 class AuthenticatedStream implements Stream, StreamHandler {
   handler: StreamHandler | null = null;
+  hasReceived = false;
   readonly remoteAddress: string;
   readonly remotePort: number;
   private readonly raw: Stream;
@@ -111,6 +114,7 @@ class AuthenticatedStream implements Stream, StreamHandler {
 
   onData(bytes: Uint8Array): void {
     if (this.isClosed) return;
+    this.hasReceived = true;
     if (this.channel === null && !this.isPlain) {
       const { handshake, isRequired } = this.options;
       if (bytes[0] === AUTH_MESSAGE) this.authenticate((channel) => handshake.accept(channel));

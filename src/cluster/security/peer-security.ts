@@ -11,6 +11,7 @@ import { isWildcardHost } from '../../protocol/server-line.ts';
 import type { Membership } from '../../state/membership.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { KeyFile } from '../transport/key-file.ts';
+import { HOST_REFUSAL } from '../transport/rejections.ts';
 import { authenticatedNetwork } from './authenticated-network.ts';
 import { KeyExchange, type KeyExchangeOptions, type MemberAddress } from './key-exchange.ts';
 import { KeyRing } from './key-ring.ts';
@@ -136,7 +137,7 @@ export class PeerSecurity {
     const hosts = this.members().flatMap((one) => (one.serverId === serverId ? [one.host] : []));
     const isMatch = hosts.some((host) => matchesHost(host) || host === stream.remoteAddress);
     if (isMatch || hosts.length === 0) return null;
-    return `the certificate does not name ${hosts[0]}, the host of server ${serverId}; correct the certificate or the server line`;
+    return `${HOST_REFUSAL} ${hosts[0]}, the host of server ${serverId}; correct the certificate or the server line`;
   }
 
   /** From both the files and the log, which differ while a server moves. */

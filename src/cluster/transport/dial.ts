@@ -1,9 +1,11 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Peer, Stream } from '../../io/network.ts';
+import { EncryptedStream } from './encrypted-stream.ts';
 import { type FrameHandler, FrameStream, FrameType } from './frames.ts';
 import { encodeHello, type Hello } from './hello.ts';
 import type { PeerIo } from './listener.ts';
 import { PROBE_EVERY_MS, probeNetwork } from './outage.ts';
+import { failedCredential, refusedCredential } from './rejections.ts';
 
 interface Manner {
   /** An untrusted peer may send only short frames. */
@@ -31,6 +33,8 @@ export function dial(
 ): () => void {
   let frames: FrameStream | null = null;
   let phase: 'connect' | 'handshake' = 'connect';
+  /** TLS and SASL each begin one. */
+  let handshakes = 0;
   let sinceMs = io.nowMs();
   const wait = (): (() => void) => {
     const isNormal = isBrief && phase === 'connect';
@@ -57,17 +61,23 @@ export function dial(
     frames = opened;
     if (isTrusted) opened.trust();
     opened.handler = handler(opened);
+    noteFirstAnswer(io, address, opened, handshakes > 0);
     encodeHello(opened.begin(FrameType.hello), hello, io.level);
     opened.end();
     return opened;
   };
-  const fail = (): void => {
+  const fail = (error?: Error): void => {
     stopTimers();
+    // If the peer closes the connection between the two handshakes, see `noteFirstAnswer`.
+    const otherwise = handshakes > 1 ? 'certificate' : null;
+    const isInHandshake = error !== undefined && handshakes > 0;
+    io.rejections?.note(address, isInHandshake ? (failedCredential(error) ?? otherwise) : null);
     failed();
   };
   const reached = (): void => {
     endPhase();
     phase = 'handshake';
+    handshakes++;
     stopWaiting = wait();
     onHandshake?.();
   };
@@ -84,5 +94,33 @@ export function dial(
     stopTimers();
     if (frames === null) abandon();
     else frames.destroy();
+  };
+}
+
+/** Records whether the peer accepts this server's credentials, and then steps out of the way. */
+function noteFirstAnswer(io: PeerIo, address: Peer, frames: FrameStream, isSecure: boolean): void {
+  const { rejections } = io;
+  if (rejections === undefined) return;
+  const { handler, stream } = frames;
+  const openedMs = io.nowMs();
+  frames.handler = {
+    onFrame: (type, payload) => {
+      const { at } = payload;
+      const reason = type === FrameType.refused ? payload.ustring() : null;
+      payload.at = at;
+      rejections.note(address, refusedCredential(reason ?? ''));
+      frames.handler = handler;
+      handler.onFrame(type, payload);
+    },
+    onClose: () => {
+      // A listener checks the caller's certificate after the handshake, and closes the connection
+      // without a word. It does the same, but later, if a slow link delays the hello.
+      const isPrompt = io.nowMs() - openedMs < io.timeouts.configured.hello.normalMs / 2;
+      if (stream instanceof EncryptedStream && stream.isKeyRejected)
+        rejections.note(address, 'cluster-key');
+      else if (!frames.isDestroyed)
+        rejections.note(address, isSecure && isPrompt ? 'certificate' : null);
+      handler.onClose();
+    },
   };
 }

@@ -16,10 +16,10 @@ import {
   type EncryptionFailure,
 } from './encrypted-stream.ts';
 import { refusalFrame } from './frames.ts';
+import { KEY_REFUSAL } from './rejections.ts';
 
 /** The minimum time between log messages, so that repeated attempts cannot flood the log. */
 const SILENCE_MS = 60_000;
-const REFUSAL = 'encryption is required; use the same gossip.keyFile on all servers';
 
 const FAILURE_MESSAGES: Readonly<Record<EncryptionFailure, string>> = {
   plain: 'rejected unencrypted connection: peer has no gossip.keyFile',
@@ -58,7 +58,7 @@ export class EncryptedNetwork implements Network {
       ciphers,
       secrets,
       keys: () => this.keys,
-      refusal: refusalFrame(checksums, REFUSAL),
+      refusal: refusalFrame(checksums, KEY_REFUSAL),
       onFailure: (failure, stream) => this.logFailure(failure, stream),
       onClose: (stream) => this.streams.delete(stream),
     };

@@ -53,6 +53,8 @@ export class EncryptedStream implements Stream, StreamHandler {
   handler: StreamHandler | null = null;
   /** The key that this connection uses: empty for plaintext, null while unknown. */
   key: Uint8Array | null;
+  /** The listener has answered the greeting, and has then refused this dialler's key. */
+  isKeyRejected = false;
   private readonly stream: Stream;
   private readonly context: EncryptionContext;
   private readonly isDialler: boolean;
@@ -269,6 +271,7 @@ export class EncryptedStream implements Stream, StreamHandler {
     this.isOver = true;
     // After the handshake, a failure means a broken connection, not a key mismatch.
     if (!this.hasOpened) this.context.onFailure(failure, this.stream);
+    this.isKeyRejected = !this.hasOpened && failure === 'refused' && this.theirSalt !== null;
     this.stream.destroy();
   }
 }

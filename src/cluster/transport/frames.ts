@@ -121,6 +121,8 @@ export class FrameStream implements StreamHandler, Flushable {
   partialReads = 0;
   /** Called when all buffered output has been sent. */
   onRoom: () => void = () => {};
+  /** This side has closed the connection. */
+  isDestroyed = false;
   private readonly checksums: Checksums;
   private readonly turn: Turn;
   private frameBytesMax = GREETING_BYTES_MAX;
@@ -219,6 +221,7 @@ export class FrameStream implements StreamHandler, Flushable {
 
   destroy(): void {
     if (this.isClosed) return;
+    this.isDestroyed = true;
     this.stream.destroy();
     this.onClose();
   }

@@ -8,6 +8,7 @@ import type { Turn } from '../../replica/turn.ts';
 import { type FrameHandler, FrameStream, FrameType } from './frames.ts';
 import { ANYBODY, decodeHello, type Greeting, Purpose, reachableAt } from './hello.ts';
 import type { PeerTimeouts } from './peer-timeouts.ts';
+import type { Rejections } from './rejections.ts';
 
 /** Handles a hello. Returns a handler, a reason for refusal, or null if it has already replied. */
 export type Acceptance = (hello: Greeting, frames: FrameStream) => FrameHandler | string | null;
@@ -21,6 +22,7 @@ export interface PeerIo {
   readonly logger: Logger;
   readonly nowMs: () => number;
   readonly timeouts: PeerTimeouts;
+  readonly rejections?: Rejections;
   /** The feature level to report to peers. Defaults to the highest that this version supports. */
   readonly level?: number | undefined;
 }

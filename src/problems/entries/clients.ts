@@ -37,10 +37,12 @@ export const CLIENTS: Entries = {
     title: 'a client uses the wrong protocol',
     steps: ['Correct the client or health check that the field `from` names.'],
     clients: 'The connection is closed.',
-    causes: 'A TLS or HTTP client, or a port scanner, has connected to the plaintext client port.',
+    causes:
+      'A TLS or HTTP client, or a port scanner, has connected to the plaintext client port. Or a load balancer sends the PROXY protocol, which must be turned off.',
     logs: [
       'connection closed: TLS handshake on the plaintext client port',
       'connection closed: HTTP request on the client port, which serves the ZooKeeper protocol',
+      'connection closed: PROXY protocol header on the client port',
       'connection closed: invalid frame length, not a ZooKeeper request',
     ],
   } satisfies OwnEntry,

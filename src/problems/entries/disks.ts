@@ -172,16 +172,14 @@ export const DISKS: Entries = {
     ],
   } satisfies OwnEntry,
   'corrupt-data': {
-    severity: 'error',
-    title: 'the server has found a corrupt snapshot or transaction log',
     steps: [
-      'Leave the server running, so that it can replace the file from its memory or its peers.',
-      'Take a backup, and replace the disk. Run `quoll safe-to-stop` before you stop a member.',
+      'Run `quoll safe-to-stop` before you stop a member.',
       'If a standalone server has exited because of its log, run `quoll check DIR`, and follow the steps for corrupt data in the manual.',
     ],
     clients: 'No change, unless the ensemble needs the vote of a server that is being repaired.',
     causes:
       'The background check of the files (the scrubber), or a read of the log, has found a checksum mismatch. A server that finds corruption in its log at startup does not vote until its peers have repaired the log.',
+    alerts: ['QuollCorruptionFound'],
     logs: [
       'corrupt snapshot: writing a new one',
       'corrupt transaction log: writing a snapshot to replace it',
@@ -190,7 +188,7 @@ export const DISKS: Entries = {
       'log corruption will be repaired from peers',
     ],
     see: ['docs/operating/disk-faults.md#corrupt-data'],
-  } satisfies OwnEntry,
+  },
   'repaired-at-startup': {
     severity: 'warning',
     title: 'the server has repaired or skipped a file at startup',
@@ -217,20 +215,19 @@ export const DISKS: Entries = {
     clients: CANNOT_CONNECT,
     causes:
       'Faulty memory, a faulty disk or a bug has changed the checksum of its data (its state digest).',
+    alerts: ['QuollServerDiverged'],
     logs: ['diverged from the majority'],
     see: [DIVERGED],
   } satisfies OwnEntry,
   'digest-mismatch': {
-    severity: 'error',
-    title: 'servers have different data, and no majority shows which is right',
     steps: [
-      'Start the missing servers with their data. A majority then decides, and the server that has diverged exits.',
       'If that is impossible, you have to choose. `zk_quoll_state_digest` in `mntr` shows which servers agree, but not which are right, so check their hardware and their logs.',
       'Keep a copy of every data directory, stop the servers that you distrust, and recover from quorum loss on one of the others.',
     ],
     clients: 'Writes have stopped, and reads can stop too.',
     causes: 'The state digests differ while too few servers are running.',
+    alerts: ['QuollDigestMismatch'],
     logs: ['state digest mismatch with no majority: writes are blocked'],
     see: [DIVERGED, 'docs/operating/recovery.md#recover-from-quorum-loss'],
-  } satisfies OwnEntry,
+  },
 };

@@ -32,6 +32,7 @@ export const STATUS: Entries = {
     steps: ['For what is safe to delete, run `quoll explain disk-full`.'],
     clients: 'Writes fail or wait.',
     causes: 'Too few voters have a disk that is neither full nor stalled.',
+    alerts: ['QuollNoLeader'],
   },
   unreachable: {
     title: 'a server does not answer',
@@ -40,6 +41,17 @@ export const STATUS: Entries = {
     causes: 'The server is down, or the network or a firewall blocks it.',
     alerts: ['QuollServerDown'],
   },
+  'frequent-restarts': {
+    severity: 'warning',
+    title: 'a server keeps restarting',
+    steps: [
+      'Read the end of the log of its previous run, as with `journalctl -u quoll` or `kubectl logs -p`.',
+      'If that has no error, the server was killed. Check its memory limit and its liveness probe.',
+    ],
+    clients: 'Its clients move to other servers each time.',
+    causes: 'The server has restarted more than three times in 30 minutes.',
+    alerts: ['QuollFrequentRestarts'],
+  } satisfies OwnEntry,
   'not-serving': {
     severity: 'warning',
     title: 'a server is running, but does not serve clients',
@@ -152,8 +164,8 @@ export const ELECTIONS: Entries = {
     ],
     clients:
       'Writes and new sessions wait. After a quarter of its session timeout, or `syncLimit` if that is shorter, a client is disconnected so that it fails over. If the server stops meanwhile, the outcome of their last writes is unknown.',
-    causes: 'An election is in progress, or an observer has lost the connection to its voter.',
-    alerts: ['QuollNoLeader'],
+    causes:
+      'For a few seconds, an election is in progress. If it lasts, the server cannot connect to enough voters, or an observer has lost the connection to its voter.',
     logs: [
       'no leader: writes are blocked until one is elected',
       'no leader: disconnecting clients so that they fail over',
@@ -168,12 +180,14 @@ export const ELECTIONS: Entries = {
     causes:
       'Too many voters are stopped, have lost their data or cannot reach each other. The log field `notReached` lists the unreachable voters and their addresses.',
     logsMessage: true,
+    alerts: ['QuollNoLeader'],
     logs: ['no leader for 10 seconds'],
     see: [QUORUM_LOSS],
   },
   'no-election': {
     causes:
       'Other voters have a corrupt log or a full disk, are too slow, or cannot open a connection to this server.',
+    alerts: ['QuollNoLeader'],
     logsMessage: true,
   },
   'read-only': {

@@ -139,12 +139,8 @@ export const SECURITY: Entries = {
     see: ['docs/operating/archive.md#encryption'],
   } satisfies OwnEntry,
   'cluster-key-mismatch': {
-    severity: 'warning',
-    title: "the servers' cluster keys do not match",
-    steps: ['Use the same key file everywhere.'],
     clients: PEERS_APART,
-    causes:
-      'A server has no `gossip.keyFile`, or one with other shared secrets. The message is logged once a minute.',
+    causes: 'A server has no `gossip.keyFile`, or one with other shared secrets.',
     logs: [
       'rejected unencrypted connection: peer has no gossip.keyFile',
       'rejected connection: peer has a different gossip.keyFile',
@@ -152,7 +148,18 @@ export const SECURITY: Entries = {
       'peer did not answer the encryption handshake',
     ],
     see: [ROTATE],
-  } satisfies OwnEntry,
+  },
+  'peer-certificate-rejected': {
+    clients: PEERS_APART,
+    causes:
+      "A certificate has expired, comes from a CA that the other side does not trust, or does not name its server's host.",
+    see: [QUORUM_TLS],
+  },
+  'peer-login-rejected': {
+    clients: PEERS_APART,
+    causes: 'The servers have different passwords, or a keytab is outdated.',
+    see: ['docs/operating/security.md#sasl-between-servers'],
+  },
   'quorum-tls-weak': {
     ...WARNING,
     title: 'quorum TLS accepts more certificates than those of the servers',

@@ -508,7 +508,8 @@ export class ReplicaInstance {
 
   private onCorruption(damage: ScrubbedDamage): void {
     if (this.ended || this.restarting !== null) return;
-    const { io, storage } = this.options;
+    const { io, storage, status } = this.options;
+    status.corruptFiles.add(damage.file);
     handleCorruption(damage, {
       logger: io.logger,
       snapshotSlot: () => storage.snapshots.newestSlot,

@@ -41,6 +41,7 @@ import { ReplicaTarget } from './fetch-target.ts';
 import { MemberAdmission } from './member-admission.ts';
 import { MemberLeadership } from './member-leadership.ts';
 import { type Peering, type PeeringOptions, TICK_MS } from './peering.ts';
+import { rejectedCredentials } from './rejected-credentials.ts';
 import type { ReplicatedRole } from './replicated.ts';
 import { Slowness } from './slowness.ts';
 import { UnsteadyFollowers } from './unsteady-followers.ts';
@@ -343,8 +344,9 @@ export class MemberPeering implements Peering {
     if (replica?.hasLeader !== false || this.checksWithoutLeader < CHECKS_BEFORE_WARNING)
       return null;
     const { serverId, unresolvedHosts, lineage } = this.options.role;
-    // It has a reason of its own.
-    if (lineage.plan.holdsElections) return null;
+    // These have reasons of their own.
+    if (lineage.plan.holdsElections || rejectedCredentials(this.options.role).length > 0)
+      return null;
     const idsOf = (test: (member: PeerAddress) => boolean): number[] =>
       this.others().flatMap((member) => (test(member) ? [member.serverId] : []));
     return diagnose({

@@ -58,6 +58,7 @@ import { LoopbackWatch } from './loopback-watch.ts';
 import { MemberPeering } from './member-peering.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 import { openQuorumPort } from './quorum-port.ts';
+import { rejectedCredentials } from './rejected-credentials.ts';
 import { ReplicatedRole } from './replicated.ts';
 import type { Preparing, ServerRole } from './role.ts';
 import { loadServerLines, logVoterMismatch } from './server-lines.ts';
@@ -157,10 +158,10 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     return role;
   }
 
-  /** Reports a quorum port that the peers cannot reach, until the role closes. */
+  /** Reports what keeps this server and its peers from connecting, until the role closes. */
   reportTo(status: ProcessStatus): void {
     const watch = new LoopbackWatch(this.config, this.listener, this.io);
-    const unregister = status.report(() => watch.conditions);
+    const unregister = status.report(() => [...watch.conditions, ...rejectedCredentials(this)]);
     this.stopReporting = () => {
       watch.stop();
       unregister();

@@ -1,6 +1,7 @@
 import { EncryptedNetwork } from '../../cluster/transport/encrypted-network.ts';
 import type { PeerIo } from '../../cluster/transport/listener.ts';
 import { PeerTimeouts } from '../../cluster/transport/peer-timeouts.ts';
+import { Rejections } from '../../cluster/transport/rejections.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import type { Network } from '../../io/network.ts';
 import { Turn } from '../../replica/turn.ts';
@@ -21,6 +22,7 @@ export function createPeerIo(io: Io, configured: Timeouts, alwaysSecure = false)
     logger,
     nowMs,
     timeouts,
+    rejections: new Rejections(nowMs),
     level: levelSupported,
   };
 }

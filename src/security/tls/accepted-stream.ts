@@ -12,6 +12,8 @@ import { matchesHost, subjectOf, urisOf } from './names.ts';
 
 /** The record type of a ClientHello. No four-letter word or valid frame starts with this byte. */
 const TLS_HANDSHAKE = 0x16;
+/** The first four bytes of a PROXY header in versions 1 and 2. */
+const PROXY_HEADER = /^(PROX|\r\n\r\n)$/;
 /** Far more than a ClientHello, after which the caller must wait for the server. */
 const EARLY_BYTES_MAX = 65_536;
 /** A caller that rejects a certificate hangs up well within this time. */
@@ -132,7 +134,11 @@ export class AcceptedStream implements Stream {
     }
     if (!isTls) {
       this.isAttempt = true;
-      this.fail('plaintext on a TLS port; enable TLS on the caller');
+      this.fail(
+        PROXY_HEADER.test(this.early.toString('latin1', 0, 4))
+          ? 'PROXY protocol header; turn that protocol off in the load balancer'
+          : 'plaintext on a TLS port; enable TLS on the caller',
+      );
       return;
     }
     const displace = (): void => {

@@ -103,6 +103,9 @@ export type ReasonCode =
   | 'voter-without-vote'
   | 'voter-unreachable'
   | 'loopback-address'
+  | 'cluster-key-mismatch'
+  | 'peer-certificate-rejected'
+  | 'peer-login-rejected'
   | 'zookeeper-has-run'
   | 'certificate-expired'
   | 'ignored-security-key'
@@ -125,6 +128,8 @@ export type ReasonCode =
   | 'log-missing'
   | 'data-directory-lost'
   | 'data-directory-unwritable'
+  | 'corrupt-data'
+  | 'digest-mismatch'
   | 'writes-delayed'
   | 'subtree-guarded'
   | 'guard-abandoned'
@@ -326,6 +331,27 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     advice:
       'Correct its name in /etc/hosts or in its server line, or set quorumListenOnAllIPs=true, and restart it.',
   },
+  'cluster-key-mismatch': {
+    ...WARNING,
+    isLogged: true,
+    message: 'its cluster key differs from that of other running servers',
+    advice:
+      'Give all servers the gossip.keyFile of those that have a leader. A server reloads that file by itself, but needs a restart if you add the setting.',
+  },
+  'peer-certificate-rejected': {
+    ...WARNING,
+    isLogged: true,
+    message: 'a certificate is rejected between it and other running servers',
+    advice:
+      'Search the logs of both sides for "TLS handshake failed" and "rejected", which give the reason. Correct the key store or trust store of quorum TLS, which a server reloads by itself.',
+  },
+  'peer-login-rejected': {
+    ...WARNING,
+    isLogged: true,
+    message: 'SASL authentication fails between it and other running servers',
+    advice:
+      'Search the logs of both sides for "quorum authentication failed". Correct the credentials in the JAAS file, and restart that server.',
+  },
   'zookeeper-has-run': {
     ...WARNING,
     message: 'ZooKeeper has run since the take-over, and may have writes that Quoll lacks',
@@ -465,8 +491,21 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'its data directory was removed, emptied or unmounted while it was running',
     advice: `Mount the directory or move it back. If its files are lost, replace a member as after a lost disk, and restore a standalone server from its newest snapshot or a backup. ${STOP_CLEANER}`,
   },
+  'corrupt-data': {
+    ...NOTE,
+    message: 'it has found a corrupt snapshot or transaction log in the last 24 hours',
+    advice:
+      'Leave it running, so that it can replace the file from its memory or its peers. Its log names the file. Then take a backup, and replace the disk.',
+  },
 
   // The tree.
+  'digest-mismatch': {
+    ...WARNING,
+    acceptsWrites: false,
+    message: 'servers have different data, and no majority shows which is right',
+    advice:
+      'Start the missing servers with their data. A majority then decides, and the server that has diverged exits.',
+  },
   'subtree-guarded': {
     ...NOTE,
     isReplicated: true,

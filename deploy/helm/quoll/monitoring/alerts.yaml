@@ -35,7 +35,7 @@ groups:
           description: For the steps, run quoll explain QuollNotServing
       - alert: QuollNeedsAttention
         # A server that does not serve, and the reasons named here, have alerts of their own.
-        expr: quoll_reason{severity="warning",reason!~"low-disk|membership-mismatch|sequence-near-end|archive-behind|disk-full|quorum-disks-full|disk-stalled|tree-nearly-full|tree-full|replaced-ensemble|duplicate-process|voter-without-vote|zookeeper-has-run|certificate-expired"} and on (job, instance) quoll_serving == 1
+        expr: quoll_reason{severity="warning",reason!~"low-disk|membership-mismatch|sequence-near-end|archive-behind|disk-full|quorum-disks-full|disk-stalled|digest-mismatch|tree-nearly-full|tree-full|replaced-ensemble|duplicate-process|voter-without-vote|zookeeper-has-run|certificate-expired"} and on (job, instance) quoll_serving == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -62,6 +62,34 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps losing its leader"
           description: For the steps, run quoll explain QuollFrequentElections
+      - alert: QuollFrequentRestarts
+        # Enabling TLS or a cluster key takes up to three rolling restarts.
+        expr: changes(process_start_time_seconds[30m]) > 3 and on (job, instance) last_over_time(quoll_serving[30m])
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps restarting"
+          description: For the steps, run quoll explain QuollFrequentRestarts
+      - alert: QuollCorruptionFound
+        # The counter would show no increase for corruption that is found at startup.
+        expr: quoll_reason{reason="corrupt-data"}
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found corrupt data on its disk"
+          description: For the steps, run quoll explain QuollCorruptionFound
+      - alert: QuollDigestMismatch
+        expr: quoll_reason{reason="digest-mismatch"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The servers of {{ $labels.job }} have different data, and writes are blocked"
+          description: For the steps, run quoll explain QuollDigestMismatch
+      - alert: QuollServerDiverged
+        # The leader counts it, because the server that differs exits.
+        expr: increase(digest_mismatches_count[1h]) > 0 and on (job, instance) quoll_serving unless on (job) quoll_reason{reason="digest-mismatch"}
+        labels: {severity: warning}
+        annotations:
+          summary: "A server of {{ $labels.job }} had other data than the majority"
+          description: For the steps, run quoll explain QuollServerDiverged
       - alert: QuollMembershipMismatch
         expr: quoll_reason{reason="membership-mismatch"}
         for: 30m

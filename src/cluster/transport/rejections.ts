@@ -1,0 +1,82 @@
+import type { Peer } from '../../io/network.ts';
+
+/** What two servers must accept from each other before they exchange a frame. */
+export type Credential = 'cluster-key' | 'certificate' | 'sasl';
+
+/** Peers compare these refusals, so they are part of the wire protocol. */
+export const KEY_REFUSAL = 'encryption is required; use the same gossip.keyFile on all servers';
+export const HOST_REFUSAL = 'the certificate does not name';
+
+/** A peer that is killed during a handshake looks like one that rejects it, but only once. */
+const LASTING_MS = 2_000;
+/** After this time without an attempt, the address is no longer in use. */
+const FORGET_MS = 30_000;
+/** Peers may announce any number of addresses. */
+const ADDRESSES_MAX = 1_024;
+
+/** The peer has taken part in a SASL handshake, which has then failed. */
+export class SaslRejection extends Error {}
+
+interface Rejection {
+  readonly credential: Credential;
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+/**
+ * The addresses at which a server is running, but rejects this server's credentials or presents
+ * some that this server rejects. To everything else, such a server looks like a stopped one.
+ */
+export class Rejections {
+  private readonly byAddress = new Map<string, Rejection>();
+  private readonly nowMs: () => number;
+
+  constructor(nowMs: () => number) {
+    this.nowMs = nowMs;
+  }
+
+  /** Records how an attempt to connect has ended. Null stands for every other outcome. */
+  note(address: Peer, credential: Credential | null): void {
+    const lastMs = this.nowMs();
+    const firstMs = this.find(address)?.firstMs ?? lastMs;
+    this.byAddress.delete(keyOf(address));
+    if (credential !== null && this.byAddress.size < ADDRESSES_MAX)
+      this.byAddress.set(keyOf(address), { credential, firstMs, lastMs });
+  }
+
+  /** The credential on which the latest attempt has failed. */
+  at(address: Peer): Credential | null {
+    return this.find(address)?.credential ?? null;
+  }
+
+  /** Like `at`, but only once the attempts have failed for seconds. */
+  lastingAt(address: Peer): Credential | null {
+    const found = this.find(address);
+    return found && found.lastMs - found.firstMs >= LASTING_MS ? found.credential : null;
+  }
+
+  get isEmpty(): boolean {
+    return this.byAddress.size === 0;
+  }
+
+  private find(address: Peer): Rejection | null {
+    const found = this.byAddress.get(keyOf(address));
+    return found !== undefined && this.nowMs() - found.lastMs < FORGET_MS ? found : null;
+  }
+}
+
+function keyOf({ host, port }: Peer): string {
+  return `${host} ${port}`;
+}
+
+/** The credential that the text of a `refused` frame objects to. */
+export function refusedCredential(reason: string): Credential | null {
+  if (reason === KEY_REFUSAL) return 'cluster-key';
+  return reason.startsWith(HOST_REFUSAL) ? 'certificate' : null;
+}
+
+/** A mere reset proves nothing, because a proxy in front of a stopped server causes one too. */
+export function failedCredential(error: Error & { code?: string }): Credential | null {
+  if (error instanceof SaslRejection) return 'sasl';
+  return /cert|alert/i.test(`${error.code} ${error.message}`) ? 'certificate' : null;
+}

@@ -1,0 +1,21 @@
+import { quorumAddresses } from '../../cluster/admission/addresses.ts';
+import type { Condition } from '../../server/service/state.ts';
+import type { ReplicatedRole } from './replicated.ts';
+
+const CODES = [
+  ['cluster-key', 'cluster-key-mismatch'],
+  ['certificate', 'peer-certificate-rejected'],
+  ['sasl', 'peer-login-rejected'],
+] as const;
+
+/** Names the listed servers that are running, but do not share this server's credentials. */
+export function rejectedCredentials({ peerIo, servers }: ReplicatedRole): Condition[] {
+  const { rejections } = peerIo;
+  if (rejections === undefined || rejections.isEmpty) return [];
+  return CODES.flatMap(([credential, code]) => {
+    const ids = servers
+      .filter((one) => quorumAddresses(one).some((at) => rejections.lastingAt(at) === credential))
+      .map(({ id }) => id);
+    return ids.length > 0 ? [{ code, servers: ids }] : [];
+  });
+}
