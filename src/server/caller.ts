@@ -50,6 +50,16 @@ export interface Screen {
   check(opcode: number, body: Reader): Failure | null;
 }
 
+/** Follows a connection's pings through the pipeline, so that none is answered twice. */
+export interface PingCounts {
+  /** A ping leaves the input. True if it has had its reply. */
+  takeReceived(): boolean;
+  /** That ping is now the newest pending request. */
+  addDeferred(): void;
+  /** A ping leaves the pending requests. True if it has had its reply. */
+  takeDeferred(): boolean;
+}
+
 /** The shared services, and the server's other connections. */
 export interface ServerView extends Services {
   readonly connections: Iterable<Caller>;
@@ -64,6 +74,7 @@ export interface Caller extends Client, Asker {
   readonly certificate?: Certificate | undefined;
   readonly pending: Pending;
   readonly replies: Replies;
+  readonly pings: PingCounts;
   /** For each deferred request, oldest first: the caller's identities when it arrived. */
   readonly deferredIdentities: Identities[];
   readonly attachment: Attachment | null;

@@ -16,6 +16,7 @@ import {
   type Caller,
   CLOSE_COST,
   type Phase,
+  type PingCounts,
   type SaslProgress,
   type SessionInfo,
 } from './caller.ts';
@@ -47,6 +48,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   readonly stream: Stream;
   readonly pending: Pending;
   readonly replies: Replies;
+  readonly pings: PingCounts;
   readonly deferredIdentities: Identities[] = [];
   readonly watched: Watched = new Watched();
   readonly establishedMs: number;
@@ -103,6 +105,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.pending = new Pending(context.inFlight);
     this.handshake = new Handshake(this, (word, mask) => context.fourLetterWord(word, this, mask));
     this.frames = new FrameReader(this, stream, this.handshake);
+    this.pings = this.frames.pings;
     this.output = new Output(context.pool, stream);
     this.replies = new Replies(this, this.output);
     this.identities = new Identities([{ scheme: 'ip', id: stream.remoteAddress }]);
@@ -305,6 +308,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   onFresh(): void {
     if (this.phase === 'opening') this.onAttached(this.attachment);
     else this.frames.wake();
+    this.frames.pings.answer();
     if (this.owesFlush || this.output.bytes > 0) this.markDirty();
     if (CHECKS) checkWaits(this, this.frames);
   }

@@ -4,7 +4,6 @@ import type { Reader } from '../base/reader.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { authorize } from './authorize.ts';
 import type { Caller } from './caller.ts';
-import { answerPingEarly, mayOvertake } from './early-pings.ts';
 import { needsLeader, type Operation, operationOf } from './opcodes.ts';
 import { elapsedMs, PendingKind } from './pending.ts';
 import { isWideListing } from './reads.ts';
@@ -35,6 +34,7 @@ export function handleRequest(caller: Caller, reader: Reader): void {
   if (operation.kind !== 'write' && operation.kind !== 'internal') {
     caller.context.counters.operations.add(opcode);
   }
+  if (opcode === Op.ping && caller.pings.takeReceived()) return;
   if (caller.readOnlySession !== null && needsLeader(operation)) {
     rejectReadOnly(caller, xid, opcode);
   } else if (operation.kind === 'write' || operation.kind === 'auth') {
@@ -43,8 +43,8 @@ export function handleRequest(caller: Caller, reader: Reader): void {
     defer(caller, reader, from, PendingKind.barrier);
     caller.context.replica.requestBarrier(caller);
   } else if (caller.pending.count > 0) {
-    if (opcode === Op.ping && mayOvertake(caller)) answerPingEarly(caller);
-    else defer(caller, reader, from, PendingKind.request);
+    defer(caller, reader, from, PendingKind.request);
+    if (opcode === Op.ping) caller.pings.addDeferred();
   } else if (operation.kind === 'read' && delaysRead(caller)) {
     defer(caller, reader, from, PendingKind.barrier);
   } else {
@@ -74,7 +74,7 @@ export function drainPending(caller: Caller, reader: Reader, nowMs: number): voi
       const { bytes, view, detail: from, extra: to, xid: arrivedUs } = pending;
       pending.pop();
       reader.reset(bytes, view, from, to);
-      runDeferred(caller, reader);
+      if (!runDeferred(caller, reader)) continue;
       if (pending.kind === PendingKind.running) return;
       replies.recordDeferred(elapsedMs(nowMs, arrivedUs));
       if (pending.requests > 0 && pending.requests < pending.count) replies.checkDeferredOutput();
@@ -94,15 +94,18 @@ function defer(caller: Caller, reader: Reader, from: number, kind: number): void
   if (isWideListing(caller, reader, caller.lastOpcode)) caller.pending.hasCostlyRead = true;
 }
 
-function runDeferred(caller: Caller, reader: Reader): void {
+/** False for a ping that has had its reply. */
+function runDeferred(caller: Caller, reader: Reader): boolean {
   caller.followPolicy();
   const xid = reader.i32();
   const opcode = reader.i32();
   const current = caller.identities;
   caller.identities = caller.deferredIdentities.shift() ?? current;
   caller.lastOpcode = opcode;
-  operationOf(opcode).handler(caller, reader, xid, opcode);
+  const needsReply = opcode !== Op.ping || !caller.pings.takeDeferred();
+  if (needsReply) operationOf(opcode).handler(caller, reader, xid, opcode);
   caller.identities = current;
+  return needsReply;
 }
 
 function recordActivity(caller: Caller, opcode: number): void {

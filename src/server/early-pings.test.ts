@@ -22,14 +22,14 @@ function afterWriteHasWaited(ms: number) {
 }
 
 describe('a ping that follows a write', () => {
-  it('is answered in order while the write has waited for under an eighth of the timeout', () => {
-    const { server, peer, finish } = afterWriteHasWaited(TIMEOUT_MS / 8 - 1);
+  it('is answered in order while the write has waited for under a sixteenth of the timeout', () => {
+    const { server, peer, finish } = afterWriteHasWaited(TIMEOUT_MS / 16 - 1);
     expect(server.exchange(peer, PING)).toEqual([]);
     expect(finish().map(([xid]) => xid)).toEqual([1, Xid.ping]);
   });
 
   it('is later answered at once and without a zxid, and only the ping is', () => {
-    const { server, peer, finish } = afterWriteHasWaited(TIMEOUT_MS / 8);
+    const { server, peer, finish } = afterWriteHasWaited(TIMEOUT_MS / 16);
     expect(server.exchange(peer, READ, PING)).toMatchObject([{ xid: Xid.ping, zxid: 0, err: 0 }]);
     expect(finish()).toEqual([
       [Xid.ping, 0],
@@ -38,10 +38,21 @@ describe('a ping that follows a write', () => {
     ]);
   });
 
+  it('is answered at that time if it has arrived earlier, and only once', () => {
+    const { server, peer, finish } = afterWriteHasWaited(1);
+    expect(server.exchange(peer, PING, PING)).toEqual([]);
+    server.clock.advance(TIMEOUT_MS / 16);
+    expect(replies(peer).map(({ zxid }) => zxid)).toEqual([0, 0]);
+    expect(finish().map(([xid]) => xid)).toEqual([Xid.ping, Xid.ping, 1]);
+  });
+
   it('waits on a server that is not ready, so that the client tries another', () => {
     const { server, peer } = afterWriteHasWaited(TIMEOUT_MS / 3);
     server.attachable = false;
     expect(server.exchange(peer, PING)).toEqual([]);
+    server.attachable = true;
+    server.clock.advance(TIMEOUT_MS / 16);
+    expect(replies(peer)).toHaveLength(1);
   });
 
   it('waits while the session is not confirmed', () => {
@@ -62,5 +73,5 @@ it('a ping overtakes a sync that has long been waiting for the leader', () => {
   server.replica.readIndexes.takeIndexRequest = () => null;
   expect(server.exchange(peer, request(1, Op.sync, pathBody('/')), PING)).toEqual([]);
   server.clock.advance(TIMEOUT_MS / 3);
-  expect(server.exchange(peer, PING).map(({ xid }) => xid)).toEqual([Xid.ping]);
+  expect(server.exchange(peer, PING).map(({ xid }) => xid)).toEqual([Xid.ping, Xid.ping]);
 });

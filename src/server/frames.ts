@@ -8,8 +8,10 @@ import { Op } from '../protocol/constants.ts';
 import { exceedsLimits, stallOf, stallOfUnconfirmed, waitsForBarrier } from './back-pressure.ts';
 import type { Caller } from './caller.ts';
 import { handleRequest } from './dispatch.ts';
+import { EarlyPings, type WaitingInput } from './early-pings.ts';
 import type { Handshake } from './handshake.ts';
 import { Input } from './input.ts';
+import type { KeeperFraming } from './keeper/framing.ts';
 import { LargeFrame } from './keeper/large-frame.ts';
 import type { HeldInput, TenantGate } from './policy/gate.ts';
 import { SCREENED_BYTES_MIN, WriteScreen } from './policy/screen.ts';
@@ -24,7 +26,8 @@ const RESTORE_BYTES_MIN = 512;
 const RESTORE_BYTES_PER_UNIT = 24;
 
 /** The frame stage: splits a stream into frames in place, and decides when each may run. */
-export class FrameReader implements HeldInput {
+export class FrameReader implements HeldInput, WaitingInput {
+  readonly pings: EarlyPings;
   readonly reader: Reader = new Reader();
   /** Null without a tenant policy. */
   gate: TenantGate | null = null;
@@ -50,6 +53,15 @@ export class FrameReader implements HeldInput {
     this.caller = caller;
     this.stream = stream;
     this.handshake = handshake;
+    this.pings = new EarlyPings(caller, this);
+  }
+
+  get framing(): KeeperFraming | null {
+    return this.handshake.framing;
+  }
+
+  get backlog(): Input | null {
+    return this.isHeld && this.caller.phase === 'ready' ? this.input : null;
   }
 
   /** The gate holds the next request. Unlike a paused connection, a held one keeps reading. */
@@ -112,6 +124,7 @@ export class FrameReader implements HeldInput {
 
   /** Drops the buffered input. */
   discard(): void {
+    this.pings.stop();
     this.input.consume(this.input.to);
     this.large = null;
   }
@@ -255,6 +268,7 @@ export class FrameReader implements HeldInput {
   }
 
   private limitBacklog(): void {
+    this.pings.watch();
     if (this.gate?.mayReadAhead(this.input.length, this.heldBytes) === false) this.pause();
   }
 

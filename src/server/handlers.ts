@@ -1,5 +1,5 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
-import { Err, Xid } from '../protocol/constants.ts';
+import { Err } from '../protocol/constants.ts';
 import type { Caller } from './caller.ts';
 import { setWatches } from './watch-restore.ts';
 
@@ -30,7 +30,7 @@ export function restoreWatches(caller: Caller, reader: Reader, xid: number, opco
 }
 
 export function ping(caller: Caller): void {
-  caller.replies.control(Xid.ping, caller.context.state.zxid, Err.ok);
+  caller.replies.ping(caller.context.state.zxid);
 }
 
 export function unimplemented(caller: Caller, _reader: Reader, xid: number): void {

@@ -6,6 +6,8 @@ export class Input {
   private buffer = EMPTY;
   from = 0;
   to = 0;
+  /** How many of the unhandled bytes have been searched for pings. */
+  searchedBytes = 0;
 
   get bytes(): Uint8Array {
     return this.buffer.bytes;
@@ -32,6 +34,7 @@ export class Input {
 
   /** Everything before `at` has been handled. */
   consume(at: number): void {
+    this.searchedBytes = Math.max(this.searchedBytes - (at - this.from), 0);
     this.from = at;
     if (this.from < this.to) return;
     this.from = this.to = 0;

@@ -3,7 +3,7 @@ import { OUTPUT_HIGH_WATER_BYTES, TOKEN_BYTES } from '../base/limits.ts';
 import type { Histogram } from '../base/summary.ts';
 import type { Writer } from '../base/writer.ts';
 import { XID_CHANGES } from '../protocol/changes.ts';
-import { Err, KEEP_ALIVE_ZXID, Op, STATE_SYNC_CONNECTED, Xid } from '../protocol/constants.ts';
+import { Err, Op, STATE_SYNC_CONNECTED, Xid } from '../protocol/constants.ts';
 import type { Outcome } from '../state/outcome.ts';
 import type { BodyWriter } from '../state/query.ts';
 import type { Row } from '../state/tree/layout.ts';
@@ -169,19 +169,18 @@ export class Replies implements BodyWriter {
     this.end(xid, zxid, error);
   }
 
-  /** The reply to a ping or an auth packet. ZooKeeper records the latency only of a ping. */
+  /** The reply to an auth packet. ZooKeeper does not record its latency. */
   control(xid: number, zxid: number, error: number): void {
     this.begin();
-    if (xid === Xid.ping) this.untimed++;
     this.closeReply(xid, zxid, error);
     this.owner.context.counters.controlBytes += REPLY_HEADER_BYTES - LENGTH_BYTES;
   }
 
-  /** A ping reply that was not requested, for a client whose pings are held. */
-  keepAlive(): void {
-    this.beginFrame();
-    this.owner.markDirty();
-    this.finishFrame(Xid.ping, KEEP_ALIVE_ZXID, Err.ok, true);
+  /** The reply to a ping. It has a fixed xid, whatever the request had. */
+  ping(zxid: number): void {
+    this.untimed++;
+    this.wideXids?.beginPingReply();
+    this.control(Xid.ping, zxid, Err.ok);
   }
 
   /** Text of a four-letter word or raw bytes of the handshake. */

@@ -5,7 +5,7 @@ import { Writer } from '../base/writer.ts';
 import { type Clock, sleep } from '../io/clock.ts';
 import type { Network, Peer, Stream, StreamHandler } from '../io/network.ts';
 import { decodeRecord } from '../protocol/codec.ts';
-import { Err, KEEP_ALIVE_ZXID, Op, Xid } from '../protocol/constants.ts';
+import { Err, Op, Xid } from '../protocol/constants.ts';
 import { type Body, decodeReply, encodeRecordFrame, encodeRequest } from '../protocol/frames.ts';
 import type { RecordOf } from '../protocol/records.ts';
 import { traitsOf } from '../protocol/traits.ts';
@@ -13,6 +13,7 @@ import { ClientWatches, watchKindOf } from './client-watches.ts';
 import { FrameBuffer } from './frame-buffer.ts';
 import { Ghost } from './ghost.ts';
 import type { Call, History } from './history.ts';
+import { ReplyOrder } from './reply-order.ts';
 
 export interface ClientOptions {
   readonly name: string;
@@ -37,8 +38,6 @@ export interface ClientOptions {
 const NO_PASSWORD = new Uint8Array(16);
 const NO_BYTES = new Uint8Array(0);
 const REPLY_HEADER_BYTES = 16;
-/** Keep-alives are a sixth of the timeout apart, on a clock that may be 5 % fast. */
-const KEEP_ALIVE_SHARE_MIN = 0.95 / 6;
 
 interface Waiting {
   readonly call: Call;
@@ -69,6 +68,7 @@ export class SimClient implements StreamHandler {
   private isReady = false;
   private hasLeft = false;
   private input = new FrameBuffer();
+  private order = new ReplyOrder();
   private connection = 0;
   private waiting: Waiting[] = [];
   private pingsSentMs: number[] = [];
@@ -78,8 +78,6 @@ export class SimClient implements StreamHandler {
   private heardMs = 0;
   /** When the newest answered request was sent. The server saw the session alive after that. */
   private provenMs = Number.NEGATIVE_INFINITY;
-  /** The last keep-alive on this connection was sent no earlier than this. */
-  private keptAliveUs = Number.NEGATIVE_INFINITY;
   private readonly ghosts = new Map<Stream, Ghost>();
   private wakers: (() => void)[] = [];
   private readonly eventWakers = new Map<string, () => void>();
@@ -185,7 +183,7 @@ export class SimClient implements StreamHandler {
     if (stream === null) return;
     const { nowUs, appliedSlotOf } = this.options;
     const slot = (): number => appliedSlotOf(host);
-    const ghost = new Ghost(stream, input, session, this.pingsSentUs.length, history, nowUs, slot);
+    const ghost = new Ghost(stream, input, session, this.order, history, nowUs, slot);
     this.ghosts.set(stream, ghost);
     // Half of the moves stay on the server, which must then close the old connection.
     this.serverIndex -= this.options.prng.pick([0, 1]);
@@ -278,9 +276,10 @@ export class SimClient implements StreamHandler {
 
   private receive(frame: Uint8Array): void {
     const { xid, zxid, err } = decodeRecord(new Reader(frame), 'ReplyHeader');
+    const breach = this.order.received(xid, zxid);
+    if (breach !== null) this.history.breaches.push(`${this.name} ${breach}`);
     if (zxid > 0) this.lastZxid = Math.max(this.lastZxid, zxid);
     if (xid === Xid.notification) this.receiveEvent(frame, zxid);
-    else if (xid === Xid.ping && zxid === KEEP_ALIVE_ZXID) this.receiveKeepAlive();
     else if (xid === Xid.ping) this.receivePong(zxid);
     else if (xid === Xid.setWatches) this.watches.resetDone(zxid, this.connection);
     else if (xid === Xid.auth) this.receiveAuth(err);
@@ -301,17 +300,6 @@ export class SimClient implements StreamHandler {
 
   private receiveAuth(err: number): void {
     if (err !== Err.ok) this.history.breaches.push(`${this.name} could not sign in: error ${err}`);
-  }
-
-  /** A server that holds requests renews the session, and then sends this. It counts as a ping. */
-  private receiveKeepAlive(): void {
-    const { session, timeoutMs, waiting, pingsSentUs } = this;
-    const heldUs = Math.min(waiting[0]?.call.invokedUs ?? Infinity, pingsSentUs[0] ?? Infinity);
-    const earliestUs = this.keptAliveUs + timeoutMs * 1_000 * KEEP_ALIVE_SHARE_MIN;
-    // Its earliest possible time: the network may have delayed it for any length of time.
-    this.keptAliveUs = heldUs === Infinity ? earliestUs : Math.max(earliestUs, heldUs);
-    const answeredUs = this.options.nowUs();
-    this.history.pings.push({ session, sentUs: this.keptAliveUs, answeredUs });
   }
 
   private receivePong(zxid: number): void {
@@ -358,6 +346,7 @@ export class SimClient implements StreamHandler {
 
   private send(xid: number, type: number, body: Body): void {
     const { writer } = this;
+    this.order.sent(xid);
     writer.clear();
     encodeRequest(writer, { xid, type, body });
     this.sentMs = this.clock.monotonicMs();
@@ -382,9 +371,9 @@ export class SimClient implements StreamHandler {
     this.stream?.destroy();
     this.stream = null;
     this.input = new FrameBuffer();
+    this.order = new ReplyOrder();
     this.pingsSentMs = [];
     this.pingsSentUs = [];
-    this.keptAliveUs = Number.NEGATIVE_INFINITY;
     for (const { call, done } of this.waiting.splice(0)) {
       call.outcome = 'unknown';
       done(call);

@@ -3,10 +3,11 @@ import { Writer } from '../base/writer.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Stream } from '../io/network.ts';
 import { decodeRecord } from '../protocol/codec.ts';
-import { KEEP_ALIVE_ZXID, Op, Xid } from '../protocol/constants.ts';
+import { Op, Xid } from '../protocol/constants.ts';
 import { encodeRequest } from '../protocol/frames.ts';
 import type { FrameBuffer } from './frame-buffer.ts';
 import type { History } from './history.ts';
+import type { ReplyOrder } from './reply-order.ts';
 
 /** Later than the last moment at which a server may still answer. */
 const PING_AGAIN_MS = 500;
@@ -20,6 +21,7 @@ export class Ghost {
   private readonly stream: Stream;
   private readonly input: FrameBuffer;
   private readonly session: bigint;
+  private readonly order: ReplyOrder;
   private readonly history: History;
   private readonly nowUs: () => number;
   private readonly appliedSlot: () => number;
@@ -34,7 +36,7 @@ export class Ghost {
     stream: Stream,
     input: FrameBuffer,
     session: bigint,
-    pingsBefore: number,
+    order: ReplyOrder,
     history: History,
     nowUs: () => number,
     appliedSlot: () => number,
@@ -42,11 +44,12 @@ export class Ghost {
     this.stream = stream;
     this.input = input;
     this.session = session;
+    this.order = order;
     this.history = history;
     this.nowUs = nowUs;
     this.appliedSlot = appliedSlot;
-    this.slots = new Array<number>(pingsBefore).fill(0);
-    this.pingsUs = new Array<number>(pingsBefore).fill(0);
+    this.slots = new Array<number>(order.unansweredPings).fill(0);
+    this.pingsUs = new Array<number>(order.unansweredPings).fill(0);
   }
 
   /** The session has moved: to the same server, which must close this connection, or to another. */
@@ -62,7 +65,9 @@ export class Ghost {
     this.input.append(bytes);
     for (let frame = this.input.next(); frame !== null; frame = this.input.next()) {
       const { xid, zxid } = decodeRecord(new Reader(frame), 'ReplyHeader');
-      if (xid !== Xid.ping || zxid === KEEP_ALIVE_ZXID) continue;
+      const breach = this.order.received(xid, zxid);
+      if (breach !== null) this.history.breaches.push(`session ${this.session} ${breach}`);
+      if (xid !== Xid.ping) continue;
       const sentUs = this.pingsUs.shift() ?? 0;
       const appliedSlot = this.slots.shift() ?? 0;
       const { session, movedUs } = this;
@@ -79,6 +84,7 @@ export class Ghost {
     if (abandoned.has(this.session)) abandoned.set(this.session, this.nowUs());
     const writer = new Writer();
     encodeRequest(writer, { xid: Xid.ping, type: Op.ping, body: null });
+    this.order.sent(Xid.ping);
     this.pingsUs.push(this.nowUs());
     this.slots.push(this.appliedSlot());
     this.stream.write(writer.written().slice());

@@ -210,6 +210,8 @@ export class Connection {
   heardMs = performance.now();
   #socket;
   #waiting = [];
+  /** For each unanswered ping, the xid of the last request before it. */
+  #pings = [];
   #xid = 0;
   #attached;
 
@@ -289,7 +291,10 @@ export class Connection {
       return;
     }
     const reply = { xid: reader.int(), zxid: reader.long(), err: reader.int() };
-    if (reply.xid === -2) return;
+    if (reply.xid === -2) {
+      this.#checkPingReply(reply);
+      return;
+    }
     if (reply.xid === -1) {
       const type = reader.int();
       reader.int();
@@ -302,6 +307,15 @@ export class Connection {
       throw new Error(`reply ${reply.xid} comes when ${waiting?.xid} is due`);
     }
     waiting.done({ ...reply, body: frame.subarray(16) });
+  }
+
+  #checkPingReply({ zxid }) {
+    const before = this.#pings.shift();
+    if (before === undefined) throw new Error('a ping reply comes that was not requested');
+    const due = this.#waiting[0]?.xid;
+    if (zxid > 0 && due > 0 && due <= before) {
+      throw new Error(`a ping reply with zxid ${zxid} comes when ${due} is due`);
+    }
   }
 
   /** Sends one request; `done` gets `{ xid, zxid, err, body }` if the reply ever comes. */
@@ -363,6 +377,7 @@ export class Connection {
   }
 
   ping() {
+    this.#pings.push(this.#xid);
     this.#write(new Fields().int(-2).int(OpCode.ping).done());
   }
 

@@ -15,9 +15,9 @@ import { applyPolicy, memberOf } from './policy.mjs';
 
 const RATE = 10;
 /** Above the 4 s after which clients leave a silent server; then above two session timeouts. */
-const HOLDS_SECONDS = [4.3, 13];
-/** C and Debian's kazoo 2.8 send no pings meanwhile, so they lose a backlog that outlasts the timeout. */
-const SILENT = ['c', 'kazoo'];
+const HOLDS_SECONDS = [5.5, 13];
+/** The C client sends no ping while it waits for a reply, so it reconnects. */
+const SILENT = ['c'];
 const source = (name) => join(projectRoot, 'test/tenants/held', name);
 const directory = scratchDirectory('tenants-held');
 removeOnSuccess(directory);
@@ -65,7 +65,8 @@ test('held clients keep their sessions', { timeout: 300_000, concurrency: true }
     const server = `127.0.0.1:${ensemble.port(follower)}`;
     const output = await outputOf(program, [...args, server, name, ...sizes.map(String)]);
     const lines = output.split('\n').filter((line) => /^[a-z]+$/.test(line));
-    deepEqual(lines, ['answered', SILENT.includes(name) ? 'disconnected' : 'answered', 'kept']);
+    const outcome = SILENT.includes(name) ? 'disconnected' : 'answered';
+    deepEqual(lines, [outcome, outcome, 'kept']);
     ok(performance.now() - startedMs > 10_000, 'the client was not held');
   };
   await Promise.all(names.map((name, i) => t.test(name, () => check(name, commands[i]))));

@@ -4,8 +4,9 @@ const LAST_LOOK_MS = 20;
 
 /**
  * The timeouts of a connection and its session. With t as the granted timeout, the client pings
- * after sending nothing for t/3, and drops the connection after receiving nothing for 2t/3. After
- * 4t/3 it considers the session lost, since the server has expired it unless its clock is slow.
+ * after sending or receiving nothing for t/3, and drops the connection after receiving nothing for
+ * 2t/3. After 4t/3 it considers the session lost, since the server has expired it unless its clock
+ * is slow.
  */
 export class Liveness {
   timeoutMs: number;
@@ -78,7 +79,7 @@ export class Liveness {
     this.mayPing = true;
   }
 
-  /** The server holds this client's requests and pings. It proves nothing, but wants more pings. */
+  /** A server up to 0.5.0 holds this client's pings. That proves nothing, but wants more pings. */
   held(): void {
     this.mayPing = true;
   }
@@ -113,7 +114,8 @@ export class Liveness {
    * make it say "not yet" at the scheduled time, and the timer would spin.
    */
   private get pingAtMs(): number {
-    return this.sentMs + this.pingEveryMs;
+    // A client that keeps sending while the server holds its requests gets no other reply.
+    return Math.min(this.sentMs, this.heardMs) + this.pingEveryMs;
   }
 
   private get deadAtMs(): number {

@@ -219,6 +219,8 @@ describe('liveness', () => {
     rig.pass(500);
     rig.reply(call);
     expect(rig.session.liveness.provenMs).toBe(1_500);
+    // The first timer was set before the reply arrived.
+    rig.wake();
     rig.wake();
     const pingedMs = rig.nowMs;
     rig.pass(100);

@@ -51,9 +51,12 @@ export class KeeperFraming {
     const low = reader.i32();
     const isPing = reader.i32() === Op.ping;
     reader.at = from;
-    // A ping's reply has a fixed xid, whatever the request had.
-    if (isPing) this.remember(Xid.ping, -1);
-    else this.remember(low, high);
+    if (!isPing) this.remember(low, high);
+  }
+
+  /** The next reply answers a ping, which may still be unread, and may overtake other requests. */
+  beginPingReply(): void {
+    this.highs.set(Xid.ping, [-1, ...(this.highs.get(Xid.ping) ?? [])]);
   }
 
   /** The high half for the oldest unanswered request with this low half. */

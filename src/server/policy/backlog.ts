@@ -4,8 +4,6 @@ import type { Account } from './accounts.ts';
 
 const DROPPED =
   "connection closed: its requests waited for the tenant's limit for a session timeout; send fewer, or raise the limit";
-/** kazoo disconnects if a ping stays unanswered for about a third of the timeout. */
-const PING_REPLY_SHARE = 1 / 6;
 const NEVER = Number.POSITIVE_INFINITY;
 
 /** The requests of a held connection. Its pings wait among them, so this renews its session. */
@@ -13,7 +11,6 @@ export class Backlog {
   private readonly caller: Caller;
   /** The later of the last arrival and the start of the backlog. */
   private heardMs = NEVER;
-  private pingedMs = NEVER;
   private countedBytes = 0;
 
   constructor(caller: Caller) {
@@ -22,7 +19,7 @@ export class Backlog {
 
   /** The connection is held. A backlog lasts through the releases in between. */
   begin(nowMs: number): void {
-    if (this.heardMs === NEVER) this.heardMs = this.pingedMs = nowMs;
+    if (this.heardMs === NEVER) this.heardMs = nowMs;
   }
 
   arrived(isHeld: boolean): void {
@@ -47,7 +44,7 @@ export class Backlog {
    * Renews the session, or closes the connection a timeout after the last arrival. A waiting C
    * client sends nothing, so silence alone does not show that the client is dead.
    */
-  keepAlive({ tenant }: Account, nowMs: number, stalledMs: number, mayPing: boolean): void {
+  keepAlive({ tenant }: Account, nowMs: number, stalledMs: number): void {
     const { caller } = this;
     const { attachment, context } = caller;
     const session = attachment ?? caller.readOnlySession;
@@ -63,8 +60,5 @@ export class Backlog {
       if (!context.replica.freshness.mayAnswer(attachment, nowMs)) return;
       attachment.lease.heardMs = attachment.usedMs = nowMs;
     }
-    if (!mayPing || nowMs - this.pingedMs < session.timeoutMs * PING_REPLY_SHARE) return;
-    this.pingedMs = nowMs;
-    caller.replies.keepAlive();
   }
 }

@@ -52,7 +52,6 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   private refuseAtMs: number = Number.POSITIVE_INFINITY;
   private waitsFor: WaitQueue | 'session' | null = null;
   private heldMs = 0;
-  private isAuthHeld = false;
   /** The queue that has released it, and what it may still spend ahead of the other waiters. */
   private pass: WaitQueue | null = null;
   private passTokens = 0;
@@ -124,7 +123,6 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     if (tenant !== this.account.tenant && tenant !== null) this.authenticated(tenant);
     const { kind } = operationOf(opcode);
     const { account } = this;
-    this.isAuthHeld = kind === 'auth';
     if (!this.hasSession && kind !== 'auth' && !this.admitsSession(opcode))
       return this.hold('session', 'tenant-sessions');
     const mustPay = this.owesSession && kind !== 'auth' && !isFree(opcode);
@@ -251,7 +249,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
       this.report(waitsFor, 0, null);
     if (waitsFor === 'session' && account.sessions < account.tenant.sessions) this.release(null, 0);
     else if (waitsFor === 'session' && nowMs >= this.refuseAtMs) this.endSession();
-    else this.backlog.keepAlive(account, nowMs, stalledMs, !this.isAuthHeld);
+    else this.backlog.keepAlive(account, nowMs, stalledMs);
   }
 
   private count(sign: 1 | -1): void {

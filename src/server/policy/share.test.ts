@@ -18,8 +18,8 @@ import {
   answers,
   auth,
   B,
-  keepAlives,
   PING,
+  pingReplies,
   READ,
   Shared,
   TIMEOUT_MS,
@@ -276,7 +276,7 @@ describe('the write rate of sessions', () => {
 });
 
 describe('a held connection', () => {
-  it('keeps its session while pings arrive, and gets a ping reply six times per timeout', () => {
+  it('keeps its session while pings arrive, and gets one reply for each of them', () => {
     const server = new Shared({ writesPerSecond: 1 });
     const peer = server.open(A);
     server.exchange(peer, request(1, Op.setData, setBody('/n', 'x'.repeat(4_096 * 30))), WRITE);
@@ -285,8 +285,32 @@ describe('a held connection', () => {
       peer.send(PING);
     }
     expect([answers(peer).length, peer.closed, server.hasSession(peer)]).toEqual([1, false, true]);
-    expect(keepAlives(peer).length).toBeGreaterThanOrEqual(22);
-    expect(keepAlives(peer).length).toBeLessThanOrEqual(24);
+    server.clock.advance(TIMEOUT_MS / 16);
+    expect(pingReplies(peer).map(({ zxid }) => zxid)).toEqual(new Array(12).fill(0));
+    server.apply({});
+    expect([answers(peer).length, pingReplies(peer).length]).toEqual([2, 12]);
+  });
+
+  it('gets no ping reply that it has not requested', () => {
+    const server = new Shared({ readsPerSecond: 1 });
+    const peer = server.open(A);
+    server.exchange(peer, times(100, READ));
+    server.clock.advance(TIMEOUT_MS - 100);
+    expect([answers(peer).length > 1, pingReplies(peer)]).toEqual([true, []]);
+  });
+
+  it('gets one reply for each ping, wherever its input is cut', () => {
+    const server = new Shared({ readsPerSecond: 1, writesPerSecond: 1 });
+    const peer = server.open(A);
+    const bytes = times(20, Uint8Array.of(...READ, ...PING, ...WRITE, ...PING));
+    for (let at = 0; at < bytes.length; at += 7) {
+      peer.send(bytes.slice(at, at + 7));
+      server.clock.advance(50);
+    }
+    server.clock.advance(TIMEOUT_MS / 16);
+    expect([answers(peer).length < 40, pingReplies(peer).length]).toEqual([true, 40]);
+    server.apply({});
+    expect([answers(peer).length, pingReplies(peer).length]).toEqual([40, 40]);
   });
 
   it('is closed a timeout after its last byte, and its session lasts one more', () => {

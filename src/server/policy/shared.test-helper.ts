@@ -3,7 +3,7 @@ import { Reader } from '../../base/reader.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import type { InstantPeer } from '../../io/memory/instant-network.ts';
 import { decodeRecord } from '../../protocol/codec.ts';
-import { KEEP_ALIVE_ZXID, Op, Xid } from '../../protocol/constants.ts';
+import { Op, Xid } from '../../protocol/constants.ts';
 import { encodePolicy, type PolicyDocument, type TenantEntry } from '../../protocol/policy.ts';
 import type { ServerLimits } from '../context.ts';
 import { encoded, withKeeperWrites } from '../keeper/keeper.test-helper.ts';
@@ -29,8 +29,8 @@ type Limits = Omit<TenantEntry, 'name'>;
 
 export const times = (count: number, frame: Uint8Array) => concat(new Array(count).fill(frame));
 export const answers = (peer: InstantPeer) => replies(peer).filter(({ xid }) => xid > 0);
-export const keepAlives = (peer: InstantPeer) =>
-  replies(peer).filter(({ xid, zxid }) => xid === Xid.ping && zxid === KEEP_ALIVE_ZXID);
+export const pingReplies = (peer: InstantPeer) =>
+  replies(peer).filter(({ xid }) => xid === Xid.ping);
 export const watch = (path: string) => request(1, Op.exists, pathBody(path, true));
 export const auth = (scheme: string, text: string) =>
   encoded(Op.auth, { type: 0, scheme, auth: utf8Encode(text) }, Xid.auth);
