@@ -6,6 +6,7 @@ import { chmodSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:f
 import { build } from 'rolldown';
 import { buildConsole } from './build-console.mjs';
 import { noticesOf } from './notices.mjs';
+import { sbomOf } from './sbom.mjs';
 import { withoutChecks } from './without-checks.mjs';
 
 const entries = {
@@ -84,6 +85,7 @@ for (const [library, name] of Object.entries(libraries)) {
 }
 moduleIds.push(...(await buildConsole()));
 writeFileSync('dist/THIRD-PARTY-NOTICES.txt', noticesOf(moduleIds));
+writeFileSync('dist/sbom.cdx.json', sbomOf(moduleIds));
 
 async function bundle(input, define, format = 'esm', minify = false) {
   const { output } = await build({

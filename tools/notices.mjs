@@ -16,10 +16,14 @@ function noticeOf(directory) {
   return [`${name} ${version} (${license})`, ...files.sort().map(read)].join('\n\n');
 }
 
+/** The directory of every package that has a module among `moduleIds`. */
+export function packageDirectoriesOf(moduleIds) {
+  return [...new Set([...moduleIds].flatMap((id) => PACKAGE_DIRECTORY.exec(id) ?? []))];
+}
+
 /** The text for every package that has a module among `moduleIds`. */
 export function noticesOf(moduleIds) {
-  const directories = new Set([...moduleIds].flatMap((id) => PACKAGE_DIRECTORY.exec(id) ?? []));
-  const notices = new Set([...directories].map(noticeOf).sort());
+  const notices = new Set(packageDirectoriesOf(moduleIds).map(noticeOf).sort());
   const title = 'Quoll includes these libraries, under the following licences.';
   return `${[title, ...notices].join(`\n\n${'='.repeat(80)}\n`)}\n`;
 }

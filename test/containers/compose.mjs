@@ -7,6 +7,7 @@ import { projectRoot } from '../lib/builds.mjs';
 import { launch, outputOf } from '../lib/commands.mjs';
 import { fourLetterWord } from '../lib/servers.mjs';
 import { step, test } from '../lib/testing.mjs';
+import { checkSbom } from '../package/sbom.mjs';
 import { environment, IMAGE, podman, scratch, tools, until, write } from './podman.mjs';
 import { Writer, withClient } from './writer.mjs';
 
@@ -77,6 +78,7 @@ async function checkStart() {
   assert.match(await inside(1, 'zkCli.sh', '-server', 'zoo3:2181', 'ls', '/'), /composed/);
   assert.equal(await inside(1, 'sh', '-c', 'echo ruok | nc localhost 2181'), 'imok');
   assert.match(await (await fetch('http://127.0.0.1:8081/')).text(), /<title>Quoll/);
+  await checkSbom((name) => inside(1, 'cat', `/opt/quoll/dist/${name}`));
 }
 
 async function checkOtherHealthChecks() {

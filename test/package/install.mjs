@@ -22,6 +22,7 @@ import { promisify } from 'node:util';
 import { chosenByArguments, removeOnSuccess, test } from '../lib/testing.mjs';
 import { checkOptionalSteps } from './optional-steps.mjs';
 import { packInto } from './pack.mjs';
+import { checkSbom } from './sbom.mjs';
 
 /** The TypeScript version is the minimum that docs/client/client.md states. */
 const TOOLS = ['jest@30.5.2', 'bun@1.5.0', 'typescript@5.6.3', '@types/node@20.17.6'];
@@ -218,6 +219,9 @@ async function checkContents(t, tarball) {
     const notices = read('THIRD-PARTY-NOTICES.txt');
     for (const name of new Set(bundled)) assert(notices.includes(`=\n${name} `), name);
   });
+  await t.test('the bill of materials is valid, and lists the bundled libraries', () =>
+    checkSbom((name) => readFileSync(join(dist, name), 'utf8')),
+  );
   await t.test('the libraries that load on first use', async () => {
     const quoll = join(modules, '.bin/quoll');
     await run(project, quoll, 'certs');
