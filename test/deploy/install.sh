@@ -1,5 +1,6 @@
 #!/bin/sh
-# Puts Helm and a Kubernetes control plane (conda-forge) and Prometheus (Debian) in .tmp/deploy-tools.
+# Puts Helm, a Kubernetes control plane and actionlint (conda-forge) and Prometheus (Debian) in
+# .tmp/deploy-tools.
 # The Debian package is only unpacked, because installing it starts a system service.
 set -eu
 tools="$(cd "$(dirname "$0")/../.." && pwd)/.tmp/deploy-tools"
@@ -8,6 +9,8 @@ cd "$tools"
 
 [ -x kubernetes/bin/helm ] || micromamba create -q -y -p "$tools/kubernetes" -c conda-forge \
   'kubernetes-server=1.34' 'kubernetes-client=1.34' 'kubernetes-helm=4' etcd
+[ -x actionlint/bin/actionlint ] || micromamba create -q -y -p "$tools/actionlint" -c conda-forge \
+  'actionlint=1.7'
 command -v ip >/dev/null || { apt-get update && apt-get install -y iproute2; }
 
 if [ ! -x debian/usr/bin/promtool ]; then
