@@ -1,7 +1,9 @@
 /** Turns the targets of a plan into requests, as exactly as the destination allows. */
 
 import { parentPath } from '../base/path.ts';
+import { compareVersions } from '../base/znode-version.ts';
 import { Perm } from '../protocol/constants.ts';
+import { NO_VERSION } from '../protocol/exact.ts';
 import { isSameAcl, OPEN_ACL } from './acl.ts';
 import { type LowCounter, numberAfter, type PlannedCounter, planSteps } from './counters.ts';
 import { eachPaced } from './pace.ts';
@@ -14,6 +16,7 @@ import {
   type Tree,
   type Znode,
 } from './tree.ts';
+import { needsWrap, wrappingWrites } from './version-wrap.ts';
 
 /** What happens to one znode of the destination. A null ACL leaves an existing one as it is. */
 export interface Target extends Znode {
@@ -72,7 +75,7 @@ export async function writesOf(
     // The exact request is a little longer, so data at the limit needs the ordinary one.
     const fits = change === null || requestBytes(tree, [change]) <= tree.requestBytesMax;
     if (!fits) change = changeOf(target, undefined);
-    if (change !== null) changes.push(change);
+    if (change !== null) changes.push(...withWrap(tree, target, change));
     if (!fits && current === null && (wanted > 0 || stat !== undefined))
       changes.push({ kind: 'raise', path, exact });
     if (canBeExact && !mayRaise && isVersionLow(target)) lowVersions.push(path);
@@ -110,8 +113,8 @@ function isVersionLow(target: Target): boolean {
   const { stat, current, action } = target;
   if (stat === undefined || current === null || action === 'skip') return false;
   return (
-    stat.version > current.stat.version + Number(setsData(target)) ||
-    stat.aversion > current.stat.aversion + Number(needsSetAcl(target))
+    compareVersions(stat.version, current.stat.version) > Number(setsData(target)) ||
+    compareVersions(stat.aversion, current.stat.aversion) > Number(needsSetAcl(target))
   );
 }
 
@@ -122,12 +125,36 @@ function changeOf(
   const { path, data, acl, current, lifetime } = target;
   if (current === null)
     return { kind: 'create', path, data, acl: acl ?? OPEN_ACL, lifetime, exact };
-  let stat = target.action === 'skip' ? undefined : exact?.stat;
-  // The setACL that follows adds one.
-  if (stat !== undefined && needsSetAcl(target)) stat = { ...stat, aversion: stat.aversion - 1 };
+  const stat = target.action === 'skip' ? undefined : raisedStat(target, exact?.stat);
   const raised = exact && { counter: exact.counter, stat };
   if (setsData(target))
     return { kind: 'set', path, data, version: current.stat.version, exact: raised };
   const isLow = raised !== undefined && (raised.counter > current.counter || isVersionLow(target));
   return isLow ? { kind: 'raise', path, exact: raised } : null;
+}
+
+/** The server compares versions as signed numbers, and so would take a wrapped version back. */
+function raisedStat(target: Target, wanted: ExactFields['stat']): ExactFields['stat'] {
+  if (wanted === undefined || target.current === null) return wanted;
+  const { version, aversion } = target.current.stat;
+  const ifLater = (value: number, current: number): number =>
+    compareVersions(value, current) > 0 ? value : NO_VERSION;
+  return {
+    ...wanted,
+    version: ifLater(wanted.version, version),
+    // The setACL that follows adds one.
+    aversion: ifLater((wanted.aversion - Number(needsSetAcl(target))) | 0, aversion),
+  };
+}
+
+/** Replaces a change whose version is beyond the wrap, if the client can write the data. */
+function withWrap(tree: Tree, target: Target, change: Change): Change[] {
+  const { path, data, current, stat } = target;
+  const exact = change.kind === 'set' || change.kind === 'raise' ? change.exact : undefined;
+  if (!current || !stat || !exact?.stat || !needsWrap(current.stat.version, stat.version))
+    return [change];
+  const writes = wrappingWrites(path, data, current.stat.version, exact);
+  const mayWrite = ((current.perms ?? 0) & Perm.write) !== 0;
+  const fits = writes.every((write) => requestBytes(tree, [write]) <= tree.requestBytesMax);
+  return mayWrite && fits ? writes : [change];
 }

@@ -1,6 +1,7 @@
 /** Keeps a destination equal to its source, given the paths that have changed on either side. */
 
 import { parentPath } from '../base/path.ts';
+import { compareVersions, latestVersion, versionAfter } from '../base/znode-version.ts';
 import { isSameAcl, OPEN_ACL } from './acl.ts';
 import { BATCH_CHANGES, batchesOf } from './batches.ts';
 import { isRedacted } from './digest.ts';
@@ -10,6 +11,7 @@ import { isReserved, rebase } from './paths.ts';
 import { findZnode, isLeftOut, isSameData, type ReadOptions, readSubtree } from './read.ts';
 import { Steps } from './steps.ts';
 import type { Change, LiveZnode, Place, Stamps, Znode } from './tree.ts';
+import { needsWrap, wrappingWrites } from './version-wrap.ts';
 
 /** The server removes containers and TTL znodes by itself, which can fail a round or two. */
 const CONFLICTS_MAX = 5;
@@ -259,7 +261,7 @@ export class Mirror {
         window: writesSingly ? undefined : MIRROR_WINDOW,
       });
       await steps.each(round.acls, ({ path, acl, stat }) =>
-        tree.setAcl(this.copyPath(path), acl ?? OPEN_ACL, stat.aversion - 1),
+        tree.setAcl(this.copyPath(path), acl ?? OPEN_ACL, (stat.aversion - 1) | 0),
       );
       this.conflicts = 0;
     } catch (error) {
@@ -334,22 +336,19 @@ export class Mirror {
     const setsData = !isSameData(copy.data, data);
     const setsAcl = hasOtherAcl(copy, znode);
     const counter = Math.max(copy.counter, znode.counter);
-    const version = Math.max(copy.stat.version + Number(setsData), stat.version) | 0;
-    const aversion = Math.max(copy.stat.aversion + Number(setsAcl), stat.aversion);
-    if (
-      counter === copy.counter &&
-      version === copy.stat.version &&
-      aversion === copy.stat.aversion
-    )
-      return;
+    const current = copy.stat.version;
+    const version = latestVersion(setsData ? versionAfter(current) : current, stat.version);
+    // The setACL that follows adds one.
+    const raised = Math.max(copy.stat.aversion, (stat.aversion - Number(setsAcl)) | 0);
+    const aversion = setsAcl ? versionAfter(raised) : raised;
+    if (counter === copy.counter && version === current && aversion === copy.stat.aversion) return;
     const path = this.copyPath(copy.path);
-    const exact = { counter, stat: { ...stat, version, aversion: aversion - Number(setsAcl) } };
+    const exact = { counter, stat: { ...stat, version, aversion: raised } };
     this.note(copy.path, round);
-    round.changes.push(
-      setsData
-        ? { kind: 'set', path, data, version: copy.stat.version, exact }
-        : { kind: 'raise', path, exact },
-    );
+    const { changes } = round;
+    if (needsWrap(current, version)) changes.push(...wrappingWrites(path, data, current, exact));
+    else if (setsData) changes.push({ kind: 'set', path, data, version: current, exact });
+    else changes.push({ kind: 'raise', path, exact });
     const updated = { ...copy, data, acl, counter, stat: { ...copy.stat, version, aversion } };
     this.remember(updated);
     if (setsAcl) round.acls.push(updated);
@@ -409,7 +408,8 @@ function canBecome(copy: Copy, znode: LiveZnode): boolean {
     copy.stat.ctime === stat.ctime &&
     !copy.isEphemeral &&
     !hasOtherKind &&
-    copy.stat.version + Number(!isSameData(copy.data, znode.data)) <= stat.version &&
+    compareVersions(stat.version, copy.stat.version) >=
+      Number(!isSameData(copy.data, znode.data)) &&
     copy.stat.aversion + Number(hasOtherAcl(copy, znode)) <= stat.aversion &&
     copy.counter <= Math.max(znode.counter, stat.numChildren)
   );

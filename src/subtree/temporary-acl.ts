@@ -65,7 +65,7 @@ export class TemporaryAcls {
     let { exact } = create;
     // Removing the entry adds one.
     if (exact?.stat)
-      exact = { ...exact, stat: { ...exact.stat, aversion: exact.stat.aversion - 1 } };
+      exact = { ...exact, stat: { ...exact.stat, aversion: (exact.stat.aversion - 1) | 0 } };
     this.aversions.set(create.path, exact?.stat?.aversion ?? 0);
     return { ...create, acl: [...create.acl, entry], exact };
   }

@@ -1,6 +1,7 @@
 /** Returns a subtree of a running ensemble to an earlier state. */
 
 import { isWithin, parentPath } from '../base/path.ts';
+import { latestVersion, versionAfter } from '../base/znode-version.ts';
 import { Perm } from '../protocol/constants.ts';
 import { commonRoot, fitsOneRequest } from './batches.ts';
 import type { Target } from './changes.ts';
@@ -150,19 +151,21 @@ function withVersions(znode: EarlierZnode, live: LiveZnode | undefined): Znode {
     now: number | undefined,
     isRight: boolean,
   ): number => {
-    const highest = Math.max(own, later ?? own);
-    if (now === undefined) return later === undefined ? own : highest + 1;
-    return isRight && now >= highest ? now : Math.max(highest, now) + 1;
+    const highest = latestVersion(own, later ?? own);
+    if (now === undefined) return later === undefined ? own : versionAfter(highest);
+    const latest = latestVersion(highest, now);
+    return isRight && now === latest ? now : versionAfter(latest);
   };
   const hasData = live !== undefined && isSameData(live.data, znode.data);
   const version = next(stat.version, laterVersion, live?.stat.version, hasData);
   const hasAcl = live !== undefined && !differingFields(live, znode).includes('acl');
   // An interrupted run has left a temporary ACL one version below the right one.
-  const isTemporary = laterAversion === undefined && live?.stat.aversion === stat.aversion - 1;
+  const isTemporary =
+    laterAversion === undefined && live?.stat.aversion === ((stat.aversion - 1) | 0);
   const aversion = isTemporary
     ? stat.aversion
     : next(stat.aversion, laterAversion, live?.stat.aversion, hasAcl);
-  return { ...znode, stat: { ...stat, version: version | 0, aversion: aversion | 0 } };
+  return { ...znode, stat: { ...stat, version, aversion } };
 }
 
 const NO_FIELDS: Difference['fields'] = [];

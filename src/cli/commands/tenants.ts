@@ -87,7 +87,7 @@ export function registerTenants(program: Command, context: CommandContext): void
 }
 
 function parseVersion(text: string): number {
-  if (/^(0x[\da-f]{1,13}|\d{1,15})$/i.test(text)) return Number(text);
+  if (/^(0x[\da-f]+|\d+)$/i.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
   throw new InvalidArgumentError('Expected the version that "quoll tenants show" prints.');
 }
 

@@ -1,4 +1,5 @@
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { VERSION_MIN } from '../../base/znode-version.ts';
 import type { CommandContext } from '../command.ts';
 import { integerParser, maxRequestOption } from '../connection/servers.ts';
 import { durationOption } from '../durations.ts';
@@ -85,7 +86,7 @@ function registerWrites(program: Command, context: CommandContext): void {
       .option('-f, --file <file>', 'read the data from a file; the default is standard input')
       .addOption(maxRequestOption());
   const ifVersion = (): Option =>
-    new Option('-v, --if-version <n>', 'require this data version').argParser(integerParser(0));
+    new Option('-v, --if-version <n>', 'require this data version').argParser(parseVersion);
 
   const createCommand = withData('create')
     .description('create a znode and print its path')
@@ -151,4 +152,10 @@ function registerTraversals(program: Command, context: CommandContext): void {
     .addOption(depth().default(1))
     .addHelpText('after', examples('quoll du / --depth 2 | head'));
   znodeAction(duCommand, context, dataUsage);
+}
+
+function parseVersion(text: string): number {
+  const version = integerParser(VERSION_MIN)(text);
+  if (version !== -1) return version;
+  throw new InvalidArgumentError('-1 matches any version. Omit the option if you want that.');
 }

@@ -31,7 +31,7 @@ export function maxRequestOption(): Option {
 export function integerParser(min: number, max: number = 2 ** 31 - 1): (text: string) => number {
   return (text) => {
     const value = Number(text);
-    if (/^\d+$/.test(text) && value >= min && value <= max) return value;
+    if (/^(\d+|-[1-9]\d*)$/.test(text) && value >= min && value <= max) return value;
     throw new InvalidArgumentError(`It must be an integer from ${min} to ${max}.`);
   };
 }

@@ -1,6 +1,7 @@
 import { isWithin } from '../../base/path.ts';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
+import { compareVersions, latestVersion } from '../../base/znode-version.ts';
 import type { LaterObserver } from '../../datadir/later.ts';
 import type { Restored } from '../../datadir/restore.ts';
 import type { Effects } from '../../state/effects.ts';
@@ -118,12 +119,12 @@ export async function laterObserver(
     // A znode that an earlier undo has restored counts as the same one.
     const isReplaced = ctime !== znode.stat.ctime;
     const hasNewData = isReplaced || version !== znode.stat.version;
-    const hasNewAcl = isReplaced || aversion > znode.stat.aversion;
+    const hasNewAcl = isReplaced || compareVersions(aversion, znode.stat.aversion) > 0;
     if (!hasNewData && !hasNewAcl && counter <= znode.counter) return null;
     return () => {
       znode.counter = Math.max(znode.counter, counter);
-      if (hasNewData) znode.laterVersion = Math.max(znode.laterVersion ?? version, version);
-      if (hasNewAcl) znode.laterAversion = Math.max(znode.laterAversion ?? aversion, aversion);
+      if (hasNewData) znode.laterVersion = latestVersion(znode.laterVersion ?? version, version);
+      if (hasNewAcl) znode.laterAversion = latestVersion(znode.laterAversion ?? aversion, aversion);
       if (isReplaced && seemsOlder) explain();
     };
   };

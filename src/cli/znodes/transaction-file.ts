@@ -1,4 +1,6 @@
 /** A transaction file has one operation per line, in the shell's syntax, but drops no word. */
+
+import { VERSION_MAX, VERSION_MIN } from '../../base/znode-version.ts';
 import { type Acl, parseAcl } from '../../subtree/acl.ts';
 import { decodeBase64, decodeDataFile } from '../../subtree/encoding.ts';
 import { SubtreeError } from '../../subtree/errors.ts';
@@ -96,5 +98,5 @@ function dataOf(text: string, options: ReadonlyMap<string, string>): Operation['
 function versionOf(text = '-1'): number {
   const problem = `"${text}" is not a version`;
   const version = parseInteger(text, problem);
-  return version >= -1 && version < 2 ** 31 ? version : refuse(problem);
+  return version >= VERSION_MIN && version <= VERSION_MAX ? version : refuse(problem);
 }

@@ -1,6 +1,7 @@
 import { Fragment, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { NodeHistory, PastChange, Znode } from '../../admin/http/api-types.ts';
+import { versionAfter } from '../../base/znode-version.ts';
 import { hasCode } from '../api.ts';
 import { formatBytes, formatTime } from '../format.ts';
 import { useApi } from '../resource.ts';
@@ -48,7 +49,7 @@ function Comparison({
   older?: PastChange | undefined;
 }): VNode {
   const { czxid, version } = change.stat;
-  const isPrevious = older?.stat.czxid === czxid && older.stat.version === version - 1;
+  const isPrevious = older?.stat.czxid === czxid && versionAfter(older.stat.version) === version;
   return (
     <>
       {!isPrevious && change.type !== 'created' && (

@@ -1,4 +1,5 @@
 import { childPath } from '../../base/path.ts';
+import { compareVersions, versionAfter } from '../../base/znode-version.ts';
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { NoAuthError } from '../../client/errors.ts';
@@ -15,7 +16,7 @@ export interface Entry {
   readonly position: number | null;
 }
 
-const NAME = /^(?:version|copied-(\d+))-(\d+)(?:-(\d+))?$/;
+const NAME = /^(?:version|copied-(\d+))-(-?\d+)(?:-(\d+))?$/;
 
 export function copiedName(position: number, version: number, timeMs: number): string {
   return `copied-${position}-${version}-${timeMs}`;
@@ -36,15 +37,17 @@ export async function listEntries(
 ): Promise<Entry[]> {
   let entries = (await childrenOf(zk, path, limits)).flatMap((name) => parse(path, name));
   const isAhead = (entry: Entry): boolean =>
-    entry.position === null && entry.version > document.version;
+    entry.position === null && compareVersions(entry.version, document.version) > 0;
   if (entries.some(isAhead)) {
     // Leaves out the versions that were written after the document was read.
     const latest = (await zk.exists(path, limits))?.version ?? document.version;
-    entries = entries.filter((entry) => !isAhead(entry) || entry.version > latest);
+    entries = entries.filter(
+      (entry) => !isAhead(entry) || compareVersions(entry.version, latest) > 0,
+    );
   }
   const numbered = entries.filter(({ position }) => position === null);
   const renamed = entries.filter(({ position }) => position !== null);
-  numbered.sort((a, b) => b.version - a.version);
+  numbered.sort((a, b) => compareVersions(b.version, a.version));
   renamed.sort((a, b) => (b.position ?? 0) - (a.position ?? 0));
   const copied = await copiedAmong(zk, numbered, document, limits);
   return [...numbered.filter((entry) => !copied.includes(entry)), ...copied, ...renamed];
@@ -54,7 +57,8 @@ export async function listEntries(
 export function isInVersionOrder(entries: readonly Entry[], current: number): boolean {
   return entries.every(
     ({ version, position }, i) =>
-      position !== null || version < (entries[i - 1]?.version ?? current + 1),
+      position !== null ||
+      compareVersions(version, entries[i - 1]?.version ?? versionAfter(current)) < 0,
   );
 }
 
@@ -64,7 +68,10 @@ function parse(parent: string, name: string): Entry[] {
   const numberOf = (text: string | undefined): number | null =>
     text === undefined ? null : Number(text);
   const path = childPath(parent, name);
-  return [{ path, version: Number(version), timeMs: numberOf(time), position: numberOf(position) }];
+  // Up to 0.5.0, the version after 2147483647 was recorded as 2147483648.
+  return [
+    { path, version: Number(version) | 0, timeMs: numberOf(time), position: numberOf(position) },
+  ];
 }
 
 /**

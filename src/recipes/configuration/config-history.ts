@@ -1,4 +1,5 @@
 import { childPath, parentPath } from '../../base/path.ts';
+import { versionAfter } from '../../base/znode-version.ts';
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { errorOf, NodeExistsError, NoNodeError } from '../../client/errors.ts';
@@ -97,9 +98,11 @@ export class ConfigHistory {
     const listed = await this.renameCopied(present, await this.list(present, limits), limits);
     const entries = await this.record(present, listed, acl, limits);
     const multi = this.zk.multi().setData(this.path, data, { version });
-    const kept = new Set(distinct(entries, version + 1).slice(0, this.limit - 1));
+    const kept = new Set(distinct(entries, versionAfter(version)).slice(0, this.limit - 1));
     for (const entry of entries) if (!kept.has(entry)) multi.delete(entry.path);
-    const [stat] = await multi.create(this.entryPath(version + 1), data, acl).commit(limits);
+    const [stat] = await multi
+      .create(this.entryPath(versionAfter(version)), data, acl)
+      .commit(limits);
     return stat;
   }
 

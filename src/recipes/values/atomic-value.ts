@@ -188,7 +188,7 @@ export class AtomicValue<T> {
     await acrossSessions(() => zk.sync(path, options));
     const now = await acrossSessions(() => this.stored(options));
     if (now.version === version) return;
-    if (now.version === version + 1 && !isSameData(data, now.value ?? '')) return;
+    if (now.version === ((version + 1) | 0) && !isSameData(data, now.value ?? '')) return;
     throw doubt;
   }
 }

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { VERSION_MAX, VERSION_MIN } from '../../../base/znode-version.ts';
 import { CreateMode, Op } from '../../../protocol/constants.ts';
 import type { RecordOf } from '../../../protocol/records.ts';
 import { permsText } from '../../../subtree/acl.ts';
@@ -10,10 +11,13 @@ import { type Route, route } from './route.ts';
 import { integerParameter, isPath, NOT_A_PATH, pathSchema, statOf, statSchema } from './schemas.ts';
 
 const OPEN_ACL = [{ scheme: 'world', id: 'anyone', perms: 'cdrwa' }];
-const VERSION_MAX = 2 ** 31 - 1;
 
 const query = z.strictObject({ path: pathSchema });
-const version = z.int().min(-1).max(VERSION_MAX).describe('The expected version, or -1 for any.');
+const version = z
+  .int()
+  .min(VERSION_MIN)
+  .max(VERSION_MAX)
+  .describe('The expected version, or -1 for any.');
 const content = z.strictObject({
   data: z.base64().nullable().optional(),
   text: z.string().optional().describe('UTF-8 text, in place of data.'),
@@ -84,7 +88,7 @@ export const NODE_ROUTES: readonly Route[] = [
       method: 'DELETE',
       path: '/node',
       summary: 'Delete a znode',
-      query: query.extend({ version: integerParameter(-1, VERSION_MAX) }),
+      query: query.extend({ version: integerParameter(VERSION_MIN, VERSION_MAX) }),
       status: 204,
     },
     ({ session }, request) => session.call(Op.delete, request),
