@@ -20,6 +20,9 @@ const HAS_META = 4;
 const HAS_ACCUSER = 8;
 const FLAGS = 15;
 
+/** The zxids of the later epochs exceed the limit for other counts. */
+const ZXID_LIMIT = 2 ** 53;
+
 /** Flags, id, incarnation, life, counter and age, at their shortest. */
 const FACT_BYTES_MIN = 1 + ID_BYTES + 4;
 
@@ -80,7 +83,7 @@ export function takeMeta(reader: Reader): Meta {
   const leaderRound = takeCount(reader);
   const load = takeCount(reader);
   const appliedSlot = takeCount(reader);
-  const appliedZxid = takeCount(reader);
+  const appliedZxid = takeCount(reader, ZXID_LIMIT);
   if (address === '') throw new DecodeError('a member without an address');
   if (reader.at - from > GOSSIP_META_BYTES_MAX) throw new DecodeError('a member says too much');
   return {

@@ -25,19 +25,19 @@ export function countBytes(count: number): number {
 }
 
 /** Rejects overflow and trailing zero bytes, so that each number has one encoding. */
-export function takeCount(reader: Reader): number {
+export function takeCount(reader: Reader, below: number = COUNT_MAX): number {
   let count = 0;
   let scale = 1;
   for (;;) {
     const byte = reader.u8();
     count += (byte & 127) * scale;
-    if (count >= COUNT_MAX) throw new DecodeError('a number too high');
+    if (count >= below) throw new DecodeError('a number too high');
     if (byte < 128) {
       if (byte === 0 && scale > 1) throw new DecodeError('a number with a zero at its end');
       return count;
     }
     scale *= 128;
-    if (scale > COUNT_MAX) throw new DecodeError('a number too long');
+    if (scale > below) throw new DecodeError('a number too long');
   }
 }
 

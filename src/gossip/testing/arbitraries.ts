@@ -29,7 +29,7 @@ export const meta: fc.Arbitrary<Meta> = fc.record({
   leaderRound: count,
   load: count,
   appliedSlot: count,
-  appliedZxid: count,
+  appliedZxid: fc.maxSafeNat(),
 });
 
 export const fact: fc.Arbitrary<Fact> = fc
