@@ -26,7 +26,7 @@ export class Gossip {
   constructor(options: GossipOptions) {
     this.core = new Core(options);
     this.membership = new Membership(this.core);
-    this.prober = new Prober(this.core, this.membership);
+    this.prober = new Prober(this.core, this.membership, options.probeBase ?? 0);
     this.exchanges = new Exchanges(this.core);
     this.tree = new Tree(this.core);
     this.membership.onArrival = (member) => this.prober.arrived(member);

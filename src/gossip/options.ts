@@ -92,5 +92,7 @@ export interface GossipOptions {
   readonly isGenuine: (entry: Entry) => boolean;
   /** From 0 up to, but not including, 1. */
   readonly random: () => number;
+  /** Probes count from here. Default: 0. */
+  readonly probeBase?: number | undefined;
   readonly tuning?: Partial<Tuning>;
 }

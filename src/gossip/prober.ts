@@ -41,11 +41,12 @@ export class Prober {
   private readonly order: MemberId[] = [];
   private probe: Probe | null = null;
   private nextAt: number;
-  private numbers = 0;
+  private numbers: number;
   private answeredAt = 0;
   private readonly relays = new Map<number, Relay>();
 
-  constructor(core: Core, membership: Membership) {
+  constructor(core: Core, membership: Membership, numberBase: number) {
+    this.numbers = numberBase;
     this.core = core;
     this.membership = membership;
     // Members that start together must not probe together.

@@ -47,6 +47,8 @@ export interface PaxosOptions {
   readonly isOutside?: boolean;
   /** It starts outside elections; see `Paxos.hold`. */
   readonly isHeld?: boolean;
+  /** A leader's probes count from here. Default: 0. */
+  readonly probeBase?: number | undefined;
   /** It waits for a tick even when the leader disconnects, so that a script decides who asks. */
   readonly asksOnlyOnTicks?: boolean;
 }

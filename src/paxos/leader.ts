@@ -22,8 +22,8 @@ export class Leader {
   private readonly progress = new Map<number, Progress>();
   /** Non-members that are joining. They receive the log and count toward no quorum. */
   private readonly learners = new Set<number>();
-  private probe = 0;
-  private probeWanted = 1;
+  private probe: number;
+  private probeWanted = 0;
   private ticks = 0;
   private confirmed = 0;
   /** The latest request for endorsement that a quorum has answered. */
@@ -38,6 +38,8 @@ export class Leader {
   constructor(core: Core, victory: Victory, learners: Iterable<number>) {
     this.core = core;
     this.ballot = victory.ballot;
+    this.probe = core.options.probeBase ?? 0;
+    this.confirm();
     this.configurationId = core.configurationId;
     for (const id of learners) this.learners.add(id);
     this.followMembers();

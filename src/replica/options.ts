@@ -28,6 +28,8 @@ export interface ReplicaOptions {
   readonly sessionIds: SessionIds;
   /** Differs between instances by more than one instance can count up; see `Outbox`. */
   readonly firstNumber: number;
+  /** Session reports and read index requests count from here. Default: 0. */
+  readonly messageNumberBase?: number | undefined;
   readonly tickTimeMs: number;
   /** The interval of `reportTouches`. */
   readonly heartbeatMs?: number;

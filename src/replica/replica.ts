@@ -58,7 +58,7 @@ export class Replica {
   readonly slices: Slices;
   readonly stats: ReplicaStats = new ReplicaStats();
   readonly digestPoints: DigestPoints = new DigestPoints();
-  readonly freshness: Freshness = new Freshness();
+  readonly freshness: Freshness;
   /** Set by the client port. Called after each write of the tenant policy. */
   onPolicy: () => void = () => {};
   private readonly options: ReplicaOptions;
@@ -66,7 +66,7 @@ export class Replica {
   private readonly proposals: ProposalQueue;
   private readonly sessions: LocalSessions;
   private readonly leadership: Leadership;
-  private readonly readIndexes = new ReadIndexQueue();
+  private readonly readIndexes: ReadIndexQueue;
   private readonly readDelay = new ReadDelay();
   private readonly received = new ReceivedBuffers();
   readonly writes: Writes;
@@ -87,6 +87,8 @@ export class Replica {
   constructor(options: ReplicaOptions) {
     const { serverId, state, paxos, clock, peers, flags, firstNumber, onFatal } = options;
     this.options = options;
+    this.freshness = new Freshness(options.messageNumberBase);
+    this.readIndexes = new ReadIndexQueue(options.messageNumberBase);
     this.state = state;
     this.paxos = paxos;
     this.clock = clock;

@@ -96,6 +96,8 @@ export interface Io {
   readonly watchTuning?: WatchTuning | undefined;
   /** Message sizes between replicas; absent: the defaults. */
   readonly messageSizes?: MessageSizes;
+  /** Probes and requests to peers count from here; absent: 0. It simulates a long uptime. */
+  readonly messageNumberBase?: number;
   /** The highest feature level that this server supports; absent: this version's highest. */
   readonly levelSupported?: number;
   /** Initializes an empty state. It must be the same on all replicas. */

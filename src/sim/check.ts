@@ -27,6 +27,7 @@ export interface Terms {
   /** The run has one server, so no read can be stale. */
   readonly isAlone: boolean;
   readonly nearWraps: boolean;
+  readonly ageBits: number;
   readonly standings: readonly Bootstrap[];
   /** The feature levels of the running servers; empty unless they have all run for long enough. */
   readonly runningLevels: readonly number[];
@@ -46,7 +47,7 @@ export function check(history: History, decided: DecidedLog, terms: Terms): stri
     reads.visit(model);
     last = model;
   };
-  const log = replayed(decided.entries, visit, terms.nearWraps);
+  const log = replayed(decided.entries, visit, terms.nearWraps, terms.ageBits);
   const members = membersIn(last);
   const evidence = { history, log };
   return [

@@ -24,15 +24,26 @@ interface Digest {
 export class DecidedLog {
   readonly entries: DecidedEntry[] = [];
   readonly breaches: string[] = [];
-  private readonly digests: Digest[] = [];
+  private readonly digests = new Map<number, Digest>();
   /** The configurations of all decided stop-signs. */
   private readonly configurations: Configuration[] = [];
   private configurationSlot = 0;
   /** The last slot that each server has reported since its last recovery. */
   private readonly reached = new Map<number, number>();
+  private skippedSlots = 0;
 
   get lastSlot(): number {
-    return this.entries.length;
+    return this.entries.length + this.skippedSlots;
+  }
+
+  /** The servers' disks have been aged: what was the last slot is now `slot`, with the same hash. */
+  skipTo(slot: number): void {
+    this.skippedSlots = slot - this.entries.length;
+  }
+
+  hashAt(slot: number): Uint8Array | undefined {
+    const position = slot > this.skippedSlots ? slot - this.skippedSlots : slot;
+    return this.entries[position - 1]?.hash;
   }
 
   /**
@@ -71,9 +82,9 @@ export class DecidedLog {
       this.breaches.push(`server ${server} calls slot ${slot} decided right after ${before}`);
     }
     this.reached.set(server, slot);
-    const known = this.entries[slot - 1];
+    const known = this.hashAt(slot);
     if (known === undefined) {
-      if (slot !== this.entries.length + 1) {
+      if (slot !== this.lastSlot + 1) {
         this.breaches.push(`server ${server} decides slot ${slot}, the last was ${this.lastSlot}`);
         return;
       }
@@ -81,14 +92,14 @@ export class DecidedLog {
       if (entry.kind !== EntryKind.configuration) return;
       this.configurations.push(configurationIn(entry.body));
       this.configurationSlot = slot;
-    } else if (!equalBytes(known.hash, 0, hash, 0, hash.length)) {
+    } else if (!equalBytes(known, 0, hash, 0, hash.length)) {
       this.breaches.push(`slot ${slot} has two values, the second one on server ${server}`);
     }
   }
 
   applied(server: number, slot: number, high: number, low: number): void {
-    const known = this.digests[slot];
-    if (known === undefined) this.digests[slot] = { server, high, low };
+    const known = this.digests.get(slot);
+    if (known === undefined) this.digests.set(slot, { server, high, low });
     else if (known.high !== high || known.low !== low) {
       this.breaches.push(`servers ${known.server} and ${server} differ in state at slot ${slot}`);
     }

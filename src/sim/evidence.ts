@@ -6,7 +6,7 @@ import { commandsOf, type LoggedCommand } from './commands.ts';
 import type { DecidedEntry } from './decided.ts';
 import { EnsembleModel } from './ensemble-model.ts';
 import type { Call, History } from './history.ts';
-import { moveModelNearWraps } from './near-wraps.ts';
+import { lateValues, moveModelNearWraps } from './near-wraps.ts';
 
 /** A decided command, and its outcome in the reference model. */
 export interface AppliedCommand extends LoggedCommand {
@@ -28,11 +28,19 @@ export function replayed(
   entries: readonly DecidedEntry[],
   show: (model: Model) => void,
   nearWraps = false,
+  ageBits = 0,
 ): AppliedCommand[] {
   const model = new EnsembleModel();
   if (nearWraps) moveModelNearWraps(model);
   show(model);
+  let isYoung = ageBits > 0;
   return entries.flatMap(commandsOf).map((command) => {
+    if (isYoung && command.slot > entries.length) {
+      // This is the first command after the slots that `ageDisks` has skipped.
+      isYoung = false;
+      moveModelNearWraps(model, lateValues(ageBits));
+      show(model);
+    }
     const outcome = model.apply(command);
     show(model);
     return { outcome, members: model.members, ...command, session: sessionOf(command, outcome) };

@@ -18,7 +18,7 @@ const USAGE = `npm run sim -- --seed S [--runs N] [options]
   --options      print what the seed has drawn
   --NAME VALUE   set an option that the seed would draw: servers, clients, safetyMs, thinkMs,
                  faultEveryMs, fragmentation, livenessMs, detectsOnly, deploys, accidents, lies,
-                 archive, steps=a,b,c, faults=a,b,c
+                 archive, ageBits, steps=a,b,c, faults=a,b,c
 
 npm run sim -- --reads 0,1,2,4 [--eventCostUs 25]
   Reads a second of three voters and so many observers, where that is what an event costs them: a

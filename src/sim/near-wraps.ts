@@ -1,13 +1,28 @@
 import { utf8Encode } from '../base/utf8.ts';
+import { EPOCHS_MAX } from '../state/context.ts';
 import type { State } from '../state/state.ts';
 import type { Model } from '../state/testing/model.ts';
 
 /** Znodes whose counters are about to wrap; workloads write to each. */
 export const WRAPPING: readonly string[] = ['/', '/zookeeper', '/zookeeper/quota'];
 
+export interface StartValues {
+  readonly zxid: number;
+  /** The data version of the znodes in `WRAPPING`. */
+  readonly version: number;
+}
+
 /** The zxid counter overflows after 40 writes, which most runs exceed. */
-const ZXID = 3 * 2 ** 32 - 40;
+const ZXIDS_LEFT = 40;
 const COUNTER = 2 ** 31 - 10;
+const EARLY_VALUES: StartValues = { zxid: 3 * 2 ** 32 - ZXIDS_LEFT, version: COUNTER };
+/** Enough for a run's elections, and for a copy that is restored from the archive. */
+const EPOCHS_LEFT = 10_000;
+
+/** For an aged run: one of the last epochs, and versions after almost `2 ** bits` writes. */
+export function lateValues(bits: number): StartValues {
+  return { zxid: (EPOCHS_MAX - EPOCHS_LEFT) * 2 ** 32 - ZXIDS_LEFT, version: (2 ** bits - 3) | 0 };
+}
 
 /** Sessions whose generation is about to wrap. Some clients start with one. */
 export const WORN_SESSIONS: readonly bigint[] = [1n, 2n, 3n].map((low) => (1n << 56n) | low);
@@ -20,12 +35,12 @@ const PASSWORD_HASH = new Uint8Array([
 ]);
 
 /** Sets the counters of an empty state close to their limits. */
-export function moveNearWraps(state: State): void {
+export function moveNearWraps(state: State, { zxid, version }: StartValues = EARLY_VALUES): void {
   const { tree } = state;
   for (const path of WRAPPING) {
     const bytes = utf8Encode(path);
     const row = state.find(bytes, 0, bytes.length);
-    tree.setVersion(row, COUNTER);
+    tree.setVersion(row, version);
     tree.setCversion(row, COUNTER);
   }
   tree.settle();
@@ -34,19 +49,22 @@ export function moveNearWraps(state: State): void {
     const session = state.sessions.open(high, low, TIMEOUT_MS, PASSWORD_HASH, tree.newList());
     Object.assign(session, { generation: GENERATION });
   }
-  state.zxid = ZXID;
+  state.zxid = zxid;
 }
 
 /** The same for the model that the servers are compared with. */
-export function moveModelNearWraps(model: Model): void {
+export function moveModelNearWraps(
+  model: Model,
+  { zxid, version }: StartValues = EARLY_VALUES,
+): void {
   for (const path of WRAPPING) {
-    Object.assign(model.node(path), { version: COUNTER, cversion: COUNTER });
+    Object.assign(model.node(path), { version, cversion: COUNTER });
   }
   for (const id of WORN_SESSIONS) {
     const session = { timeoutMs: TIMEOUT_MS, hash: String(PASSWORD_HASH), sequence: 0, age: 0 };
     model.sessions.set(halvesOf(id).join(':'), { ...session, generation: GENERATION });
   }
-  model.zxid = ZXID;
+  model.zxid = zxid;
 }
 
 function halvesOf(id: bigint): [high: number, low: number] {

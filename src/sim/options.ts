@@ -36,6 +36,8 @@ export interface Options extends NemesisOptions {
   readonly chunkBytes: number;
   /** The state begins with counters that are about to wrap. */
   readonly nearWraps: boolean;
+  /** Unless 0, slots, ballots, message numbers and clocks start just below this power of 2. */
+  readonly ageBits: number;
   /** Enables gossip. */
   readonly gossip: boolean;
   /** Encrypts all traffic between servers. */
@@ -62,6 +64,7 @@ const LIVENESS_ELECTION_TIMEOUTS = 4;
 /** Runs with one server and no deployer have none, so this gives about a fifth of all runs. */
 const ACCIDENT_SHARE = 0.23;
 const ARCHIVE_SHARE = 0.25;
+const AGED_SHARE = 0.2;
 
 /**
  * Swarm testing (Groce et al., ISSTA 2012): each run leaves out about half of the features, because
@@ -133,7 +136,11 @@ export function drawOptions(seed: number, said: Partial<Options> = {}): Options 
   const hasPeers = deploys || run.servers > 1;
   const mixed = accidents && hasPeers ? { ...withAccidents(run, root.fork()), ...said } : run;
   const archive = said.archive ?? (root.chance(ARCHIVE_SHARE) && isFree);
-  return archive ? { ...withArchive(mixed, root.fork()), ...said } : mixed;
+  const young = archive ? { ...withArchive(mixed, root.fork()), ...said } : mixed;
+  // Drawn last, so that it does not change the other draws.
+  const ageBits = said.ageBits ?? (root.chance(AGED_SHARE) && isFree ? root.pick([31, 32]) : 0);
+  // Aging moves the same counters as `nearWraps`.
+  return ageBits > 0 ? { ...young, ageBits, nearWraps: false } : young;
 }
 
 /** Leaves out what destroys data or needs an operator's command. */
@@ -248,13 +255,14 @@ function drawRun(root: Prng, seed: number, said: Partial<Options>): Options {
     ownLines: prng.chance(0.5) ? [] : Array.from({ length: servers }, () => drawOwnLines(prng)),
     retainBytes: prng.pick([1_000, 100_000, 16_777_216]),
     chunkBytes: prng.pick([500, 20_000, 1_048_576]),
-    nearWraps: prng.chance(0.2),
+    nearWraps: prng.chance(0.2) && !said.ageBits,
     // Drawn last, so that these options do not change the earlier draws.
     joined: servers > 1 && prng.chance(0.3) ? prng.between(1, 2) : 0,
     forgetfulDisks: false,
     gossip: servers > 1 && prng.chance(0.5),
     sealed: prng.chance(0.3),
     level: faults.includes('upgrade') ? prng.between(1, LEVEL_SUPPORTED - 1) : LEVEL_SUPPORTED,
+    ageBits: 0,
     deploys: false,
     accidents: false,
     archive: false,

@@ -39,7 +39,9 @@ interface Surroundings extends Platform {
 }
 
 /** What all servers of a run have in common besides their files. */
-export interface ServerSetup extends Pick<Io, 'openS3' | 'archiveTuning'> {
+export interface ServerSetup extends Pick<Io, 'openS3' | 'archiveTuning' | 'messageNumberBase'> {
+  /** The monotonic time at which each process starts. Default: 0. */
+  readonly uptimeMs?: number;
   /** The bucket to which a machine's `s3://` URL leads. */
   readonly bucketOf?: (machine: string) => Bucket;
   readonly messageSizes: MessageSizes;
@@ -144,13 +146,13 @@ export class SimServer {
     this.runningLevel = this.level;
     this.note('starts', { level: this.level });
     const { onContact } = this.options;
-    const { bucketOf, ...setup } = this.options.setup;
+    const { bucketOf, uptimeMs, ...setup } = this.options.setup;
     const sockets = {
       network: new SimNetwork(process, this.host),
       datagrams: new SimDatagrams(process, this.host),
     };
     startReplica(this.config, {
-      clock: new ProcessClock(process, this.clock),
+      clock: new ProcessClock(process, this.clock, uptimeMs),
       disk: this.disk,
       ...(onContact === undefined ? sockets : reportingContacts(sockets, onContact)),
       secrets: new SimSecrets(this.prng.fork(), hashes),

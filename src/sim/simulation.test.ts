@@ -46,6 +46,13 @@ describe('a simulation', () => {
     expect([one.reasons, again]).toEqual([[], one]);
   });
 
+  it.each([31, 32])('passes slot 2^%i in an aged run, deterministically', async (ageBits) => {
+    const said = { ageBits, servers: 3, faults: ['kill'], steps: ['counters'], thinkMs: 20 };
+    const [one, again] = [await run(1, said), await run(1, said)];
+    expect([one.reasons, again]).toEqual([[], one]);
+    expect(one.slots).toBeGreaterThan(100);
+  });
+
   it('waits for the feature level of a new ensemble whose servers restart at once', async () => {
     const said = { servers: 3, faults: ['kill'], faultEveryMs: 30, safetyMs: 150, deploys: false };
     for (let seed = 1; seed <= 5; seed++) expect((await run(seed, said)).reasons).toEqual([]);

@@ -13,6 +13,7 @@ import { BehaviourLevelError, LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import { StorageError } from '../storage/errors.ts';
 import { Accidents, isAccident } from './accidents/accidents.ts';
 import { Actor } from './actor.ts';
+import { ageDisks, agedSetup } from './aging.ts';
 import { SwarmArchive } from './archive/swarm.ts';
 import { SMALL_TUNING } from './archive/tuning.ts';
 import { check } from './check.ts';
@@ -72,6 +73,7 @@ const OPERATOR_TIMEOUT_MS = 2_000;
 export class Simulation {
   private readonly options: Options;
   private readonly world: World;
+  private readonly testbed: Testbed;
   private readonly network: NetworkWorld;
   private readonly cluster: Cluster;
   private readonly history = new History();
@@ -91,9 +93,10 @@ export class Simulation {
     this.options = options;
     this.world = new World(options.seed, new Trace(print));
     const testbed = new Testbed(platform, { world: this.world });
+    this.testbed = testbed;
     this.network = testbed.network;
     this.network.fragmentation = options.fragmentation;
-    const { servers: size, retainBytes, chunkBytes, nearWraps } = options;
+    const { servers: size, retainBytes, chunkBytes, nearWraps, ageBits } = options;
     const io = { checksums: platform.checksums, secrets: platform.hashes };
     const archive = options.archive ? new SwarmArchive(this.world, io) : null;
     this.archive = archive;
@@ -101,6 +104,7 @@ export class Simulation {
       messageSizes: { retainBytes, chunkBytes },
       ciphers: new SimCiphers(platform.checksums),
       ...(nearWraps ? { prepare: moveNearWraps } : {}),
+      ...(ageBits > 0 ? agedSetup(ageBits) : {}),
       ...(archive && {
         archiveTuning: SMALL_TUNING,
         bucketOf: (machine: string) => archive.bucketOf(machine),
@@ -121,6 +125,7 @@ export class Simulation {
 
   private async runPhases(): Promise<Result> {
     const { options, world, network, cluster } = this;
+    if (options.ageBits > 0) await ageDisks(this.testbed, cluster, options.ageBits);
     cluster.start();
     for (const timeoutMs of options.timeoutsMs) this.runs(this.addActor(timeoutMs));
     if (options.steps.includes('tenants')) this.runs(this.administerTenants());
@@ -300,7 +305,8 @@ export class Simulation {
     const { auth = null, servers = cluster.peers, history = this.history } = special;
     const process = new SimProcess(world, name);
     const isCareless = auth === null && this.clients.length < this.options.carelessClients;
-    const worn = WORN_SESSIONS[this.clients.length];
+    const { nearWraps, ageBits } = this.options;
+    const worn = nearWraps || ageBits > 0 ? WORN_SESSIONS[this.clients.length] : undefined;
     const rate = isCareless ? CARELESS_RATE : 1 + (world.prng.fraction() - 0.5) / 50;
     this.clients.push(process);
     const host = network.addHost(name);
@@ -314,7 +320,7 @@ export class Simulation {
       timeoutMs,
       history,
       isCareless,
-      ...(this.options.nearWraps && worn !== undefined ? { firstSession: worn } : {}),
+      ...(worn !== undefined ? { firstSession: worn } : {}),
       auth,
       nowUs: () => world.nowUs,
       appliedSlotOf: (host) => cluster.appliedSlotOf(host),
@@ -363,7 +369,7 @@ export class Simulation {
 
   private judge(): Result {
     const { nemesis, cluster, world } = this;
-    const { servers, spares, nearWraps, faults, lines } = this.options;
+    const { servers, spares, nearWraps, ageBits, faults, lines } = this.options;
     const standings = cluster.everyone.map((server) => ({
       id: server.id,
       follows: cluster.joined.includes(server),
@@ -374,6 +380,7 @@ export class Simulation {
     const wrong = check(this.history, cluster.decided, {
       isAlone: servers === 1 && spares === 0,
       nearWraps,
+      ageBits,
       standings,
       runningLevels: isWhole ? cluster.servers.map(levelOf) : [],
       endUs: world.nowUs,
@@ -409,7 +416,7 @@ export class Simulation {
       events: world.count,
       virtualMs: Math.round(world.nowUs / 1_000),
       calls: this.history.calls.length,
-      slots: this.cluster.decided.lastSlot,
+      slots: this.cluster.decided.entries.length,
     };
   }
 }

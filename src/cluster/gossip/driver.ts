@@ -42,6 +42,7 @@ export interface DriverOptions {
   readonly ciphers: Ciphers | null;
   readonly chain: ChainHash;
   readonly incarnations: Incarnations;
+  readonly probeBase?: number | undefined;
   readonly id: MemberId;
   readonly clusterId: Uint8Array;
   /** The address to listen on for packets and streams; undefined for all addresses. */
@@ -250,6 +251,7 @@ export class GossipDriver implements Flushable {
       ...{ id, incarnation, meta: metaAt(port), anchor },
       isGenuine: (entry) => isGenuine(chain, entry),
       random: () => prng.fraction(),
+      probeBase: this.options.probeBase,
     });
   }
 

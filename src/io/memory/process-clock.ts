@@ -17,8 +17,11 @@ export class ProcessClock implements Clock {
   private readonly process: SimProcess;
   private readonly machine: MachineClock;
   private readonly bornUs: number;
+  private readonly uptimeMs: number;
 
-  constructor(process: SimProcess, machine: MachineClock) {
+  /** The monotonic clock starts at `uptimeMs`. */
+  constructor(process: SimProcess, machine: MachineClock, uptimeMs = 0) {
+    this.uptimeMs = uptimeMs;
     this.process = process;
     this.machine = machine;
     this.bornUs = process.world.nowUs;
@@ -30,7 +33,7 @@ export class ProcessClock implements Clock {
   }
 
   monotonicMs(): number {
-    return ((this.process.world.nowUs - this.bornUs) * this.machine.rate) / 1_000;
+    return this.uptimeMs + ((this.process.world.nowUs - this.bornUs) * this.machine.rate) / 1_000;
   }
 
   /** Runs after all events that have arrived, as Node's check phase follows its poll phase. */

@@ -23,8 +23,12 @@ const RETRY_MS = 1_000;
 export class ReadIndexQueue {
   private gathering: Client[] = [];
   private asked: Group[] = [];
-  private lastNumber = 0;
+  private lastNumber: number;
   private isRetryDue = false;
+
+  constructor(numberBase = 0) {
+    this.lastNumber = numberBase;
+  }
 
   get isEmpty(): boolean {
     return this.gathering.length === 0 && this.asked.length === 0;

@@ -41,7 +41,7 @@ export class Freshness {
   private confirmedMs = Number.NEGATIVE_INFINITY;
   /** When the latest confirmation arrived. */
   private answeredMs = Number.NEGATIVE_INFINITY;
-  private lastNumber = 0;
+  private lastNumber: number;
   private lastMs = Number.NEGATIVE_INFINITY;
   private readonly sent = new Map<number, Sent>();
   /** Sessions are being reported again, and no confirmation has arrived since. */
@@ -61,6 +61,10 @@ export class Freshness {
   onDoubt: (attachment: Attachment) => void = () => {};
   /** Resumes the waiting clients. A delay is safe, because each checks its session again. */
   run: (work: Work) => void = finish;
+
+  constructor(numberBase = 0) {
+    this.lastNumber = numberBase;
+  }
 
   /**
    * Returns false if the request must wait. The client then gets `onFresh` when it should retry.

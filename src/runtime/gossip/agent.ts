@@ -251,6 +251,7 @@ export class GossipAgent {
       ...{ clock, datagrams, secrets, ciphers, keys, clusterId },
       chain: chainHash(checksums),
       incarnations: this.incarnations,
+      probeBase: this.options.io.messageNumberBase,
       id: hexOf(replicaId),
       host: endpoint.listenHost,
       port: endpoint.port,

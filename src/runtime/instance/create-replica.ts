@@ -76,6 +76,7 @@ export function createReplica(
       lacksStopSign: isIncomplete,
       isOutside: role.isDynamic,
       isHeld: member !== null,
+      probeBase: io.messageNumberBase,
     }),
     store,
     hasRoom: () => storage.log.hasRoom,
@@ -83,6 +84,7 @@ export function createReplica(
     identityOf: (id) => member?.identityOf(id),
     conversionCommand: role.conversionCommand(storage.identity.clusterId),
     firstNumber: firstNumberOf(secrets),
+    messageNumberBase: io.messageNumberBase,
     clock,
     turn: role.turn(),
     // A dynamic observer's id does not fit in the top byte.

@@ -82,7 +82,7 @@ export class SwarmArchive {
   }
 }
 
-function isDecided({ entries }: DecidedLog, point: Point): boolean {
-  const entry = entries[point.slot - 1];
-  return entry !== undefined && samePoint(pointOf(entry), point);
+function isDecided(decided: DecidedLog, point: Point): boolean {
+  const hash = decided.hashAt(point.slot);
+  return hash !== undefined && samePoint(pointOf({ slot: point.slot, hash }), point);
 }

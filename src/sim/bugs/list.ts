@@ -1,4 +1,5 @@
 import { ACCIDENT_BUGS } from './accidents.ts';
+import { AGING_BUGS } from './aging.ts';
 import { ARCHIVE_BUGS } from './archive.ts';
 import { BACK_TO_NORMAL_BUGS } from './back-to-normal.ts';
 import type { PlantedBug } from './bug.ts';
@@ -18,6 +19,7 @@ import { WAIT_BUGS } from './waits.ts';
 /** Each is planted in its own build. The production code has no switch for any of them. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...CONSENSUS_BUGS,
+  ...AGING_BUGS,
   ...STORAGE_BUGS,
   ...REPLICA_BUGS,
   ...SESSION_BUGS,

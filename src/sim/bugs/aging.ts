@@ -1,0 +1,23 @@
+import { edit, LEADERS_CHANGE, type PlantedBug } from './bug.ts';
+
+/** Each shows that aged runs pass the limit of one kind of number. */
+function truncated(what: string, file: string, before: string, after: string): PlantedBug {
+  return {
+    name: `${what} is truncated to 32 bits`,
+    layer: 'consensus',
+    breaks: 'counters keep rising for as long as an ensemble lives',
+    edits: [edit(file, before, after)],
+    focus: { ...LEADERS_CHANGE, ageBits: 32, safetyMs: 3_000 },
+  };
+}
+
+export const AGING_BUGS: readonly PlantedBug[] = [
+  truncated('a slot', 'paxos/codec.ts', 'f64(anchor.slot)', 'f64(anchor.slot >>> 0)'),
+  truncated('a ballot', 'paxos/codec.ts', 'f64(ballot.round)', 'f64(ballot.round >>> 0)'),
+  truncated(
+    "a session report's number",
+    'cluster/transport/session-frames.ts',
+    'f64(confirmation.number)',
+    'f64(confirmation.number >>> 0)',
+  ),
+];
