@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { METRIC_GROUPS, type MetricGroup } from '../admin/metrics/descriptions.ts';
+import { ALTERNATIVES, helpOf } from '../admin/metrics/help.ts';
 import { type ServedMetric, servedMetrics } from './served-metrics.test-helper.ts';
 
 const INTRODUCTION = `# Metrics
@@ -35,7 +36,9 @@ function describedAs(name: string): string | undefined {
   return DESCRIBED.includes(name) ? name : DESCRIBED.find((one) => patternOf(one).test(name));
 }
 
-function row(served: Map<string, ServedMetric>, names: string[], meaning: string): string {
+function row(served: Map<string, ServedMetric>, names: string[], template: string): string {
+  const list = new Intl.ListFormat('en-GB');
+  const meaning = template.replace(ALTERNATIVES, (_, all) => list.format(all.split('|')));
   const columns = names.map((described) => {
     const matches = [...served].filter(([name]) => describedAs(name) === described);
     const [, { type, labels, isInMntr }] = matches[0] as [string, ServedMetric];
@@ -69,6 +72,7 @@ it('docs/reference/metrics.md describes exactly what is served (npm run generate
     neverServed: DESCRIBED.filter((name) => !used.includes(name)),
     describedTwice: DESCRIBED.filter((name, i) => DESCRIBED.indexOf(name) !== i),
   }).toEqual({ undescribed: [], neverServed: [], describedTwice: [] });
+  expect(names.filter((name) => !/^[^`{}[\]\\]+ [^`{}[\]\\]+$/.test(helpOf(name)))).toEqual([]);
   const page = [INTRODUCTION, ...METRIC_GROUPS.map((group) => section(served, group))];
   await expect(page.join('\n')).toMatchFileSnapshot('../../docs/reference/metrics.md');
 });
@@ -90,4 +94,13 @@ it('describes every metric that the dashboard charts', () => {
     [name, name.replace(/_(bucket|count|sum)$/, '')].some((one) => describedAs(one) !== undefined);
   expect(names).toContain('quoll_fsync_duration_seconds_bucket');
   expect(names.filter((name) => !isKnown(name))).toEqual([]);
+});
+
+it.each([
+  ['packets_sent', 'Messages to clients'],
+  ['commit_count_total', 'On the leader: transactions committed'],
+  ['quoll_limit_watches_used', 'The usage of a shared limit: watches'],
+  ['quoll_tree_limit_bytes', 'The most memory that the tree may use (quoll.maxTreeBytes)'],
+])('the HELP line of %s says what it measures', (name, help) => {
+  expect(helpOf(name)).toBe(help);
 });

@@ -1,6 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Histogram, Summary } from '../../base/summary.ts';
 import { Identities } from '../../state/identities.ts';
+import { helpOf } from '../metrics/help.ts';
 import { emitPolicyEntries, type LabelledSink } from '../metrics/policy.ts';
 import { emitService } from '../metrics/service.ts';
 import type { MetricsSink } from '../metrics/sink.ts';
@@ -70,7 +71,8 @@ class PrometheusText implements MetricsSink, LabelledSink {
   private readonly families = new Map<string, string>();
 
   sample(name: string, type: string, suffix: string, value: number): void {
-    const head = this.families.get(name) ?? `# HELP ${name} ${name}\n# TYPE ${name} ${type}\n`;
+    const head =
+      this.families.get(name) ?? `# HELP ${name} ${helpOf(name)}\n# TYPE ${name} ${type}\n`;
     this.families.set(name, `${head}${name}${suffix} ${value}\n`);
   }
 

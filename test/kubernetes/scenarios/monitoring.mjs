@@ -48,6 +48,8 @@ async function checkDashboard(query, pod) {
     await until(`${expression} has data`, async () => {
       await sendTraffic(pod);
       const series = await query(expression.replace(/\$\w+/g, (name) => variables[name]));
+      // These servers have no problem, archive or TLS, so such a query only has to be valid.
+      if (/_reason|_archive_|_tls_/.test(expression)) return true;
       return series.some(({ value }) => Number(value[1]) >= 0);
     });
   }

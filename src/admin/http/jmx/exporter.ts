@@ -2,10 +2,18 @@ import { errorOf } from '../../../base/error-of.ts';
 import type { JmxExporterConfig } from '../../../config/http-config.ts';
 import type { ServerConfig } from '../../../config/server-config.ts';
 import type { Logger } from '../../../io/logger.ts';
+import { helpOf } from '../../metrics/help.ts';
 import type { ProcessStatus } from '../../process-status.ts';
 import { beansOf } from './beans.ts';
 import { parseRules, readRulesFile, UnprotectedError } from './rules.ts';
 import { exposition, type Sample, Translator } from './series.ts';
+
+const OWN_HELP: Readonly<Record<string, string>> = {
+  jmx_scrape_duration_seconds: 'Duration of this scrape',
+  jmx_scrape_error: 'Always 0, because a failed scrape gets an HTTP error',
+  jmx_config_reload_success_total: 'Successful reloads of the rules',
+  jmx_config_reload_failure_total: 'Failed reloads of the rules',
+};
 
 /** Serves what Prometheus's JMX exporter would make of ZooKeeper's beans with a rules file. */
 export class JmxExporter {
@@ -68,7 +76,6 @@ export class JmxExporter {
     const { user, system } = process.cpuUsage();
     const own = Object.entries({
       jmx_scrape_duration_seconds: (performance.now() - startedMs) / 1_000,
-      // A scrape that fails gets an HTTP error instead.
       jmx_scrape_error: 0,
       jmx_config_reload_success_total: this.reloads.success,
       jmx_config_reload_failure_total: this.reloads.failure,
@@ -79,7 +86,14 @@ export class JmxExporter {
       process_max_fds: status.maxFileDescriptors(),
     }).map(([name, value]): Sample => {
       const type = name.endsWith('_total') ? 'counter' : 'gauge';
-      return { name, type, help: name, labels: new Map(), value, origin: name };
+      return {
+        name,
+        type,
+        help: OWN_HELP[name] ?? helpOf(name),
+        labels: new Map(),
+        value,
+        origin: name,
+      };
     });
     return exposition([...samples, ...own], this.config.dialect);
   }
