@@ -4,7 +4,7 @@ import type { Condition } from '../server/service/state.ts';
 /** The repair takes seconds, but an operator must learn of it to replace the disk. */
 const REPORTED_FOR_MS = 24 * 3_600_000;
 
-/** The corrupt snapshots and log segments that this process has found, even if they are repaired. */
+/** The corrupt snapshots and log segments that this process has found, repaired or not. */
 export class CorruptFiles {
   private readonly clock: Clock;
   private readonly files = new Set<string>();

@@ -24,6 +24,7 @@ import { CorruptFiles } from './corrupt-files.ts';
 import { type Diagnosis, mostUrgent } from './diagnosis.ts';
 import { ensembleStatus } from './ensemble-status.ts';
 import { type GossipSource, gossipStatus } from './gossip-status.ts';
+import type { Survey } from './health/facts.ts';
 import { clientPortUsage, LimitConditions, type LimitUsage, tlsUsage } from './limit-usage.ts';
 import { Latencies } from './metrics/latencies.ts';
 import type { OperatorActions } from './operator-actions.ts';
@@ -114,7 +115,10 @@ export interface ClientAccess {
   /** Null for a standalone server. */
   readonly lookup: SessionLookup | null;
   /** Null for a standalone server. */
-  readonly stopCheck: { verdict(): Promise<StopVerdict> } | null;
+  readonly peerSurvey: {
+    verdict(): Promise<StopVerdict>;
+    survey(scope: 'members'): Promise<Survey>;
+  } | null;
   accept(stream: Stream): Connection | null;
 }
 

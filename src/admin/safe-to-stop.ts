@@ -4,7 +4,7 @@ import type { FollowerStatus } from './status.ts';
 import { brokenLinks, brokenLinksText, electorates, type VoteLinks } from './vote-links.ts';
 
 /** Far more than a leader has in flight to a healthy follower. */
-const LAG_SLOTS_MAX = 1_000;
+export const LAG_SLOTS_MAX = 1_000;
 const FULL_DISK = ['disk-full', 'reserve-in-use', 'awaiting-disk-space'] as const;
 
 /** What a voter says about itself. */
@@ -68,11 +68,11 @@ export function judgeStop(
   }
   const broken = brokenLinks(ready, reports);
   const safe = electorates(ready, broken).some(isQuorum);
-  const count = `${ready.length} of ${spec.voters.length} voters would remain`;
+  const count = `${ready.length} of ${spec.voters.length} voters ${isQuorum(ready) ? 'would' : 'are known to'} remain`;
   const outcome =
     isQuorum(ready) && !safe
       ? `but ${brokenLinksText(broken)}`
-      : `which is ${safe ? 'a' : 'no'} quorum`;
+      : `which is ${safe ? 'a quorum' : 'too few'}`;
   const reasons = notReady.map(({ id, reason }) => `; server ${id} ${reason}`).join('');
   const message = `${count}, ${outcome}${reasons}`;
   return { safe, code: safe ? 'quorum-remains' : 'quorum-at-risk', message, ready, notReady };

@@ -173,6 +173,7 @@ const ROUTES: Readonly<Record<string, Requests | 'metrics' | 'commands' | 'strea
   'GET /console/:name': [],
   'GET /api/v1/openapi.json': PLAIN,
   'GET /api/v1/ensemble': PLAIN,
+  'GET /api/v1/status': PLAIN,
   'GET /api/v1/stats': PLAIN,
   'GET /api/v1/node': BY_PATH,
   'POST /api/v1/node': [['path=PATH', { text: 'changed' }]],

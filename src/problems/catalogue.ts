@@ -73,10 +73,16 @@ export const SECTIONS: readonly Section[] = Object.entries(ENTRIES).map(([title,
 
 export const PROBLEMS: readonly Problem[] = SECTIONS.flatMap(({ problems }) => problems);
 
-/** The problem with this code, or those that the alert of this name reports. */
+const DETAILS: Entries = Object.assign({}, ...Object.values(ENTRIES));
+
+/** The problem with this code or keyword, or those that the alert of this name reports. */
 export function problemsNamed(name: string): Problem[] {
-  const isName = (one: string): boolean => one.toLowerCase() === name.toLowerCase();
-  return PROBLEMS.filter(({ code, alerts }) => isName(code) || alerts.some(isName));
+  const wanted = name.toLowerCase().replaceAll(' ', '-');
+  return PROBLEMS.filter(({ code, alerts }) =>
+    [code, ...alerts, ...(DETAILS[code]?.keywords ?? [])].some(
+      (one) => one.toLowerCase() === wanted,
+    ),
+  );
 }
 
 /** The problems whose code, title, alert or log message contains the text. */

@@ -5,7 +5,10 @@ import { REASONS } from '../server/service/reasons.ts';
  * A note does not affect the exit code.
  */
 export const FINDINGS = {
-  'no-service': ['error', 'Check --server and the TLS options, and start the stopped servers.'],
+  'no-service': [
+    'error',
+    'Check --server and the TLS options, or pass --config ZOO.CFG on a server, and start the stopped servers.',
+  ],
   'no-quorum': ['error', 'Start or reconnect the missing voters.'],
   'no-writes': ['error', 'Free disk space, or repair the disks. Writes resume without a restart.'],
   'several-leaders': [
@@ -17,6 +20,14 @@ export const FINDINGS = {
     'Add conf (ZooKeeper) or hlth (Quoll) to 4lw.commands.whitelist, or pass credentials.',
   ],
   unreachable: ['warning', 'Start it, or check its log, its volume and the network.'],
+  'not-checked': [
+    'warning',
+    'It may be healthy. Run "quoll status" where the client ports of all servers, or the leader\'s, can be reached.',
+  ],
+  'not-connected': [
+    'warning',
+    'Check the network between the quorum ports, and that it has the same server lines, cluster key and quorum TLS settings as the others. Its log says whether they reject it.',
+  ],
   'connection-limit': [
     'warning',
     'Search its log for "too many connections". Run this command from another host, or restart the client that leaks connections, or raise maxClientCnxns, maxCnxns or the limit of open files (ulimit -n). A proxy in front of a stopped server looks the same.',
@@ -24,7 +35,7 @@ export const FINDINGS = {
   'certificate-expired': ['warning', REASONS['certificate-expired'].advice as string],
   'tls-mismatch': [
     'warning',
-    'Pass --tls-ca and --tls-cert for a TLS port, and no TLS option for a plaintext one. Its log has the reason.',
+    'On a server, pass --config ZOO.CFG or set QUOLL_CONFIG. Elsewhere, pass --tls-ca and --tls-cert for a TLS port, and no TLS option for a plaintext one. Its log has the reason.',
   ],
   'other-ensemble': [
     'warning',

@@ -22,6 +22,8 @@ export interface Problem {
  */
 export interface Details extends Partial<Omit<Problem, 'code'>> {
   readonly causes: string;
+  /** Other names, for a problem whose code no server or alert reports. */
+  readonly keywords?: readonly string[];
   /** The code that detects the reason logs the row's message. */
   readonly logsMessage?: boolean;
 }

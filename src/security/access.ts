@@ -44,6 +44,7 @@ export const ACCESS: AccessTable = {
     'GET /console/:name': 'open',
     'GET /api/v1/openapi.json': 'open',
     'GET /api/v1/ensemble': 'open',
+    'GET /api/v1/status': 'open',
     'GET /api/v1/stats': 'open',
     'GET /api/v1/node': 'acl',
     'POST /api/v1/node': 'acl',

@@ -304,7 +304,7 @@ test("shows the ensemble's load, and hides the identities of others", async () =
 
 test('shows the members and charts', async () => {
   await link('Ensemble').click();
-  await see('3 of 3 voters alive. A quorum needs 2.');
+  await see('The ensemble survives 1 more voter failure.');
   await page
     .getByRole('row', { name: /dynamic observer alive/ })
     .nth(1)
@@ -321,12 +321,12 @@ test('shows the members and charts', async () => {
 });
 
 test("shows the entry of each problem, or the server's advice for an unknown one", async () => {
-  const json = await (await fetch(new URL('/api/v1/ensemble', page.url()))).json();
-  json.reasons = [
+  const json = await (await fetch(new URL('/api/v1/status', page.url()))).json();
+  json.findings = [
     { code: 'disk-full', severity: 'warning', message: 'its disk is full', advice: 'Free space.' },
     { code: 'from-a-later-version', severity: 'note', message: 'news', advice: 'Wait a little.' },
   ];
-  await page.route('**/api/v1/ensemble*', (route) => route.fulfill({ json }));
+  await page.route('**/api/v1/status*', (route) => route.fulfill({ json }));
   try {
     await link('Ensemble').click();
     await card('Problems').getByText('disk-full', { exact: true }).click();
@@ -335,7 +335,7 @@ test("shows the entry of each problem, or the server's advice for an unknown one
     await see('Wait a little.', card('Problems'));
     await screenshot('problems');
   } finally {
-    await page.unroute('**/api/v1/ensemble*');
+    await page.unroute('**/api/v1/status*');
   }
   await card('Problems').getByText('from-a-later-version').waitFor({ state: 'detached' });
 });
@@ -366,11 +366,11 @@ test('follows a failover, the loss of quorum and a restart of its server', async
   await ensemble.kill(leader);
   await member(`[${viewed}${other}]`, 'leader alive');
   await member(leader, '(suspect|dead)');
-  await see('2 of 3 voters alive. One more failure can stop writes.');
+  await see(/One more voter failure can stop the ensemble. Server \d is unreachable/);
   await screenshot('failover');
   await ensemble.kill(other);
-  await see('No leader');
-  await see('1 of 3 voters alive. A quorum needs 2.');
+  await see('Unavailable');
+  await see(/No quorum: \d of 3 voters/);
   await screenshot('no-leader');
   await ensemble.kill(viewed);
   await see('Unreachable');

@@ -9,6 +9,10 @@ export const [{ rules }] = parse(readFileSync(rulesFile, 'utf8')).groups;
 export const causes = {
   QuollUnavailable: { quoll_serving: 0 },
   QuollNoLeader: { quoll_is_leader: 0, quorum_size: 3 },
+  QuollWritesStalled: {
+    quoll_accepts_sessions: 0,
+    'quoll_reason{reason="writes-delayed",severity="warning"}': 1,
+  },
   QuollServerDown: { up: 0 },
   QuollNotServing: { quoll_serving: 0 },
   QuollNeedsAttention: { 'quoll_reason{reason="watches-full",severity="warning"}': 1 },

@@ -56,10 +56,14 @@ export interface Health extends Partial<ReplicaFacts> {
 
 /** `hlth`: one line of JSON. It is enabled by default, so it names no znode, client or file. */
 export function healthText(status: ServerStatus): string {
+  return `${JSON.stringify(healthOf(status))}\n`;
+}
+
+export function healthOf(status: ServerStatus): Health {
   const { conf, ensemble } = status;
   const service = status.service();
   const { electionSize = 0, writeSize = 0 } = ensemble?.quorumSizes?.() ?? {};
-  const health: Health = {
+  return {
     version: status.version,
     phase: status.phase,
     service,
@@ -85,7 +89,6 @@ export function healthText(status: ServerStatus): string {
       votesWith: ensemble.admission?.()?.votesWith,
     },
   };
-  return `${JSON.stringify(health)}\n`;
 }
 
 function archiveHealth({ archive }: ServerStatus): ArchiveHealth | undefined {

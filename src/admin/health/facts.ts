@@ -2,6 +2,7 @@ import type { Peer } from '../../io/network.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
 import type { Reason, ServiceState } from '../../server/service/state.ts';
 import type { Health } from '../four-letter/health.ts';
+import type { FollowerStatus } from '../status.ts';
 
 /** What one server reports about itself. A field is undefined if no enabled word reports it. */
 export interface Probe {
@@ -13,6 +14,7 @@ export interface Probe {
     | 'connection-limit'
     | 'certificate-expired'
     | 'tls-mismatch'
+    | 'refused'
     | 'other-ensemble'
     | 'other-member';
   readonly id?: number | undefined;
@@ -23,7 +25,11 @@ export interface Probe {
   readonly usedBytes?: number | undefined;
   /** Undefined if there is no answer. */
   readonly service?: ServiceState;
-  readonly health?: Health;
+  readonly health?: Health | undefined;
+  /** Null unless it leads. */
+  readonly followers?: readonly FollowerStatus[] | null | undefined;
+  /** See `AdmissionStatus`. */
+  readonly votesWith?: readonly number[] | undefined;
 }
 
 export interface Member extends Probe {
@@ -35,8 +41,40 @@ export interface Member extends Probe {
   readonly foreignReasons?: readonly Reason[];
 }
 
+/** The facts for `assess`. Commands collect them on the client ports, servers on the quorum ports. */
 export interface Survey {
   readonly members: readonly Member[];
   /** Null for a standalone server, or if no server reported the membership. */
   readonly quorum: QuorumSpec | null;
 }
+
+/** It follows or is a leader, whatever the state of its disk. */
+export function isActive({ mode }: Member): boolean {
+  return mode !== undefined && mode !== 'read-only';
+}
+
+export function shortVersion({ version }: Member): string | null {
+  if (version === undefined) return null;
+  const quoll = /-quoll-([^,]+)/.exec(version);
+  return quoll ? `Quoll ${quoll[1]}` : `ZooKeeper ${version.replace(/[-,].*/, '')}`;
+}
+
+export function hasAny({ service }: Member, codes: readonly string[]): boolean {
+  return service?.reasons.some(({ code }) => codes.includes(code)) === true;
+}
+
+/** The reasons with which a server names running peers that do not share its credentials. */
+export const REJECTED: readonly string[] = [
+  'cluster-key-mismatch',
+  'peer-certificate-rejected',
+  'peer-login-rejected',
+];
+
+/** The reasons for which a server's own disk takes no writes. */
+export const BLOCKED_DISK: readonly string[] = [
+  'disk-stalled',
+  'disk-full',
+  'disk-exhausted',
+  'reserve-in-use',
+  'awaiting-disk-space',
+];

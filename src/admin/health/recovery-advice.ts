@@ -1,5 +1,5 @@
 import { Quorums } from '../../paxos/quorum.ts';
-import type { Member, Survey } from './facts.ts';
+import { hasAny, isActive, type Member, REJECTED, type Survey } from './facts.ts';
 
 const COMMANDS =
   'run "quoll recover" on a running survivor, or "quoll recover DIR --into NEW" on a stopped one';
@@ -13,19 +13,16 @@ const PASSING: readonly string[] = [
   'disk-exhausted',
   'awaiting-disk-space',
   'no-election',
+  ...REJECTED,
 ];
 const ADVISED: readonly string[] = [...LOST, 'no-quorum', 'no-election'];
-
-function hasAny({ service }: Member, codes: readonly string[]): boolean {
-  return service?.reasons.some(({ code }) => codes.includes(code)) === true;
-}
 
 /**
  * The sentence that suggests `quoll recover`, or null. That command can lose writes, so it is
  * suggested only if no server serves, and the voters with intact data may be too few.
  */
 export function recoveryAdvice({ members, quorum }: Survey): string | null {
-  if (members.some(({ mode }) => mode !== undefined && mode !== 'read-only')) return null;
+  if (members.some(isActive)) return null;
   const isQuorum = (isCounted: (member?: Member) => boolean): boolean => {
     if (quorum === null) return false;
     const ids = quorum.voters.map(({ id }) => id);

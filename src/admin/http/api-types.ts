@@ -48,6 +48,20 @@ export interface Ensemble {
   members: Member[];
 }
 
+/** GET /status. Asks the other members, which takes up to four seconds. */
+export interface Status {
+  status: 'healthy' | 'degraded' | 'unavailable';
+  summary: string;
+  failuresTolerated: number | null;
+  findings: readonly {
+    code: string;
+    reason?: string;
+    severity: 'error' | 'warning' | 'note';
+    message: string;
+    advice: string;
+  }[];
+}
+
 /** Cumulative. The mean of an interval is the difference of `sumMs` over that of `count`. */
 export interface Timing {
   count: number;

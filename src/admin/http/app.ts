@@ -109,7 +109,7 @@ async function safeToStop({ port: { status }, outgoing }: Call): Promise<Respons
   const { clients, phase } = status;
   const verdict =
     clients !== null && phase === 'running'
-      ? ((await clients.stopCheck?.verdict()) ?? STANDALONE)
+      ? ((await clients.peerSurvey?.verdict()) ?? STANDALONE)
       : unknownVerdict(`the server is ${phase}`);
   return sendJson(outgoing, verdict, verdict.safe ? 200 : 503);
 }

@@ -37,6 +37,10 @@ it('says how to choose among the problems of an alert', async () => {
   expect((await explain('QuollServerDown')).out).toMatch(/^unreachable /);
 });
 
+it.each(['delete', 'deleteall', 'accidental delete'])('finds the undo for "%s"', async (name) => {
+  expect((await explain(name)).out).toMatch(/^accidental-delete .*quoll\sundo/s);
+});
+
 it('lists all codes without an argument', async () => {
   const lines = (await explain()).out.trimEnd().split('\n').slice(1);
   expect(lines.map((line) => line.split(' ')[0])).toEqual(PROBLEMS.map(({ code }) => code));

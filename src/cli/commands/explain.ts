@@ -13,7 +13,8 @@ Needs no server and no network. Without an argument, it lists all codes.
 
 Examples:
   quoll explain disk-full
-  quoll explain QuollNoLeader`;
+  quoll explain QuollNoLeader
+  quoll explain accidental-delete`;
 
 export function registerExplain(program: Command, { terminal }: CommandContext): void {
   program

@@ -44,9 +44,9 @@ export async function probe(host: StatusHost, peer: Peer): Promise<Probe> {
   if (health === null) return { ...base, ...(await askStandardWords(host, peer, base.mode)) };
   const { version, usedBytes, ensemble, serverId, mode = base.mode } = health;
   const id = mode === 'standalone' && ensemble === null ? undefined : serverId;
-  const { membership, hasMismatch = false } = ensemble ?? {};
+  const { membership, followers, votesWith, hasMismatch = false } = ensemble ?? {};
   const service = health.service ?? olderService(mode, health, hasMismatch);
-  return { peer, mode, id, version, usedBytes, service, membership, health };
+  return { peer, mode, id, version, usedBytes, service, membership, health, followers, votesWith };
 }
 
 async function explainClosed(host: StatusHost, peer: Peer, error: string): Promise<Probe> {

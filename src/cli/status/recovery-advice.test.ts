@@ -44,7 +44,8 @@ it.each([
   [['no-election', 'corrupt-log', 'rolled-back'], ESTABLISHED],
   [['no-quorum disk-full', 'awaiting-admission', 'awaiting-admission'], ESTABLISHED],
 ])('with %j, status suggests a recovery after its condition', async (servers, expected) => {
-  const [general, first] = await findingsOf(servers);
+  const [general, ...others] = await findingsOf(servers);
+  const first = others.find(({ code }) => code === 'not-serving');
   expect([general.advice, first.advice]).toEqual(Array(2).fill(expect.stringMatching(expected)));
 });
 

@@ -144,8 +144,8 @@ it.each([
     ['unavailable', 0, 'no-writes', 'writes-refused', 'unreachable'],
   ],
   [
-    ['down', '', 'down'],
-    ['unavailable', 0, 'no-quorum', 'unreachable', 'unreachable'],
+    ['firewalled', '', 'firewalled'],
+    ['degraded', null, 'not-checked', 'not-checked'],
   ],
   [
     ['', 'down'],
@@ -190,6 +190,14 @@ it('falls back to the enabled words', async () => {
   ]);
   expect(await check([], { version: '3.9.5-abc', words: [] })).toEqual(['healthy', 1]);
 });
+
+it.each([STATUS.version, '3.9.5-abc'])(
+  'takes a follower of %s without hlth as proof of a quorum',
+  async (version) => {
+    const found = await check(['firewalled', '', 'firewalled'], { version, words: [] });
+    expect(found.slice(0, 4)).toEqual(['degraded', null, 'not-checked', 'not-checked']);
+  },
+);
 
 it('computes the tolerance that an exhaustive search finds', () => {
   const voter = fc.record({ weight: fc.nat(3), group: fc.nat(2), health: fc.nat(5) });

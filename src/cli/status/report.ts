@@ -1,5 +1,5 @@
-import { type Assessment, assess, shortVersion } from '../../admin/health/assess.ts';
-import type { Survey } from '../../admin/health/facts.ts';
+import { type Assessment, assess } from '../../admin/health/assess.ts';
+import { type Survey, shortVersion } from '../../admin/health/facts.ts';
 import { type FeatureLevel, featureLevelOf } from '../../admin/health/feature-level.ts';
 import { printable } from '../../base/printable.ts';
 import { formatAddress } from '../../client/connect-string.ts';
@@ -45,8 +45,9 @@ export function reportOf(survey: Survey): Report {
     diskUsedBytes: member.usedBytes ?? null,
     diskFreeBytes: member.health?.volume?.freeBytes ?? null,
   }));
+  const { stopVerdict: _, ...assessment } = assess(survey);
   return {
-    ...assess(survey),
+    ...assessment,
     members,
     archive: archiveOf(survey),
     featureLevel: featureLevelOf(survey.members),
@@ -89,13 +90,5 @@ export function reportText(report: Report, colours: boolean): string {
   const level = report.featureLevel
     ? `feature level: ${printable(`${report.featureLevel.level}`)}\n`
     : '';
-  return `${columns([head, ...rows])}\n${status}: ${summary(report)}\n${archiveLine(report)}${level}${findings.join('')}`;
-}
-
-function summary({ status, failuresTolerated: count, members }: Report): string {
-  if (status === 'unavailable') return 'no server is known to accept writes';
-  if (count === null) return 'failure tolerance is unknown';
-  if (members[0]?.role === 'standalone') return 'a standalone server has no failover';
-  if (count === 0) return 'one more voter failure can stop the ensemble';
-  return `the ensemble survives ${count} more voter ${count === 1 ? 'failure' : 'failures'}`;
+  return `${columns([head, ...rows])}\n${status}: ${report.summary}\n${archiveLine(report)}${level}${findings.join('')}`;
 }

@@ -1,12 +1,9 @@
-import { LAG_MAX } from '../../admin/health/assess.ts';
-import type { Member } from '../../admin/health/facts.ts';
+import { assess } from '../../admin/health/assess.ts';
 import {
-  judgeStop,
   NOT_A_VOTER,
   STANDALONE,
   type StopVerdict,
   unknownVerdict,
-  type VoterReport,
 } from '../../admin/safe-to-stop.ts';
 import { formatAddress } from '../../client/connect-string.ts';
 import type { Peer } from '../../io/network.ts';
@@ -32,13 +29,5 @@ export async function stopVerdict(host: StatusHost, peer: Peer, id?: number): Pr
   if (!members.some((member) => member.id === serverId)) {
     return unknownVerdict(`the ensemble has no server ${serverId}`);
   }
-  return judgeStop(quorum, serverId, members.flatMap(reportOf));
-}
-
-function reportOf(member: Member): VoterReport[] {
-  const { id, lag, health, service } = member;
-  if (id === undefined || service === undefined) return [];
-  const followers = health?.ensemble?.followers ?? null;
-  const isCaughtUp = lag !== undefined && lag <= LAG_MAX;
-  return [{ id, service, followers, isCaughtUp, votesWith: health?.ensemble?.votesWith }];
+  return assess({ members, quorum }).stopVerdict(serverId);
 }

@@ -7,11 +7,12 @@ import {
   WORDS,
   wordServer,
 } from '../../admin/four-letter/words.test-helper.ts';
-import { ensembleOf } from '../../admin/http/api/ensemble.ts';
+import { assessmentOf } from '../../admin/http/api/status.ts';
 import { endpoints } from '../../admin/http/app.ts';
 import { Latencies } from '../../admin/metrics/latencies.ts';
 import { load } from '../../config/load.test-helper.ts';
 import { healthOf } from '../../console/ensemble/health.ts';
+import { problemsNamed } from '../../problems/catalogue.ts';
 import { connectRequest } from '../../server/server.test-helper.ts';
 import { REASONS, type ReasonCode } from '../../server/service/reasons.ts';
 import { reportOf } from './report.ts';
@@ -76,6 +77,7 @@ describe.each(Object.entries(REASONS))('the reason %s', (name, row) => {
   const acceptsSessions = isServed && row.delaysSessions !== true;
   const servesReads = ['served', 'existing-only', 'read-only'].includes(row.clients);
   const isWarning = row.severity === 'warning';
+  const isDegraded = isWarning && !row.message.startsWith('near the limit');
 
   it('decides the handshake and the four-letter words', () => {
     const server = wordServer(status);
@@ -99,7 +101,7 @@ describe.each(Object.entries(REASONS))('the reason %s', (name, row) => {
     expect(ask(server, 'ruok')).toBe('imok');
   });
 
-  it('decides the probes, the metrics and the console', () => {
+  it('decides the probes, the metrics and the console', async () => {
     expect(httpGet('/livez', status).code).toBe(200);
     const { code: readiness, body } = httpGet('/readyz', status);
     expect(readiness).toBe(acceptsSessions ? 200 : 503);
@@ -113,21 +115,24 @@ describe.each(Object.entries(REASONS))('the reason %s', (name, row) => {
         `quoll_reason{reason="${code}",severity="${row.severity}"} 1`,
       ]),
     );
-    const { tone, detail } = healthOf(ensembleOf({ status, config }));
-    expect([tone !== 'good', detail.includes(row.advice)]).toEqual([isWarning, isWarning]);
+    const assessment = await assessmentOf(status);
+    expect(assessment.findings.map(({ reason }) => reason)).toContain(code);
+    expect(healthOf(assessment).tone !== 'good').toBe(isDegraded);
   });
 
   it('decides status and safe-to-stop', async () => {
     const host = ensembleWith(code);
     const second = { host: 'zk2', port: 2181 };
     const report = reportOf(await survey(host, [second]));
-    const isDegraded = isWarning && !row.message.startsWith('near the limit');
-    expect(report.status).toBe(isDegraded ? 'degraded' : 'healthy');
+    const usual = isDegraded ? 'degraded' : 'healthy';
+    expect(report.status).toBe(code === 'digest-mismatch' ? 'unavailable' : usual);
     expect(report.failuresTolerated).toBe(Number(row.countsForQuorum));
     const message = expect.stringContaining(row.message);
     // Status does not refer its reader to itself.
     const advice = row.advice.replace(/ If that does not help, run "quoll status".*/, '');
-    expect(report.findings).toMatchObject([{ reason: code, message, advice }]);
+    expect(report.findings).toMatchObject([
+      code === 'no-quorum' ? { reason: 'not-connected' } : { reason: code, message, advice },
+    ]);
     expect((await stopVerdict(host, second)).safe).toBe(row.countsForQuorum);
   });
 });
@@ -138,4 +143,11 @@ it('the alerts name only reasons that exist', () => {
   );
   expect(named.length).toBeGreaterThan(5);
   expect(named.filter((code) => !Object.hasOwn(REASONS, code))).toEqual([]);
+});
+
+it('each warning that the general alert leaves out has an alert of its own', () => {
+  const [, excluded] = /reason!~"(.*?)"/.exec(ALERTS);
+  expect(excluded.split('|').filter((code) => problemsNamed(code)[0].alerts.length === 0)).toEqual(
+    [],
+  );
 });

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Ensemble, Stats } from '../../admin/http/api-types.ts';
+import type { Ensemble, Stats, Status } from '../../admin/http/api-types.ts';
 import { get, hasCode, withTimeout } from '../api.ts';
 import { useApi, useResource } from '../resource.ts';
 import { type Health, healthOf } from './health.ts';
@@ -8,12 +8,15 @@ import { type Sample, sampleBetween } from './samples.ts';
 const HISTORY_MS = 300_000;
 const UNREACHABLE_AFTER_MS = 5000;
 const REFRESH = { everyMs: 1000 };
+/** Each request makes the server connect to all other members. */
+const STATUS_REFRESH = { everyMs: 3000 };
 
 export interface Monitor {
   ensemble: Ensemble | null;
   /** True if the last request for `ensemble` failed. */
   isStale: boolean;
   health: Health;
+  findings: Status['findings'];
   stats: Stats | null;
   samples: Sample[];
 }
@@ -33,7 +36,7 @@ function useSamples(stats: Stats | null): Sample[] {
   return samples;
 }
 
-function describe(ensemble: Ensemble | null, error: Error | null): Health {
+function describe(status: Status | null, error: Error | null): Health {
   if (error !== null) {
     return {
       tone: 'bad',
@@ -41,9 +44,9 @@ function describe(ensemble: Ensemble | null, error: Error | null): Health {
       detail: error.message,
     };
   }
-  return ensemble === null
+  return status === null
     ? { tone: 'neutral', title: 'Connecting', detail: 'Loading…' }
-    : healthOf(ensemble);
+    : healthOf(status);
 }
 
 export function useMonitor(): Monitor {
@@ -52,7 +55,19 @@ export function useMonitor(): Monitor {
     (signal) => get<Ensemble>('ensemble', {}, withTimeout(signal, UNREACHABLE_AFTER_MS)),
     REFRESH,
   );
+  const status = useResource(
+    'status',
+    (signal) => get<Status>('status', {}, withTimeout(signal, 2 * UNREACHABLE_AFTER_MS)),
+    STATUS_REFRESH,
+  );
   const stats = useApi<Stats>('stats', {}, REFRESH).value;
   const samples = useSamples(stats);
-  return { ensemble, isStale: error !== null, health: describe(ensemble, error), stats, samples };
+  return {
+    ensemble,
+    isStale: error !== null,
+    health: describe(status.value, error ?? status.error),
+    findings: status.value?.findings ?? [],
+    stats,
+    samples,
+  };
 }

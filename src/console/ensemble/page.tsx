@@ -80,7 +80,14 @@ function MemberRow({ member }: { member: Member }): VNode {
   );
 }
 
-export function EnsemblePage({ ensemble, isStale, health, stats, samples }: Monitor): VNode {
+export function EnsemblePage({
+  ensemble,
+  isStale,
+  health,
+  findings,
+  stats,
+  samples,
+}: Monitor): VNode {
   return (
     <>
       <PageHeader title="Ensemble" summary={health.detail}>
@@ -88,7 +95,7 @@ export function EnsemblePage({ ensemble, isStale, health, stats, samples }: Moni
       </PageHeader>
       {ensemble !== null && (
         <div class={isStale ? 'stack stale' : 'stack'}>
-          {ensemble.reasons.length > 0 && <Problems reasons={ensemble.reasons} />}
+          {findings.length > 0 && <Problems findings={findings} />}
           {stats !== null && (
             <Facts
               kind="tiles"

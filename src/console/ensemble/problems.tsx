@@ -1,10 +1,10 @@
 import type { ComponentChildren, VNode } from 'preact';
-import type { Ensemble } from '../../admin/http/api-types.ts';
+import type { Status } from '../../admin/http/api-types.ts';
 import type { Problem } from '../../problems/problem.ts';
 import { useResource } from '../resource.ts';
 import { Badge, Card } from '../ui/parts.tsx';
 
-type Reason = Ensemble['reasons'][number];
+const TONES = { error: 'bad', warning: 'warning', note: 'neutral' } as const;
 
 /** The catalogue marks code with backticks. */
 function withCode(text: string): ComponentChildren {
@@ -38,20 +38,21 @@ function Entry({ problem }: { problem: Problem }): VNode {
   );
 }
 
-/** This server's reasons, each with its entry in the catalogue. */
-export function Problems({ reasons }: { reasons: readonly Reason[] }): VNode {
+/** The ensemble's findings, each with its entry in the catalogue. */
+export function Problems({ findings }: Pick<Status, 'findings'>): VNode {
   const catalogue = useResource('problems', () => import('../../problems/catalogue.ts'), {}).value;
   return (
     <Card title="Problems">
-      {reasons.map(({ code, severity, message, advice }) => {
+      {findings.map(({ code: general, reason: code = general, severity, message, advice }) => {
         // A page that outlives an upgrade may lack the entry, or be unable to load the catalogue.
         const [problem] = catalogue?.problemsNamed(code) ?? [];
         return (
-          <details key={code} class="problem">
+          <details key={`${code} ${message.split(' ', 2)}`} class="problem">
             <summary>
-              <Badge tone={severity === 'warning' ? 'warning' : 'neutral'}>{code}</Badge> {message}
+              <Badge tone={TONES[severity]}>{code}</Badge> {message}
             </summary>
-            {problem === undefined ? <p>{advice}</p> : <Entry problem={problem} />}
+            {advice !== problem?.steps[0] && <p>{advice}</p>}
+            {problem !== undefined && <Entry problem={problem} />}
           </details>
         );
       })}

@@ -135,6 +135,17 @@ export const STATUS: Entries = {
     clients: 'Clients on this host may be unable to reach it too.',
     causes: 'Its peers report the server as up, but `quoll status` cannot reach its client port.',
   },
+  'not-checked': {
+    title: 'a server cannot be checked from here',
+    clients: 'No change, if only the check is unable to reach the server.',
+    causes:
+      'The check reaches only some servers, as through a port forward or a load balancer. Only the leader knows whether the others are in sync.',
+  },
+  'not-connected': {
+    title: 'the ensemble has a leader, but a server is not connected to it',
+    clients: CANNOT_CONNECT,
+    causes: 'A partition, a wrong address, or other security settings than those of its peers.',
+  },
   'limited-checks': {
     title: 'some checks were skipped',
     clients: UNAFFECTED,
@@ -222,6 +233,7 @@ export const ELECTIONS: Entries = {
       "Writes and new sessions wait. Clients stay connected, but the server's `/readyz` fails.",
     causes:
       'No waiting write or new session has completed for twice `syncLimit`. Servers that are needed for a quorum have slow, stalled or full disks, a slow link or too little CPU time.',
+    alerts: ['QuollWritesStalled'],
     see: ['docs/operating/timeouts.md#readiness'],
   },
   'frequent-elections': {

@@ -37,7 +37,7 @@ export const STARTUP: Entries = {
   bootstrapping: {
     steps: ['Start the other servers.'],
     causes:
-      'The server has no data, and needs its peers in order to create (bootstrap) a new ensemble or to join an existing one.',
+      'The server needs its peers in order to create (bootstrap) a new ensemble or to join one. It is empty, or has restored, imported or recovered data.',
     logs: ['empty data directory: waiting for peers to bootstrap'],
   },
   'bootstrap-blocked': {
@@ -65,6 +65,10 @@ export const STARTUP: Entries = {
       "The server's data directory is empty, but the ensemble already has a voter with this server's id.",
     logs: ['empty data directory: waiting for the leader to admit this server'],
     see: [REPLACE],
+  },
+  'awaiting-empty-voters': {
+    causes:
+      'After `quoll recover`, or to grow from one server, this server must first see that the other voters are not an ensemble already. They then copy its data.',
   },
   'awaiting-first-snapshot': {
     ...WAITS,

@@ -31,11 +31,11 @@ import { createControls } from './controls.ts';
 import { createReplica, type ReplicaInputs } from './create-replica.ts';
 import { Drain } from './drain.ts';
 import { featureLevelMax } from './feature-level.ts';
+import { startPeerSurvey } from './peer-survey.ts';
 import { PROGRESS_CHECK_MS, ProgressWatch } from './progress-watch.ts';
 import { startSessionLookup } from './session-lookup.ts';
 import { startSessionSweep } from './session-sweep.ts';
 import { Shrinking } from './shrinking.ts';
-import { startStopCheck } from './stop-check.ts';
 
 const SERVING_POLL_MS = 1;
 
@@ -242,8 +242,8 @@ export class ReplicaInstance {
     listener.attach(accept);
     const lookup = startSessionLookup(this.options, this.context, this.peering);
     const questions = startClientQuestions(this.options, this.peering);
-    const stopCheck = startStopCheck(this.options, this.replica, this.peering);
-    for (const task of [lookup, questions, stopCheck]) this.stops.push(() => task?.stop());
+    const peerSurvey = startPeerSurvey(this.options, this.replica, this.peering);
+    for (const task of [lookup, questions, peerSurvey]) this.stops.push(() => task?.stop());
     const { storage, status } = this.options;
     const { context, replica, member } = this;
     const writeSnapshot = (): void => this.requestSnapshot();
@@ -252,7 +252,7 @@ export class ReplicaInstance {
     const activity = new Activity({ context, questions, gossip, logger: io.logger });
     context.surveyPolicy = (policy) => activity.check(policy);
     context.surveyUse = (detail) => activity.use(detail);
-    status.clients = { context, storage, controls, lookup, activity, stopCheck, accept };
+    status.clients = { context, storage, controls, lookup, activity, peerSurvey, accept };
     this.peering?.start(this.replica, config, this.gossip);
     role.lineage?.attach({
       replica: this.replica,

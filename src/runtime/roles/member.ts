@@ -83,6 +83,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   readonly gate: BootstrapGate | null;
   private handoff: Uint8Array | null = null;
   private cancelHandoffTimer = (): void => {};
+  private isConverting = false;
   private stopReporting = (): void => {};
   private readonly text: string;
   private readonly published: PublishedAddress;
@@ -158,10 +159,16 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     return role;
   }
 
-  /** Reports what keeps this server and its peers from connecting, until the role closes. */
+  /** Reports what keeps this server from working with its peers, until the role closes. */
   reportTo(status: ProcessStatus): void {
     const watch = new LoopbackWatch(this.config, this.listener, this.io);
-    const unregister = status.report(() => [...watch.conditions, ...rejectedCredentials(this)]);
+    const unregister = status.report(() => [
+      ...watch.conditions,
+      ...rejectedCredentials(this),
+      ...(this.isConverting && !this.lineage.refusesClients
+        ? [{ code: 'awaiting-empty-voters' } as const]
+        : []),
+    ]);
     this.stopReporting = () => {
       watch.stop();
       unregister();
@@ -183,10 +190,12 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const { clusterId } = storage.identity;
     this.lineage.belongsTo(clusterId, recovered.state);
     if (plan.kind === 'convert') {
+      this.isConverting = true;
       const converted = await convertStandaloneData(
         { role: this, io, storage, dataDir },
         recovered,
       );
+      this.isConverting = false;
       if ('change' in converted) return converted;
       result = converted;
     }

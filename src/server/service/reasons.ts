@@ -95,6 +95,7 @@ export type ReasonCode =
   | 'foreign-volume'
   | 'several-ensembles'
   | 'awaiting-admission'
+  | 'awaiting-empty-voters'
   | 'awaiting-server-lines'
   | 'bootstrap-blocked'
   | 'awaiting-archive'
@@ -284,6 +285,12 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     ...LEADERLESS,
     message: 'its data directory is empty, and no leader has admitted it yet',
     advice: `Check myid and the network, and start the other voters. If its address is new, give all servers the same server lines, with that address. ${RUN_STATUS}`,
+  },
+  'awaiting-empty-voters': {
+    ...LEADERLESS,
+    message: 'it has recovered or standalone data, and waits for a quorum of the listed voters',
+    advice:
+      'Keep its data. Start the other voters with the same server lines, and check the network. Its log names them.',
   },
   'awaiting-server-lines': {
     ...LEADERLESS,

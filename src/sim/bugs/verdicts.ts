@@ -74,7 +74,9 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     ...after(['movedVolume']),
     name: 'a voter without a vote is reported as lagging',
     breaks: ADVICE,
-    edits: [edit('admin/health/assess.ts', ' && !followsWithoutVote(member, members)', '')],
+    edits: [
+      edit('admin/health/member-findings.ts', ' && !followsWithoutVote(member, members)', ''),
+    ],
   },
   {
     ...after(['linesDifferAfterRecovery']),

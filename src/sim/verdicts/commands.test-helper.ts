@@ -56,10 +56,15 @@ export class Commands {
     this.host = { ask, readConfig: () => Promise.reject(new Error('no session')) };
   }
 
-  /** `quoll status`, with all members in `--server`. */
-  async status(): Promise<Report> {
+  /** `quoll status`, with all members in `--server`, or through a port forward to one machine. */
+  async status(only?: number): Promise<Report> {
     const { site } = this;
-    const report = reportOf(await site.settle(survey(this.host, site.machines.map(peerOf))));
+    const ask: StatusHost['ask'] = (server, word) =>
+      only === undefined || server.host === peerOf(only).host
+        ? this.host.ask(server, word)
+        : Promise.reject(new Error('no route'));
+    const peers = (only === undefined ? site.machines : [only]).map(peerOf);
+    const report = reportOf(await site.settle(survey({ ...this.host, ask }, peers)));
     site.say('status', report.status, `survives=${report.failuresTolerated}`);
     for (const { code, message } of report.findings) site.say('status', `  ${code}:`, message);
     let machine: number | undefined;

@@ -12,12 +12,20 @@ groups:
           summary: "No server of {{ $labels.job }} is serving"
           description: For the steps, run quoll explain QuollUnavailable
       - alert: QuollNoLeader
-        expr: max by (job) (quoll_is_leader) == 0 and on (job) quorum_size
+        # A follower that counts has a leader, even if Prometheus cannot reach that leader.
+        expr: max by (job) (quoll_is_leader) == 0 and on (job) quorum_size unless on (job) quoll_counts_for_quorum == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has no leader"
           description: For the steps, run quoll explain QuollNoLeader
+      - alert: QuollWritesStalled
+        expr: max by (job) (quoll_accepts_sessions) == 0 and on (job) quoll_reason{reason="writes-delayed"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No server of {{ $labels.job }} completes writes"
+          description: For the steps, run quoll explain QuollWritesStalled
       - alert: QuollServerDown
         expr: up == 0 and on (job) last_over_time(quoll_serving[1d])
         for: 5m

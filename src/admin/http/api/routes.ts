@@ -8,6 +8,7 @@ import { NODE_ROUTES } from './nodes.ts';
 import { RESTRICTIONS_ROUTE } from './restrictions.ts';
 import type { Route } from './route.ts';
 import { SESSION_ROUTES } from './sessions.ts';
+import { STATUS_ROUTE } from './status.ts';
 import { SUBTREE_ROUTES } from './subtrees.ts';
 import { TENANT_ROUTES } from './tenants.ts';
 import { WATCH_ROUTE } from './watch.ts';
@@ -22,6 +23,7 @@ export const ROUTES: readonly Route[] = [
   WATCH_ROUTE,
   HISTORY_ROUTE,
   ...ENSEMBLE_ROUTES,
+  STATUS_ROUTE,
   ...SESSION_ROUTES,
   LOCKS_ROUTE,
   BUSIEST_ROUTE,

@@ -1,9 +1,7 @@
-import {
-  judgeStop,
-  NOT_A_VOTER,
-  type StopVerdict,
-  type VoterReport,
-} from '../../admin/safe-to-stop.ts';
+import { type Health, healthOf } from '../../admin/four-letter/health.ts';
+import { assess } from '../../admin/health/assess.ts';
+import type { Member, Survey } from '../../admin/health/facts.ts';
+import { NOT_A_VOTER, type StopVerdict, type VoterReport } from '../../admin/safe-to-stop.ts';
 import type { ServerStatus } from '../../admin/status.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import { type Answer, Asker } from '../../cluster/transport/ask.ts';
@@ -24,8 +22,11 @@ import type { ReplicaInputs } from './create-replica.ts';
  */
 const ANSWER_MS_MAX = 4_000;
 
-interface StopCheckOptions {
-  readonly role: Pick<ReplicatedRole, 'peerIo' | 'listener' | 'serverId' | 'identity'>;
+interface PeerSurveyOptions {
+  readonly role: Pick<
+    ReplicatedRole,
+    'peerIo' | 'listener' | 'serverId' | 'identity' | 'isDynamic'
+  >;
   readonly clock: Clock;
   readonly clusterId: Uint8Array;
   readonly status: ServerStatus;
@@ -40,16 +41,21 @@ interface Reply extends VoterReport {
   readonly isServing: boolean;
   readonly refusesWrites: boolean;
   readonly isDiskStalled?: boolean;
+  /** Without the parts that the other fields have. Absent up to version 0.5.0. */
+  readonly health?: Health;
 }
 
+type Scope = 'voters' | 'members';
+type Unanswered = Pick<Member, 'id' | 'error' | 'obstacle'>;
+
 /** Null for a standalone server. */
-export function startStopCheck(
+export function startPeerSurvey(
   { role, io, storage, status }: ReplicaInputs & { readonly status: ServerStatus },
   replica: Replica,
   peering: Peering | null,
-): StopCheck | null {
+): PeerSurvey | null {
   if (peering === null || !(role instanceof ReplicatedRole)) return null;
-  const check = new StopCheck({
+  const check = new PeerSurvey({
     role,
     status,
     clock: io.clock,
@@ -61,13 +67,13 @@ export function startStopCheck(
   return check;
 }
 
-/** Answers `GET /safe-to-stop` by asking the other voters on their quorum ports. */
-export class StopCheck {
-  private readonly options: StopCheckOptions;
+/** Collects the facts for `/safe-to-stop` and the console from the other members' quorum ports. */
+export class PeerSurvey {
+  private readonly options: PeerSurveyOptions;
   private readonly asker: Asker;
-  private inFlight: Promise<StopVerdict> | null = null;
+  private readonly inFlight = new Map<Scope, Promise<Survey>>();
 
-  constructor(options: StopCheckOptions) {
+  constructor(options: PeerSurveyOptions) {
     this.options = options;
     this.asker = new Asker(options.role.peerIo, options.clock);
   }
@@ -90,27 +96,42 @@ export class StopCheck {
     this.asker.stop();
   }
 
-  /** The route is open to anyone, so concurrent callers share one round of questions. */
-  verdict(): Promise<StopVerdict> {
-    this.inFlight ??= this.judge().finally(() => {
-      this.inFlight = null;
-    });
-    return this.inFlight;
+  async verdict(): Promise<StopVerdict> {
+    const { serverId } = this.options.role;
+    if (!this.isVoter(serverId)) return NOT_A_VOTER;
+    // A hung observer must not delay the verdict.
+    return assess(await this.survey('voters')).stopVerdict(serverId);
   }
 
-  private async judge(): Promise<StopVerdict> {
+  /** The routes are open to anyone, so concurrent callers share one round of questions. */
+  survey(scope: Scope): Promise<Survey> {
+    const round =
+      this.inFlight.get(scope) ?? this.askAll(scope).finally(() => this.inFlight.delete(scope));
+    this.inFlight.set(scope, round);
+    return round;
+  }
+
+  private isVoter(id: number): boolean {
+    return this.options.quorum().voters.some((voter) => voter.id === id);
+  }
+
+  private async askAll(scope: Scope): Promise<Survey> {
     const { role, quorum, others } = this.options;
-    const isVoter = (id: number): boolean => quorum().voters.some((voter) => voter.id === id);
-    if (!isVoter(role.serverId)) return NOT_A_VOTER;
-    const voters = others().filter(({ serverId }) => isVoter(serverId));
-    const replies = (await Promise.all(voters.map((voter) => this.ask(voter)))).flat();
-    replies.push(this.ownReport());
+    const asked = others().filter(({ serverId }) => scope === 'members' || this.isVoter(serverId));
+    const answers = await Promise.all(asked.map((member) => this.ask(member)));
+    const own = this.ownReport();
+    const replies = [own, ...answers.filter((one) => 'quorum' in one)];
     // This server's membership is outdated if it lags.
     const leader = replies.find(({ isServing, followers }) => isServing && followers !== null);
-    return judgeStop(leader?.quorum ?? quorum(), role.serverId, replies);
+    const members = [
+      role.isDynamic ? { ...memberOf(own), id: undefined } : memberOf(own),
+      ...answers.map((one) => ('quorum' in one ? memberOf(one) : one)),
+    ];
+    members.sort((a, b) => (a.id ?? 0) - (b.id ?? 0));
+    return { members, quorum: leader?.quorum ?? quorum() };
   }
 
-  private async ask({ serverId: toServerId, addresses }: PeerAddress): Promise<Reply[]> {
+  private async ask({ serverId: toServerId, addresses }: PeerAddress): Promise<Reply | Unanswered> {
     const { role, clock, clusterId } = this.options;
     const { serverId, identity } = role;
     const purpose = Purpose.voterReport;
@@ -124,12 +145,16 @@ export class StopCheck {
       addresses.map((one) => Promise.race([this.asker.ask(one, question), overdue])),
     );
     cancel();
-    return answers.flatMap((answer) => (answer.kind === 'reply' ? [answer.reply] : []));
+    const answer = answers.find((one) => one.kind === 'reply');
+    if (answer !== undefined) return answer.reply;
+    const refusal = answers.find((one) => one.kind === 'refused');
+    if (refusal === undefined) return { id: toServerId, error: 'no answer on its quorum port' };
+    return { id: toServerId, error: `it answers "${refusal.reason}"`, obstacle: 'refused' };
   }
 
   private ownReport(): Reply {
     const { role, status, quorum } = this.options;
-    const service = status.service();
+    const { service = status.service(), ...health } = healthOf(status);
     return {
       id: role.serverId,
       service,
@@ -140,8 +165,22 @@ export class StopCheck {
       followers: status.ensemble?.followers() ?? null,
       votesWith: status.ensemble?.admission?.()?.votesWith,
       quorum: quorum(),
+      health: { ...health, ensemble: null },
     };
   }
+}
+
+function memberOf({ id, service, followers, votesWith, health, isServing, quorum }: Reply): Member {
+  const reported = { id, service, followers, votesWith };
+  if (health !== undefined)
+    return {
+      ...reported,
+      mode: health.mode,
+      version: health.version,
+      health: { ...health, service },
+    };
+  const role = quorum.voters.some((voter) => voter.id === id) ? 'follower' : 'observer';
+  return isServing ? { ...reported, mode: followers === null ? role : 'leader' } : reported;
 }
 
 function decodeReply(payload: Reader): Reply {

@@ -1,0 +1,55 @@
+import { isActive, type Survey, shortVersion } from './facts.ts';
+import { featureLevelOf } from './feature-level.ts';
+import { type Finding, finding, isReplicated, reasonFinding } from './finding.ts';
+
+/** What only a comparison of the servers shows, and the reasons that all of them share. */
+export function* ensembleFindings({ members, quorum }: Survey): Generator<Finding> {
+  // A leader without an id can be a second address of a listed member.
+  const leaders = members.filter(
+    ({ mode, id }) => mode === 'standalone' || (mode === 'leader' && id !== undefined),
+  );
+  if (leaders.length > 1)
+    yield finding('several-leaders', `${leaders.length} servers are leaders or standalone`);
+  if (quorum === null && members.some((one) => isActive(one) && one.mode !== 'standalone')) {
+    yield finding(
+      'membership-unknown',
+      'cannot read the membership, so only the given servers were checked',
+    );
+  }
+  if (members.some(({ version, health }) => version?.includes('quoll') && !health)) {
+    yield finding(
+      'limited-checks',
+      'hlth is unavailable, so disk and membership problems can be missed, and majority quorums are assumed',
+    );
+  }
+  const replicated = members.flatMap(({ service }) => service?.reasons.filter(isReplicated) ?? []);
+  for (const reason of new Map(replicated.map((one) => [one.code, one])).values())
+    yield reasonFinding(null, reason);
+  if (new Set(members.flatMap(({ health }) => health?.archive?.restoresAtBootstrap ?? [])).size > 1)
+    yield finding('archive-settings-differ', 'only some servers have restoreAtBootstrap');
+  const { level, heldBy = [] } = featureLevelOf(members) ?? {};
+  if (heldBy.length > 0) {
+    const names = heldBy.map(
+      ({ id, cause }) => `${id === null ? 'a server' : `server ${id}`} (${cause})`,
+    );
+    yield finding(
+      'feature-level-held',
+      `the feature level is held at ${level} by ${names.join(', ')}`,
+    );
+  }
+  const versions = new Set(members.flatMap((member) => shortVersion(member) ?? []));
+  if (versions.size > 1)
+    yield finding('mixed-versions', `versions differ: ${[...versions].join(', ')}`);
+}
+
+/** An observer with a server line receives the log from the leader, which any voter can become. */
+export function* observerFindings({ members, quorum }: Survey): Generator<Finding> {
+  const voters = quorum?.voters.filter(({ id }) => members.some((one) => one.id === id)) ?? [];
+  for (const { id, mode, votesWith } of members) {
+    const peers = mode === 'observer' ? votesWith : undefined;
+    const missing = voters.map((one) => one.id).filter((one) => peers?.includes(one) === false);
+    if (missing.length === 0) continue;
+    const message = `server ${id}, an observer, is not connected to voters ${missing.join(', ')}`;
+    yield finding('observer-not-connected', message);
+  }
+}

@@ -1,0 +1,42 @@
+import { FINDINGS } from '../../problems/findings.ts';
+import { REASONS } from '../../server/service/reasons.ts';
+import { type Reason, reasonText } from '../../server/service/state.ts';
+
+export interface Finding {
+  /** A key of `FINDINGS`, or the finding of a reason that a server reports. */
+  readonly code: string;
+  /** The code of that reason. */
+  readonly reason?: string;
+  readonly severity: 'error' | 'warning' | 'note';
+  readonly message: string;
+  readonly advice: string;
+}
+
+export function finding(code: keyof typeof FINDINGS, message: string): Finding {
+  const [severity, advice] = FINDINGS[code];
+  return { code, severity, message, advice };
+}
+
+/** A later version may report a reason that this one does not know. */
+export function isReplicated({ code }: Reason): boolean {
+  return Object.hasOwn(REASONS, code) && REASONS[code].isReplicated === true;
+}
+
+export function reasonFinding(name: string | null, reason: Reason): Finding {
+  const { finding: code, advice } = reason;
+  const subject = code === 'not-serving' ? `${name} is not serving` : name;
+  return {
+    code,
+    reason: reason.code,
+    severity: severityOf(reason),
+    message: subject === null ? reasonText(reason) : `${subject}: ${reasonText(reason)}`,
+    advice,
+  };
+}
+
+function severityOf({ code, severity }: Reason): Finding['severity'] {
+  // The leader reports it, and it stops the writes of the whole ensemble.
+  if (code === 'digest-mismatch') return 'error';
+  // An ensemble can run near a limit for months, and restart scripts wait for exit code 0.
+  return code.endsWith('-nearly-full') ? 'note' : severity;
+}

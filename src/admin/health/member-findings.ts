@@ -1,0 +1,101 @@
+import { addressText } from '../../cluster/gossip/address.ts';
+import type { Reason } from '../../server/service/state.ts';
+import { LAG_SLOTS_MAX } from '../safe-to-stop.ts';
+import { hasAny, isActive, type Member, REJECTED } from './facts.ts';
+import { type Finding, finding, isReplicated, reasonFinding } from './finding.ts';
+import type { Presence, Presences } from './presence.ts';
+
+export const LAG_MAX = 10_000;
+
+/** A server whose credentials are rejected has one of these reasons as a result. */
+const ISOLATED: readonly string[] = [
+  'no-leader',
+  'no-quorum',
+  'bootstrapping',
+  'bootstrap-blocked',
+  'awaiting-empty-voters',
+];
+
+export function* memberFindings(
+  member: Member,
+  members: readonly Member[],
+  presences: Presences,
+): Generator<Finding> {
+  const { error, service, lag = 0 } = member;
+  const name = nameOf(member);
+  const presence = presences.of(member);
+  if (error !== undefined) {
+    yield* unansweredFindings(member, presence);
+    return;
+  }
+  for (const reason of service?.reasons ?? []) {
+    if (isReplicated(reason) || (isActive(member) && isMirrored(reason, members))) continue;
+    const own = reasonFinding(name, reason);
+    if (ISOLATED.includes(reason.code) && hasAny(member, REJECTED)) {
+      yield { ...own, advice: 'This follows from the rejected credentials above.' };
+    } else if (reason.code === 'no-quorum' && presences.hasWorkingLeader) {
+      const message = `${name} is not serving: it is not connected to the leader that the others have`;
+      yield { ...finding('not-connected', message), code: own.code, reason: 'not-connected' };
+    } else yield own;
+  }
+  if (member.health?.isSecurePortClosed)
+    yield finding('tls-port-closed', `${name} has no key store, so its TLS port is closed`);
+  const { lagSlots = 0 } = presences.linkOf(member) ?? {};
+  if (isActive(member) && presence !== 'up' && !followsWithoutVote(member, members)) {
+    yield finding('lagging', `${name} is not in sync with the leader`);
+  } else if (lag > LAG_MAX) {
+    yield finding('lagging', `${name} is ${lag} transactions behind the leader`);
+  } else if (presence === 'up' && service?.countsForQuorum && lagSlots > LAG_SLOTS_MAX) {
+    yield finding('lagging', `${name} is ${lagSlots} log entries behind the leader`);
+  }
+}
+
+function nameOf({ id, peer }: Member): string {
+  if (id !== undefined) return `server ${id}`;
+  return peer === undefined ? 'this server' : `server ${addressText(peer)}`;
+}
+
+function* unansweredFindings(member: Member, presence: Presence): Generator<Finding> {
+  const { error, obstacle, foreignReasons = [] } = member;
+  const name = nameOf(member);
+  // Its peers do not notice that a server turns clients away. Other errors may be ours alone.
+  const refusesClients = obstacle === 'connection-limit' || obstacle === 'certificate-expired';
+  if (obstacle === 'other-ensemble') {
+    yield finding(obstacle, `${name}: ${error}`);
+    for (const reason of foreignReasons) yield reasonFinding('that server', reason);
+  } else if (!refusesClients && presence === 'up') {
+    yield finding(
+      'not-inspected',
+      `${name} is up according to its peers, but did not answer: ${error}`,
+    );
+  } else if (obstacle === 'other-member') {
+    yield finding(obstacle, `${name}: ${error}`);
+  } else if (obstacle !== undefined && obstacle !== 'refused') {
+    yield finding(obstacle, `${name} did not answer: ${error}`);
+  } else if (presence === 'unchecked') {
+    yield finding('not-checked', `${name} cannot be checked from here: ${error}`);
+  } else {
+    const scope = presence === 'down' ? ', also for its peers' : '';
+    yield finding('unreachable', `${name} is unreachable${scope}: ${error}`);
+  }
+}
+
+/**
+ * Both ends report rejected credentials, and the one that does not serve has to change. Over TLS, a
+ * peer without a cluster key looks like one that rejects the certificate.
+ */
+function isMirrored({ code, servers = [] }: Reason, members: readonly Member[]): boolean {
+  const reportsIt = (id: number): boolean =>
+    members.some(
+      (one) => one.id === id && !isActive(one) && hasAny(one, [code, 'cluster-key-mismatch']),
+    );
+  return REJECTED.includes(code) && servers.length > 0 && servers.every(reportsIt);
+}
+
+/** The leader reports such a voter as out of sync, although it has the whole log. */
+function followsWithoutVote({ id }: Member, members: readonly Member[]): boolean {
+  const { reasons = [] } = members.find(({ mode }) => mode === 'leader')?.service ?? {};
+  return reasons
+    .filter(({ code }) => code === 'voter-without-vote' || code === 'voter-unreachable')
+    .some(({ servers = [] }) => servers.some((one) => one === id));
+}

@@ -1,0 +1,64 @@
+import { REASONS } from '../../server/service/reasons.ts';
+import { BLOCKED_DISK, hasAny, isActive, type Member, REJECTED, type Survey } from './facts.ts';
+import { type Finding, finding } from './finding.ts';
+import { idsOf, type Presences } from './presence.ts';
+import { withRecovery } from './recovery-advice.ts';
+
+const SEE_BELOW = 'See the findings below.';
+const NO_SERVICE = finding('no-service', 'no server is known to be serving requests');
+const NO_WRITES = finding('no-writes', 'too few servers have a disk that accepts writes');
+
+/** Why the ensemble accepts no writes, with the advice for the cause. Null if it does. */
+export function outageOf(
+  survey: Survey,
+  presences: Presences,
+  recovery: string | null,
+): Finding | null {
+  const { members, quorum } = survey;
+  const up = presences.all('up');
+  if (quorum === null) {
+    if (up.length > 0) return up.some(hasUsableDisk) ? null : NO_WRITES;
+    // A server that turns this command away may be serving all others.
+    const isExplained =
+      members.some(({ obstacle }) => obstacle !== undefined) ||
+      members.every(({ service }) => service?.reasons.length);
+    return isExplained ? { ...NO_SERVICE, advice: SEE_BELOW } : NO_SERVICE;
+  }
+  if (presences.isQuorum(up)) return presences.isQuorum(up.filter(stillWrites)) ? null : NO_WRITES;
+  if (recovery === null && lacksDisks(presences)) return NO_WRITES;
+  if (presences.hasWorkingLeader) return null;
+  const reasons = members.flatMap(({ service }) => service?.reasons ?? []);
+  const [rejection] = REJECTED.flatMap((code) => reasons.filter((one) => one.code === code));
+  if (presences.isQuorum(presences.all('up', 'unchecked')))
+    return { ...NO_SERVICE, advice: rejection?.advice ?? SEE_BELOW };
+  const count = quorum.voters.filter(({ id }) => idsOf(up).has(id)).length;
+  const message = `no quorum: ${count} of ${quorum.voters.length} voters are known to be serving`;
+  const general = finding('no-quorum', message);
+  if (rejection !== undefined) return { ...general, advice: rejection.advice };
+  const { advice = general.advice, cause = 'no-quorum' } =
+    members.find((one) => !isActive(one) && one.health?.diagnosis)?.health?.diagnosis ?? {};
+  return { ...general, advice: withRecovery(advice, cause, recovery) };
+}
+
+/** Enough voters are running, but not without those whose disks are full or hung. */
+function lacksDisks(presences: Presences): boolean {
+  const running = presences.all('up', 'behind', 'unchecked');
+  if (!presences.isQuorum(running)) return false;
+  if (running.some((one) => isActive(one) && hasAny(one, ['quorum-disks-full']))) return true;
+  return !presences.isQuorum(running.filter((one) => !hasAny(one, BLOCKED_DISK)));
+}
+
+/** Without the membership, an observer that serves shows that a quorum exists. */
+function hasUsableDisk(member: Member): boolean {
+  return member.mode === 'observer'
+    ? member.service?.acceptsSessions === true
+    : stillWrites(member);
+}
+
+/** A server with an unwritable directory is not relied on, but appends to its open files. */
+function stillWrites({ service }: Member): boolean {
+  if (service?.countsForQuorum !== false) return true;
+  // The code of a later version has no row.
+  const causes = service.reasons.filter(({ code }) => REASONS[code]?.countsForQuorum !== true);
+  return causes.length > 0 && causes.every(({ code }) => code === 'data-directory-unwritable');
+}

@@ -1,0 +1,104 @@
+import { Quorums } from '../../paxos/quorum.ts';
+import { REASONS } from '../../server/service/reasons.ts';
+import type { FollowerStatus } from '../status.ts';
+import { hasAny, isActive, type Member, REJECTED, type Survey } from './facts.ts';
+
+/** What the answers of all servers show about one of them. */
+export type Presence =
+  /** It leads, or is in sync with the leader. */
+  | 'up'
+  /** It has answered, but is not up. */
+  | 'behind'
+  /** It has not answered, but there is evidence that it may be running. */
+  | 'unchecked'
+  /** It has not answered, and its peers have no connection to it either. */
+  | 'down'
+  /** It has not answered, and nothing else is known. */
+  | 'silent';
+
+/** A server with one of these reasons does not serve, although it may hear a leader. */
+const FOLLOWING: readonly string[] = ['catching-up', 'leader-unreachable', 'cannot-apply'];
+
+/** Combines what each server says about itself with what its peers say about it. */
+export class Presences {
+  /** A server that has answered is in touch with a leader that has a quorum. */
+  readonly hasWorkingLeader: boolean;
+  private readonly survey: Survey;
+  private readonly links: readonly FollowerStatus[];
+
+  constructor(survey: Survey) {
+    this.survey = survey;
+    this.links = survey.members.flatMap(({ followers }) => followers ?? []);
+    this.hasWorkingLeader = this.findsWorkingLeader();
+  }
+
+  /** The leader's view of a member. */
+  linkOf(member: Member): FollowerStatus | undefined {
+    return this.links.find(({ id }) => id === member.id);
+  }
+
+  isQuorum(some: readonly Pick<Member, 'id'>[]): boolean {
+    const { quorum } = this.survey;
+    return quorum !== null && new Quorums(quorum).isWriteQuorum(idsOf(some));
+  }
+
+  all(...wanted: Presence[]): Member[] {
+    return this.survey.members.filter((member) => wanted.includes(this.of(member)));
+  }
+
+  of(member: Member): Presence {
+    const link = this.linkOf(member);
+    const isInSync = link?.isConnected && link.isSynced;
+    if (member.error === undefined) return isActive(member) && isInSync !== false ? 'up' : 'behind';
+    if (isInSync ?? member.isDynamic) return 'up';
+    if (this.isRunning(member)) return 'unchecked';
+    const { members, quorum } = this.survey;
+    if (link !== undefined) return link.isConnected ? 'silent' : 'down';
+    const isVoter = quorum?.voters.some(({ id }) => id === member.id) === true;
+    if (!isVoter || !this.hasWorkingLeader) return 'silent';
+    // Followers need no link to each other, so the leader's quorum may include this voter.
+    const known = members.filter((one) => isActive(one) || this.isRunning(one));
+    if (!this.isQuorum(known)) return 'unchecked';
+    return members.some(({ votesWith }) => votesWith !== undefined) ? 'down' : 'silent';
+  }
+
+  private isRunning({ id, obstacle }: Member): boolean {
+    if (obstacle === 'refused') return true;
+    if (id === undefined) return false;
+    return this.survey.members.some(
+      ({ votesWith, service }) =>
+        // The leader's view, if it is known, overrules that of a follower.
+        (this.links.length === 0 && votesWith?.includes(id)) ||
+        service?.reasons.some(
+          ({ code, servers }) => REJECTED.includes(code) && servers?.includes(id),
+        ),
+    );
+  }
+
+  private findsWorkingLeader(): boolean {
+    const { members } = this.survey;
+    if (!members.some(hearsLeader)) return false;
+    // A leader that has just lost its quorum still leads for a moment.
+    const hasQuorum = ({ id, followers }: Member): boolean =>
+      this.isQuorum([
+        { id },
+        ...(followers ?? []).filter((one) => one.isConnected && one.isSynced),
+      ]);
+    const leaders = members.filter(({ followers }) => followers != null);
+    if (leaders.length > 0) return leaders.some(hasQuorum);
+    // The leader and its quorum must be among the servers that have not denied it.
+    return this.isQuorum(members.filter((one) => one.error !== undefined || hearsLeader(one)));
+  }
+}
+
+export function idsOf(members: readonly Pick<Member, 'id'>[]): Set<number> {
+  return new Set(members.flatMap(({ id }) => id ?? []));
+}
+
+function hearsLeader(member: Member): boolean {
+  if (member.mode === 'standalone' || hasAny(member, ['writes-delayed', 'no-leader', 'read-only']))
+    return false;
+  // The code of a later version has no row.
+  if (member.service?.reasons.some(({ code }) => REASONS[code]?.isLeaderless)) return false;
+  return isActive(member) || hasAny(member, FOLLOWING);
+}

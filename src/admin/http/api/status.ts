@@ -1,0 +1,45 @@
+import * as z from 'zod';
+import { healthOf } from '../../four-letter/health.ts';
+import { assess } from '../../health/assess.ts';
+import type { Survey } from '../../health/facts.ts';
+import type { ProcessStatus } from '../../process-status.ts';
+import type { Status } from '../api-types.ts';
+import { type Route, route } from './route.ts';
+
+const finding = z.object({
+  code: z.string(),
+  reason: z.string().optional(),
+  severity: z.enum(['error', 'warning', 'note']),
+  message: z.string(),
+  advice: z.string(),
+});
+const response = z.object({
+  status: z.enum(['healthy', 'degraded', 'unavailable']),
+  summary: z.string(),
+  failuresTolerated: z.int().nullable(),
+  findings: z.array(finding).readonly(),
+});
+
+export const STATUS_ROUTE: Route = route(
+  {
+    method: 'GET',
+    path: '/status',
+    summary: 'Check the ensemble, as `quoll status` does',
+    response,
+  },
+  ({ port }) => assessmentOf(port.status),
+);
+
+export async function assessmentOf(status: ProcessStatus): Promise<Status> {
+  const peers = status.phase === 'running' ? status.clients?.peerSurvey : null;
+  const { stopVerdict: _, ...assessment } = assess(
+    (await peers?.survey('members')) ?? alone(status),
+  );
+  return assessment;
+}
+
+/** The server is standalone, or cannot ask its peers because it is starting or stopping. */
+function alone(status: ProcessStatus): Survey {
+  const health = healthOf(status);
+  return { members: [{ mode: health.mode, service: status.service(), health }], quorum: null };
+}
