@@ -51,6 +51,14 @@ export function parseProperties(text: string): ParsedProperties {
   return { lines, errors };
 }
 
+/** A line from which Quoll and Java both read exactly this value. Java reads files as Latin-1. */
+export function propertyLine(key: string, value: string): string {
+  const escaped = value
+    .replaceAll('\\', '\\\\')
+    .replace(/[^ -~]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return `${key}=${escaped}`;
+}
+
 /** Drops comments and blank lines, and joins what a backslash at the end continues. */
 function logicalLines(text: string): LogicalLine[] {
   const natural = text.replace(/^\uFEFF/, '').split(/\r\n|\r|\n/);

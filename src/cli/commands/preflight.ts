@@ -3,11 +3,12 @@ import type { CommandContext } from '../command.ts';
 import { addConfigFlags } from '../configuration/flags.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { runPreflight } from '../migration/preflight.ts';
+import { localZooKeeperHost } from '../migration/running-zookeeper.ts';
 
 const HELP = `
 Run it on each machine while ZooKeeper serves, with the user, environment and arguments that
 'quoll serve' will have. It loads the configuration, credentials and data, tries the handshakes
-with itself and with the other servers, and changes nothing.
+with itself and the other servers, compares its settings with ZooKeeper's, and changes nothing.
 
 Examples:
   quoll preflight /etc/zookeeper/conf/zoo.cfg
@@ -46,6 +47,7 @@ export function registerPreflight(
       passwordPath: clientPasswordFile ?? null,
     };
     const clients = clientCert.map((path) => ({ ...store, path }));
-    setExitCode(await runPreflight(loadProcessConfig(file, typed), terminal, clients, json));
+    const loaded = loadProcessConfig(file, typed);
+    setExitCode(await runPreflight(loaded, terminal, clients, json, localZooKeeperHost));
   });
 }

@@ -1,8 +1,11 @@
 import { accessSync, constants, existsSync } from 'node:fs';
+import type { Finding } from '../../base/finding.ts';
+import { JUTE_MAXBUFFER_MAX } from '../../base/limits.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
+import { largestDataBytes, REQUEST_OVERHEAD_BYTES } from '../../datadir/zookeeper/largest-znode.ts';
 import type { ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
 import type { Disk } from '../../io/disk.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
@@ -26,6 +29,7 @@ import {
   type Terminal,
 } from '../terminal.ts';
 import { type Check, startChecks } from './preflight-start.ts';
+import { checkRunningZooKeeper, type ZooKeeperHost } from './running-zookeeper.ts';
 
 const BACKUP_NOTE = `Backups of ZooKeeper's files will contain no writes after the take-over. ${BACKUP_ADVICE}.`;
 
@@ -40,9 +44,10 @@ export async function runPreflight(
   terminal: Terminal,
   clients: readonly StoreConfig[] = [],
   isJson = false,
+  host: ZooKeeperHost | null = null,
 ): Promise<number> {
   let data: object | null = null;
-  const code = await runChecks(loaded, terminal, clients, (found) => {
+  const code = await runChecks(loaded, terminal, clients, host, (found) => {
     if (isJson) data = factsOf(found);
     else terminal.out(`${describe(found)}${BACKUP_NOTE}\n`);
   });
@@ -58,6 +63,7 @@ async function runChecks(
   { config, problems, settings }: LoadedConfig,
   terminal: Terminal,
   clients: readonly StoreConfig[],
+  host: ZooKeeperHost | null,
   onLoaded: (loaded: Loaded) => void,
 ): Promise<number> {
   printProblems(
@@ -73,6 +79,8 @@ async function runChecks(
     ...startChecks(config, clients, terminal),
     () => checkWritable(config),
     () => checkData(config, disk, terminal, onLoaded),
+    // Last, so that ZooKeeper's own jute.maxbuffer wins if all advised lines are pasted in order.
+    async () => (host === null ? [] : checkRunningZooKeeper(config, settings, host)),
   ];
   let code: number = config.ignoredSecurityKeys.length > 0 ? ExitCode.invocation : ExitCode.ok;
   for (const check of checks) {
@@ -127,19 +135,19 @@ async function checkData(
   disk: Disk,
   terminal: Terminal,
   onLoaded: (loaded: Loaded) => void,
-): Promise<undefined> {
+): Promise<Finding[]> {
   const { dataDir } = config;
   if (!(await plansTakeOver(config, disk))) {
     printWarning(terminal, 'there is no ZooKeeper data; quoll.firstInstall starts an empty tree');
-    return;
+    return [];
   }
   const io = { disk, secrets: new NodeSecrets(), gunzip: nodeGunzip, memory: processMemory() };
   const startedMs = performance.now();
-  const status = await withProgress(async (onProgress) => {
+  const { status, tree } = await withProgress(async (onProgress) => {
     const reader = openReader(config, io, onProgress);
     // After a first pass, the reader starts over if a live directory has changed under it.
     await reader.follow();
-    return reader.readToEnd();
+    return { status: await reader.readToEnd(), tree: reader.replay?.builder.context.tree };
   });
   const loadMs = Math.round(performance.now() - startedMs);
   onLoaded({ status, loadMs });
@@ -155,6 +163,18 @@ async function checkData(
     if (severity === 'warning') printWarning(terminal, `${what}. ${advice}`);
   const fatal = findings.find(({ severity }) => severity === 'error');
   if (fatal !== undefined) throw unusable(dataDir, fatal.what, fatal.advice);
+  return tree === undefined ? [] : checkZnodeSize(largestDataBytes(tree), config);
+}
+
+function checkZnodeSize(bytes: number, { juteMaxbuffer }: ServerConfig): Finding[] {
+  if (bytes <= juteMaxbuffer) return [];
+  const what = `a znode has ${bytes} bytes, which clients could not write with a jute.maxbuffer of ${juteMaxbuffer}`;
+  const needed = Math.min(bytes + REQUEST_OVERHEAD_BYTES, JUTE_MAXBUFFER_MAX);
+  const advice =
+    bytes > needed
+      ? `Shrink or delete that znode, because Quoll accepts at most ${needed} bytes`
+      : `Set ZooKeeper's value in zoo.cfg, or at least:\n  jute.maxbuffer=${needed}`;
+  return [{ severity: 'error', what, advice }];
 }
 
 function factsOf({ status, loadMs }: Loaded): object {

@@ -13,13 +13,12 @@ import { loadStopped, type Rescued } from '../rescue.ts';
 import { unusable } from '../unusable.ts';
 import { VERSION_DIRECTORY } from './directory.ts';
 import { epochOf } from './format.ts';
+import { largestDataBytes, REQUEST_OVERHEAD_BYTES } from './largest-znode.ts';
 import { snapshotBlocks } from './snapshot-writer.ts';
 
 /** ZooKeeper takes this file for a corrupt log and exits, instead of starting empty. */
 const UNFINISHED = 'log.7ffffffffffffffe';
 const UNFINISHED_TEXT = '"quoll export" did not finish writing this directory. Run it again.\n';
-/** Space in a request for the path and the ACL. */
-const REQUEST_OVERHEAD_BYTES = 65_536;
 
 export interface ExportOptions extends OfflineIo {
   readonly from: Directories;
@@ -103,10 +102,9 @@ async function prepare(disk: Disk, into: string, directory: string): Promise<voi
 
 function requiredFlags({ tree }: State): string[] {
   let hasTtl = false;
-  let largest = 0;
+  const largest = largestDataBytes(tree);
   for (let row = tree.root; row !== 0; row = nextInPreorder(tree, row, tree.root)) {
     hasTtl ||= kindOf(tree.ownerHigh(row), tree.ownerLow(row)) === NodeKind.ttl;
-    largest = Math.max(largest, tree.dataLength(row));
   }
   return [
     ...(hasTtl ? ['-Dzookeeper.extendedTypesEnabled=true'] : []),

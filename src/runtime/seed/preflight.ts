@@ -113,8 +113,9 @@ export async function inspect(
 }
 
 function canAuthenticate(config: ServerConfig, scheme: string): boolean {
+  const { sasl, clientTls } = config;
   if (scheme === 'digest') return config.digestEnabled;
-  if (scheme === 'sasl') return config.sasl !== null;
-  if (scheme === 'x509') return config.clientTls !== null;
+  if (scheme === 'sasl') return sasl !== null && (sasl.users.size > 0 || sasl.kerberos !== null);
+  if (scheme === 'x509') return clientTls !== null && clientTls.clientAuth !== 'none';
   return scheme === 'world' || scheme === 'ip';
 }
