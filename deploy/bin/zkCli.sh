@@ -1,5 +1,55 @@
 #!/usr/bin/env bash
-# Runs quoll shell with the options of ZooKeeper's zkCli.sh.
+# Runs quoll shell with the options and variables of ZooKeeper's zkCli.sh.
+
+# Many init scripts run this file with sh.
+[ -n "$BASH_VERSION" ] || exec bash "$0" "$@"
+set +o posix
+
+# zkServer.sh and zkCli.sh both contain this function and the next, so that a copy of either works.
+load_environment() {
+  local file
+  ZOOBINDIR=$(cd "$(dirname "$0")" >/dev/null && pwd)
+  ZOOKEEPER_PREFIX=$ZOOBINDIR/..
+  # A health check does not inherit the entry point's choice of Bitnami's directory.
+  [[ $ZOO_CONF_DIR != /conf || ! -f /opt/bitnami/zookeeper/conf/zoo.cfg ]] || ZOO_CONF_DIR=/opt/bitnami/zookeeper/conf
+  if [[ -z ${ZOOCFGDIR:=$ZOO_CONF_DIR} ]]; then
+    ZOOCFGDIR=$ZOOKEEPER_PREFIX/conf
+    [[ -d $ZOOCFGDIR || ! -f $ZOOKEEPER_PREFIX/etc/zookeeper/zoo.cfg ]] || ZOOCFGDIR=$ZOOKEEPER_PREFIX/etc/zookeeper
+    [[ -d $ZOOCFGDIR ]] || ZOOCFGDIR=/etc/zookeeper/conf
+  fi
+  # These files often assign JVMFLAGS without exporting it. Debian's package uses "environment".
+  set -a
+  for file in environment zookeeper-env.sh java.env; do
+    # shellcheck disable=SC1090
+    [[ ! -f $ZOOCFGDIR/$file ]] || . "$ZOOCFGDIR/$file"
+  done
+  # Operators also add options to ZooKeeper's own zkEnv.sh. It runs in a subshell, because it
+  # overwrites other variables, and with a stand-in for Java, without which it would exit.
+  file=$ZOOKEEPER_PREFIX/libexec/zkEnv.sh
+  [[ -f $file ]] || file=$ZOOBINDIR/zkEnv.sh
+  [[ ! -f $file ]] || eval "$(
+    java() { :; }
+    # shellcheck disable=SC1090
+    . "$file" >/dev/null </dev/null
+    for name in {,SERVER_,CLIENT_}JVMFLAGS; do printf 'add_options %s %q\n' "$name" "${!name}"; done
+    for name in ZOO_LOG_DIR ZOOPIDFILE; do printf '[[ -n $%s ]] || %s=%q\n' "$name" "$name" "${!name}"; done
+  )"
+  set +a
+  client_flags="$JAVA_TOOL_OPTIONS $JDK_JAVA_OPTIONS $CLIENT_JVMFLAGS $JVMFLAGS $_JAVA_OPTIONS"
+}
+
+# Sets the variable $1 to $2, without losing the options that it already has.
+add_options() {
+  if [[ $2 == *"${!1}"* ]]; then export "$1=$2"; else export "$1=$2 ${!1}"; fi
+}
+
+# Quoll's own --config names a file, and ZooKeeper's a directory.
+if [[ $1 == --config && -d $2 ]]; then
+  ZOOCFGDIR=$2
+  shift 2
+fi
+load_environment
+export QUOLL_CLIENT_JVMFLAGS=${QUOLL_CLIENT_JVMFLAGS-$client_flags}
 built="$(dirname "$(readlink -f "$0")")/../../dist/quoll.cjs"
 [[ -z $QUOLL_BIN && -x $built ]] && QUOLL_BIN=$built
 exec "${QUOLL_BIN:-quoll}" shell "$@"

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # Runs Quoll with the commands, variables, output and exit codes of ZooKeeper's zkServer.sh.
 
-ZOOBINDIR=$(cd "$(dirname "$0")" && pwd)
+# Many init scripts run this file with sh.
+[ -n "$BASH_VERSION" ] || exec bash "$0" "$@"
+set +o posix
 
 fail() {
   echo "$1" >&2
@@ -10,6 +12,44 @@ fail() {
 
 usage() {
   fail "Usage: $0 [--config <conf-dir>] {start|start-foreground|stop|version|restart|status|print-cmd} [config]" 2
+}
+
+# zkServer.sh and zkCli.sh both contain this function and the next, so that a copy of either works.
+load_environment() {
+  local file
+  ZOOBINDIR=$(cd "$(dirname "$0")" >/dev/null && pwd)
+  ZOOKEEPER_PREFIX=$ZOOBINDIR/..
+  # A health check does not inherit the entry point's choice of Bitnami's directory.
+  [[ $ZOO_CONF_DIR != /conf || ! -f /opt/bitnami/zookeeper/conf/zoo.cfg ]] || ZOO_CONF_DIR=/opt/bitnami/zookeeper/conf
+  if [[ -z ${ZOOCFGDIR:=$ZOO_CONF_DIR} ]]; then
+    ZOOCFGDIR=$ZOOKEEPER_PREFIX/conf
+    [[ -d $ZOOCFGDIR || ! -f $ZOOKEEPER_PREFIX/etc/zookeeper/zoo.cfg ]] || ZOOCFGDIR=$ZOOKEEPER_PREFIX/etc/zookeeper
+    [[ -d $ZOOCFGDIR ]] || ZOOCFGDIR=/etc/zookeeper/conf
+  fi
+  # These files often assign JVMFLAGS without exporting it. Debian's package uses "environment".
+  set -a
+  for file in environment zookeeper-env.sh java.env; do
+    # shellcheck disable=SC1090
+    [[ ! -f $ZOOCFGDIR/$file ]] || . "$ZOOCFGDIR/$file"
+  done
+  # Operators also add options to ZooKeeper's own zkEnv.sh. It runs in a subshell, because it
+  # overwrites other variables, and with a stand-in for Java, without which it would exit.
+  file=$ZOOKEEPER_PREFIX/libexec/zkEnv.sh
+  [[ -f $file ]] || file=$ZOOBINDIR/zkEnv.sh
+  [[ ! -f $file ]] || eval "$(
+    java() { :; }
+    # shellcheck disable=SC1090
+    . "$file" >/dev/null </dev/null
+    for name in {,SERVER_,CLIENT_}JVMFLAGS; do printf 'add_options %s %q\n' "$name" "${!name}"; done
+    for name in ZOO_LOG_DIR ZOOPIDFILE; do printf '[[ -n $%s ]] || %s=%q\n' "$name" "$name" "${!name}"; done
+  )"
+  set +a
+  client_flags="$JAVA_TOOL_OPTIONS $JDK_JAVA_OPTIONS $CLIENT_JVMFLAGS $JVMFLAGS $_JAVA_OPTIONS"
+}
+
+# Sets the variable $1 to $2, without losing the options that it already has.
+add_options() {
+  if [[ $2 == *"${!1}"* ]]; then export "$1=$2"; else export "$1=$2 ${!1}"; fi
 }
 
 find_program() {
@@ -30,12 +70,9 @@ find_config() {
 
 # Quoll parses the file, so that encodings, dynamic files and JVMFLAGS mean the same as to the server.
 read_settings() {
-  IFS=$'\x1f' read -r data_dir port address secure_port secure_address < <(
-    "$QUOLL_BIN" config "$config" --json | node -p '
-      const { settings } = JSON.parse(fs.readFileSync(0));
-      const valueOf = (name) => settings.find(({ key }) => key === name)?.value;
-      process.argv.slice(1).map(valueOf).join("\x1f")
-    ' dataDir clientPort clientPortAddress secureClientPort secureClientPortAddress
+  data_dir=$(
+    "$QUOLL_BIN" config "$config" --json |
+      node -p 'JSON.parse(fs.readFileSync(0)).settings.find(({ key }) => key === "dataDir").value'
   ) || fail "cannot read $config" 2
   pid_file=${ZOOPIDFILE:-$data_dir/zookeeper_server.pid}
 }
@@ -45,29 +82,6 @@ is_server() {
   [[ $1 =~ ^[1-9][0-9]*$ ]] || return 1
   if [[ -d /proc/self ]]; then tr '\0' ' ' <"/proc/$1/cmdline"; else ps -ww -o args= -p "$1"; fi 2>/dev/null |
     grep -q -E 'quoll.* serve |org\.apache\.zookeeper\.server'
-}
-
-choose_endpoint() {
-  is_tls=false
-  if ! [[ $port =~ ^[0-9]+$ ]]; then
-    is_tls=true port=$secure_port address=$secure_address
-    local flags flag
-    read -r -d '' -a flags <<<"$CLIENT_JVMFLAGS $JVMFLAGS"
-    for flag in "${flags[@]}"; do
-      case ${flag#-Dzookeeper.ssl.} in
-        trustStore.location=*) export QUOLL_TLS_CA=${flag#*=} ;;
-        trustStore.password=*) export QUOLL_TLS_CA_PASSWORD=${flag#*=} ;;
-        keyStore.location=*) export QUOLL_TLS_CERT=${flag#*=} ;;
-        keyStore.password=*) export QUOLL_TLS_PASSWORD=${flag#*=} ;;
-      esac
-    done
-    export QUOLL_TLS=true
-  else
-    unset "${!QUOLL_TLS@}"
-  fi
-  case $address in '' | *' '* | 0.0.0.0 | ::) address=localhost ;; esac
-  endpoint=$address:$port
-  [[ $address != *:* || $address == \[* ]] || endpoint=[$address]:$port
 }
 
 start() {
@@ -93,6 +107,11 @@ start() {
     start_failed "$(tail -n 5 "$output")"
   fi
   echo STARTED
+}
+
+start_foreground() {
+  [[ -n $ZOO_NOEXEC ]] || exec "${serve[@]}"
+  "${serve[@]}"
 }
 
 start_failed() {
@@ -123,37 +142,17 @@ restart() {
   start
 }
 
-status() {
-  choose_endpoint
-  echo "Client port found: $port. Client address: $address. Client SSL: $is_tls."
-  "$QUOLL_BIN" 4lw srvr --server "$endpoint" | grep '^Mode' && return
-  echo 'Error contacting service. It is probably not running.'
-  exit 1
-}
-
 if [[ $1 == --config ]]; then
   ZOOCFGDIR=$2
   shift 2 || usage
 fi
-# A health check does not inherit the entry point's choice of Bitnami's directory.
-[[ $ZOO_CONF_DIR != /conf || ! -f /opt/bitnami/zookeeper/conf/zoo.cfg ]] || ZOO_CONF_DIR=/opt/bitnami/zookeeper/conf
-if [[ -z ${ZOOCFGDIR:=$ZOO_CONF_DIR} ]]; then
-  ZOOCFGDIR=$ZOOBINDIR/../conf
-  [[ -d $ZOOCFGDIR ]] || ZOOCFGDIR=/etc/zookeeper/conf
-fi
-# These files often assign JVMFLAGS without exporting it. Debian's package uses "environment".
-set -a
-for file in environment zookeeper-env.sh java.env; do
-  # shellcheck disable=SC1090
-  [[ ! -f $ZOOCFGDIR/$file ]] || . "$ZOOCFGDIR/$file"
-done
-set +a
+load_environment
 find_program
 
 case $1 in
-  start | stop | status) find_config "$2" && read_settings && "$1" ;;
-  restart) find_config "$2" && read_settings && restart ;;
-  start-foreground) find_config "$2" && exec "${serve[@]}" ;;
+  start | stop | restart) find_config "$2" && read_settings && "$1" ;;
+  status) find_config "$2" && QUOLL_CLIENT_JVMFLAGS=$client_flags exec "$QUOLL_BIN" zkserver-status "$config" ;;
+  start-foreground) find_config "$2" && start_foreground ;;
   print-cmd) find_config "$2" && printf '%q ' "${serve[@]}" && echo ;;
   version) echo "Quoll, version $("$QUOLL_BIN" version)" ;;
   *) usage ;;

@@ -21,6 +21,11 @@ const { arch, version } = process;
 // V8 checks only the length of the source, so the file name identifies the program. The cache is
 // stored beside the program: anyone who can write there can change that too.
 const path = `${program}.${QUOLL_PROGRAM_HASH}-${version}-${arch}.cache`;
+
+if (process.argv[2] === 'zkserver-status') createRequire(program)('./zkserver-status.cjs');
+else runProgram();
+
+function runProgram(): void {
 const cachedData = readCompiled(path);
 const script = new Script(readFileSync(program, 'latin1'), {
   filename: program,
@@ -34,16 +39,17 @@ if (process.argv[2] === 'serve' && script.cachedDataRejected !== false) {
   // seconds left half of the program to be compiled at each later start, which took 90 ms. Set it
   // only after Node's modules have loaded, because their cache matches only the initial flags.
   trySetV8Flag('--no-flush-bytecode');
-  setTimeout(learn, LEARNT_AFTER_MS).unref();
+  setTimeout(() => learn(script), LEARNT_AFTER_MS).unref();
+}
 }
 
-function learn(): void {
+function learn(script: Script): void {
   trySetV8Flag('--flush-bytecode');
-  keepCompiled(path, compile);
+  keepCompiled(path, () => compile(script));
 }
 
 /** The next start loads the cache before `serve-host.ts` changes the flags. */
-function compile(): Buffer {
+function compile(script: Script): Buffer {
   setServerFlags('initial');
   try {
     return script.createCachedData();

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { fourLetterWord, freePort } from '../lib/servers.mjs';
 import { containerEnv, entrypoint } from './container.mjs';
-import { makeDirectory, quoll, run, start, until } from './programs.mjs';
+import { deployPath, makeDirectory, quoll, run, start, until, writeFile } from './programs.mjs';
 
 export async function variables() {
   const root = makeDirectory('with space');
@@ -86,4 +86,77 @@ export async function zkServer() {
   await script('stop');
   assert.equal(existsSync(pidFile), false);
   assert.equal(unrelated.signalCode, null, 'a process that reuses the pid keeps running');
+}
+
+export async function linkedScripts() {
+  const root = makeDirectory('linked');
+  const port = await freePort();
+  const [server, cli] = ['zkServer.sh', 'zkCli.sh'].map((name) => {
+    symlinkSync(deployPath(`bin/${name}`), `${makeDirectory('linked/bin')}/${name}`);
+    return `${root}/bin/${name}`;
+  });
+  const sharedPart = (path) =>
+    /^load_environment.*?^add_options.*?^}/ms.exec(readFileSync(path, 'utf8'))[0];
+  assert.equal(sharedPart(cli), sharedPart(server));
+
+  const conf = `${root}/etc/zookeeper`;
+  const login = 'org.apache.zookeeper.server.auth.DigestLoginModule required';
+  // The relative paths keep blanks in the clone's path out of the options.
+  const inRoot = (...command) => ['env', '-C', root, ...command];
+  const jaas = '-Djava.security.auth.login.config=jaas.conf';
+  writeFile(
+    `${root}/jaas.conf`,
+    `Server { ${login} user_app="a"; }; Client { ${login} username="app" password="a"; };`,
+  );
+  writeFile(
+    `${conf}/zoo.cfg`,
+    `dataDir=data\nclientPort=${port}\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n`,
+  );
+  writeFile(`${conf}/java.env`, `SERVER_JVMFLAGS=${jaas}`);
+  writeFile(
+    `${root}/bin/zkEnv.sh`,
+    `echo noise; PATH=/none; type -p java || exit 1; ZOOCFG=/none
+    SERVER_JVMFLAGS=-Dzookeeper.sessionRequireClientSASLAuth=true`,
+  );
+  start('linked', inRoot('sh', server, 'start-foreground'));
+  await until('it serves', () => run(inRoot('sh', server, 'status')).catch(() => false));
+  assert.match(await run(inRoot('bash', '--posix', server, 'status')), /^Client port.*\nMode: /);
+
+  const list = (args, env) =>
+    run(inRoot('sh', cli, ...args, '-server', `127.0.0.1:${port}`, 'ls', '/'), env);
+  await assert.rejects(list([]), { code: 1 }, "zkEnv.sh's option requires SASL");
+  assert.match(await list([], { JVMFLAGS: jaas }), /\[zookeeper\]/);
+  writeFile(`${root}/other/zookeeper-env.sh`, `CLIENT_JVMFLAGS=${jaas}`);
+  assert.match(await list(['--config', `${root}/other`]), /\[zookeeper\]/);
+}
+
+export async function tlsScripts() {
+  const root = makeDirectory('tls');
+  const port = await freePort();
+  const inRoot = (...command) => ['env', '-C', root, ...command];
+  await run([quoll, 'certs', '--dir', root, '--host', 'other.example', '--client', 'ops']);
+  const stores = (name) => ['ssl.trustStore.location=ca.pem', `ssl.keyStore.location=${name}.pem`];
+  const lines = [`secureClientPort=${port}`, 'secureClientPortAddress=127.0.0.1', 'dataDir=data'];
+  writeFile(
+    `${root}/zoo.cfg`,
+    [...lines, 'admin.enableServer=false', ...stores('server-1')].join('\n'),
+  );
+  start('tls', inRoot(quoll, 'serve', 'zoo.cfg'));
+  const client = ['client.secure=true', ...stores('client-ops')];
+  const anyName = [...client, 'ssl.hostnameVerification=false'];
+  const script = (settings, ...command) =>
+    run(inRoot(...command), {
+      ZOOCFGDIR: root,
+      CLIENT_JVMFLAGS: settings.map((setting) => `-Dzookeeper.${setting}`).join(' '),
+    });
+  const status = (settings) => script(settings, 'zkServer.sh', 'status');
+  await until('it serves', () => status(anyName).catch(() => false));
+  await assert.rejects(status(client), { code: 1, stderr: /does not match/ });
+  const untrusted = anyName.filter((setting) => !setting.includes('trustStore'));
+  await assert.rejects(status(untrusted), { code: 1, stderr: /certificate/ });
+  const server = `127.0.0.1:${port}`;
+  assert.match(await script(anyName, 'zkCli.sh', '-server', server, 'whoami'), /CN=ops/);
+  writeFile(`${root}/kafka.properties`, anyName.map((line) => `zookeeper.${line}\n`).join(''));
+  const shell = [deployPath('docker/zookeeper-shell.sh'), server, '-zk-tls-config-file'];
+  assert.match(await script([], ...shell, 'kafka.properties', 'whoami'), /CN=ops/);
 }

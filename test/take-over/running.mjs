@@ -1,10 +1,10 @@
 // A take-over next to an idle ZooKeeper. Quoll gets another client port, so that ZooKeeper's does
 // not stop it, as in another network namespace.
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from '../../dist/client.js';
 import { scratchDirectory } from '../lib/builds.mjs';
-import { quoll } from '../lib/commands.mjs';
+import { quoll, runQuoll } from '../lib/commands.mjs';
 import { freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess, test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
@@ -49,4 +49,34 @@ test('a take-over refuses, and a preloaded one waits, until ZooKeeper stops', {
 
   await client.close();
   await server.stop();
+});
+
+test("the preflight finds the JVM's options, and a take-over without them warns", {
+  timeout: 360_000,
+}, async () => {
+  const port = await freePort();
+  const config = `${directory}/options.cfg`;
+  const lines = `dataDir=${directory}/options\nclientPort=${port}\nclientPortAddress=127.0.0.1
+admin.enableServer=false\n4lw.commands.whitelist=*\n`;
+  writeFileSync(config, lines);
+  const login = 'org.apache.zookeeper.server.auth.DigestLoginModule required';
+  writeFileSync(`${config}.jaas`, `Server { ${login} user_app="example"; };`);
+  // Only its command line names the JAAS file and the SASL provider.
+  const zooKeeper = await startServer('zookeeper', config, port);
+  const client = await connect(zooKeeper.address);
+  await client.create('/private', '', { acl: [{ perms: 31, scheme: 'sasl', id: 'app' }] });
+  await client.close();
+
+  const refused = await runQuoll(['preflight', config]);
+  assert.equal(refused.code, 2);
+  writeFileSync(config, lines + refused.stderr.match(/^ {2}.*\n/gm).join(''));
+  const accepted = await runQuoll(['preflight', config]);
+  assert.equal(accepted.code, 0, accepted.stderr);
+  assert.doesNotMatch(accepted.stderr, /running ZooKeeper|not checked|to conf|writes to|scheme/);
+
+  await zooKeeper.stop();
+  writeFileSync(config, lines);
+  const server = await startServer('quoll', config, port, { args: ['--take-over'] });
+  await server.stop();
+  assert.match(readFileSync(server.logPath, 'utf8'), /sasl.*no client could authenticate/);
 });

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { parseConnectString } from '../../client/connect-string.ts';
 import type { CommandContext } from '../command.ts';
 import { connectOnce } from '../connection/connect-once.ts';
+import type { Connection } from '../connection/load.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
 import { maxRequestOption, REPLY_BYTES_MAX, serversOption } from '../connection/servers.ts';
 import { durationOption } from '../durations.ts';
@@ -10,7 +11,7 @@ import { runInteractive } from '../shell/interactive.ts';
 import { runOneShot } from '../shell/one-shots.ts';
 import { scriptLines } from '../shell/script.ts';
 import { Shell } from '../shell/shell.ts';
-import { loadShellConnection } from '../shell/start-options.ts';
+import { loadShellSettings } from '../shell/java-settings.ts';
 import { statusHost } from '../status/host.ts';
 import { probe } from '../status/probe.ts';
 import { Output } from '../stdio.ts';
@@ -47,21 +48,26 @@ export function registerShell(program: Command, context: CommandContext): void {
     .option('--wait', 'retry the connection for up to --timeout')
     .option('-r, --read-only', 'also accept a server that is in read-only mode')
     .option('--fail-fast', 'stop a script at the first failed command')
-    .option('--client-configuration <file>', "TLS settings in a Java client's properties file")
+    .option('--client-configuration <file>', "settings in a Java client's properties file")
     .addOption(maxRequestOption());
   addConnectionOptions(command)
     .addHelpText('after', HELP)
     .action(async (words: string[], args: ShellArguments) => {
-      context.setExitCode(await runShell(words, args, context));
+      const settings = await loadShellSettings(args, args.clientConfiguration, context.terminal);
+      const { connection, juteMaxbuffer = 0 } = settings;
+      // Java applies its limit only to replies, so a small value must not restrict requests.
+      const isDefault = command.getOptionValueSource('maxRequestBytes') !== 'cli';
+      const maxRequestBytes = Math.max(args.maxRequestBytes, isDefault ? juteMaxbuffer : 0);
+      context.setExitCode(await runShell(words, { ...args, maxRequestBytes }, connection, context));
     });
 }
 
 async function runShell(
   words: readonly string[],
   args: ShellArguments,
+  connection: Connection,
   { terminal, stdio = process }: CommandContext,
 ): Promise<number> {
-  const connection = await loadShellConnection(args, args.clientConfiguration);
   const options = {
     sessionTimeoutMs: args.timeout,
     connectTimeoutMs: args.timeout,

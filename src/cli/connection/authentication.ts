@@ -76,7 +76,7 @@ function saslLogin(args: AuthArguments, env: Environment, read: ReadFile): Login
   }
   if (!saslUser) {
     if (saslPasswordFile) throw new InvocationError('--sasl-password-file needs --sasl-user');
-    if (jaas) return jaasLogin(jaas, read(jaas), servicePrincipal);
+    if (jaas) return jaasLogin(jaas, read(jaas), args);
     const login = { keytab: kerberosKeytab, principal: kerberosPrincipal, servicePrincipal };
     const isRequested = args.kerberos || !/^(|false|no|0)$/i.test(QUOLL_KERBEROS);
     return isRequested || Object.values(login).some(Boolean) ? login : null;
@@ -89,9 +89,11 @@ function saslLogin(args: AuthArguments, env: Environment, read: ReadFile): Login
   throw new InvocationError('--sasl-user needs --sasl-password-file or QUOLL_SASL_PASSWORD');
 }
 
-function jaasLogin(path: string, text: string, servicePrincipal: string | undefined): Login {
+function jaasLogin(path: string, text: string, args: AuthArguments): Login {
+  const { jaasSection: section = 'Client', kerberosService: servicePrincipal } = args;
+  const properties = new Map([...environmentEntries(), ...(args.jaasProperties ?? [])]);
   try {
-    const entries = parseJaas(text, new Map(environmentEntries()), ['Client']).get('Client') ?? [];
+    const entries = parseJaas(text, properties, [section]).get(section) ?? [];
     const digest = digestLogin(entries);
     if (digest !== null) return digest;
     const login = kerberosLogin(entries);
@@ -106,6 +108,6 @@ function jaasLogin(path: string, text: string, servicePrincipal: string | undefi
     throw new InvocationError(`${path}:${error.line}: ${error.message}`);
   }
   throw new InvocationError(
-    `${path} has no Client section with username and password, or with Krb5LoginModule`,
+    `${path} has no ${section} section with username and password, or with Krb5LoginModule`,
   );
 }

@@ -11,6 +11,8 @@ export interface TlsArguments {
   readonly tlsKey?: string | undefined;
   readonly tlsPasswordFile?: string | undefined;
   readonly tlsServerName?: string | undefined;
+  /** From a Java client's properties. The certificate must still be trusted. */
+  readonly acceptsAnyServerName?: boolean | undefined;
 }
 
 export interface AuthArguments {
@@ -19,6 +21,9 @@ export interface AuthArguments {
   readonly saslUser?: string | undefined;
   readonly saslPasswordFile?: string | undefined;
   readonly jaas?: string | undefined;
+  /** From a Java client's properties: the section to use, and values for the file's references. */
+  readonly jaasSection?: string | undefined;
+  readonly jaasProperties?: ReadonlyMap<string, string>;
   readonly kerberos?: boolean | undefined;
   readonly kerberosKeytab?: string | undefined;
   readonly kerberosPrincipal?: string | undefined;

@@ -1,5 +1,5 @@
 import { decodeTextFile } from '../../base/text-file.ts';
-import type { DialerTls } from '../../io/node/dialer.ts';
+import type { CommandTls, DialerTls } from '../../io/node/dialer.ts';
 import {
   decodeKeyStore,
   decodeTrustStore,
@@ -21,7 +21,8 @@ export async function loadTls(args: TlsArguments, env: Environment): Promise<Dia
     throw new InvocationError('--tls-ca-password-file needs --tls-ca');
   const isRequested = args.tls || !/^(|false|no|0)$/i.test(QUOLL_TLS);
   if (!(isRequested || tlsCa || tlsCert || tlsServerName)) return null;
-  let tls: DialerTls = tlsServerName ? { serverName: tlsServerName } : {};
+  let tls: CommandTls = tlsServerName ? { serverName: tlsServerName } : {};
+  if (args.acceptsAnyServerName && !tlsServerName) tls = { acceptsAnyName: true };
   if (tlsCa) {
     const store = await read('--tls-ca', tlsCa, tlsCaPasswordFile, QUOLL_TLS_CA_PASSWORD);
     tls = { ...tls, ca: (await decodeTrustStore(store)).map(String) };

@@ -1,7 +1,4 @@
 import type { Command } from 'commander';
-import { type Connection, loadConnection } from '../connection/load.ts';
-import type { ConnectionArguments } from '../connection/options.ts';
-import { readProperties } from './properties-file.ts';
 
 const ZKCLI_OPTIONS = new Map([
   ['-server', '--server'],
@@ -26,31 +23,4 @@ export function translateShellArguments(program: Command, args: readonly string[
     if (options.some(({ long, required }) => long === flag && required)) i++;
   }
   return result;
-}
-
-/** Takes TLS settings from a Java client's properties file. The connection options override it. */
-export function loadShellConnection(args: ConnectionArguments, file?: string): Promise<Connection> {
-  const properties = file === undefined ? new Map<string, string>() : readProperties(file);
-  const isSecure = ['zookeeper.client.secure', 'zookeeper.ssl.client.enable'].some(
-    (key) => properties.get(key)?.toLowerCase() === 'true',
-  );
-  if (!isSecure) return loadConnection(args);
-  const ssl = (key: string): string | undefined =>
-    properties.get(`zookeeper.ssl.${key}`) ?? properties.get(`zookeeper.ssl.${key.toLowerCase()}`);
-  const keyStore = ssl('client.keyStore.location') ? 'client.keyStore' : 'keyStore';
-  return loadConnection(
-    {
-      tls: true,
-      tlsCa: ssl('trustStore.location'),
-      tlsCaPasswordFile: ssl('trustStore.passwordPath'),
-      tlsCert: ssl(`${keyStore}.location`),
-      tlsPasswordFile: ssl(`${keyStore}.passwordPath`),
-      ...args,
-    },
-    {
-      QUOLL_TLS_CA_PASSWORD: ssl('trustStore.password'),
-      QUOLL_TLS_PASSWORD: ssl(`${keyStore}.password`),
-      ...process.env,
-    },
-  );
 }

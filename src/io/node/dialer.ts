@@ -116,10 +116,17 @@ function withMessage(error: Error & { readonly errors?: readonly Error[] }): Err
   return error;
 }
 
-function tlsOptions(tls: DialerTls): ConnectionOptions {
+/** For the command line only, which reads the settings of ZooKeeper's Java client. */
+export interface CommandTls extends DialerTls {
+  /** Accepts a trusted certificate whatever host it names. */
+  readonly acceptsAnyName?: boolean;
+}
+
+function tlsOptions(tls: CommandTls): ConnectionOptions {
   const { ca, cert, key, passphrase, serverName, rejectUnauthorized = true } = tls;
   return {
     rejectUnauthorized,
+    ...(tls.acceptsAnyName ? { checkServerIdentity: () => undefined } : {}),
     ...(ca === undefined ? {} : { ca: ca as NonNullable<ConnectionOptions['ca']> }),
     ...(cert === undefined ? {} : { cert: cert as NonNullable<ConnectionOptions['cert']> }),
     ...(key === undefined ? {} : { key: key as NonNullable<ConnectionOptions['key']> }),

@@ -1,0 +1,76 @@
+import { errorOf } from '../../base/error-of.ts';
+import { printable } from '../../base/printable.ts';
+import { readFile } from '../../io/node/machine.ts';
+import { pathOfUrl } from '../../security/jaas-logins.ts';
+import { type Authentication, loadAuthentication } from '../connection/authentication.ts';
+import { JavaClientProperties, javaClientTls } from '../connection/java-client.ts';
+import { type Connection, loadConnection } from '../connection/load.ts';
+import type { ConnectionArguments } from '../connection/options.ts';
+import { InvocationError } from '../exit-code.ts';
+import { printWarning, type Terminal } from '../terminal.ts';
+import { readProperties } from './properties-file.ts';
+
+export interface ShellSettings {
+  readonly connection: Connection;
+  readonly juteMaxbuffer: number | undefined;
+}
+
+/** Applies zkCli.sh's JVM options and properties file. The connection options override them. */
+export async function loadShellSettings(
+  args: ConnectionArguments,
+  file: string | undefined,
+  terminal: Terminal,
+): Promise<ShellSettings> {
+  const lines = file === undefined ? [] : readProperties(file);
+  const properties = new JavaClientProperties(process.env, lines);
+  const isSecure = ['zookeeper.client.secure', 'zookeeper.ssl.client.enable']
+    .map((name) => properties.readBoolean(name))
+    .includes(true);
+  const tls = isSecure ? javaClientTls(properties) : null;
+  const given = await loadConnection({ ...tls?.args, ...args }, { ...tls?.env, ...process.env });
+  const login = given.authentication.sasl === undefined ? saslOf(properties, terminal) : {};
+  const juteMaxbuffer = maxbufferOf(properties);
+  const unread = properties.unread();
+  if (unread.length > 0) {
+    printWarning(terminal, printable(`no effect in this shell: ${unread.join(', ')}`));
+  }
+  const authentication = { ...login, ...given.authentication };
+  return { connection: { ...given, authentication }, juteMaxbuffer };
+}
+
+function saslOf(properties: JavaClientProperties, terminal: Terminal): Authentication {
+  const location = properties.read('java.security.auth.login.config');
+  if (properties.readBoolean('zookeeper.sasl.client') === false || !location) return {};
+  const krb5Config = properties.read('java.security.krb5.conf');
+  if (krb5Config) Object.assign(process.env, { KRB5_CONFIG: krb5Config });
+  const args = {
+    jaas: pathOfUrl(location.replace(/^=/, '')),
+    jaasSection: properties.read('zookeeper.sasl.clientconfig'),
+    jaasProperties: properties.values,
+    kerberosService: servicePrincipalOf(properties),
+  };
+  try {
+    return loadAuthentication(args, {}, readFile);
+  } catch (error) {
+    // Java continues too. JVMFLAGS often names the server's file, which has no login for clients.
+    printWarning(terminal, printable(`continuing without SASL: ${errorOf(error).message}`));
+    return {};
+  }
+}
+
+function servicePrincipalOf(properties: JavaClientProperties): string | undefined {
+  const service = properties.read('zookeeper.sasl.client.username') ?? 'zookeeper';
+  const principal = properties.read('zookeeper.server.principal') ?? `${service}/_HOST`;
+  const realm = properties.read('zookeeper.server.realm');
+  if (realm !== undefined && !principal.includes('@')) return `${principal}@${realm}`;
+  // Only for the default does the library resolve the host's canonical name and realm.
+  return principal === 'zookeeper/_HOST' ? undefined : principal;
+}
+
+function maxbufferOf(properties: JavaClientProperties): number | undefined {
+  const text = properties.read('jute.maxbuffer');
+  if (text === undefined) return undefined;
+  const bytes = Number(text);
+  if (Number.isInteger(bytes) && bytes > 0) return Math.min(bytes, 2 ** 31 - 1);
+  throw new InvocationError(printable(`jute.maxbuffer must be a number of bytes, not "${text}"`));
+}

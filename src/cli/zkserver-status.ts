@@ -1,0 +1,58 @@
+// The entry point behind `zkServer.sh status`. Liveness probes run it within a container's CPU
+// limit, so it is a bundle of its own: loading the whole command line takes longer than the probe.
+import { errorOf } from '../base/error-of.ts';
+import { printable } from '../base/printable.ts';
+import { effectiveSettings } from '../config/describe.ts';
+import { Dialer } from '../io/node/dialer.ts';
+import { loadProcessConfig } from './configuration/load-config.ts';
+import { askWord } from './connection/ask-word.ts';
+import { JavaClientProperties, javaClientTls } from './connection/java-client.ts';
+import { loadTls } from './connection/tls.ts';
+
+/** An invalid setting elsewhere in the file must not fail the probe of a running server. */
+async function printStatus(file: string | undefined): Promise<void> {
+  const settings = effectiveSettings(loadProcessConfig(file, { flags: [], definitions: [] }));
+  const textOf = (name: string): string => settings.find(({ key }) => key === name)?.value ?? '';
+  const isTls = !/^\d+$/.test(textOf('clientPort'));
+  const key = isTls ? 'secureClientPort' : 'clientPort';
+  const port = Number(textOf(key));
+  const address = textOf(`${key}Address`);
+  // A value with a blank is a description, such as "(all addresses)".
+  const host = /^(|0\.0\.0\.0|::)$| /.test(address) ? 'localhost' : address;
+  print(`Client port found: ${port}. Client address: ${host}. Client SSL: ${isTls}.`);
+  const dialer = isTls ? await tlsDialer() : new Dialer(null);
+  const reply = await askWord(dialer, { host: host.replace(/^\[|\]$/g, ''), port }, 'srvr');
+  const [mode] = /^Mode.*/m.exec(reply) ?? [];
+  if (mode === undefined) throw new Error(reply.trim() || 'empty response; check the TLS options');
+  print(mode);
+}
+
+/** The JVM's options override Quoll's connection variables. */
+async function tlsDialer(): Promise<Dialer> {
+  const { args, env } = javaClientTls(new JavaClientProperties(process.env));
+  const variable = (name: string): string | undefined => process.env[`QUOLL_TLS_${name}`];
+  const passwords = Object.fromEntries(Object.entries(env).filter(([, value]) => value));
+  const options = {
+    tls: true,
+    tlsCa: args.tlsCa ?? variable('CA'),
+    tlsCaPasswordFile: args.tlsCaPasswordFile ?? variable('CA_PASSWORD_FILE'),
+    tlsCert: args.tlsCert ?? variable('CERT'),
+    tlsKey: variable('KEY'),
+    tlsPasswordFile: args.tlsPasswordFile ?? variable('PASSWORD_FILE'),
+    tlsServerName: variable('SERVER_NAME'),
+    acceptsAnyServerName: args.acceptsAnyServerName,
+  };
+  return new Dialer(await loadTls(options, { ...process.env, ...passwords }));
+}
+
+function print(line: string): void {
+  process.stdout.write(`${printable(line)}\n`);
+}
+
+// A reader such as `grep -q` may leave early.
+process.stdout.on('error', () => {});
+printStatus(process.argv[3]).catch((error: unknown) => {
+  process.stderr.write(`error: ${printable(errorOf(error).message)}\n`);
+  print('Error contacting service. It is probably not running.');
+  process.exitCode = 1;
+});
