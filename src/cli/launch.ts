@@ -26,21 +26,21 @@ if (process.argv[2] === 'zkserver-status') createRequire(program)('./zkserver-st
 else runProgram();
 
 function runProgram(): void {
-const cachedData = readCompiled(path);
-const script = new Script(readFileSync(program, 'latin1'), {
-  filename: program,
-  ...(cachedData === undefined ? {} : { cachedData }),
-});
-script.runInThisContext()(createRequire(program), program);
+  const cachedData = readCompiled(path);
+  const script = new Script(readFileSync(program, 'latin1'), {
+    filename: program,
+    ...(cachedData === undefined ? {} : { cachedData }),
+  });
+  script.runInThisContext()(createRequire(program), program);
 
-// Once for an installation and a version of Node.js, a server pauses for about 15 ms.
-if (process.argv[2] === 'serve' && script.cachedDataRejected !== false) {
-  // Otherwise V8 flushes the code that ran only at startup. A server that was busy in its first
-  // seconds left half of the program to be compiled at each later start, which took 90 ms. Set it
-  // only after Node's modules have loaded, because their cache matches only the initial flags.
-  trySetV8Flag('--no-flush-bytecode');
-  setTimeout(() => learn(script), LEARNT_AFTER_MS).unref();
-}
+  // Once for an installation and a version of Node.js, a server pauses for about 15 ms.
+  if (process.argv[2] === 'serve' && script.cachedDataRejected !== false) {
+    // Otherwise V8 flushes the code that ran only at startup. A server that was busy in its first
+    // seconds left half of the program to be compiled at each later start, which took 90 ms. Set it
+    // only after Node's modules have loaded, because their cache matches only the initial flags.
+    trySetV8Flag('--no-flush-bytecode');
+    setTimeout(() => learn(script), LEARNT_AFTER_MS).unref();
+  }
 }
 
 function learn(script: Script): void {

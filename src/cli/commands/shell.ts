@@ -8,10 +8,10 @@ import { maxRequestOption, REPLY_BYTES_MAX, serversOption } from '../connection/
 import { durationOption } from '../durations.ts';
 import { ExitCode } from '../exit-code.ts';
 import { runInteractive } from '../shell/interactive.ts';
+import { loadShellSettings } from '../shell/java-settings.ts';
 import { runOneShot } from '../shell/one-shots.ts';
 import { scriptLines } from '../shell/script.ts';
 import { Shell } from '../shell/shell.ts';
-import { loadShellSettings } from '../shell/java-settings.ts';
 import { statusHost } from '../status/host.ts';
 import { probe } from '../status/probe.ts';
 import { Output } from '../stdio.ts';

@@ -6,7 +6,7 @@ const NEEDLESS = /^zookeeper\.(clientCnxnSocket|ssl\..*store\.type|log\.\w+|root
 
 /** The properties of ZooKeeper's Java client. It records which of them were read. */
 export class JavaClientProperties {
-  readonly values = new Map<string, string>();
+  readonly values: Map<string, string> = new Map();
   private readonly readNames = new Set<string>();
 
   /**
