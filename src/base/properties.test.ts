@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseProperties } from './properties.ts';
+import { parseProperties, propertyLine } from './properties.ts';
 
 function pairs(text: string): Record<string, string> {
   return Object.fromEntries(parseProperties(text).lines.map(({ key, value }) => [key, value]));
@@ -90,3 +90,10 @@ function escapeChar(char: string): string {
   const names: Record<string, string> = { '\t': 't', '\n': 'n', '\r': 'r', '\f': 'f' };
   return `\\${names[char] ?? char}`;
 }
+
+it.each(['C:\\users\\new data\\', '/données/😀', 'a\nb=c'])(
+  'writes %j so that it reads back',
+  (value) => {
+    expect(parseProperties(propertyLine('a', value)).lines).toEqual([{ line: 1, key: 'a', value }]);
+  },
+);

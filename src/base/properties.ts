@@ -6,6 +6,8 @@ export interface PropertyLine {
   readonly line: number;
   readonly key: string;
   readonly value: string;
+  /** The value had a single backslash where Java writes none, as in a Windows path. */
+  readonly hasLostBackslash?: true;
 }
 
 export interface PropertiesError {
@@ -41,11 +43,14 @@ export function parseProperties(text: string): ParsedProperties {
     }
     const keyEnd = endOfKey(content);
     const key = unescapeText(content.slice(0, keyEnd));
-    const value = unescapeText(content.slice(startOfValue(content, keyEnd)));
+    const written = content.slice(startOfValue(content, keyEnd));
+    const value = unescapeText(written);
     if (key === null || value === null) {
       errors.push({ line, message: 'a \\u must be followed by four hexadecimal digits' });
     } else {
-      lines.push({ line, key: key.trim(), value: value.trim() });
+      const parsed = { line, key: key.trim(), value: value.trim() };
+      const hasLostBackslash = written.replace(/\\[\\:=#! u]/g, '').includes('\\');
+      lines.push(hasLostBackslash ? { ...parsed, hasLostBackslash } : parsed);
     }
   }
   return { lines, errors };

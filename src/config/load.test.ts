@@ -492,3 +492,13 @@ it('warns about an empty dynamic file', () => {
     'zoo.cfg:2: dynamicConfigFile: dyn has no server lines',
   ]);
 });
+
+it.each([
+  ['dataDir=C:\\quoll\\data', 1],
+  ['dataDir=C:\\temp', 1],
+  ['dataDir=C\\:\\\\quoll\\ data\\u00e9', 0],
+  ['dataDir=C:/quoll\nssl.keyStore.password=a\\b', 0],
+])('for %j, warns %i times that a path loses its backslashes', (file, count) => {
+  const { problems } = load({ file });
+  expect(problems.filter(({ message }) => message.includes('backslashes'))).toHaveLength(count);
+});

@@ -44,6 +44,7 @@ export interface LoadedConfig {
 }
 
 const DYNAMIC_KEYS = /^(server\.|group|weight)/;
+const PATH_KEYS = /(Dir|File|Path|\.location|\.login\.config|\.krb5\.conf|\.url)$/;
 
 /** Flags win over -D, then come JVMFLAGS, the file, other JVM variables and the defaults. */
 export function loadConfig(sources: ConfigSources): LoadedConfig {
@@ -140,6 +141,13 @@ function readEntries(
   for (const { line, message } of errors) {
     const source: Source = { kind: 'file', path, line };
     problems.push({ severity: 'error', source, key: null, message });
+  }
+  for (const { line, key, value, hasLostBackslash } of lines) {
+    if (!hasLostBackslash || !PATH_KEYS.test(key)) continue;
+    // A URL may contain a password.
+    const result = key.endsWith('.url') ? '' : `, and is read as ${JSON.stringify(value)}`;
+    const message = `the path loses its backslashes${result}; write / or \\\\ for each`;
+    problems.push({ severity: 'warning', source: { kind: 'file', path, line }, key, message });
   }
   return lines.map(({ line, key, value }) => ({
     name: key,

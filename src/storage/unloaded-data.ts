@@ -1,3 +1,4 @@
+import { propertyLine } from '../base/properties.ts';
 import { lostSuperblockAdvice } from './advice.ts';
 import { StorageError } from './errors.ts';
 import type { Paths } from './files.ts';
@@ -29,7 +30,7 @@ export function misplacedQuollError(
   if (swapped === undefined) return null;
   const advice =
     'dataDir and dataLogDir seem to be swapped. Check both settings, and which volume is mounted ' +
-    `where: this data needs dataDir=${dataLogDir}`;
+    `where: this data needs ${propertyLine('dataDir', dataLogDir)}`;
   return foreign(swapped.path, what, advice);
 }
 

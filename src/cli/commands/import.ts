@@ -1,5 +1,7 @@
+import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { printable } from '../../base/printable.ts';
+import { propertyLine } from '../../base/properties.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { importZooKeeper } from '../../datadir/zookeeper/import.ts';
 import type { ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
@@ -76,7 +78,7 @@ async function runImport(
   terminal.out(
     into === null
       ? 'Dry run: nothing was written.\n'
-      : `Imported. Start Quoll with dataDir=${into}\n`,
+      : `Imported. Start Quoll with ${propertyLine('dataDir', resolve(into))}\n`,
   );
 }
 

@@ -1,4 +1,6 @@
+import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import { propertyLine } from '../../base/properties.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { addArchiveOptions } from '../backup/archive-source.ts';
 import { restoreFrom, type SourceArguments } from '../backup/restore-source.ts';
@@ -79,7 +81,7 @@ export function registerRestore(program: Command, { terminal }: CommandContext):
       terminal.out(
         into === null
           ? 'Dry run: nothing was written.\n'
-          : `Restored. Start Quoll with dataDir=${into}\n`,
+          : `Restored. Start Quoll with ${propertyLine('dataDir', resolve(into))}\n`,
       );
     });
 }
