@@ -29,6 +29,7 @@ const libraries = {
   yaml: 'lib/yaml',
   koffi: 'lib/koffi',
   re2js: 'lib/re2js',
+  'cross-spawn': 'lib/cross-spawn',
 };
 /** Of these libraries, only what the file exports is bundled, and minified. */
 const subsets = { '@aws-sdk/client-s3': 'tools/s3-entry.mjs', yaml: 'tools/yaml-entry.mjs' };

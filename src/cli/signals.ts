@@ -12,6 +12,15 @@ export const STOP_SIGNALS: readonly NodeJS.Signals[] = IGNORES_HANGUP
   ? ['SIGINT', 'SIGTERM']
   : ['SIGINT', 'SIGTERM', 'SIGHUP'];
 
+/** Asks a child process to shut down on Windows, where any signal would kill it at once. */
+export const SHUTDOWN_MESSAGE = 'shutdown';
+
+/** Sends a signal to this process. Windows would skip its listeners, and cannot send SIGHUP. */
+export function raise(signal: NodeJS.Signals): void {
+  if (process.platform !== 'win32') process.kill(process.pid, signal);
+  else if (!process.emit(signal, signal)) process.kill(process.pid);
+}
+
 /** Lets a process without a terminal outlive the SSH connection that started it. */
 export function restoreNohup(): void {
   if (IGNORES_HANGUP) process.on('SIGHUP', () => {});

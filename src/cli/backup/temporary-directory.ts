@@ -1,5 +1,5 @@
 import { mkdtempSync, rmSync } from 'node:fs';
-import { STOP_SIGNALS } from '../signals.ts';
+import { raise, STOP_SIGNALS } from '../signals.ts';
 
 /** Runs `use` with a private directory, and removes it even if a signal ends the process. */
 export async function withTemporaryDirectory<T>(
@@ -14,7 +14,7 @@ export async function withTemporaryDirectory<T>(
   };
   const onSignal = (signal: NodeJS.Signals): void => {
     remove();
-    process.kill(process.pid, signal);
+    raise(signal);
   };
   for (const signal of STOP_SIGNALS) process.on(signal, onSignal);
   try {

@@ -33,9 +33,10 @@ describe('a server process', () => {
     expect(lines.sort()).toEqual(['err a', 'err b', 'out serve zoo.cfg']);
   });
 
-  it('is asked to stop by SIGTERM', async () => {
+  it('is asked to stop by SIGTERM, or on Windows by a message', async () => {
+    const event = process.platform === 'win32' ? 'message' : 'SIGTERM';
     const server = start(
-      "process.on('SIGTERM', () => process.exit(7)); setInterval(() => {}, 9e5); console.log('up');",
+      `process.on('${event}', () => process.exit(7)); setInterval(() => {}, 9e5); console.log('up');`,
     );
     server.onOutput(() => server.stop());
     expect(await exitOf(server)).toBe(7);

@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
+import { SHUTDOWN_MESSAGE } from '../signals.ts';
 import type { Terminal } from '../terminal.ts';
 import type { EnsembleHost, ServerProcess } from './ensemble.ts';
 import type { EnsembleFiles } from './ensemble-files.ts';
@@ -53,7 +54,10 @@ function startServer(args: readonly string[]): ServerProcess {
     onOutput: (callback) => eachLine(child.stdout, callback),
     onLog: (callback) => eachLine(child.stderr, callback),
     onExit: (callback) => watchExit(child, callback),
-    stop: () => void child.kill('SIGTERM'),
+    stop: () => {
+      if (process.platform === 'win32') child.send(SHUTDOWN_MESSAGE);
+      else child.kill('SIGTERM');
+    },
   };
 }
 

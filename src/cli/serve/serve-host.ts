@@ -1,6 +1,7 @@
 import { startServer } from '../../entry/server.ts';
 import { pendingOutput } from '../../io/node/pending-output.ts';
 import { setServerFlags } from '../../io/node/v8-flags.ts';
+import { SHUTDOWN_MESSAGE } from '../signals.ts';
 import { isDetached, type Terminal } from '../terminal.ts';
 import { createLogger } from './logging.ts';
 import type { ServeHost } from './serve.ts';
@@ -57,6 +58,7 @@ export function processHost(terminal: Terminal): ServeHost {
       // The parent that started this server with an IPC channel, as quoll ensemble does, has
       // exited.
       process.on('disconnect', () => callback('disconnect'));
+      process.on('message', (message) => message === SHUTDOWN_MESSAGE && callback('SIGTERM'));
       process.channel?.unref();
     },
     onReload: (callback) => void process.on('SIGHUP', callback),

@@ -1,5 +1,6 @@
 import { type AsyncCompleter, clearScreenDown, createInterface, moveCursor } from 'node:readline';
 import type { ReadStream } from 'node:tty';
+import { raise } from '../signals.ts';
 import type { Stdio } from '../stdio.ts';
 import { complete } from './completion.ts';
 import { HISTORY_LINES_MAX, loadHistory, saveHistory } from './history-file.ts';
@@ -51,7 +52,7 @@ export async function runInteractive(shell: Shell, { stdin, stdout }: Stdio): Pr
   });
   editor.on('SIGCONT', prompt);
   editor.on('SIGINT', () => {
-    if (isRunning) process.kill(process.pid, 'SIGINT');
+    if (isRunning) raise('SIGINT');
     else if (editor.line === '') editor.close();
     else for (const name of ['e', 'u']) editor.write(null, { ctrl: true, name });
   });

@@ -7,8 +7,9 @@ import { Mutex } from '../../recipes/locks/mutex.ts';
 import { checkPath } from '../../subtree/paths.ts';
 import { interruptible, withSignals } from '../signals.ts';
 import { printFailure, printWarning } from '../terminal.ts';
-import { ProcessGroup } from './process-group.ts';
+import { type CommandProcesses, startProcessGroup } from './process-group.ts';
 import type { Run, ZnodeRun } from './run.ts';
+import { loadWindowsStarter } from './windows-job.ts';
 
 /** `EX_TEMPFAIL` and the code after it, which commands rarely use themselves. */
 const LockExit = { busy: 75, lost: 76, cannotRun: 126, notFound: 127 } as const;
@@ -82,13 +83,14 @@ async function supervise(run: ZnodeRun, grant: Grant, graceMs: number): Promise<
     printFailure(terminal, printable(reason));
     return LockExit.lost;
   };
+  const start = process.platform === 'win32' ? await loadWindowsStarter() : startProcessGroup;
   if (!grant.isHeld) return lost();
   const env = {
     ...process.env,
     QUOLL_LOCK_PATH: path,
     QUOLL_FENCING_TOKEN: String(grant.fencingToken),
   };
-  let group: ProcessGroup | undefined;
+  let group: CommandProcesses | undefined;
   let stopped: Promise<void> | undefined;
   const stop = (): void => {
     stopped = group?.stop(graceMs);
@@ -107,7 +109,7 @@ async function supervise(run: ZnodeRun, grant: Grant, graceMs: number): Promise<
     const signals = [...stopSignals, ...USER_SIGNALS, 'SIGTSTP', 'SIGWINCH'] as const;
     return await withSignals(signals, forward, async () => {
       // Only now, or an early signal would end this process and leave the command running.
-      group = new ProcessGroup(program, words, env);
+      group = start(program, words, env);
       const code = await group.exitCode;
       const { isHeld } = grant;
       // A signal ends a wrapper script at once, while the program that it started may still work.

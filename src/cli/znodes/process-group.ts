@@ -9,36 +9,55 @@ const SIGNAL_EXIT_BASE = 128;
 const WATCHDOG = 'read -r id && [ -n "$id" ] && { read -r line || kill -s KILL -- "-$id"; }';
 
 /** A command with the processes that it starts, which do not outlive this process. */
-export class ProcessGroup {
+export interface CommandProcesses {
   /** As a shell reports it. Rejects if the command cannot be started. */
   readonly exitCode: Promise<number>;
+  /** The signal that has ended the command, if any. */
+  readonly endedBy: NodeJS.Signals | null;
+  signalCommand(signal: NodeJS.Signals): void;
+  /** Sends a signal to all of the processes. */
+  kill(signal: NodeJS.Signals): void;
+  /** Ends all of the processes, by force after `graceMs` at the latest. */
+  stop(graceMs: number): Promise<void>;
+  /** Lets the remaining processes outlive this one. */
+  release(): void;
+}
+
+export type StartCommand = (
+  program: string,
+  args: readonly string[],
+  env: NodeJS.ProcessEnv,
+) => CommandProcesses;
+
+export const startProcessGroup: StartCommand = (program, args, env) =>
+  new ProcessGroup(program, args, env);
+
+/** The implementation for POSIX systems. */
+class ProcessGroup implements CommandProcesses {
+  readonly exitCode: Promise<number>;
   private readonly child: ChildProcess;
-  private readonly hasGroup = process.platform !== 'win32';
-  private readonly watchdog: ChildProcess | null = null;
+  private readonly watchdog: ChildProcess;
 
   constructor(program: string, args: readonly string[], env: NodeJS.ProcessEnv) {
     // It starts first, because the command must not run unwatched while another process starts.
-    if (this.hasGroup) {
-      this.watchdog = spawn('/bin/sh', ['-c', WATCHDOG], {
-        stdio: ['pipe', 'ignore', 'ignore'],
-        detached: true,
-      });
-      // An image without a shell gets no watchdog.
-      this.watchdog.on('error', () => {}).stdin?.on('error', () => {});
-    }
+    this.watchdog = spawn('/bin/sh', ['-c', WATCHDOG], {
+      stdio: ['pipe', 'ignore', 'ignore'],
+      detached: true,
+    });
+    // An image without a shell gets no watchdog.
+    this.watchdog.on('error', () => {}).stdin?.on('error', () => {});
     try {
-      this.child = spawn(program, args, { stdio: 'inherit', env, detached: this.hasGroup });
+      this.child = spawn(program, args, { stdio: 'inherit', env, detached: true });
     } catch (error) {
       this.release();
       throw error;
     }
-    this.watchdog?.stdin?.write(`${this.child.pid ?? ''}\n`);
+    this.watchdog.stdin?.write(`${this.child.pid ?? ''}\n`);
     this.exitCode = once(this.child, 'exit').then(
       ([code, signal]) => code ?? SIGNAL_EXIT_BASE + constants.signals[signal as NodeJS.Signals],
     );
   }
 
-  /** The signal that has ended the command, if any. */
   get endedBy(): NodeJS.Signals | null {
     return this.child.signalCode;
   }
@@ -51,7 +70,7 @@ export class ProcessGroup {
   kill(signal: NodeJS.Signals | 0): boolean {
     const { pid } = this.child;
     try {
-      return pid !== undefined && process.kill(this.hasGroup ? -pid : pid, signal);
+      return pid !== undefined && process.kill(-pid, signal);
     } catch {
       return false;
     }
@@ -68,6 +87,6 @@ export class ProcessGroup {
 
   /** Ends the watchdog. */
   release(): void {
-    this.watchdog?.stdin?.end('\n');
+    this.watchdog.stdin?.end('\n');
   }
 }
