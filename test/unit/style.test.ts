@@ -245,7 +245,8 @@ describe('style', () => {
   });
 
   it('has no file that nothing imports', () => {
-    const roots = /^(cli\/(main|launch|zkserver-status)|entry\/.*|sim\/(bugs\/)?main|console\/main)\.tsx?$/;
+    const roots =
+      /^(cli\/(main|launch|zkserver-status)|entry\/.*|sim\/(bugs\/)?main|console\/main)\.tsx?$/;
     const targets = new Set(
       sources.flatMap((source) =>
         [...source.text.matchAll(/(?:from|import\()\s*'(\.[^']+)'/g)].map((match) =>
