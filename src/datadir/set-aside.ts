@@ -17,6 +17,9 @@ const STAYING = [
   ...['local-access', 'addresses', 'addresses.tmp', 'joined', 'zookeeper-end'],
 ];
 
+/** The reason for a standalone history without any transaction. It has nothing to inspect. */
+export const UNUSED = 'unused-standalone';
+
 export interface SetAsideCause {
   /** A constant word, fit for a metric's label, such as `conflicting-history`. */
   readonly reason: string;
@@ -33,7 +36,8 @@ export interface SetAside extends Directories, Required<SetAsideCause> {
 /**
  * Moves a stopped server's data to `<dataDir>/quoll/set-aside/<number>`, a data directory that
  * nothing deletes. A separate log stays on its own volume, so the move needs no disk space. The
- * server is then empty, gets a new identity, and never creates an ensemble with an empty tree.
+ * server is then empty and gets a new identity. Unless the history was `UNUSED`, it never creates an
+ * ensemble with an empty tree.
  */
 export function setAside(
   { disk, clock }: Pick<OfflineIo, 'disk' | 'clock'>,
@@ -141,7 +145,8 @@ async function moveAll(disk: Disk, directories: Directories, number: number): Pr
   // The process that wrote the marker may have failed before this fsync.
   await disk.syncDirectory(from.own);
   await disk.makeDirectory(to.own);
-  await writeMarker(disk, to.dataDir, ABOUT, (await readMarker(disk, from.own, PENDING)) ?? '');
+  const about = (await readMarker(disk, from.own, PENDING)) ?? '';
+  await writeMarker(disk, to.dataDir, ABOUT, about);
   const myid = await readMarker(disk, from.dataDir, 'myid');
   if (myid !== null) await writeMarker(disk, to.dataDir, 'myid', myid);
   // A version that does not know the marker must never find the identity without its promises.
@@ -159,7 +164,7 @@ async function moveAll(disk: Disk, directories: Directories, number: number): Pr
   await moveFiles(disk, from.own, to.own, (name) => name !== 'seed');
   if ((await disk.list(to.own)).includes('log-location'))
     await writeMarker(disk, to.own, 'log-location', to.dataLogDir);
-  await writeSeed(disk, from.dataDir, SPENT);
+  if (fieldsOf(about).get('reason') !== UNUSED) await writeSeed(disk, from.dataDir, SPENT);
   await disk.remove(`${from.own}/${PENDING}`);
   await disk.syncDirectory(from.own);
   return describe(disk, directories, number);

@@ -1,5 +1,13 @@
 import type { Paths } from './files.ts';
 
+/** Advice that gives up a copy of the data begins with this. The command writes and locks nothing. */
+export const COMPARE_COPIES =
+  'First compare the copies: "quoll restore DIR --dry-run" prints the last transaction and the number of znodes of a data directory, a backup or an archive';
+
+/** Never onto another directory, and never deleted. */
+export const MOVE_AWAY =
+  'move the directory quoll out of dataDir and dataLogDir to a new name, and keep it';
+
 /** An older superblock would bring back old promises, so putting one back is never the advice. */
 export function lostSuperblockAdvice({ own, logParent, dataDir }: Paths): string {
   const directories = [...new Set([own, logParent])].join(' and ');

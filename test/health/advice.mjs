@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import {
   cpSync,
   existsSync,
-  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -240,7 +239,7 @@ async function members(name, t) {
     await ensemble.stopAll();
     ensemble.removeFiles();
   };
-  return { ensemble, configure, directoriesOf, giveStandaloneData, expectEverywhere };
+  return { ensemble, directoriesOf, giveStandaloneData, expectEverywhere };
 }
 
 for (const kept of ['ensemble', 'standalone']) {
@@ -260,26 +259,11 @@ for (const kept of ['ensemble', 'standalone']) {
   });
 }
 
-for (const remedy of ['moved', 'started alone']) {
-  test(`standalone data on a voter that is not the first, ${remedy}`, async (t) => {
-    const { ensemble, configure, directoriesOf, ...site } = await members(remedy.slice(0, 5), t);
-    await site.giveStandaloneData(2);
-    const message = await refusal(['serve', ensemble.member(2).configPath]);
-    if (remedy === 'moved') {
-      const first = Number(advised(message, /dataDir and dataLogDir to those of server (\d)/));
-      for (const [i, to] of directoriesOf(first).entries()) {
-        mkdirSync(join(to, '..'), { recursive: true });
-        renameSync(directoriesOf(2)[i], to);
-      }
-    } else {
-      configure(2, [2], advised(message, /only the line server\.2 and (\S+=\w+)/));
-      await ensemble.start(2);
-      await ensemble.kill(2, 'SIGTERM');
-      configure(2);
-    }
-    await site.expectEverywhere('standalone');
-  });
-}
+test('standalone data on a voter that is not the first', async (t) => {
+  const site = await members('second', t);
+  await site.giveStandaloneData(2);
+  await site.expectEverywhere('standalone');
+});
 
 test('members of an ensemble', async (t) => {
   const settings = { 'quoll.autoReplace': false };

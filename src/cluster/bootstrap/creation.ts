@@ -46,6 +46,8 @@ export interface CreationView {
   readonly voters: readonly number[];
   /** Servers that are empty and have the same server lines, this one included. */
   readonly empty: ReadonlySet<number>;
+  /** Those of them that do not count towards a majority. */
+  readonly uncounted?: readonly number[];
   readonly unreachable: ReadonlySet<number>;
   readonly waitedMs: number;
   readonly timeouts: Pick<Timeouts, 'contactMs' | 'handshake'>;
@@ -67,5 +69,6 @@ export function mayCreate(view: CreationView, { mayHaveGrown, quorums }: Creatio
   if (!voters.every((id) => present.has(id) || unreachable.has(id))) return false;
   // Each server enters one ensemble only, so of two that are created at most one gets both quorums.
   const rules = new Quorums(quorums);
-  return rules.isElectionQuorum(present) && rules.isWriteQuorum(present);
+  const counted = new Set([...present].filter((id) => !view.uncounted?.includes(id)));
+  return rules.isElectionQuorum(counted) && rules.isWriteQuorum(counted);
 }

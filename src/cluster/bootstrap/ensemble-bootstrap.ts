@@ -138,10 +138,11 @@ export class EnsembleBootstrap {
   /** Once it has chosen an ensemble, it must not be counted for another. */
   private note(): BootstrapNote | null {
     if (this.isOver) return null;
-    const { identity, text, seed, gate } = this.options;
+    const { identity, text, seed, gate, ranStandalone } = this.options;
     // A take-over or an import does not depend on the archive.
     const archive = seed?.kind === 'take-over' || seed?.kind === 'import' ? [] : gate?.view();
-    return { identity, text, ensemble: null, seed, commitment: this.commitment, archive };
+    const { commitment } = this;
+    return { identity, text, ensemble: null, seed, commitment, archive, ranStandalone };
   }
 
   private peers(): PeerAddress[] {

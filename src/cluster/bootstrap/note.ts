@@ -17,6 +17,8 @@ import { decodeSeed, encodeSeed, type Seed } from './seeds.ts';
 const UNCOMMITTED = 0x80;
 /** Has that bit too. It is sent only if the archive is unread or has data. */
 const ARCHIVE = 0xa0;
+/** Has that bit too, and takes the place of a seed. */
+const RAN_STANDALONE = 0xa1;
 
 /** The replica that has a server id in an existing ensemble. */
 export interface KnownMember {
@@ -33,6 +35,8 @@ export interface BootstrapNote {
   /** Null while there is no ensemble. */
   readonly ensemble: Ensemble | null;
   readonly seed?: Seed | undefined;
+  /** See `EmptyServer`. */
+  readonly ranStandalone?: boolean | undefined;
   /** Absent: committed. */
   readonly commitment?: Commitment;
   /** Absent: no archive, or an empty one. */
@@ -75,7 +79,7 @@ export function serveBootstrap(
  * note := identity:16 text:ustring isThere:bool
  *         [clusterId:16 founder:i32 members:i32 (id:i32 identity:16 isVoter:bool)* genesis:buffer
  *          configuration [handoff:buffer]]
- *         [0xa0:u8 archive] [[0x80+commitment:u8] seed]        (only without an ensemble)
+ *         [0xa0:u8 archive] [0xa1:u8 | [0x80+commitment:u8] seed]  (only without an ensemble)
  * ```
  */
 function encodeNote(writer: Writer, note: BootstrapNote): void {
@@ -88,6 +92,7 @@ function encodeNote(writer: Writer, note: BootstrapNote): void {
       writer.u8(ARCHIVE);
       encodeArchiveView(writer, archive);
     }
+    if (seed === undefined && note.ranStandalone) writer.u8(RAN_STANDALONE);
     if (seed === undefined) return;
     if (commitment !== Commitment.committed) writer.u8(UNCOMMITTED + commitment);
     encodeSeed(writer, seed);
@@ -112,9 +117,10 @@ function decodeArchive(reader: Reader): Pick<BootstrapNote, 'archive'> {
   return { archive: decodeArchiveView(reader) };
 }
 
-function decodeOffer(reader: Reader): Pick<BootstrapNote, 'seed' | 'commitment'> {
+function decodeOffer(reader: Reader): Pick<BootstrapNote, 'seed' | 'commitment' | 'ranStandalone'> {
   if (reader.remaining === 0) return { seed: undefined };
   const first = reader.view.getUint8(reader.at);
+  if (first === RAN_STANDALONE) return { seed: undefined, ranStandalone: true };
   const commitment = [Commitment.none, Commitment.agreed].find(
     (one) => first === UNCOMMITTED + one,
   );

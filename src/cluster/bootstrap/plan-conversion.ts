@@ -1,26 +1,34 @@
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
 import type { ProbeReply } from '../reconciler/probe.ts';
-import { idsOf, latest, type Sighting } from '../survey.ts';
+import { answering, idsOf, latest, type Sighting } from '../survey.ts';
 import { sameId } from '../transport/hello.ts';
 
 export interface ConversionFacts {
   readonly serverId: number;
   readonly clusterId: Uint8Array;
   readonly listed: QuorumSpec;
+  /** Every other voter must be empty now, because one with a lower id would not wait for this one. */
+  readonly needsAllVoters?: boolean;
   /** `cluster/lineage` decides between this data and that of a relative. */
   readonly isRelative: (clusterId: Uint8Array) => boolean;
 }
 
 /** Whether standalone or rescued data may start an ensemble of the listed servers. Pure. */
 export function planConversion(
-  { serverId, clusterId: own, listed, isRelative }: ConversionFacts,
+  { serverId, clusterId: own, listed, needsAllVoters, isRelative }: ConversionFacts,
   probes: readonly Sighting<ProbeReply>[],
 ): { readonly kind: 'convert' | 'wait' | 'refuse'; readonly missing: readonly number[] } {
-  const heard = latest(probes).filter(({ reply }) => !isRelative(reply.clusterId ?? own));
+  const replies = needsAllVoters ? answering(probes) : latest(probes);
+  const heard = replies.filter(({ reply }) => !isRelative(reply.clusterId ?? own));
   const empty = new Set([serverId, ...idsOf(heard)]);
   const missing = idsOf(probes).filter((id) => !empty.has(id));
   if (heard.some(({ reply }) => !sameId(reply.clusterId ?? own, own)))
     return { kind: 'refuse', missing };
+  if (needsAllVoters) {
+    // A peer with this cluster id has started from a copy of this data.
+    if (heard.some(({ reply }) => reply.clusterId !== null)) return { kind: 'refuse', missing };
+    return { kind: listed.voters.every(({ id }) => empty.has(id)) ? 'convert' : 'wait', missing };
+  }
   const rules = new Quorums(listed);
   const isQuorum = rules.isElectionQuorum(empty) && rules.isWriteQuorum(empty);
   return { kind: isQuorum ? 'convert' : 'wait', missing };

@@ -1,6 +1,7 @@
 import type { Timeouts } from '../../config/timeouts.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
 import { isBound } from '../../state/membership.ts';
+import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import type { LineageNote } from '../lineage/note.ts';
 import { answering, type Heard, idsOf, latest, type Sighting } from '../survey.ts';
 import { sameId } from '../transport/hello.ts';
@@ -31,6 +32,8 @@ export interface EmptyServer extends CreationPolicy {
   /** If another replica has this id, wait for the leader to replace it instead of failing. */
   readonly awaitsReplacement?: boolean;
   readonly seed?: Seed | undefined;
+  /** It has set aside an unused standalone history, so an absent voter may have a used one. */
+  readonly ranStandalone?: boolean;
 }
 
 export interface JoinFacts extends EmptyServer {
@@ -132,8 +135,9 @@ function planEntrance(facts: JoinFacts, entrance: Entrance, hasUnheard: boolean)
   // Entering discards the seed, which is safe only if the ensemble's creator has compared it.
   if (seed !== undefined && seed.kind !== 'spent' && isVoter && !isKnown) {
     const reason =
-      `cannot complete the ${seed.kind}: server ${entrance.from} already belongs to an ensemble. To join that ensemble, ` +
-      "start with directories that contain only myid. To use this server's data, stop all servers and move their Quoll data away";
+      `cannot complete the ${seed.kind}: server ${entrance.from} already belongs to an ensemble. ${COMPARE_COPIES}. ` +
+      `To join that ensemble, ${MOVE_AWAY}, so that the directories contain only myid. ` +
+      "To use this server's data, stop all the other servers, and do so on each of them";
     return { kind: 'refuse', reason };
   }
   if (isKnown || known?.isVoter !== true) return entrance;
@@ -178,8 +182,10 @@ function planCreation(facts: JoinFacts, notes: Notes, archive: ArchiveFacts | nu
   const isGone = (id: number): boolean => isAbsent(notes, id) && !idsOf(fresh).includes(id);
   const unreachable = new Set(idsOf(notes).filter(isGone));
   const view = { serverId, voters, empty: new Set(identities.keys()), unreachable, waitedMs };
+  const uncounted = idsOf(present.filter(({ reply }) => reply.ranStandalone));
+  if (facts.ranStandalone) uncounted.push(serverId);
   const isCreator = mayCreate(
-    { ...view, timeouts, wasContacted: facts.contactAgeMs < Infinity },
+    { ...view, uncounted, timeouts, wasContacted: facts.contactAgeMs < Infinity },
     facts,
   );
   // The others ask too, so that each of their logs says what the ensemble waits for.

@@ -88,14 +88,23 @@ export async function contains(
   return [found, ...openings].some((one) => one?.slot === slot && sameId(one.hash, hash));
 }
 
-/** A request that failed counts too: the log does not have the results. */
 export function hasClientWrite(entry: Entry): boolean {
+  return countCommands(entry, isClientWrite) > 0;
+}
+
+/** A request that failed counts too: the log does not have the results. */
+export function isClientWrite({ kind, opcode }: CommandHeader): boolean {
+  return kind === CommandKind.write && opcode !== Op.closeSession;
+}
+
+export function countCommands(entry: Entry, isCounted: (header: CommandHeader) => boolean): number {
   const batch = new Reader();
   const header = new CommandHeader();
+  let count = 0;
   openEntry(batch, entry);
   while (batch.remaining > 0) {
     header.decode(new Reader(batch.bytes.subarray(batch.span(), batch.at)));
-    if (header.kind === CommandKind.write && header.opcode !== Op.closeSession) return true;
+    if (isCounted(header)) count++;
   }
-  return false;
+  return count;
 }

@@ -1,5 +1,5 @@
 import type { Directories } from '../../datadir/offline.ts';
-import { listSetAside, type SetAside } from '../../datadir/set-aside.ts';
+import { listSetAside, type SetAside, UNUSED } from '../../datadir/set-aside.ts';
 import type { Io } from '../io.ts';
 
 export const SET_ASIDE = 'data has been set aside: inspect it with "quoll log", then remove it';
@@ -21,7 +21,8 @@ export class SetAsideWatch {
   /** Call at each start: data is set aside only while the server is stopped. Never rejects. */
   async refresh(): Promise<void> {
     const { disk, clock, logger } = this.io;
-    const found = await listSetAside(disk, this.place).catch(() => this.directories);
+    const all = await listSetAside(disk, this.place).catch(() => this.directories);
+    const found = all.filter(({ reason }) => reason !== UNUSED);
     for (const { number, dataDir, reason, detail } of found) {
       if (this.directories.some((known) => known.number === number)) continue;
       logger.warn({ directory: dataDir, reason, detail }, SET_ASIDE);

@@ -6,6 +6,7 @@ import { unusable } from '../../datadir/unusable.ts';
 import { sleep } from '../../io/clock.ts';
 import { hasOtherVoters } from '../../paxos/configuration.ts';
 import { encodeHardState } from '../../paxos/hard-state.ts';
+import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Io } from '../io.ts';
 import type { Lineage } from '../lineage/lineage.ts';
@@ -24,6 +25,7 @@ interface ConversionOptions {
   readonly io: Io;
   readonly storage: Storage;
   readonly dataDir: string;
+  readonly needsAllVoters: boolean;
 }
 
 /**
@@ -44,13 +46,15 @@ export async function convertStandaloneData(
 }
 
 /** The other servers may already be an ensemble, so a quorum must show that they are not. */
-async function awaitEmptyQuorum({ role, io, storage, dataDir }: ConversionOptions): Promise<void> {
+async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
+  const { role, io, storage, dataDir, needsAllVoters } = options;
   const { serverId, survey, lineage } = role;
   const peers = peerAddresses(role.servers, null).filter((peer) => peer.serverId !== serverId);
   const facts = {
     serverId,
     clusterId: storage.identity.clusterId,
     listed: role.initialConfiguration.quorums,
+    needsAllVoters,
     isRelative: (clusterId: Uint8Array) => lineage.isRelative(clusterId),
   };
   for (let round = 0; ; round++) {
@@ -61,7 +65,7 @@ async function awaitEmptyQuorum({ role, io, storage, dataDir }: ConversionOption
     const plan = planConversion(facts, probes);
     if (plan.kind === 'refuse') {
       const advice =
-        'To keep their data, move the directory quoll out of dataDir and dataLogDir on this server. ' +
+        `${COMPARE_COPIES}. To keep their data, on this server ${MOVE_AWAY}. ` +
         'To keep this data, stop all the other servers, and do so on each of them';
       throw unusable(dataDir, PEERS_HAVE_DATA, advice);
     }

@@ -35,6 +35,7 @@ import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts
 import type { Directories } from '../../datadir/offline.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Restored } from '../../datadir/restore.ts';
+import { listSetAside, UNUSED } from '../../datadir/set-aside.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { printEnsemble } from '../../protocol/ensemble-text.ts';
 import { hasWildcard, type ServerLine } from '../../protocol/server-line.ts';
@@ -81,6 +82,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   seed: Seed | undefined;
   /** Null without an archive. */
   readonly gate: BootstrapGate | null;
+  private ranStandalone = false;
   private handoff: Uint8Array | null = null;
   private cancelHandoffTimer = (): void => {};
   private isConverting = false;
@@ -192,7 +194,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     if (plan.kind === 'convert') {
       this.isConverting = true;
       const converted = await convertStandaloneData(
-        { role: this, io, storage, dataDir },
+        { role: this, io, storage, dataDir, needsAllVoters: plan.needsAllVoters },
         recovered,
       );
       this.isConverting = false;
@@ -258,6 +260,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       ...options,
       ...policy,
       awaitsReplacement,
+      ranStandalone: this.ranStandalone,
       seed: this.seed,
       commit,
       gate: this.gate,
@@ -287,6 +290,8 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
     const { config, io, serverId } = this;
     io.logger.info({ server: serverId }, 'empty data directory: waiting for peers to bootstrap');
+    const earlier = await listSetAside(io.disk, this.lineage.directories);
+    this.ranStandalone = earlier.some(({ reason }) => reason === UNUSED);
     serveProbes(this, clusterId, { onLeader: (hello) => this.bootstrapper?.noteMember(hello) });
     const result = await this.negotiate(undefined, clusterId !== null);
     const restored = this.gate?.permit?.restored ?? null;

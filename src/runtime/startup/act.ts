@@ -3,7 +3,7 @@ import { PeerSecurity } from '../../cluster/security/peer-security.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { finishRescueInPlace } from '../../datadir/rescue-in-place.ts';
 import { finishSeedStep } from '../../datadir/seed.ts';
-import { finishSettingAside } from '../../datadir/set-aside.ts';
+import { finishSettingAside, setAside, UNUSED } from '../../datadir/set-aside.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { GuardedDisk } from '../../storage/guarded-disk.ts';
 import { claimDirectory } from '../../storage/identity.ts';
@@ -39,6 +39,8 @@ import { warnOfStrayData } from './stray-data.ts';
 
 const SHRINKING =
   'standalone configuration with the data of an ensemble: starting as a member until the voters agree to shrink to one';
+const SETTING_ASIDE =
+  'this server has run standalone without any client: setting its files aside, and starting empty';
 const UNENCRYPTED =
   'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join; set gossip.keyFile, or require sslQuorum or quorum.auth';
 const FIRST_INSTALL = 'take-over: no ZooKeeper data found; starting with an empty directory';
@@ -247,6 +249,13 @@ class RoleStart {
     await warnOfStrayData(io, config);
     const plan = planHistory(config, rolePlan, found, historyOf(storage, recovered));
     if (plan.kind === 'refuse') throw plan.error;
+    if (plan.kind === 'set-aside') {
+      io.logger.info({ dataDir: config.dataDir }, SETTING_ASIDE);
+      const change = async (): Promise<void> => {
+        await setAside(io, config, { reason: UNUSED });
+      };
+      return { next: config, change };
+    }
     if (plan.kind === 'shrink') {
       io.logger.warn({ server: plan.ensemble.serverId }, SHRINKING);
       return { next: { ...config, ensemble: plan.ensemble, peersOnLoopback: false } };

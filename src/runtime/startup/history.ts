@@ -1,7 +1,9 @@
 import { membershipIn } from '../../cluster/bootstrap/genesis.ts';
+import { countCommands } from '../../cluster/lineage/later-writes.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { type Configuration, configurationIn } from '../../paxos/configuration.ts';
-import { EntryKind } from '../../paxos/entry.ts';
+import { type Entry, EntryKind } from '../../paxos/entry.ts';
+import { CommandKind } from '../../state/command.ts';
 import type { Member } from '../../state/membership.ts';
 import type { Storage } from '../../storage/storage.ts';
 
@@ -9,6 +11,8 @@ import type { Storage } from '../../storage/storage.ts';
 export interface History {
   readonly replicaId: Uint8Array;
   readonly isEmpty: boolean;
+  /** No transaction has been logged: no session, no write and no election among several voters. */
+  readonly isUnused: boolean;
   /** Acknowledged entries may be missing. */
   readonly isCorrupt: boolean;
   readonly configuration: Configuration;
@@ -24,12 +28,18 @@ export function historyOf(storage: Storage, recovered: Recovered): History {
   return {
     replicaId: storage.identity.replicaId,
     isEmpty: isEmpty(recovered),
+    isUnused: recovered.state.zxid === 0 && !recovered.undecided.some(hasTransaction),
     isCorrupt: storage.isDamaged,
     configuration: recovered.hardState.configuration,
     members: recovered.state.membership?.members ?? null,
     undecidedMembers: stopSign?.slot === 1 ? membershipIn(stopSign).members : null,
     hasUndecidedStopSign: stopSign !== undefined,
   };
+}
+
+function hasTransaction(entry: Entry): boolean {
+  const others: readonly number[] = [CommandKind.openEpoch, CommandKind.mark];
+  return countCommands(entry, ({ kind }) => !others.includes(kind)) > 0;
 }
 
 export function isEmpty({ applied, undecided }: Recovered): boolean {

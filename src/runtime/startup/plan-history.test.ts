@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { SPENT } from '../../cluster/bootstrap/seeds.ts';
 import { LONE_CONFIGURATION } from '../../cluster/voters.ts';
 import type { Configuration } from '../../paxos/configuration.ts';
 import type { Member } from '../../state/membership.ts';
@@ -21,6 +22,7 @@ function votersOf(id: number, ...ids: number[]): Configuration {
 const STANDALONE: History = {
   replicaId: identityOf(9),
   isEmpty: false,
+  isUnused: false,
   isCorrupt: false,
   configuration: LONE_CONFIGURATION,
   members: null,
@@ -28,6 +30,7 @@ const STANDALONE: History = {
   hasUndecidedStopSign: false,
 };
 const EMPTY = { ...STANDALONE, isEmpty: true };
+const UNUSED = { ...STANDALONE, isUnused: true };
 const voter = (id: number): History => ({
   ...STANDALONE,
   replicaId: identityOf(id),
@@ -66,7 +69,13 @@ it.each<Row>([
   ['member, slot 1 undecided', THREE, 2, RAN, { ...voter(2), ...JUST_CREATED }, 'resume'],
   ['first voter, standalone data', THREE, 1, {}, STANDALONE, 'convert'],
   ['first voter, conversion interrupted', THREE, 1, RAN, STANDALONE, 'convert'],
-  ['second voter, standalone data', THREE, 2, {}, STANDALONE, 'not the voter with the lowest id'],
+  ['second voter, standalone data', THREE, 2, {}, STANDALONE, 'convert'],
+  ['first voter, unused standalone data', THREE, 1, {}, UNUSED, 'set-aside'],
+  ['second voter, unused standalone data', THREE, 2, {}, UNUSED, 'set-aside'],
+  ['sole voter, unused standalone data', only(1), 1, {}, UNUSED, 'convert'],
+  ['first voter, unused import', THREE, 1, { seed: SPENT }, UNUSED, 'convert'],
+  ['first voter, corrupt log that looks unused', THREE, 1, {}, { ...UNUSED, isCorrupt: true }, 'convert'],
+  ['learner with only the first entry', THREE, 2, RAN, UNUSED, 'resume'],
   ['sole voter 2, standalone data', only(2), 2, {}, STANDALONE, 'convert'],
   ['learner with the standalone part of the log', THREE, 2, RAN, STANDALONE, 'resume'],
   ['second voter, corrupt standalone data', THREE, 2, {}, { ...STANDALONE, isCorrupt: true }, 'resume'],

@@ -6,6 +6,7 @@ import { hasOtherVoters, isVoter } from '../../paxos/configuration.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import { isVoter as isVoterLine } from '../../protocol/ensemble-text.ts';
 import type { Member } from '../../state/membership.ts';
+import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import type { History } from './history.ts';
 import type { Found } from './inspect.ts';
 import { type Refusal, type RolePlan, refuse } from './plan.ts';
@@ -16,11 +17,13 @@ export type Preparation =
   /** Create the ensemble, or get slot 1 and the voters from a peer. */
   | { readonly kind: 'bootstrap' }
   /** Make standalone or rescued data the history of an ensemble whose only voter is this server. */
-  | { readonly kind: 'convert' };
+  | { readonly kind: 'convert'; readonly needsAllVoters: boolean };
 
 export type HistoryPlan =
   | Refusal
   | Preparation
+  /** Set aside a standalone history that no client has used, and start again as an empty server. */
+  | { readonly kind: 'set-aside' }
   /** Start again as this member, because only the current voters can shrink the ensemble. */
   | { readonly kind: 'shrink'; readonly ensemble: EnsembleConfig };
 
@@ -80,7 +83,7 @@ function nonVoterProblem(members: readonly Member[], replicaId: Uint8Array): Pro
   return {
     what: 'data directory belongs to a removed server or a follower of server 1, but this server was started in standalone mode',
     advice:
-      'Leave it stopped, or restore its server lines. If server 1 is permanently lost, run "quoll recover DIR --into NEW" on this directory',
+      'Leave it stopped, or restore its server lines. If server 1 is permanently lost, run "quoll recover DIR --into NEW" on this directory and on every other copy, and use the result with the highest position',
   };
 }
 
@@ -109,11 +112,8 @@ function planMember(
   history: History,
 ): HistoryPlan {
   const { serverId, servers } = ensemble;
-  if (isStandaloneData(serverId, found, history)) {
-    // `quoll recover` has made sure that no peer has such data too.
-    const problem = found.rescuedBy === serverId ? null : firstVoterProblem(ensemble);
-    return problem === null ? { kind: 'convert' } : refusal(dataDir, problem);
-  }
+  if (isStandaloneData(serverId, found, history))
+    return planStandaloneData(dataDir, ensemble, found, history);
   const problem = ownerProblem(ensemble, history);
   if (problem !== null) return refusal(dataDir, problem);
   // A server whose file lists only itself, and which has lost its log after voters were added, must
@@ -129,16 +129,31 @@ function isStandaloneData(serverId: number, found: Found, history: History): boo
   return !hasOtherVoters(configuration, serverId) || !(isCorrupt || found.hasRunAsMember);
 }
 
-/** If several servers have standalone data, such as copies of one backup, only one may lead. */
-function firstVoterProblem({ serverId, servers }: EnsembleConfig): Problem | null {
-  const first = Math.min(...servers.filter(isVoterLine).map(({ id }) => id));
-  if (first === serverId) return null;
-  return {
-    what: 'data directory belongs to a standalone server, but this server is not the voter with the lowest id',
-    advice:
-      `Move the directory quoll from this server's dataDir and dataLogDir to those of server ${first}. ` +
-      `Or start this server once with only the line server.${serverId} and standaloneEnabled=false`,
-  };
+/**
+ * If several servers have standalone data, such as copies of one backup, only one may lead. The
+ * voter with the lowest id needs a quorum of empty peers, so any other must find all voters empty.
+ */
+function planStandaloneData(
+  dataDir: string,
+  { serverId, servers }: EnsembleConfig,
+  found: Found,
+  history: History,
+): HistoryPlan {
+  const beganEmpty = found.seed === null && !found.hasRunAsMember;
+  if (servers.length > 1 && beganEmpty && history.isUnused && !history.isCorrupt)
+    return { kind: 'set-aside' };
+  // `quoll recover` has made sure that no peer has such data too.
+  if (found.rescuedBy === serverId) return { kind: 'convert', needsAllVoters: false };
+  const voters = servers.filter(isVoterLine).map(({ id }) => id);
+  if (!voters.includes(serverId)) {
+    return refusal(dataDir, {
+      what: 'data directory belongs to a standalone server, but this server is an observer',
+      advice: `${COMPARE_COPIES}. To keep this data, list this server as a voter. Otherwise ${MOVE_AWAY}`,
+    });
+  }
+  // An interrupted conversion has passed the check, and its peers may have joined since.
+  const hasBegun = found.hasRunAsMember && !hasOtherVoters(history.configuration, serverId);
+  return { kind: 'convert', needsAllVoters: serverId !== Math.min(...voters) && !hasBegun };
 }
 
 /** With another server's data, a member would be rejected forever or never find a leader. */
@@ -151,7 +166,7 @@ function ownerProblem({ serverId, servers }: EnsembleConfig, history: History): 
       what: `data directory belongs to server ${owner}, but myid is ${serverId}`,
       advice:
         `If this is server ${owner}, write ${owner} to myid. If the directory was copied from there, ` +
-        'start with a directory that contains only myid',
+        `check with "quoll status" that server ${owner} serves from its own, then ${MOVE_AWAY}`,
     };
   }
   // Only a log that began on a standalone server has entries and no members. If the file lists

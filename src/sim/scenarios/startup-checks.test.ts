@@ -163,17 +163,12 @@ describe('a server whose file does not match its data', () => {
   it('does not serve standalone data next to the ensemble that its files name', async () => {
     const scene = new Scene();
     await scene.serveAlone(1);
+    scene.connect(1);
     for (const id of [2, 3]) scene.start(id, linesOf(2, 3));
+    await scene.electedMeanwhile();
     await scene.follow(2, 3);
     scene.start(1, linesOf(1, 2, 3));
     expect(await scene.endOf(1)).toContain('its peers have the data of another ensemble');
-  });
-
-  it('reports whose data it is instead of waiting for a leader', async () => {
-    const scene = new Scene();
-    await scene.serveAlone(2);
-    scene.start(2, linesOf(1, 2, 3));
-    expect(await scene.endOf(2)).toContain('dataLogDir to those of server 1');
   });
 
   it('reports which member the data belongs to', async () => {

@@ -52,7 +52,7 @@ class Succession {
     all.kill(...this.running);
     await all.succeed(id);
     this.rescued = id;
-    // Only the lowest id may start an ensemble of three from rescued data.
+    // With any but the lowest id, rescued data would wait until all other voters are empty.
     if (id === 1) return;
     all.run([id], [id]);
     await this.tryWrite(id);
