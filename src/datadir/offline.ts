@@ -85,7 +85,7 @@ export async function openLog(storage: Storage): Promise<void> {
 export async function replayAll(
   storage: Storage,
   { clock, secrets }: OfflineIo,
-): Promise<{ state: State; end: Anchor; decidedSlot: number; hardState: HardState }> {
+): Promise<{ state: State; end: Anchor; decided: Anchor; hardState: HardState }> {
   const { state, applied, undecided, hardState } = await recover({
     storage,
     clock,
@@ -97,5 +97,5 @@ export async function replayAll(
   });
   replay(state, undecided);
   const { slot, hash } = undecided.at(-1) ?? applied;
-  return { state, end: { slot, hash }, decidedSlot: applied.slot, hardState };
+  return { state, end: { slot, hash }, decided: applied, hardState };
 }

@@ -1,6 +1,6 @@
 import { loadPeerNotes } from '../cluster/admission/peer-notes.ts';
 import { type Ancestor, descend } from '../cluster/lineage/ancestor.ts';
-import { type Position, positionOf } from '../cluster/lineage/position.ts';
+import { type Position, positionOf, type SurvivingLog } from '../cluster/lineage/position.ts';
 import type { State } from '../state/state.ts';
 import { refuseUnfinished } from '../storage/unfinished.ts';
 import { readAncestors } from './ancestors.ts';
@@ -20,6 +20,8 @@ export interface RescueOptions extends OfflineIo {
   readonly from: Directories;
   /** The dataDir of the new server. */
   readonly into: string;
+  /** Runs before anything is written to `into`, and may throw to prevent that. */
+  readonly verify?: ((log: SurvivingLog) => Promise<void>) | undefined;
 }
 
 export interface Rescued extends Position {
@@ -36,12 +38,13 @@ export interface Rescued extends Position {
  * The result has a new cluster id, and records the old one as its ancestor.
  */
 export async function rescue(options: RescueOptions): Promise<Rescued> {
-  const { disk, from, into } = options;
+  const { disk, from, into, verify } = options;
   await requireData(options, from);
   await refuseUnfinished(disk, from.dataDir);
+  const source = { dataDir: from.dataDir, dataLogDir: await logDirOf(disk, from) };
+  const verified = verify && (await loadSuccessor(options, source, verify));
   const load = async (): Promise<Rescued & SeedContent> => {
-    const dataLogDir = await logDirOf(disk, from);
-    const loaded = await loadSuccessor(options, { dataDir: from.dataDir, dataLogDir });
+    const loaded = verified ?? (await loadSuccessor(options, source));
     await copyMyid(disk, from.dataDir, into);
     return loaded;
   };
@@ -54,8 +57,9 @@ export async function rescue(options: RescueOptions): Promise<Rescued> {
 export async function loadSuccessor(
   io: OfflineIo,
   from: Directories,
+  verify?: RescueOptions['verify'],
 ): Promise<Rescued & SeedContent> {
-  const { parent, ...loaded } = await loadStopped(io, from);
+  const { parent, ...loaded } = await loadStopped(io, from, verify && ((_, log) => verify(log)));
   const notes = await loadPeerNotes(io, from.dataDir);
   const openings = notes?.openings.filter(({ slot }) => slot <= parent.end.slot) ?? [];
   const ancestors = descend(
@@ -71,10 +75,10 @@ export async function loadSuccessor(
 export function loadStopped(
   io: OfflineIo,
   from: Directories,
-  beforeUnlock?: (state: State) => Promise<void>,
+  beforeUnlock?: (state: State, log: SurvivingLog) => Promise<void>,
 ): Promise<Rescued & { state: State; parent: Omit<Ancestor, 'hasFormed'> }> {
   return withStorage(io, from, null, async (source) => {
-    const { state, end, decidedSlot, hardState } = await replayAll(source, io);
+    const { state, end, decided, hardState } = await replayAll(source, io);
     const { isDamaged, identity } = source;
     const configurationId = hardState.configuration.id;
     const position = await positionOf(
@@ -85,9 +89,14 @@ export function loadStopped(
     // A member that is still catching up knows a configuration that its log has not reached.
     const isComplete = !isDamaged && (state.membership?.number ?? 1) >= configurationId;
     const { clusterId } = identity;
-    const parent = { clusterId, end, decidedSlot, position: isComplete ? position : null };
+    const parent = {
+      clusterId,
+      end,
+      decidedSlot: decided.slot,
+      position: isComplete ? position : null,
+    };
     const { zxid, timeMs } = state;
-    await beforeUnlock?.(state);
+    await beforeUnlock?.(state, { clusterId, storage: source, decided });
     return { ...position, state, isDamaged, znodes: state.tree.count, zxid, timeMs, parent };
   });
 }

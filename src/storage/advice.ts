@@ -1,6 +1,6 @@
 import type { Paths } from './files.ts';
 
-/** Advice that gives up a copy of the data begins with this. The command writes and locks nothing. */
+/** Advice that gives up a copy of the data begins with this. The command writes nothing. */
 export const COMPARE_COPIES =
   'First compare the copies: "quoll restore DIR --dry-run" prints the last transaction and the number of znodes of a data directory, a backup or an archive';
 

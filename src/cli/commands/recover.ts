@@ -19,15 +19,16 @@ asks for confirmation. The server then sets its data aside and starts a new ense
 the other survivors and the empty servers join.
 
 It refuses if a quorum is alive, or if another survivor has a more complete log. If the logs
-conflict, it shows each side and needs --keep this on a server of the side that you want.
+conflict, it shows each side and needs --keep this on a server of the side that you want. If the
+archive has later writes, it prints how to restore them, and recovers only with --accept-loss.
 
 With a directory, it turns a stopped server's data into that of a single server, in --into. If
 several survive, use the one with the highest reported position (configuration, ballot, slot). The
 source is preserved, but must be writable. Exit code 3 means that it is corrupt or empty, or that
-the target is not empty.
+the target is not empty. The archive is compared only with --config.
 
 Examples:
-  quoll recover --data-dir /var/lib/quoll --dry-run
+  quoll recover --config /etc/quoll/zoo.cfg --dry-run
   kubectl exec -it quoll-0 -- quoll recover --data-dir /data
   QUOLL_AUTH=digest:super:<password> quoll recover --server zk1:2181 --yes
   quoll recover /backup/zk2 --into /var/lib/quoll
@@ -63,6 +64,7 @@ export function registerRecover(program: Command, { terminal, stdio }: CommandCo
     .option('--into <dir>', 'with [dir]: the dataDir of the new server; must be empty or absent')
     .option('--data-log-dir <dir>', 'with [dir]: the dataLogDir, when the log is kept elsewhere')
     .addOption(keep.choices(['this']))
+    .option('--accept-loss', 'recover although the archive has later writes')
     .option('-n, --dry-run', 'only compare the servers and say what may be lost')
     .option('--json', 'print the result as JSON');
   addTargetOptions(command.option('-y, --yes', 'do not ask for confirmation'))

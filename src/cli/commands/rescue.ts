@@ -14,6 +14,7 @@ export function registerRescue(program: Command, { terminal, setExitCode }: Comm
     .argument('<dir>', 'the dataDir of a stopped server, or a copy of it')
     .requiredOption('--into <dir>', 'the dataDir of the new server: must be empty or absent')
     .option('--data-log-dir <dir>', 'the dataLogDir, when the log is kept elsewhere')
+    .option('--accept-loss', 'recover although the archive has later writes')
     .option('--json', 'print the result as JSON')
     .addHelpText('after', HELP)
     .action(async (dir: string, options: RescueArguments) => {

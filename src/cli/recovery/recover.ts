@@ -2,12 +2,13 @@ import { printable } from '../../base/printable.ts';
 import { positionText } from '../../cluster/lineage/position.ts';
 import type { SurvivorState } from '../../cluster/lineage/recovery-plan.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
-import type { RecoveryReport } from '../../runtime/operator/messages.ts';
+import type { RecoveryChoices, RecoveryReport } from '../../runtime/operator/messages.ts';
 import { NoLocalAccessError } from '../connection/admin-target.ts';
 import { confirm, NoAnswerError, type OperatorClient } from '../connection/operator.ts';
 import { CommandError } from '../exit-code.ts';
 import type { Stdio } from '../stdio.ts';
 import { columns, printJson, type Terminal } from '../terminal.ts';
+import { archiveFields, archiveText, namedArchive, restoreSteps } from './archive-advice.ts';
 import { positionFields } from './rescue.ts';
 import { sidesText } from './sides.ts';
 
@@ -19,6 +20,7 @@ const STATES: Readonly<Record<SurvivorState, string>> = {
   conflicting: 'conflicting log',
   empty: 'empty',
   unreachable: 'unreachable',
+  rejecting: 'credentials do not match',
   serving: 'has a leader',
   starting: 'starting',
   unknown: 'earlier version',
@@ -27,38 +29,42 @@ const STATES: Readonly<Record<SurvivorState, string>> = {
   foreign: 'another ensemble',
 };
 
-export interface RecoverArguments {
+export interface RecoverArguments extends RecoveryChoices {
   readonly yes?: boolean;
   readonly dryRun?: boolean;
   readonly json?: boolean;
-  /** Prefers this server's history to those that conflict with it. */
-  readonly keep?: 'this' | undefined;
 }
 
 /** Makes a running survivor the first voter of a new ensemble. Throws if it is refused. */
 export async function recoverQuorum(
-  { yes, dryRun, keep, json }: RecoverArguments,
+  { yes, dryRun, keep, acceptLoss, json }: RecoverArguments,
   client: OperatorClient,
   output: Terminal,
   stdin: Stdio['stdin'],
 ): Promise<void> {
   // With --json, the operator still sees the comparison before confirming.
   const terminal = json ? { ...output, out: output.err } : output;
-  const report = await client.send({ command: 'plan-recovery', keep }).catch(adviseOnStopped);
+  const report = await planOf(client, { keep, acceptLoss }, terminal);
   const printResult = (outcome = {}): void => {
     if (json) printJson(output, { ...reportFields(report), ...outcome });
   };
   terminal.out(comparisonOf(report));
   if (report.sides?.length) terminal.out(`\n${sidesText(report.sides)}`);
+  if (report.refusal === null || report.archive)
+    terminal.out(`\n${lossOf(report)}${archiveAdviceOf(report)}`);
   if (report.refusal !== null) {
     printResult();
     throw new CommandError(`not recovered: ${printable(report.refusal)}`);
   }
-  terminal.out(`\n${lossOf(report)}`);
   if (dryRun) return printResult();
   const id = report.servers[0]?.serverId;
   if (!yes) await confirm(`Start a new ensemble from the data of server ${id}?`, terminal, stdin);
-  const before = await client.send({ command: 'recover', confirmed: report.fingerprint, keep });
+  const before = await client.send({
+    command: 'recover',
+    confirmed: report.fingerprint,
+    keep,
+    acceptLoss,
+  });
   const { failure } = await client.until(
     ({ clusterId, failure }) => failure !== null || ![null, before.clusterId].includes(clusterId),
     Number.POSITIVE_INFINITY,
@@ -84,6 +90,29 @@ export async function recoverQuorum(
   );
 }
 
+/** Each request waits for the archive for a second, and the server limits the total time. */
+async function planOf(
+  client: OperatorClient,
+  choices: RecoveryChoices,
+  terminal: Terminal,
+): Promise<RecoveryReport> {
+  const request = { command: 'plan-recovery', ...choices } as const;
+  let report = await client.send(request).catch(adviseOnStopped);
+  if (report.archive?.comparison === null) terminal.err('Reading the archive.\n');
+  while (report.archive?.comparison === null) report = await client.send(request);
+  return report;
+}
+
+function archiveAdviceOf({ archive, refusal }: RecoveryReport): string {
+  if (archive === undefined)
+    return 'This server is too old to compare its archive. If it has one, check where it ends with "quoll archive list URL".\n';
+  if (archive?.comparison == null) return '';
+  const { comparison } = archive;
+  const text = archiveText(comparison, namedArchive(archive));
+  if (comparison.state !== 'ahead' || refusal === null) return text;
+  return `${text}\n${restoreSteps(comparison, archive)}`;
+}
+
 /** Rethrows, with the other form of the command if the server may be stopped. */
 export function adviseOnStopped(error: unknown): never {
   if (error instanceof NoAnswerError || error instanceof NoLocalAccessError)
@@ -98,6 +127,7 @@ function reportFields({
   mayLoseWrites,
   uncompared,
   servers,
+  archive,
 }: RecoveryReport): object {
   return {
     refusal,
@@ -105,6 +135,7 @@ function reportFields({
     time: timeMs > 0 ? new Date(timeMs).toISOString() : null,
     mayLoseWrites,
     uncompared,
+    archive: archive?.comparison && archiveFields(archive.comparison),
     servers: servers.map(({ serverId, isVoter, state, position }) => ({
       serverId,
       isVoter,

@@ -1,16 +1,25 @@
+import { type ArchiveComparison, compareArchive, leadRefusal } from '../../archive/compare.ts';
+import { errorOf } from '../../base/error-of.ts';
 import { printable } from '../../base/printable.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { loadPeerNotes } from '../../cluster/admission/peer-notes.ts';
-import type { Position } from '../../cluster/lineage/position.ts';
+import type { Position, SurvivingLog } from '../../cluster/lineage/position.ts';
 import { rescue } from '../../datadir/rescue.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
+import { type NamedArchive, withArchive } from '../backup/archive-source.ts';
 import { offlineIo } from '../data-files/offline.ts';
-import { ExitCode, InvocationError } from '../exit-code.ts';
+import { CommandError, ExitCode, InvocationError } from '../exit-code.ts';
+import { withProgress } from '../progress.ts';
 import { printJson, type Terminal } from '../terminal.ts';
+import { archiveText, restoreCommand } from './archive-advice.ts';
 
 export interface RescueArguments {
   readonly into: string;
   readonly dataLogDir?: string;
   readonly json?: boolean;
+  readonly acceptLoss?: boolean | undefined;
+  /** From `--config`. */
+  readonly archive?: NamedArchive;
 }
 
 /** An array, so that a script can rank positions by comparing them, as jq's `max_by` does. */
@@ -21,9 +30,10 @@ export function positionFields({ configurationId, ballot, slot }: Position): num
 /** Turns one member's data into a standalone server's. The exit code is 0, or it throws. */
 export async function runRescue(
   dataDir: string,
-  { into, dataLogDir, json }: RescueArguments,
+  args: RescueArguments,
   terminal: Terminal,
 ): Promise<number> {
+  const { into, dataLogDir, json, archive } = args;
   // An unset shell variable would put the data in the root directory.
   if (into === '') throw new InvocationError('--into needs a directory');
   const io = offlineIo();
@@ -31,6 +41,7 @@ export async function runRescue(
     ...io,
     from: dataLogDir === undefined ? { dataDir } : { dataDir, dataLogDir },
     into,
+    verify: archive && ((log) => checkArchive(archive, log, args, terminal)),
   });
   const addresses = (await loadPeerNotes(io, dataDir))?.used.current ?? [];
   const time = timeMs === 0 ? null : new Date(timeMs).toISOString();
@@ -56,6 +67,11 @@ export async function runRescue(
   terminal.out(
     'The position of a clone or of a rolled-back server cannot be compared. Only "quoll recover" on a running server checks the logs for conflicts.\n',
   );
+  if (archive === undefined) {
+    terminal.out(
+      'No archive was compared. If the ensemble has one, and "quoll archive list URL" shows a later zxid, restore that instead.\n',
+    );
+  }
   if (isDamaged) {
     terminal.out(
       'The source log is corrupt: acknowledged writes may be missing. Prefer another server or a backup at the same position or higher.\n',
@@ -66,4 +82,26 @@ export async function runRescue(
       'Then add the other servers. Old members that have no later writes set their data aside and join.\n',
   );
   return ExitCode.ok;
+}
+
+/** Throws if the archive has later writes, unless their loss is accepted. */
+async function checkArchive(
+  archive: NamedArchive,
+  log: SurvivingLog,
+  { into, json, acceptLoss }: RescueArguments,
+  terminal: Terminal,
+): Promise<void> {
+  const comparison = await withProgress((onProgress) =>
+    withArchive(archive.url, archive, { onProgress, terminal }, (read) =>
+      compareArchive(read, log),
+    ),
+  ).catch((error: unknown): ArchiveComparison => {
+    return { state: 'unreachable', reason: errorOf(error).message };
+  });
+  const print = json ? terminal.err : terminal.out;
+  print(archiveText(comparison, archive));
+  if (comparison.state !== 'ahead' || acceptLoss) return;
+  const command = `${restoreCommand(comparison, archive)} --into ${shellWord(into)}`;
+  print(`To restore the archive instead, run "${printable(command)}".\n`);
+  throw new CommandError(`not recovered: ${leadRefusal(comparison)}`);
 }

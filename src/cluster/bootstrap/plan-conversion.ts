@@ -7,7 +7,7 @@ export interface ConversionFacts {
   readonly serverId: number;
   readonly clusterId: Uint8Array;
   readonly listed: QuorumSpec;
-  /** Every other voter must be empty now, because one with a lower id would not wait for this one. */
+  /** All voters must be empty now, because one with a lower id would not wait for this one. */
   readonly needsAllVoters?: boolean;
   /** `cluster/lineage` decides between this data and that of a relative. */
   readonly isRelative: (clusterId: Uint8Array) => boolean;

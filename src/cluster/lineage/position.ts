@@ -20,6 +20,14 @@ export interface ReadableLog {
   readLog(fromSlot: number, maxBytes: number): Promise<readonly Entry[] | null>;
 }
 
+/** The log from which a new ensemble would be recovered. */
+export interface SurvivingLog {
+  readonly clusterId: Uint8Array;
+  readonly storage: ReadableLog;
+  /** Its last entry that is known to be decided. */
+  readonly decided: Anchor;
+}
+
 /**
  * The ballot is the highest whose leader's log this is. Entries that were fetched were never
  * accepted, so the last entry counts too. `accepted` is null if the log has lost accepted entries.

@@ -11,6 +11,8 @@ export type SurvivorState =
   | 'conflicting'
   | 'empty'
   | 'unreachable'
+  /** It runs, but one of the two servers does not accept the other's credentials. */
+  | 'rejecting'
   /** It has a leader. */
   | 'serving'
   | 'starting'
@@ -31,7 +33,7 @@ export interface Survivor {
 /** What a server answered; `refused` if it runs but gave no note. */
 export interface PeerAnswer {
   readonly serverId: number;
-  readonly answer: LineageNote | 'refused' | 'silent';
+  readonly answer: LineageNote | 'refused' | 'rejecting' | 'silent';
   /** Whether its history conflicts with this server's; null if the hashes do not tell. */
   readonly conflicts?: boolean | null;
   /** Its volume was last used at other addresses, so its leader is another ensemble's. */
@@ -90,6 +92,7 @@ function stateOf(
   clusterId: Uint8Array | null,
 ): SurvivorState {
   if (answer === 'silent') return 'unreachable';
+  if (answer === 'rejecting') return answer;
   if (answer === 'refused') return 'unknown';
   if (answer.clusterId === null) return 'empty';
   if (findAncestor(answer.ancestors, clusterId) !== undefined) return 'recovered';
@@ -103,6 +106,10 @@ function stateOf(
 
 const REFUSALS: readonly (readonly [SurvivorState, string])[] = [
   ['serving', 'has a leader, or had one a moment ago, so a quorum may be alive'],
+  [
+    'rejecting',
+    'is running, but its cluster key, certificate or SASL credentials do not match those of this server, so a quorum may be alive; correct them, and run "quoll status"',
+  ],
   ['recovered', 'has already been recovered; run "quoll status" against it'],
   ['recovering', 'is being recovered by another command'],
   ['foreign', 'belongs to another ensemble; stop it, or correct the server lines, and retry'],

@@ -1,5 +1,6 @@
 import type { OperatorFields } from '../../admin/operator-actions.ts';
 import type { EnsembleConflict, LineageStatus } from '../../admin/status.ts';
+import { leadRefusal } from '../../archive/compare.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { type JoinSettings, lineText, type NumberedLine } from '../../cluster/lineage/dispute.ts';
@@ -17,12 +18,14 @@ import type { Condition } from '../../server/service/state.ts';
 import type { Io } from '../io.ts';
 import { type OperatorTable, Refusal } from '../operator/dispatcher.ts';
 import { KEEP_CHOICES, type OperatorStatus, type RecoveryReport } from '../operator/messages.ts';
+import { ArchiveCheck } from './archive-check.ts';
 import { compareWrites, rejoiningOf, selfIn, shownBy } from './comparison.ts';
 import type { Lineage } from './lineage.ts';
 import { CHANGED, resolve } from './resolve.ts';
 import { SetAsideWatch } from './set-aside-watch.ts';
 
 const REPLY_MS = 100;
+const READING = 'the server is still reading its archive; run the command again';
 
 type Commands = Pick<OperatorTable, 'status' | 'plan-recovery' | 'recover' | 'resolve'>;
 
@@ -34,6 +37,7 @@ export class LineageCommands implements LineageStatus {
   private readonly config: ServerConfig;
   private readonly io: Io;
   private readonly isServing: () => boolean;
+  private readonly archiveCheck: ArchiveCheck;
   private failure: string | null = null;
   /** What `quoll resolve` had this server need, if the previous role has set its data aside. */
   private linesToSet: readonly NumberedLine[] | null = null;
@@ -42,6 +46,7 @@ export class LineageCommands implements LineageStatus {
     this.config = config;
     this.io = io;
     this.isServing = isServing;
+    this.archiveCheck = new ArchiveCheck(config, io);
     this.setAsideWatch = new SetAsideWatch(io, config);
   }
 
@@ -90,7 +95,7 @@ export class LineageCommands implements LineageStatus {
     };
     return {
       status: { audit: null, run: ({ keep }) => this.statusFor(keep) },
-      'plan-recovery': { audit: null, run: ({ keep }) => planOf(this.member(), keep) },
+      'plan-recovery': { audit: null, run: (request) => this.plan(this.member(), request) },
       recover: { audit: 'recover', run: changing(this.recover.bind(this)) },
       resolve: { audit: 'resolve', run: changing(resolve) },
     };
@@ -130,12 +135,31 @@ export class LineageCommands implements LineageStatus {
     };
   }
 
+  /** Compares this server with its peers, and then with its archive. */
+  private async plan(lineage: Lineage, request: OperatorFields): Promise<RecoveryReport> {
+    const plan = await planOf(lineage, request.keep);
+    if (plan.refusal !== null) return { ...plan, archive: null };
+    const { instance } = lineage.own;
+    if (instance === null) throw new Refusal(CHANGED);
+    const archive = await this.archiveCheck.report(instance, request.command === 'recover');
+    const comparison = archive?.comparison;
+    if (comparison === null) return { ...plan, archive, refusal: READING };
+    if (comparison?.state !== 'ahead') return { ...plan, archive };
+    return {
+      ...plan,
+      archive,
+      refusal: request.acceptLoss === true ? null : leadRefusal(comparison),
+      mayLoseWrites: true,
+      fingerprint: `${plan.fingerprint} ${comparison.slot}`,
+    };
+  }
+
   private async recover(lineage: Lineage, request: OperatorFields, from: string): Promise<void> {
     if (lineage.isRecovering) throw new Refusal('this server is being recovered already');
     // Before the peers are asked, so that of two concurrent commands at least one sees the other.
     lineage.isRecovering = true;
     try {
-      const { refusal, fingerprint } = await planOf(lineage, request.keep);
+      const { refusal, fingerprint } = await this.plan(lineage, request);
       if (refusal !== null) throw new Refusal(refusal);
       if (fingerprint !== request.confirmed) throw new Refusal(CHANGED);
     } catch (error) {
@@ -185,6 +209,8 @@ async function planOf(lineage: Lineage, keep: unknown): Promise<RecoveryReport> 
     const sightings = self.survey.read('lineage', [peer]);
     const [first] = answering(sightings);
     const isRefused = sightings.some(({ state }) => state === 'refused');
+    if (first === undefined && peer.addresses.some((one) => self.peerIo.rejections?.at(one)))
+      return { serverId, answer: 'rejecting' };
     if (first === undefined) return { serverId, answer: isRefused ? 'refused' : 'silent' };
     heard.push(first);
     const relation = lineage.neighbors.all.find((one) => one.serverId === serverId)?.relation;

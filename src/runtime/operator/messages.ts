@@ -1,9 +1,11 @@
 import type { SessionList, Top } from '../../admin/activity/report.ts';
 import type { EnsembleConflict } from '../../admin/status.ts';
+import type { ArchiveComparison } from '../../archive/compare.ts';
 import type { Transferred } from '../../cluster/leadership/transfer.ts';
 import type { RecoveryPlan } from '../../cluster/lineage/recovery-plan.ts';
 import type { Rejoining } from '../../cluster/lineage/rejoining.ts';
 import type { Side } from '../../cluster/lineage/sides.ts';
+import type { ArchiveConfig } from '../../config/archive-location.ts';
 
 /** The JSON of an operator request (`server/operator-request.ts`), without its credentials. */
 export type OperatorCommand =
@@ -15,13 +17,20 @@ export type OperatorCommand =
   | { readonly command: 'sessions'; readonly match: string }
   | { readonly command: 'end-session'; readonly id: string }
   | { readonly command: 'begin-archive' }
-  | { readonly command: 'plan-recovery'; readonly keep?: 'this' | undefined }
+  | ({ readonly command: 'plan-recovery' } & RecoveryChoices)
   /** A `to` of null lets the leader choose. */
   | { readonly command: 'transfer-leadership'; readonly to: number | null }
   /** `confirmed` is the `fingerprint` of the plan that the operator has seen. */
-  | { readonly command: 'recover'; readonly confirmed: string; readonly keep?: 'this' | undefined }
+  | ({ readonly command: 'recover'; readonly confirmed: string } & RecoveryChoices)
   /** `confirmed` is the `fingerprint` of the status that the operator has seen. */
   | { readonly command: 'resolve'; readonly keep: Keep; readonly confirmed?: string | undefined };
+
+export interface RecoveryChoices {
+  /** Prefers this server's history to those that conflict with it. */
+  readonly keep?: 'this' | undefined;
+  /** Goes on although the archive has later writes. */
+  readonly acceptLoss?: boolean | undefined;
+}
 
 export const KEEP_CHOICES = ['old', 'new', 'this', 'other'] as const;
 export type Keep = (typeof KEEP_CHOICES)[number];
@@ -49,7 +58,17 @@ export interface OperatorStatus {
   readonly failure: string | null;
 }
 
+/** Has what a command needs to restore the archive on this server. */
+export interface ArchiveReport extends Pick<ArchiveConfig, 'location' | 'keyFile'> {
+  /** Null while the archive is being read. */
+  readonly comparison: ArchiveComparison | null;
+  readonly dataDir: string;
+  readonly dataLogDir: string;
+}
+
 export interface RecoveryReport extends RecoveryPlan {
+  /** Null without an archive, or if the other servers rule out a recovery. Absent up to 0.5.0. */
+  readonly archive?: ArchiveReport | null;
   readonly fingerprint: string;
   /** Of the last transaction that this server has applied; the time is 0 if it has none. */
   readonly zxid: number;

@@ -11,6 +11,7 @@ import type { Stream } from '../../io/network.ts';
 import { sessionPassword } from '../../protocol/session-password.ts';
 import { requestCutover } from '../../runtime/seed/preload.ts';
 import { fencePath } from '../../storage/zookeeper-fence.ts';
+import type { Bucket } from '../archive/bucket.ts';
 import { CLIENT_PORT } from '../config.ts';
 import type { SimServer } from '../server.ts';
 import { PLATFORM, realClient } from '../testbed.test-helper.ts';
@@ -34,6 +35,8 @@ export class Migration extends Testbed {
   writersOf: (path: string) => WriterStatus = () => 'closed';
   /** The configuration files that running servers can read again, by machine. */
   readonly files: Map<number, readonly string[]> = new Map();
+  /** The store behind `quoll.archive.url`, in a subclass that sets that key. */
+  readonly bucket: Bucket | undefined;
   private readonly digests = new Map<number, string>();
   private readonly preloaded = new Set<string>();
   private hosts = 0;
@@ -55,6 +58,7 @@ export class Migration extends Testbed {
           reload: async () => {},
           close: async () => {},
         },
+        bucketOf: () => this.bucket as Bucket,
         probeWriters: async (path) => this.writersOf(path),
         readServerLines: async () => serverLinesIn(this.fileOf(id)),
         onStatus: (status) => this.statuses.set(id, status),
