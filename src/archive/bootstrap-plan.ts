@@ -6,7 +6,7 @@ const SKEW_MS_MAX = 300_000;
 
 const RESTORE_BY_HAND = 'run "quoll restore URL --history ID --into DATADIR" on each server';
 const START_EMPTY =
-  'To start empty, set quoll.archive.url to another prefix, or run "quoll archive remove"';
+  'To start empty, set quoll.archive.url to another prefix. "quoll archive remove" would delete what may be the only copy';
 
 type Candidate = Pick<History, 'id' | 'ranges' | 'writtenMs'>;
 

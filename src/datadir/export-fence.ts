@@ -20,6 +20,6 @@ export function exportedError(dataDir: string): Error {
   return unusable(
     dataDir,
     'the data was exported to ZooKeeper, which may have newer writes',
-    `To serve it anyway, stop ZooKeeper and remove ${own}/${NAME}. To take over again, move the "quoll" directories away`,
+    `List them with "quoll log" on ZooKeeper's dataDir. To serve it anyway, stop ZooKeeper and remove ${own}/${NAME}. To take over again, move the "quoll" directories away`,
   );
 }

@@ -1,8 +1,15 @@
+import { shellWord } from '../base/shell-word.ts';
 import type { Paths } from './files.ts';
 
 /** Advice that gives up a copy of the data begins with this. The command writes nothing. */
 export const COMPARE_COPIES =
   'First compare the copies: "quoll restore DIR --dry-run" prints the last transaction and the number of znodes of a data directory, a backup or an archive';
+
+/** A corrupt log cannot be restored, so `COMPARE_COPIES` does not apply to it. */
+export function compareWithBackup({ dataDir, dataLogDir }: Paths): string {
+  const flag = dataLogDir === dataDir ? '' : ` --data-log-dir ${shellWord(dataLogDir)}`;
+  return `compare the last transaction of "quoll log ${shellWord(dataDir)}${flag}" with that of your backup or archive, which "quoll restore SOURCE --dry-run" prints. If that is later, ${MOVE_AWAY}, then restore`;
+}
 
 /** Never onto another directory, and never deleted. */
 export const MOVE_AWAY =
@@ -13,9 +20,9 @@ export function lostSuperblockAdvice({ own, logParent, dataDir }: Paths): string
   const directories = [...new Set([own, logParent])].join(' and ');
   return (
     'If the disk of dataDir is not mounted, mount it. Do not put back older superblock files. ' +
-    `If the data is lost, move ${directories} away. A member of an ensemble then fetches the data ` +
-    `from its peers when it starts. For a standalone server, run "quoll restore FILE --into ${dataDir}" ` +
-    'with a backup file or its newest snapshot.'
+    `If the data is lost, move ${directories} away, and keep the files. A member of an ensemble then fetches the data ` +
+    `from its peers when it starts. For a standalone server, run "quoll restore FILE --into ${shellWord(dataDir)}" ` +
+    'with its archive, a backup file or its newest snapshot, whichever shows the highest zxid with --dry-run.'
   );
 }
 

@@ -1,5 +1,6 @@
 import { equalBytes } from '../base/bytes.ts';
 import { stagedProblem } from './adoption.ts';
+import { compareWithBackup } from './advice.ts';
 import { firstNeeded, placeBehindCovered } from './covered.ts';
 import { type Paths, withFile } from './files.ts';
 import { acceptLossCommand, missingLogAdvice } from './log-location.ts';
@@ -69,8 +70,8 @@ class LogCheck implements LogReport {
     this.context = context;
     // Restoring a backup or accepting a loss would make a voter forget its promises and votes.
     this.advice =
-      'Start an ensemble member to repair it from its peers. For a standalone server, restore ' +
-      `a backup, or run "${acceptLossCommand(context.paths)}".`;
+      'Start an ensemble member to repair it from its peers. For a standalone server, first ' +
+      `${compareWithBackup(context.paths)}. Otherwise run "${acceptLossCommand(context.paths)}".`;
   }
 
   async run(): Promise<LogReport> {

@@ -1,6 +1,7 @@
 import { equalBytes } from '../base/bytes.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
+import { MOVE_AWAY } from './advice.ts';
 import { StorageError } from './errors.ts';
 import { createWhole, removeIfThere, withFile, writeAll } from './files.ts';
 import {
@@ -101,8 +102,8 @@ function agreed(formattedFor: Uint8Array, noted: Uint8Array | null, path: string
   const what = 'the identity file and the superblock name different replicas';
   const advice =
     'The directory mixes files of two servers. If all other files are this ' +
-    "server's own, remove this file; if not, move the directory quoll out of dataDir and " +
-    'dataLogDir, and start the server, which then fetches the data from its peers.';
+    "server's own, remove this file; if not, check that its peers have a leader " +
+    `("quoll status"), ${MOVE_AWAY}. The server then fetches the data from its peers.`;
   throw new StorageError('foreign', path, -1, -1, what, advice);
 }
 

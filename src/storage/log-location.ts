@@ -1,3 +1,4 @@
+import { shellWord } from '../base/shell-word.ts';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
@@ -66,7 +67,7 @@ export async function missingLogAdvice(disk: Disk, paths: Paths): Promise<string
   if (last !== null && last !== '' && last !== paths.dataLogDir) {
     return (
       `The log was last in ${pathsOf(paths.dataDir, last).log}. Set dataLogDir (--data-log-dir) ` +
-      `to ${last}, or move those files to ${paths.log}.`
+      `to ${last}, or move those files to ${paths.log}. Do not overwrite any file there.`
     );
   }
   return (
@@ -77,8 +78,8 @@ export async function missingLogAdvice(disk: Disk, paths: Paths): Promise<string
 
 /** The command that truncates this log at its corruption. */
 export function acceptLossCommand({ dataDir, dataLogDir }: Paths): string {
-  const flag = dataLogDir === dataDir ? '' : ` --data-log-dir ${dataLogDir}`;
-  return `quoll check --accept-loss ${dataDir}${flag}`;
+  const flag = dataLogDir === dataDir ? '' : ` --data-log-dir ${shellWord(dataLogDir)}`;
+  return `quoll check --accept-loss ${shellWord(dataDir)}${flag}`;
 }
 
 /** Empty if the file is unreadable: a bad sector there must not prevent a start. */

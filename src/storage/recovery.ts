@@ -1,5 +1,6 @@
 import { equalBytes } from '../base/bytes.ts';
 import type { DiskFile } from '../io/disk.ts';
+import { compareWithBackup } from './advice.ts';
 import { firstNeeded, placeBehindCovered } from './covered.ts';
 import { StorageError } from './errors.ts';
 import { hex16, type Paths } from './files.ts';
@@ -418,8 +419,8 @@ export class LogRecovery {
 
   private advice(): string {
     return (
-      'Acknowledged entries may be affected. Restore a backup with "quoll restore", or ' +
-      `run "${acceptLossCommand(this.options.paths)}" to keep the earlier entries and ` +
+      `Acknowledged entries may be affected. First ${compareWithBackup(this.options.paths)}. ` +
+      `Otherwise run "${acceptLossCommand(this.options.paths)}" to keep the earlier entries and ` +
       'discard the rest.'
     );
   }

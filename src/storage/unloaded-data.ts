@@ -87,7 +87,7 @@ const SWAPPED_ADVICE =
   'swaps them by a bug. Exchange dataDir and dataLogDir for Quoll, and copy myid to the new dataDir';
 const MIXED_ADVICE =
   'Snapshots are read only from dataDir, and logs only from dataLogDir. Check both settings against ' +
-  "ZooKeeper's; version 3.4.11 swaps them by a bug. If they are right, move the outdated files away";
+  "ZooKeeper's; version 3.4.11 swaps them by a bug. If they are right, compare both directories with quoll log, and move the outdated files away";
 const RENAMED_ADVICE =
   "Restore ZooKeeper's files with their original names and contents, or move this one away";
 

@@ -9,7 +9,8 @@ const ADVISING = /^(status|explain|safe-to-stop|recover|rescue|resolve|restore|c
 /** A command in quotes, which may have been wrapped over several lines. */
 const QUOTED = /(["`])quoll\s+([^"`]+)\1/g;
 /** Placeholders for what the file supplies. */
-const SUPPLIED = / (--data-dir DIR|--into DATADIR|--config FILE|URL)\b|(?<=^check) DIR\b/g;
+const SUPPLIED =
+  / (--data-dir DIR|--(into|from) DATADIR|--config FILE|URL)\b|(?<=^log) DATADIR\b|(?<=^check) DIR\b/g;
 
 /** Adds the running command's `--config` to the commands that its advice names. */
 export class PrintedCommands {

@@ -60,7 +60,7 @@ function advice(error: ZooKeeperError, member: string, credentials: string): str
     case Err.noAuth:
       return 'only the super user or the local user of a server may replace a member; pass --data-dir DIR on its machine, or --auth digest:super:<password> (or QUOLL_AUTH), which requires DigestAuthenticationProvider.superDigest on the servers';
     case Err.newConfigNoQuorum:
-      return `no empty server is running as server.${member}, or the other members have no quorum; start it with only myid in its dataDir, then retry`;
+      return `no empty server is running as server.${member}, or the other members have no quorum; if its data is lost, start it with only myid in its dataDir, then retry`;
     case Err.badArguments:
       return `the ensemble has no server.${member}; /zookeeper/config lists the members`;
     case Err.unimplemented:

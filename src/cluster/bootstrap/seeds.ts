@@ -31,7 +31,7 @@ export function chooseSeed(seeds: ReadonlyMap<number, Seed>, quorums: QuorumSpec
     .sort((a, b) => b.epoch - a.epoch || b.zxid - a.zxid || a.id - b.id);
   const [best] = ranked;
   if (best === undefined) {
-    return 'the ensemble or the ZooKeeper that it replaces had data, but no voter has it now; check dataDir, or restore a backup';
+    return 'the ensemble or the ZooKeeper that it replaces had data, but no voter has it now; check dataDir, or restore a backup. "quoll restore SOURCE --dry-run" shows which backup, archive or set-aside directory is the newest';
   }
   const found = offers
     .map(

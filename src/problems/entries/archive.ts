@@ -102,7 +102,7 @@ export const ARCHIVE: Entries = {
   'awaiting-archive': {
     steps: [
       'If the line has the field `servers`, read the logs of those servers, and give all voters the same archive.',
-      'If the archive has data, run `quoll restore URL --history ID --into DATADIR` on each stopped server. To start empty, use another prefix.',
+      'If the archive has data, find the newest history with `quoll archive list URL`, and run `quoll restore URL --history ID --into DATADIR` on each stopped server. To start empty, use another prefix.',
     ],
     causes:
       "The store is unreachable, or has data that the servers may not restore by themselves. An automatic restore waits until nothing has been uploaded for 90 seconds. Bootstrap also waits for servers that cannot read their archive, or whose archive has data that this server's archive lacks.",

@@ -16,7 +16,7 @@ export const DISKS: Entries = {
       'Safe to delete: the files of other programs, and, once you no longer need their writes, `quoll/set-aside` and the `*.lost` files in `quoll/log`.',
       "ZooKeeper's snapshots and logs in `version-2` can go too, but only if Quoll has served clients since the take-over, you will stay with Quoll, and no server reports `zookeeper-has-run`. Otherwise they may hold writes that exist nowhere else. Keep `log.7fffffffffffffff`, which stops ZooKeeper from starting.",
       'If `quoll.purge=false` is set, remove that key and restart the server, which then deletes its old snapshots and logs.',
-      'As a last resort, delete all but the two newest `.qsnap` files in `quoll/snapshots`. `quoll undo` then reaches less far back.',
+      'As a last resort, move all but the two newest `.qsnap` files, whose names sort last, from `quoll/snapshots` to another disk. `quoll undo` then reaches less far back.',
       'Do not delete anything else in `quoll`, above all no `.qlog` or `superblock` file, and keep `myid`. Acknowledged writes could be lost.',
       'Writes resume without a restart. If freeing space will take long and the other voters with space form a quorum, stop this member, so that its clients move to other servers.',
     ],
@@ -210,7 +210,7 @@ export const DISKS: Entries = {
     steps: [
       'Do not let a supervisor restart the server, which has exited with code 20.',
       'Keep a copy of its data directory for a bug report, and check the hardware.',
-      'Move `quoll` out of `dataDir` and `dataLogDir`, and replace the server as after a lost disk.',
+      'Check with `quoll status` that the other servers have a leader. Then move `quoll` out of `dataDir` and `dataLogDir`, and replace the server as after a lost disk.',
     ],
     clients: CANNOT_CONNECT,
     causes:
@@ -221,7 +221,7 @@ export const DISKS: Entries = {
   } satisfies OwnEntry,
   'digest-mismatch': {
     steps: [
-      'If that is impossible, you have to choose. `zk_quoll_state_digest` in `mntr` shows which servers agree, but not which are right, so check their hardware and their logs.',
+      'If that is impossible, you have to choose. The metric `quoll_state_digest` at `/metrics` on the HTTP port shows which servers agree, but not which are right, so check their hardware and their logs.',
       'Keep a copy of every data directory, stop the servers that you distrust, and recover from quorum loss on one of the others.',
     ],
     clients: 'Writes have stopped, and reads can stop too.',

@@ -380,7 +380,7 @@ export const COPIES_AND_CONFLICTS: Entries = {
   'conflicting-history': {
     steps: [
       'The voters form two groups with different logs, and the group that has no leader sets its data aside.',
-      'If both groups have a leader, choose the group whose writes to discard. Stop its servers, move `quoll` out of their `dataDir` and `dataLogDir`, and start them with the server lines of the other group.',
+      'If both groups have a leader, compare `quoll log DIR` on a server of each, and choose the group whose writes to give up. Stop its servers, move `quoll` out of their `dataDir` and `dataLogDir` to a new name, and start them with the server lines of the other group.',
     ],
     clients: 'Without a leader, writes wait. Clients of the two groups see different data.',
     causes:

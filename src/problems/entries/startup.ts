@@ -110,7 +110,7 @@ export const STARTUP: Entries = {
     title: "the data directory does not match the server's id",
     steps: [
       'Check `myid`, and that the server has its own volume.',
-      'If the directory was copied, start with one that holds only `myid`. If the disk was lost, run `quoll replace ID` against a running member, and start this server again.',
+      'If the directory was copied, and `quoll status` shows that its original serves, move the copy away and start with a directory that holds only `myid`. If the disk was lost, run `quoll replace ID` against a running member, and start this server again.',
     ],
     causes: '`myid` is wrong, the directory was copied, or the disk was lost.',
     logs: ['the ensemble knows it under another identity', 'data directory belongs to server'],
@@ -120,12 +120,10 @@ export const STARTUP: Entries = {
     ...WAITS,
     title: 'a standalone or rescued server cannot grow into an ensemble yet',
     steps: [
-      'If the server waits for its peers, start the new servers with data directories that hold only `myid`.',
-      'If its peers have the data of another ensemble, decide which data to keep. Stop the servers with the other data, and move `quoll` out of their `dataDir` and `dataLogDir`.',
-      'If its id is not the lowest, start it once with only its own server line and `standaloneEnabled=false`.',
+      'If the server waits for its peers, start the new servers with data directories that hold only `myid`. Unless it has the lowest id, it needs all of them.',
+      'If several servers have data, compare their last transactions and znode counts with `quoll restore DIR --dry-run`. Stop the servers whose data you give up, and move `quoll` out of their `dataDir` and `dataLogDir` to a new name.',
     ],
-    causes:
-      'Too few of the new servers are running, its peers already have other data, or its id is not the lowest.',
+    causes: 'Too few of the new servers are running, or its peers already have other data.',
     logs: [
       'standalone or rescued data: waiting for peers with empty data directories',
       'data directory belongs to a standalone server',
@@ -209,7 +207,7 @@ export const STARTUP: Entries = {
     title: 'the directories hold data that the server does not use',
     steps: [
       'Check `dataDir` and `dataLogDir`, because the stray data may be the data that you want.',
-      'If it is not, move it away.',
+      'If `quoll log` on both directories shows that it is outdated, move it away.',
     ],
     clients: 'No change, if the server has opened the right data.',
     causes:

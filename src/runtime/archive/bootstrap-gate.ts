@@ -303,7 +303,7 @@ export class BootstrapGate implements CreationGate {
   private obstacleTo({ isFormatted }: ArchiveRequest): string | null {
     if (!this.facts.mayRestore) return 'set quoll.archive.restoreAtBootstrap=true';
     return isFormatted
-      ? 'move the directory quoll out of dataDir and dataLogDir on each server'
+      ? 'check with "quoll restore DIR --dry-run" that no server has later data, and move the directory quoll out of dataDir and dataLogDir on each server'
       : null;
   }
 

@@ -126,7 +126,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
         -1,
         -1,
         OTHER_ENSEMBLE,
-        'Join the original ensemble, or move the directory quoll out of dataDir and dataLogDir',
+        'Join the original ensemble, or move the directory quoll out of dataDir and dataLogDir. If that ensemble is lost, keep the directory: "quoll restore DIR --dry-run" shows whether it is newer than your backup',
       );
     }
     const { genesis, founder } = found;

@@ -49,7 +49,7 @@ export function twoHistoriesError(dataDir: string): StorageError {
   return unusable(
     dataDir,
     'found both Quoll data and unfenced ZooKeeper files, and either may be newer',
-    'Move away the one that is outdated: the "quoll" or the "version-2" directories',
+    `Compare their last transactions, which "quoll restore ZOO.CFG --dry-run" prints for Quoll and "quoll import ZOO.CFG --dry-run" for ZooKeeper. Move away the one that is outdated: the "quoll" or the "version-2" directories`,
   );
 }
 
@@ -73,7 +73,8 @@ export async function inspect(
     });
   }
   const { files } = await findZooKeeperData(disk, config);
-  for (const what of ignoredZooKeeperFiles(files)) warn(what, 'If it is outdated, move it away');
+  for (const what of ignoredZooKeeperFiles(files))
+    warn(what, 'If "quoll log" on its directory shows that it is outdated, move it away');
   const size = `${Math.ceil(status.bytesUsed / MIB)} MiB`;
   const { freeBytes } = await disk.space(config.dataDir);
   if (freeBytes < status.bytesUsed) {

@@ -73,7 +73,7 @@ export function lostDataError(dataDir: string, source: Source, found: Found): Er
   return unusable(
     dataDir,
     what,
-    'Restore a backup, or use an empty directory. To join an ensemble, add its server lines',
+    'Check the mount first. Restore a backup ("quoll restore SOURCE --dry-run" shows which is the newest), or use an empty directory. To join an ensemble, add its server lines',
   );
 }
 

@@ -274,7 +274,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message:
       'no leader: this data directory was last used at other addresses than those of its peers',
     advice:
-      'Mount the right volume. If this is the right one, stop or empty the listed servers and restart this one.',
+      'Mount the right volume: "quoll restore DIR --dry-run" prints the last transaction of each. If this is the right one, stop the listed servers, keep their data, and restart this one.',
   },
   'several-ensembles': {
     ...LEADERLESS,
@@ -313,7 +313,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     ...LEADERLESS,
     message: 'not starting empty, because the archive has deleted objects that can be restored',
     advice:
-      'To restore them, run "quoll restore URL --hidden --into DATADIR" on each stopped server. To start empty, set quoll.archive.url to another prefix, or run "quoll archive remove URL --hidden --history ID".',
+      'To restore them, run "quoll restore URL --hidden --into DATADIR" on each stopped server. To start empty, set quoll.archive.url to another prefix. Run "quoll archive remove URL --hidden --history ID" only if "quoll archive list URL --hidden" shows nothing that you need.',
   },
   'duplicate-process': {
     ...NEEDS_OPERATOR,
@@ -496,7 +496,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     ...NOT_SERVING,
     clients: 'existing-only',
     message: 'its data directory was removed, emptied or unmounted while it was running',
-    advice: `Mount the directory or move it back. If its files are lost, replace a member as after a lost disk, and restore a standalone server from its newest snapshot or a backup. ${STOP_CLEANER}`,
+    advice: `Mount the directory or move it back. If its files are lost, replace a member as after a lost disk, and restore a standalone server from its newest snapshot, its archive or a backup, whichever "quoll restore SOURCE --dry-run" shows to be the newest. ${STOP_CLEANER}`,
   },
   'corrupt-data': {
     ...NOTE,
@@ -557,7 +557,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     ...WARNING,
     message: 'an automatic restore from the archive is blocked',
     advice:
-      'Add the missing key or permission, or delete the other histories with "quoll archive list" and "quoll archive remove".',
+      'Add the missing key or permission, or compare the hosts and last uploads of the histories with "quoll archive list URL", and delete only the outdated ones with "quoll archive remove URL --history ID".',
   },
   'archive-retention-overdue': {
     ...WARNING,
