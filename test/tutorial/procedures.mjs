@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { connect } from '../../dist/client.js';
 import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
+import { blocksOf } from '../lib/manual.mjs';
 import { fourLetterWord } from '../lib/servers.mjs';
 import { removeOnSuccess, test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
@@ -79,16 +80,10 @@ async function clientOf(t, { addresses }) {
   return zk;
 }
 
-function commandsOf(page, heading) {
-  const text = readFileSync(join(projectRoot, page), 'utf8');
-  const section = text.split(/^## /m).find((part) => part.startsWith(`${heading}\n`));
-  return [...section.matchAll(/^ *```sh\n([\s\S]*?)^ *```$/gm)].map(([, block]) => block);
-}
-
 test('"Set up TLS" secures a running ensemble', { timeout: 480_000 }, async (t) => {
   const site = await startSite(t, '127.9.1');
   await site.run('quoll create /kept before --server zk1:2181');
-  const steps = commandsOf('docs/operating/security.md', 'Set up TLS');
+  const steps = blocksOf('docs/operating/security.md', 'Set up TLS');
   equal(steps.length, 5);
   // After the last restart, the leader removes the client addresses, which causes an election.
   const checks = `

@@ -8,6 +8,8 @@ import { fullName, hasOption, leafCommands } from './options.ts';
 const ADVISING = /^(status|explain|safe-to-stop|recover|rescue|resolve|restore|check|archive)\b/;
 /** A command in quotes, which may have been wrapped over several lines. */
 const QUOTED = /(["`])quoll\s+([^"`]+)\1/g;
+/** The line under a finding of `quoll status`. */
+const POINTER = /More: quoll explain [\w-]+/g;
 /** Placeholders for what the file supplies. */
 const SUPPLIED =
   / (--data-dir DIR|--(into|from) DATADIR|--config FILE|URL)\b|(?<=^log) DATADIR\b|(?<=^check) DIR\b/g;
@@ -41,11 +43,14 @@ export class PrintedCommands {
 
   private completed(text: string): string {
     if (this.file === '') return text;
-    return text.replace(QUOTED, (whole, quote: string, words: string) => {
-      const line = words.replace(/\s*\n\s*/g, ' ').replace(SUPPLIED, '');
-      const takesFile = this.names.some((name) => `${line} `.startsWith(`${name} `));
-      if (!takesFile || line.includes('--config')) return whole;
-      return `${quote}quoll ${line} --config ${printable(shellWord(this.file))}${quote}`;
-    });
+    const option = `--config ${printable(shellWord(this.file))}`;
+    return text
+      .replace(POINTER, (pointer) => `${pointer} ${option}`)
+      .replace(QUOTED, (whole, quote: string, words: string) => {
+        const line = words.replace(/\s*\n\s*/g, ' ').replace(SUPPLIED, '');
+        const takesFile = this.names.some((name) => `${line} `.startsWith(`${name} `));
+        if (!takesFile || line.includes('--config')) return whole;
+        return `${quote}quoll ${line} ${option}${quote}`;
+      });
   }
 }

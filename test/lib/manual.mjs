@@ -1,0 +1,11 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { projectRoot } from './builds.mjs';
+
+/** The code blocks in one language under a second-level heading of the manual. */
+export function blocksOf(page, heading, language = 'sh') {
+  const text = readFileSync(join(projectRoot, page), 'utf8');
+  const section = text.split(/^## /m).find((part) => part.startsWith(`${heading}\n`));
+  const blocks = [...section.matchAll(/^ *```(\w+)\n([\s\S]*?)^ *```$/gm)];
+  return blocks.filter(([, name]) => name === language).map(([, , block]) => block);
+}
