@@ -3,7 +3,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
-import { dirname, relative, resolve } from 'node:path';
+import { dirname, relative, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from 'rolldown';
 
@@ -51,7 +51,7 @@ function planting(edits, left) {
   return {
     name: 'planting',
     async load(id) {
-      const path = relative(resolve('src'), id);
+      const path = relative(resolve('src'), id).replaceAll(sep, '/');
       const here = edits.filter(({ file }) => file === path);
       if (here.length === 0) return null;
       for (const edit of here) left.delete(edit);

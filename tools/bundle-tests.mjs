@@ -4,13 +4,16 @@
 // on objects and prototypes, but cannot mock a module.
 
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { dirname, isAbsolute, join, relative, resolve } from 'node:path';
+import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from 'rolldown';
 
 const RELATIVE_IMPORT = /(?:from |import[ (])'(\.[^']+\.ts)'/g;
 /** Only Vitest's transform can replace an export, so such a test gets no bundle. */
 const SPY_ON_EXPORT = /^import \* as (\w+) from '\..*spyOn\(\1,/ms;
+
+/** Vite's module ids have `/` as their separator on Windows too. */
+const withSlashes = (path) => path.replaceAll(sep, '/');
 
 export function bundledSources() {
   let project;
@@ -54,7 +57,7 @@ async function bundleImports(tests) {
   mkdirSync('.tmp/test-bundles', { recursive: true });
   const dir = mkdtempSync(resolve('.tmp/test-bundles/run-'));
   process.on('exit', () => rmSync(dir, { recursive: true, force: true }));
-  const nameOf = (path) => relative('.', path).replace(/\.ts$/, '');
+  const nameOf = (path) => withSlashes(relative('.', path)).replace(/\.ts$/, '');
   await build({
     input: Object.fromEntries(modules.map((path) => [nameOf(path), path])),
     platform: 'node',
@@ -76,7 +79,7 @@ async function bundleImports(tests) {
       codeSplitting: { groups: [{ name: 'sources' }] },
     },
   });
-  return new Map(modules.map((path) => [path, join(dir, `${nameOf(path)}.mjs`)]));
+  return new Map(modules.map((path) => [path, withSlashes(join(dir, `${nameOf(path)}.mjs`))]));
 }
 
 /** The bundler supplies the helpers for syntax that Node.js 20 lacks. */

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { rolldown } from 'rolldown';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
@@ -71,7 +71,7 @@ it('a start that waits for other servers can be aborted and retried', async () =
 
 it('a program passed as a string can embed a server', async () => {
   const program = `
-    import { startServer } from ${JSON.stringify(join(built, 'server.js'))};
+    import { startServer } from ${JSON.stringify(pathToFileURL(join(built, 'server.js')))};
     const server = await startServer({ dataDir: './data', clientPort: 0 });
     await server.close();
     console.log('closed');`;

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
+import { skipOnWindows } from '../base/testing/platform.test-helper.ts';
 import { type Disk, type DiskFile, isDiskError } from './disk.ts';
 import { SimDisk } from './memory/disk.ts';
 import { NodeDisk } from './node/disk.ts';
@@ -148,7 +149,8 @@ describe.each([
   });
 });
 
-test('directories on Node.js are closed to others, also when they were open before', async () => {
+test('directories on Node.js are closed to others, also when they were open before', async (context) => {
+  skipOnWindows(context, 'permission bits');
   const [disk, dir] = await newNodeDisk();
   await disk.makeDirectory(`${dir}/x`);
   expect(statSync(`${dir}/x`).mode & 0o777).toBe(0o700);

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { parseAst } from 'rolldown/parseAst';
+import { withSlashes } from '../base/testing/platform.test-helper.ts';
 
 const SRC = new URL('../', import.meta.url);
 /** Tests, and code that does not write the server's log. */
@@ -122,6 +123,7 @@ export function constantsIn(text: string): string[] {
 /** The server's source files, with their texts. */
 export function serverSources(): { file: string; text: string }[] {
   return readdirSync(SRC, { recursive: true, encoding: 'utf8' })
+    .map(withSlashes)
     .filter((file) => file.endsWith('.ts') && !SKIPPED.test(file) && !file.startsWith('problems/'))
     .map((file) => ({ file, text: readFileSync(new URL(file, SRC), 'utf8') }));
 }

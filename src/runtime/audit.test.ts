@@ -1,6 +1,6 @@
-import { mkdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { escapePath } from '../base/testing/platform.test-helper.ts';
+import { escapePath, expectMode } from '../base/testing/platform.test-helper.ts';
 import { connect } from '../entry/client.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { GuardAction } from '../protocol/exact.ts';
@@ -68,7 +68,7 @@ it("records writes and failed authentications with ZooKeeper's fields", async ()
     { operation: 'authenticate', scheme: 'local', ip: '127.0.0.1', result: 'failure' },
     { operation: 'serverStop', result: 'invoked' },
   ]);
-  expect(statSync(path).mode & 0o777).toBe(0o600);
+  expectMode(path, 0o600);
 });
 
 it('keeps serving while the file cannot be written, and follows rotation', async () => {

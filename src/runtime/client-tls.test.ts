@@ -3,7 +3,7 @@ import { copyFileSync, mkdirSync, renameSync, symlinkSync, writeFileSync } from 
 import { connect as connectTcp, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
-import { escapePath } from '../base/testing/platform.test-helper.ts';
+import { escapePath, skipOnWindows } from '../base/testing/platform.test-helper.ts';
 import { connect, type TlsOptions } from '../entry/client.ts';
 import { RawSession } from '../entry/tenants.test-helper.ts';
 import { Op } from '../protocol/constants.ts';
@@ -148,7 +148,8 @@ it.each([true, false])('checks client hosts with hostnameVerification=%s', async
   expect(await isServed('127.0.0.9')).toBe(!isOn);
 });
 
-it('reloads through a symlink swap, and keeps its certificates after a bad reload', async () => {
+it('reloads through a symlink swap, and keeps its certificates after a bad reload', async (context) => {
+  skipOnWindows(context, 'symbolic links for ordinary users');
   const ca = await TestCa.create();
   const link = `${ca.directory}/..data`;
   const publish = async (name: string, request = {}) => {

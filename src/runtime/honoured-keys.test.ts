@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
 import { Server } from 'node:net';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, type TestContext, vi } from 'vitest';
+import { skipOnMacOs, skipUnlessLinux } from '../base/testing/platform.test-helper.ts';
 import type { Writer } from '../base/writer.ts';
 import { archive } from '../config/keys/archive.ts';
 import { sasl } from '../config/keys/sasl.ts';
@@ -21,6 +22,8 @@ type Outcome = unknown;
 type Probe = (run: TestRun) => Promise<Outcome> | Outcome;
 
 interface Case {
+  /** Skips the case on a system that lacks what the probe needs. */
+  readonly skip?: (context: TestContext) => void;
   readonly keys: readonly string[];
   /** Lines of a zoo.cfg. */
   readonly lines: readonly string[];
@@ -185,6 +188,7 @@ const CASES: readonly Case[] = [
   {
     keys: ['clientPortAddress'],
     lines: ['clientPortAddress=127.0.0.2'],
+    skip: (context) => skipOnMacOs(context, 'the address 127.0.0.2'),
     probe: (run) => run.server.address,
     expected: '127.0.0.2',
     otherwise: { expected: '127.0.0.1' },
@@ -370,6 +374,7 @@ const CASES: readonly Case[] = [
   {
     keys: ['forceSync'],
     lines: ['forceSync=no'],
+    skip: (context) => skipUnlessLinux(context, '/proc/self/fdinfo'),
     probe: logIsDurable,
     expected: false,
     otherwise: { expected: true },
@@ -650,7 +655,8 @@ function isPort(options: unknown): options is { port: number; backlog?: number }
 
 describe('the running server honours', () => {
   const named = CASES.map((one) => ({ name: one.keys.join(', '), ...one }));
-  it.each(named)('$name', async ({ lines, probe, expected, otherwise }) => {
+  it.for(named)('$name', async ({ lines, skip, probe, expected, otherwise }, context) => {
+    skip?.(context);
     expect(await outcomeOf(lines, probe)).toEqual(expected);
     if (otherwise === undefined) return;
     expect(await outcomeOf(otherwise.lines ?? [], probe)).toEqual(otherwise.expected);
@@ -677,7 +683,8 @@ describe('the running server honours', () => {
     expect(ports.map(({ backlog }) => backlog)).toEqual([7, undefined]);
   });
 
-  it('server.<id> and the dynamicConfigFile that holds it', async () => {
+  it('server.<id> and the dynamicConfigFile that holds it', async (context) => {
+    skipOnMacOs(context, 'the address 127.0.0.2');
     const port = await freePort();
     const line = `server.1=127.0.0.1:2888:3888;127.0.0.2:${port}`;
     const without = ['clientPort=', 'clientPortAddress='];

@@ -1,5 +1,6 @@
-import { mkdirSync, readFileSync, statSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { expectMode } from '../base/testing/platform.test-helper.ts';
 import { Err } from '../protocol/constants.ts';
 import { localAccessPath, parseLocalAccess } from './local-access.ts';
 import { newDirectory, TestRun } from './running-server.test-helper.ts';
@@ -12,7 +13,7 @@ it('a server writes its address and local token to a file that only its user can
   const run = await TestRun.start([]);
   const access = accessIn(run.directory);
   expect(access?.server).toBe(`127.0.0.1:${run.server.port}`);
-  expect(statSync(localAccessPath(`${run.directory}/data`)).mode & 0o777).toBe(0o600);
+  expectMode(localAccessPath(`${run.directory}/data`), 0o600);
   const client = await run.client();
   expect(await client.auth('local', access?.token ?? '')).toBe(Err.ok);
   const stranger = await run.client();

@@ -61,7 +61,7 @@ beforeAll(async () => {
       {
         name: 'count the copies that a loop makes',
         transform(code, id) {
-          if (!id.endsWith('base/bytes.ts')) return null;
+          if (!id.endsWith(join('base', 'bytes.ts'))) return null;
           const counted = code.replace(
             'for (let i = from, o = at; i < to;',
             'globalThis.copied.bytes += to - from;\n  for (let i = from, o = at; i < to;',

@@ -1,12 +1,14 @@
 // Builds of Quoll other than dist/: a released commit, or a private build of the working tree.
 import { execFileSync } from 'node:child_process';
 import {
+  copyFileSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   renameSync,
   rmSync,
+  statSync,
   symlinkSync,
 } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -69,12 +71,15 @@ export function buildRelease(commit = releasedCommit) {
   return build;
 }
 
-/** Builds the working tree for `npm test`, where dist/ may be stale. The caller removes `root`. */
+/** Builds the working tree for a test under Vitest, where dist/ may be stale. The caller removes `root`. */
 export function buildWorkingTree() {
   const root = scratchDirectory('build');
   for (const name of readdirSync(projectRoot)) {
     if (name === 'dist' || name.startsWith('.')) continue;
-    symlinkSync(join(projectRoot, name), join(root, name));
+    const source = join(projectRoot, name);
+    // On Windows, the only links that an ordinary user may create are junctions to directories.
+    if (statSync(source).isDirectory()) symlinkSync(source, join(root, name), 'junction');
+    else copyFileSync(source, join(root, name));
   }
   run(root, process.execPath, 'tools/build.mjs');
   return buildAt(root);

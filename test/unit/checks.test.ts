@@ -12,7 +12,7 @@ afterAll(() => rmSync(directory, { recursive: true }));
 
 /** A module whose function `take` has this statement. */
 function program(statement: string): string {
-  const imports = `import { CHECKS, check } from '${resolve('src/base/check.ts')}';`;
+  const imports = `import { CHECKS, check } from ${JSON.stringify(resolve('src/base/check.ts'))};`;
   const checks = `export function checkCount(n) { check(Math.abs(n) < 3, 'fewer than three'); }`;
   writeFileSync(join(directory, 'count.checks.ts'), `${imports}\n${checks}`);
   const main = `import { checkCount } from './count.checks.ts';

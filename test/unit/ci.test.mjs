@@ -1,7 +1,8 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it } from 'vitest';
+import { skipUnlessLinux } from '../../src/base/testing/platform.test-helper.ts';
 import { runJob } from '../../tools/ci/job.mjs';
 import { parseJobs, selectJobs } from '../../tools/ci/job-list.mjs';
 import { longestFirst, runQueue } from '../../tools/ci/queue.mjs';
@@ -128,7 +129,8 @@ describe('the summary', () => {
   });
 });
 
-describe.runIf(process.platform === 'linux')('a job', () => {
+describe('a job', () => {
+  beforeEach((context) => skipUnlessLinux(context, 'setsid and /proc'));
   const directory = mkdtempSync(join(tmpdir(), 'quoll-ci-'));
   const logPath = join(directory, 'log');
   afterAll(() => rmSync(directory, { recursive: true }));
@@ -147,8 +149,8 @@ describe.runIf(process.platform === 'linux')('a job', () => {
   it('leaves no process behind, even in another session', async () => {
     const pidPath = join(directory, 'pid');
     writeFileSync(pidPath, '');
-    const daemon = `setsid -f sh -c 'echo $$ >${pidPath}; while :; do sleep 1; done'`;
-    const { failure } = await run(`${daemon}; until [ -s ${pidPath} ]; do sleep 0.1; done`);
+    const daemon = `setsid -f sh -c 'echo $$ >"${pidPath}"; while :; do sleep 1; done'`;
+    const { failure } = await run(`${daemon}; until [ -s "${pidPath}" ]; do sleep 0.1; done`);
     expect(failure).toBeNull();
     const commandLine = `/proc/${Number(readFileSync(pidPath, 'utf8'))}/cmdline`;
     await eventually('the daemon ends', () => {

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 
@@ -43,7 +43,7 @@ function anchorsOf(page: string): string[] {
 /** A page's local links, relative to the repository root. */
 function linksOf(page: string): string[] {
   return captures(proseOf(page).replace(/`[^`\n]*`/g, ''), /\]\(([^)\s:]+)\)/g).map((link) =>
-    link.startsWith('#') ? page + link : join(dirname(page), link),
+    link.startsWith('#') ? page + link : posix.join(dirname(page), link),
   );
 }
 

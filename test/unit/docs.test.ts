@@ -59,8 +59,12 @@ describe('the examples in the documents', () => {
   });
 
   it('have the right types', async () => {
-    const tsc = join(ROOT, 'node_modules/.bin/tsc');
-    const checked = promisify(execFile)(tsc, ['-p', join(EXAMPLES, 'tsconfig.json')]);
+    const tsc = join(ROOT, 'node_modules/typescript/bin/tsc');
+    const checked = promisify(execFile)(process.execPath, [
+      tsc,
+      '-p',
+      join(EXAMPLES, 'tsconfig.json'),
+    ]);
     await expect(checked).resolves.toMatchObject({ stdout: '' });
   });
 

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { parseAst } from 'rolldown/parseAst';
 import { expect, it } from 'vitest';
+import { withSlashes } from '../../src/base/testing/platform.test-helper.ts';
 
 // Follows calls within one file only, because following others needs the type checker.
 
@@ -102,6 +103,7 @@ function gettersWithEffects(text: string): string[] {
 
 it('no getter has a side effect that a caller could observe', () => {
   const found = readdirSync(SRC, { recursive: true, encoding: 'utf8' })
+    .map(withSlashes)
     .filter((name) => name.endsWith('.ts') && !SKIPPED.test(name))
     .map((name) => readFileSync(new URL(name, SRC), 'utf8'))
     .filter((text) => GETTER.test(text))

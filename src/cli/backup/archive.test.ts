@@ -11,7 +11,7 @@ import { hostname } from 'node:os';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { unpackDirectory } from '../../../test/lib/packed-directory.mjs';
-import { escapePath } from '../../base/testing/platform.test-helper.ts';
+import { escapePath, withSlashes } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
@@ -26,7 +26,7 @@ const quoll = (...args: string[]) => runWithStdio(args);
 const filesOf = (archive: string, extension: string) =>
   readdirSync(archive, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith(extension))
-    .map((name) => `${archive}/${name}`)
+    .map((name) => `${archive}/${withSlashes(name)}`)
     .sort();
 
 /** Creates each znode in a log object of its own. */

@@ -11,7 +11,7 @@ import {
 import { writeFile } from 'node:fs/promises';
 import { Writable } from 'node:stream';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { escapePath } from '../../base/testing/platform.test-helper.ts';
+import { escapePath, expectMode, skipOnWindows } from '../../base/testing/platform.test-helper.ts';
 import type { Client } from '../../client/client.ts';
 import { restore } from '../../datadir/restore.ts';
 import { History } from '../../datadir/zookeeper/testing/history.ts';
@@ -67,7 +67,7 @@ it('saves exactly the writes up to its zxid, while more arrive', async () => {
   expect(result).toMatchObject({ code: 0, out: expect.stringContaining(`0x${zxid.toString(16)}`) });
   expect(zxid).toBeGreaterThanOrEqual(Math.min(...zxids));
   expect(state.tree.version(state.tree.root)).toBe(zxids.filter((one) => one <= zxid).length);
-  expect(statSync(file).mode & 0o077).toBe(0);
+  expectMode(file, 0o600);
   await expect(backUp(file)).rejects.toThrow('--force');
 });
 
@@ -98,7 +98,8 @@ it('overwrites neither an overlapping backup nor a neighbouring file', async () 
   expect(readdirSync(directory).sort()).toEqual(['b', 'b.tmp']);
 });
 
-it.skipIf(process.platform === 'win32')('is restored from a named pipe', async () => {
+it('is restored from a named pipe', async (context) => {
+  skipOnWindows(context, 'mkfifo');
   const [file, pipe] = [`${run.directory}/piped.qsnap`, `${run.directory}/pipe`];
   await backUp(file);
   execFileSync('mkfifo', [pipe]);

@@ -1,7 +1,8 @@
-import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { Readable } from 'node:stream';
-import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { expectMode, skipOnWindows, splitWords } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { startServer } from '../../entry/testing.ts';
 import { newDirectory } from '../../runtime/running-server.test-helper.ts';
@@ -12,7 +13,7 @@ const [server, other] = await Promise.all([startServer(), startServer()]);
 const zk = await connect(server.connectString);
 const directory = newDirectory();
 const quoll = (line: string, input: string | Buffer = '') => {
-  const [name = '', ...rest] = line.split(' ');
+  const [name = '', ...rest] = splitWords(line);
   return runWithStdio([name, '--server', server.connectString, ...rest], { input });
 };
 const failure = (code: number, text: string) => ({ code, err: expect.stringContaining(text) });
@@ -56,7 +57,7 @@ describe('cp, mv, dump, load and diff', () => {
   it('dumps to a private file, loads it and shows differences', async () => {
     const file = `${directory}/app.json`;
     await quoll(`dump /app ${file}`);
-    expect(statSync(file).mode & 0o777).toBe(0o600);
+    expectMode(file, 0o600);
     expect((await quoll(`dump /none ${file}`)).code).toBe(1);
     expect((await quoll('load - /loaded', readFileSync(file))).out).toBe('3 znodes created\n');
     expect(await quoll(`diff file:${file} /loaded`)).toMatchObject({ code: 0, out: '' });
@@ -148,6 +149,7 @@ describe('txn', () => {
 });
 
 describe('edit', () => {
+  beforeEach((context) => skipOnWindows(context, 'sh, which stands in for the editor'));
   let count = 0;
   const edit = async (data: string, saved: string | Buffer, ending = 'true') => {
     const path = await zk.create(`/edit${++count}`, data);
@@ -156,7 +158,7 @@ describe('edit', () => {
     return { path, result: quoll(`edit ${path}`) };
   };
   const takeDraft = (err: string) => {
-    const file = /your text is in (\S+),/.exec(err)?.[1] ?? '';
+    const file = /your text is in (.+?),/.exec(err)?.[1] ?? '';
     const draft = readFileSync(file, 'utf8');
     rmSync(dirname(file), { recursive: true });
     return draft;
@@ -209,7 +211,8 @@ it.each([
   expect(JSON.stringify(result)).not.toContain('hunter2');
 });
 
-it('lock releases the lock whether or not the command runs', async () => {
+it('lock releases the lock whether or not the command runs', async (context) => {
+  skipOnWindows(context, 'the programs true and false');
   expect((await quoll('lock /lock -- false')).code).toBe(1);
   expect(await quoll(`lock /lock -- ${directory}/none`)).toMatchObject(failure(127, 'not found'));
   expect((await quoll('lock /lock --timeout 0 -- true')).code).toBe(0);

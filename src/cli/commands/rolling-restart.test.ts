@@ -1,13 +1,14 @@
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { splitWords } from '../../base/testing/platform.test-helper.ts';
 import { HTTP_LINES, HttpClient, startHttp } from '../../entry/http.test-helper.ts';
 import { ensembleOf } from '../../runtime/ensemble.test-helper.ts';
 import { freePort } from '../../runtime/running-server.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const SLOW = { timeout: 30_000 };
-const quoll = (line: string) => runWithStdio(line.split(' '));
+const quoll = (line: string) => runWithStdio(splitWords(line));
 
 it('a second voter may stop only once the first is back', async () => {
   const ensemble = await ensembleOf(HTTP_LINES);

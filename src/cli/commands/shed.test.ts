@@ -1,12 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
+import { splitWords } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { HTTP_LINES, HttpClient, startHttp } from '../../entry/http.test-helper.ts';
 import { ensembleOf } from '../../runtime/ensemble.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const SLOW = { timeout: 30_000 };
-const shed = (line: string) => runWithStdio(`shed ${line}`.split(' '));
+const shed = (line: string) => runWithStdio(splitWords(`shed ${line}`));
 
 it('closes the given share gradually, and keeps every session', async () => {
   const audited = ['audit.enable=true', 'quoll.auditLogFile=$DIR/audit.log'];

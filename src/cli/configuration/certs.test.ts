@@ -1,5 +1,6 @@
-import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
+import { expectMode } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
 import { layOut } from '../ensemble/ensemble-files.ts';
@@ -28,7 +29,8 @@ it('creates files with which a server starts and a client added later authentica
   expect(JSON.stringify(await zk.whoAmI())).toContain('"CN=solr"');
   await zk.close();
   const withKeys = readdirSync(dir).filter((name) => read(name).includes('PRIVATE KEY'));
-  expect(withKeys.map((name) => statSync(`${dir}/${name}`).mode & 0o077)).toEqual([0, 0, 0, 0]);
+  expect(withKeys).toHaveLength(4);
+  for (const name of withKeys) expectMode(`${dir}/${name}`, 0o600);
 });
 
 it('replaces certificates only on request, and never the CA', async () => {

@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process';
-import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { skipUnlessLinux } from '../../base/testing/platform.test-helper.ts';
 import { createLogger, type LoggingOptions, type ProcessLogger } from './logging.ts';
 
 let directory = '';
@@ -127,9 +128,10 @@ describe('the logger of the process', () => {
     expect(text).not.toContain('\u001b[');
   });
 
-  it.runIf(process.platform === 'linux').each(['json', 'pretty'] as const)(
+  it.for(['json', 'pretty'] as const)(
     'does not wait for a blocked pipe, and reports the %s lines that it drops',
-    async (format) => {
+    async (format, context) => {
+      skipUnlessLinux(context, 'named pipes that open for both reading and writing');
       const path = join(directory, 'pipe');
       execFileSync('mkfifo', [path]);
       const pipe = openSync(path, 'r+');
@@ -159,7 +161,8 @@ describe('the logger of the process', () => {
     expect(lines()).toHaveLength(1);
   });
 
-  it.runIf(existsSync('/dev/full'))('lets a server end whose log is on a full disk', async () => {
+  it('lets a server end whose log is on a full disk', async (context) => {
+    skipUnlessLinux(context, '/dev/full');
     const full = openSync('/dev/full', 'w');
     for (const openFirst of [true, false]) {
       const log = logger({ fd: full });

@@ -1,6 +1,7 @@
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { skipOnWindows, skipUnlessLinux } from '../../base/testing/platform.test-helper.ts';
 import { NodeDisk } from './disk.ts';
 import { fs } from './file-calls.ts';
 import { newDirectory, removeDirectory } from './temporary.ts';
@@ -46,36 +47,39 @@ test.each([
   expect(readFileSync(`${directory}/log`, 'utf8')).toBe('a');
 });
 
-test.runIf(process.platform === 'linux')(
-  'preallocation takes space that reads as zeros',
-  async () => {
-    const path = `${directory}/log`;
-    const file = await disk.open(path, 'create');
-    await new Promise((done) => file.write([Buffer.from('a')], 0, done));
-    expect(await file.preallocate(1_048_576)).toBe(true);
-    expect(await file.preallocate(-1)).toBe(false);
-    await file.close();
-    expect(readFileSync(path).equals(Buffer.concat([Buffer.from('a')], 1_048_576))).toBe(true);
-    expect(statSync(path).blocks * 512).toBeGreaterThanOrEqual(1_048_576);
-  },
-);
+test('preallocation takes space that reads as zeros', async (context) => {
+  skipUnlessLinux(context, 'fallocate');
+  const path = `${directory}/log`;
+  const file = await disk.open(path, 'create');
+  await new Promise((done) => file.write([Buffer.from('a')], 0, done));
+  expect(await file.preallocate(1_048_576)).toBe(true);
+  expect(await file.preallocate(-1)).toBe(false);
+  await file.close();
+  expect(readFileSync(path).equals(Buffer.concat([Buffer.from('a')], 1_048_576))).toBe(true);
+  expect(statSync(path).blocks * 512).toBeGreaterThanOrEqual(1_048_576);
+});
 
-test('a full quota is a full disk', async () => {
+test('a full quota is a full disk', async (context) => {
+  skipOnWindows(context, 'EDQUOT');
   vi.spyOn(process, 'platform', 'get').mockReturnValue('linux');
   fail('write', { code: 'Unknown system error', errno: -constants.errno.EDQUOT });
   expect(await writeDurably()).toMatchObject({ code: 'ENOSPC' });
 });
 
-test.each([
+test.for([
   ['chmod', 'EPERM', () => disk.makeDirectory(directory)],
   ['fsync', 'EINVAL', () => disk.syncDirectory(directory)],
-] as const)('%s of a directory may fail with %s, but not with EIO', async (name, code, run) => {
-  chmodSync(directory, 0o770);
-  fail(name, { code });
-  await expect(run()).resolves.toBeUndefined();
-  fail(name, { code: 'EIO' });
-  await expect(run()).rejects.toMatchObject({ code: 'EIO' });
-});
+] as const)(
+  '%s of a directory may fail with %s, but not with EIO',
+  async ([name, code, run], context) => {
+    skipOnWindows(context, 'chmod and fsync for directories');
+    chmodSync(directory, 0o770);
+    fail(name, { code });
+    await expect(run()).resolves.toBeUndefined();
+    fail(name, { code: 'EIO' });
+    await expect(run()).rejects.toMatchObject({ code: 'EIO' });
+  },
+);
 
 test('a path is unwritable only if permissions or the file system forbid writing', async () => {
   expect(await disk.isWritable(directory)).toBe(true);

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { afterAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { skipUnlessLinux } from '../../base/testing/platform.test-helper.ts';
 import { probeWriters } from './file-writers.ts';
 
 vi.mock('node:fs/promises', { spy: true });
@@ -20,7 +21,9 @@ it('reports a failure as unknown', async () => {
   expect(await probeWriters(directory)).toEqual(UNKNOWN);
 });
 
-describe.runIf(process.platform === 'linux')('on Linux', () => {
+describe('on Linux', () => {
+  beforeEach((context) => skipUnlessLinux(context, 'file leases'));
+
   it('finds the writer in another process until it is killed, and ignores readers', async () => {
     const reader = openSync(path, 'r');
     const writer = openSync(path, 'a');

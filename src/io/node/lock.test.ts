@@ -4,6 +4,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
+import { skipOnWindows, skipUnlessLinux } from '../../base/testing/platform.test-helper.ts';
 import { DiskError } from '../disk.ts';
 import { NodeDisk } from './disk.ts';
 import { lockDirectory } from './lock.ts';
@@ -36,7 +37,8 @@ async function otherServer(directory: string): Promise<{ pid: number; kill: () =
   return { pid: child.pid ?? 0, kill };
 }
 
-test('a live server keeps others out by name, and a killed one does not', async () => {
+test('a live server keeps others out by name, and a killed one does not', async (context) => {
+  skipOnWindows(context, 'Unix sockets in Node.js');
   const directory = newDirectory();
   const other = await otherServer(directory);
   const refusal = await lockDirectory(directory).catch((error: unknown) => error);
@@ -45,12 +47,15 @@ test('a live server keeps others out by name, and a killed one does not', async 
   expect((refusal as DiskError).message).toContain(`process ${other.pid}`);
   await other.kill();
   const lock = await lockDirectory(directory);
-  expect(readdirSync(directory)).toHaveLength(1);
+  // Other systems do not report whether the file system is shared, so they add a lease.
+  const claims = readdirSync(directory).map((name) => Number(name.split('-')[1]));
+  expect(claims).toEqual(process.platform === 'linux' ? [process.pid] : [process.pid, process.pid]);
   await lock.release();
   expect(readdirSync(directory)).toHaveLength(0);
 });
 
-test('a claim without a socket counts while its process is alive in this boot', async () => {
+test('a claim without a socket counts while its process is alive in this boot', async (context) => {
+  skipUnlessLinux(context, 'a boot id and start times in /proc');
   const directory = newDirectory();
   const lock = await lockDirectory(directory);
   const own = readdirSync(directory)[0] as string;
@@ -72,7 +77,8 @@ test('a claim without a socket counts while its process is alive in this boot', 
   await other.kill();
 });
 
-test('any user with access to the directory can check whether a claim is alive', async () => {
+test('any user with access to the directory can check whether a claim is alive', async (context) => {
+  skipOnWindows(context, 'Unix sockets in Node.js');
   const directory = newDirectory();
   const lock = await lockDirectory(directory);
   // A service could not tell the claim of a dead "sudo quoll check" from that of a living one.
@@ -99,7 +105,8 @@ test('a path longer than a socket address can be locked', async () => {
   await lock.release();
 });
 
-test('a foreign file or socket of another name is left alone', async () => {
+test('a foreign file or socket of another name is left alone', async (context) => {
+  skipOnWindows(context, 'Unix sockets in Node.js');
   const directory = newDirectory();
   const server = createServer().listen(`${directory}/other`);
   await new Promise((resolve) => server.once('listening', resolve));
@@ -159,7 +166,8 @@ test('a claim of another host without a lease is left to the operator', async ()
   expect(readdirSync(directory)).toEqual(['lock-7-7-b2']);
 });
 
-test('a long path can be locked on macOS', async () => {
+test('a long path can be locked on macOS', async (context) => {
+  skipOnWindows(context, 'Unix sockets in Node.js');
   vi.spyOn(process, 'platform', 'get').mockReturnValue('darwin');
   const directory = newDirectory('x'.repeat(150));
   writeFileSync(`${directory}/data`, '');

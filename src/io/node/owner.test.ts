@@ -4,16 +4,12 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { NodeDisk } from './disk.ts';
 
-const isRoot = process.geteuid?.() === 0;
-
-test.runIf(isRoot)(
-  'what root makes in the directory of a service belongs to the service',
-  async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'quoll-owner-'));
-    onTestFinished(() => rmSync(directory, { recursive: true }));
-    chownSync(directory, 4_321, 4_322);
-    const file = await new NodeDisk().open(`${directory}/a`, 'create');
-    await file.close();
-    expect(statSync(`${directory}/a`)).toMatchObject({ uid: 4_321, gid: 4_322 });
-  },
-);
+test('what root makes in the directory of a service belongs to the service', async (context) => {
+  context.skip(process.geteuid?.() !== 0, 'only root can give a file to another user');
+  const directory = mkdtempSync(join(tmpdir(), 'quoll-owner-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  chownSync(directory, 4_321, 4_322);
+  const file = await new NodeDisk().open(`${directory}/a`, 'create');
+  await file.close();
+  expect(statSync(`${directory}/a`)).toMatchObject({ uid: 4_321, gid: 4_322 });
+});

@@ -1,5 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { skipUnlessLinux } from '../../base/testing/platform.test-helper.ts';
 import { loadLibc } from './libc.ts';
 
 vi.mock('node:v8', async (importOriginal) => ({
@@ -34,7 +35,8 @@ it.each(['gc', 'malloc_trim'])('does not fail if %s throws', async (name) => {
   await expect(releaseMemory()).resolves.toBeUndefined();
 });
 
-it.runIf(process.platform === 'linux')('trims without a free file descriptor', async () => {
+it('trims without a free file descriptor', async (context) => {
+  skipUnlessLinux(context, 'malloc_trim');
   const memoryUsage = vi.spyOn(process, 'memoryUsage').mockImplementation(() => {
     throw new Error('EMFILE: too many open files, uv_resident_set_memory');
   });

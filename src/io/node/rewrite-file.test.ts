@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
+import { skipOnWindows } from '../../base/testing/platform.test-helper.ts';
 import { rewriteFile } from './rewrite-file.ts';
 
 function scratch() {
@@ -11,9 +12,8 @@ function scratch() {
   return { directory, file };
 }
 
-const posix = it.skipIf(process.platform === 'win32');
-
-posix('keeps a symbolic link and the mode, and never writes to the old file', async () => {
+it('keeps a symbolic link and the mode, and never writes to the old file', async (context) => {
+  skipOnWindows(context, 'symbolic links for ordinary users');
   const { directory, file } = scratch();
   const { mode } = fs.statSync(file);
   fs.symlinkSync(file, `${directory}/link`);
@@ -24,7 +24,8 @@ posix('keeps a symbolic link and the mode, and never writes to the old file', as
   expect(fs.readFileSync(`${directory}/before`, 'utf8')).toBe('old');
 });
 
-posix('leaves one complete version if several servers share the file', async () => {
+it('leaves one complete version if several servers share the file', async (context) => {
+  skipOnWindows(context, 'a rename that replaces an open file');
   const { directory, file } = scratch();
   const versions = ['a', 'bb', 'ccc'].map((text) => text.repeat(1_000));
   await Promise.all(versions.map((text) => rewriteFile(file, () => Buffer.from(text))));
