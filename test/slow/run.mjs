@@ -8,39 +8,31 @@ import { measure } from './lib/measure.mjs';
 
 /** How long clients and servers may take to recover after a fault, even on a busy machine. */
 const LIMIT_MS = 120_000;
-/** A run that could not start, or not inject its fault, says nothing about the goal. */
-const ERRORS_MAX = 2;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { server: { type: 'string', default: 'quoll' } },
 });
 
-/** Runs each goal's scenario until it is met or has no attempts left. */
-async function attempt(t, goals) {
-  const states = goals.map((goal) => ({ ...goal, misses: 0, errors: 0, found: null }));
-  const isOpen = ({ found, misses, errors, attempts }) =>
-    found?.length !== 0 && misses < attempts && errors < ERRORS_MAX;
-  for (let open = states; open.length > 0; open = states.filter(isOpen)) {
-    const scenarios = open.map(({ scenario }) => scenario);
-    const keeps = (scenario, steps) => open[scenarios.indexOf(scenario)].problems(steps).length > 0;
-    const outcomes = await measure(scenarios, values.server, { limitMs: LIMIT_MS, keeps });
-    for (const [index, { steps, error, directory }] of outcomes.entries()) {
-      const state = open[index];
-      state.found = error ? [String(error)] : state.problems(steps);
-      if (error) state.errors++;
-      else if (state.found.length > 0) state.misses++;
-      const details = { problems: state.found, logs: directory, steps };
-      t.diagnostic(`${state.scenario.name}: ${JSON.stringify(details)}`);
-    }
-  }
-  return states;
+/** Runs each goal's scenario once, and returns the problems of each goal as `found`. */
+async function runGoals(t, goals) {
+  const scenarios = goals.map(({ scenario }) => scenario);
+  const keeps = (scenario, steps) => goals[scenarios.indexOf(scenario)].problems(steps).length > 0;
+  const outcomes = await measure(scenarios, values.server, { limitMs: LIMIT_MS, keeps });
+  return outcomes.map(({ steps, error, directory }, index) => {
+    const { scenario, title, problems } = goals[index];
+    const found = error ? [String(error)] : problems(steps);
+    t.diagnostic(
+      `${scenario.name}: ${JSON.stringify({ problems: found, logs: directory, steps })}`,
+    );
+    return { title, found };
+  });
 }
 
 for (const name of positionals.length > 0 ? positionals : Object.keys(SELECTIONS)) {
   const goals = goalsOf(name);
   test(name, async (t) => {
-    for (const { title, found } of await attempt(t, goals))
+    for (const { title, found } of await runGoals(t, goals))
       await t.test(title, () => assert.deepEqual(found, []));
   });
 }

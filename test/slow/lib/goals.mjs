@@ -3,11 +3,6 @@
 import { combine, RECORDS } from './records.mjs';
 import { LONG_SESSION_SECONDS, scenarioOf } from './scenarios.mjs';
 
-/**
- * A busy machine can delay a server until a client has to reconnect, so a goal with a narrow
- * margin is missed only if it is missed in this many runs in a row.
- */
-const ATTEMPTS = 3;
 const UNDISTURBED = ['expired', 'lostLeaderships', 'disconnections'];
 
 /** One problem for each of `records` that is not 0 for the clients that `isCovered` selects. */
@@ -23,7 +18,6 @@ function goal(name, title, problems) {
   return {
     scenario: scenarioOf(name),
     title: `${name}: ${title}`,
-    attempts: ATTEMPTS,
     problems: ([step]) => [...problems(step), ...nonZero(step, ['unrecovered'])],
   };
 }
@@ -59,7 +53,6 @@ function keepsWorking(condition) {
     // Clients with shorter sessions lose them under these conditions, and would only add load.
     scenario: { ...scenarioOf(name), sessionSeconds: [LONG_SESSION_SECONDS] },
     title: `${name}: writes complete, sessions last, and the servers recover from a partition`,
-    attempts: 1,
     problems: ([writing, partition]) => [
       ...nonZero(writing, ['expired', 'unrecovered']),
       ...nonZero(partition, ['unrecovered']),
