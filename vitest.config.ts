@@ -1,15 +1,30 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+import { sep } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { simulationFlags } from './tools/bundle-sim.mjs';
 import { bundledSources } from './tools/bundle-tests.mjs';
 
-/** Their tests know no clock, socket or process, so nothing is lost when processors are busy. */
+// `npm test` runs the projects `pure` and `smoke`, and must end within two minutes on two cores.
+// A file that no list names belongs to the project `real`.
+
+/** These tests use no real clock, socket or process, so a busy machine cannot fail them. */
 const PURE = [
   'src/{admin,base,config,gossip,paxos,protocol,server,sim,state,storage}/**/*.test.ts',
-  'src/{replica,cluster/gossip,io/memory}/**/*.test.ts',
-  'src/client/core/*.test.ts',
+  'src/{client/core,console,history,io/memory,problems,replica}/**/*.test.ts',
+  'src/cluster/{admission,gossip,lineage,observers,reconciler}/*.test.ts',
+  'src/**/{plan,plan-*,*-plan}.test.ts',
 ];
+
+/** The main paths on real sockets: a kill, a failover, the command line and the recipes. */
+const SMOKE = [
+  'test/smoke/*.test.mjs',
+  'src/cli/commands/znodes.test.ts',
+  'src/recipes/sockets.test.ts',
+];
+
+/** Whole ensembles in simulated time. */
+const SIMULATED = ['src/sim/*.test.ts', ...testsContaining('/simulated.test-helper.ts')];
 
 /** Searches that are too long for `npm test`. `npm run test:seeded` runs them. */
 const SEEDED = [
@@ -34,9 +49,16 @@ const SERVERS = [
 /** A module mock has no effect on modules that an earlier test file has loaded. */
 const MOCKING = testsContaining('vi.mock(');
 
+const LONG_SIMULATIONS = {
+  execArgv: simulationFlags(),
+  // CI runs them at a low priority, where they may get a twentieth of a core.
+  testTimeout: 3_600_000,
+  hookTimeout: 3_600_000,
+};
+
 function testsContaining(text: string): string[] {
   return readdirSync('src', { recursive: true, encoding: 'utf8' })
-    .map((name) => `src/${name}`)
+    .map((name) => `src/${name.replaceAll(sep, '/')}`)
     .filter((path) => path.endsWith('.test.ts'))
     .filter((path) => readFileSync(path, 'utf8').includes(text));
 }
@@ -59,8 +81,24 @@ export default defineConfig({
         test: {
           name: 'pure',
           include: PURE,
-          exclude: [...SEEDED, ...MOCKING],
+          exclude: [...SIMULATED, ...SEEDED, ...MOCKING],
           sequence: { groupOrder: 1 },
+        },
+      },
+      {
+        extends: true,
+        plugins: [bundledSources()],
+        test: { name: 'smoke', include: SMOKE, sequence: { groupOrder: 2 } },
+      },
+      {
+        extends: true,
+        plugins: [bundledSources()],
+        test: {
+          ...LONG_SIMULATIONS,
+          name: 'simulated',
+          include: SIMULATED,
+          exclude: [...SMOKE, ...SEEDED, ...MOCKING, ...SERVERS],
+          sequence: { groupOrder: 6 },
         },
       },
       {
@@ -69,15 +107,11 @@ export default defineConfig({
         plugins: [bundledSources()],
         test: {
           name: 'real',
-          include: [
-            'src/**/*.test.ts',
-            'test/{unit,budgets,release}/**/*.test.{ts,mjs}',
-            'bench/**/*.test.mjs',
-          ],
-          exclude: ['**/node_modules/**', ...PURE, ...SEEDED, ...MOCKING, ...SERVERS],
+          include: ['{src,test,bench,tools}/**/*.test.{ts,mjs}'],
+          exclude: ['**/node_modules/**', PURE, SMOKE, SIMULATED, SEEDED, MOCKING, SERVERS].flat(),
           // Servers in these tests mostly wait for each other.
           maxWorkers: Math.max(3, availableParallelism()),
-          sequence: { groupOrder: 2 },
+          sequence: { groupOrder: 3 },
         },
       },
       {
@@ -93,13 +127,10 @@ export default defineConfig({
         extends: true,
         plugins: [bundledSources()],
         test: {
+          ...LONG_SIMULATIONS,
           name: 'seeded',
-          execArgv: simulationFlags(),
           include: SEEDED,
-          // CI runs them at a low priority, where they may get a twentieth of a core.
-          testTimeout: 3_600_000,
-          hookTimeout: 3_600_000,
-          sequence: { groupOrder: 3 },
+          sequence: { groupOrder: 7 },
         },
       },
     ],

@@ -101,7 +101,7 @@ function defaultJvmFlags(configPath) {
   ];
 }
 
-/** CI sets the variable for the suites that alternate between the two modes. */
+/** CI sets the variable for the jobs that use I/O threads. */
 export const defaultIoThreads = Number(process.env.QUOLL_TEST_IO_THREADS ?? 0);
 
 async function commandLine(

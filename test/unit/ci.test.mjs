@@ -6,7 +6,7 @@ import { skipUnlessLinux } from '../../src/base/testing/platform.test-helper.ts'
 import { runJob } from '../../tools/ci/job.mjs';
 import { parseJobs, selectJobs } from '../../tools/ci/job-list.mjs';
 import { longestFirst, runQueue } from '../../tools/ci/queue.mjs';
-import { costliestJobs, failedJobs } from '../../tools/ci/summary.mjs';
+import { costliestJobs, failedJobs, secondTries } from '../../tools/ci/summary.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
 const jobsOf = (script) => parseJobs(readFileSync(`.ci/${script}.jobs`, 'utf8'));
@@ -17,6 +17,15 @@ describe('the job lists', () => {
     const named = commands.map((command) => /ensemble\/run.mjs .*--only (\S+)/.exec(command)?.[1]);
     const scenarios = readdirSync('test/ensemble/scenarios').map((name) => name.slice(0, -4));
     expect(scenarios.filter((name) => !named.includes(name))).toEqual([]);
+  });
+
+  it('give a network only to the jobs that download', () => {
+    const jobs = parseJobs('a 1 cpu true\nb 1 cpu+online true\nc 1 online true');
+    expect(jobs.map(({ kind, isOnline }) => `${kind} ${isOnline}`)).toEqual([
+      'cpu false',
+      'cpu true',
+      'online true',
+    ]);
   });
 
   it('refuse a malformed line and a repeated name', () => {
@@ -57,6 +66,13 @@ describe('the queue', () => {
   it('runs a job that must be alone beside low-priority jobs only', async () => {
     const seen = await play(Infinity, [...jobs, { name: 'fleet', kind: 'alone', seconds: 1 }]);
     expect(seen.findLast((names) => names.includes('fleet'))).toEqual(['fleet', 'cpu-3', 'cpu-2']);
+  });
+
+  it('runs one tolerant job beside the others', async () => {
+    const tolerant = [8, 9].map((seconds) => ({ name: `t-${seconds}`, kind: 'tolerant', seconds }));
+    const seen = await play(Infinity, [...jobs, ...tolerant]);
+    expect(seen[4]).toEqual(['busy-3', 't-9', 'waits-3', 'cpu-3', 'cpu-2']);
+    expect(Math.max(...seen.map(({ length }) => length))).toBe(5);
   });
 
   it('runs one job at a time when asked to', async () => {
@@ -140,6 +156,16 @@ describe('a job', () => {
   it('fails at its first failed command, even in a pipeline', async () => {
     expect((await run('echo one; (exit 3) | cat; echo two')).failure).toBe('exit code 3');
     expect(readFileSync(logPath, 'utf8')).toMatch(/\none\n$/);
+  });
+
+  it('tries an installation step at most twice, and the summary names it', async () => {
+    const step = 'fetch() { echo fetching; return 4; }';
+    const { failure } = await run(`. tools/ci/twice.sh; ${step}; twice true; twice fetch jar`);
+    const log = readFileSync(logPath, 'utf8');
+    expect([failure, log.match(/^fetching$/gm).length]).toEqual(['exit code 4', 2]);
+    expect(secondTries([{ job: { name: 'install' }, log }])).toEqual([
+      'install tried twice: fetch jar',
+    ]);
   });
 
   it('fails when it exceeds its time limit', async () => {

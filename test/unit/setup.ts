@@ -1,8 +1,12 @@
 import fc from 'fast-check';
-import { expect } from 'vitest';
+import { beforeEach, expect } from 'vitest';
 import { SEED } from '../lib/seed.mjs';
 
 fc.configureGlobal({ seed: SEED });
+
+beforeEach(({ task }) => {
+  if (task.retry) throw new Error('a failed test is never retried; fix the cause of its failure');
+});
 
 // Vitest compares typed arrays element by element, which dominates tests of whole trees and logs.
 // Arrays that differ take the default path, so failures keep their diff.

@@ -1,19 +1,22 @@
 // Reads a job list, such as .ci/run.jobs, whose header describes the format.
 
-const KINDS = ['waits', 'busy', 'alone', 'cpu', 'online', 'setup'];
+const KINDS = ['waits', 'busy', 'alone', 'tolerant', 'cpu', 'online', 'setup'];
+const LINE = /^([\w/.-]+) +(\d+) +(\w+)(\+online)? +(\S.*)$/;
 
 export function parseJobs(text) {
   const jobs = [];
   for (const [index, line] of text.split('\n').entries()) {
     if (/^\s*(#|$)/.test(line)) continue;
-    const [, name, seconds, kind, command] = /^([\w/.-]+) +(\d+) +(\w+) +(\S.*)$/.exec(line) ?? [];
+    const [, name, seconds, kind, suffix, command] = LINE.exec(line) ?? [];
     if (!KINDS.includes(kind)) {
       throw new Error(`line ${index + 1} is not NAME SECONDS ${KINDS.join('|')} COMMAND: ${line}`);
     }
     if (jobs.some((job) => job.name === name)) {
       throw new Error(`line ${index + 1} repeats the name ${name}`);
     }
-    jobs.push({ name, group: name.split('/')[0], seconds: Number(seconds), kind, command });
+    const [group] = name.split('/');
+    const isOnline = suffix !== undefined || kind === 'online' || kind === 'setup';
+    jobs.push({ name, group, seconds: Number(seconds), kind, isOnline, command });
   }
   return jobs;
 }

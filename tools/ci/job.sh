@@ -4,16 +4,11 @@ set -euo pipefail
 # A suite that is written with node:test.
 suite() { node --test-reporter=spec "$@"; }
 
-# One of two variants, chosen by the seed.
-either() { if ((SEED % 2 == 0)); then echo "$1"; else echo "$2"; fi; }
+# Runs a command whose servers have I/O threads.
+with_threads() { QUOLL_TEST_IO_THREADS=2 "$@"; }
 
-# Runs a command whose servers have I/O threads for half of the seeds, independently of `either`.
-# QUOLL_TEST_IO_THREADS=N forces the number.
-io_mode() {
-  local count=${QUOLL_TEST_IO_THREADS:-$((SEED / 2 % 2 * 2))}
-  echo "quoll.ioThreads=$count"
-  QUOLL_TEST_IO_THREADS=$count "$@"
-}
+# Runs a command as an ordinary user, in a clone with an unusual path and core.autocrlf=true.
+as_newcomer() { bash tools/ci/newcomer.sh "$@"; }
 
 # Puts the Node.js LTS that the image uses first on PATH.
 use_lts() {
@@ -28,11 +23,16 @@ earlier_releases() { releases | sed 's/,[^,]*$//'; }
 # fuzz COUNT TEST...
 fuzz() { QUOLL_FUZZ_COUNT=$1 vitest run "${@:2}" --testTimeout=3600000; }
 
-if [ "$1" = cpu ]; then
-  renice -n 12 -p $$ >/dev/null
+lower_priority() {
+  renice -n "$1" -p $$ >/dev/null
   # Where Linux groups processes by session, a nice value counts only within the session.
-  { echo 12 >/proc/self/autogroup; } 2>/dev/null || true
-fi
+  { echo "$1" >/proc/self/autogroup; } 2>/dev/null || true
+}
+
+case $1 in
+  cpu) lower_priority 12 ;;
+  tolerant) lower_priority 4 ;;
+esac
 
 trap 'times >"$2"' EXIT
 echo "\$ $3"

@@ -7,9 +7,10 @@ function fits(job, running, { cores, jobsMax }) {
   if (job.kind === 'cpu') return count('cpu') < cores;
   if (count('alone') > 0) return false;
   if (job.kind === 'alone') return running.length === count('cpu');
+  if (job.kind === 'tolerant') return count('tolerant') < Math.ceil(cores / 2);
   if (job.kind === 'busy' && count('busy') >= Math.ceil(cores / 2)) return false;
   // With more jobs than cores, servers wait so long for the CPU that their timeouts fire.
-  return running.length - count('cpu') < cores;
+  return running.length - count('cpu') - count('tolerant') < cores;
 }
 
 /** The order in which a whole run ends soonest. */

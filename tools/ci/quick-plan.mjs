@@ -6,8 +6,9 @@ import { FALLBACK, FEW_SEEDS, NODE_ONLY, RULES } from './quick-rules.mjs';
 const TEST = /\.test\.(ts|mjs)$/;
 const LINTED = /\.(tsx?|[mc]?js|jsonc?|css)$/;
 const TYPED = /^src\/.*\.tsx?$|tsconfig.*\.json$|^package(-lock)?\.json$/;
-/** The projects of `npm test`. A test that is near a change runs in whichever project has it. */
-const UNIT_PROJECTS = '--project pure --project real --project mocking';
+/** The faster projects. A test that is near a change runs in whichever project has it. */
+const UNIT_PROJECTS =
+  '--project pure --project smoke --project simulated --project real --project mocking';
 /** With more files than this, a command line is hard to read, and checking all costs little more. */
 const LINTED_FILES_MAX = 100;
 
@@ -86,7 +87,7 @@ export function planQuickCheck({ paths, files, read, ciJobs, isInstalled }) {
   const fallback = words(FALLBACK).flatMap((name) => selectJobs(all, [name]));
   const picked = interleave(paths.map((path) => jobsFor(path, all) ?? fallback));
   const runnable = isInstalled ? all : selectJobs(all, words(NODE_ONLY));
-  const online = picked.filter(({ kind }) => kind === 'online');
+  const online = picked.filter(({ isOnline }) => isOnline);
   const offline = picked.filter((job) => !online.includes(job));
   const uninstalled = offline.filter((job) => !runnable.includes(job));
   const suites = offline.filter((job) => runnable.includes(job));

@@ -69,7 +69,7 @@ export class Runner {
 
   async #run(job, limitSeconds) {
     if (limitSeconds <= 0) throw new Error('not started within the time limit of the run');
-    const isOnline = job.kind === 'online' || job.kind === 'setup';
+    const { isOnline } = job;
     const logPath = resolve(this.#logs, `${job.name.replaceAll('/', '.')}.log`);
     const outcome = await runJob(job, {
       logPath,

@@ -23,7 +23,9 @@ function testSearches(files, read) {
 
 function jobSearches(jobs) {
   return jobs
-    .filter(({ kind, seconds }) => ['idle', 'waits'].includes(kind) && seconds <= JOB_SECONDS_MAX)
+    .filter(
+      ({ kind, seconds }) => ['tolerant', 'waits'].includes(kind) && seconds <= JOB_SECONDS_MAX,
+    )
     .filter(({ command }) => command.includes('$SEED'))
     .map((job) => (seed) => `QUOLL_FUZZ_SEED=${seed} .ci/run ${job.name}`);
 }

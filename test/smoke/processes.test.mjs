@@ -1,0 +1,78 @@
+// The built program as real processes: a kill, a failover and the command line.
+import { execFileSync } from 'node:child_process';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { quoll, runQuoll } from '../lib/commands.mjs';
+import { Ensemble } from '../lib/ensemble.mjs';
+import { Connection, Flag } from '../lib/wire.mjs';
+
+const SESSION_TIMEOUT_MS = 120_000;
+const ELECTION_LIMIT_MS = 60_000;
+
+// This builds dist/ only if a source has changed.
+beforeAll(() => void execFileSync(process.execPath, ['tools/prepare.mjs']), 600_000);
+
+async function startServers(name, count) {
+  const settings = { maxSessionTimeout: SESSION_TIMEOUT_MS };
+  const ensemble = await Ensemble.create(name, { size: count > 1 ? count : 0, settings });
+  onTestFinished(async () => {
+    await ensemble.stopAll();
+    ensemble.removeFiles();
+  });
+  if (count === 1) ensemble.configure(await ensemble.addMember(1, 'standalone'));
+  await ensemble.startAll();
+  return ensemble;
+}
+
+/** Opens a session, or resumes that of `previous`. */
+async function connect(port, previous = null) {
+  const client = await Connection.open(port, previous, 0, SESSION_TIMEOUT_MS);
+  onTestFinished(() => client.drop());
+  return client;
+}
+
+async function create(client, path, flags = Flag.persistent) {
+  expect(await client.write({ kind: 'create', path, data: path, flags })).toMatchObject({ err: 0 });
+}
+
+async function expectStored(client, paths) {
+  for (const path of paths) expect(await client.getData(path)).toMatchObject({ data: path });
+}
+
+test('a killed server keeps its acknowledged writes and its sessions', async () => {
+  const server = await startServers('kill', 1);
+  const client = await connect(server.port(1));
+  const paths = Array.from({ length: 100 }, (_, index) => `/znode-${index}`);
+  await create(client, '/ephemeral', Flag.ephemeral);
+  await Promise.all(paths.map((path) => create(client, path)));
+
+  await server.kill(1);
+  await server.start(1);
+
+  const resumed = await connect(server.port(1), client);
+  expect(resumed.sessionId).toBe(client.sessionId);
+  await expectStored(resumed, ['/ephemeral', ...paths]);
+});
+
+test("three servers replace a killed leader, and a follower's client stays connected", async () => {
+  const ensemble = await startServers('failover', 3);
+  const leader = await ensemble.leader(ELECTION_LIMIT_MS);
+  const client = await connect(ensemble.port(ensemble.ids.find((id) => id !== leader)));
+  await create(client, '/before', Flag.ephemeral);
+  // A server can serve before its vote counts.
+  await quoll(['safe-to-stop', '--config', ensemble.member(leader).configPath, '--timeout', '60']);
+
+  await ensemble.kill(leader);
+  await create(client, '/after');
+
+  await ensemble.start(leader);
+  await expectStored(await connect(ensemble.port(leader)), ['/before', '/after']);
+});
+
+test('the command line writes and reads a znode, and reports a missing one', async () => {
+  const server = await startServers('commands', 1);
+  const run = (...args) => runQuoll([...args, '--server', server.connectString]);
+  expect(await run('create', '/greeting', 'grüß dich')).toMatchObject({ code: 0 });
+  expect(await run('get', '/greeting')).toMatchObject({ code: 0, stdout: 'grüß dich' });
+  const missing = { code: 1, stderr: expect.stringContaining('/missing') };
+  expect(await run('get', '/missing')).toMatchObject(missing);
+});

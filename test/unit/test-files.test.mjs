@@ -1,0 +1,82 @@
+// Every test runs in a CI job, with the committed seed.
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { posix, relative } from 'node:path';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { withSlashes } from '../../src/base/testing/platform.test-helper.ts';
+import { listFiles } from '../../tools/ci/changes.mjs';
+import { parseJobs } from '../../tools/ci/job-list.mjs';
+import { planSearch } from '../../tools/ci/search-plan.mjs';
+import { SEED } from '../lib/seed.mjs';
+
+const read = (path) => readFileSync(path, 'utf8');
+const files = listFiles('.').filter((path) => /\.(tsx?|[cm]?js)$/.test(path) && existsSync(path));
+const scripts = new Set(files.filter((path) => !path.startsWith('src/')));
+const jobs = parseJobs(read('.ci/run.jobs'));
+const longJobs = parseJobs(read('.ci/long.jobs'));
+
+const USES_NODE_TEST = /^import .*'(node:test|[./]*lib\/(testing|report)\.mjs)';$/m;
+const suites = files.filter((path) => USES_NODE_TEST.test(read(path)));
+const vitestFiles = files.filter((path) => /\.test\.\w+$/.test(path) && !suites.includes(path));
+
+/** The Vitest projects of a command that has no filter for files. */
+function wholeProjectsOf({ command }) {
+  const manifest = JSON.parse(read('package.json'));
+  const expanded = command.replace(/npm (?:run )?([\w:]+)/g, (_, name) => manifest.scripts[name]);
+  const [, options = ''] = /vitest run((?: --project \w+)+)'?$/.exec(expanded) ?? [];
+  return options.split(' --project ').slice(1);
+}
+
+it('each Vitest file is in one project, and one job runs the whole of that project', () => {
+  const list = ['node_modules/vitest/vitest.mjs', 'list', '--filesOnly', '--json'];
+  const listed = JSON.parse(execFileSync(process.execPath, list, { encoding: 'utf8' }));
+  const paths = listed.map(({ file }) => withSlashes(relative('.', file)));
+  expect(paths.sort()).toEqual(vitestFiles.toSorted());
+  const projects = new Set(listed.map(({ projectName }) => projectName));
+  expect(jobs.flatMap(wholeProjectsOf).sort()).toEqual([...projects].sort());
+});
+
+/** The scripts that a script names, by a relative path or as a word of a job's command. */
+function scriptsNamedBy(script, words = []) {
+  const names = [...(read(script).match(/[\w./-]+(?=\.(mjs|ts)['`])/g) ?? []), ...words];
+  const stems = names.flatMap((name) => [name, posix.join(script, '..', name)]);
+  return stems.flatMap((stem) => [`${stem}.mjs`, `${stem}.ts`]).filter((path) => scripts.has(path));
+}
+
+it('a job runs each suite of node:test, or a script that loads it', () => {
+  const started = [...jobs, ...longJobs].flatMap(({ command }) => {
+    const words = command.split(/[ ;']/);
+    const named = words.filter((word) => scripts.has(word));
+    return named.flatMap((script) => [script, ...scriptsNamedBy(script, words)]);
+  });
+  const reached = new Set(started);
+  for (const script of reached) for (const next of scriptsNamedBy(script)) reached.add(next);
+  expect(suites.length).toBeGreaterThan(50);
+  expect(suites.filter((path) => !reached.has(path))).toEqual([]);
+});
+
+it('no two jobs have the same command', () => {
+  const commands = [...jobs, ...longJobs].map(({ command }) => command);
+  expect(commands.filter((command, index) => commands.indexOf(command) < index)).toEqual([]);
+});
+
+it('a property without a seed gets the seed of the run', () => {
+  expect(fc.check(fc.property(fc.nat(), () => true)).seed).toBe(SEED);
+});
+
+it.each([
+  ['has a seed of its own', /env\.QUOLL_FUZZ_SEED|\bseed\b.*(Date\.now|Math\.random)\(/],
+  ['takes the path of a file from URL.pathname', /import\.meta\.url\)\s*\.pathname/],
+])('no test %s', (_, pattern) => {
+  expect([...vitestFiles, ...suites].filter((path) => pattern.test(read(path)))).toEqual([]);
+});
+
+it('the search for new seeds covers the simulator, properties, fuzzers and real processes', () => {
+  const searches = Object.values(planSearch({ files, read, jobs })).flat();
+  const commands = searches.map((search) => search(77)).join('\n');
+  expect(commands).toContain('tools/sim.mjs --seed 77 ');
+  for (const name of ['base/glob.test.ts', 'paxos.fuzz.test.ts', '.ci/run ensemble/kill']) {
+    expect(commands).toMatch(new RegExp(`^QUOLL_FUZZ_SEED=77 .*${name}`, 'm'));
+  }
+});
