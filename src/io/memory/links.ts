@@ -8,6 +8,10 @@ export interface Link {
   /** Share of packets that have to be sent again. */
   loss: number;
   bytesPerMs: number;
+  /** Longer writes to a stream are dropped, as with a wrong MTU. */
+  packetBytesMax: number;
+  /** A proxy on the sender's host accepts each connection, even while the link is cut. */
+  hasProxy: boolean;
   /** If set, streams are sent in segments through this interface, and `bytesPerMs` is unused. */
   uplink: Uplink | null;
 }
@@ -27,6 +31,8 @@ const GOOD: Link = {
   jitterUs: 50,
   loss: 0,
   bytesPerMs: 1_000_000,
+  packetBytesMax: Number.POSITIVE_INFINITY,
+  hasProxy: false,
   uplink: null,
 };
 
@@ -63,7 +69,7 @@ export class Links {
   heal(): void {
     for (const [key, link] of this.links) {
       const [from, to] = key.split('>');
-      if (from !== to) Object.assign(link, GOOD);
+      if (from !== to) Object.assign(link, GOOD, { hasProxy: link.hasProxy });
     }
   }
 }

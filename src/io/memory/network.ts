@@ -2,6 +2,7 @@ import type { Prng } from '../../base/prng.ts';
 import type { Listener, ListenOptions, Network, Peer, Stream, StreamHandler } from '../network.ts';
 import type { Accept, Host, HostNetwork } from './host.ts';
 import { Links } from './links.ts';
+import { DIAL_AGAIN_US } from './pipe.ts';
 import type { SimProcess } from './process.ts';
 import { Endpoint, joined } from './tcp.ts';
 import type { World } from './world.ts';
@@ -11,7 +12,6 @@ export type { Host };
 /** After this long without an answer a kernel gives up dialling, and sending. */
 const GIVE_UP_US = 20_000_000;
 const EPHEMERAL_PORT_FIRST = 32_768;
-const DIAL_AGAIN_US = 1_000_000;
 
 /** All hosts and the links between them. */
 export class NetworkWorld implements HostNetwork {
@@ -174,7 +174,7 @@ class Dial {
     const { world, links, giveUpUs } = this.host.network;
     const there = links.of(this.host.name, target.name);
     const back = links.of(target.name, this.host.name);
-    if (there.isCut || back.isCut || !target.isUp) {
+    if (((there.isCut || back.isCut) && !there.hasProxy) || !target.isUp) {
       if (world.nowUs - this.sinceUs >= giveUpUs) this.fail('ETIMEDOUT');
       else world.schedule(DIAL_AGAIN_US, () => this.send(target));
       return;

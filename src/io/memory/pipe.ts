@@ -5,6 +5,7 @@ import type { Link } from './links.ts';
 /** What the kernel of the sender takes before `write` says no. */
 const SEND_BUFFER_BYTES = 65_536;
 const RETRY_US = 200_000;
+export const DIAL_AGAIN_US = 1_000_000;
 /**
  * The longest transit time on a slow link. The arrival time is fixed when bytes are sent, so 5 kB
  * sent at 1 byte/ms would otherwise delay their receiver for 5 s after the link has recovered.
@@ -49,6 +50,8 @@ export class Pipe {
     const { links } = sender.host.network;
     this.link = links.of(sender.host.name, receiver.host.name);
     this.linkBack = links.of(receiver.host.name, sender.host.name);
+    // The first bytes wait for the proxy's own connection request.
+    if (this.link.hasProxy && this.link.isCut) this.retryUs = DIAL_AGAIN_US;
   }
 
   write(bytes: Uint8Array): boolean {
@@ -185,7 +188,8 @@ export class Pipe {
   private pass(): void {
     // A kernel that is gone sends nothing again; one that let go of its end still does.
     if (!this.sender.host.isUp) return;
-    if (!this.receiver.host.isUp || this.link.isCut) {
+    const isTooLong = (this.unsent[0]?.length ?? 0) > this.link.packetBytesMax;
+    if (!this.receiver.host.isUp || this.link.isCut || isTooLong) {
       this.stall(() => this.pass());
       return;
     }
