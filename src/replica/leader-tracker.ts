@@ -1,4 +1,5 @@
 import type { Clock } from '../io/clock.ts';
+import type { LagLimit } from '../liveness/lag-limit.ts';
 import { type Ballot, sameBallot } from '../paxos/ballot.ts';
 import type { Paxos } from '../paxos/paxos.ts';
 import type { DigestCheck } from './digests/digest-check.ts';
@@ -11,7 +12,6 @@ import type { ReadIndexQueue } from './pipeline/read-index-queue.ts';
 import type { ReceivedBuffers } from './pipeline/received-buffers.ts';
 import type { Relay } from './pipeline/relay.ts';
 import type { Freshness } from './sessions/freshness.ts';
-import type { LagLimit } from './sessions/lag-limit.ts';
 import type { LocalSessions } from './sessions/local-sessions.ts';
 import type { ReplicaStats } from './stats.ts';
 import type { Turn } from './turn.ts';

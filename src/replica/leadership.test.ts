@@ -2,13 +2,13 @@ import { describe, expect, it, vi } from 'vitest';
 import { viewOf } from '../base/bytes.ts';
 import { Reader } from '../base/reader.ts';
 import { SimClock } from '../io/memory/clock.ts';
+import { activeMsOf, type Timer } from '../liveness/expiry.ts';
 import { CommandKind } from '../state/command.ts';
 import { State } from '../state/state.ts';
 import { agesBody, encodeCommand, openingBody } from '../state/testing/commands.ts';
 import { AGES_MARK, Leadership } from './leadership.ts';
 import { NO_PEERS } from './peer-port.ts';
 import { ProposalQueue } from './pipeline/proposal-queue.ts';
-import { activeMsOf, type Timer } from './sessions/expiry.ts';
 
 const SELF = 1;
 const TICK_MS = 100;

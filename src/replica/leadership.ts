@@ -1,15 +1,16 @@
 import type { Clock } from '../io/clock.ts';
 import { each, slicesOf, WorkQueue } from '../io/slices.ts';
+import { activeMsOf, EXPIRY_SLACK, Expiry, type Timer } from '../liveness/expiry.ts';
+import type { Touch } from '../liveness/messages.ts';
 import type { Paxos } from '../paxos/paxos.ts';
 import { Op } from '../protocol/constants.ts';
 import { CommandKind } from '../state/command.ts';
 import type { Outcome } from '../state/outcome.ts';
 import type { Session } from '../state/sessions.ts';
 import type { State } from '../state/state.ts';
-import { NO_PEERS, type PeerPort, type Touch } from './peer-port.ts';
+import { NO_PEERS, type PeerPort } from './peer-port.ts';
 import type { ProposalQueue } from './pipeline/proposal-queue.ts';
 import { Confirmations, type Confirming } from './sessions/confirmations.ts';
-import { activeMsOf, EXPIRY_SLACK, Expiry, type Timer } from './sessions/expiry.ts';
 
 /** A read index request that awaits confirmation. */
 interface Question {

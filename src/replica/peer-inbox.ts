@@ -1,6 +1,8 @@
 import { viewOf } from '../base/bytes.ts';
 import type { Writer } from '../base/writer.ts';
 import type { Clock } from '../io/clock.ts';
+import type { LagLimit } from '../liveness/lag-limit.ts';
+import type { Confirmation, Touch } from '../liveness/messages.ts';
 import { type Ballot, sameBallot } from '../paxos/ballot.ts';
 import type { Message } from '../paxos/messages.ts';
 import type { Paxos } from '../paxos/paxos.ts';
@@ -10,14 +12,13 @@ import type { StateDigest } from './digests/digest-votes.ts';
 import { isFromVoter } from './electorate.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
 import type { Leadership } from './leadership.ts';
-import type { Confirmation, PeerPort, Touch } from './peer-port.ts';
+import type { PeerPort } from './peer-port.ts';
 import type { Forwarder } from './pipeline/forwarder.ts';
 import type { ProposalQueue } from './pipeline/proposal-queue.ts';
 import type { ReadIndexQueue } from './pipeline/read-index-queue.ts';
 import type { ReceivedBuffers } from './pipeline/received-buffers.ts';
 import type { Relay } from './pipeline/relay.ts';
 import type { Freshness } from './sessions/freshness.ts';
-import type { LagLimit } from './sessions/lag-limit.ts';
 import type { Turn } from './turn.ts';
 
 export interface PeerInboxOptions {

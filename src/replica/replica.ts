@@ -1,5 +1,7 @@
 import type { Clock } from '../io/clock.ts';
 import { type Slices, slicesOf } from '../io/slices.ts';
+import { type Expiry, SWEEPS_PER_TICK } from '../liveness/expiry.ts';
+import { LagLimit } from '../liveness/lag-limit.ts';
 import type { Ballot } from '../paxos/ballot.ts';
 import { type Anchor, EntryKind, type Unchained } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
@@ -28,10 +30,8 @@ import { RunAhead } from './pipeline/run-ahead.ts';
 import { type AppendReport, Writes } from './pipeline/writes.ts';
 import { stopSignFor } from './reconfiguration.ts';
 import type { Attachment, Client } from './sessions/attachment.ts';
-import { type Expiry, SWEEPS_PER_TICK } from './sessions/expiry.ts';
 import { Freshness } from './sessions/freshness.ts';
 import { Grants } from './sessions/grants.ts';
-import { LagLimit } from './sessions/lag-limit.ts';
 import { LocalSessions } from './sessions/local-sessions.ts';
 import type { SessionId } from './sessions/session-ids.ts';
 import { ReplicaStats } from './stats.ts';

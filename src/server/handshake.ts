@@ -1,13 +1,13 @@
 import type { Reader } from '../base/reader.ts';
 import { utf8Length, utf8Write } from '../base/utf8.ts';
 import type { Work } from '../io/slices.ts';
+import { shouldFailOver } from '../liveness/leaderless.ts';
 import { Op } from '../protocol/constants.ts';
 import { isLoopbackHost } from '../protocol/server-line.ts';
 import type { Attachment } from '../replica/sessions/attachment.ts';
 import { mayBeRestored } from '../state/ensemble-commands.ts';
 import type { Caller, SessionInfo } from './caller.ts';
 import { KeeperFraming, uncountedHandshakeBytes } from './keeper/framing.ts';
-import { shouldFailOver } from './leaderless.ts';
 import { readOperatorRequest } from './operator-request.ts';
 
 const PASSWORD_BYTES = 16;

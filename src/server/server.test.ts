@@ -3,8 +3,8 @@ import { Reader } from '../base/reader.ts';
 import { utf8Decode } from '../base/utf8.ts';
 import type { Writer } from '../base/writer.ts';
 import type { InstantPeer } from '../io/memory/instant-network.ts';
+import type { Isolation } from '../liveness/leaderless.ts';
 import { Err, Op, Xid } from '../protocol/constants.ts';
-import type { Isolation } from './leaderless.ts';
 import {
   connectRequest,
   createBody,

@@ -8,7 +8,7 @@ const SRC = fileURLToPath(new URL('../../src/', import.meta.url));
 const COLUMNS_MAX = 100;
 const FUNCTION_LINES_MAX = 70;
 
-const CORES = ['base', 'protocol', 'state', 'paxos', 'gossip'];
+const CORES = ['base', 'protocol', 'state', 'paxos', 'gossip', 'liveness'];
 const ENGINE = [...CORES, 'io', 'security', 'config', 'storage', 'history', 'replica'];
 const SERVER = [...ENGINE, 'server', 'cluster', 'datadir', 'archive', 'admin', 'runtime'];
 
@@ -19,13 +19,14 @@ const IMPORTS: Record<string, readonly string[]> = {
   state: ['base', 'protocol', 'paxos'],
   paxos: ['base'],
   gossip: ['base'],
+  liveness: ['base'],
   io: ['base'],
   security: ['base', 'protocol', 'io'],
   config: ['base', 'protocol', 'paxos', 'security'],
   storage: ['base', 'io'],
   history: ['base', 'protocol', 'state', 'io'],
-  replica: ['base', 'protocol', 'state', 'paxos', 'io'],
-  server: ['base', 'protocol', 'state', 'history', 'replica', 'io', 'security'],
+  replica: ['base', 'protocol', 'state', 'paxos', 'liveness', 'io'],
+  server: ['base', 'protocol', 'state', 'history', 'liveness', 'replica', 'io', 'security'],
   cluster: ENGINE,
   datadir: [...ENGINE, 'cluster'],
   archive: [...ENGINE, 'cluster', 'datadir'],

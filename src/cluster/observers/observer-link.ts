@@ -1,11 +1,11 @@
 import { OBSERVER_AHEAD_BYTES, OBSERVER_PENDING_BYTES } from '../../base/limits.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
+import type { Touch } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import { putEntries } from '../../paxos/codec.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { serverTag } from '../../protocol/server-id.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
-import type { Touch } from '../../replica/peer-port.ts';
 import type { RelayedObserver } from '../../replica/pipeline/relay.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { openingZxidOf } from '../../state/session-commands.ts';

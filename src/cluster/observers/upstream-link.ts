@@ -1,8 +1,8 @@
 import type { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
+import type { Touch } from '../../liveness/messages.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
 import { serverOfTag } from '../../protocol/server-id.ts';
-import type { Touch } from '../../replica/peer-port.ts';
 import type { Chunk } from '../../replica/pipeline/outbox.ts';
 import { dial } from '../transport/dial.ts';
 import { inFrames, putTouches, takeBallot } from '../transport/fields.ts';

@@ -1,10 +1,11 @@
 import type { Reader } from '../../base/reader.ts';
 import { type Clock, everyWithStalls } from '../../io/clock.ts';
+import type { Touch } from '../../liveness/messages.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
 import { takeEntries } from '../../paxos/codec.ts';
 import type { Anchor } from '../../paxos/entry.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
-import type { PeerPort, Touch } from '../../replica/peer-port.ts';
+import type { PeerPort } from '../../replica/peer-port.ts';
 import type { Chunk } from '../../replica/pipeline/outbox.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { takeBytes, takeDigests } from '../transport/fields.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
-import type { Touch } from '../../replica/peer-port.ts';
+import type { Touch } from '../../liveness/messages.ts';
 import { putTouches, takeTouches } from './fields.ts';
 
 const PLAIN: Touch[] = [1, 2].map((low) => ({ high: -5, low }));

@@ -1,10 +1,10 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
+import type { Touch } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import { type BallotRange, LEADERS_MAX } from '../../paxos/ballot-ranges.ts';
 import type { Anchor } from '../../paxos/entry.ts';
 import { DIGESTS_MAX, type StateDigest } from '../../replica/digests/digest-votes.ts';
-import type { Touch } from '../../replica/peer-port.ts';
 
 /** Touches in one frame. */
 export const TOUCHES_MAX = 100_000;

@@ -1,7 +1,7 @@
 import type { Reader } from '../../base/reader.ts';
+import type { Confirmation, Touch } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import type { PeerInbox } from '../../replica/peer-inbox.ts';
-import type { Confirmation, Touch } from '../../replica/peer-port.ts';
 import { inFrames, putBallot, putTouches, takeBallot, takeTouches } from './fields.ts';
 import { type FrameStream, FrameType } from './frames.ts';
 

@@ -1,9 +1,10 @@
 import { viewOf } from '../../base/bytes.ts';
 import type { Clock } from '../../io/clock.ts';
+import type { Touch } from '../../liveness/messages.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
 import type { Leadership } from '../leadership.ts';
-import type { PeerPort, Touch } from '../peer-port.ts';
+import type { PeerPort } from '../peer-port.ts';
 import type { Freshness } from '../sessions/freshness.ts';
 import type { LocalSessions } from '../sessions/local-sessions.ts';
 import type { Chunk, Outbox } from './outbox.ts';

@@ -1,6 +1,6 @@
 import { PairMap } from '../../base/pair-map.ts';
+import type { Touch } from '../../liveness/messages.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
-import type { Touch } from '../peer-port.ts';
 import { RelayedChunks } from './relayed-chunks.ts';
 
 /** A dynamic observer that is connected to this replica. */

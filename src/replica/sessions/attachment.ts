@@ -1,6 +1,6 @@
+import type { Lease } from '../../liveness/expiry.ts';
 import type { Outcome } from '../../state/outcome.ts';
 import type { Watcher } from '../watches/watcher.ts';
-import type { Lease } from './expiry.ts';
 
 /** A client's connection, as the replica sees it. */
 export interface Client extends Watcher {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { EXPIRY_SLACK } from '../../liveness/expiry.ts';
 import { Outcome } from '../../state/outcome.ts';
 import { TestClient } from '../group.test-helper.ts';
 import { Attachment } from './attachment.ts';
-import { EXPIRY_SLACK } from './expiry.ts';
 import { Freshness, type TouchReport } from './freshness.ts';
 
 const TIMEOUT_MS = 1_200;

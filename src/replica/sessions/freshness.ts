@@ -1,7 +1,7 @@
 import { each, finish, type Work } from '../../io/slices.ts';
-import type { Touch } from '../peer-port.ts';
+import { EXPIRY_SLACK } from '../../liveness/expiry.ts';
+import type { Touch } from '../../liveness/messages.ts';
 import type { Attachment, Client } from './attachment.ts';
-import { EXPIRY_SLACK } from './expiry.ts';
 import { type Grants, PING_SHARE } from './grants.ts';
 
 interface SentTouch extends Touch {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../base/prng.ts';
+import { Expiry } from '../../liveness/expiry.ts';
 import { Outcome } from '../../state/outcome.ts';
 import { TestClient } from '../group.test-helper.ts';
 import { Attachment } from './attachment.ts';
-import { Expiry } from './expiry.ts';
 import { Freshness, type TouchReport } from './freshness.ts';
 import { Grants } from './grants.ts';
 

@@ -1,6 +1,6 @@
-import type { Grant } from '../peer-port.ts';
+import { EXPIRY_SLACK } from '../../liveness/expiry.ts';
+import type { Grant } from '../../liveness/messages.ts';
 import type { Attachment } from './attachment.ts';
-import { EXPIRY_SLACK } from './expiry.ts';
 
 /** Clients ping after this fraction of the timeout, and disconnect after the rest of it. */
 export const PING_SHARE: number = 1 / 3;

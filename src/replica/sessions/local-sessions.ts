@@ -1,12 +1,12 @@
 import { OPENINGS_UNDER_WAY_MAX } from '../../base/limits.ts';
 import { PairMap } from '../../base/pair-map.ts';
 import type { Writer } from '../../base/writer.ts';
+import type { Expiry, Lease } from '../../liveness/expiry.ts';
 import { Err } from '../../protocol/constants.ts';
 import { CommandKind } from '../../state/command.ts';
 import { type Outcome, Verdict } from '../../state/outcome.ts';
 import type { State } from '../../state/state.ts';
 import { Attachment, type Client } from './attachment.ts';
-import type { Expiry, Lease } from './expiry.ts';
 import type { SessionId, SessionIds } from './session-ids.ts';
 
 /** A connection's request to open or attach a session. */

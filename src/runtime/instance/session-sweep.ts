@@ -1,6 +1,6 @@
 import { type Clock, everyWithStalls } from '../../io/clock.ts';
+import { SWEEPS_PER_TICK } from '../../liveness/expiry.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { SWEEPS_PER_TICK } from '../../replica/sessions/expiry.ts';
 
 /** Expires silent sessions until the returned function is called. */
 export function startSessionSweep(replica: Replica, clock: Clock, tickTimeMs: number): () => void {

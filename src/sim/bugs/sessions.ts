@@ -134,11 +134,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     layer,
     breaks: "programmer's guide, ZooKeeper Sessions",
     edits: [
-      edit(
-        'replica/sessions/expiry.ts',
-        'else expired(lease);',
-        'else if (last < 0) expired(lease);',
-      ),
+      edit('liveness/expiry.ts', 'else expired(lease);', 'else if (last < 0) expired(lease);'),
     ],
     focus: { safetyMs: 5_000, steps: ['write', 'abandon'], faults: ['partition'] },
   },
@@ -156,7 +152,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     breaks: 'a dead session ends within its timeout plus one tick',
     edits: [
       edit(
-        'replica/sessions/expiry.ts',
+        'liveness/expiry.ts',
         'lease.grantedMs = nowMs + windowMs;',
         'lease.grantedMs = Math.max(lease.grantedMs, nowMs + windowMs);',
       ),
@@ -168,11 +164,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     layer,
     breaks: 'no client trusts an expired session',
     edits: [
-      edit(
-        'replica/sessions/expiry.ts',
-        'lease.fixedMs = Math.max(lease.fixedMs, nowMs + windowMs);',
-        '',
-      ),
+      edit('liveness/expiry.ts', 'lease.fixedMs = Math.max(lease.fixedMs, nowMs + windowMs);', ''),
     ],
     focus: { ...CUT_OFF, level: 2 },
   },

@@ -31,14 +31,14 @@ export const SLOWNESS_BUGS: readonly PlantedBug[] = [
     ...common,
     scenario: 'outage',
     name: 'an established client waits no longer for a leader than a handshake',
-    edits: [edit('server/leaderless.ts', 'client.isEstablished &&', 'false &&')],
+    edits: [edit('liveness/leaderless.ts', 'client.isEstablished &&', 'false &&')],
     isFast: true,
   },
   {
     ...common,
     scenario: 'outage',
     name: 'a server that is cut off keeps its clients for syncLimit',
-    edits: [edit('server/leaderless.ts', 'Math.min(shareMs, syncLimitMs)', 'syncLimitMs')],
+    edits: [edit('liveness/leaderless.ts', 'Math.min(shareMs, syncLimitMs)', 'syncLimitMs')],
   },
   {
     ...common,

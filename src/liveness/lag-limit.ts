@@ -1,4 +1,4 @@
-import type { Confirmation } from '../peer-port.ts';
+import type { Confirmation } from './messages.ts';
 
 interface Arrival extends Confirmation {
   readonly arrivedMs: number;

@@ -1,5 +1,5 @@
-import { PairMap } from '../../base/pair-map.ts';
-import type { Touch } from '../peer-port.ts';
+import { PairMap } from '../base/pair-map.ts';
+import type { Touch } from './messages.ts';
 
 /** The time of a session's last activity. It is not replicated state. */
 export interface Lease {
