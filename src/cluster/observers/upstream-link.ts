@@ -4,7 +4,7 @@ import type { Touch } from '../../liveness/messages.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
 import { serverOfTag } from '../../protocol/server-id.ts';
 import type { Chunk } from '../../replica/pipeline/outbox.ts';
-import { dial } from '../transport/dial.ts';
+import { dialLink } from '../transport/dial-link.ts';
 import { inFrames, putTouches, takeBallot } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
@@ -69,10 +69,10 @@ export class UpstreamLink implements FrameHandler {
       this.frames = frames;
       const silenceMs = io.timeouts.configured.upstreamSilence.normalMs;
       const onReturned = (): void => listener.onOutageEnded(this);
-      this.outages = new OutageWatch({ io, clock, address, frames, silenceMs, onReturned });
+      this.outages = new OutageWatch({ io, clock, address, hello, frames, silenceMs, onReturned });
       return this;
     };
-    this.end = dial(io, clock, address, hello, taken, () => this.over(), { isEager: true });
+    this.end = dialLink(io, clock, address, hello, taken, () => this.over());
   }
 
   close(): void {

@@ -7,7 +7,7 @@ import type { PeerIo } from './listener.ts';
 import { PROBE_EVERY_MS, probeNetwork } from './outage.ts';
 import { failedCredential, refusedCredential } from './rejections.ts';
 
-interface Manner {
+export interface Manner {
   /** An untrusted peer may send only short frames. */
   readonly isTrusted?: boolean;
   /** Waits for the TCP connection no longer than the normal limit, even if that is raised. */

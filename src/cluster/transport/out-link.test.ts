@@ -141,7 +141,7 @@ describe('the link to another server', () => {
       network.listening.add(address);
     }
     for (let i = 0; i < 10; i++) {
-      clock.advance(1_000);
+      clock.advance(i === 0 ? 100 : 600);
       const reason = network.reached.at(-1) ?? '';
       const writer = new Writer(32);
       writer.ustring(reason);

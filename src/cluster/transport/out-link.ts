@@ -2,7 +2,7 @@ import type { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
-import { dial } from './dial.ts';
+import { dialLink } from './dial-link.ts';
 import { takeRest } from './fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from './frames.ts';
 import type { Welcome } from './gate.ts';
@@ -239,6 +239,7 @@ export class OutLink {
       io,
       clock,
       address: welcome.address,
+      hello: this.options.hello,
       frames,
       silenceMs: KEEPALIVE_MISSED_MS,
       onReturned: () => this.replace(welcome),
@@ -296,8 +297,8 @@ export class OutLink {
       this.handshakeAt = address;
     };
     this.handshakeAt = null;
-    const manner = { isTrusted: false, isBrief, isEager: true, onHandshake };
-    this.giveUp = dial(io, clock, address, hello, begin, () => this.attemptFailed(), manner);
+    const manner = { isTrusted: false, isBrief, onHandshake };
+    this.giveUp = dialLink(io, clock, address, hello, begin, () => this.attemptFailed(), manner);
   }
 
   private retry(): void {

@@ -108,10 +108,10 @@ it('if both connections close, that is reported once and the link dials again', 
   expect(events).toEqual(['closed', 'open']);
 });
 
-it('the connection to a paused peer is probed once, and kept up to its limit', () => {
+it('the connection to a paused peer gets one probe and ever fewer queries, and is kept up to its limit', () => {
   const { clock, network, probes, events } = opened();
   clock.advance(LIMIT_MS);
-  expect([probes.reached.length, network.reached.length, events]).toEqual([1, 1, []]);
+  expect([probes.reached.length, network.reached.length, events]).toEqual([1, 13, []]);
   clock.advance(500);
   expect(events).toEqual(['closed']);
 });
@@ -122,8 +122,21 @@ it('a connection that delivers again is kept although a probe was lost', () => {
   clock.advance(1_100);
   setCut(false);
   network.say(FrameType.alive, new Uint8Array(0));
+  clock.every(500, () => network.say(FrameType.alive, new Uint8Array(0)));
   clock.advance(5_000);
   expect(network.reached).toHaveLength(1);
+});
+
+it.each([
+  ['kept if the peer answers the first query', 1_600, 0],
+  ['replaced if the peer answers only a later query', 4_600, 1],
+])('behind a proxy, a silent connection is %s', (_, silentMs, dials) => {
+  const { clock, network } = opened();
+  clock.advance(silentMs);
+  const { length } = network.reached;
+  network.say(FrameType.probeReply, new Uint8Array(0));
+  clock.advance(300);
+  expect(network.reached.length - length).toBe(dials);
 });
 
 it('a dial that the network has dropped is repeated as soon as the network returns', () => {

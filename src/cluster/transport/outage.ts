@@ -1,7 +1,9 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Peer, Stream, StreamHandler } from '../../io/network.ts';
 import type { FrameStream } from './frames.ts';
+import type { Hello } from './hello.ts';
 import type { PeerIo } from './listener.ts';
+import { probePeer } from './peer-probe.ts';
 
 export const PROBE_EVERY_MS = 240;
 /**
@@ -16,8 +18,8 @@ const IGNORED: StreamHandler = { onData: () => {}, onDrain: () => {}, onClose: (
 /**
  * Finds the moment at which the network to an address returns, which TCP's doubling intervals miss
  * by seconds. It opens empty TCP connections until one succeeds, and reports how many attempts were
- * lost before that one. The kernel of a paused or busy peer accepts the first. It gives up after an
- * attempt for which `isLast` holds, or when the returned function is called.
+ * lost before that one. The kernel of a paused or busy peer accepts the first, and so does a proxy.
+ * It gives up after an attempt for which `isLast` holds, or when the returned function is called.
  */
 export function probeNetwork(
   io: PeerIo,
@@ -61,6 +63,7 @@ export interface OutageWatchOptions {
   readonly io: PeerIo;
   readonly clock: Clock;
   readonly address: Peer;
+  readonly hello: Hello;
   readonly frames: FrameStream;
   /** The network is probed when the connection has been silent for this long. */
   readonly silenceMs: number;
@@ -92,6 +95,7 @@ export class OutageWatch {
     // Each direction has its own backoff, so what arrives does not show that sending works again.
     const judge = (lostAttempts: number): void => {
       if (lostAttempts >= (hasDelivered() ? OUTAGE_ATTEMPTS : 1)) onReturned();
+      else if (!hasDelivered()) this.askPeer(() => !hasDelivered());
     };
     this.stopProbe();
     this.stopProbe = probeNetwork(io, clock, address, judge, hasDelivered);
@@ -99,5 +103,14 @@ export class OutageWatch {
 
   stop(): void {
     this.stopProbe();
+  }
+
+  private askPeer(isSilent: () => boolean): void {
+    const { io, clock, address, hello } = this.options;
+    // After a prompt answer, the link is only congested, or TCP is about to retransmit.
+    const onReturned = (queries: number): void => {
+      if (queries >= OUTAGE_ATTEMPTS) this.options.onReturned();
+    };
+    this.stopProbe = probePeer({ io, clock, address, hello, isSilent, onReturned });
   }
 }

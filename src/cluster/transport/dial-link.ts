@@ -1,0 +1,63 @@
+import type { Clock } from '../../io/clock.ts';
+import type { Peer } from '../../io/network.ts';
+import { dial, type Manner } from './dial.ts';
+import type { FrameHandler, FrameStream } from './frames.ts';
+import type { Hello } from './hello.ts';
+import type { PeerIo } from './listener.ts';
+import { probePeer } from './peer-probe.ts';
+
+/**
+ * Like `dial`, for a lasting connection, which must open as soon as the network returns. If a proxy
+ * has accepted the attempt during an outage, it fails once the peer answers on another connection.
+ */
+export function dialLink(
+  io: PeerIo,
+  clock: Clock,
+  address: Peer,
+  hello: Hello,
+  handler: (frames: FrameStream) => FrameHandler,
+  failed: () => void,
+  manner: Omit<Manner, 'isEager'> = {},
+): () => void {
+  let isOpen = false;
+  let stopProbe: (() => void) | null = null;
+  const onReturned = (queries: number): void => {
+    // The proxy repeats its first connection request at about this time.
+    if (queries === 1) return;
+    end();
+    if (!isOpen) failed();
+  };
+  const startProbe = (): void => {
+    stopProbe ??= probePeer({ io, clock, address, hello, isSilent: () => true, onReturned });
+  };
+  const open = (frames: FrameStream): FrameHandler => {
+    isOpen = true;
+    startProbe();
+    const inner = handler(frames);
+    return {
+      onFrame: (type, payload) => {
+        stopProbe?.();
+        frames.handler = inner;
+        inner.onFrame(type, payload);
+      },
+      onClose: () => {
+        stopProbe?.();
+        inner.onClose();
+      },
+    };
+  };
+  const fail = (): void => {
+    stopProbe?.();
+    failed();
+  };
+  const onHandshake = (): void => {
+    startProbe();
+    manner.onHandshake?.();
+  };
+  const eager = { ...manner, isEager: true, onHandshake };
+  const end = dial(io, clock, address, hello, open, fail, eager);
+  return () => {
+    stopProbe?.();
+    end();
+  };
+}
