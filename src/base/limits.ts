@@ -129,11 +129,13 @@ export const BULK_BYTES_PER_TURN = 2_097_152;
 /** A request or reply costs one more token of a tenant's rate for each such part. */
 export const TOKEN_BYTES = 4_096;
 /**
- * The input that a connection reads while its tenant's limits hold it: always the minimum, and up
- * to the maximum while the tenant's backlogs have memory. Arriving pings show a live client.
+ * The input that a connection reads while it waits: always the minimum, and up to the maximum
+ * under a tenant's limit while its backlogs have memory. Arriving pings show a live client.
  */
 export const BACKLOG_BYTES_MIN = 4_096;
 export const BACKLOG_BYTES_MAX = 4_194_304;
+/** The same while it waits for the leader to confirm its session. */
+export const UNCONFIRMED_BACKLOG_BYTES_MAX = 65_536;
 
 /** Entries and total size of the getChildren cache. */
 export const CHILD_LISTS_MAX = 4_096;

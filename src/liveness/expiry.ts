@@ -1,37 +1,45 @@
 import { PairMap } from '../base/pair-map.ts';
-import type { Touch } from './messages.ts';
-
-/** The time of a session's last activity. It is not replicated state. */
-export interface Lease {
-  readonly high: number;
-  readonly low: number;
-  timeoutMs: number;
-  heardMs: number;
-}
+import { BucketQueue } from './bucket-queue.ts';
+import type { SessionKey, Touch } from './messages.ts';
 
 /** The leader's view of a session, which expires a timeout after the latest of three times. */
-export interface Timer extends Lease {
+export interface Timer extends SessionKey {
+  timeoutMs: number;
+  /** The session's last attachment, or its last activity on this replica. */
+  heardMs: number;
   /** The end of the latest grant of `generation`. A later grant may shorten it. */
   grantedMs: number;
   generation: number;
   serial: number;
   /** The end of the windows that no replica can shorten. */
   fixedMs: number;
-  /** The start of those windows. Not `heardMs`, or the leader would report it as new activity. */
+  /** The start of those windows. */
   touchedMs: number;
-  /** The interval in which the sweep next checks this timer. */
-  bucket: number;
+  /** The session's age in the log, once this leader's proposals are decided. */
+  age: number;
+  /** The mark that follows the latest reset of that age. */
+  resetMark: number;
 }
 
 /** The sweep's timer and its buckets each delay an expiry by up to this fraction of a tick. */
 export const SWEEPS_PER_TICK = 8;
 /** The longest that a replica may rely on one report, as a fraction of the session timeout. */
 export const EXPIRY_SLACK: number = 1 / 4;
+/** Ages are whole quarters of the timeout. Most clients ping before the first is reached. */
+export const QUARTERS = 4;
+const AGE_MIN = 2;
+const AGE_MAX = 3;
 const NEVER = Number.NEGATIVE_INFINITY;
 
 /** The time from which a session's age counts. */
 export function activeMsOf({ heardMs, grantedMs, touchedMs }: Timer): number {
   return Math.max(heardMs, grantedMs, touchedMs);
+}
+
+/** Quarters of its timeout for which a session has been silent; 0 if less than a half. */
+export function ageOf(timer: Timer, nowMs: number): number {
+  const quarters = Math.floor(((nowMs - activeMsOf(timer)) * QUARTERS) / timer.timeoutMs);
+  return quarters < AGE_MIN ? 0 : Math.min(quarters, AGE_MAX);
 }
 
 /**
@@ -41,36 +49,37 @@ export function activeMsOf({ heardMs, grantedMs, touchedMs }: Timer): number {
  */
 export class Expiry {
   readonly intervalMs: number;
-  /** The timers of sessions whose age in the log is, or will be, above 0. */
-  readonly aged: Set<Timer> = new Set();
-  private readonly leases = new PairMap<Timer>();
-  private readonly buckets = new Map<number, Set<Timer>>();
+  private readonly logsAges: boolean;
+  private readonly timers = new PairMap<Timer>();
+  /** The timers that have not timed out, by their next age or their deadline. */
+  private readonly queue = new BucketQueue<Timer>();
   private sweptBucket: number;
   /** The end of all grants for sessions whose opening has not been applied here yet. */
   private unknownMs = NEVER;
 
-  constructor(intervalMs: number, nowMs: number) {
+  constructor(intervalMs: number, nowMs: number, logsAges = false) {
     this.intervalMs = intervalMs;
+    this.logsAges = logsAges;
     this.sweptBucket = Math.floor(nowMs / intervalMs);
   }
 
   get size(): number {
-    return this.leases.size;
+    return this.timers.size;
   }
 
   get(high: number, low: number): Timer | undefined {
-    return this.leases.get(high, low);
+    return this.timers.get(high, low);
   }
 
   values(): IterableIterator<Timer> {
-    return this.leases.values();
+    return this.timers.values();
   }
 
   /** Starts a session's timer, or restarts it with a new timeout. */
   start(high: number, low: number, timeoutMs: number, nowMs: number): Timer {
-    let lease = this.leases.get(high, low);
-    if (lease === undefined) {
-      lease = {
+    let timer = this.timers.get(high, low);
+    if (timer === undefined) {
+      timer = {
         high,
         low,
         timeoutMs,
@@ -80,78 +89,85 @@ export class Expiry {
         serial: 0,
         fixedMs: this.unknownMs,
         touchedMs: NEVER,
-        bucket: 0,
+        age: 0,
+        resetMark: NEVER,
       };
-      this.leases.set(high, low, lease);
+      this.timers.set(high, low, timer);
     }
-    this.unbucket(lease);
     // Attaching resets the age in the log, so no confirmation has to wait for another reset.
-    this.aged.delete(lease);
-    lease.timeoutMs = timeoutMs;
-    lease.heardMs = nowMs;
-    this.enqueue(lease);
-    return lease;
+    timer.age = 0;
+    timer.resetMark = NEVER;
+    timer.timeoutMs = timeoutMs;
+    timer.heardMs = nowMs;
+    this.enqueue(timer);
+    return timer;
   }
 
   /** Keeps a session for its timeout beyond the time that the reporting replica may answer it. */
-  touch({ high, low, grant }: Touch, nowMs: number): void {
-    const lease = this.leases.get(high, low);
-    if (lease === undefined) {
-      this.unknownMs = Math.max(this.unknownMs, nowMs + (grant?.windowMs ?? NEVER));
-      return;
-    }
+  touch({ high, low, grant }: Touch, nowMs: number): Timer | undefined {
+    const timer = this.timers.get(high, low);
+    if (timer !== undefined) this.extend(timer, grant, nowMs);
+    else this.unknownMs = Math.max(this.unknownMs, nowMs + (grant?.windowMs ?? NEVER));
+    return timer;
+  }
+
+  resetAge(timer: Timer): void {
+    timer.age = 0;
+    if (this.queue.has(timer)) this.enqueue(timer);
+  }
+
+  private extend(timer: Timer, grant: Touch['grant'], nowMs: number): void {
     // Not limited by the timeout here, which an attachment that is not applied yet may raise.
-    const windowMs = grant?.windowMs ?? lease.timeoutMs * EXPIRY_SLACK;
-    if (grant === undefined || grant.generation < lease.generation) {
-      lease.touchedMs = Math.max(lease.touchedMs, nowMs + Math.min(windowMs, 0));
-      lease.fixedMs = Math.max(lease.fixedMs, nowMs + windowMs);
+    const windowMs = grant?.windowMs ?? timer.timeoutMs * EXPIRY_SLACK;
+    if (grant === undefined || grant.generation < timer.generation) {
+      timer.touchedMs = Math.max(timer.touchedMs, nowMs + Math.min(windowMs, 0));
+      timer.fixedMs = Math.max(timer.fixedMs, nowMs + windowMs);
       return;
     }
-    if (grant.generation === lease.generation && grant.serial <= lease.serial) return;
+    if (grant.generation === timer.generation && grant.serial <= timer.serial) return;
     // The connection of an earlier generation may still be answered under its own grant.
-    if (grant.generation > lease.generation)
-      lease.fixedMs = Math.max(lease.fixedMs, lease.grantedMs);
-    lease.generation = grant.generation;
-    lease.serial = grant.serial;
-    lease.grantedMs = nowMs + windowMs;
-    if (lease.bucket <= this.sweptBucket || lease.bucket <= this.bucketOf(lease)) return;
-    this.unbucket(lease);
-    this.enqueue(lease);
+    if (grant.generation > timer.generation)
+      timer.fixedMs = Math.max(timer.fixedMs, timer.grantedMs);
+    timer.generation = grant.generation;
+    timer.serial = grant.serial;
+    timer.grantedMs = nowMs + windowMs;
+    if (this.queue.has(timer)) this.enqueue(timer);
   }
 
   /** Leaves out time in which this server could not hear or answer the session's client. */
-  postpone(lease: Timer, byMs: number, nowMs: number): void {
+  postpone(timer: Timer, byMs: number, nowMs: number): void {
     const later = (ms: number): number => Math.max(ms, Math.min(ms + byMs, nowMs));
-    lease.heardMs = later(lease.heardMs);
-    lease.grantedMs = later(lease.grantedMs);
-    lease.fixedMs = later(lease.fixedMs);
-    lease.touchedMs = later(lease.touchedMs);
+    timer.heardMs = later(timer.heardMs);
+    timer.grantedMs = later(timer.grantedMs);
+    timer.fixedMs = later(timer.fixedMs);
+    timer.touchedMs = later(timer.touchedMs);
   }
 
   stop(high: number, low: number): void {
-    const lease = this.leases.get(high, low);
-    if (lease === undefined) return;
-    this.leases.delete(high, low);
-    this.aged.delete(lease);
-    this.unbucket(lease);
+    const timer = this.timers.get(high, low);
+    if (timer === undefined) return;
+    this.timers.delete(high, low);
+    this.queue.delete(timer);
   }
 
   /**
    * Calls `expired` once for each session that has timed out, so that a hung disk does not cause a
-   * new expiry proposal at every sweep. The lease remains until `stop`. If the session is attached
-   * again before its expiry is applied, `start` restarts its timer.
+   * new expiry proposal at every sweep. The timer remains until `stop`. If the session is attached
+   * again before its expiry is applied, `start` restarts its timer. Calls `aged` for each other
+   * session whose age has risen.
    */
-  sweep(nowMs: number, expired: (lease: Timer) => void): void {
-    const last = Math.floor(nowMs / this.intervalMs);
-    while (this.sweptBucket < last) {
-      const bucket = this.buckets.get(++this.sweptBucket);
-      if (bucket === undefined) continue;
-      this.buckets.delete(this.sweptBucket);
-      for (const lease of bucket) {
-        lease.bucket = this.bucketOf(lease);
-        if (lease.bucket > last) this.put(lease);
-        else expired(lease);
+  sweep(nowMs: number, expired: (timer: Timer) => void, aged?: (timer: Timer) => void): void {
+    this.sweptBucket = Math.floor(nowMs / this.intervalMs);
+    for (const timer of this.queue.take(this.sweptBucket)) {
+      if (this.bucketOf(timer) <= this.sweptBucket) {
+        expired(timer);
+        continue;
       }
+      if (this.logsAges && ageOf(timer, nowMs) > timer.age) {
+        timer.age = ageOf(timer, nowMs);
+        aged?.(timer);
+      }
+      this.enqueue(timer);
     }
   }
 
@@ -159,44 +175,34 @@ export class Expiry {
    * For a timer that `sweep` has reported in an earlier turn. False if it has been stopped,
    * restarted or extended since. An extended timer runs again.
    */
-  confirmExpired(lease: Timer): boolean {
-    if (this.get(lease.high, lease.low) !== lease || lease.bucket > this.sweptBucket) return false;
-    if (this.bucketOf(lease) <= this.sweptBucket) return true;
-    this.enqueue(lease);
+  confirmExpired(timer: Timer): boolean {
+    if (this.get(timer.high, timer.low) !== timer || this.queue.has(timer)) return false;
+    if (this.bucketOf(timer) <= this.sweptBucket) return true;
+    this.enqueue(timer);
     return false;
   }
 
   /** Sessions by the time at which they would expire, for `dump`. */
   byDeadline(): Map<number, Timer[]> {
     const sets = new Map<number, Timer[]>();
-    for (const lease of this.leases.values()) {
-      const deadlineMs = this.bucketOf(lease) * this.intervalMs;
+    for (const timer of this.timers.values()) {
+      const deadlineMs = this.bucketOf(timer) * this.intervalMs;
       const set = sets.get(deadlineMs);
-      if (set === undefined) sets.set(deadlineMs, [lease]);
-      else set.push(lease);
+      if (set === undefined) sets.set(deadlineMs, [timer]);
+      else set.push(timer);
     }
     return new Map([...sets].sort(([a], [b]) => a - b));
   }
 
-  private bucketOf(lease: Timer): number {
-    const fromMs = Math.max(lease.heardMs, lease.grantedMs, lease.fixedMs);
-    return Math.floor((fromMs + lease.timeoutMs) / this.intervalMs) + 1;
+  private bucketOf(timer: Timer): number {
+    const fromMs = Math.max(timer.heardMs, timer.grantedMs, timer.fixedMs);
+    return Math.floor((fromMs + timer.timeoutMs) / this.intervalMs) + 1;
   }
 
-  private enqueue(lease: Timer): void {
-    lease.bucket = Math.max(this.bucketOf(lease), this.sweptBucket + 1);
-    this.put(lease);
-  }
-
-  private put(lease: Timer): void {
-    const bucket = this.buckets.get(lease.bucket);
-    if (bucket === undefined) this.buckets.set(lease.bucket, new Set([lease]));
-    else bucket.add(lease);
-  }
-
-  private unbucket(lease: Timer): void {
-    const bucket = this.buckets.get(lease.bucket);
-    bucket?.delete(lease);
-    if (bucket?.size === 0) this.buckets.delete(lease.bucket);
+  private enqueue(timer: Timer): void {
+    const nextAge = Math.max(timer.age + 1, AGE_MIN);
+    const agedMs = activeMsOf(timer) + (timer.timeoutMs * nextAge) / QUARTERS;
+    const ages = this.logsAges && nextAge <= AGE_MAX;
+    this.queue.add(timer, ages ? Math.ceil(agedMs / this.intervalMs) : this.bucketOf(timer));
   }
 }

@@ -6,9 +6,9 @@ const LIMIT_MS = 1_000;
 /** The replica has applied slot 10. */
 function setUp() {
   const confirmed: number[] = [];
-  const limit = new LagLimit(LIMIT_MS, (number) => confirmed.push(number));
+  const limit = new LagLimit(LIMIT_MS, ({ number }) => confirmed.push(number));
   const add = (number: number, decidedSlot: number, nowMs: number, endedSlot = 0): void =>
-    limit.add({ number, decidedSlot, endedSlot }, 10, nowMs);
+    limit.add({ number, decidedSlot, endedSlot, withheld: [] }, 10, nowMs);
   return { limit, confirmed, add };
 }
 

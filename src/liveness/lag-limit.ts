@@ -11,14 +11,14 @@ interface Arrival extends Confirmation {
  */
 export class LagLimit {
   private readonly limitMs: number;
-  private readonly onConfirmed: (number: number) => void;
+  private readonly onConfirmed: (confirmation: Confirmation) => void;
   private readonly held: Arrival[] = [];
   /** The confirmations whose `decidedSlot` is not applied yet, whether held or not. */
   private readonly ahead: Arrival[] = [];
   /** When the latest confirmation arrived whose `decidedSlot` is applied. */
   private reachedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(limitMs: number, onConfirmed: (number: number) => void) {
+  constructor(limitMs: number, onConfirmed: (confirmation: Confirmation) => void) {
     this.limitMs = limitMs;
     this.onConfirmed = onConfirmed;
   }
@@ -54,7 +54,7 @@ export class LagLimit {
     for (let first = held[0]; first !== undefined; first = held[0]) {
       if (first.endedSlot > slot || first.arrivedMs - this.reachedMs > limitMs) break;
       held.shift();
-      this.onConfirmed(first.number);
+      this.onConfirmed(first);
     }
   }
 }

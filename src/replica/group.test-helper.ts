@@ -293,9 +293,9 @@ export class TestGroup {
         const copy = bytes.slice();
         deliver(to, (replica) => replica.inbox.onForward(origin, ballot, number, copy));
       },
-      report: (to, ballot, number, touches) => {
-        const copy = touches.map(({ high, low }) => ({ high, low }));
-        deliver(to, (replica) => replica.inbox.onReport(from, ballot, number, copy));
+      report: (to, ballot, report) => {
+        const touches = report.touches.map(({ high, low }) => ({ high, low }));
+        deliver(to, (replica) => replica.inbox.onReport(from, ballot, { ...report, touches }));
       },
       confirmReport: (to, confirmation) =>
         deliver(to, (replica) => replica.inbox.onConfirmation(confirmation)),

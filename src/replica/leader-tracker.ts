@@ -1,5 +1,4 @@
 import type { Clock } from '../io/clock.ts';
-import type { LagLimit } from '../liveness/lag-limit.ts';
 import { type Ballot, sameBallot } from '../paxos/ballot.ts';
 import type { Paxos } from '../paxos/paxos.ts';
 import type { DigestCheck } from './digests/digest-check.ts';
@@ -11,7 +10,7 @@ import type { Proposer } from './pipeline/proposer.ts';
 import type { ReadIndexQueue } from './pipeline/read-index-queue.ts';
 import type { ReceivedBuffers } from './pipeline/received-buffers.ts';
 import type { Relay } from './pipeline/relay.ts';
-import type { Freshness } from './sessions/freshness.ts';
+import type { LeaseDriver } from './sessions/lease-driver.ts';
 import type { LocalSessions } from './sessions/local-sessions.ts';
 import type { ReplicaStats } from './stats.ts';
 import type { Turn } from './turn.ts';
@@ -31,10 +30,8 @@ export interface LeaderTrackerOptions {
   readonly received: ReceivedBuffers;
   readonly relay: Relay;
   readonly sessions: LocalSessions;
-  readonly freshness: Freshness;
-  readonly lagLimit: LagLimit;
+  readonly liveness: LeaseDriver;
   readonly digests: DigestCheck;
-  readonly reportTouches: () => void;
 }
 
 /**
@@ -86,7 +83,7 @@ export class LeaderTracker {
 
   /** A new leader, or the same one under a new ballot, has none of the requests sent earlier. */
   noteLeader(): void {
-    const { paxos, forwarder, stats, clock, serverId, readIndexes, reportTouches } = this.options;
+    const { paxos, forwarder, stats, clock, serverId, readIndexes, liveness } = this.options;
     const { leaderId, ballot } = paxos;
     if (leaderId !== forwarder.leaderId || !sameBallot(ballot, forwarder.leaderBallot)) {
       stats.noteLeader(leaderId, clock.monotonicMs(), leaderId === serverId);
@@ -96,7 +93,7 @@ export class LeaderTracker {
       forwarder.leaderBallot = ballot;
       readIndexes.discardAnswers();
       this.resendPending();
-      clock.afterTurn(reportTouches);
+      clock.afterTurn(() => liveness.heartbeat());
     }
     const isOpen = paxos.isOpen;
     if (isOpen && !this.wasOpen) this.startLeading();
@@ -111,24 +108,22 @@ export class LeaderTracker {
 
   resendPending(): void {
     const { forwarder, sessions, clock, outbox, readIndexes } = this.options;
-    const { digests, freshness, paxos, turn } = this.options;
+    const { digests, liveness, paxos, turn } = this.options;
     const { leaderId, leaderBallot } = forwarder;
     sessions.leaderIs(leaderId, clock.monotonicMs());
     outbox.rewind();
     readIndexes.askAgain();
     digests.leaderIs(leaderId, leaderBallot);
+    liveness.setStandalone(paxos.isAlone);
     this.resendReports();
-    if (paxos.isAlone) freshness.always();
-    else freshness.notAlways(sessions.values(), clock.monotonicMs());
     turn.wake();
   }
 
   /** Dynamic observers do the same when they get the new relay epoch. */
   resendReports(): void {
-    const { forwarder, relay, freshness, lagLimit, sessions } = this.options;
+    const { forwarder, relay, liveness } = this.options;
     relay.leaderIs(forwarder.leaderId, forwarder.leaderBallot);
-    freshness.forget(sessions.values());
-    lagLimit.forget();
+    liveness.reportAgain();
   }
 
   private startLeading(): void {

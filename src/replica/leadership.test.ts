@@ -3,6 +3,7 @@ import { viewOf } from '../base/bytes.ts';
 import { Reader } from '../base/reader.ts';
 import { SimClock } from '../io/memory/clock.ts';
 import { activeMsOf, type Timer } from '../liveness/expiry.ts';
+import { RESETS_DECIDED, type Touch } from '../liveness/messages.ts';
 import { CommandKind } from '../state/command.ts';
 import { State } from '../state/state.ts';
 import { agesBody, encodeCommand, openingBody } from '../state/testing/commands.ts';
@@ -60,7 +61,10 @@ class Bench {
         ? {
             ...NO_PEERS,
             levels: this.levels,
-            confirmReport: (to, { number }) => this.told.push(`report ${to} ${number}`),
+            confirmReport: (to, { number, withheld }) =>
+              this.told.push(
+                [`report ${to} ${number}`, ...withheld.map(({ low }) => low)].join(' without '),
+              ),
             sendReadIndex: (to, number, slot) => this.told.push(`index ${to} ${number} ${slot}`),
           }
         : NO_PEERS,
@@ -85,7 +89,12 @@ class Bench {
   }
 
   touch(low: number, peer = 2, number = 7): void {
-    this.leadership.onReport(peer, number, [{ high: 0, low }]);
+    this.report(peer, number, [{ high: 0, low }]);
+  }
+
+  /** By default as from a server of 0.5.0. */
+  report(peer: number, number: number, touches: Touch[], acceptsWithheld = false): void {
+    this.leadership.onReport(peer, { number, touches, acceptsWithheld });
   }
 
   /** A quorum has answered everything it was asked. */
@@ -314,7 +323,7 @@ describe('ages of sessions', () => {
     expect(bench.confirm()).toEqual([]);
     // Later reports, from any peer, wait too: confirming one would be like confirming this one.
     bench.touch(2, 2, 8);
-    bench.leadership.onReport(SELF, 4, []);
+    bench.report(SELF, 4, []);
     expect(bench.confirm()).toEqual([]);
     bench.decide();
     expect([bench.age(1), bench.confirm()]).toEqual([
@@ -336,28 +345,38 @@ describe('ages of sessions', () => {
     expect([bench.age(1), bench.confirm()]).toEqual([0, ['report 2 7']]);
   });
 
-  it('are reset by any own report after local activity', () => {
+  it('are reset by an own report too', () => {
     const bench = new Bench();
     bench.session(1, 3);
     bench.lead();
-    bench.leadership.onReport(SELF, 1, []);
-    (bench.leadership.expiry.get(0, 1) as Timer).heardMs = bench.clock.monotonicMs();
-    bench.leadership.onReport(SELF, 2, []);
+    bench.report(SELF, 1, []);
+    bench.touch(1, SELF, 2);
     expect(bench.confirm()).toEqual(['own report 1']);
     bench.decide();
     expect([bench.age(1), bench.confirm()]).toEqual([0, ['own report 2']]);
   });
 
-  it('are reset even if another leader has proposed them', () => {
+  it('hold only their own sessions for a peer that accepts that, which then hears of the reset', () => {
     const bench = new Bench();
-    bench.session(1);
+    bench.session(1, 3);
+    bench.session(2);
     bench.lead();
-    bench.touch(1, 2, 7);
-    bench.state.sessions.setAge(bench.state.sessions.get(0, 1) as never, 3);
-    bench.leadership.onReport(2, 8, []);
-    expect(bench.confirm()).toEqual(['report 2 7']);
-    bench.decide();
-    expect([bench.age(1), bench.confirm()]).toEqual([0, ['report 2 8']]);
+    const both = [1, 2].map((low) => ({ high: 0, low }));
+    for (const number of [7, 8]) bench.report(2, number, both, true);
+    bench.touch(2, 3, 5);
+    expect(bench.confirm()).toEqual(['report 2 7 without 1', 'report 2 8 without 1']);
+    bench.report(2, 9, both, true);
+    expect(bench.decide()).toHaveLength(2);
+    expect(bench.confirm()).toEqual([`report 2 ${RESETS_DECIDED}`, 'report 3 5', 'report 2 9']);
+  });
+
+  it('are logged again after a reset', () => {
+    const bench = new Bench();
+    bench.session(1, 3);
+    bench.lead();
+    bench.touch(1);
+    bench.pass(TIMEOUT_MS / 2);
+    expect(bench.age(1)).toBe(2);
   });
 
   it('do not delay reports of sessions that have no logged age', () => {
@@ -374,7 +393,7 @@ describe('ages of sessions', () => {
     const bench = new Bench();
     bench.session(1, 3);
     bench.lead();
-    bench.leadership.onReport(2, 6, []);
+    bench.report(2, 6, []);
     bench.state.sessions.attach(bench.state.sessions.get(0, 1) as never, TIMEOUT_MS);
     bench.leadership.expiry.start(0, 1, TIMEOUT_MS, bench.clock.monotonicMs());
     bench.touch(1);
@@ -388,8 +407,8 @@ describe('ages of sessions', () => {
     bench.lead();
     const report = (low: number, generation: number): string[] => {
       const grant = { generation, serial: 1, windowMs: TICK_MS };
-      bench.leadership.onReport(2, low, [{ high: 0, low, grant }]);
-      bench.leadership.onReport(SELF, low, []);
+      bench.report(2, low, [{ high: 0, low, grant }]);
+      bench.report(SELF, low, []);
       return bench.confirm();
     };
     expect(report(1, 2)).toEqual(['report 2 1', 'own report 1']);
@@ -405,7 +424,7 @@ describe('ages of sessions', () => {
     bench.proposals.clear();
     bench.lead();
     expect(bench.confirm()).toEqual([]);
-    bench.leadership.onReport(2, 9, []);
+    bench.report(2, 9, []);
     expect(bench.confirm()).toEqual(['report 2 9']);
   });
 });
@@ -427,20 +446,18 @@ describe('many sessions', () => {
     expect([...bench.state.sessions.values()].filter(({ age }) => age === 2)).toHaveLength(COUNT);
   });
 
-  it("are not all checked for each of a peer's reports", () => {
+  it('are not all checked for each report or sweep', () => {
     const bench = crowd(2);
     bench.touch(1);
     const { expiry } = bench.leadership;
-    const scans = [
-      vi.spyOn(bench.state.sessions, 'values'),
-      vi.spyOn(expiry.aged, Symbol.iterator as never),
-    ];
+    const scans = [vi.spyOn(bench.state.sessions, 'values'), vi.spyOn(expiry, 'values')];
     for (let low = 2; low <= 10; low++) {
       bench.touch(low);
+      bench.leadership.sweep();
       bench.decide();
     }
     for (const scan of scans) expect(scan).not.toHaveBeenCalled();
-    expect([bench.age(10), bench.age(11), expiry.aged.size]).toEqual([0, 2, COUNT - 10]);
+    expect([bench.age(10), bench.age(11)]).toEqual([0, 2]);
   });
 
   it('expire in slices, except those that are reported or attached meanwhile', () => {
@@ -459,7 +476,7 @@ describe('many sessions', () => {
       `expire ${COUNT - 1} at 12100`,
       `expire ${COUNT} at 13100`,
     ]);
-    expect(bench.leadership.expiry.aged.size).toBe(0);
+    expect(bench.leadership.expiry.size).toBe(0);
   });
 
   it('stop expiring when the leadership ends', () => {
@@ -496,7 +513,7 @@ describe('an answer from the leader', () => {
   it('is not sent after leadership is lost', () => {
     const bench = new Bench();
     bench.leadership.onReadIndexRequest(2, 11);
-    bench.leadership.onReport(3, 4, []);
+    bench.report(3, 4, []);
     bench.leadership.stop();
     expect(bench.confirm()).toEqual([]);
   });

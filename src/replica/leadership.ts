@@ -1,16 +1,16 @@
 import type { Clock } from '../io/clock.ts';
 import { each, slicesOf, WorkQueue } from '../io/slices.ts';
-import { activeMsOf, EXPIRY_SLACK, Expiry, type Timer } from '../liveness/expiry.ts';
-import type { Touch } from '../liveness/messages.ts';
+import { EXPIRY_SLACK, type Expiry, type Timer } from '../liveness/expiry.ts';
+import type { SessionReport } from '../liveness/messages.ts';
+import { type AgeChange, SessionTracker } from '../liveness/session-tracker.ts';
 import type { Paxos } from '../paxos/paxos.ts';
 import { Op } from '../protocol/constants.ts';
 import { CommandKind } from '../state/command.ts';
 import type { Outcome } from '../state/outcome.ts';
-import type { Session } from '../state/sessions.ts';
 import type { State } from '../state/state.ts';
 import { NO_PEERS, type PeerPort } from './peer-port.ts';
 import type { ProposalQueue } from './pipeline/proposal-queue.ts';
-import { Confirmations, type Confirming } from './sessions/confirmations.ts';
+import { Confirmations, type Confirming, type OwnConfirmations } from './sessions/confirmations.ts';
 
 /** A read index request that awaits confirmation. */
 interface Question {
@@ -24,8 +24,7 @@ interface Question {
 export type Leading = Confirming & Pick<Paxos, 'lastSlot' | 'readIndex' | 'isAlone'>;
 
 /** Receives the answers to this replica's own requests. */
-export interface OwnAnswers {
-  onReportConfirmed(number: number): void;
+export interface OwnAnswers extends OwnConfirmations {
   onReadIndex(number: number, slot: number): void;
 }
 
@@ -34,24 +33,20 @@ export type Expiring = 'proposed' | 'noSession' | 'notLeading';
 
 /** The `sessionLow` that distinguishes an age reset's mark from a chunk's. */
 export const AGES_MARK = 1;
-const QUARTERS = 4;
 /** Apply can pause only between commands. */
 const AGES_PER_COMMAND = 512;
 /** In the units of `Work`. Most of it is closing the session's local connection, if any. */
 const EXPIRE_COST = 40;
 const PENDING_BYTES_MAX = 262_144;
-/** A log that is stuck for less than this fraction of a timeout does not endanger a live client. */
-const STUCK_SHARE = 1 / 8;
 
 /** The leader's duties: session expiry, read indexes and feature level upgrades. */
 export class Leadership {
-  expiry: Expiry;
+  private readonly tracker: SessionTracker;
   private readonly state: State;
   private readonly paxos: Leading;
   private readonly proposals: ProposalQueue;
   private readonly clock: Clock;
   private readonly peers: PeerPort;
-  private readonly sweepEveryMs: number;
   private readonly serverId: number;
   private readonly levelMax: number;
   private readonly conversionCommand: Uint8Array | null;
@@ -59,8 +54,6 @@ export class Leadership {
   private readonly questions: Question[] = [];
   /** Requests that came before the opening was decided, when the decided slot was not yet known. */
   readonly earlyIndexRequests: Pick<Question, 'peer' | 'number'>[] = [];
-  /** `Sessions.agings` when `expiry.aged` was last completed from the state; null if never. */
-  private knownAgings: number | null = null;
   private readonly expiries: WorkQueue;
   /** Counts the calls of `cancelExpiries`. */
   private cancellations = 0;
@@ -70,15 +63,7 @@ export class Leadership {
    * Session timers start once this slot is applied; null if they have started or when not leading.
    */
   private startsAt: number | null = null;
-  /** No session has ended in a later slot, as far as this replica has applied the log. */
-  private endedSlot: number;
-  private sweptMs = 0;
   private sweptSlot = 0;
-  /** The slot that the last sweep found waiting to be applied, or 0, and since when it has. */
-  private awaitedSlot = 0;
-  private awaitedSinceMs = 0;
-  private lastMark: number;
-  private passedMark: number;
 
   constructor(options: {
     state: State;
@@ -100,15 +85,18 @@ export class Leadership {
     this.proposals = options.proposals;
     this.clock = options.clock;
     this.peers = options.peers;
-    this.sweepEveryMs = options.sweepEveryMs;
     this.serverId = options.serverId;
     this.levelMax = options.levelMax ?? options.state.levelSupported;
     this.conversionCommand = options.conversionCommand ?? null;
     this.reports = new Confirmations(options.paxos, options.peers, options.serverId);
     this.expiries = new WorkQueue(slicesOf(options.clock));
-    this.lastMark = this.passedMark = options.firstNumber;
-    this.endedSlot = options.state.slot;
-    this.expiry = this.startSessionTimers();
+    const { sessions, slot } = options.state;
+    this.tracker = new SessionTracker(sessions, options.sweepEveryMs, options.firstNumber, slot);
+    this.startSessionTimers();
+  }
+
+  get expiry(): Expiry {
+    return this.tracker.expiry;
   }
 
   /** This replica begins to lead. */
@@ -129,25 +117,12 @@ export class Leadership {
     return this.startsAt !== null && this.state.slot >= this.startsAt;
   }
 
-  /**
-   * Starts all session timers at this leader's first commit, so time without a leader does not
-   * count. The silence recorded in the log still counts, so that a dead session expires even if
-   * leaders change frequently.
-   */
+  /** Starts all session timers, at this leader's first commit. */
   startSessionTimers(): Expiry {
     this.hasBegun = this.startsAt !== null;
     this.startsAt = null;
-    const nowMs = this.clock.monotonicMs();
-    this.sweptMs = nowMs;
-    this.awaitedSlot = 0;
-    // Replicas may still answer under reports that an earlier leader confirmed.
-    const slack = this.peers === NO_PEERS ? 0 : EXPIRY_SLACK;
-    this.expiry = new Expiry(this.sweepEveryMs, nowMs);
-    for (const { high, low, timeoutMs, age } of this.state.sessions.values()) {
-      const lease = this.expiry.start(high, low, timeoutMs, nowMs - (timeoutMs * age) / QUARTERS);
-      lease.fixedMs = lease.heardMs + timeoutMs * slack;
-    }
-    this.knownAgings = null;
+    const ensemble = { hasPeers: this.peers !== NO_PEERS, logsAges: !this.paxos.isAlone };
+    this.tracker.start(this.clock.monotonicMs(), ensemble);
     return this.expiry;
   }
 
@@ -163,29 +138,33 @@ export class Leadership {
     this.reports.clear();
     this.questions.length = 0;
     this.earlyIndexRequests.length = 0;
-    // Undecided marks are not proposed again, so do not wait for them.
-    this.passedMark = this.lastMark;
+    this.tracker.stop();
   }
 
-  /**
-   * Handles a session report from a peer or from this replica. It is confirmed once a quorum has
-   * confirmed the leadership and the logged ages of its sessions have been reset. Otherwise a
-   * session that was silent for three quarters of its timeout could be served on the basis of this
-   * report, and then get only one quarter from a leader that takes over before the reset.
-   */
-  onReport(peer: number, number: number, touches: readonly Touch[], isEndorsed = false): void {
-    const nowMs = this.clock.monotonicMs();
-    for (const touch of touches) this.expiry.touch(touch, nowMs);
-    this.restoreAges(peer, touches, nowMs);
-    const hasEnded = touches.some(({ high, low }) => this.expiry.get(high, low) === undefined);
-    const endedSlot = hasEnded ? this.endedSlot : 0;
-    this.reports.add({ peer, number, mark: this.lastMark, isEndorsed, endedSlot });
+  /** Handles a session report from a peer or from this replica. */
+  onReport(peer: number, report: SessionReport, isEndorsed = false): void {
+    const { tracker, proposals, clock } = this;
+    const { resets, pendingResets, unknown } = tracker.receive(report.touches, clock.monotonicMs());
+    if (resets.length > 0) {
+      this.proposeAges(resets);
+      proposals.begin(CommandKind.mark, this.serverId, AGES_MARK, 0, tracker.lastMark);
+      proposals.end();
+    }
+    this.reports.add({
+      peer,
+      number: report.number,
+      acceptsWithheld: report.acceptsWithheld,
+      mark: tracker.lastMark,
+      isEndorsed,
+      pendingResets,
+      unknown,
+      endedSlot: tracker.endedSlot,
+    });
   }
 
   /** The entry that is being applied, which follows `state.slot`, has ended a session. */
   onSessionEnded(high: number, low: number): void {
-    this.expiry.stop(high, low);
-    this.endedSlot = this.state.slot + 1;
+    this.tracker.ended(high, low, this.state.slot + 1);
   }
 
   tick(): void {
@@ -215,14 +194,14 @@ export class Leadership {
 
   /** Age resets up to this mark are decided. */
   passed(mark: number): void {
-    if (mark <= this.lastMark) this.passedMark = Math.max(this.passedMark, mark);
+    this.tracker.passed(mark);
   }
 
   /** Answers the reports and read index requests that a quorum has confirmed. */
   answerConfirmed(own: OwnAnswers): void {
     const { reports, questions, peers, serverId } = this;
     const { confirmedProbe } = this.paxos;
-    reports.answer(this.passedMark, own);
+    reports.answer(this.tracker.passedMark, own);
     for (let first = questions[0]; first !== undefined; first = questions[0]) {
       if (first.probe > confirmedProbe) break;
       questions.shift();
@@ -246,49 +225,30 @@ export class Leadership {
    * sessions expire at once, it is called in later turns too.
    */
   sweep(stalledMs = 0, onEnding: (high: number, low: number) => void = () => {}): void {
-    const nowMs = this.clock.monotonicMs();
-    this.discountStalls(stalledMs, nowMs);
-    const { decidedSlot } = this.paxos;
+    const { decidedSlot, lastSlot } = this.paxos;
+    const awaitedSlot = lastSlot > this.state.slot ? this.state.slot + 1 : 0;
+    const { silent, ages } = this.tracker.sweep(this.clock.monotonicMs(), stalledMs, awaitedSlot);
     const isStuck =
       decidedSlot === this.sweptSlot && this.proposals.pendingBytes > PENDING_BYTES_MAX;
     this.sweptSlot = decidedSlot;
-    this.expireSilent(nowMs, onEnding);
-    // The proposals below repeat until they are decided, so skip them while the log is stuck.
-    if (isStuck) return;
-    this.upgradeLog([]);
-    if (!this.paxos.isAlone) this.logAges();
+    this.proposeAges(ages);
+    this.expireSilent(silent, onEnding);
+    // These proposals repeat until they are decided, so skip them while the log is stuck.
+    if (!isStuck) this.upgradeLog([]);
   }
 
-  private expireSilent(nowMs: number, onEnding: (high: number, low: number) => void): void {
-    const silent: Timer[] = [];
-    this.expiry.sweep(nowMs, (lease) => silent.push(lease));
+  private expireSilent(
+    silent: readonly Timer[],
+    onEnding: (high: number, low: number) => void,
+  ): void {
     if (silent.length === 0) return;
     const { cancellations } = this;
-    const end = (lease: Timer): void => {
-      if (cancellations !== this.cancellations || !this.expiry.confirmExpired(lease)) return;
-      this.expire(lease.high, lease.low);
-      onEnding(lease.high, lease.low);
+    const end = (timer: Timer): void => {
+      if (cancellations !== this.cancellations || !this.expiry.confirmExpired(timer)) return;
+      this.expire(timer.high, timer.low);
+      onEnding(timer.high, timer.low);
     };
     this.expiries.add(each(silent, EXPIRE_COST, end));
-  }
-
-  /**
-   * Stops the session timers while this process does not run or the log does not advance. A client
-   * whose write is stuck may get no reply to its pings, disconnect, and be unable to attach again.
-   */
-  private discountStalls(stalledMs: number, nowMs: number): void {
-    const { state, paxos, expiry, sweptMs } = this;
-    const awaitedSlot = paxos.lastSlot > state.slot ? state.slot + 1 : 0;
-    if (awaitedSlot === 0 || awaitedSlot !== this.awaitedSlot) this.awaitedSinceMs = nowMs;
-    this.awaitedSlot = awaitedSlot;
-    this.sweptMs = nowMs;
-    const stuckMs = nowMs - this.awaitedSinceMs;
-    if (stalledMs === 0 && stuckMs === 0) return;
-    const sinceMs = nowMs - sweptMs;
-    for (const lease of expiry.values()) {
-      const isStuck = stuckMs > lease.timeoutMs * STUCK_SHARE;
-      expiry.postpone(lease, isStuck ? sinceMs : Math.min(stalledMs, sinceMs), nowMs);
-    }
   }
 
   /** Proposes to expire a session; false if it does not exist. */
@@ -333,55 +293,7 @@ export class Leadership {
     proposals.end();
   }
 
-  /** Logs the ages of sessions that are silent for half their timeout or more, or active again. */
-  private logAges(): void {
-    const nowMs = this.clock.monotonicMs();
-    const changed: Aged[] = [];
-    for (const lease of this.expiry.values()) {
-      const session = this.state.sessions.get(lease.high, lease.low);
-      if (session === undefined) continue;
-      const age = ageOf(lease, nowMs);
-      if (age !== session.age) changed.push({ session, age });
-      if (age > 0) this.expiry.aged.add(lease);
-    }
-    this.proposeAges(changed);
-  }
-
-  /** Resets the logged ages of sessions that have become active again. */
-  private restoreAges(peer: number, touches: readonly Touch[], nowMs: number): void {
-    const { expiry } = this;
-    const { sessions } = this.state;
-    const hasNewAges = this.knownAgings !== sessions.agings;
-    if (hasNewAges) this.findAged();
-    if (expiry.aged.size === 0) return;
-    // Only a touch shows the activity of a peer's session. Local activity changes a timer directly.
-    const checksAll = hasNewAges || peer === this.serverId;
-    const leases = checksAll ? expiry.aged : touches.map(({ high, low }) => expiry.get(high, low));
-    const active: Aged[] = [];
-    for (const lease of leases) {
-      if (lease === undefined || ageOf(lease, nowMs) > 0 || !expiry.aged.delete(lease)) continue;
-      const session = sessions.get(lease.high, lease.low);
-      // A grant of the next generation shows that an attachment is decided, which resets the age.
-      if (session === undefined || lease.generation === session.generation + 1) continue;
-      active.push({ session, age: 0 });
-    }
-    if (active.length === 0) return;
-    this.proposeAges(active);
-    this.proposals.begin(CommandKind.mark, this.serverId, AGES_MARK, 0, ++this.lastMark);
-    this.proposals.end();
-  }
-
-  /** The log may have ages that this leader has not proposed. */
-  private findAged(): void {
-    const { sessions } = this.state;
-    this.knownAgings = sessions.agings;
-    for (const { high, low, age } of sessions.values()) {
-      const lease = age > 0 ? this.expiry.get(high, low) : undefined;
-      if (lease !== undefined) this.expiry.aged.add(lease);
-    }
-  }
-
-  private proposeAges(ages: readonly Aged[]): void {
+  private proposeAges(ages: readonly AgeChange[]): void {
     for (let from = 0; from < ages.length; from += AGES_PER_COMMAND) {
       const part = ages.slice(from, from + AGES_PER_COMMAND);
       const writer = this.proposals.begin(CommandKind.sessionAges, 0, 0, 0);
@@ -395,15 +307,4 @@ export class Leadership {
       this.proposals.end();
     }
   }
-}
-
-interface Aged {
-  readonly session: Session;
-  readonly age: number;
-}
-
-/** Quarters of its timeout for which a session has been silent; 0 if less than a half. */
-function ageOf(lease: Timer, nowMs: number): number {
-  const quarters = Math.floor(((nowMs - activeMsOf(lease)) * QUARTERS) / lease.timeoutMs);
-  return quarters < QUARTERS / 2 ? 0 : Math.min(quarters, QUARTERS - 1);
 }

@@ -35,8 +35,8 @@ export interface ReplicaOptions {
   readonly heartbeatMs?: number;
   /** How long a new leader lets a reconfig wait for followers. Absent: not at all. */
   readonly reconfigSyncMs?: number;
-  /** See `LagLimit`. Absent: only the end of a session delays a confirmation. */
-  readonly lagLimitMs?: number;
+  /** See `LagLimit` and `WritePath`. Absent: no limit. */
+  readonly syncLimitMs?: number;
   /** CommandFlag bits of this server's configuration, stamped into every command it leads. */
   readonly flags: number;
   /** Absent: no append counts as slow. */

@@ -1,8 +1,6 @@
 import { viewOf } from '../base/bytes.ts';
 import type { Writer } from '../base/writer.ts';
-import type { Clock } from '../io/clock.ts';
-import type { LagLimit } from '../liveness/lag-limit.ts';
-import type { Confirmation, Touch } from '../liveness/messages.ts';
+import type { Confirmation, SessionReport, Withheld } from '../liveness/messages.ts';
 import { type Ballot, sameBallot } from '../paxos/ballot.ts';
 import type { Message } from '../paxos/messages.ts';
 import type { Paxos } from '../paxos/paxos.ts';
@@ -18,14 +16,13 @@ import type { ProposalQueue } from './pipeline/proposal-queue.ts';
 import type { ReadIndexQueue } from './pipeline/read-index-queue.ts';
 import type { ReceivedBuffers } from './pipeline/received-buffers.ts';
 import type { Relay } from './pipeline/relay.ts';
-import type { Freshness } from './sessions/freshness.ts';
+import type { LeaseDriver } from './sessions/lease-driver.ts';
 import type { Turn } from './turn.ts';
 
 export interface PeerInboxOptions {
   readonly state: State;
   readonly paxos: Paxos;
   readonly peers: PeerPort;
-  readonly clock: Clock;
   readonly turn: Turn;
   readonly leader: LeaderTracker;
   readonly leadership: Leadership;
@@ -34,8 +31,7 @@ export interface PeerInboxOptions {
   readonly readIndexes: ReadIndexQueue;
   readonly received: ReceivedBuffers;
   readonly relay: Relay;
-  readonly freshness: Freshness;
-  readonly lagLimit: LagLimit;
+  readonly liveness: LeaseDriver;
   readonly digests: DigestCheck;
 }
 
@@ -90,32 +86,21 @@ export class PeerInbox {
     return forwarder.relayChunk(origin, relayEpoch, number, bytes);
   }
 
-  onReport(
-    from: number,
-    ballot: Ballot,
-    number: number,
-    touches: readonly Touch[],
-    isEndorsed = false,
-  ): void {
+  onReport(from: number, ballot: Ballot, report: SessionReport, isEndorsed = false): void {
     const { leader, leadership, turn } = this.options;
     if (!leader.leadsUnder(ballot) || !leader.tracksSessions) return;
-    leadership.onReport(from, number, touches, isEndorsed);
+    leadership.onReport(from, report, isEndorsed);
     turn.wake();
   }
 
   /** From the leader, on a path that may have overtaken entries. */
   onConfirmation(confirmation: Confirmation): void {
-    const { freshness, lagLimit, state, clock } = this.options;
-    const nowMs = clock.monotonicMs();
-    // Now, because a replica that cannot apply the log would hold the confirmation indefinitely.
-    freshness.doubtLapsed(confirmation.number, nowMs);
-    lagLimit.add(confirmation, state.slot, nowMs);
+    this.options.liveness.receive(confirmation);
   }
 
-  onReportConfirmed(number: number): void {
-    const { freshness, clock, relay } = this.options;
-    freshness.confirmed(number, clock.monotonicMs());
-    relay.reportConfirmed(number);
+  /** From this replica as the leader, or from the voter of this dynamic observer. */
+  onReportConfirmed(number: number, withheld: readonly Withheld[]): void {
+    this.options.liveness.confirm(number, withheld);
   }
 
   onEndorsementRequest(from: number, ballot: Ballot, request: number): void {

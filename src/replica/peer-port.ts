@@ -1,4 +1,4 @@
-import type { Confirmation, Touch } from '../liveness/messages.ts';
+import type { Confirmation, SessionReport } from '../liveness/messages.ts';
 import type { Ballot } from '../paxos/ballot.ts';
 import type { Message } from '../paxos/messages.ts';
 import type { StateDigest } from './digests/digest-votes.ts';
@@ -21,13 +21,7 @@ export interface PeerPort {
   /** Relays a chunk from an observer connected to this replica. The callee may keep the bytes. */
   relay(to: number, ballot: Ballot, origin: number, number: number, bytes: Uint8Array): void;
   /** This and the next three may overtake other messages. `isEndorsed`: see `Paxos.endorses`. */
-  report(
-    to: number,
-    ballot: Ballot,
-    number: number,
-    touches: readonly Touch[],
-    isEndorsed?: boolean,
-  ): void;
+  report(to: number, ballot: Ballot, report: SessionReport, isEndorsed?: boolean): void;
   confirmReport(to: number, confirmation: Confirmation): void;
   /** Absent, or dropped for a peer, if it could not overtake a heartbeat. */
   requestEndorsement?(to: number, ballot: Ballot, request: number): void;

@@ -171,8 +171,8 @@ describe('replicas that decide together', () => {
     group.clock.advance(6_000);
     group.heal();
     while (client.attachment === null) group.clock.advance(20);
-    const { freshness, clock } = group.replica(one);
-    expect(freshness.mayAnswer(client.attachment, clock.monotonicMs())).toBe(true);
+    const { liveness, clock } = group.replica(one);
+    expect(liveness.mayAnswer(client.attachment, clock.monotonicMs())).toBe(true);
     group.clock.advance(1_000);
     expect(client.told).toEqual(['attached']);
   });
@@ -326,10 +326,10 @@ describe('replicas that decide together', () => {
       group.replica(two).state.sessions.get(attachment.high, attachment.low) !== undefined;
     while (isThere()) {
       clock.advance(20);
-      if (replica.freshness.mayAnswer(attachment, clock.monotonicMs())) {
+      if (replica.liveness.mayAnswer(attachment, clock.monotonicMs())) {
         answeredMs = clock.monotonicMs();
       }
-      attachment.lease.heardMs = clock.monotonicMs();
+      replica.leases.noteInput(attachment, clock.monotonicMs());
     }
     expect(answeredMs).toBeGreaterThan(1_000);
     // By then the client has given up for longer than it takes to tell.
@@ -348,8 +348,8 @@ describe('replicas that decide together', () => {
     group.clock.advance(7_000);
     expect(group.replica(leader).state.sessions.size).toBe(0);
     expect(group.replica(lagging).state.sessions.size).toBe(1);
-    const { freshness, clock } = group.replica(lagging);
-    expect(freshness.mayAnswer(client.attachment, clock.monotonicMs())).toBe(false);
+    const { liveness, clock } = group.replica(lagging);
+    expect(liveness.mayAnswer(client.attachment, clock.monotonicMs())).toBe(false);
     group.clock.advance(200);
     expect(client.told.slice(0, 2)).toEqual(['attached', 'detached']);
   });
@@ -364,7 +364,7 @@ describe('replicas that decide together', () => {
     for (let i = 0; i < 100; i++) {
       group.clock.advance(100);
       if (living.attachment !== null) {
-        living.attachment.lease.heardMs = group.clock.monotonicMs();
+        group.replica(one).leases.noteActivity(living.attachment, group.clock.monotonicMs(), false);
       }
     }
     const { sessions } = group.replica(two).state;

@@ -1,11 +1,11 @@
 import type { Clock } from '../io/clock.ts';
 import { type Slices, slicesOf } from '../io/slices.ts';
 import { type Expiry, SWEEPS_PER_TICK } from '../liveness/expiry.ts';
-import { LagLimit } from '../liveness/lag-limit.ts';
+import { Leases } from '../liveness/leases.ts';
 import type { Ballot } from '../paxos/ballot.ts';
 import { type Anchor, EntryKind, type Unchained } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
-import { Level } from '../state/ensemble.ts';
+import { LEVEL_SUPPORTED, Level } from '../state/ensemble.ts';
 import type { Membership } from '../state/membership.ts';
 import type { State } from '../state/state.ts';
 import { DigestCheck } from './digests/digest-check.ts';
@@ -30,8 +30,7 @@ import { RunAhead } from './pipeline/run-ahead.ts';
 import { type AppendReport, Writes } from './pipeline/writes.ts';
 import { stopSignFor } from './reconfiguration.ts';
 import type { Attachment, Client } from './sessions/attachment.ts';
-import { Freshness } from './sessions/freshness.ts';
-import { Grants } from './sessions/grants.ts';
+import { LeaseDriver } from './sessions/lease-driver.ts';
 import { LocalSessions } from './sessions/local-sessions.ts';
 import type { SessionId } from './sessions/session-ids.ts';
 import { ReplicaStats } from './stats.ts';
@@ -58,7 +57,9 @@ export class Replica {
   readonly slices: Slices;
   readonly stats: ReplicaStats = new ReplicaStats();
   readonly digestPoints: DigestPoints = new DigestPoints();
-  readonly freshness: Freshness;
+  /** Takes the connections' events that cause no action. `liveness` takes the others. */
+  readonly leases: Leases<Attachment>;
+  readonly liveness: LeaseDriver;
   /** Set by the client port. Called after each write of the tenant policy. */
   onPolicy: () => void = () => {};
   private readonly options: ReplicaOptions;
@@ -81,13 +82,10 @@ export class Replica {
   private readonly leader: LeaderTracker;
   readonly inbox: PeerInbox;
   private onIdle: (() => void) | null = null;
-  private readonly grants: Grants;
-  private readonly lagLimit: LagLimit;
 
   constructor(options: ReplicaOptions) {
     const { serverId, state, paxos, clock, peers, flags, firstNumber, onFatal } = options;
     this.options = options;
-    this.freshness = new Freshness(options.messageNumberBase);
     this.readIndexes = new ReadIndexQueue(options.messageNumberBase);
     this.state = state;
     this.paxos = paxos;
@@ -96,8 +94,11 @@ export class Replica {
     this.turn = options.turn ?? new Turn(clock);
     this.turn.before(() => this.advance());
     this.watches = new Watches({ clock, turn: this.turn, hashKey: state.tree.seed });
-    this.freshness.onAwaited = () => clock.afterTurn(() => this.reportTouches('awaited'));
-    this.grants = new Grants(options.tickTimeMs, options.heartbeatMs ?? 0);
+    this.leases = new Leases(
+      options.tickTimeMs,
+      options.heartbeatMs ?? 0,
+      options.messageNumberBase,
+    );
     this.outbox = new Outbox(firstNumber);
     this.proposals = new ProposalQueue(clock, flags);
     this.digests = new DigestCheck({
@@ -126,12 +127,15 @@ export class Replica {
     this.groupCommit = new GroupCommit({ clock, proposals: this.proposals, onDue });
     this.proposer = this.createProposer();
     this.commands = new OwnCommands(this.outbox, () => this.turn.wake());
-    this.sessions = new LocalSessions(state, options.sessionIds, this.commands, firstNumber);
-    this.freshness.onDoubt = (attachment) => this.sessions.doubt(attachment);
-    this.freshness.run = (work) => this.slices.run(work);
+    this.sessions = new LocalSessions(
+      state,
+      options.sessionIds,
+      this.commands,
+      firstNumber,
+      this.leases,
+    );
     this.forwarder = this.createForwarder();
-    const { lagLimitMs = Number.POSITIVE_INFINITY } = options;
-    this.lagLimit = new LagLimit(lagLimitMs, (number) => this.inbox.onReportConfirmed(number));
+    this.liveness = this.createLeaseDriver();
     this.leader = this.createLeaderTracker();
     this.inbox = this.createInbox();
     this.applier = this.createApplier(this.createDelivery());
@@ -179,10 +183,24 @@ export class Replica {
       outbox: this.outbox,
       proposals: this.proposals,
       readIndexes: this.readIndexes,
-      freshness: this.freshness,
-      sessions: this.sessions,
+      turn: this.turn,
+      // The simulator plays an earlier version by its level.
+      acceptsWithheld: this.state.levelSupported >= LEVEL_SUPPORTED,
       leadership: this.leadership,
       relay: this.relay,
+    });
+  }
+
+  private createLeaseDriver(): LeaseDriver {
+    return new LeaseDriver({
+      leases: this.leases,
+      sessions: this.sessions,
+      state: this.state,
+      clock: this.clock,
+      forwarder: this.forwarder,
+      outbox: this.outbox,
+      relay: this.relay,
+      syncLimitMs: this.options.syncLimitMs ?? Number.POSITIVE_INFINITY,
     });
   }
 
@@ -202,10 +220,8 @@ export class Replica {
       received: this.received,
       relay: this.relay,
       sessions: this.sessions,
-      freshness: this.freshness,
-      lagLimit: this.lagLimit,
+      liveness: this.liveness,
       digests: this.digests,
-      reportTouches: () => this.reportTouches(),
     });
   }
 
@@ -214,7 +230,6 @@ export class Replica {
       state: this.state,
       paxos: this.paxos,
       peers: this.options.peers,
-      clock: this.clock,
       turn: this.turn,
       leader: this.leader,
       leadership: this.leadership,
@@ -223,8 +238,7 @@ export class Replica {
       readIndexes: this.readIndexes,
       received: this.received,
       relay: this.relay,
-      freshness: this.freshness,
-      lagLimit: this.lagLimit,
+      liveness: this.liveness,
       digests: this.digests,
     });
   }
@@ -259,13 +273,13 @@ export class Replica {
       delivery,
       onEntry: (entry) => {
         this.digests.applied(entry.slot);
-        if (this.state.level >= Level.sessionGrants) this.freshness.grants = this.grants;
+        if (this.state.level >= Level.sessionGrants) this.leases.hasGrants = true;
         this.leader.startSessionTimers();
         this.options.onApplied(entry);
         // Release reads after each entry: under load the applier may never become idle.
         this.readDelay.applied(entry.slot, this.applier.appliedMs);
         this.readIndexes.applied(entry.slot);
-        this.lagLimit.applied(entry.slot);
+        this.liveness.lagLimit.applied(entry.slot);
         this.proposer.release(entry.slot);
         this.received.release(Math.min(entry.slot, this.paxos.releasedSlot));
       },
@@ -319,7 +333,12 @@ export class Replica {
 
   /** True while this replica lags so far that its sessions have to wait. */
   get isLagging(): boolean {
-    return this.lagLimit.isExceeded;
+    return this.liveness.lagLimit.isExceeded;
+  }
+
+  /** True once the leader has received none of this replica's writes for about `syncLimit`. */
+  get areWritesBlocked(): boolean {
+    return this.liveness.writePath.isBlocked;
   }
 
   get isApplying(): boolean {
@@ -368,7 +387,6 @@ export class Replica {
   detach(client: Client, attachment: Attachment | null): void {
     this.watches.drop(client);
     this.sessions.detach(client, attachment);
-    if (attachment !== null) this.freshness.release(attachment);
   }
 
   /** Syncs that this leader has not answered yet. */
@@ -447,7 +465,7 @@ export class Replica {
     this.paxos.tick();
     if (this.runAhead.update()) this.turn.wake();
     if (this.proposer.tick()) this.turn.wake();
-    this.forwarder.relayReports();
+    this.liveness.relayReports();
     this.leadership.tick();
     this.readDelay.tick(nowMs);
     if (this.readIndexes.retryLost(nowMs)) this.turn.wake();
@@ -455,9 +473,8 @@ export class Replica {
   }
 
   /** Reports this replica's active sessions to the leader. Call it every heartbeat. */
-  reportTouches(which: 'all' | 'awaited' = 'all'): void {
-    this.forwarder.reportTouches(which);
-    if (this.isLeading) this.turn.wake();
+  reportTouches(): void {
+    this.liveness.heartbeat();
   }
 
   /** See `LeaderTracker.follow`. */

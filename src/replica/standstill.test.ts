@@ -16,7 +16,7 @@ it('after the whole ensemble stalls, expires only sessions whose clients are gon
   group.asleep.clear();
   // The leader resumes first, before any report from its peers has arrived.
   group.replica(leader).sweepSessions(3 * TIMEOUT_MS);
-  attachment.lease.heardMs = group.clock.monotonicMs();
+  group.replica(follower).leases.noteActivity(attachment, group.clock.monotonicMs(), false);
   group.clock.advance(1_000);
   // The follower cannot know that the leader discounts the stall, so the client must reattach.
   expect(alive.told).toEqual(['attached', 'detached']);
@@ -24,7 +24,10 @@ it('after the whole ensemble stalls, expires only sessions whose clients are gon
   group.replica(follower).attachSession(alive, high, low, TIMEOUT_MS, new Uint8Array(32));
   for (let i = 0; i < 9; i++) {
     group.clock.advance(1_000);
-    if (alive.attachment !== null) alive.attachment.lease.heardMs = group.clock.monotonicMs();
+    if (alive.attachment !== null)
+      group
+        .replica(follower)
+        .leases.noteActivity(alive.attachment, group.clock.monotonicMs(), false);
   }
   expect(alive.told).toEqual(['attached', 'detached', 'attached']);
   expect(gone.told).toContain('detached');

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { OUTPUT_PART_BYTES } from '../base/limits.ts';
 import type { InstantPeer } from '../io/memory/instant-network.ts';
 import { Err, Op, Xid } from '../protocol/constants.ts';
-import type { Attachment } from '../replica/sessions/attachment.ts';
 import { ConnectionThrottle } from './connection-throttle.ts';
 import {
   connectRequest,
@@ -34,10 +33,6 @@ function serverWith(
   return { server, peers };
 }
 
-function attachmentsAt({ context }: TestServer): Attachment[] {
-  return [...context.connections].flatMap(({ attachment }) => attachment ?? []);
-}
-
 function finishAll(server: TestServer): void {
   server.log.automatic = true;
   server.log.finish();
@@ -45,15 +40,28 @@ function finishAll(server: TestServer): void {
 }
 
 describe('the limit of requests in flight', () => {
-  it('stops reading only from clients that have pending requests', () => {
+  it('stops reading a connection after a few kilobytes, among which it answers pings', () => {
+    const { server, peers } = serverWith({ outstandingMax: 1 }, 1);
+    const [peer] = peers as [InstantPeer];
+    server.exchange(peer, set(2), get(3), request(Xid.ping, Op.ping));
+    server.clock.advance(1_000);
+    expect([peer.paused, xids(peer)]).toEqual([false, [1, Xid.ping]]);
+    server.exchange(peer, ...new Array(300).fill(get(4)));
+    expect(peer.paused).toBe(true);
+    finishAll(server);
+    expect([peer.paused, xids(peer).length]).toEqual([false, 304]);
+  });
+
+  it('stops only the clients that have pending requests', () => {
     const { server, peers } = serverWith({ outstandingMax: 3 }, 3);
     const [first, second, third] = peers as [InstantPeer, InstantPeer, InstantPeer];
     server.exchange(first, set(2), set(3), set(4), set(5), get(6));
     expect(server.context.inFlight.requests).toBe(3);
-    expect([first.paused, second.paused]).toEqual([true, false]);
+    const waits = () => [...server.context.connections].map(({ wait }) => wait);
+    expect(waits()).toEqual(['server-limit', null, null]);
     server.exchange(second, get(1), set(2), get(3));
     expect(xids(second)).toEqual([1]);
-    expect([server.context.inFlight.requests, second.paused]).toEqual([4, true]);
+    expect([server.context.inFlight.requests, waits()[1]]).toEqual([4, 'server-limit']);
     server.exchange(third, get(1));
     expect(xids(third)).toEqual([1]);
     finishAll(server);
@@ -151,12 +159,12 @@ describe('a client that reads slowly', () => {
     const slow = slowClient(12_000);
     const { clock, replica } = slow.server;
     // Like a follower that no longer hears from the leader.
-    replica.freshness.notAlways(attachmentsAt(slow.server), clock.monotonicMs());
+    replica.liveness.setStandalone(false);
     clock.advance(2_000);
     expect(readOn(slow)).toBe(3);
-    clock.advance(2_000);
+    clock.advance(5_000);
     expect([readOn(slow), readOn(slow)]).toEqual([3, 3]);
-    replica.freshness.always();
+    replica.liveness.setStandalone(true);
     clock.settle();
     expect(readOn(slow)).toBe(5);
   });
@@ -361,11 +369,11 @@ it('a client gets no outcome or event while its session may have expired', () =>
   server.exchange(writer, set(2));
   // As on a follower that is partitioned from the leader, and whose disk is slow.
   const { replica, clock } = server;
-  replica.freshness.notAlways(attachmentsAt(server), clock.monotonicMs());
-  clock.advance(5_000);
+  replica.liveness.setStandalone(false);
+  clock.advance(6_000);
   finishAll(server);
   expect([xids(writer), xids(watcher)]).toEqual([[1], [1]]);
-  replica.freshness.always();
+  replica.liveness.setStandalone(true);
   clock.settle();
   expect([xids(writer), xids(watcher)]).toEqual([
     [1, 2],
@@ -379,13 +387,13 @@ it('a slow client gets none either, after it has read the earlier output', () =>
   peer.reading = false;
   server.exchange(peer, get(2), set(3));
   const { replica, clock } = server;
-  replica.freshness.notAlways(attachmentsAt(server), clock.monotonicMs());
-  clock.advance(5_000);
+  replica.liveness.setStandalone(false);
+  clock.advance(6_000);
   finishAll(server);
   peer.resumeReading();
   clock.settle();
   expect(xids(peer)).toEqual([1, 2]);
-  replica.freshness.always();
+  replica.liveness.setStandalone(true);
   clock.settle();
   expect(xids(peer)).toEqual([1, 2, 3]);
 });

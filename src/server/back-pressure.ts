@@ -16,8 +16,10 @@ export function stallOf(caller: Caller, nowMs: number): Stall | null {
   if (caller.sasl?.isBusy === true) return 'authentication';
   if (caller.replies.output.bytes > OUTPUT_HIGH_WATER_BYTES) return 'unread-replies';
   const { pending, context, attachment } = caller;
-  if (attachment !== null && !context.replica.freshness.mayAnswer(attachment, nowMs))
+  if (attachment !== null && !attachment.covers(nowMs)) {
+    context.replica.liveness.hold(attachment);
     return 'leader';
+  }
   return pending.count === 0 ? null : limitOf(caller);
 }
 
@@ -31,7 +33,7 @@ export function stallOfUnconfirmed(caller: Caller, opcode: number): Stall | null
   const isWrite = opcode !== Op.closeSession && operationOf(opcode).kind === 'write';
   if (!isWrite || attachment === null || !replica.hasLeader) return 'leader';
   if (pending.count > 0 && limitOf(caller) !== null) return 'leader';
-  return replica.freshness.submitUnconfirmed(attachment, nowMs) ? null : 'leader';
+  return replica.leases.submitUnconfirmed(attachment, nowMs) ? null : 'leader';
 }
 
 function limitOf(caller: Caller): Stall | null {
@@ -69,19 +71,18 @@ function hasItsWrites({ account, context }: Caller): boolean {
 export function recordReadProgress(caller: Caller, nowMs: number): void {
   if (caller.replies.output.bytes <= OUTPUT_HIGH_WATER_BYTES) return;
   const { attachment } = caller;
-  const { freshness } = caller.context.replica;
   caller.nowMs = nowMs;
-  if (attachment !== null && freshness.mayAnswer(attachment, nowMs)) {
-    attachment.lease.heardMs = nowMs;
-  }
+  if (attachment !== null) caller.context.replica.leases.noteInput(attachment, nowMs);
 }
 
 /** True while the client must get no output, because its session may have expired elsewhere. */
 export function isMute({ attachment, context, phase }: Caller): boolean {
   if (attachment === null) return false;
   if (phase === 'leaving' && attachment.unconfirmedWriteMs === null) return false;
-  const { freshness, turn } = context.replica;
-  return !freshness.maySend(attachment, turn.nowMs);
+  const { leases, liveness, turn } = context.replica;
+  if (leases.maySend(attachment, turn.nowMs)) return false;
+  liveness.mute(attachment);
+  return true;
 }
 
 /**

@@ -232,6 +232,8 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   private *endInput(): Work {
     if (this.phase === 'closed') return;
     this.isInputEnded = true;
+    const { leases, clock } = this.context.replica;
+    if (this.attachment !== null) leases.noteInputEnded(this.attachment, clock.monotonicMs());
     // Without a leader, the client has more likely given up. It must not count against the limits.
     const hasSession = this.phase === 'opening' || this.attachment !== null;
     if (hasSession && this.context.isolation() !== null) this.stream.destroy();
@@ -270,9 +272,11 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     if (this.phase === 'closed') this.attachment = attachment;
     if (this.phase !== 'opening') return;
     this.attachment = attachment;
-    const { clock, freshness } = this.context.replica;
+    const { clock, leases, liveness } = this.context.replica;
+    if (this.isInputEnded && attachment?.isInputEnded === false)
+      leases.noteInputEnded(attachment, clock.monotonicMs());
     // `onFresh` answers once the session is confirmed.
-    if (attachment !== null && !freshness.mayAnswer(attachment, clock.monotonicMs())) return;
+    if (attachment !== null && !liveness.mayAnswer(attachment, clock.monotonicMs())) return;
     this.handshake.answer(attachment);
     if (attachment === null) this.leave();
     else this.phase = 'ready';
@@ -294,7 +298,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   }
 
   get isPipelining(): boolean {
-    return this.pending.count > 1 || this.frames.isPaused;
+    return this.pending.count > 1 || this.frames.isPaused || this.frames.isWaiting;
   }
 
   onBarrier(): void {
@@ -446,7 +450,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     const { phase, frames } = this;
     if (phase === 'opening' || this.handshake.isOperator || this.sasl?.isBusy === true) return true;
     if (this.watched.isBehind || this.isListing) return true;
-    return this.pending.count > 0 || this.output.bytes > 0 || (frames.isPaused && !frames.isHeld);
+    return this.pending.count > 0 || this.output.bytes > 0 || frames.isWaiting;
   }
 
   markDirty(): void {

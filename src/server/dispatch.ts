@@ -30,7 +30,12 @@ export function handleRequest(caller: Caller, reader: Reader): void {
     return;
   }
   caller.context.onRequest?.(opcode, reader, caller);
-  if (operation.kind !== 'auth') recordActivity(caller, opcode);
+  if (operation.kind !== 'auth') {
+    const { attachment, context, nowMs } = caller;
+    caller.lastOpcode = opcode;
+    if (attachment !== null)
+      context.replica.leases.noteActivity(attachment, nowMs, opcode !== Op.ping);
+  }
   if (operation.kind !== 'write' && operation.kind !== 'internal') {
     caller.context.counters.operations.add(opcode);
   }
@@ -106,14 +111,6 @@ function runDeferred(caller: Caller, reader: Reader): boolean {
   if (needsReply) operationOf(opcode).handler(caller, reader, xid, opcode);
   caller.identities = current;
   return needsReply;
-}
-
-function recordActivity(caller: Caller, opcode: number): void {
-  const { attachment, nowMs } = caller;
-  caller.lastOpcode = opcode;
-  if (attachment === null) return;
-  attachment.lease.heardMs = nowMs;
-  if (opcode !== Op.ping) attachment.usedMs = nowMs;
 }
 
 /** A read-only session defers nothing, because `rejectReadOnly` replies at once. */

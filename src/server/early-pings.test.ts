@@ -57,10 +57,10 @@ describe('a ping that follows a write', () => {
 
   it('waits while the session is not confirmed', () => {
     const { server, peer } = afterWriteHasWaited(TIMEOUT_MS / 3);
-    const { freshness } = server.replica;
-    freshness.notAlways([], Number.NEGATIVE_INFINITY);
+    const { liveness } = server.replica;
+    liveness.setStandalone(false);
     expect(server.exchange(peer, PING)).toEqual([]);
-    freshness.always();
+    liveness.setStandalone(true);
     server.clock.settle();
     expect(replies(peer).map(({ xid }) => xid)).toEqual([Xid.ping]);
   });

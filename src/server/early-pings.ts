@@ -47,6 +47,8 @@ export class EarlyPings implements PingCounts {
   }
 
   addDeferred(): void {
+    const { attachment, context, nowMs } = this.caller;
+    if (attachment !== null) context.replica.leases.noteInput(attachment, nowMs);
     this.deferred++;
     this.answer();
   }
@@ -68,7 +70,7 @@ export class EarlyPings implements PingCounts {
     const { caller } = this;
     if (caller.phase !== 'ready' || this.answered === this.deferred + this.buffered) return;
     const { attachment } = caller;
-    const { clock, freshness } = caller.context.replica;
+    const { clock, leases, liveness } = caller.context.replica;
     const nowMs = clock.monotonicMs();
     const delayMs = this.delayMs(nowMs);
     if (delayMs > 0) {
@@ -77,8 +79,8 @@ export class EarlyPings implements PingCounts {
     }
     if (attachment !== null) {
       // `onFresh` calls this again.
-      if (!freshness.mayAnswer(attachment, nowMs)) return;
-      attachment.lease.heardMs = nowMs;
+      if (!liveness.mayAnswer(attachment, nowMs)) return;
+      leases.noteActivity(attachment, nowMs, false);
     }
     // The reply has no zxid. Some clients restore their watches from the last zxid of any reply,
     // and would miss events if it had overtaken a setWatches.
@@ -103,8 +105,9 @@ export class EarlyPings implements PingCounts {
     const sinceUs = pending.awaitsLogSinceUs;
     const leftMs = sinceUs === null ? limitMs : limitMs - elapsedMs(nowMs, sinceUs);
     if (leftMs > 0) return this.frames.isHeld ? 0 : leftMs;
-    // The client of a server that is not ready may do better elsewhere.
-    return context.service().acceptsSessions ? 0 : limitMs;
+    // The client of a server that is not ready, or alone cannot write, may do better elsewhere.
+    const { isStalled } = context.replica.liveness.writePath;
+    return !isStalled && context.service().acceptsSessions ? 0 : limitMs;
   }
 
   private checkAfter(delayMs: number): void {

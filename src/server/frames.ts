@@ -1,6 +1,10 @@
 import { sharedViewOf, viewOf } from '../base/bytes.ts';
 import { CHECKS, check } from '../base/check.ts';
-import { CONNECTION_BYTES_PER_TURN } from '../base/limits.ts';
+import {
+  BACKLOG_BYTES_MIN,
+  CONNECTION_BYTES_PER_TURN,
+  UNCONFIRMED_BACKLOG_BYTES_MAX,
+} from '../base/limits.ts';
 import { DecodeError, Reader } from '../base/reader.ts';
 import type { Stream } from '../io/network.ts';
 import type { Work } from '../io/slices.ts';
@@ -15,7 +19,7 @@ import type { KeeperFraming } from './keeper/framing.ts';
 import { LargeFrame } from './keeper/large-frame.ts';
 import type { HeldInput, TenantGate } from './policy/gate.ts';
 import { SCREENED_BYTES_MIN, WriteScreen } from './policy/screen.ts';
-import type { Stall, Wait } from './waits.ts';
+import { readsAhead, type Stall, type Wait } from './waits.ts';
 
 /** What a request counts towards its connection's share of a turn, in addition to its size. */
 const REQUEST_COST_BYTES = 256;
@@ -61,10 +65,17 @@ export class FrameReader implements HeldInput, WaitingInput {
   }
 
   get backlog(): Input | null {
-    return this.isHeld && this.caller.phase === 'ready' ? this.input : null;
+    const { wait } = this;
+    if (wait === null || this.large !== null || this.caller.phase !== 'ready') return null;
+    return this.isHeld || readsAhead(wait) ? this.input : null;
   }
 
-  /** The gate holds the next request. Unlike a paused connection, a held one keeps reading. */
+  /** The next request waits for something other than the gate. */
+  get isWaiting(): boolean {
+    return this.wait !== null && !this.isHeld;
+  }
+
+  /** The gate holds the next request. */
   get isHeld(): boolean {
     return this.gate?.isHolding === true;
   }
@@ -78,12 +89,19 @@ export class FrameReader implements HeldInput, WaitingInput {
     this.caller.nowMs = this.caller.context.replica.clock.monotonicMs();
     this.caller.context.counters.bytesReceived += bytes.length;
     const input = this.input;
-    this.gate?.arrived();
     if (input.length > 0) {
+      const waits = this.wait !== null && this.wait !== 'shutdown';
       // Spare capacity keeps a long backlog from being moved at each arrival.
-      const expected = this.isHeld ? Math.ceil(1.5 * input.length) : this.firstFrameBytes();
-      input.append(bytes, 0, bytes.length, expected);
-      this.parseInput();
+      const spare = waits ? Math.ceil(1.5 * input.length) : 0;
+      input.append(
+        bytes,
+        0,
+        bytes.length,
+        this.isHeld ? spare : Math.max(spare, this.firstFrameBytes()),
+      );
+      if (!waits) this.parseInput();
+      this.noteInput();
+      this.adjustReading();
       return;
     }
     const { reader } = this;
@@ -94,26 +112,32 @@ export class FrameReader implements HeldInput, WaitingInput {
     if (at >= bytes.length || this.isClosing()) return;
     const expected = bytes.length - at >= 4 ? this.expectedBytes(view, at) : 0;
     input.append(bytes, at, bytes.length, expected);
-    if (this.isHeld) this.limitBacklog();
+    this.noteInput();
+    this.adjustReading();
   }
 
   /** Tests all conditions again, and handles the requests that may run. */
   wake(): void {
     if (this.wait === null || this.wait === 'shutdown' || this.isHeld || this.isClosing()) return;
-    const wasPaused = this.isPaused;
+    const wasHeld = this.wait.startsWith('tenant-');
     // Buffered requests are checked at the current time, because the session may have expired
     // meanwhile. While the connection stays stalled, events sent to it do not count as activity.
     const nowMs = this.caller.context.replica.clock.monotonicMs();
-    this.wait = wasPaused ? stallOf(this.caller, nowMs) : null;
-    if (this.wait !== null) return;
-    this.caller.nowMs = nowMs;
-    this.isPaused = false;
-    if (this.input.length > 0) this.parseInput();
-    if (wasPaused && !this.isPaused && this.caller.phase === 'ready') this.stream.resume();
+    this.wait = wasHeld ? null : stallOf(this.caller, nowMs);
+    if (this.wait === null) {
+      const { length } = this.input;
+      this.caller.nowMs = nowMs;
+      if (length > 0) this.parseInput();
+      // A tenant's backlog can take hours, and must not keep a dead client's session that long.
+      if (!wasHeld && this.input.length < length) this.noteInput();
+    }
+    this.adjustReading();
   }
 
   waitForTurn(): void {
-    if (!this.isClosing()) this.beginWait('turn');
+    if (this.isClosing()) return;
+    this.beginWait('turn');
+    this.adjustReading();
   }
 
   /** For a shutdown: answers the requests already read, and reads no more. */
@@ -228,7 +252,6 @@ export class FrameReader implements HeldInput, WaitingInput {
 
   private beginWait(wait: Wait): void {
     if (this.wait !== 'shutdown') this.wait = wait;
-    if (!this.isHeld) this.pause();
     if (wait === 'turn') this.caller.markDirty();
   }
 
@@ -249,7 +272,7 @@ export class FrameReader implements HeldInput, WaitingInput {
   private *allowRestore(length: number): Work {
     if (this.isClosing()) return;
     this.restoring = 'allowed';
-    if (this.isPaused) this.caller.markDirty();
+    if (this.wait !== null) this.caller.markDirty();
     yield length / RESTORE_BYTES_PER_UNIT;
   }
 
@@ -267,9 +290,31 @@ export class FrameReader implements HeldInput, WaitingInput {
     gate.chargeWork(to - from + REQUEST_COST_BYTES + replies.encodedBytes - before);
   }
 
-  private limitBacklog(): void {
-    this.pings.watch();
-    if (this.gate?.mayReadAhead(this.input.length, this.heldBytes) === false) this.pause();
+  private noteInput(): void {
+    const { attachment, context, nowMs } = this.caller;
+    if (attachment !== null && this.wait !== null)
+      context.replica.leases.noteInput(attachment, nowMs);
+  }
+
+  /** Pauses or resumes the stream, as the wait and the size of the backlog require. */
+  private adjustReading(): void {
+    const { wait } = this;
+    if (this.isClosing()) return;
+    // No ping can be answered without the leader, and most requests after a silence wait for it.
+    if (wait !== 'leader' && this.backlog !== null) this.pings.watch();
+    if (wait !== null && !this.mayReadAhead(wait)) this.pause();
+    else if (this.isPaused) {
+      this.isPaused = false;
+      this.stream.resume();
+    }
+  }
+
+  private mayReadAhead(wait: Wait): boolean {
+    const { length } = this.input;
+    if (this.gate?.isHolding === true)
+      return this.gate.mayReadAhead(length, this.heldBytes) && wait !== 'shutdown';
+    const bytesMax = wait === 'leader' ? UNCONFIRMED_BACKLOG_BYTES_MAX : BACKLOG_BYTES_MIN;
+    return length < bytesMax && readsAhead(wait);
   }
 
   /** Takes the frame's header, unless that is incomplete or the frame must wait. */
@@ -369,7 +414,6 @@ export class FrameReader implements HeldInput, WaitingInput {
     const at = this.isHeld ? input.from : this.parse(input.bytes, input.view, input.from, input.to);
     if (this.caller.phase === 'closed') return;
     input.consume(this.isClosing() ? input.to : at);
-    if (this.isHeld) this.limitBacklog();
   }
 
   private pause(): void {

@@ -189,7 +189,7 @@ describe('sessions', () => {
     const server = new TestServer();
     const [moved, other] = [server.client(), server.client()];
     const [connection] = server.context.connections;
-    connection?.attachment?.moved(connection.attachment.lease);
+    connection.attachment.hasMoved = true;
     // Both sessions stay active, as if through other servers.
     for (const lease of server.context.replica.expiry.values()) lease.heardMs += 10_000;
     server.clock.advance(10_000);

@@ -19,6 +19,15 @@ const SLOW_LARGE_READ = 'connection closed: its large read kept other large read
 /** How often connections without a session are checked for a timeout. */
 const HANDSHAKE_SWEEP_MS = 1_000;
 
+export type DroppedClients = 'read-only' | 'leaderless' | 'writers' | 'all';
+
+const DROPPED: Record<DroppedClients, (connection: Connection) => boolean> = {
+  'read-only': ({ readOnlySession }) => readOnlySession !== null,
+  leaderless: ({ mustFailOver }) => mustFailOver,
+  writers: ({ phase, pending }) => phase === 'opening' || pending.awaitsLogSinceUs !== null,
+  all: () => true,
+};
+
 /** The client connections of one replica instance, within limits. */
 export class ClientPort {
   private readonly context: ServerContext;
@@ -57,14 +66,11 @@ export class ClientPort {
    * Disconnects clients that must find another server, or reconnect to this one in its new mode.
    * They all stop being served now, and are closed in slices. Returns their number.
    */
-  drop(which: 'read-only' | 'leaderless' | 'all'): number {
+  drop(which: DroppedClients): number {
     const { connections } = this.context;
     const before = connections.size;
-    for (const connection of connections) {
-      const { mustFailOver, readOnlySession } = connection;
-      const isMeant = which === 'leaderless' ? mustFailOver : readOnlySession !== null;
-      if (which === 'all' || isMeant) this.closing.add(connection.abandon());
-    }
+    for (const connection of connections)
+      if (DROPPED[which](connection)) this.closing.add(connection.abandon());
     return before - connections.size;
   }
 

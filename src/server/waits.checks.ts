@@ -4,7 +4,7 @@ import type { FrameReader } from './frames.ts';
 import { PendingKind } from './pending.ts';
 import { willRelease } from './policy/gate.checks.ts';
 import type { Sender } from './send-queue.ts';
-import type { Wait } from './waits.ts';
+import { readsAhead, type Wait } from './waits.ts';
 
 type Waiting = Caller & Sender;
 
@@ -40,7 +40,8 @@ export function checkWaits(caller: Waiting, frames: FrameReader): void {
   check(wait !== null || !(frames.isPaused || frames.isHeld), 'a stopped connection has a wait');
   if (wait === null || wait === 'shutdown') return;
   check(frames.isHeld === wait.startsWith('tenant-'), 'the gate holds exactly the tenant waits');
-  check(frames.isHeld || frames.isPaused, 'only a held connection reads while it waits');
+  const mayRead = frames.isHeld || readsAhead(wait);
+  check(mayRead || frames.isPaused, 'a connection reads ahead only in a wait that may be long');
   const willWake = WILL_END[wait](caller, frames) || (willFlush && !frames.isHeld);
   check(willWake, `something will wake a connection that waits for ${wait}`);
 }
@@ -64,8 +65,8 @@ function awaitsDrain({ replies: { output } }: Waiting): boolean {
 
 /** Confirmed clients are resumed in slices, and are in no list meanwhile. */
 function awaitsFresh(caller: Waiting): boolean {
-  const { freshness, slices } = caller.context.replica;
-  return freshness['waiting'].has(caller) || !slices.isIdle;
+  const { leases, slices } = caller.context.replica;
+  return (caller.attachment !== null && leases.isWaiting(caller.attachment)) || !slices.isIdle;
 }
 
 /** The timer of that wait does not count: it would cost a quarter of the session timeout. */

@@ -13,8 +13,9 @@ import type { Wait } from './waits.ts';
 
 const newest = ({ context }: Shared) => [...context.connections].at(-1) as Connection;
 
-function loseLeader({ replica, clock }: Shared): void {
-  replica.freshness.notAlways([], clock.monotonicMs() - 60_000);
+function loseLeader({ replica, context }: Shared): void {
+  replica.liveness.setStandalone(false);
+  for (const { attachment } of context.connections) attachment.confirmedUntilMs = -Infinity;
 }
 
 /** Runs until a multi of `peer` is paused between two of its changes. */
@@ -139,18 +140,18 @@ it('a connection that is woken while another condition holds reports that one, a
   server.log.automatic = false;
   server.exchange(peer, WRITE, READ);
   expect(connection.wait).toBe('server-limit');
-  server.replica.freshness.notAlways([], server.clock.monotonicMs());
-  connection.attachment.confirmedMs = -Infinity;
+  server.replica.liveness.setStandalone(false);
+  connection.attachment.confirmedUntilMs = server.clock.monotonicMs();
   server.log.finish();
   server.clock.settle();
-  expect([connection.wait, peer.paused, replies(peer).length]).toEqual(['leader', true, 2]);
-  server.replica.freshness.always();
+  expect([connection.wait, peer.paused, replies(peer).length]).toEqual(['leader', false, 2]);
+  server.replica.liveness.setStandalone(true);
   server.clock.settle();
   expect([connection.wait, peer.paused, replies(peer).length]).toEqual([null, false, 3]);
 });
 
 it.each([
-  ['leader', ({ replica }: Shared) => replica.freshness.waiting],
+  ['leader', ({ replica }: Shared) => replica.leases.held],
   ['watch-events', ({ replica }: Shared) => replica.watches.waiters],
 ] as const)('the checks notice when nothing will end a wait for %s', (wait, waitersOf) => {
   const server = CAUSES[wait]();
@@ -171,7 +172,7 @@ it('a deferred read runs although its wait for events ended while the leader was
   loseLeader(server);
   server.clock.settle();
   expect(replies(peer).map(({ xid }) => xid)).toEqual([1]);
-  server.replica.freshness.always();
+  server.replica.liveness.setStandalone(true);
   server.clock.settle();
   expect(replies(peer).map(({ xid }) => xid)).toEqual([1, 3]);
 });
@@ -185,7 +186,7 @@ it('a half-closed connection ends although it read its last reply while the lead
   loseLeader(server);
   peer.resumeReading();
   server.clock.settle();
-  server.replica.freshness.always();
+  server.replica.liveness.setStandalone(true);
   server.clock.settle();
   expect(peer.closed).toBe(true);
 });
@@ -201,7 +202,7 @@ it('a connection whose replies are withheld for a silent leader does not blame i
   peer.resumeReading();
   server.clock.settle();
   expect(connection.wait).toBe('leader');
-  server.replica.freshness.always();
+  server.replica.liveness.setStandalone(true);
   server.clock.settle();
   expect(connection.wait).toBe(null);
 });

@@ -46,10 +46,7 @@ type RequestWait =
   /** A large write that may be refused waits for a read index. `onBarrier` wakes it. */
   | 'write-check';
 
-/**
- * The `TenantGate` holds the request, and only the gate wakes the connection. In every other state
- * the stream is paused; in these it is read, so that the client's pings keep its session alive.
- */
+/** The `TenantGate` holds the request, and only the gate wakes the connection. */
 export type TenantWait =
   /** The tenant has all its sessions. The sweep of `Accounts` admits or ends this one. */
   | 'tenant-sessions'
@@ -59,3 +56,13 @@ export type TenantWait =
   | 'tenant-turn'
   /** The write would grow a subtree beyond `slowFrom`. The timer of the `Brake` wakes it. */
   | 'tenant-growth';
+
+/**
+ * Whether the wait depends on other servers or on a disk, and so may be long. As in a `TenantWait`,
+ * the stream is then read up to a bound, so that the client's pings and its close are seen.
+ */
+export function readsAhead(wait: Wait): boolean {
+  return LONG_WAITS.has(wait);
+}
+
+const LONG_WAITS = new Set<Wait>(['handshake', 'leader', 'earlier-requests', 'server-limit']);

@@ -74,7 +74,7 @@ export function attachSession(c: Context, body: Reader): void {
   if (
     opening === null ||
     session === undefined ||
-    !equalConstantTime(session.passwordHash, opening.passwordHash)
+    !isSamePasswordHash(session.passwordHash, opening.passwordHash)
   ) {
     c.outcome.verdict = Verdict.refused;
     c.outcome.error = Err.sessionExpired;
@@ -135,7 +135,7 @@ function deferPath({ tree, outcome }: Context, parent: Row, tail: Uint8Array): v
 }
 
 /** Compares in constant time, to prevent timing attacks. */
-function equalConstantTime(a: Uint8Array, b: Uint8Array): boolean {
+export function isSamePasswordHash(a: Uint8Array, b: Uint8Array): boolean {
   let difference = a.length ^ b.length;
   for (let i = 0; i < a.length; i++) difference |= (a[i] as number) ^ (b[i] ?? 0);
   return difference === 0;

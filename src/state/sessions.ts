@@ -78,8 +78,6 @@ export class Sessions {
   private readonly byId = new PairMap<StoredSession>();
   private image: SessionsImage | null = null;
   private images = 0;
-  /** Counts the ages above 0 that this server has applied. It is not replicated state. */
-  agings = 0;
 
   /** The sum of the sessions' hashes. */
   get digest(): Sum64 {
@@ -126,7 +124,6 @@ export class Sessions {
 
   setAge(session: Session, age: number): void {
     this.leave(session).age = age;
-    if (age > 0) this.agings++;
   }
 
   close(session: Session): void {

@@ -28,7 +28,9 @@ const RESULTS = `${WORK_DIR}/results.json`;
 const HARMLESS = 'harmless-mutants.txt';
 const FILES = [
   ...filesIn('src/paxos'),
-  ...filesIn('src/replica/sessions').filter((path) => /\/(grants|freshness|expiry)/.test(path)),
+  ...filesIn('src/liveness').filter((path) =>
+    /\/(grants|lease|report-log|expiry|bucket)/.test(path),
+  ),
 ];
 const SOURCES = FILES.filter((path) => /\/[\w-]+\.ts$/.test(path));
 const TESTS = FILES.filter((path) => path.endsWith('.test.ts'))

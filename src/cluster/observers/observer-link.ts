@@ -1,6 +1,6 @@
 import { OBSERVER_AHEAD_BYTES, OBSERVER_PENDING_BYTES } from '../../base/limits.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
-import type { Touch } from '../../liveness/messages.ts';
+import type { SessionReport, Withheld } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import { putEntries } from '../../paxos/codec.ts';
 import type { Entry } from '../../paxos/entry.ts';
@@ -9,7 +9,7 @@ import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { RelayedObserver } from '../../replica/pipeline/relay.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { openingZxidOf } from '../../state/session-commands.ts';
-import { putBallot, putDigests, takeRest, takeTouches } from '../transport/fields.ts';
+import { putBallot, putDigests, putWithheld, takeReport, takeRest } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import type { Greeting } from '../transport/hello.ts';
 import type { PeerTimeouts } from '../transport/peer-timeouts.ts';
@@ -125,7 +125,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
         this.takeChunk(payload.f64(), payload.f64(), takeRest(payload));
         return;
       case FrameType.touches:
-        relay.report(this, payload.f64(), payload.f64(), this.known(payload));
+        relay.report(this, payload.f64(), this.known(takeReport(payload)));
         return;
       case FrameType.observerReadIndex:
         relay.ask(this, payload.f64(), payload.f64());
@@ -164,9 +164,11 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     this.readOn();
   }
 
-  confirmReport(number: number): void {
+  confirmReport(number: number, withheld: readonly Withheld[]): void {
     const { frames } = this.options;
-    frames.begin(FrameType.confirmReport).f64(number);
+    const writer = frames.begin(FrameType.confirmReport);
+    writer.f64(number);
+    putWithheld(writer, withheld);
     frames.end();
   }
 
@@ -251,11 +253,12 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
    * leader would confirm the report, and yet expire those sessions. Closed sessions from ZooKeeper
    * may pass too, but their number is fixed at the import.
    */
-  private known(payload: Reader): Touch[] {
+  private known(report: SessionReport): SessionReport {
     const { sessions, zxid } = this.options.replica.state;
-    return takeTouches(payload).filter(
+    const touches = report.touches.filter(
       ({ high, low }) => sessions.get(high, low) !== undefined || openingZxidOf(high, low) > zxid,
     );
+    return { ...report, touches };
   }
 
   private sendEntries(

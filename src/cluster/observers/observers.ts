@@ -143,12 +143,12 @@ export class Observers {
     if (level < state.levelSupported) this.levelLimit.holdFor(level, address);
   }
 
-  private refusalReason({ heldUpMs, paxos, isLagging }: Replica): string | null {
+  private refusalReason({ heldUpMs, paxos, isLagging, areWritesBlocked }: Replica): string | null {
     this.unreachedChecks = this.options.reachesLeader() ? 0 : this.unreachedChecks + 1;
     const { diskStallMs, leaderUnreachableMs } = this.options.io.timeouts.configured;
     if (heldUpMs > diskStallMs) return DISK_HUNG;
     const isUnreachable = this.unreachedChecks * CHECK_EVERY_MS >= leaderUnreachableMs;
-    if (isUnreachable || paxos.isOverdue) return UNREACHED;
+    if (isUnreachable || paxos.isOverdue || areWritesBlocked) return UNREACHED;
     return isLagging || this.options.isCatchingUp() ? LAGGING : null;
   }
 }

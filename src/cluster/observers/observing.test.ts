@@ -283,7 +283,7 @@ describe('a voter', () => {
       { high: 1, low: 5 },
       { high: 2, low: 5 },
     ];
-    observer.upstream.report(1, BALLOT, 4, touches);
+    observer.upstream.report(1, BALLOT, { number: 4, touches, acceptsWithheld: true });
     world.clock.settle();
     expect(voter.relay.takeReport(1)).toEqual([{ high: 1, low: 5 }]);
     voter.relay.reportConfirmed(1);
@@ -296,7 +296,11 @@ describe('a voter', () => {
     const observer = world.observer(300);
     world.clock.advance(20_000);
     const newer = { high: 0x1000003, low: 1 };
-    observer.upstream.report(1, BALLOT, 4, [newer, { high: 0x1000002, low: -1 }]);
+    observer.upstream.report(1, BALLOT, {
+      number: 4,
+      touches: [newer, { high: 0x1000002, low: -1 }],
+      acceptsWithheld: true,
+    });
     world.clock.settle();
     expect(world.voter(observer.voter).relay.takeReport(1)).toEqual([newer]);
   });

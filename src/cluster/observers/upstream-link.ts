@@ -1,19 +1,16 @@
 import type { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
-import type { Touch } from '../../liveness/messages.ts';
+import type { SessionReport } from '../../liveness/messages.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
 import { serverOfTag } from '../../protocol/server-id.ts';
 import type { Chunk } from '../../replica/pipeline/outbox.ts';
 import { dialLink } from '../transport/dial-link.ts';
-import { inFrames, putTouches, takeBallot } from '../transport/fields.ts';
+import { inFrames, putReport, takeBallot } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import { logRefusal, type PeerIo } from '../transport/listener.ts';
 import { OutageWatch } from '../transport/outage.ts';
 import type { PeerAddress } from '../transport/peers.ts';
-
-/** The number of a report frame that the next frame continues. Its confirmation is ignored. */
-const NO_REPORT = -1;
 
 /** Events of an observer's link. */
 export interface UpstreamListener {
@@ -130,17 +127,15 @@ export class UpstreamLink implements FrameHandler {
     this.frames.end();
   }
 
-  report(number: number, touches: readonly Touch[]): void {
+  report(report: SessionReport): void {
     const { frames, relayEpoch } = this;
     if (frames === null) return;
-    const parts = inFrames(touches);
-    parts.forEach((part, i) => {
+    for (const part of inFrames(report)) {
       const writer = frames.begin(FrameType.touches);
       writer.f64(relayEpoch);
-      writer.f64(i === parts.length - 1 ? number : NO_REPORT);
-      putTouches(writer, part);
+      putReport(writer, part);
       frames.end();
-    });
+    }
   }
 
   requestReadIndex(number: number): void {

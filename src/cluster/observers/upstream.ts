@@ -1,6 +1,6 @@
 import type { Reader } from '../../base/reader.ts';
 import { type Clock, everyWithStalls } from '../../io/clock.ts';
-import type { Touch } from '../../liveness/messages.ts';
+import type { SessionReport } from '../../liveness/messages.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
 import { takeEntries } from '../../paxos/codec.ts';
 import type { Anchor } from '../../paxos/entry.ts';
@@ -8,7 +8,7 @@ import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { PeerPort } from '../../replica/peer-port.ts';
 import type { Chunk } from '../../replica/pipeline/outbox.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { takeBytes, takeDigests } from '../transport/fields.ts';
+import { takeBytes, takeDigests, takeWithheld } from '../transport/fields.ts';
 import { type FrameStream, FrameType } from '../transport/frames.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerIo } from '../transport/listener.ts';
@@ -147,8 +147,8 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.current?.forward(chunk);
   }
 
-  report(_to: number, _ballot: Ballot, number: number, touches: readonly Touch[]): void {
-    this.current?.report(number, touches);
+  report(_to: number, _ballot: Ballot, report: SessionReport): void {
+    this.current?.report(report);
   }
 
   requestReadIndex(_to: number, _ballot: Ballot, number: number): void {
@@ -231,7 +231,7 @@ export class Upstream implements PeerPort, UpstreamListener {
         this.options.fetch(link.member.serverId);
         return;
       case FrameType.confirmReport:
-        replica.inbox.onReportConfirmed(payload.f64());
+        replica.inbox.onReportConfirmed(payload.f64(), takeWithheld(payload));
         return;
       case FrameType.readIndex:
         this.takeIndex(replica, payload.f64(), payload.f64());

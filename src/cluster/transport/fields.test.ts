@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Touch } from '../../liveness/messages.ts';
-import { putTouches, takeTouches } from './fields.ts';
+import { putReport, takeReport } from './fields.ts';
 
 const PLAIN: Touch[] = [1, 2].map((low) => ({ high: -5, low }));
 const MIXED: Touch[] = [
@@ -10,20 +10,24 @@ const MIXED: Touch[] = [
   { high: -5, low: 2, grant: { generation: 3, serial: 2 ** 40, windowMs: -700 } },
 ];
 
-function encode(touches: readonly Touch[]): Uint8Array {
+function encode(touches: readonly Touch[], acceptsWithheld = false): Uint8Array {
   const writer = new Writer();
-  putTouches(writer, touches);
+  putReport(writer, { number: 7, touches, acceptsWithheld });
   return writer.written();
 }
 
 it('encodes touches with and without grants', () => {
   for (const touches of [[], PLAIN, MIXED]) {
-    expect(takeTouches(new Reader(encode(touches)))).toEqual(touches);
+    for (const acceptsWithheld of [false, true]) {
+      const report = takeReport(new Reader(encode(touches, acceptsWithheld)));
+      expect(report).toEqual({ number: 7, touches, acceptsWithheld });
+    }
   }
 });
 
 it('puts grants after the bytes that earlier versions read', () => {
   const plain = encode(PLAIN);
-  expect(plain).toHaveLength(4 + 2 * 8);
+  expect(plain).toHaveLength(8 + 4 + 2 * 8);
   expect(encode(MIXED).slice(0, plain.length)).toEqual(plain);
+  expect(encode(MIXED, true).slice(0, -1)).toEqual(encode(MIXED));
 });

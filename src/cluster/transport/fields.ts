@@ -1,6 +1,6 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
-import type { Touch } from '../../liveness/messages.ts';
+import type { SessionReport, Touch, Withheld } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import { type BallotRange, LEADERS_MAX } from '../../paxos/ballot-ranges.ts';
 import type { Anchor } from '../../paxos/entry.ts';
@@ -10,6 +10,8 @@ import { DIGESTS_MAX, type StateDigest } from '../../replica/digests/digest-vote
 export const TOUCHES_MAX = 100_000;
 /** In place of a generation, which starts at 1. */
 const NO_GRANT = 0;
+/** The number of a partial report that continues in the next frame. Its confirmation is ignored. */
+const NO_REPORT = -1;
 const HASH_BYTES = 32;
 const RANGE_BYTES = 28;
 
@@ -94,19 +96,28 @@ export function putDigests(writer: Writer, digests: readonly StateDigest[]): voi
   for (const digest of digests) putDigest(writer, digest);
 }
 
-export function putTouches(writer: Writer, touches: readonly Touch[]): void {
+export function putReport(writer: Writer, report: SessionReport): void {
+  const { number, touches, acceptsWithheld } = report;
+  writer.f64(number);
   writer.i32(touches.length);
   for (const { high, low } of touches) writer.i64Halves(high, low);
   // Versions below feature level 3 ignore the grants, which only keeps sessions for longer.
-  if (touches.every(({ grant }) => grant === undefined)) return;
+  if (!acceptsWithheld && touches.every(({ grant }) => grant === undefined)) return;
   for (const { grant } of touches) {
     writer.i32(grant?.generation ?? NO_GRANT);
     writer.f64(grant?.serial ?? 0);
     writer.i32(Math.ceil(grant?.windowMs ?? 0));
   }
+  if (acceptsWithheld) writer.bool(true);
 }
 
-export function takeTouches(reader: Reader): Touch[] {
+export function takeReport(reader: Reader): SessionReport {
+  const number = reader.f64();
+  const touches = takeTouches(reader);
+  return { number, touches, acceptsWithheld: reader.remaining > 0 && reader.bool() };
+}
+
+function takeTouches(reader: Reader): Touch[] {
   const count = reader.i32();
   if (count < 0 || count > TOUCHES_MAX || count * 8 > reader.remaining) {
     throw new DecodeError(`${count} touches`);
@@ -120,13 +131,40 @@ export function takeTouches(reader: Reader): Touch[] {
   });
 }
 
-/** Cuts what does not fit one frame; frames of one connection come in order. */
-export function inFrames(touches: readonly Touch[]): (readonly Touch[])[] {
-  const parts: (readonly Touch[])[] = [];
-  for (let from = 0; from === 0 || from < touches.length; from += TOUCHES_MAX) {
-    parts.push(touches.slice(from, from + TOUCHES_MAX));
+/**
+ * Cuts a report that does not fit one frame. Only the last part carries its number, because frames
+ * arrive in order. That part's confirmation could not withhold the sessions of the others.
+ */
+export function inFrames(report: SessionReport): SessionReport[] {
+  const { number, touches } = report;
+  if (touches.length <= TOUCHES_MAX) return [report];
+  const parts: SessionReport[] = [];
+  for (let from = 0; from < touches.length; from += TOUCHES_MAX) {
+    const to = from + TOUCHES_MAX;
+    parts.push({
+      number: to < touches.length ? NO_REPORT : number,
+      touches: touches.slice(from, to),
+      acceptsWithheld: false,
+    });
   }
   return parts;
+}
+
+export function putWithheld(writer: Writer, withheld: readonly Withheld[]): void {
+  putList(writer, withheld, ({ high, low, untilSlot }) => {
+    writer.i64Halves(high, low);
+    writer.f64(untilSlot);
+  });
+}
+
+/** The list is a trailing field, which versions up to 0.5.0 do not write. */
+export function takeWithheld(reader: Reader): Withheld[] {
+  if (reader.remaining === 0) return [];
+  return takeList(reader, () => ({
+    high: reader.i32(),
+    low: reader.i32(),
+    untilSlot: reader.f64(),
+  }));
 }
 
 /** The rest of the payload; the bytes are the receiver's to keep. */

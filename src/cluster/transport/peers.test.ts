@@ -10,7 +10,7 @@ import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { NodeNetwork } from '../../io/node/network.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
-import type { Touch } from '../../liveness/messages.ts';
+import type { SessionReport } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -27,7 +27,12 @@ import { PeerListener } from './listener.ts';
 import { peerTime } from './peer-timeouts.test-helper.ts';
 import { Peers } from './peers.ts';
 
-const CONFIRMATION = { number: 5, decidedSlot: 4, endedSlot: 3 };
+const CONFIRMATION = {
+  number: 5,
+  decidedSlot: 4,
+  endedSlot: 3,
+  withheld: [{ high: -1, low: 2, untilSlot: Infinity }],
+};
 const BALLOT: Ballot = { round: 2 ** 40, replica: 2 };
 const LAST_REPORT = 77;
 const OPEN_GATE: Gate = {
@@ -71,7 +76,7 @@ class Ears {
     this.heard.push(['bytes', from]);
   }
 
-  onReport(_from: number, _ballot: Ballot, number: number, touches: readonly Touch[]): void {
+  onReport(_from: number, _ballot: Ballot, { number, touches }: SessionReport): void {
     this.reports.push([number, touches]);
   }
 
@@ -137,7 +142,7 @@ it('messages arrive unchanged, and a long report is split into bounded frames', 
   one.peers.setMembers([{ serverId: 2, addresses, identity: two.identity }]);
   await expect.poll(() => one.ears.connected).toEqual([2]);
   const touches = Array.from({ length: 250_000 }, (_, i) => ({ high: ~i, low: i }));
-  one.peers.report(2, BALLOT, LAST_REPORT, touches);
+  one.peers.report(2, BALLOT, { number: LAST_REPORT, touches, acceptsWithheld: true });
   const digest = { slot: 2 ** 33, high: -5, low: 7 };
   one.peers.sendDigests(2, BALLOT, [digest, { ...digest, low: -1 }]);
   one.peers.sendDigestMismatch(2, BALLOT, digest);
@@ -273,7 +278,7 @@ it.each(Object.entries(NETWORKS))(
 
     link.bytesLeft = 1_448;
     const touches = Array.from({ length: 10_000 }, (_, low) => ({ high: 1, low }));
-    one.peers.report(2, BALLOT, LAST_REPORT, touches);
+    one.peers.report(2, BALLOT, { number: LAST_REPORT, touches, acceptsWithheld: true });
     await expect.poll(observe).toMatchObject({ isAlive: true, heard: [['bytes', 1]] });
     nowMs += 60_000;
     expect(observe()).toMatchObject({ isAlive: false, heard: [] });
@@ -310,11 +315,11 @@ it.each(['no encryption', 'SASL over TLS'])(
     const { one, two, link, poll } = await pair(name);
     link.bytesLeft = 0;
     const touches = Array.from({ length: 10_000 }, (_, low) => ({ high: 1, low }));
-    one.peers.report(2, BALLOT, LAST_REPORT, touches, true);
+    one.peers.report(2, BALLOT, { number: LAST_REPORT, touches, acceptsWithheld: true }, true);
     one.peers.confirmReport(2, CONFIRMATION);
     one.peers.endorse(2, BALLOT, 6);
     await poll(() => two.ears.heard).toEqual([
-      ['confirmed', CONFIRMATION],
+      ['confirmed', { ...CONFIRMATION, heardMs: expect.any(Number) }],
       ['endorsed', 1, BALLOT, 6],
     ]);
     expect(two.ears.reports).toEqual([[LAST_REPORT, touches]]);
@@ -327,11 +332,11 @@ it.each(['no encryption', 'SASL over TLS'])(
 it('a peer that offers no return path gets only the frames that it knows', async () => {
   const { one, two, poll } = await pair('no encryption', 1);
   one.peers.endorse(2, BALLOT, 6);
-  one.peers.report(2, BALLOT, LAST_REPORT, [], true);
+  one.peers.report(2, BALLOT, { number: LAST_REPORT, touches: [], acceptsWithheld: true }, true);
   one.peers.confirmReport(2, CONFIRMATION);
   one.peers.sendReadIndex(2, 7, 8);
   await poll(() => two.ears.heard).toEqual([
-    ['confirmed', CONFIRMATION],
+    ['confirmed', { ...CONFIRMATION, heardMs: expect.any(Number) }],
     [7, 8],
   ]);
   expect([two.ears.reports, one.ears.returnPaths]).toEqual([[[LAST_REPORT, []]], []]);

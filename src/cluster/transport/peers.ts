@@ -2,7 +2,7 @@ import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import { type Clock, everyWithStalls } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
-import type { Confirmation, Touch } from '../../liveness/messages.ts';
+import type { Confirmation, SessionReport } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import { decodeMessage, encodeMessage } from '../../paxos/codec.ts';
 import type { Message } from '../../paxos/messages.ts';
@@ -239,22 +239,18 @@ export class Peers implements PeerPort, Connections {
     });
   }
 
-  report(
-    to: number,
-    ballot: Ballot,
-    number: number,
-    touches: readonly Touch[],
-    isEndorsed = false,
-  ): void {
+  report(to: number, ballot: Ballot, report: SessionReport, isEndorsed = false): void {
     const returnPath = this.returnPathTo(to);
     const frames = returnPath ?? this.outgoing.get(to)?.frames;
     const type = isEndorsed && returnPath !== null ? FrameType.endorsedReport : FrameType.report;
-    if (frames != null) sendReport(frames, type, ballot, number, touches);
+    if (frames != null) sendReport(frames, type, ballot, report);
   }
 
   confirmReport(to: number, confirmation: Confirmation): void {
     const frames = this.returnPathTo(to) ?? this.outgoing.get(to)?.frames;
-    if (frames != null) sendConfirmation(frames, confirmation);
+    // A member whose own connection has closed sends its reports again on the next one.
+    const heardMs = this.incoming.get(to)?.frames.heardMs;
+    if (frames != null && heardMs !== undefined) sendConfirmation(frames, confirmation, heardMs);
   }
 
   requestEndorsement(to: number, ballot: Ballot, request: number): void {

@@ -1,44 +1,55 @@
 import type { Reader } from '../../base/reader.ts';
-import type { Confirmation, Touch } from '../../liveness/messages.ts';
+import type { Confirmation, SessionReport } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import type { PeerInbox } from '../../replica/peer-inbox.ts';
-import { inFrames, putBallot, putTouches, takeBallot, takeTouches } from './fields.ts';
+import {
+  inFrames,
+  putBallot,
+  putReport,
+  putWithheld,
+  takeBallot,
+  takeReport,
+  takeWithheld,
+} from './fields.ts';
 import { type FrameStream, FrameType } from './frames.ts';
 
-/** The number of a partial report that continues in the next frame. Its confirmation is ignored. */
-const NO_REPORT = -1;
-
-/** Only the last frame carries the report number, because frames arrive in order. */
 export function sendReport(
   frames: FrameStream,
   type: typeof FrameType.report | typeof FrameType.endorsedReport,
   ballot: Ballot,
-  number: number,
-  touches: readonly Touch[],
+  report: SessionReport,
 ): void {
-  const parts = inFrames(touches);
-  parts.forEach((part, i) => {
+  for (const part of inFrames(report)) {
     const writer = frames.begin(type);
     putBallot(writer, ballot);
-    writer.f64(i === parts.length - 1 ? number : NO_REPORT);
-    putTouches(writer, part);
+    putReport(writer, part);
     frames.end();
-  });
+  }
 }
 
-export function sendConfirmation(frames: FrameStream, confirmation: Confirmation): void {
+export function sendConfirmation(
+  frames: FrameStream,
+  confirmation: Confirmation,
+  heardMs: number,
+): void {
   const writer = frames.begin(FrameType.confirmReport);
   writer.f64(confirmation.number);
   writer.f64(confirmation.decidedSlot);
   writer.f64(confirmation.endedSlot);
+  putWithheld(writer, confirmation.withheld);
+  writer.f64(heardMs);
   frames.end();
 }
 
 /** Versions up to 0.4.0 send no slots, but their confirmations overtake no entry. */
 function takeConfirmation(payload: Reader): Confirmation {
   const number = payload.f64();
-  if (payload.remaining === 0) return { number, decidedSlot: 0, endedSlot: 0 };
-  return { number, decidedSlot: payload.f64(), endedSlot: payload.f64() };
+  if (payload.remaining === 0) return { number, decidedSlot: 0, endedSlot: 0, withheld: [] };
+  const decidedSlot = payload.f64();
+  const endedSlot = payload.f64();
+  if (payload.remaining === 0) return { number, decidedSlot, endedSlot, withheld: [] };
+  const withheld = takeWithheld(payload);
+  return { number, decidedSlot, endedSlot, withheld, heardMs: payload.f64() };
 }
 
 /** Does nothing without a connection. */
@@ -70,7 +81,7 @@ export function receiveSessionFrame(
     case FrameType.report:
     case FrameType.endorsedReport: {
       const isEndorsed = mayEndorse && type === FrameType.endorsedReport;
-      inbox.onReport(from, takeBallot(payload), payload.f64(), takeTouches(payload), isEndorsed);
+      inbox.onReport(from, takeBallot(payload), takeReport(payload), isEndorsed);
       return;
     }
     case FrameType.confirmReport:

@@ -102,9 +102,9 @@ export class Delivery {
   private deliverAttachment(outcome: Outcome, appliedMs: number): void {
     const { sessions, leadership } = this.options;
     const { sessionHigh: high, sessionLow: low, timeoutMs, generation, error } = outcome;
-    const lease = error === 0 ? leadership.expiry.start(high, low, timeoutMs, appliedMs) : null;
-    sessions.deliverAttachment(outcome, lease, appliedMs);
-    if (lease === null) return;
+    const timer = error === 0 ? leadership.expiry.start(high, low, timeoutMs, appliedMs) : null;
+    sessions.deliverAttachment(outcome, timer, appliedMs);
+    if (timer === null) return;
     const isLocal = sessions.get(high, low)?.generation === generation;
     leadership.allowForAttachment(outcome, isLocal, appliedMs);
   }

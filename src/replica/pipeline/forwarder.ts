@@ -5,8 +5,7 @@ import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
 import type { Leadership } from '../leadership.ts';
 import type { PeerPort } from '../peer-port.ts';
-import type { Freshness } from '../sessions/freshness.ts';
-import type { LocalSessions } from '../sessions/local-sessions.ts';
+import type { Turn } from '../turn.ts';
 import type { Chunk, Outbox } from './outbox.ts';
 import { areSubmittable, type ProposalQueue } from './proposal-queue.ts';
 import type { ReadIndexQueue } from './read-index-queue.ts';
@@ -20,8 +19,9 @@ export interface ForwarderOptions {
   readonly outbox: Outbox;
   readonly proposals: ProposalQueue;
   readonly readIndexes: ReadIndexQueue;
-  readonly freshness: Freshness;
-  readonly sessions: LocalSessions;
+  readonly turn: Turn;
+  /** See `SessionReport`. */
+  readonly acceptsWithheld: boolean;
   readonly leadership: Leadership;
   readonly relay: Relay;
 }
@@ -71,25 +71,33 @@ export class Forwarder {
     return true;
   }
 
-  /** Reports this replica's active sessions to the leader. */
-  reportTouches(which: 'all' | 'awaited'): void {
-    const { paxos, freshness, sessions, relay, clock } = this.options;
-    if (this.leaderId === null || paxos.isAlone || !this.mayReport) return;
-    const nowMs = clock.monotonicMs();
-    const report =
-      which === 'all' || freshness.needsFullReport
-        ? freshness.report(sessions.values(), nowMs)
-        : freshness.reportAwaited((one) => sessions.get(one.high, one.low) === one, nowMs);
-    if (report === null) return;
-    this.report(report.number, [...report.sessions, ...relay.takeReport(report.number)]);
+  /** Another replica leads. */
+  get isRemote(): boolean {
+    return this.leaderId !== this.options.serverId;
   }
 
-  /** Sends the observers' reports within a tick, because the extra hop has already delayed them. */
-  relayReports(): void {
-    const { freshness, relay } = this.options;
-    if (this.leaderId === null || !relay.hasReports || !this.mayReport) return;
-    const number = freshness.nextNumber();
-    this.report(number, relay.takeReport(number));
+  get mayReport(): boolean {
+    if (this.leaderId === null) return false;
+    return this.isRemote || (this.mayAsk && this.options.leadership.hasBegun);
+  }
+
+  /** A leader that is alone sees the activity of its own sessions directly. */
+  get reportsOwnSessions(): boolean {
+    return this.mayReport && !this.options.paxos.isAlone;
+  }
+
+  /** Sends a report with these touches and those of the dynamic observers. */
+  report(number: number, own: readonly Touch[]): void {
+    const { leaderId, leaderBallot } = this;
+    const { peers, leadership, paxos, relay, turn } = this.options;
+    if (leaderId === null) return;
+    const acceptsWithheld = this.options.acceptsWithheld && relay.acceptsWithheld;
+    const report = { number, touches: [...own, ...relay.takeReport(number)], acceptsWithheld };
+    if (this.isRemote) peers.report(leaderId, leaderBallot, report, paxos.endorses(leaderBallot));
+    else {
+      leadership.onReport(leaderId, report);
+      turn.wake();
+    }
   }
 
   private forward(leaderId: number, chunk: Chunk): void {
@@ -103,19 +111,6 @@ export class Forwarder {
   private get mayAsk(): boolean {
     const { serverId, paxos } = this.options;
     return this.leaderId !== serverId || paxos.isOpen;
-  }
-
-  private get mayReport(): boolean {
-    const { serverId, leadership } = this.options;
-    return this.mayAsk && (this.leaderId !== serverId || leadership.hasBegun);
-  }
-
-  private report(number: number, touches: readonly Touch[]): void {
-    const { leaderId, leaderBallot } = this;
-    const { serverId, peers, leadership, paxos } = this.options;
-    if (leaderId === null) return;
-    if (leaderId === serverId) leadership.onReport(leaderId, number, touches);
-    else peers.report(leaderId, leaderBallot, number, touches, paxos.endorses(leaderBallot));
   }
 
   private requestReadIndex(): void {

@@ -49,8 +49,16 @@ describe('the relay', () => {
   it("merges the observers' reports into one, without duplicate sessions", () => {
     const { relay, ears } = relayWith(300, 301);
     const [one, two] = ears as [Ears, Ears];
-    relay.report(one, one.relayEpoch, 5, [touch(1), touch(2)]);
-    relay.report(two, two.relayEpoch, 9, [touch(2), touch(3)]);
+    relay.report(one, one.relayEpoch, {
+      number: 5,
+      touches: [touch(1), touch(2)],
+      acceptsWithheld: true,
+    });
+    relay.report(two, two.relayEpoch, {
+      number: 9,
+      touches: [touch(2), touch(3)],
+      acceptsWithheld: true,
+    });
     expect(relay.takeReport(40)).toEqual([touch(1), touch(2), touch(3)]);
     expect(relay.hasReports).toBe(false);
     relay.reportConfirmed(39);
@@ -62,10 +70,10 @@ describe('the relay', () => {
   it('confirms only the confirmed report, because the leader may have ignored others', () => {
     const { relay, ears } = relayWith(300);
     const [one] = ears as [Ears];
-    relay.report(one, one.relayEpoch, 5, [touch(1)]);
+    relay.report(one, one.relayEpoch, { number: 5, touches: [touch(1)], acceptsWithheld: true });
     relay.takeReport(40);
-    relay.report(one, one.relayEpoch, 6, [touch(1)]);
-    relay.report(one, one.relayEpoch, 7, [touch(2)]);
+    relay.report(one, one.relayEpoch, { number: 6, touches: [touch(1)], acceptsWithheld: true });
+    relay.report(one, one.relayEpoch, { number: 7, touches: [touch(2)], acceptsWithheld: true });
     relay.takeReport(41);
     relay.reportConfirmed(41);
     relay.reportConfirmed(40);
@@ -89,7 +97,7 @@ describe('the relay', () => {
     const { relay, ears } = relayWith(300);
     const [one] = ears as [Ears];
     const former = one.relayEpoch;
-    relay.report(one, former, 5, [touch(1)]);
+    relay.report(one, former, { number: 5, touches: [touch(1)], acceptsWithheld: true });
     relay.ask(one, former, 1);
     relay.takeReport(40);
     const question = relay.takeIndexRequest() as number;
@@ -97,7 +105,7 @@ describe('the relay', () => {
     one.told.length = 0;
     relay.reportConfirmed(40);
     relay.answered(question, 77);
-    relay.report(one, former, 6, [touch(1)]);
+    relay.report(one, former, { number: 6, touches: [touch(1)], acceptsWithheld: true });
     relay.ask(one, former, 2);
     expect([one.told, relay.hasReports, relay.takeIndexRequest()]).toEqual([[], false, null]);
     expect([relay.isOpen(former), relay.isOpen(one.relayEpoch)]).toEqual([false, true]);
@@ -120,7 +128,7 @@ describe('the relay', () => {
   it('passes a marker only to its observer, while that is connected', () => {
     const { relay, ears } = relayWith(300, 301);
     const [one, two] = ears as [Ears, Ears];
-    relay.report(two, two.relayEpoch, 9, [touch(3)]);
+    relay.report(two, two.relayEpoch, { number: 9, touches: [touch(3)], acceptsWithheld: true });
     relay.takeReport(40);
     relay.remove(two);
     relay.reportConfirmed(40);
@@ -147,7 +155,15 @@ it('merges the grants of one session so that none is lost', () => {
     low,
     grant: { generation, serial, windowMs: 100 },
   });
-  relay.report(observer, observer.relayEpoch, 1, [touch(1, 1, 9), touch(2, 1, 9)]);
-  relay.report(observer, observer.relayEpoch, 2, [touch(1, 1, 8), touch(2, 2, 1)]);
+  relay.report(observer, observer.relayEpoch, {
+    number: 1,
+    touches: [touch(1, 1, 9), touch(2, 1, 9)],
+    acceptsWithheld: true,
+  });
+  relay.report(observer, observer.relayEpoch, {
+    number: 2,
+    touches: [touch(1, 1, 8), touch(2, 2, 1)],
+    acceptsWithheld: true,
+  });
   expect(relay.takeReport(1)).toEqual([touch(1, 1, 9), { high: 0, low: 2 }]);
 });

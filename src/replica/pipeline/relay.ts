@@ -1,5 +1,10 @@
 import { PairMap } from '../../base/pair-map.ts';
-import type { Touch } from '../../liveness/messages.ts';
+import {
+  RESETS_DECIDED,
+  type SessionReport,
+  type Touch,
+  type Withheld,
+} from '../../liveness/messages.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
 import { RelayedChunks } from './relayed-chunks.ts';
 
@@ -11,7 +16,7 @@ export interface RelayedObserver {
   sendRelayEpoch(relayEpoch: number, leader: number | null, ballot: Ballot): void;
   /** Its chunks up to `number` have been applied here, the last one in `slot`. */
   marked(number: number, slot: number): void;
-  confirmReport(number: number): void;
+  confirmReport(number: number, withheld: readonly Withheld[]): void;
   sendReadIndex(number: number, slot: number): void;
 }
 
@@ -36,6 +41,10 @@ const INDEX_REQUESTS_MAX = 65_536;
  */
 export class Relay {
   readonly chunks: RelayedChunks = new RelayedChunks();
+  /** True unless a report that waits here is of an observer that would ignore withheld sessions. */
+  acceptsWithheld = true;
+  /** The observers that were told of sessions which wait for an age reset. */
+  private readonly awaitingResets = new Set<RelayedObserver>();
   private relayEpoch = 0;
   private leader: number | null = null;
   private ballot: Ballot = NO_BALLOT;
@@ -68,6 +77,7 @@ export class Relay {
     this.observers.delete(observer.origin);
     this.chunks.forget(observer.origin);
     this.gathering.delete(observer);
+    this.awaitingResets.delete(observer);
     for (const report of this.reports.values()) report.delete(observer);
   }
 
@@ -79,6 +89,7 @@ export class Relay {
     this.chunks.clear();
     this.touches = new PairMap();
     this.gathering = new Map();
+    this.acceptsWithheld = true;
     this.reports.clear();
     this.asking = [];
     this.questions.clear();
@@ -91,13 +102,10 @@ export class Relay {
     return relayEpoch === this.relayEpoch && this.leader !== null;
   }
 
-  report(
-    observer: RelayedObserver,
-    relayEpoch: number,
-    number: number,
-    touches: readonly Touch[],
-  ): void {
+  report(observer: RelayedObserver, relayEpoch: number, report: SessionReport): void {
     if (!this.isOpen(relayEpoch)) return;
+    const { number, touches } = report;
+    this.acceptsWithheld &&= report.acceptsWithheld;
     for (const touch of touches) {
       const { high, low } = touch;
       this.touches.set(high, low, merged(this.touches.get(high, low), touch));
@@ -109,6 +117,7 @@ export class Relay {
 
   /** Returns the observers' active sessions, to be included in this replica's report `number`. */
   takeReport(number: number): Touch[] {
+    this.acceptsWithheld = true;
     if (this.gathering.size === 0) return [];
     const touches = [...this.touches.values()];
     this.reports.set(number, this.gathering);
@@ -122,12 +131,18 @@ export class Relay {
   /**
    * Confirms only this report. A leader ignores reports until it has started its session timers.
    */
-  reportConfirmed(number: number): void {
+  reportConfirmed(number: number, withheld: readonly Withheld[] = []): void {
+    if (number === RESETS_DECIDED) {
+      for (const observer of this.awaitingResets) observer.confirmReport(number, []);
+      this.awaitingResets.clear();
+    }
     const report = this.reports.get(number);
     for (const other of this.reports.keys()) if (other <= number) this.reports.delete(other);
     if (report === undefined) return;
+    const awaitsReset = withheld.some(({ untilSlot }) => untilSlot === Number.POSITIVE_INFINITY);
     for (const [observer, theirs] of report) {
-      for (const one of theirs) observer.confirmReport(one);
+      if (awaitsReset) this.awaitingResets.add(observer);
+      for (const one of theirs) observer.confirmReport(one, withheld);
     }
   }
 

@@ -23,6 +23,10 @@ export class RelayedChunks {
     return this.waiting.length > 0;
   }
 
+  get isEmpty(): boolean {
+    return this.waiting.length + this.inFlight.length === 0;
+  }
+
   add(chunk: RelayedChunk): void {
     this.waiting.push(chunk);
   }

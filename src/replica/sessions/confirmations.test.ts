@@ -28,7 +28,16 @@ function setUp() {
     SELF,
   );
   const add = (peer: number, number: number, isEndorsed = false, mark = 0): void =>
-    confirmations.add({ peer, number, isEndorsed, mark, endedSlot: 0 });
+    confirmations.add({
+      peer,
+      number,
+      isEndorsed,
+      mark,
+      endedSlot: 0,
+      unknown: [],
+      pendingResets: [],
+      acceptsWithheld: false,
+    });
   const answers = (passedMark = 0): string[] => {
     confirmations.answer(passedMark, { onReportConfirmed: (n) => sent.push(`own report ${n}`) });
     return sent.splice(0);

@@ -1,3 +1,5 @@
+import { RESETS_DECIDED, type SessionKey, type Withheld } from '../../liveness/messages.ts';
+import type { PendingReset } from '../../liveness/session-tracker.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
 import type { PeerPort } from '../peer-port.ts';
 
@@ -17,12 +19,21 @@ export type Confirming = Pick<
 export interface Report {
   readonly peer: number;
   readonly number: number;
-  /** The mark of the age reset that must be decided first. */
+  /** See `SessionReport`. */
+  readonly acceptsWithheld: boolean;
+  /** Without that, this mark must be decided first. It follows all age resets so far. */
   readonly mark: number;
   /** Its sender had promised no higher ballot when it sent the report. */
   readonly isEndorsed: boolean;
-  /** See `Confirmation`. */
+  /** See `ReportReceipt`. */
+  readonly pendingResets: readonly PendingReset[];
+  readonly unknown: readonly SessionKey[];
   readonly endedSlot: number;
+}
+
+/** Receives the confirmations of the leader's own reports. */
+export interface OwnConfirmations {
+  onReportConfirmed(number: number, withheld: readonly Withheld[]): void;
 }
 
 interface Waiting extends Report {
@@ -33,7 +44,7 @@ interface Waiting extends Report {
 
 /**
  * The reports that wait on the leader until a write quorum is known to have promised no higher
- * ballot when they were sent. The README lists the three kinds of evidence.
+ * ballot when they were sent. The README of `liveness` lists the three kinds of evidence.
  */
 export class Confirmations {
   private readonly paxos: Confirming;
@@ -41,6 +52,8 @@ export class Confirmations {
   private readonly serverId: number;
   /** By sender, because confirming a report makes its sender discard the earlier ones. */
   private readonly queues = new Map<number, Waiting[]>();
+  /** For each replica with withheld sessions, the first mark that lets one of them be confirmed. */
+  private readonly awaitedMarks = new Map<number, number>();
   private lastRequest = 0;
   /** The probe of the latest report that needs one, now and at the last tick. */
   private lastProbe = 0;
@@ -75,18 +88,23 @@ export class Confirmations {
       if (id !== serverId) peers.requestEndorsement?.(id, paxos.ballot, this.lastRequest);
   }
 
-  /** Removes and answers the reports that are confirmed, and whose age resets are decided. */
-  answer(passedMark: number, own: { onReportConfirmed(number: number): void }): void {
-    if (this.queues.size === 0) return;
-    const { confirmedProbe, endorsedRequest, decidedSlot } = this.paxos;
+  /** Removes and answers the reports that are confirmed. */
+  answer(passedMark: number, own: OwnConfirmations): void {
+    if (this.queues.size === 0 && this.awaitedMarks.size === 0) return;
+    const { confirmedProbe, endorsedRequest } = this.paxos;
+    for (const [peer, mark] of this.awaitedMarks) {
+      if (mark > passedMark) continue;
+      this.awaitedMarks.delete(peer);
+      this.send(peer, RESETS_DECIDED, 0, [], own);
+    }
     for (const [peer, queue] of this.queues) {
       for (let first = queue[0]; first !== undefined; first = queue[0]) {
         const hasQuorum = first.probe <= confirmedProbe || first.request <= endorsedRequest;
-        if (!hasQuorum || first.mark > passedMark) break;
+        if (!hasQuorum || (!first.acceptsWithheld && first.mark > passedMark)) break;
         queue.shift();
-        const { number, endedSlot } = first;
-        if (peer === this.serverId) own.onReportConfirmed(number);
-        else this.peers.confirmReport(peer, { number, decidedSlot, endedSlot });
+        const { number, unknown, endedSlot, acceptsWithheld } = first;
+        if (acceptsWithheld) this.send(peer, number, 0, this.withheldOf(first, passedMark), own);
+        else this.send(peer, number, unknown.length > 0 ? endedSlot : 0, [], own);
       }
       if (queue.length === 0) this.queues.delete(peer);
     }
@@ -94,6 +112,30 @@ export class Confirmations {
 
   clear(): void {
     this.queues.clear();
+    this.awaitedMarks.clear();
     this.lastProbe = this.probeAtTick = 0;
+  }
+
+  private withheldOf(report: Report, passedMark: number): Withheld[] {
+    const { peer, unknown, pendingResets, endedSlot } = report;
+    const withheld = unknown.map(({ high, low }) => ({ high, low, untilSlot: endedSlot }));
+    for (const { high, low, mark } of pendingResets) {
+      if (mark <= passedMark) continue;
+      withheld.push({ high, low, untilSlot: Number.POSITIVE_INFINITY });
+      this.awaitedMarks.set(peer, Math.min(mark, this.awaitedMarks.get(peer) ?? mark));
+    }
+    return withheld;
+  }
+
+  private send(
+    peer: number,
+    number: number,
+    endedSlot: number,
+    withheld: readonly Withheld[],
+    own: OwnConfirmations,
+  ): void {
+    const { decidedSlot } = this.paxos;
+    if (peer === this.serverId) own.onReportConfirmed(number, withheld);
+    else this.peers.confirmReport(peer, { number, decidedSlot, endedSlot, withheld });
   }
 }

@@ -12,7 +12,7 @@ it.each([1, 3])(
     const { attachment } = silent;
     if (attachment === null) throw new Error('no session');
     group.clock.advance(2_000);
-    const { freshness, clock, state, expiry } = group.replica(leader);
+    const { liveness, clock, state, expiry } = group.replica(leader);
     const [deadlineMs = 0] = expiry.byDeadline().keys();
     // The disks hang too briefly to stop the timers.
     group.clock.advance(deadlineMs - clock.monotonicMs() - 500);
@@ -20,7 +20,7 @@ it.each([1, 3])(
     for (const path of ['/a', '/b', '/c']) group.create(leader, busy, path, 'x'.repeat(1_000_000));
     expect(silent.told).toEqual(['attached']);
     group.clock.advance(1_000);
-    freshness.mayAnswer(attachment, clock.monotonicMs());
+    liveness.mayAnswer(attachment, clock.monotonicMs());
     group.clock.advance(200);
     expect(state.sessions.size).toBe(2);
     expect(silent.told).toContain('detached');

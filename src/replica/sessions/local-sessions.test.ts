@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { Writer } from '../../base/writer.ts';
+import { Leases } from '../../liveness/leases.ts';
 import { Err } from '../../protocol/constants.ts';
 import type { Outcome } from '../../state/outcome.ts';
 import { State } from '../../state/state.ts';
@@ -19,7 +20,13 @@ it.each([
     },
     end(): void {},
   };
-  const sessions = new LocalSessions(new State({ seed: [1, 2] }), {} as SessionIds, sink, 0);
+  const sessions = new LocalSessions(
+    new State({ seed: [1, 2] }),
+    {} as SessionIds,
+    sink,
+    0,
+    new Leases(1_000, 100),
+  );
   const client = { opening: 0, isInputEnded, onDetached: () => done.push('close') };
   const request = { timeoutMs: 6_000, passwordHash: new Uint8Array(32), askedMs: 0 };
   sessions.leaderIs(1, 0);

@@ -1,10 +1,13 @@
 import { OPENINGS_UNDER_WAY_MAX } from '../../base/limits.ts';
 import { PairMap } from '../../base/pair-map.ts';
 import type { Writer } from '../../base/writer.ts';
-import type { Expiry, Lease } from '../../liveness/expiry.ts';
+import type { Expiry, Timer } from '../../liveness/expiry.ts';
+import type { Leases } from '../../liveness/leases.ts';
+import { PendingResumes, type Resume } from '../../liveness/pending-resumes.ts';
 import { Err } from '../../protocol/constants.ts';
 import { CommandKind } from '../../state/command.ts';
 import { type Outcome, Verdict } from '../../state/outcome.ts';
+import { isSamePasswordHash } from '../../state/session-commands.ts';
 import type { State } from '../../state/state.ts';
 import { Attachment, type Client } from './attachment.ts';
 import type { SessionId, SessionIds } from './session-ids.ts';
@@ -21,6 +24,8 @@ export interface OpeningRequest {
 interface Opening extends OpeningRequest {
   readonly client: Client;
   askedMs: number;
+  /** Set if the session is kept alive meanwhile. */
+  resume?: Resume;
 }
 
 /** Where commands that open or attach a session go. */
@@ -31,6 +36,8 @@ export interface OpeningSink {
 
 /** The sessions that are connected to this replica, and those being opened or attached. */
 export class LocalSessions {
+  readonly resumes: PendingResumes = new PendingResumes();
+  private readonly leases: Leases<Attachment>;
   private readonly state: State;
   private readonly ids: SessionIds;
   private readonly sink: OpeningSink;
@@ -49,7 +56,14 @@ export class LocalSessions {
   private lastNumber: number;
 
   /** `firstNumber` must differ between replicas, and between instances of one. See `Outbox`. */
-  constructor(state: State, ids: SessionIds, sink: OpeningSink, firstNumber: number) {
+  constructor(
+    state: State,
+    ids: SessionIds,
+    sink: OpeningSink,
+    firstNumber: number,
+    leases: Leases<Attachment>,
+  ) {
+    this.leases = leases;
     this.state = state;
     this.ids = ids;
     this.sink = sink;
@@ -58,10 +72,6 @@ export class LocalSessions {
 
   get(high: number, low: number): Attachment | undefined {
     return this.attachments.get(high, low);
-  }
-
-  values(): IterableIterator<Attachment> {
-    return this.attachments.values();
   }
 
   /** An id that no session here has. */
@@ -79,8 +89,11 @@ export class LocalSessions {
 
   /** Attaches a known session to `client`; an older local connection of it is closed at apply. */
   attach(client: Client, high: number, low: number, request: OpeningRequest): void {
-    const known = this.state.sessions.get(high, low)?.generation ?? 0;
-    this.submit({ client, ...request }, CommandKind.attachSession, high, low, known);
+    const session = this.state.sessions.get(high, low);
+    const opening: Opening = { client, ...request };
+    if (session !== undefined && isSamePasswordHash(session.passwordHash, request.passwordHash))
+      opening.resume = { high, low, timeoutMs: session.timeoutMs, askedMs: request.askedMs };
+    this.submit(opening, CommandKind.attachSession, high, low, session?.generation ?? 0);
   }
 
   leaderIs(leaderId: number | null, nowMs: number): void {
@@ -90,11 +103,9 @@ export class LocalSessions {
 
   /** Called when a connection closes. Its session remains until it expires. */
   detach(client: Client, attachment: Attachment | null): void {
-    this.openings.delete(client.opening);
+    this.takeOpening(client.opening);
     this.unsent.delete(client.opening);
-    if (attachment === null) return;
-    if (this.attachments.get(attachment.high, attachment.low) !== attachment) return;
-    this.attachments.delete(attachment.high, attachment.low);
+    if (attachment !== null) this.remove(attachment);
   }
 
   /** Whether a client of this server waits for the open or attach command with this number. */
@@ -103,46 +114,37 @@ export class LocalSessions {
   }
 
   /** Handles an applied open or attach command of any replica. `nowMs` is approximate. */
-  deliverAttachment(outcome: Outcome, lease: Lease | null, nowMs: number): void {
+  deliverAttachment(outcome: Outcome, timer: Timer | null, nowMs: number): void {
     if (this.inFlight.delete(outcome.sequence)) this.sendWaiting(nowMs);
     // A duplicate sent to a new leader finds no opening. The session that it creates is unused.
-    const opening = this.openings.get(outcome.sequence);
-    this.openings.delete(outcome.sequence);
+    const opening = this.takeOpening(outcome.sequence);
     if (opening !== undefined) opening.client.opening = 0;
     if (opening !== undefined && outcome.error === Err.sessionMoved) {
       this.attachAgain(opening, outcome);
       return;
     }
-    if (lease === null) {
+    if (timer === null) {
       opening?.client.onAttached(null);
       return;
     }
     const { sessionHigh: high, sessionLow: low } = outcome;
     const before = this.attachments.get(high, low);
     if (opening === undefined) {
-      before?.moved(lease);
+      if (before !== undefined) before.hasMoved = true;
       return;
     }
-    if (before !== undefined) {
-      this.attachments.delete(high, low);
-      before.client.onDetached();
-    }
-    const attachment = new Attachment(outcome, opening.client, lease);
-    // The leader started its timer when it applied this command, which can be long ago if the local
-    // disk hung. The time of the request is a safe lower bound.
-    attachment.confirmedMs = opening.askedMs;
+    if (before !== undefined) this.disconnect(before);
+    const attachment = new Attachment(outcome, opening.client, timer, opening.askedMs);
+    this.leases.add(attachment);
     this.attachments.set(high, low, attachment);
     opening.client.onAttached(attachment);
   }
 
-  /** Switches to the leases of a new leadership, keeping the last activity of local sessions. */
+  /** Switches to the timers of a new leadership. */
   follow(expiry: Expiry): void {
     for (const attachment of this.attachments.values()) {
-      const { high, low, lease } = attachment;
-      const fresh = expiry.get(high, low);
-      if (fresh === undefined) continue;
-      fresh.heardMs = Math.max(fresh.heardMs, lease.heardMs);
-      attachment.lease = fresh;
+      const timer = expiry.get(attachment.high, attachment.low);
+      if (timer !== undefined) attachment.follow(timer);
     }
   }
 
@@ -162,21 +164,34 @@ export class LocalSessions {
       this.cutOff(high, low);
       return;
     }
-    if (outcome.closedSession) this.attachments.delete(high, low);
+    if (outcome.closedSession) this.remove(attachment);
     attachment.client.onOutcome(outcome);
   }
 
-  /** Disconnects a session that may have expired, unless it has been attached again since. */
-  doubt(attachment: Attachment): void {
-    const { high, low } = attachment;
-    if (this.attachments.get(high, low) === attachment) this.cutOff(high, low);
+  /** Closes the attachment's connection, if it still has one. Its client may resume the session. */
+  disconnect(attachment: Attachment): void {
+    if (this.remove(attachment)) attachment.client.onDetached();
   }
 
   /** Disconnects a session that has ended, or may have, without its client closing it. */
   cutOff(high: number, low: number): void {
     const attachment = this.attachments.get(high, low);
+    if (attachment !== undefined) this.disconnect(attachment);
+  }
+
+  private remove(attachment: Attachment): boolean {
+    const { high, low } = attachment;
+    if (this.attachments.get(high, low) !== attachment) return false;
     this.attachments.delete(high, low);
-    attachment?.client.onDetached();
+    this.leases.close(attachment);
+    return true;
+  }
+
+  private takeOpening(number: number): Opening | undefined {
+    const opening = this.openings.get(number);
+    this.openings.delete(number);
+    if (opening?.resume !== undefined) this.resumes.delete(opening.resume);
+    return opening;
   }
 
   /**
@@ -202,6 +217,7 @@ export class LocalSessions {
     const number = ++this.lastNumber;
     this.openings.set(number, opening);
     opening.client.opening = number;
+    if (opening.resume !== undefined) this.resumes.add(opening.resume);
     this.unsent.set(number, () => {
       const writer = this.sink.begin(kind, high, low, generation, number);
       writer.i32(opening.timeoutMs);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { SLICE_COST, TURN_COST } from '../../io/slices.ts';
 import { TestGroup } from '../group.test-helper.ts';
 import type { Attachment } from './attachment.ts';
-import { RESUME_COST } from './freshness.ts';
+import { RESUME_COST } from './lease-driver.ts';
 
 const TIMEOUT_MS = 16_000;
 
@@ -10,7 +10,7 @@ it('a replica resumes many held clients over several turns, each of them once', 
   const group = new TestGroup();
   const [follower] = group.followers();
   const { clock } = group;
-  const { freshness } = group.replica(follower);
+  const { liveness } = group.replica(follower);
   const clients = Array.from({ length: 500 }, () => group.client(follower, TIMEOUT_MS));
   clock.advance(TIMEOUT_MS / 2);
   const resumed: number[] = [];
@@ -21,7 +21,7 @@ it('a replica resumes many held clients over several turns, each of them once', 
       if (inTurn === 0) clock.afterTurn(() => (inTurn = 0));
       mostInTurn = Math.max(mostInTurn, ++inTurn);
     };
-    expect(freshness.mayAnswer(client.attachment as Attachment, clock.monotonicMs())).toBe(false);
+    expect(liveness.mayAnswer(client.attachment as Attachment, clock.monotonicMs())).toBe(false);
   });
   clock.advance(100);
   expect(resumed).toEqual(clients.map((_, i) => i));

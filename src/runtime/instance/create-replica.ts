@@ -92,7 +92,7 @@ export function createReplica(
     tickTimeMs: config.tickTimeMs,
     heartbeatMs: timeouts.heartbeatMs,
     reconfigSyncMs: timeouts.reconfigSyncMs,
-    lagLimitMs: timeouts.syncLimitMs,
+    syncLimitMs: timeouts.syncLimitMs,
     flags: flagsOf(config),
     slowAppends: {
       thresholdMs: config.fsyncWarningThresholdMs,

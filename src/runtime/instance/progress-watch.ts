@@ -4,7 +4,10 @@ import type { Condition } from '../../server/service/state.ts';
 
 export const PROGRESS_CHECK_MS = 500;
 
-type Watched = Pick<Replica, 'hasLeader' | 'hasOwnCommands' | 'ownProgress'> & {
+type Watched = Pick<
+  Replica,
+  'hasLeader' | 'hasOwnCommands' | 'ownProgress' | 'areWritesBlocked'
+> & {
   readonly paxos: { readonly lastSlot: number };
   readonly writes: { readonly waitedMs: number };
   readonly state: { readonly slot: number };
@@ -39,7 +42,8 @@ export class ProgressWatch {
     // The longer limit allows for slow links, which do not explain a wait for the local disk.
     const isDiskHung = replica.writes.waitedMs >= timeouts.diskWriteDelayMs;
     const limitMs = isDiskHung ? timeouts.diskWriteDelayMs : timeouts.writeDelayMs;
-    const isDelayed = waitedMs >= limitMs && this.awaitedNow() === this.awaited;
+    const isLate = waitedMs >= limitMs || (replica.areWritesBlocked && waitedMs > 0);
+    const isDelayed = isLate && this.awaitedNow() === this.awaited;
     // Without a leader, the server reports that instead.
     if (!isDelayed || !replica.hasLeader) return [];
     return [{ code: 'writes-delayed', detail: `for ${Math.floor(waitedMs / 1_000)} s` }];

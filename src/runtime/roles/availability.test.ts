@@ -69,8 +69,10 @@ function roleOf(
       paxos,
       handOver,
       writes: { isHeld: false },
-      freshness: {
-        unansweredMs: () => (replica.unansweredMs === undefined ? 0 : replica.unansweredMs),
+      leases: {
+        reports: {
+          unansweredMs: () => (replica.unansweredMs === undefined ? 0 : replica.unansweredMs),
+        },
       },
       runAhead: {
         get waitedMs() {

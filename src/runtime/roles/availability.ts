@@ -6,6 +6,7 @@ import type { Isolation } from '../../liveness/leaderless.ts';
 import { compareBallots, sameBallot } from '../../paxos/ballot.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
+import type { DroppedClients } from '../../server/server.ts';
 import { REASONS } from '../../server/service/reasons.ts';
 import type { ReplicationFacts, ServiceState } from '../../server/service/state.ts';
 import type { DiskPolicy } from '../disk/policy.ts';
@@ -16,7 +17,7 @@ const READ_ONLY_AFTER_MS = 2_000;
 const CHECK_INTERVAL_MS = 100;
 
 /** Returns the number of clients that it has disconnected. */
-type Drop = (which: 'read-only' | 'leaderless' | 'all') => number;
+type Drop = (which: DroppedClients) => number;
 
 export interface AvailabilityOptions {
   readonly ensemble: EnsembleConfig;
@@ -153,6 +154,7 @@ export class EnsembleAvailability implements Availability {
       this.options.disk.check();
       this.checkLeaderReachable();
       this.checkIsolation(drop);
+      if (this.options.replica.areWritesBlocked) this.dropWriters(drop);
       this.lag.check(CHECK_INTERVAL_MS);
       const refusesClients = disconnectsAtOnce(service());
       if (refusesClients && !this.refusing) drop('all');
@@ -162,6 +164,12 @@ export class EnsembleAvailability implements Availability {
 
   stop(): void {
     this.stopChecking();
+  }
+
+  private dropWriters(drop: Drop): void {
+    const clients = drop('writers');
+    const message = 'writes do not reach the leader: disconnecting writers so that they fail over';
+    if (clients > 0) this.options.logger.info({ clients }, message);
   }
 
   /** The majority may have a leader, which expires the sessions that wait here. */
@@ -185,7 +193,7 @@ export class EnsembleAvailability implements Availability {
   private countIsolation(): void {
     const { replica, clock } = this.options;
     const { isInContact } = this;
-    const unansweredMs = replica.freshness.unansweredMs(clock.monotonicMs());
+    const unansweredMs = replica.leases.reports.unansweredMs(clock.monotonicMs());
     if (isInContact && unansweredMs !== null) {
       this.isolatedChecks = 0;
       this.isolatedMs = unansweredMs;

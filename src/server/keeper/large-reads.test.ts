@@ -52,7 +52,7 @@ function countOutput({ peer }: Session) {
 function pass(server: TestServer, ms: number): void {
   for (let passed = 0; passed < ms; passed += 1_000) {
     for (const { attachment } of server.context.connections) {
-      if (attachment !== null) attachment.lease.heardMs = server.clock.monotonicMs();
+      if (attachment !== null) attachment.timer.heardMs = server.clock.monotonicMs();
     }
     server.clock.advance(1_000);
   }

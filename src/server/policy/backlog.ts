@@ -4,26 +4,14 @@ import type { Account } from './accounts.ts';
 
 const DROPPED =
   "connection closed: its requests waited for the tenant's limit for a session timeout; send fewer, or raise the limit";
-const NEVER = Number.POSITIVE_INFINITY;
 
 /** The requests of a held connection. Its pings wait among them, so this renews its session. */
 export class Backlog {
   private readonly caller: Caller;
-  /** The later of the last arrival and the start of the backlog. */
-  private heardMs = NEVER;
   private countedBytes = 0;
 
   constructor(caller: Caller) {
     this.caller = caller;
-  }
-
-  /** The connection is held. A backlog lasts through the releases in between. */
-  begin(nowMs: number): void {
-    if (this.heardMs === NEVER) this.heardMs = nowMs;
-  }
-
-  arrived(isHeld: boolean): void {
-    this.heardMs = isHeld ? this.caller.nowMs : NEVER;
   }
 
   /** Records the size of its buffer. */
@@ -40,25 +28,14 @@ export class Backlog {
     return account.backlogBytes * accounts.connectedCount < limits.memory.pendingWriteBytes;
   }
 
-  /**
-   * Renews the session, or closes the connection a timeout after the last arrival. A waiting C
-   * client sends nothing, so silence alone does not show that the client is dead.
-   */
+  /** Renews the session, or closes the connection a timeout after the last arrival. */
   keepAlive({ tenant }: Account, nowMs: number, stalledMs: number): void {
     const { caller } = this;
     const { attachment, context } = caller;
-    const session = attachment ?? caller.readOnlySession;
-    if (session === null) return;
-    this.heardMs += stalledMs;
-    if (nowMs - this.heardMs >= session.timeoutMs) {
-      context.policyMonitor.backlogsDropped++;
-      context.refusals.log(DROPPED, caller.remoteAddress, { tenant: tenant.name }, tenant.name);
-      caller.close();
+    if (attachment === null || context.replica.leases.keepAlive(attachment, nowMs, stalledMs))
       return;
-    }
-    if (attachment !== null) {
-      if (!context.replica.freshness.mayAnswer(attachment, nowMs)) return;
-      attachment.lease.heardMs = attachment.usedMs = nowMs;
-    }
+    context.policyMonitor.backlogsDropped++;
+    context.refusals.log(DROPPED, caller.remoteAddress, { tenant: tenant.name }, tenant.name);
+    caller.close();
   }
 }

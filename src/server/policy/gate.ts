@@ -220,10 +220,6 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     this.account.turns.spend(sharedBytes >>> 1);
   }
 
-  arrived(): void {
-    this.backlog.arrived(this.isHolding);
-  }
-
   /** Whether the held connection, with so much input in a buffer of this size, may read more. */
   mayReadAhead(bytes: number, bufferBytes: number): boolean {
     const { account, backlog } = this;
@@ -387,7 +383,6 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     }
     this.waitsFor = what;
     this.heldMs = nowMs;
-    this.backlog.begin(nowMs);
     context.accounts.hold(this);
     if (what !== 'session') what.add(this);
     return wait;

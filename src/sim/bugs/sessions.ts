@@ -86,10 +86,11 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     breaks: 'under fast changes of leaders no session ever ends',
     edits: [
       edit(
-        'replica/leadership.ts',
+        'liveness/session-tracker.ts',
         'this.expiry.start(high, low, timeoutMs, nowMs - (timeoutMs * age) / QUARTERS);',
         'this.expiry.start(high, low, timeoutMs, age < 0 ? 0 : nowMs);',
       ),
+      edit('liveness/session-tracker.ts', 'timer.age = age;', ''),
     ],
     focus: {
       ...LEADERS_CHANGE,
@@ -133,9 +134,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     isFast: true,
     layer,
     breaks: "programmer's guide, ZooKeeper Sessions",
-    edits: [
-      edit('liveness/expiry.ts', 'else expired(lease);', 'else if (last < 0) expired(lease);'),
-    ],
+    edits: [edit('liveness/expiry.ts', 'expired(timer);', 'if (nowMs < 0) expired(timer);')],
     focus: { safetyMs: 5_000, steps: ['write', 'abandon'], faults: ['partition'] },
   },
   {
@@ -143,7 +142,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     isFast: true,
     layer,
     breaks: 'a dead session ends within its timeout plus one tick',
-    edits: [edit('replica/sessions/freshness.ts', 'this.closed.add(attachment);', '')],
+    edits: [edit('liveness/leases.ts', 'this.hasGrants && !this.isStandalone', 'false')],
     focus: CALM,
   },
   {
@@ -153,8 +152,8 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'liveness/expiry.ts',
-        'lease.grantedMs = nowMs + windowMs;',
-        'lease.grantedMs = Math.max(lease.grantedMs, nowMs + windowMs);',
+        'timer.grantedMs = nowMs + windowMs;',
+        'timer.grantedMs = Math.max(timer.grantedMs, nowMs + windowMs);',
       ),
     ],
     focus: CALM,
@@ -164,7 +163,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     layer,
     breaks: 'no client trusts an expired session',
     edits: [
-      edit('liveness/expiry.ts', 'lease.fixedMs = Math.max(lease.fixedMs, nowMs + windowMs);', ''),
+      edit('liveness/expiry.ts', 'timer.fixedMs = Math.max(timer.fixedMs, nowMs + windowMs);', ''),
     ],
     focus: { ...CUT_OFF, level: 2 },
   },
@@ -172,14 +171,14 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     name: 'a write is answered before its session is confirmed',
     layer,
     breaks: 'no client trusts an expired session',
-    edits: [edit('replica/sessions/freshness.ts', 'attachment.unconfirmedWriteMs = nowMs;', '')],
+    edits: [edit('liveness/leases.ts', 'lease.unconfirmedWriteMs = nowMs;', '')],
     // The log advances while the reports of followers are lost, for 3 of every 4 s.
     faultEdits: [
       edit(
         'replica/peer-inbox.ts',
         'if (!leader.leadsUnder(ballot) || !leader.tracksSessions) return;',
         `if (!leader.leadsUnder(ballot) || !leader.tracksSessions) return;
-    const nowMs = this.options.clock.monotonicMs();
+    const nowMs = this.options.liveness.options.clock.monotonicMs();
     if (nowMs < 10_000 && nowMs % 4_000 > 1_000) return;`,
       ),
     ],
@@ -273,14 +272,8 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'replica/sessions/local-sessions.ts',
-        'this.attachments.delete(high, low);\n      before.client.onDetached();',
-        'this.attachments.delete(high, low);',
-      ),
-      // No report includes such a session, so it would wait for a confirmation forever.
-      edit(
-        'replica/sessions/freshness.ts',
-        'const { timeoutMs, lease, confirmedMs } = attachment;',
-        'const { timeoutMs, lease } = attachment;\n    const { confirmedMs } = this;',
+        'if (before !== undefined) this.disconnect(before);',
+        '',
       ),
     ],
     focus: MOVES,
@@ -290,17 +283,9 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     layer,
     breaks: 'no client trusts an expired session',
     edits: [
-      edit(
-        'replica/sessions/freshness.ts',
-        'if (this.confirmedMs === Number.POSITIVE_INFINITY) return true;',
-        'if (nowMs > 0) return true;',
-      ),
+      edit('liveness/lease.ts', 'return atMs < this.confirmedUntilMs;', 'return true;'),
       // Otherwise the reply would be held back instead of the request.
-      edit(
-        'replica/sessions/freshness.ts',
-        'if (nowMs - this.confirmedMs < slackMs) return true;',
-        'if (nowMs > 0) return true;',
-      ),
+      edit('liveness/leases.ts', 'nowMs < lease.confirmedUntilMs + timeoutMs * PING_SHARE', 'true'),
     ],
     focus: {
       ...LEADERS_CHANGE,

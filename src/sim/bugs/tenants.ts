@@ -57,10 +57,19 @@ export const TENANT_BUGS: readonly PlantedBug[] = [
     layer: 'server',
     breaks: 'no session expires because a rate limit holds its requests',
     edits: [
-      edit('server/policy/backlog.ts', 'attachment.lease.heardMs = attachment.usedMs = nowMs;', ''),
+      edit('liveness/leases.ts', 'this.noteActivity(lease, nowMs, true);', ''),
+      edit('liveness/leases.ts', 'nowMs;\n    this.noteActivity(lease, nowMs, false);', 'nowMs;'),
+      edit('server/early-pings.ts', 'leases.noteActivity(attachment, nowMs, false);', ''),
     ],
     // In an ensemble, waiting for the leader's confirmation renews the session too.
     focus: { ...held, servers: 1, faults: ['kill'] },
+  },
+  {
+    name: 'a ping that was answered in the backlog is answered again',
+    layer: 'server',
+    breaks: 'each request gets exactly one reply',
+    edits: [edit('server/early-pings.ts', 'this.answered > this.deferred;', 'false;')],
+    focus: held,
   },
   {
     name: 'new requests of a held connection overtake its backlog',
@@ -69,8 +78,8 @@ export const TENANT_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'server/frames.ts',
-        'this.gate?.arrived();\n    if (input.length > 0) {',
-        'this.gate?.arrived();\n    if (input.length > 0 && !this.isHeld) {',
+        'const input = this.input;\n    if (input.length > 0) {',
+        'const input = this.input;\n    if (input.length > 0 && !this.isHeld) {',
       ),
     ],
     focus: held,

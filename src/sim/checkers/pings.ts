@@ -8,7 +8,7 @@ const ANSWERED_SHARE = 1 / 4;
 /**
  * Once a session's close is decided, servers stop answering its pings. Otherwise its client would
  * keep trusting it. A partitioned server may answer for a quarter of the timeout (see
- * `replica/sessions/freshness.ts`), and a lagging one for `lagUs`.
+ * `liveness/README.md`), and a lagging one for `lagUs`.
  */
 export function checkPings(evidence: Evidence, lagUs: number): string[] {
   const closedUs = new Map<bigint, number>();

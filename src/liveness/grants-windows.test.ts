@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { attached } from './attachment.test-helper.ts';
-import type { Attachment } from './attachment.ts';
 import { Grants } from './grants.ts';
+import { leaseOf } from './lease.test-helper.ts';
+import type { Lease } from './lease.ts';
 
 /** The slack and the shortest window are 200 ms. */
 const grantsOf = (): Grants => new Grants(400, 10);
 
-function windowAt(nowMs: number, fields: Partial<Attachment>, isWaiting = false): number | null {
-  return grantsOf().next(attached(fields), isWaiting, 1, nowMs)?.windowMs ?? null;
+function windowAt(nowMs: number, fields: Partial<Lease>, isWaiting = false): number | null {
+  return grantsOf().next(leaseOf(fields), isWaiting, 1, nowMs)?.windowMs ?? null;
 }
 
 it('the slack is half a tick, but at most a quarter of the timeout', () => {
@@ -18,7 +18,7 @@ it('a window covers four round trips, and shrinks gradually after a slow one', (
   const grants = grantsOf();
   const windowAfter = (tookMs: number) => {
     grants.noteRoundTrip(tookMs);
-    return grants.next(attached(), true, 1, 1_000)?.windowMs;
+    return grants.next(leaseOf(), true, 1, 1_000)?.windowMs;
   };
   expect([70, 0, 0].map(windowAfter)).toEqual([280, 210, 200]);
 });
@@ -35,7 +35,7 @@ describe('the grant of a session in use', () => {
   });
 
   it('is repeated for a waiting client, and is neither shortened nor revoked by that', () => {
-    const one = attached({ reportedMs: 1_000, grantedMs: 1_290 });
+    const one = leaseOf({ reportedMs: 1_000, grantedMs: 1_290 });
     expect([grantsOf().next(one, true, 7, 1_000)?.windowMs, one.revokedBelow]).toEqual([290, 0]);
   });
 });
@@ -52,14 +52,13 @@ describe('the grant of an idle session', () => {
   });
 
   it('is shortened to its slack, which also shortens the confirmed window', () => {
-    const one = attached({
+    const one = leaseOf({
       reportedMs: 1_000,
-      confirmedMs: 1_000,
-      windowMs: 300,
+      confirmedUntilMs: 1_300,
       grantedMs: 1_300,
     });
     grantsOf().next(one, false, 7, 1_100);
-    expect(one).toMatchObject({ grantedMs: 1_200, windowMs: 200, revokedBelow: 7 });
+    expect(one).toMatchObject({ grantedMs: 1_200, confirmedUntilMs: 1_200, revokedBelow: 7 });
   });
 
   it('ends no earlier than a third of the timeout ago, for the output that was sent until now', () => {

@@ -1,6 +1,6 @@
-import { EXPIRY_SLACK } from '../../liveness/expiry.ts';
-import type { Grant } from '../../liveness/messages.ts';
-import type { Attachment } from './attachment.ts';
+import { EXPIRY_SLACK } from './expiry.ts';
+import type { Lease } from './lease.ts';
+import type { Grant } from './messages.ts';
 
 /** Clients ping after this fraction of the timeout, and disconnect after the rest of it. */
 export const PING_SHARE: number = 1 / 3;
@@ -27,6 +27,20 @@ export class Grants {
     this.heartbeatMs = heartbeatMs;
   }
 
+  /** No grant is renewed longer than this before its end. */
+  get leadMs(): number {
+    return Math.max(this.slackMs, this.delaysMs) / 2;
+  }
+
+  private get delaysMs(): number {
+    return DELAYS_PER_GRANT * Math.max(this.heartbeatMs, this.roundTripMs, this.unconfirmedMs);
+  }
+
+  /** A lease in use needs no new grant until `leadMs` before this time. */
+  deadlineOf({ grantedMs, usedMs, timeoutMs }: Lease): number {
+    return Math.min(grantedMs, usedMs + timeoutMs * RENEWAL_SHARE + this.slackMs / 2);
+  }
+
   /** How long after its last activity a session's final grant ends. */
   slackOf(timeoutMs: number): number {
     return Math.min(this.slackMs, timeoutMs * EXPIRY_SLACK);
@@ -43,23 +57,22 @@ export class Grants {
   }
 
   /** The grant that report `serial` should carry for this session, or null if none is due. */
-  next(attachment: Attachment, isWaiting: boolean, serial: number, nowMs: number): Grant | null {
+  next(lease: Lease, isWaiting: boolean, serial: number, nowMs: number): Grant | null {
     const untilMs =
-      isWaiting || isInUse(attachment, nowMs)
-        ? this.renewal(attachment, isWaiting, nowMs)
-        : this.ending(attachment, nowMs);
+      isWaiting || isInUse(lease, nowMs)
+        ? this.renewal(lease, isWaiting, nowMs)
+        : this.ending(lease, nowMs);
     if (untilMs === null) return null;
     // The leader may act on a shorter grant as soon as it is sent.
-    if (untilMs < attachment.grantedMs) attachment.revokedBelow = serial;
-    attachment.windowMs = Math.min(attachment.windowMs, untilMs - attachment.confirmedMs);
-    attachment.grantedMs = untilMs;
-    return { generation: attachment.generation, serial, windowMs: untilMs - nowMs };
+    if (untilMs < lease.grantedMs) lease.revokedBelow = serial;
+    lease.confirmedUntilMs = Math.min(lease.confirmedUntilMs, untilMs);
+    lease.grantedMs = untilMs;
+    return { generation: lease.generation, serial, windowMs: untilMs - nowMs };
   }
 
-  private renewal(attachment: Attachment, isWaiting: boolean, nowMs: number): number | null {
-    const { timeoutMs, grantedMs, reportedMs } = attachment;
-    const delaysMs =
-      DELAYS_PER_GRANT * Math.max(this.heartbeatMs, this.roundTripMs, this.unconfirmedMs);
+  private renewal(lease: Lease, isWaiting: boolean, nowMs: number): number | null {
+    const { timeoutMs, grantedMs, reportedMs } = lease;
+    const { delaysMs } = this;
     const windowMs = Math.min(Math.max(this.slackMs, delaysMs), timeoutMs * EXPIRY_SLACK);
     if (grantedMs === Number.POSITIVE_INFINITY) return nowMs + windowMs;
     const mayBeLost = reportedMs === Number.NEGATIVE_INFINITY;
@@ -69,19 +82,23 @@ export class Grants {
     return Math.max(grantedMs, nowMs + windowMs);
   }
 
-  private ending(attachment: Attachment, nowMs: number): number | null {
-    const { timeoutMs, lease, grantedMs, reportedMs } = attachment;
-    const isNews = lease.heardMs > reportedMs && nowMs - lease.heardMs <= timeoutMs * PING_SHARE;
+  private ending(lease: Lease, nowMs: number): number | null {
+    const { timeoutMs, grantedMs } = lease;
     // Output that was sent until now keeps a ZooKeeper client connected for another 2T/3.
     const untilMs = Math.max(
       lease.heardMs + this.slackOf(timeoutMs),
       nowMs - timeoutMs * PING_SHARE,
     );
     // Without new activity or a longer grant to shorten, a dead client would never expire.
-    return isNews || untilMs < grantedMs ? untilMs : null;
+    return hasNews(lease, nowMs) || untilMs < grantedMs ? untilMs : null;
   }
 }
 
-function isInUse({ usedMs, timeoutMs }: Attachment, nowMs: number): boolean {
+/** The client has been active since the last report, and may still be connected. */
+export function hasNews({ heardMs, reportedMs, timeoutMs }: Lease, nowMs: number): boolean {
+  return heardMs > reportedMs && nowMs - heardMs <= timeoutMs * PING_SHARE;
+}
+
+export function isInUse({ usedMs, timeoutMs }: Lease, nowMs: number): boolean {
   return nowMs - usedMs < timeoutMs * RENEWAL_SHARE;
 }

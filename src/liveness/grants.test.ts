@@ -1,11 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { Prng } from '../../base/prng.ts';
-import { Expiry } from '../../liveness/expiry.ts';
-import { Outcome } from '../../state/outcome.ts';
-import { TestClient } from '../group.test-helper.ts';
-import { Attachment } from './attachment.ts';
-import { Freshness, type TouchReport } from './freshness.ts';
-import { Grants } from './grants.ts';
+import { Prng } from '../base/prng.ts';
+import { Expiry } from './expiry.ts';
+import { Lease } from './lease.ts';
+import { Leases } from './leases.ts';
+import type { SentReport } from './report-log.ts';
 
 const TIMEOUT_MS = 8_000;
 const TICK_MS = 400;
@@ -13,16 +11,31 @@ const STEP_MS = 10;
 
 /** One session on a replica, and the leader's timer for it. */
 class Pair {
-  readonly freshness = new Freshness();
   readonly expiry = new Expiry(1, 0);
-  readonly attachment: Attachment;
+  readonly leases: Leases<Lease>;
+  readonly lease: Lease;
 
-  constructor(isLeader = false) {
-    const outcome = Object.assign(new Outcome(), { generation: 1, timeoutMs: TIMEOUT_MS });
+  constructor(isLeader = false, heartbeatMs = 100) {
     const timer = this.expiry.start(0, 0, TIMEOUT_MS, 0);
     this.touch(1, 0, TIMEOUT_MS / 4, 0);
-    this.attachment = new Attachment(outcome, new TestClient(), isLeader ? timer : { ...timer });
-    this.attachment.confirmedMs = 0;
+    this.leases = new Leases(TICK_MS, heartbeatMs);
+    this.lease = new Lease(timer, isLeader ? timer : { ...timer }, 0);
+    this.leases.add(this.lease);
+  }
+
+  report(nowMs: number): SentReport<Lease> | null {
+    this.leases.heartbeat(nowMs);
+    return this.leases.report(nowMs);
+  }
+
+  /** True if the request is answered. */
+  request(nowMs: number, isUse = true): boolean {
+    const { leases, lease } = this;
+    const isCovered = lease.covers(nowMs);
+    if (!isCovered) leases.hold(lease);
+    if (isCovered) leases.noteActivity(lease, nowMs, isUse);
+    else leases.noteInput(lease, nowMs);
+    return isCovered;
   }
 
   get deadlineMs(): number {
@@ -34,8 +47,8 @@ class Pair {
     this.expiry.touch({ high: 0, low: 0, grant: { generation, serial, windowMs } }, nowMs);
   }
 
-  receive(report: TouchReport, nowMs: number): void {
-    for (const touch of report.sessions) this.expiry.touch(touch, nowMs);
+  receive(report: SentReport<Lease>, nowMs: number): void {
+    for (const touch of report.touches) this.expiry.touch(touch, nowMs);
   }
 }
 
@@ -81,9 +94,9 @@ describe('the leader', () => {
 
   it('does not take its own report for new activity of the client', () => {
     const pair = new Pair(true);
-    pair.attachment.lease.heardMs = 1;
+    pair.request(1);
     for (let nowMs = 100; nowMs < 3 * TIMEOUT_MS; nowMs += 100) {
-      const report = pair.freshness.report([pair.attachment], nowMs);
+      const report = pair.report(nowMs);
       if (report !== null) pair.receive(report, nowMs + 1);
     }
     expect(pair.deadlineMs).toBe(1.25 * TIMEOUT_MS + 101);
@@ -93,7 +106,6 @@ describe('the leader', () => {
 /** Reports and confirmations are delayed, reordered and lost. Returns the number of answers. */
 function runSchedule(prng: Prng): number {
   const pair = new Pair();
-  const { freshness, attachment } = pair;
   const [delayMs, requestChance] = [prng.magnitude(1, 1_500), 1 / prng.magnitude(1, 300)];
   const levelAtMs = prng.pick([0, prng.below(5_000)]);
   const events = new Map<number, (() => void)[]>();
@@ -104,20 +116,18 @@ function runSchedule(prng: Prng): number {
   };
   let [trustedMs, answers] = [0, 0];
   for (; nowMs < 20_000; nowMs += STEP_MS) {
-    if (nowMs >= levelAtMs) freshness.grants ??= new Grants(TICK_MS, 100);
+    if (nowMs >= levelAtMs) pair.leases.hasGrants = true;
     for (const event of events.get(nowMs) ?? []) event();
-    if (prng.chance(requestChance) && freshness.mayAnswer(attachment, nowMs)) {
-      attachment.lease.heardMs = nowMs;
-      if (prng.chance(0.5)) attachment.usedMs = nowMs;
+    if (prng.chance(requestChance) && pair.request(nowMs, prng.chance(0.5))) {
       trustedMs = nowMs + TIMEOUT_MS;
       answers++;
     }
     if (pair.deadlineMs < trustedMs) throw new Error(`expires too early at ${nowMs}`);
-    const report = nowMs % 100 === 0 ? freshness.report([attachment], nowMs) : null;
+    const report = nowMs % 100 === 0 ? pair.report(nowMs) : null;
     if (report === null) continue;
     later(() => {
       pair.receive(report, nowMs);
-      later(() => freshness.confirmed(report.number, nowMs));
+      later(() => pair.leases.confirmed(report.number, [], nowMs));
     });
   }
   return answers;
@@ -130,23 +140,23 @@ it('no schedule of reports lets the leader expire a session that its client trus
 });
 
 it('a replica gives up a grant when it shortens it, even if a confirmation follows', () => {
-  const { freshness, attachment } = new Pair();
-  freshness.grants = new Grants(TICK_MS, 100);
-  attachment.usedMs = attachment.lease.heardMs = 0;
-  const long = freshness.report([attachment], 1_900);
-  const short = freshness.report([attachment], 2_000);
-  expect([long, short].map((one) => one?.sessions[0]?.grant?.windowMs)).toEqual([400, -1_800]);
-  freshness.confirmed(long?.number ?? 0, 2_010);
-  expect(freshness.mayAnswer(attachment, 2_020)).toBe(false);
+  const pair = new Pair();
+  pair.leases.hasGrants = true;
+  pair.request(0);
+  const long = pair.report(1_900);
+  const short = pair.report(2_000);
+  expect([long, short].map((one) => one?.touches[0]?.grant?.windowMs)).toEqual([400, -1_800]);
+  pair.leases.confirmed(long?.number ?? 0, [], 2_010);
+  expect(pair.request(2_020)).toBe(false);
 });
 
 it('a report that a new leader has ignored does not lengthen the next grant', () => {
-  const { freshness, attachment } = new Pair();
-  freshness.grants = new Grants(TICK_MS, 10);
-  freshness.forget([attachment]);
-  expect(freshness.report([attachment], 0)).not.toBeNull();
-  expect(freshness.mayAnswer(attachment, 900)).toBe(false);
-  expect(freshness.report([attachment], 900)?.sessions[0]?.grant?.windowMs).toBe(TICK_MS / 2);
+  const pair = new Pair(false, 10);
+  pair.leases.hasGrants = true;
+  pair.leases.reportAgain();
+  expect(pair.report(0)).not.toBeNull();
+  expect(pair.request(900)).toBe(false);
+  expect(pair.report(900)?.touches[0]?.grant?.windowMs).toBe(TICK_MS / 2);
 });
 
 describe('while a confirmation takes 1.6 s', () => {
@@ -154,18 +164,17 @@ describe('while a confirmation takes 1.6 s', () => {
 
   /** A client that is always busy. Returns when it was held, and how many reports it requested. */
   function runBusyClient() {
-    const { freshness, attachment } = new Pair();
-    freshness.grants = new Grants(TICK_MS, 100);
+    const pair = new Pair();
+    pair.leases.hasGrants = true;
     const inFlight = new Map<number, number>();
     const heldAtMs: number[] = [];
     let requested = 0;
-    freshness.onAwaited = () => requested++;
     for (let nowMs = 0; nowMs < 20_000; nowMs += STEP_MS) {
       const number = inFlight.get(nowMs - CONFIRMATION_MS);
-      if (number !== undefined) freshness.confirmed(number, nowMs);
-      if (!freshness.mayAnswer(attachment, nowMs)) heldAtMs.push(nowMs);
-      else attachment.usedMs = attachment.lease.heardMs = nowMs;
-      const report = nowMs % 100 === 0 ? freshness.report([attachment], nowMs) : null;
+      if (number !== undefined) pair.leases.confirmed(number, [], nowMs);
+      if (!pair.request(nowMs)) heldAtMs.push(nowMs);
+      if (pair.leases.takeReportRequest()) requested++;
+      const report = nowMs % 100 === 0 ? pair.report(nowMs) : null;
       if (report !== null) inFlight.set(nowMs, report.number);
     }
     return { heldAtMs, requested };

@@ -1,0 +1,61 @@
+import { expect, it } from 'vitest';
+import { WritePath } from './write-path.ts';
+
+/** The leader has received nothing for so long, and has confirmed a report every 100 ms. */
+function silentFor(ms: number, heardMs: number | null = 7) {
+  const path = new WritePath(10_000);
+  path.connected(1, -5_000);
+  for (let nowMs = 0; nowMs <= ms; nowMs += 100) path.confirmed(heardMs ?? undefined, nowMs);
+  return path;
+}
+
+it('is stalled after a second of silence, and blocked a second before syncLimit', () => {
+  expect([900, 1_000].map((ms) => silentFor(ms).isStalled)).toEqual([false, true]);
+  expect([8_900, 9_000].map((ms) => silentFor(ms).isBlocked)).toEqual([false, true]);
+});
+
+it('is never stalled under a leader that does not say what it has received', () => {
+  expect(silentFor(9_000, null).isStalled).toBe(false);
+});
+
+it('does not count a time without confirmations in full', () => {
+  const path = silentFor(0);
+  path.confirmed(7, 60_000);
+  expect(path.isBlocked).toBe(false);
+});
+
+it.each([
+  ['any byte arrives', (path: WritePath) => path.confirmed(8, 9_100)],
+  ['a write is applied', (path: WritePath) => path.heartbeat(true, 1)],
+  ['another server leads', (path: WritePath) => path.connected(2, 9_100)],
+])('works again as soon as %s', (_, event) => {
+  const path = silentFor(9_000);
+  event(path);
+  expect(path.isStalled).toBe(false);
+});
+
+it('stays blocked through the first frames of a new connection to the same leader', () => {
+  const path = silentFor(9_000);
+  for (const leaderId of [null, 1]) path.connected(leaderId, 9_000);
+  path.confirmed(8, 9_999);
+  expect(path.isBlocked).toBe(true);
+  path.confirmed(9, 10_000);
+  expect(path.isStalled).toBe(false);
+});
+
+it('needs reports only while a write has waited for a whole heartbeat, or it is stalled', () => {
+  const path = silentFor(0);
+  const beats = [
+    [true, 0],
+    [true, 0],
+    [true, 1],
+    [false, 1],
+  ] as const;
+  expect(beats.map(([has, count]) => path.heartbeat(has, count))).toEqual([
+    false,
+    true,
+    false,
+    false,
+  ]);
+  expect(silentFor(1_000).heartbeat(false, 0)).toBe(true);
+});

@@ -1,0 +1,69 @@
+import { NEVER } from './lease.ts';
+
+/** Twice the interval of the keepalives on a connection between members. */
+const SILENCE_MS = 1_000;
+
+/**
+ * Detects that a member's writes cannot reach a working leader, as when its large packets are
+ * dropped. Confirmations still arrive then, on another connection, and each says when the leader
+ * last received a byte on the connection for writes. A slow link or a stalled disk keeps those
+ * bytes arriving, and so does not count.
+ */
+export class WritePath {
+  /** For how long the leader has confirmed reports while it received nothing else. */
+  private silentMs = 0;
+  private readonly limitMs: number;
+  /** The last confirmation: the time in it, which is on the leader's clock, and when it arrived. */
+  private leaderHeardMs = NEVER;
+  private confirmedMs: number | null = null;
+  private connectedMs = NEVER;
+  private leaderId: number | null = null;
+  /** At the last heartbeat: how many chunks had been applied, and whether others were waiting. */
+  private appliedChunks = 0;
+  private hadWrites = false;
+
+  constructor(syncLimitMs: number) {
+    // A silence is seen late, and not while the connection is being replaced.
+    this.limitMs = Math.max(syncLimitMs - SILENCE_MS, 2 * SILENCE_MS);
+  }
+
+  /** The pings of waiting writers get no early reply, so that their clients move. */
+  get isStalled(): boolean {
+    return this.silentMs >= SILENCE_MS;
+  }
+
+  /** The writers that are still waiting are disconnected. */
+  get isBlocked(): boolean {
+    return this.silentMs >= this.limitMs;
+  }
+
+  /** There is a new connection to the leader, or another leader, or none. */
+  connected(leaderId: number | null, nowMs: number): void {
+    this.connectedMs = nowMs;
+    if (leaderId === null || leaderId === this.leaderId) return;
+    this.leaderId = leaderId;
+    this.silentMs = 0;
+    this.confirmedMs = null;
+  }
+
+  /** True if a report is needed now, to find out whether writes arrive. */
+  heartbeat(hasWrites: boolean, appliedChunks: number): boolean {
+    const hasProgress = appliedChunks !== this.appliedChunks;
+    const isWaiting = hasWrites && this.hadWrites && !hasProgress;
+    if (hasProgress) this.silentMs = 0;
+    this.appliedChunks = appliedChunks;
+    this.hadWrites = hasWrites;
+    return isWaiting || this.isStalled;
+  }
+
+  /** `leaderHeardMs` is absent if the leader is of a version that does not send it. */
+  confirmed(leaderHeardMs: number | undefined, nowMs: number): void {
+    // A new connection delivers a few short frames before it stops at the same large one.
+    const isNew = this.isStalled && nowMs - this.connectedMs < SILENCE_MS;
+    const isSilent = leaderHeardMs === this.leaderHeardMs || (isNew && leaderHeardMs !== undefined);
+    const sinceMs = Math.min(nowMs - (this.confirmedMs ?? nowMs), SILENCE_MS);
+    this.silentMs = isSilent ? this.silentMs + sinceMs : 0;
+    this.leaderHeardMs = leaderHeardMs ?? NEVER;
+    this.confirmedMs = nowMs;
+  }
+}
