@@ -26,8 +26,10 @@ function newDirectory(name = 'quoll-lock-'): string {
 async function otherServer(directory: string): Promise<{ pid: number; kill: () => Promise<void> }> {
   const code =
     'const s = require("node:net").createServer();' +
-    's.listen(process.argv[1] + "/lock-" + process.pid + "-5-abc", () => console.log("up"));';
-  const child = spawn(process.execPath, ['-e', code, directory]);
+    's.listen(process.argv[1] + "/lock-" + process.pid + "-5-" + process.argv[2], () => console.log("up"));';
+  // Only Linux has a boot id. Elsewhere, a claim with one would come from another host.
+  const boot = process.platform === 'linux' ? 'abc' : '';
+  const child = spawn(process.execPath, ['-e', code, directory, boot]);
   await new Promise((resolve) => child.stdout.once('data', resolve));
   const kill = (): Promise<void> =>
     new Promise((resolve) => {
