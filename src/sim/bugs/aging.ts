@@ -14,10 +14,14 @@ function truncated(what: string, file: string, before: string, after: string): P
 export const AGING_BUGS: readonly PlantedBug[] = [
   truncated('a slot', 'paxos/codec.ts', 'f64(anchor.slot)', 'f64(anchor.slot >>> 0)'),
   truncated('a ballot', 'paxos/codec.ts', 'f64(ballot.round)', 'f64(ballot.round >>> 0)'),
-  truncated(
-    "a session report's number",
-    'cluster/transport/session-frames.ts',
-    'f64(confirmation.number)',
-    'f64(confirmation.number >>> 0)',
-  ),
+  {
+    ...truncated(
+      "a probe's number",
+      'paxos/leader.ts',
+      'const heartbeat = { probe,',
+      'const heartbeat = { probe: probe >>> 0,',
+    ),
+    // Each new leader counts its probes anew, so writes go on between the elections.
+    focus: { ageBits: 32, faults: [], safetyMs: 500, backToNormal: true, fillsDisks: false },
+  },
 ];
