@@ -40,6 +40,7 @@ export const RULES = [
   ['bench/', ''],
   ['examples/', 'package/examples package/redis-cache package/languages'],
   ['deploy/', 'deploy/files'],
+  ['.github/', 'deploy/workflow'],
   ['spec/', 'spec'],
   ['tools/ci/', ''],
   ['.ci/', ''],
