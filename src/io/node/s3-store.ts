@@ -1,5 +1,5 @@
 import { createHash, getFips } from 'node:crypto';
-import type { PutObjectCommandInput, S3Client } from '@aws-sdk/client-s3';
+import type { PutObjectCommandInput, S3Client, S3ClientConfig } from '@aws-sdk/client-s3';
 import { errorOf } from '../../base/error-of.ts';
 import {
   type FirstVersions,
@@ -10,6 +10,7 @@ import {
   type VersionPosition,
 } from '../object-store.ts';
 import { proxyAgent } from './https-proxy.ts';
+import { RenewingClient } from './s3-credentials.ts';
 import { Download } from './s3-download.ts';
 import { describeS3Error, isTransient, statusOf } from './s3-errors.ts';
 import { readVersionPage } from './s3-versions.ts';
@@ -40,7 +41,7 @@ export class S3Store implements ObjectStore {
   };
   private readonly location: S3Location;
   private readonly inFlight = new Set<AbortController>();
-  private opened: Promise<{ sdk: Sdk; client: S3Client }> | null = null;
+  private opened: Promise<{ sdk: Sdk; clients: RenewingClient }> | null = null;
   private isClosed = false;
 
   constructor(location: S3Location) {
@@ -102,7 +103,7 @@ export class S3Store implements ObjectStore {
     this.isClosed = true;
     for (const controller of this.inFlight) controller.abort(new Error('the store is closed'));
     this.opened?.then(
-      ({ client }) => client.destroy(),
+      ({ clients }) => clients.destroy(),
       () => {},
     );
   }
@@ -166,11 +167,15 @@ export class S3Store implements ObjectStore {
     try {
       if (this.isClosed) throw new Error('the store is closed');
       this.opened ??= openClient(this.location);
-      const done = this.opened.then(async ({ sdk, client }) => {
+      const done = this.opened.then(async ({ sdk, clients }) => {
+        const client = await clients.current();
         // The client caches them, so the request is signed with these.
         const { secretAccessKey, sessionToken } = await client.config.credentials();
         secrets.push(secretAccessKey, sessionToken);
-        return run(sdk, client, { abortSignal: signal });
+        return run(sdk, client, { abortSignal: signal }).catch((error: unknown) => {
+          clients.noteFailure(error);
+          throw error;
+        });
       });
       return await Promise.race([done, aborted]);
     } catch (error) {
@@ -186,13 +191,15 @@ export class S3Store implements ObjectStore {
   }
 }
 
-async function openClient(location: S3Location): Promise<{ sdk: Sdk; client: S3Client }> {
+async function openClient(location: S3Location): Promise<{ sdk: Sdk; clients: RenewingClient }> {
   // The SDK is bundled, so its notice about the Node.js versions of later releases does not apply.
   process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
   const sdk = await import('@aws-sdk/client-s3');
   const { AWS_REGION, AWS_DEFAULT_REGION } = process.env;
   const httpsAgent = await proxyAgent(process.env);
-  const client = new sdk.S3Client({
+  const config: S3ClientConfig & { readonly ignoreCache: boolean } = {
+    // The credential providers get this too. Without it, they read each file once per process.
+    ignoreCache: true,
     region: location.region ?? (AWS_REGION || AWS_DEFAULT_REGION || DEFAULT_REGION),
     ...(location.endpoint === null ? {} : { endpoint: location.endpoint }),
     forcePathStyle: location.pathStyle,
@@ -208,8 +215,13 @@ async function openClient(location: S3Location): Promise<{ sdk: Sdk; client: S3C
       socketTimeout: SILENCE_TIMEOUT_MS,
       ...(httpsAgent === null ? {} : { httpsAgent }),
     },
-  });
-  return { sdk, client };
+  };
+  const create = (previous: S3Client | null): S3Client =>
+    new sdk.S3Client({
+      ...config,
+      ...(previous && { requestHandler: previous.config.requestHandler }),
+    });
+  return { sdk, clients: new RenewingClient(create) };
 }
 
 /** Object Lock requires a checksum. Compatible stores accept MD5, which FIPS mode lacks. */
