@@ -8,6 +8,9 @@ const HELP = `
 Existing files are kept, so a later run can add servers and clients under the same CA. Without
 --host and --client, it creates one server for localhost and a client named admin.
 
+With --renew, a list of only some servers is matched by name, and their certificates keep their
+names. To change the names of a server, list all servers in their original order.
+
 Files:
   ca.pem                    the CA certificate, for every server and client
   ca-key.pem                the CA key; needed only by this command
@@ -24,6 +27,10 @@ Examples:
 const NEXT_STEPS = `Copy ca.pem and server-N.pem to each server, and append server-N.cfg to its zoo.cfg.
 Give each client ca.pem and its client-NAME.pem. Keep ca-key.pem off the servers.
 For a running ensemble, enable sslQuorum in stages: see docs/operating/security.md.
+`;
+
+const AFTER_RENEWAL = `Copy each created .pem file over the old one. Servers reload it within five seconds.
+Then check them: see docs/operating/security.md#renew-certificates.
 `;
 
 interface CertsOptions {
@@ -64,6 +71,6 @@ export function registerCerts(program: Command, { terminal }: CommandContext): v
       const clients = isBare ? ['admin'] : (options.client ?? []);
       const request = { dir, installDir, renew, servers, clients, days: options.validFor };
       await createCertificates(request, (action, path) => terminal.out(`${action} ${path}\n`));
-      terminal.out(NEXT_STEPS);
+      terminal.out(renew ? AFTER_RENEWAL : NEXT_STEPS);
     });
 }

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { expectMode } from '../../base/testing/platform.test-helper.ts';
@@ -45,6 +46,28 @@ it('replaces certificates only on request, and never the CA', async () => {
   expect(read('ca-key.pem')).toBe(ca);
   rmSync(`${dir}/ca-key.pem`);
   await expect(create()).rejects.toThrow('no ca-key.pem');
+});
+
+it('matches a partial list of servers by name, and a full list by position', async () => {
+  const { dir, create, read } = workspace();
+  await create({
+    servers: [['zk1', 'zk'], ['zk2', 'zk', '*.zk2.test', '10.0.0.2', 'fd00::2'], ['zk3']],
+  });
+  const stores = () => [1, 2, 3].map((n) => read(`server-${n}.pem`));
+  const names = (store: string) => new X509Certificate(store).subjectAltName;
+  const renew = (...hosts: string[]) =>
+    create({ servers: hosts.map((host) => [host]), renew: true });
+  const before = stores();
+  await expect(renew('zk1', 'zk9')).rejects.toThrow(/no certificate .* names zk9; list all 3/);
+  await expect(renew('zk')).rejects.toThrow('more than one certificate');
+  expect(stores()).toEqual(before);
+  await renew('ZK2');
+  expect(stores().map((store, i) => store === before[i])).toEqual([true, false, true]);
+  expect(stores().map(names)).toEqual(before.map(names));
+  await renew('zk1', 'renamed', 'zk3');
+  expect(stores().map(names)).toEqual(['DNS:zk1', 'DNS:renamed', 'DNS:zk3']);
+  for (const n of [2, 3]) rmSync(`${dir}/server-${n}.pem`);
+  await expect(renew('zk3')).rejects.toThrow('no certificate');
 });
 
 it.each([

@@ -12,6 +12,7 @@ import {
 } from '../../security/tls/key-store.ts';
 import { matchesHost } from '../../security/tls/names.ts';
 import { InvocationError } from '../exit-code.ts';
+import { byPosition, serversToRenew } from './certs-renewal.ts';
 
 export const CA_DAYS = 3_650;
 const HOST = /^(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*$/;
@@ -36,6 +37,7 @@ export async function createCertificates(
 ): Promise<void> {
   validate(request);
   const { dir, days, renew, installDir = resolve(dir) } = request;
+  const servers = renew ? serversToRenew(dir, request.servers) : byPosition(request.servers);
   mkdirSync(dir, { recursive: true, mode: 0o700 });
   const ensure = async (name: string, wanted: CertificateRequest, ca: KeyEntry | null) => {
     const path = join(dir, `${name}.pem`);
@@ -53,10 +55,10 @@ export async function createCertificates(
   const caName = `Quoll CA ${randomBytes(4).toString('hex')}`;
   const ca = await ensure('ca-key', { usage: 'ca', commonName: caName, days: CA_DAYS }, null);
   writeOnce('ca.pem', pemOf(ca).cert);
-  for (const [i, hosts] of request.servers.entries()) {
-    const name = `server-${i + 1}`;
+  for (const [number, hosts] of servers) {
+    const name = `server-${number}`;
     await ensure(name, { usage: 'server', commonName: name, hosts, days }, ca);
-    writeOnce(`${name}.cfg`, serverTlsLines(installDir, i + 1, 2281));
+    writeOnce(`${name}.cfg`, serverTlsLines(installDir, number, 2281));
   }
   for (const commonName of request.clients) {
     const name = `client-${commonName}`;
