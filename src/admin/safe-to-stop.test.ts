@@ -21,6 +21,10 @@ function judge(faults: string[], serverId: number, quorum = {}, cuts: string[] =
         phase: faults[id - 1] === 'stopping' ? 'stopping' : 'running',
         isDiskFull: faults[id - 1] === 'full',
         isDiskStalled: faults[id - 1] === 'stalled',
+        conditions:
+          faults[id - 1] === 'rejected by 1'
+            ? [{ code: 'peer-handshake-failed', servers: [1] }]
+            : [],
       }),
       followers: id === 1 ? followers : null,
       votesWith:
@@ -76,4 +80,10 @@ it('applies weights', () => {
   const voters = [3, 1, 1].map((weight, i) => ({ id: i + 1, weight, group: 1 }));
   const safe = [1, 2].map((id) => judge(['', '', 'hung'], id, { voters, hierarchical: true }).safe);
   expect(safe).toEqual([false, true]);
+});
+
+it('refuses to stop either end of a connection that could not be opened again', () => {
+  const verdicts = [1, 2, 3].map((id) => judge(['', '', 'rejected by 1'], id));
+  expect(verdicts.map(({ safe }) => safe)).toEqual([false, true, false]);
+  expect(verdicts[0].message).toContain('could not rejoin: new connections with servers 3 fail');
 });

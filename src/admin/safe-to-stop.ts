@@ -66,6 +66,11 @@ export function judgeStop(
     const message = `no quorum is possible without server ${serverId}`;
     return { safe: false, code: 'no-spare-voter', message, ready, notReady };
   }
+  const rejecting = failingHandshakes(serverId, reports).filter((id) => others.includes(id));
+  if (rejecting.length > 0) {
+    const message = `server ${serverId} could not rejoin: new connections with servers ${rejecting.join(', ')} fail; run "quoll explain peer-handshake-failed"`;
+    return { safe: false, code: 'quorum-at-risk', message, ready, notReady };
+  }
   const broken = brokenLinks(ready, reports);
   const safe = electorates(ready, broken).some(isQuorum);
   const count = `${ready.length} of ${spec.voters.length} voters ${isQuorum(ready) ? 'would' : 'are known to'} remain`;
@@ -76,6 +81,17 @@ export function judgeStop(
   const reasons = notReady.map(({ id, reason }) => `; server ${id} ${reason}`).join('');
   const message = `${count}, ${outcome}${reasons}`;
   return { safe, code: safe ? 'quorum-remains' : 'quorum-at-risk', message, ready, notReady };
+}
+
+/** The peers whose connections with `serverId` work only as long as they stay open. */
+function failingHandshakes(serverId: number, reports: readonly VoterReport[]): number[] {
+  const peers = reports.flatMap(({ id, service }) => {
+    const reason = service.reasons.find(({ code }) => code === 'peer-handshake-failed');
+    const servers = reason?.servers ?? [];
+    if (id === serverId) return servers;
+    return servers.includes(serverId) ? [id] : [];
+  });
+  return [...new Set(peers)].sort((a, b) => a - b);
 }
 
 /** The leader's view alone is not enough: a hung follower stays connected for a while. */

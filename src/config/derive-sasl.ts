@@ -1,6 +1,8 @@
 import { errorOf } from '../base/error-of.ts';
 import { type JaasEntry, JaasError, type JaasFile, parseJaas } from '../security/jaas.ts';
 import { digestUsers, kerberosLogin, pathOfUrl } from '../security/jaas-logins.ts';
+import type { JaasSource } from '../security/jaas-passwords.ts';
+import type { QuorumAuthConfig } from '../security/peers/config.ts';
 import { type PrincipalRule, parsePrincipalRules } from '../security/principal.ts';
 import type { SaslConfig } from '../security/sasl/service.ts';
 import { type Derivation, report } from './derivation.ts';
@@ -35,12 +37,35 @@ export function deriveKerberosLogin(
 
 type KerberosLogin = NonNullable<SaslConfig['kerberos']>;
 
+function jaasPath({ settings }: Derivation): string | null {
+  const location = settings.text(JAAS_FILE);
+  // In Java, `-Dname==path` means that no other file is consulted.
+  return location === undefined ? null : pathOfUrl(location.replace(/^=/, ''));
+}
+
+/** Null if neither clients nor peers authenticate with passwords. */
+export function deriveJaasSource(
+  d: Derivation,
+  sasl: SaslConfig | null,
+  quorumAuth: QuorumAuthConfig | null,
+): JaasSource | null {
+  const path = jaasPath(d);
+  const hasClients = sasl !== null && sasl.users.size > 0;
+  const hasPeers = quorumAuth !== null && 'users' in quorumAuth.credentials;
+  if (path === null || !(hasClients || hasPeers)) return null;
+  return {
+    path,
+    properties: d.properties,
+    clientSection: hasClients ? (d.settings.text(SECTION) ?? 'Server') : null,
+    peerSections: hasPeers ? quorumSections(d) : null,
+    superPassword: d.settings.text(SUPER_PASSWORD) ?? null,
+  };
+}
+
 /** Null if no JAAS file is configured, or if it has an error, which is reported. */
 export function deriveJaas(d: Derivation): JaasFile | null {
-  const location = d.settings.text(JAAS_FILE);
-  if (location === undefined) return null;
-  // In Java, `-Dname==path` means that no other file is consulted.
-  const path = pathOfUrl(location.replace(/^=/, ''));
+  const path = jaasPath(d);
+  if (path === null) return null;
   try {
     return parseJaas(d.readFile(path), d.properties, [
       d.settings.text(SECTION) ?? 'Server',

@@ -1,6 +1,12 @@
 import { type Derivation, report } from './derivation.ts';
 import { deriveQuorumAuth } from './derive-quorum-security.ts';
-import { deriveJaas, deriveKrb5Config, deriveSasl, JAAS_FILE } from './derive-sasl.ts';
+import {
+  deriveJaas,
+  deriveJaasSource,
+  deriveKrb5Config,
+  deriveSasl,
+  JAAS_FILE,
+} from './derive-sasl.ts';
 import type { ServerConfig } from './server-config.ts';
 
 type Security = Pick<
@@ -35,6 +41,7 @@ export function deriveSecurity(d: Derivation, hasTls: boolean): Security {
   const digestEnabled = settings.boolean('DigestAuthenticationProvider.enabled');
   const jaas = deriveJaas(d);
   const sasl = deriveSasl(d, jaas);
+  const quorumAuth = deriveQuorumAuth(d, jaas);
   const available = { digest: digestEnabled, ip: true, sasl: sasl !== null, x509: hasTls };
   const offered = Object.entries(available).flatMap(([scheme, isOn]) => (isOn ? [scheme] : []));
   const enforceAuthSchemes = enforcedSchemes(d, offered);
@@ -52,8 +59,8 @@ export function deriveSecurity(d: Derivation, hasTls: boolean): Security {
     digestEnabled,
     enforceAuthSchemes,
     audit: auditOf(d),
-    jaas,
-    quorumAuth: deriveQuorumAuth(d, jaas),
+    jaas: deriveJaasSource(d, sasl, quorumAuth),
+    quorumAuth,
     krb5Config: deriveKrb5Config(d, jaas),
     sasl,
     saslEnabled,

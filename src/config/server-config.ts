@@ -1,7 +1,7 @@
 import type { ConnectionThrottleLimits, MultiReadLimits } from '../base/limits.ts';
 import type { NamedServer } from '../protocol/ensemble-text.ts';
 import type { JoinAddress } from '../protocol/join-address.ts';
-import type { JaasFile } from '../security/jaas.ts';
+import type { JaasSource } from '../security/jaas-passwords.ts';
 import type { QuorumAuthConfig, QuorumTlsConfig } from '../security/peers/config.ts';
 import type { SaslConfig } from '../security/sasl/service.ts';
 import type { ClientTlsConfig } from '../security/tls/config.ts';
@@ -94,8 +94,8 @@ export interface ServerConfig {
   readonly enforceAuthSchemes: readonly string[];
   /** Null disables the audit log. Without a file, its records go to the server log. */
   readonly audit: { readonly file: string | null } | null;
-  /** The JAAS file, with its passwords; null if none is configured. */
-  readonly jaas: JaasFile | null;
+  /** Null unless the server uses passwords from a JAAS file. */
+  readonly jaas: JaasSource | null;
   /** Path of krb5.conf; null selects the library's default. */
   readonly krb5Config: string | null;
   /** Null if clients cannot authenticate by SASL. */

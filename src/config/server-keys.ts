@@ -242,7 +242,7 @@ export interface ServerKeys {
   readonly 'audit.enable'?: boolean;
   /** File for the audit log, as JSON lines. If unset, audit records go to the server log. */
   readonly 'quoll.auditLogFile'?: string;
-  /** Path of the JAAS file. It is read at startup. */
+  /** Path of the JAAS file. Changed passwords are reloaded. */
   readonly 'java.security.auth.login.config'?: string;
   /** Path of the Kerberos configuration. If unset, `KRB5_CONFIG` or /etc/krb5.conf. */
   readonly 'java.security.krb5.conf'?: string;

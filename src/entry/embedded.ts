@@ -67,6 +67,7 @@ function withAbsolutePaths(config: ServerConfig): ServerConfig {
     dataLogDir: absolutePath(config.dataLogDir),
     clientTls: config.clientTls && mapStorePaths(config.clientTls, absolutePath),
     quorumTls: config.quorumTls && mapStorePaths(config.quorumTls, absolutePath),
+    jaas: config.jaas && { ...config.jaas, path: absolutePath(config.jaas.path) },
     keyFile: config.keyFile && absolutePath(config.keyFile),
   };
 }

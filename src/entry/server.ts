@@ -95,7 +95,14 @@ async function startWith(
   const clock = new NodeClock();
   const audit = await openAuditLog(config, clock, logger);
   const gssapi = new NodeGssapi(config.krb5Config);
-  const security = await openTransportSecurity(config, { clock, logger, audit, gssapi, threads });
+  const security = await openTransportSecurity(config, {
+    clock,
+    logger,
+    audit,
+    gssapi,
+    threads,
+    readFile: readFileAsync,
+  });
   const http = new HttpPorts(config, {
     clock,
     logger,
@@ -133,10 +140,7 @@ async function startWith(
     localToken: token,
     ...(stopped === undefined ? {} : { stopped }),
   });
-  const release = (): void => {
-    security.stop();
-    void addresses.stop();
-  };
+  const release = (): void => void addresses.stop();
   void starting.then(({ done }) => done).then(release, release);
   const server = await starting;
   const { address, port } = server;

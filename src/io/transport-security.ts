@@ -5,6 +5,8 @@ import type { Network, Peer } from './network.ts';
 export interface TlsStatus {
   /** When this server's certificate or one of its issuers expires. */
   readonly expiresAtMs: number;
+  /** When the warnings about that expiry begin. */
+  readonly renewalDueAtMs: number;
   readonly reloadFailures: number;
   readonly handshakesOutstanding: number;
   readonly handshakesFailed: number;
@@ -45,12 +47,18 @@ export interface TransportSecurity {
   /** `unified` accepts TLS and plaintext. */
   readonly clients: { readonly secure: Network; readonly unified: Network } | null;
   readonly quorumTls: QuorumTls | null;
+  /** A reload of the JAAS file replaces it. */
   readonly quorumAuth: PeerHandshake | null;
   /** The runtime sets this to the hosts of all server lines. */
   memberHosts: () => readonly string[];
+  /** The runtime sets this to the ids of the connected peers with which a new handshake fails. */
+  failingPeers: () => readonly number[];
+  /** Called when the certificates or passwords between servers change or expire. */
+  onPeerCredentialsChanged: () => void;
+  /** Called with the clients' SASL passwords, by user, when the JAAS file has been reloaded. */
+  onClientPasswords: (users: ReadonlyMap<string, string>) => void;
   status(service: 'client' | 'quorum'): TlsStatus | null;
   /** Finds what ZooKeeper accepts and this server would not, by real handshakes where it can. */
   rehearse(rehearsal: Rehearsal): Promise<Finding[]>;
   reload(): Promise<void>;
-  stop(): void;
 }

@@ -259,3 +259,13 @@ it.each(['TLS', 'plaintext'])('answers a %s client that has closed its output', 
   expect(await halfClose(dial(), handshake.subarray(0, 9))).toHaveLength(0);
   await expect.poll(() => run.figure('num_alive_connections'), PATIENT).toBe(1);
 });
+
+it('reports a certificate that expires soon as a note', async () => {
+  const ca = await TestCa.create();
+  const { path } = await ca.issue('aging', { nowMs: Date.now() - 360 * 86_400_000 });
+  const { run } = await start([`ssl.keyStore.location=${escapePath(path)}`], ca);
+  const { reasons } = JSON.parse(await run.word('hlth')).service;
+  expect(reasons).toContainEqual(
+    expect.objectContaining({ code: 'certificate-expiring', severity: 'note' }),
+  );
+});

@@ -1,10 +1,11 @@
-import { expiredCertificates } from '../admin/expired-certificates.ts';
+import { certificateExpiry } from '../admin/certificate-expiry.ts';
 import { ioSaturation } from '../admin/io-saturation.ts';
 import { ProcessStatus } from '../admin/process-status.ts';
 import { tenantConditions } from '../admin/tenant-conditions.ts';
 import { unenforcedQuotas } from '../admin/unenforced-quotas.ts';
 import { errorOf } from '../base/error-of.ts';
 import { KeyFile } from '../cluster/transport/key-file.ts';
+import { hasSecretFiles } from '../config/secret-files.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Expiring } from '../replica/leadership.ts';
 import { SaslService } from '../security/sasl/service.ts';
@@ -21,6 +22,9 @@ import type { RoleRunner } from './role-runner.ts';
 import { startRole } from './startup/act.ts';
 import { RESTARTING, type StartOver, type StartOverRequest } from './startup/start-over.ts';
 
+/** How soon a renewed secret is noticed without a signal. */
+const RELOAD_EVERY_MS = 5_000;
+
 export interface RunningServer {
   readonly address: string;
   readonly port: number;
@@ -30,7 +34,7 @@ export interface RunningServer {
   readonly httpUrl?: string | null;
   /** Answers the accepted requests, writes a snapshot and closes. `done` reports any failure. */
   close(): Promise<void>;
-  /** Reloads the files that may change while the server runs: cluster keys and certificates. */
+  /** Reloads the files that may change while the server runs: keys, certificates and passwords. */
   reload(): Promise<void>;
   /** Resolves once the server can answer. In an ensemble, that takes a leader. */
   serving(): Promise<void>;
@@ -55,6 +59,7 @@ export class ServerProcess implements RunningServer {
   /** The start in progress. Never rejects. */
   private starting: Promise<unknown> = Promise.resolve();
   private httpOpened: Promise<void> | undefined;
+  private stopReloading: () => void = () => {};
   private isClosing = false;
 
   constructor(config: ServerConfig, io: Io) {
@@ -66,7 +71,11 @@ export class ServerProcess implements RunningServer {
     }
     this.status.report(unenforcedQuotas(this.status, io.clock));
     this.status.report(tenantConditions(this.status, io.clock, config.http.revealsNames));
-    this.status.report(expiredCertificates(this.status, io.clock));
+    this.status.report(certificateExpiry(this.status, io.clock));
+    this.status.report(() => {
+      const servers = io.security?.failingPeers() ?? [];
+      return servers.length === 0 ? [] : [{ code: 'peer-handshake-failed', servers }];
+    });
     this.status.report(() =>
       this.status.lateWrites.isDetected ? [{ code: 'zookeeper-has-run' }] : [],
     );
@@ -112,6 +121,8 @@ export class ServerProcess implements RunningServer {
     try {
       this.io.onStatus?.(this.status);
       await this.loadCredentials();
+      if (hasSecretFiles(this.config))
+        this.stopReloading = this.io.clock.every(RELOAD_EVERY_MS, () => void this.reload());
       const started = this.startRole(this.io);
       this.starting = started.catch(() => {});
       await started;
@@ -119,7 +130,7 @@ export class ServerProcess implements RunningServer {
       this.closeOnFailure();
     } catch (error) {
       this.status.stop();
-      this.stopKeyFiles();
+      this.stopReloading();
       await this.closePorts();
       throw error;
     }
@@ -155,7 +166,6 @@ export class ServerProcess implements RunningServer {
     this.ending.abort();
     this.status.enter('stopping');
     const failure = await this.shutDown().then(() => null, errorOf);
-    this.stopKeyFiles();
     await this.io.audit?.stop();
     // The instance may have failed before the shutdown began.
     this.end(this.runner?.instance?.failure ?? failure ?? this.io.failed?.reason ?? null);
@@ -177,19 +187,17 @@ export class ServerProcess implements RunningServer {
 
   private async loadCredentials(): Promise<void> {
     const { sasl, keyFile: path } = this.config;
-    const { secrets, gssapi } = this.io;
-    if (sasl !== null)
-      this.io = { ...this.io, sasl: await SaslService.open(sasl, secrets, gssapi) };
+    const { secrets, gssapi, security } = this.io;
+    if (sasl !== null) {
+      const service = await SaslService.open(sasl, secrets, gssapi);
+      if (security !== undefined) security.onClientPasswords = (users) => service.setUsers(users);
+      this.io = { ...this.io, sasl: service };
+    }
     this.io = await withArchiveKeys(this.config, this.io);
     if (path === null) return;
     const keyFile = new KeyFile({ ...this.io, path });
     await keyFile.begin();
     this.io = { ...this.io, keyFile };
-  }
-
-  private stopKeyFiles(): void {
-    this.io.keyFile?.stop();
-    this.io.archiveKeys?.stop();
   }
 
   private async startRole(io: Io): Promise<void> {
@@ -267,6 +275,7 @@ export class ServerProcess implements RunningServer {
   private end(error: Error | null): void {
     this.ending.abort();
     this.status.stop();
+    this.stopReloading();
     this.runner?.stopTimers();
     void Promise.all([this.closePorts(), this.io.audit?.stop()]).then(() =>
       this.resolveDone(error),

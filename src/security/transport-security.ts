@@ -7,11 +7,14 @@ import type {
   TlsStatus,
   TransportSecurity,
 } from '../io/transport-security.ts';
+import type { JaasPasswords, JaasSource } from './jaas-passwords.ts';
+import { JaasReloader } from './jaas-reloader.ts';
 import type { QuorumAuthConfig, QuorumTlsConfig } from './peers/config.ts';
 import { peerHandshake } from './peers/handshake.ts';
 import { kerberosMechanism, passwordMechanism } from './peers/mechanisms.ts';
 import { quorumTls } from './peers/quorum-tls.ts';
 import { rehearseQuorumAuth, rehearseQuorumTls } from './peers/rehearsal.ts';
+import type { SaslConfig } from './sasl/service.ts';
 import { reviewClientTls } from './tls/client-rehearsal.ts';
 import type { ClientTlsConfig } from './tls/config.ts';
 import { HANDSHAKE_MS_MAX } from './tls/handshakes.ts';
@@ -25,11 +28,20 @@ interface Config {
   readonly clientTls: ClientTlsConfig | null;
   readonly quorumTls: QuorumTlsConfig | null;
   readonly quorumAuth: QuorumAuthConfig | null;
+  readonly sasl: SaslConfig | null;
+  readonly jaas: JaasSource | null;
   /** The quorum port has an adaptive limit of its own, which a TLS handshake must not undercut. */
   readonly timeouts?: { readonly hello: { readonly maxMs: number } };
 }
 
-type SecurityIo = TlsIo & { readonly gssapi: Gssapi; readonly threads?: IoThreads | null };
+interface SecurityIo extends TlsIo {
+  readonly gssapi: Gssapi;
+  readonly threads?: IoThreads | null;
+  /** Absent: the JAAS file is not reloaded. */
+  readonly readFile?: ReadFile;
+}
+
+type ReadFile = (path: string) => Promise<string>;
 
 /** Loads the configured credentials before any port opens. Throws CredentialsError or GssError. */
 export async function openTransportSecurity(
@@ -37,14 +49,10 @@ export async function openTransportSecurity(
   io: SecurityIo,
 ): Promise<TransportSecurity> {
   const security = new NodeTransportSecurity(config, io);
-  try {
-    if (config.clientTls !== null) await security.loadClientTls(config.clientTls, io);
-    await security.loadQuorum(config, io);
-    return security;
-  } catch (error) {
-    security.stop();
-    throw error;
-  }
+  if (config.clientTls !== null) await security.loadClientTls(config.clientTls, io);
+  await security.loadQuorum(config, io);
+  if (config.jaas !== null && io.readFile) security.followJaas(config.jaas, io.readFile);
+  return security;
 }
 
 class NodeTransportSecurity implements TransportSecurity {
@@ -52,6 +60,10 @@ class NodeTransportSecurity implements TransportSecurity {
   quorumTls: QuorumTls | null = null;
   quorumAuth: PeerHandshake | null = null;
   memberHosts: () => readonly string[] = () => [];
+  failingPeers: () => readonly number[] = () => [];
+  onPeerCredentialsChanged: () => void = () => {};
+  onClientPasswords: TransportSecurity['onClientPasswords'] = () => {};
+  private jaas: JaasReloader | null = null;
   private readonly services = new Map<'client' | 'quorum', TlsService>();
   private readonly config: Config;
   private readonly io: SecurityIo;
@@ -75,6 +87,10 @@ class NodeTransportSecurity implements TransportSecurity {
     if (tls !== null) {
       const service = new TlsService(await TlsContext.open(tls, io), io, QUORUM_HANDSHAKES_MAX);
       this.services.set('quorum', service);
+      for (const context of service.context.both) {
+        context.onReloaded = () => this.onPeerCredentialsChanged();
+        context.onExpired = () => this.onPeerCredentialsChanged();
+      }
       this.quorumTls = quorumTls(
         tls,
         service,
@@ -90,6 +106,19 @@ class NodeTransportSecurity implements TransportSecurity {
         ? passwordMechanism(credentials)
         : await kerberosMechanism(credentials, io.gssapi, memberHosts),
     );
+  }
+
+  followJaas(source: JaasSource, readFile: ReadFile): void {
+    const { sasl, quorumAuth } = this.config;
+    const credentials = quorumAuth?.credentials;
+    const peers = credentials !== undefined && 'users' in credentials ? credentials : null;
+    this.jaas = new JaasReloader({
+      source,
+      initial: { clients: sasl?.users ?? null, peers },
+      logger: this.io.logger,
+      readFile,
+      onChange: (passwords) => this.usePasswords(passwords),
+    });
   }
 
   status(service: 'client' | 'quorum'): TlsStatus | null {
@@ -118,9 +147,13 @@ class NodeTransportSecurity implements TransportSecurity {
 
   async reload(): Promise<void> {
     for (const { context } of this.services.values()) await context.reload();
+    await this.jaas?.reload();
   }
 
-  readonly stop = (): void => {
-    for (const { context } of this.services.values()) context.stop();
-  };
+  private usePasswords({ clients, peers }: JaasPasswords): void {
+    if (clients !== null) this.onClientPasswords(clients);
+    if (peers === null) return;
+    this.quorumAuth = peerHandshake(passwordMechanism(peers));
+    this.onPeerCredentialsChanged();
+  }
 }

@@ -46,6 +46,7 @@ export const causes = {
   QuollDiskStalled: { quoll_disk_stalled: 1 },
   QuollArchiveBehind: { 'quoll_reason{reason="archive-behind",severity="warning"}': 1 },
   QuollFileDescriptorsLow: { open_file_descriptor_count: 90, max_file_descriptor_count: 100 },
+  QuollCertificateExpired: { quoll_quorum_tls_expiry_timestamp_seconds: 600 },
   QuollCertificateExpiring: { quoll_client_tls_expiry_timestamp_seconds: 86400 },
 };
 

@@ -111,7 +111,7 @@ for (const kind of ['quoll', 'zookeeper-3.10.0']) {
       });
     }
 
-    it('the client resumes its session after its ticket has expired', async (t) => {
+    it('the client resumes its session after its ticket and key have ended', async (t) => {
       const ticketCache = `FILE:${directory}/${kind}.brief`;
       const renewing = await connectThroughProxy(t, server.port, kerberos({ keytab: briefKeytab }));
       kdc.kinit(ticketCache, 'brief', briefKeytab);
@@ -124,6 +124,7 @@ for (const kind of ['quoll', 'zookeeper-3.10.0']) {
         exchange.dispose();
         return outcome instanceof Error;
       };
+      renameSync(kdc.keytab('renewed', 'brief'), briefKeytab);
       await eventually('the tickets expire', hasExpired, 60_000, 250);
       renewing.cut();
       cached.cut();

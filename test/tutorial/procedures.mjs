@@ -1,8 +1,11 @@
 // Follows the manual's procedures on three servers, which have a loopback address each.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import { cpSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { connect as connectTls } from 'node:tls';
 import { promisify } from 'node:util';
 import { connect } from '../../dist/client.js';
 import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
@@ -80,7 +83,38 @@ async function clientOf(t, { addresses }) {
   return zk;
 }
 
-test('"Set up TLS" secures a running ensemble', { timeout: 480_000 }, async (t) => {
+/** The fingerprint of the certificate on a server's TLS port. */
+async function servedFingerprint(host, store) {
+  const socket = connectTls({
+    host,
+    port: 2281,
+    key: store,
+    cert: store,
+    rejectUnauthorized: false,
+  });
+  await once(socket, 'secureConnect');
+  const { fingerprint256 } = socket.getPeerCertificate();
+  socket.destroy();
+  return fingerprint256;
+}
+
+async function renewCertificates(site) {
+  const storeOf = (n) => readFileSync(site.pathOf('quoll-certs', `server-${n}.pem`), 'utf8');
+  const before = NUMBERS.map(storeOf);
+  const login =
+    'export QUOLL_TLS_CA=quoll-certs/ca.pem QUOLL_TLS_CERT=quoll-certs/client-admin.pem';
+  await site.run([login, ...blocksOf('docs/operating/security.md', 'Renew secrets')].join('\n'));
+  for (const [i, address] of site.addresses.entries()) {
+    const store = storeOf(i + 1);
+    ok(store !== before[i], `server-${i + 1}.pem is unchanged`);
+    const { fingerprint256 } = new X509Certificate(store);
+    const isServed = async () => (await servedFingerprint(address, store)) === fingerprint256;
+    await eventually(`${address} has its new certificate`, isServed, 20_000, 500);
+  }
+  await site.run('ssh zk2 systemctl restart quoll');
+}
+
+test('"Set up TLS" and "Renew certificates" need no downtime', { timeout: 480_000 }, async (t) => {
   const site = await startSite(t, '127.9.1');
   await site.run('quoll create /kept before --server zk1:2181');
   const steps = blocksOf('docs/operating/security.md', 'Set up TLS');
@@ -104,6 +138,7 @@ test('"Set up TLS" secures a running ensemble', { timeout: 480_000 }, async (t) 
       ['sslQuorum=true'],
     );
   }
+  await renewCertificates(site);
 });
 
 test('"Renumber the servers" keeps the data and the sessions', { timeout: 480_000 }, async (t) => {

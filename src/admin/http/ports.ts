@@ -85,7 +85,6 @@ export class HttpPorts implements HttpControl {
     const listeners = [...this.listeners.values()];
     for (const cancel of this.retries.values()) cancel();
     this.listeners.clear();
-    for (const tls of this.tls.values()) tls.stop();
     this.tls.clear();
     this.status = null;
     this.service = null;

@@ -39,12 +39,12 @@ export function startChecks(
   const checks: Check[] = [
     async () => {
       const security = await openTransportSecurity(config, io);
-      return rehearseHandshakes(config, security, true).finally(security.stop);
+      return rehearseHandshakes(config, security, true);
     },
     ...clients.map((keyStore) => async () => {
       if (clientTls === null) throw new InvocationError('--client-cert needs a TLS client port');
       const server = await TlsContext.open(clientTls, io);
-      return rehearseClient(server, keyStore, io).finally(server.stop);
+      return rehearseClient(server, keyStore, io);
     }),
   ];
   const steps = [
@@ -65,7 +65,6 @@ export function startChecks(
       if (port?.tls == null) return;
       const opened = await TlsContext.open(port.tls, io).catch(errorOf);
       if (opened instanceof Error) printWarning(terminal, `no HTTP port: ${opened.message}`);
-      else opened.stop();
     }),
   ];
   return [...checks, ...steps.map((step) => () => step().then(() => undefined))];

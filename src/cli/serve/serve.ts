@@ -1,5 +1,6 @@
 import type { LoadedConfig } from '../../config/load.ts';
 import { formatSource, type Problem } from '../../config/problem.ts';
+import { hasSecretFiles } from '../../config/secret-files.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { RunningServer } from '../../entry/server.ts';
 import type { Logger } from '../../io/logger.ts';
@@ -70,10 +71,8 @@ async function run(config: ServerConfig, logger: ProcessLogger, host: ServeHost)
     host.exit(code);
   });
   const stop = new Stopper(logger, host);
-  const hasReloadableFiles =
-    (config.keyFile ?? config.clientTls ?? config.quorumTls ?? config.http.admin?.tls) != null;
   // Otherwise a terminal that is closed ends the server, as it ends everything.
-  if (hasReloadableFiles || host.isDetached) host.onReload(() => stop.reload());
+  if (hasSecretFiles(config) || host.isDetached) host.onReload(() => stop.reload());
   void logger.open(LOG_DURING_START_MS);
   const server = await host.startServer(config, logger, stop.stopped);
   stop.serverStarted(server);

@@ -27,6 +27,11 @@ export interface KeyExchangeOptions {
   readonly isDynamic: boolean;
   readonly members: () => readonly MemberAddress[];
   readonly onChange: () => void;
+  /** Is told of each message on a subscription, and of its end. */
+  readonly monitor: {
+    received(member: MemberAddress): void;
+    disconnected(member: MemberAddress): void;
+  };
 }
 
 interface Subscription {
@@ -85,9 +90,12 @@ export class KeyExchange {
   }
 
   private connect(member: MemberAddress): void {
-    const { io, clock, ring, serverId, isDynamic } = this.options;
+    const { io, clock, ring, serverId, isDynamic, monitor } = this.options;
     const name = nameOf(member);
-    const onClose = (): void => void this.subscriptions.delete(name);
+    const onClose = (): void => {
+      this.subscriptions.delete(name);
+      monitor.disconnected(member);
+    };
     const close = (): void => {
       disconnect();
       onClose();
@@ -98,6 +106,7 @@ export class KeyExchange {
       subscription.heardMs = clock.monotonicMs();
       ring.decode(payload, isDynamic ? 'replace' : 'merge');
       this.announce(false);
+      monitor.received(member);
     };
     const hello = {
       ...{ purpose: Purpose.gossipKeys, serverId, toServerId: member.serverId },
@@ -131,6 +140,6 @@ export class KeyExchange {
   }
 }
 
-function nameOf({ serverId, host, port }: MemberAddress): string {
+export function nameOf({ serverId, host, port }: MemberAddress): string {
   return `${serverId} ${host} ${port}`;
 }

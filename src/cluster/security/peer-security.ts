@@ -5,7 +5,7 @@ import type { Logger } from '../../io/logger.ts';
 import type { Network, Stream } from '../../io/network.ts';
 import type { Secrets } from '../../io/secrets.ts';
 import { Seldom } from '../../io/seldom.ts';
-import type { TransportSecurity } from '../../io/transport-security.ts';
+import type { PeerHandshake, TransportSecurity } from '../../io/transport-security.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { isWildcardHost } from '../../protocol/server-line.ts';
 import type { Membership } from '../../state/membership.ts';
@@ -13,6 +13,7 @@ import { type Hello, Purpose } from '../transport/hello.ts';
 import type { KeyFile } from '../transport/key-file.ts';
 import { HOST_REFUSAL } from '../transport/rejections.ts';
 import { authenticatedNetwork } from './authenticated-network.ts';
+import { HandshakeCheck } from './handshake-check.ts';
 import { KeyExchange, type KeyExchangeOptions, type MemberAddress } from './key-exchange.ts';
 import { KeyRing } from './key-ring.ts';
 
@@ -51,6 +52,7 @@ export class PeerSecurity {
   private servers: () => readonly NamedServer[] = () => [];
   private membership: () => Membership | null = () => null;
   private exchange: KeyExchange | null = null;
+  private check: HandshakeCheck | null = null;
 
   constructor(config: Config, io: PeerSecurityIo) {
     this.config = config;
@@ -59,6 +61,8 @@ export class PeerSecurity {
     this.ring = new KeyRing(io.clock, io.secrets);
     this.warnings = new Seldom(io.clock, LOG_EVERY_MS);
     io.security.memberHosts = () => this.members().map(({ host }) => host);
+    io.security.failingPeers = () => this.check?.failingPeers ?? [];
+    io.security.onPeerCredentialsChanged = () => this.check?.credentialsChanged();
     io.keyFile?.onKeys(() => this.notify());
   }
 
@@ -88,9 +92,14 @@ export class PeerSecurity {
       listen: (...args) => tls.listen(...args),
       connect: (...args) => dialler.connect(...args),
     };
-    if (quorumAuth === null || security.quorumAuth === null) return network;
+    const initial = security.quorumAuth;
+    if (quorumAuth === null || initial === null) return network;
     return authenticatedNetwork(network, {
-      ...{ ciphers, secrets, handshake: security.quorumAuth },
+      ciphers,
+      secrets,
+      get handshake(): PeerHandshake {
+        return security.quorumAuth ?? initial;
+      },
       isDialled: isForced || quorumAuth.isDialled,
       isRequired: quorumAuth.isRequired,
       onFailure: (peer, reason) => {
@@ -109,10 +118,12 @@ export class PeerSecurity {
   ): void {
     this.servers = servers;
     role.listener.authorize = (hello, stream) => this.authorize(hello, stream);
+    this.check = new HandshakeCheck({ ...role, clock: this.io.clock });
     this.exchange = new KeyExchange({
       ...role,
       clock: this.io.clock,
       ring: this.ring,
+      monitor: this.check,
       members: () => this.members(trustsLog()),
       onChange: () => this.notify(),
     });
@@ -126,6 +137,8 @@ export class PeerSecurity {
   stop(): void {
     this.exchange?.stop();
     this.exchange = null;
+    this.check?.stop();
+    this.check = null;
   }
 
   /** A trusted certificate is not a role: to act as a member, it must name that member's host. */

@@ -40,6 +40,10 @@ export const Purpose = {
   transfer: 20,
   /** Asks whether a voter is serving, before another one stops. */
   voterReport: 24,
+  /** Tests whether a new connection is accepted. */
+  handshakeCheck: 25,
+  /** The same, from a member whose credentials have changed. The receiver tests the way back. */
+  credentialsChanged: 26,
 } as const;
 
 /** The `toServerId` of a joining observer that knows an address but no server id. */

@@ -1,7 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { utf8Encode } from '../../base/utf8.ts';
 import { silentLogger } from '../../io/logger.ts';
-import { SimClock } from '../../io/memory/clock.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
 import { writeAll } from '../../storage/files.ts';
 import { KeyFile } from './key-file.ts';
@@ -10,7 +9,6 @@ const PATH = '/d/keys';
 const line = (byte: number): string => `${Buffer.alloc(32, byte).toString('base64')}\n`;
 
 let disk: SimDisk;
-let clock: SimClock;
 let told: number[][];
 let errors: string[];
 let file: KeyFile;
@@ -27,11 +25,11 @@ const firstBytes = (keys: readonly Uint8Array[]): number[] => keys.map((key) => 
 beforeEach(async () => {
   disk = new SimDisk();
   await disk.makeDirectory('/d');
-  clock = new SimClock();
   told = [];
   errors = [];
   file = new KeyFile({
-    ...{ disk, clock, path: PATH },
+    disk,
+    path: PATH,
     logger: { ...silentLogger, error: ({ trouble }) => errors.push(String(trouble)) },
   });
   file.onKeys((keys) => told.push(firstBytes(keys)));
@@ -58,20 +56,6 @@ describe('the file of keys', () => {
     await file.reload();
     expect(firstBytes(file.keys)).toEqual([1, 2]);
     expect(errors).toEqual([`gossip.keyFile: ${PATH} exceeds 1048576 bytes`]);
-  });
-
-  it('is polled until it is stopped', async () => {
-    await write(line(1));
-    await file.begin();
-    await write(line(2));
-    clock.advance(5_000);
-    await new Promise((resolve) => setImmediate(resolve));
-    expect(told).toEqual([[2]]);
-    file.stop();
-    await write(line(3));
-    clock.advance(60_000);
-    await new Promise((resolve) => setImmediate(resolve));
-    expect(told).toEqual([[2]]);
   });
 
   it('keeps its keys when the file becomes invalid, and logs that once', async () => {

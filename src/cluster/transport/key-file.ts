@@ -1,16 +1,11 @@
 import { parseKeyLines } from '../../base/key-lines.ts';
 import { CONFIG_FILE_BYTES_MAX } from '../../base/limits.ts';
 import { decodeTextFile } from '../../base/text-file.ts';
-import type { Clock } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
 import type { Logger } from '../../io/logger.ts';
 
-/** How soon a change of the file is noticed without a signal. */
-const POLL_EVERY_MS = 5_000;
-
 export interface KeyFileOptions {
   readonly disk: Disk;
-  readonly clock: Clock;
   readonly logger: Logger;
   readonly path: string;
   /** Absent: the keys are those between servers. */
@@ -32,7 +27,7 @@ const PEER_KEYS: KeyPurpose = {
 
 type Listener = (keys: readonly Uint8Array[]) => void;
 
-/** The file of the keys that servers share: read at the start, and again when it changes. */
+/** The file of the keys that servers share: read at the start, and again by `reload`. */
 export class KeyFile {
   /** The first key encrypts, and all keys decrypt. An empty key means no encryption. */
   keys: readonly Uint8Array[] = [];
@@ -43,7 +38,6 @@ export class KeyFile {
   /** What was wrong with the file when it was last read. */
   private trouble: string | null = null;
   private isReading = false;
-  private stopPolling: () => void = () => {};
 
   constructor(options: KeyFileOptions) {
     this.options = options;
@@ -52,24 +46,19 @@ export class KeyFile {
 
   /** Throws if no keys can be read at startup, so that nothing is sent unencrypted. */
   async begin(): Promise<void> {
-    const { path, clock } = this.options;
+    const { path } = this.options;
     const text = await this.read();
     const keys = parseKeyLines(text);
     if (typeof keys === 'string') throw new Error(`${this.purpose.key}: ${path}: ${keys}`);
     this.text = text;
     this.keys = keys;
     this.warn(keys);
-    this.stopPolling = clock.every(POLL_EVERY_MS, () => void this.reload());
   }
 
   /** Calls `listener` when the keys change. Returns a function that unsubscribes. */
   onKeys(listener: Listener): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
-  }
-
-  stop(): void {
-    this.stopPolling();
   }
 
   /** Reads the file again. An invalid file leaves the keys unchanged. */

@@ -16,7 +16,7 @@ export const sasl: KeySection = {
       'java.security.auth.login.config',
       text,
       null,
-      'Path of the JAAS file. It is read at startup.',
+      'Path of the JAAS file. Changed passwords are reloaded.',
       jvmKey('java.security.auth.login.config'),
     ),
     honoured(

@@ -75,7 +75,6 @@ async function networkOf(port: Port, threads: IoThreads | null) {
     },
     io,
   );
-  onTestFinished(context.stop);
   const network: Network = new TlsService(context, io, 100).clientNetworks(threads)[port];
   return port === 'secure' ? { network, tls } : { network };
 }

@@ -1,4 +1,3 @@
-import { REASONS } from '../../server/service/reasons.ts';
 import { type Entries, type OwnEntry, UNAFFECTED } from '../problem.ts';
 
 const RENEW = 'docs/operating/security.md#renew-certificates';
@@ -13,29 +12,35 @@ export const SECURITY: Entries = {
   'certificate-expired': {
     clients: 'New TLS connections fail.',
     causes: "The server's TLS certificate, or the certificate of one of its issuers, has expired.",
-    alerts: ['QuollCertificateExpiring'],
+    alerts: ['QuollCertificateExpired'],
     logs: ['TLS certificate has expired'],
     see: [RENEW],
   },
   'certificate-expiring': {
-    severity: 'warning',
-    title: 'a certificate expires soon',
-    steps: [REASONS['certificate-expired'].advice],
     clients: 'No change until it has expired.',
     causes: 'The certificate was not renewed. The alert fires seven days before it expires.',
     alerts: ['QuollCertificateExpiring'],
     logs: ['TLS certificate expires soon'],
     see: [RENEW],
-  } satisfies OwnEntry,
+  },
+  'peer-handshake-failed': {
+    steps: [
+      'For the cause, search the logs of both servers for `TLS handshake failed`, `quorum authentication failed` and `rejected connection from peer`.',
+    ],
+    clients: 'No change until a server restarts or a connection between servers breaks.',
+    causes:
+      'A certificate has expired, names another host, or comes from a CA that a peer does not trust. Or the passwords in the JAAS files do not match.',
+    see: [RENEW],
+  },
   'reload-failed': {
     severity: 'error',
-    title: 'the server cannot load changed certificates or keys',
+    title: 'the server cannot load changed certificates, keys or passwords',
     steps: [
       'Correct the file, or the line of the key file, that the log line names. Do so before you restart the server.',
     ],
-    clients: 'No change, because the server keeps the previous certificates or keys.',
+    clients: 'No change, because the server keeps the previous ones.',
     causes: 'The new file is unreadable, incomplete or invalid.',
-    logs: ['cannot reload TLS certificates', 'invalid key file'],
+    logs: ['cannot reload TLS certificates', 'cannot reload the JAAS file', 'invalid key file'],
     see: [RENEW, ROTATE],
   } satisfies OwnEntry,
   'same-ca-name': {

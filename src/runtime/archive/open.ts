@@ -12,7 +12,7 @@ const ARCHIVE_KEYS: KeyPurpose = {
   plain: 'archive key file contains "plain": unencrypted objects are accepted',
 };
 
-/** Adds the archive's keys, if it has any. They are reloaded until their `stop`. */
+/** Adds the archive's keys, if it has any. */
 export async function withArchiveKeys({ archive }: ServerConfig, io: Io): Promise<Io> {
   if (archive?.keyFile == null) return io;
   const archiveKeys = new KeyFile({ ...io, path: archive.keyFile, purpose: ARCHIVE_KEYS });

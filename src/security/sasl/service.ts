@@ -30,6 +30,8 @@ const GSS_TOKEN_TAG = 0x60;
 /** The SASL mechanisms of a server process. */
 export class SaslService {
   readonly config: SaslConfig;
+  /** The current DIGEST-MD5 passwords, by user. */
+  private users: ReadonlyMap<string, string>;
   /** Exchanges that have started and not finished. */
   exchanges = 0;
   private readonly secrets: Secrets;
@@ -46,13 +48,19 @@ export class SaslService {
 
   constructor(config: SaslConfig, secrets: Secrets, kerberos: Kerberos | null) {
     this.config = config;
+    this.users = config.users;
     this.secrets = secrets;
     this.kerberos = kerberos;
   }
 
+  /** Affects the exchanges that begin later. */
+  setUsers(users: ReadonlyMap<string, string>): void {
+    this.users = users;
+  }
+
   /** Clients send no mechanism name, so the first token selects it. Null: not configured. */
   mechanismFor(firstToken: Uint8Array): ServerMechanism | null {
-    const { users } = this.config;
+    const { users } = this;
     if (firstToken.length === 0 && users.size > 0) return new DigestMd5Server(users, this.secrets);
     if (firstToken[0] !== GSS_TOKEN_TAG || this.kerberos === null) return null;
     return new KerberosServer(this.kerberos.credential.context());

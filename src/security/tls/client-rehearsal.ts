@@ -44,7 +44,7 @@ export async function rehearseClient(
     errorOf,
   );
   if (caller instanceof Error) return failed(caller.message);
-  const reason = await tryLocalHandshake(server, caller, io.clock).finally(caller.stop);
+  const reason = await tryLocalHandshake(server, caller, io.clock);
   return reason === null
     ? []
     : failed(`${keyStore.path}: this client would be rejected: ${reason}`);

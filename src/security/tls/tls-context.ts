@@ -16,7 +16,6 @@ import {
   type StoreFile,
 } from './key-store.ts';
 
-const POLL_MS = 5_000;
 const DAY_MS = 86_400_000;
 const WARN_BEFORE_MS = 30 * DAY_MS;
 const STRENGTH =
@@ -50,8 +49,8 @@ interface Files {
 }
 
 /**
- * A key store and a trust store, reloaded when they change. It compares their contents, because a
- * file watch misses the symlink swap by which Kubernetes updates a Secret.
+ * A key store and a trust store. `reload` is polled and compares their contents, because a file
+ * watch misses the symlink swap by which Kubernetes updates a Secret.
  */
 export class TlsContext {
   readonly config: TlsConfig;
@@ -60,7 +59,7 @@ export class TlsContext {
   /** The context for outgoing connections: this one, unless they have their own stores. */
   outgoing: TlsContext = this;
   onReloaded: () => void = () => {};
-  private readonly stopPolling: () => void;
+  onExpired: () => void = () => {};
   private readonly io: TlsIo;
   private fingerprint: string;
   private lastFailure: string | null = null;
@@ -72,7 +71,6 @@ export class TlsContext {
     this.io = io;
     this.material = material;
     this.fingerprint = files.fingerprint;
-    this.stopPolling = io.clock.every(POLL_MS, () => void this.reloadOwn());
     this.checkExpiry();
     this.checkNames();
   }
@@ -94,12 +92,15 @@ export class TlsContext {
     return [...new Set([this, this.outgoing])];
   }
 
-  readonly stop = (): void => {
-    for (const context of this.both) context.stopPolling();
-  };
-
   get expiresAtMs(): number {
     return expiryOf(this.material.firstToExpire);
+  }
+
+  /** When the warnings about the expiry begin. */
+  get renewalDueAtMs(): number {
+    const lifetimeMs = this.expiresAtMs - Date.parse(this.material.firstToExpire.validFrom);
+    // Short-lived certificates are usually renewed when a third of their lifetime is left.
+    return this.expiresAtMs - Math.min(WARN_BEFORE_MS, lifetimeMs / 4);
   }
 
   /** Affects new connections only. Invalid files leave the previous certificates in use. */
@@ -156,17 +157,16 @@ export class TlsContext {
 
   private checkExpiry(): void {
     const { clock, logger } = this.io;
-    const { subject, validFrom, validTo } = this.material.firstToExpire;
+    const { subject, validTo } = this.material.firstToExpire;
     const nowMs = clock.wallMs();
     const leftMs = this.expiresAtMs - nowMs;
-    // Short-lived certificates are usually renewed when a third of their lifetime is left.
-    const thresholdMs = Math.min(WARN_BEFORE_MS, (this.expiresAtMs - Date.parse(validFrom)) / 4);
     const hasJustExpired = leftMs < 0 && this.warnedMs <= this.expiresAtMs;
-    if (leftMs > thresholdMs || (nowMs - this.warnedMs < DAY_MS && !hasJustExpired)) return;
+    if (nowMs < this.renewalDueAtMs || (nowMs - this.warnedMs < DAY_MS && !hasJustExpired)) return;
     this.warnedMs = nowMs;
     const fields = { path: this.config.keyStore.path, subject, expires: validTo };
     if (leftMs < 0) logger.error(fields, 'TLS certificate has expired; replace it');
     else logger.warn(fields, 'TLS certificate expires soon; replace it');
+    if (hasJustExpired) this.onExpired();
   }
 }
 

@@ -37,6 +37,7 @@ export class TlsService {
     const { context, handshakes } = this;
     return {
       expiresAtMs: Math.min(context.expiresAtMs, context.outgoing.expiresAtMs),
+      renewalDueAtMs: Math.min(context.renewalDueAtMs, context.outgoing.renewalDueAtMs),
       reloadFailures: context.both.reduce((sum, one) => sum + one.reloadFailures, 0),
       handshakesOutstanding: handshakes.outstanding,
       handshakesFailed: handshakes.failed,

@@ -109,6 +109,8 @@ export type ReasonCode =
   | 'peer-login-rejected'
   | 'zookeeper-has-run'
   | 'certificate-expired'
+  | 'certificate-expiring'
+  | 'peer-handshake-failed'
   | 'ignored-security-key'
   | 'membership-mismatch'
   | 'low-disk'
@@ -371,6 +373,18 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     ...WARNING,
     message: 'its certificate or an issuer has expired, so new TLS connections fail',
     advice: 'Replace the key store. The server reloads it without a restart.',
+  },
+  'certificate-expiring': {
+    ...NOTE,
+    message: 'its certificate or an issuer expires soon',
+    advice: 'Replace the key store. The server reloads it without a restart.',
+  },
+  'peer-handshake-failed': {
+    ...WARNING,
+    isLogged: true,
+    message: 'its open connections to peers work, but new ones fail with the current credentials',
+    advice:
+      'Restart no server, because it could not rejoin. Put the previous key stores, trust stores or JAAS files back, or correct the new ones. The servers reload them without a restart.',
   },
   'ignored-security-key': {
     ...WARNING,

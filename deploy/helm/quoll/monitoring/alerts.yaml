@@ -229,8 +229,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is near its limit of open files"
           description: For the steps, run quoll explain QuollFileDescriptorsLow
+      - alert: QuollCertificateExpired
+        expr: quoll_client_tls_expiry_timestamp_seconds <= time() or quoll_quorum_tls_expiry_timestamp_seconds <= time()
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} has expired, so new TLS connections fail"
+          description: For the steps, run quoll explain QuollCertificateExpired
       - alert: QuollCertificateExpiring
-        expr: quoll_client_tls_expiry_timestamp_seconds - time() < 7 * 86400 or quoll_quorum_tls_expiry_timestamp_seconds - time() < 7 * 86400
+        expr: quoll_client_tls_expiry_timestamp_seconds - time() > 0 < 7 * 86400 or quoll_quorum_tls_expiry_timestamp_seconds - time() > 0 < 7 * 86400
         for: 10m
         labels: {severity: warning}
         annotations:

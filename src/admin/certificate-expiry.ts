@@ -6,16 +6,20 @@ const CHECK_EVERY_MS = 1_000;
 const SERVICES = ['client', 'quorum'] as const;
 
 /** Open connections survive the expiry, so nothing else shows that new ones fail. */
-export function expiredCertificates(status: ProcessStatus, clock: Clock): ConditionSource {
+export function certificateExpiry(status: ProcessStatus, clock: Clock): ConditionSource {
   let checkedMs = Number.NEGATIVE_INFINITY;
   let found: Condition[] = [];
   return () => {
     if (clock.monotonicMs() - checkedMs < CHECK_EVERY_MS) return found;
     checkedMs = clock.monotonicMs();
-    found = SERVICES.flatMap((service) => {
+    found = SERVICES.flatMap((service): Condition[] => {
       const tls = status.tls(service);
-      if (tls === null || tls.expiresAtMs >= clock.wallMs()) return [];
-      return [{ code: 'certificate-expired', detail: `${service} TLS` }];
+      const nowMs = clock.wallMs();
+      if (tls === null || nowMs < tls.renewalDueAtMs) return [];
+      if (nowMs > tls.expiresAtMs)
+        return [{ code: 'certificate-expired', detail: `${service} TLS` }];
+      const date = new Date(tls.expiresAtMs).toISOString().replace('.000', '');
+      return [{ code: 'certificate-expiring', detail: `${service} TLS, at ${date}` }];
     });
     return found;
   };

@@ -1,0 +1,56 @@
+import { errorOf } from '../base/error-of.ts';
+import type { Logger } from '../io/logger.ts';
+import { JaasError } from './jaas.ts';
+import { type JaasPasswords, type JaasSource, parsePasswords } from './jaas-passwords.ts';
+
+export interface JaasReloaderOptions {
+  readonly source: JaasSource;
+  /** The passwords with which the server has started. */
+  readonly initial: JaasPasswords;
+  readonly logger: Logger;
+  readonly readFile: (path: string) => Promise<string>;
+  readonly onChange: (passwords: JaasPasswords) => void;
+}
+
+/** Follows the passwords in the JAAS file. An invalid file leaves the previous ones in use. */
+export class JaasReloader {
+  private readonly options: JaasReloaderOptions;
+  private current: string;
+  private lastFailure: string | null = null;
+  private reloading: Promise<void> = Promise.resolve();
+
+  constructor(options: JaasReloaderOptions) {
+    this.options = options;
+    this.current = comparable(options.initial);
+  }
+
+  reload(): Promise<void> {
+    this.reloading = this.reloading
+      .then(() => this.loadIfChanged())
+      .catch((error: unknown) => this.logFailure(errorOf(error)));
+    return this.reloading;
+  }
+
+  private async loadIfChanged(): Promise<void> {
+    const { source, logger, readFile, onChange } = this.options;
+    const passwords = parsePasswords(await readFile(source.path), source);
+    this.lastFailure = null;
+    if (comparable(passwords) === this.current) return;
+    this.current = comparable(passwords);
+    onChange(passwords);
+    logger.info({ path: source.path }, 'SASL passwords reloaded');
+  }
+
+  private logFailure(error: Error): void {
+    const { source, logger } = this.options;
+    const reason = (error instanceof JaasError ? `line ${error.line}: ` : '') + error.message;
+    if (reason === this.lastFailure) return;
+    this.lastFailure = reason;
+    const fields = { path: source.path, reason };
+    logger.error(fields, 'cannot reload the JAAS file; keeping the previous passwords');
+  }
+}
+
+function comparable({ clients, peers }: JaasPasswords): string {
+  return JSON.stringify([[...(clients ?? [])], peers?.learner, [...(peers?.users ?? [])]]);
+}
