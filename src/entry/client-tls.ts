@@ -1,5 +1,5 @@
 import { checkOptions, checkValue, Option, type Rules, satisfying } from '../client/options.ts';
-import type { DialerTls } from '../io/node/dialer.ts';
+import type { DialerTls, DialerTlsSource } from '../io/node/dialer.ts';
 
 /** Node.js silently trusts nothing when `ca` is a file name. */
 function isPem(value: unknown): boolean {
@@ -19,8 +19,17 @@ const RULES: Rules = {
 };
 
 /** The `tls` option as the dialer takes it; null for plain TCP. */
-export function readTlsOption(tls: DialerTls | boolean | undefined): DialerTls | null {
+export function readTlsOption(
+  tls: DialerTls | DialerTlsSource | boolean | undefined,
+): DialerTls | DialerTlsSource | null {
   if (tls === undefined || tls === null) return null;
+  if (typeof tls === 'function') return async () => checkResult(await tls());
   if (typeof tls === 'object') return checkOptions('connect tls', tls, RULES);
   return checkValue('connect', 'tls', tls, Option.boolean) === true ? {} : null;
+}
+
+/** A forgotten `return` must not select plain TCP or the default CAs. */
+function checkResult(tls: DialerTls): DialerTls {
+  if (typeof tls === 'object' && tls !== null) return checkOptions('connect tls', tls, RULES);
+  throw new TypeError('connect: the function tls must return an object such as { ca, cert, key }');
 }

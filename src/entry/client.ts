@@ -9,7 +9,7 @@ import {
 import { type Given, setWarningHandler } from '../client/options.ts';
 import { ClientClock, SessionClock } from '../io/node/client-clock.ts';
 import { ChannelDiagnostics } from '../io/node/diagnostics.ts';
-import { Dialer, type DialerTls } from '../io/node/dialer.ts';
+import { Dialer, type DialerTls, type DialerTlsSource } from '../io/node/dialer.ts';
 import { readTlsOption } from './client-tls.ts';
 
 // One shared list keeps the exports of the two entry points equal.
@@ -19,12 +19,21 @@ export type { DialerTls as TlsOptions };
 setWarningHandler((message, code) => process.emitWarning(message, { type: 'QuollWarning', code }));
 
 export interface ClientOptions extends CommonOptions {
-  /** TLS to the servers' secure port; `true` trusts the default certificate authorities. */
-  readonly tls?: DialerTls | boolean;
+  /**
+   * TLS to the servers' secure port; `true` trusts the default certificate authorities. A function
+   * is called before each connection, and can return renewed certificates.
+   */
+  readonly tls?: DialerTls | DialerTlsSource | boolean;
 }
 
 /** {@link ClientOptions} as `connect` accepts them, also from environment variables. */
-export type ConnectOptions = GivenOptions & Given<{ readonly tls?: Given<DialerTls> | boolean }>;
+export type ConnectOptions = GivenOptions &
+  Given<{
+    readonly tls?:
+      | Given<DialerTls>
+      | (() => Given<DialerTls> | Promise<Given<DialerTls>>)
+      | boolean;
+  }>;
 
 /**
  * Connects to an ensemble and resolves with a client that has a session. `servers` is ZooKeeper's

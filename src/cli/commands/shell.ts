@@ -72,6 +72,7 @@ async function runShell(
     sessionTimeoutMs: args.timeout,
     connectTimeoutMs: args.timeout,
     readOnly: args.readOnly ?? false,
+    terminal,
     retry: args.wait ?? false,
     maxRequestBytes: args.maxRequestBytes,
     maxFrameBytes: REPLY_BYTES_MAX,

@@ -1,4 +1,5 @@
 import type { Network, Peer, Stream, StreamHandler } from '../../io/network.ts';
+import { OWN_CERTIFICATE_EXPIRED } from '../../io/node/dialer.ts';
 
 const ANSWER_TIMEOUT_MS = 5_000;
 /** Enough for `mbrs` with 5,000 live members and as many that are gone. */
@@ -29,9 +30,10 @@ export function askWord(
       length += bytes.length;
       if (length > ANSWER_BYTES_MAX) fail(new Error(`response exceeds ${ANSWER_BYTES_MAX} bytes`));
     };
-    const onClose = (): void => {
+    const onClose = (error?: Error & { readonly code?: string }): void => {
       clearTimeout(timer);
-      resolve(Buffer.concat(parts).toString());
+      if (error?.code === OWN_CERTIFICATE_EXPIRED) reject(error);
+      else resolve(Buffer.concat(parts).toString());
     };
     const open = (stream: Stream): StreamHandler => {
       close = () => stream.destroy();

@@ -1,4 +1,5 @@
 import { errorOf } from '../../base/error-of.ts';
+import type { SaslMechanism } from '../../client/core/sign-in.ts';
 import type { ClientOptions, Credential } from '../../client/open.ts';
 import { digestMd5 } from '../../client/sasl.ts';
 import { type KerberosOptions, kerberos } from '../../entry/kerberos.ts';
@@ -11,6 +12,8 @@ import type { AuthArguments, Environment } from './options.ts';
 export interface Authentication extends Pick<ClientOptions, 'auth' | 'sasl'> {
   /** The likely cause, should the server reject the SASL credentials. */
   readonly hint?: string;
+  /** Reads `--auth-file` again, and returns what `auth` would be now. */
+  readonly currentAuth?: () => readonly Credential[];
 }
 
 type ReadFile = (path: string) => string;
@@ -32,17 +35,41 @@ export function loadAuthentication(
       throw new InvocationError(`cannot read ${path}: ${errorOf(error).message}`);
     }
   };
-  const auth = args.auth ? [parseCredential(args.auth, '--auth')] : [];
-  if (args.authFile) auth.push(...parseAuthFile(args.authFile, read(args.authFile)));
+  const currentAuth = rereading(() => [
+    ...(args.auth ? [parseCredential(args.auth, '--auth')] : []),
+    ...(args.authFile ? parseAuthFile(args.authFile, read(args.authFile)) : []),
+  ]);
+  return { auth: currentAuth(), currentAuth, ...loadSasl(args, env, read) };
+}
+
+function loadSasl(args: AuthArguments, env: Environment, read: ReadFile): Authentication {
   const login = saslLogin(args, env, read);
-  if (login === null) return { auth };
-  if (!('password' in login)) return { auth, sasl: kerberos(login), hint: KERBEROS_HINT };
-  const sasl = digestMd5({ user: login.username, password: login.password });
-  if (!args.saslPasswordFile || login.password === login.password.trim()) return { auth, sasl };
-  return {
-    auth,
-    sasl,
-    hint: `the password in ${args.saslPasswordFile} has leading or trailing blanks`,
+  if (login === null) return {};
+  if (!('password' in login)) return { sasl: kerberos(login), hint: KERBEROS_HINT };
+  const currentLogin = rereading(() => {
+    const renewed = saslLogin(args, env, read);
+    if (renewed !== null && 'password' in renewed && renewed.password !== '') return renewed;
+    throw new InvocationError('the file has no password');
+  }, login);
+  const sasl: SaslMechanism = () => {
+    const { username, password } = currentLogin();
+    return digestMd5({ user: username, password })();
+  };
+  if (!args.saslPasswordFile || login.password === login.password.trim()) return { sasl };
+  return { sasl, hint: `the password in ${args.saslPasswordFile} has leading or trailing blanks` };
+}
+
+/** Returns a function that calls `read` again, or gives the last valid result if that fails. */
+function rereading<T>(read: () => T, initial: T = read()): () => T {
+  let latest = initial;
+  return () => {
+    try {
+      latest = read();
+    } catch (error) {
+      // A file may be half written, or removed after the start.
+      if (!(error instanceof InvocationError)) throw error;
+    }
+    return latest;
   };
 }
 

@@ -4,7 +4,10 @@ import { LoginError } from '../../client/connection-error.ts';
 import { AuthFailedError } from '../../client/errors.ts';
 import { type ClientOptions, openClient, type World } from '../../client/open.ts';
 import { NodeClock } from '../../io/node/clock.ts';
+import { Dialer } from '../../io/node/dialer.ts';
+import type { Terminal } from '../terminal.ts';
 import type { Connection } from './load.ts';
+import { credentialAdder, tlsFailurePrinter } from './reconnects.ts';
 
 /** Long enough for a leader election. */
 const TIMEOUT_MS = 20_000;
@@ -15,11 +18,17 @@ export class ConnectError extends Error {
   override readonly name = 'ConnectError';
 }
 
+interface ConnectOptions extends ClientOptions {
+  readonly retry?: boolean;
+  /** Gets the TLS errors of later attempts to reconnect. */
+  readonly terminal?: Terminal;
+}
+
 /** Opens a session. Tries each server of the connect string once, unless `retry` is set. */
 export async function connectOnce(
   server: string,
   connection: Connection,
-  { retry = false, ...overrides }: ClientOptions & { readonly retry?: boolean } = {},
+  { retry = false, terminal, ...overrides }: ConnectOptions = {},
 ): Promise<Client> {
   let attemptsMax = retry ? Number.POSITIVE_INFINITY : parseConnectString(server).hosts.length;
   const abort = new AbortController();
@@ -27,11 +36,15 @@ export async function connectOnce(
   let reason =
     'the server closed the connection without granting a session; it may have no leader, be at its connection limit, or require --tls-ca and --tls-cert. "quoll status" tells which';
   let opened: Client | null = null;
+  let onReconnect = (): void => {};
   const network: World['network'] = {
     connect: (peer, open, failed) => {
+      // Not at once, because the client is in the middle of a step.
+      queueMicrotask(onReconnect);
+      const failure = opened?.connectionError;
+      if (failure?.kind === 'tls') reason = `cannot reach ${server}: ${failure.cause.message}`;
       // After a refused Kerberos ticket, the client limits its own attempts and reports why.
-      if (opened?.connectionError?.kind === 'authentication')
-        attemptsMax = Number.POSITIVE_INFINITY;
+      if (failure?.kind === 'authentication') attemptsMax = Number.POSITIVE_INFINITY;
       // The abort has no effect once the client has a session.
       if (++attempts > attemptsMax) queueMicrotask(() => abort.abort(new ConnectError(reason)));
       return connection.network.connect(peer, open, (error) => {
@@ -40,9 +53,11 @@ export async function connectOnce(
       });
     },
   };
-  const { auth = [], hint, ...sasl } = connection.authentication;
+  const { auth = [], currentAuth = () => auth, hint, ...sasl } = connection.authentication;
+  const tls = connection.network instanceof Dialer && connection.network.usesTls;
   const options = {
     ...sasl,
+    tls,
     signal: abort.signal,
     sessionTimeoutMs: SESSION_TIMEOUT_MS,
     connectTimeoutMs: TIMEOUT_MS,
@@ -64,9 +79,16 @@ export async function connectOnce(
     const why = error.cause instanceof LoginError ? error.cause.message : hint;
     throw new ConnectError(`authentication failed; ${why}`, { cause: error });
   });
+  const addCredentials = credentialAdder(client, currentAuth);
+  const printTlsFailure = tls && terminal ? tlsFailurePrinter(client, terminal) : null;
+  onReconnect = () => {
+    printTlsFailure?.();
+    // After a timeout, the next attempt adds them again. A rejection closes the client.
+    addCredentials().catch(() => {});
+  };
   try {
     // Unlike the `auth` option, this waits for the result before the command sends anything.
-    for (const credential of auth) await client.addAuth(credential.scheme, credential.auth);
+    await addCredentials();
     return client;
   } catch (error) {
     await client.close();

@@ -42,6 +42,10 @@ async function dialerOf(
   const given = await loadTls(args, env);
   if (tlsDefaults === undefined) return new Dialer(given, isFound);
   // A name from the file is that of one server, and the command may connect to others too.
-  const acceptsOwnName = tlsDefaults.serverName === undefined ? isFound : () => true;
-  return new Dialer({ ...tlsDefaults, ...given }, acceptsOwnName);
+  const { serverName } = await tlsDefaults();
+  const acceptsOwnName = serverName === undefined ? isFound : () => true;
+  return new Dialer(
+    async () => ({ ...(await tlsDefaults()), ...(await given?.()) }),
+    acceptsOwnName,
+  );
 }

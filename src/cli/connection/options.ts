@@ -1,9 +1,9 @@
 import { type Command, Option } from 'commander';
-import type { DialerTls } from '../../io/node/dialer.ts';
+import type { DialerTlsSource } from '../../io/node/dialer.ts';
 
 export interface TlsArguments {
   /** From the server's file, for whatever the other options leave out. */
-  readonly tlsDefaults?: DialerTls | undefined;
+  readonly tlsDefaults?: DialerTlsSource | undefined;
   readonly tls?: boolean | undefined;
   readonly tlsCa?: string | undefined;
   readonly tlsCaPasswordFile?: string | undefined;

@@ -86,8 +86,11 @@ it.each([
     `ssl.trustStore.location=${escapePath(join(dir, 'ca.pem'))}`,
   );
   const found = await argumentsOf('wait --config', file);
-  expect(found).toMatchObject(expected);
-  expect(found.tlsDefaults).toMatchObject({ ca: expect.any(Array), key: expect.any(String) });
+  const tlsDefaults = await found.tlsDefaults();
+  expect({ ...found, tlsDefaults }).toMatchObject(expected);
+  expect(tlsDefaults).toMatchObject({ ca: expect.any(Array), key: expect.any(String) });
+  await createCertificates({ dir, servers: [[host]], clients: [], days: 1, renew: true }, () => {});
+  expect((await found.tlsDefaults()).key).not.toBe(tlsDefaults.key);
 });
 
 it.each([

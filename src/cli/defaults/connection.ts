@@ -35,7 +35,7 @@ export async function setConnectionDefaults(
   if (usesTls && clientTls !== null) {
     const defaults = await tlsDefaults(
       clientTls,
-      givenTls,
+      givenTls && (await givenTls()),
       named ? [] : [host, ...ownHosts(config)],
     );
     command.setOptionValue('tlsDefaults', defaults.tls);

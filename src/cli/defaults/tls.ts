@@ -1,6 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { DialerTls } from '../../io/node/dialer.ts';
+import { isDeepStrictEqual } from 'node:util';
+import type { DialerTls, DialerTlsSource } from '../../io/node/dialer.ts';
 import type { ClientTlsConfig } from '../../security/tls/config.ts';
 import {
   decodeKeyStore,
@@ -10,8 +11,8 @@ import {
 } from '../../security/tls/key-store.ts';
 import { dnsNames, matchesHost } from '../../security/tls/names.ts';
 
-interface TlsDefaults {
-  readonly tls: DialerTls;
+interface TlsDefaults<Tls> {
+  readonly tls: Tls;
   /** The address to connect to instead, because the certificate has no host name. */
   readonly host?: string | undefined;
 }
@@ -24,7 +25,30 @@ export async function tlsDefaults(
   config: ClientTlsConfig,
   given: DialerTls | null,
   hosts: readonly string[],
-): Promise<TlsDefaults> {
+): Promise<TlsDefaults<DialerTlsSource>> {
+  let files = await readStores(config);
+  let defaults = await currentDefaults(config, given, hosts);
+  const tls = async (): Promise<DialerTls> => {
+    const latest = await readStores(config);
+    if (isDeepStrictEqual(latest, files)) return defaults.tls;
+    // Like the server, a long-running command ignores a renewed store that is invalid.
+    defaults = await currentDefaults(config, given, hosts).catch(() => defaults);
+    files = latest;
+    return defaults.tls;
+  };
+  return { tls, host: defaults.host };
+}
+
+function readStores({ keyStore, trustStore, outgoing }: ClientTlsConfig): Promise<unknown[]> {
+  const stores = [keyStore, trustStore, outgoing?.keyStore, outgoing?.trustStore];
+  return Promise.all(stores.map((store) => store && readStoreFile(store).catch(() => null)));
+}
+
+async function currentDefaults(
+  config: ClientTlsConfig,
+  given: DialerTls | null,
+  hosts: readonly string[],
+): Promise<TlsDefaults<DialerTls>> {
   const { keyStore, trustStore } = config.outgoing ?? config;
   const needsCertificate = config.clientAuth === 'need' && given?.cert === undefined;
   const identity = needsCertificate ? await decodeKeyStore(await readStoreFile(keyStore)) : null;

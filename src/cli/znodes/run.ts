@@ -76,7 +76,7 @@ export function sessionsAction<A>(
     const args = command.opts<A & SessionArguments & { json?: boolean }>();
     const { json = false } = args;
     const output = new Output(stdio.stdout);
-    const sessions = new Sessions(args, session);
+    const sessions = new Sessions(args, session, terminal);
     const streams = { stdin: stdio.stdin, output, terminal };
     try {
       await action(

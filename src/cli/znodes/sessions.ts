@@ -10,6 +10,7 @@ import { loadConnection } from '../connection/load.ts';
 import { type ConnectionArguments, destinationConnection } from '../connection/options.ts';
 import { REPLY_BYTES_MAX } from '../connection/servers.ts';
 import { InvocationError } from '../exit-code.ts';
+import type { Terminal } from '../terminal.ts';
 import { clientTree } from './client-tree.ts';
 
 export interface SessionArguments extends ConnectionArguments {
@@ -52,9 +53,11 @@ interface Session {
 export class Sessions {
   private readonly args: SessionArguments;
   private readonly borrowed: Client | undefined;
+  private readonly terminal: Terminal;
   private readonly opened = new Map<string, Session>();
 
-  constructor(args: SessionArguments, borrowed: Client | undefined) {
+  constructor(args: SessionArguments, borrowed: Client | undefined, terminal: Terminal) {
+    this.terminal = terminal;
     this.args = args;
     this.borrowed = borrowed;
   }
@@ -104,6 +107,7 @@ export class Sessions {
     let session = this.opened.get(key);
     if (session !== undefined) return session;
     const options = {
+      terminal: this.terminal,
       maxRequestBytes,
       maxFrameBytes: REPLY_BYTES_MAX,
       ...(sessionTimeout === undefined ? {} : { sessionTimeoutMs: sessionTimeout }),

@@ -5,7 +5,8 @@ import {
   type OnReadOpts,
   type Socket,
 } from 'node:net';
-import type { ConnectionOptions } from 'node:tls';
+import type { ConnectionOptions, TLSSocket } from 'node:tls';
+import { errorOf } from '../../base/error-of.ts';
 import type { Network, Peer, Stream, StreamHandler } from '../network.ts';
 import { AddressRotation } from './address-rotation.ts';
 import { orderedLookup } from './lookups.ts';
@@ -25,6 +26,12 @@ export interface DialerTls {
   readonly rejectUnauthorized?: boolean;
 }
 
+/** Called before each connection, so that it can return renewed certificates. */
+export type DialerTlsSource = () => DialerTls | Promise<DialerTls>;
+
+/** The code of the error with which a connection closes if the client's certificate has expired. */
+export const OWN_CERTIFICATE_EXPIRED = 'ERR_SSL_CERTIFICATE_EXPIRED';
+
 const READ_BUFFER_BYTES = 65_536;
 
 /**
@@ -32,17 +39,47 @@ const READ_BUFFER_BYTES = 65_536;
  * tried. Reads go into one buffer, instead of 64 KiB that Node would allocate for each.
  */
 export class Dialer implements Pick<Network, 'connect'> {
-  private readonly tls: DialerTls | null;
+  private readonly tls: DialerTls | DialerTlsSource | null;
   private readonly rotations = new Map<string, AddressRotation>();
   private readonly acceptsOwnName: (host: string) => boolean;
 
   /** Hosts that `acceptsOwnName` selects may have a certificate for themselves or `serverName`. */
-  constructor(tls: DialerTls | null, acceptsOwnName: (host: string) => boolean = () => false) {
+  constructor(
+    tls: DialerTls | DialerTlsSource | null,
+    acceptsOwnName: (host: string) => boolean = () => false,
+  ) {
     this.tls = tls;
     this.acceptsOwnName = acceptsOwnName;
   }
 
+  get usesTls(): boolean {
+    return this.tls !== null;
+  }
+
   connect(
+    peer: Peer,
+    open: (stream: Stream) => StreamHandler,
+    failed: (error: Error) => void,
+  ): () => void {
+    const { tls } = this;
+    if (typeof tls !== 'function') return this.connectWith(tls, peer, open, failed);
+    let isAbandoned = false;
+    let abandon = (): void => {
+      isAbandoned = true;
+    };
+    Promise.resolve()
+      .then(() => tls())
+      .then((current) => {
+        if (!isAbandoned) abandon = this.connectWith(current, peer, open, failed);
+      })
+      .catch((error: unknown) => {
+        if (!isAbandoned) failed(errorOf(error));
+      });
+    return () => abandon();
+  }
+
+  private connectWith(
+    tls: DialerTls | null,
     peer: Peer,
     open: (stream: Stream) => StreamHandler,
     failed: (error: Error) => void,
@@ -51,18 +88,21 @@ export class Dialer implements Pick<Network, 'connect'> {
     let hasResponded = false;
     const rotation = this.rotationOf(peer);
     const lookup = orderedLookup((addresses) => rotation.order(addresses));
-    const socket = this.dial(peer, lookup, (bytes) => {
+    const socket = this.dial(tls, peer, lookup, (bytes) => {
       if (!hasResponded) rotation.responded(socket.remoteAddress);
       hasResponded = true;
       handler?.onData(bytes);
     });
     const onError = (error: Error): void => failed(withMessage(error));
     socket.once('error', onError);
-    socket.once(this.tls === null ? 'connect' : 'secureConnect', () => {
+    socket.once(tls === null ? 'connect' : 'secureConnect', () => {
       socket.off('error', onError);
       const stream = new SocketStream(socket);
+      const expired = tls === null ? null : ownExpiry(socket as TLSSocket);
       handler = open(stream);
-      stream.attach(handler);
+      stream.attach(
+        expired === null ? handler : closingWith(handler, () => (hasResponded ? null : expired)),
+      );
     });
     return () => {
       // After `open`, the stream belongs to its handler. Before that, later errors are ignored.
@@ -81,6 +121,7 @@ export class Dialer implements Pick<Network, 'connect'> {
   }
 
   private dial(
+    tls: DialerTls | null,
     { host, port }: Peer,
     lookup: LookupFunction,
     onData: (bytes: Uint8Array) => void,
@@ -91,14 +132,14 @@ export class Dialer implements Pick<Network, 'connect'> {
       onData(buffer.subarray(0, count));
       return true;
     };
-    if (this.tls === null) {
+    if (tls === null) {
       return connectTcp({ host, port, lookup, noDelay: true, onread: { buffer, callback } });
     }
     // Node.js sends SNI only on request. RFC 6066 allows neither an address nor a trailing dot.
     const sni = isIP(host) === 0 ? { servername: host.replace(/\.$/, '') } : {};
     // Loaded on demand: the command line includes this module, and node:tls slows every start.
     const { connect: connectTls, checkServerIdentity } = process.getBuiltinModule('node:tls');
-    const options = { host, port, lookup, ...sni, ...tlsOptions(this.tls) };
+    const options = { host, port, lookup, ...sni, ...tlsOptions(tls) };
     if (this.acceptsOwnName(host)) {
       options.checkServerIdentity = (name, certificate) =>
         checkServerIdentity(name, certificate) && checkServerIdentity(host, certificate);
@@ -108,6 +149,23 @@ export class Dialer implements Pick<Network, 'connect'> {
     socket.on('data', onData);
     return socket;
   }
+}
+
+/** An error that says so if the client's own certificate has expired. */
+function ownExpiry(socket: TLSSocket): Error | null {
+  const { valid_to: validTo = '' }: { valid_to?: string } = socket.getCertificate() ?? {};
+  if (!(Date.parse(validTo) < Date.now())) return null;
+  const error = new Error(`the client's certificate expired on ${validTo}; renew it`);
+  return Object.assign(error, { code: OWN_CERTIFICATE_EXPIRED });
+}
+
+/** A server that rejects a certificate may close the connection without giving a reason. */
+function closingWith(handler: StreamHandler, reason: () => Error | null): StreamHandler {
+  return {
+    onData: (bytes) => handler.onData(bytes),
+    onDrain: () => handler.onDrain(),
+    onClose: (error) => handler.onClose(reason() ?? error),
+  };
 }
 
 /** When all addresses of a name fail, Node.js reports an AggregateError without a message. */
