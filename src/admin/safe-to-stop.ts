@@ -73,11 +73,11 @@ export function judgeStop(
   }
   const broken = brokenLinks(ready, reports);
   const safe = electorates(ready, broken).some(isQuorum);
-  const count = `${ready.length} of ${spec.voters.length} voters ${isQuorum(ready) ? 'would' : 'are known to'} remain`;
+  const count = `${ready.length} of ${spec.voters.length} voters would remain`;
   const outcome =
     isQuorum(ready) && !safe
       ? `but ${brokenLinksText(broken)}`
-      : `which is ${safe ? 'a quorum' : 'too few'}`;
+      : `which is ${safe ? 'a' : 'no'} quorum`;
   const reasons = notReady.map(({ id, reason }) => `; server ${id} ${reason}`).join('');
   const message = `${count}, ${outcome}${reasons}`;
   return { safe, code: safe ? 'quorum-remains' : 'quorum-at-risk', message, ready, notReady };

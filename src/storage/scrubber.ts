@@ -100,7 +100,8 @@ export class Scrubber {
       // The file was trimmed or purged after the pass began.
       if (isDiskError(error, 'ENOENT') && !this.isMissed(path)) return;
       const slot = error instanceof StorageError ? error.slot : -1;
-      this.options.onDamage({ kind, file: path, slot, message: (error as Error).message });
+      const damage = { kind, file: path, slot, message: (error as Error).message };
+      this.options.onDamage(isDiskError(error, 'ENOENT') ? { ...damage, isMissing: true } : damage);
     } finally {
       await file?.close();
     }

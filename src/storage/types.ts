@@ -128,4 +128,6 @@ export interface ScrubbedDamage {
   /** The first affected slot of the log, or -1 if unknown. */
   readonly slot: number;
   readonly message: string;
+  /** The file was deleted, which is no sign of a failing disk. */
+  readonly isMissing?: boolean;
 }

@@ -78,9 +78,22 @@ export function assess(survey: Survey): Judgement {
     summary: summaryOf(status, failuresTolerated, isStandalone),
     failuresTolerated,
     findings,
-    stopVerdict: (id) =>
-      quorum === null ? STANDALONE : judgeStop(quorum, id, members.flatMap(reportOf)),
+    stopVerdict: (id) => stopVerdictOf(survey, presences, id),
   };
+}
+
+function stopVerdictOf({ members, quorum }: Survey, presences: Presences, id: number): StopVerdict {
+  if (quorum === null) return STANDALONE;
+  const verdict = judgeStop(quorum, id, members.flatMap(reportOf));
+  // A silent quorum port is a fault of the ensemble. A client port may be closed only to this host.
+  const hidden = presences
+    .all('up', 'unchecked')
+    .filter((one) => one.error !== undefined && one.peer !== undefined)
+    .filter((one) => verdict.notReady.some((voter) => voter.id === one.id));
+  const possible = [...verdict.ready.map((voter) => ({ id: voter })), ...hidden];
+  if (verdict.safe || hidden.length === 0 || !presences.isQuorum(possible)) return verdict;
+  const names = hidden.map((one) => `server ${one.id}`).join(', ');
+  return { ...verdict, message: `voters that must remain cannot be checked from here: ${names}` };
 }
 
 function rank({ code, reason = code, severity, message }: Finding): number {

@@ -137,6 +137,17 @@ describe.each(Object.entries(REASONS))('the reason %s', (name, row) => {
   });
 });
 
+it('through one follower, safe-to-stop refuses without claiming a lost quorum', async () => {
+  const host = ensembleWith('slow-disk');
+  const forwarded = (peer, word: string) =>
+    peer.host === 'zk2' ? host.ask(peer, word) : Promise.reject(new Error('no route'));
+  const verdict = await stopVerdict({ ...host, ask: forwarded }, { host: 'zk2', port: 2181 });
+  expect(verdict).toMatchObject({
+    safe: false,
+    message: 'voters that must remain cannot be checked from here: server 1, server 3',
+  });
+});
+
 it('the alerts name only reasons that exist', () => {
   const named = [...ALERTS.matchAll(/reason(?:=|!~)"(.*?)"/g)].flatMap(([, names]) =>
     names.split('|'),

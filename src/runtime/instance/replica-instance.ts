@@ -509,7 +509,7 @@ export class ReplicaInstance {
   private onCorruption(damage: ScrubbedDamage): void {
     if (this.ended || this.restarting !== null) return;
     const { io, storage, status } = this.options;
-    status.corruptFiles.add(damage.file);
+    if (damage.isMissing !== true) status.corruptFiles.add(damage.file);
     handleCorruption(damage, {
       logger: io.logger,
       snapshotSlot: () => storage.snapshots.newestSlot,
