@@ -8,9 +8,11 @@ import { ArchivedLog } from './archived-log.ts';
 import { Catalog } from './catalog.ts';
 import { type Claim, listClaims } from './claim.ts';
 import { type History, hasId, historiesOf, replaces } from './history.ts';
+import type { ListingOptions } from './listing.ts';
 import { listNames, listOrigins, NEXT_ROOT, ROOT } from './names.ts';
 import type { Objects } from './objects.ts';
 import type { Range } from './ranges.ts';
+import { objectCount } from './span.ts';
 import { SILENCE_MS } from './tuning.ts';
 
 /** What an archive held when it was listed. */
@@ -35,7 +37,11 @@ export class Archive {
   }
 
   /** Rejects with an `ObjectStoreError` if the store is unreachable. */
-  static async read(objects: Objects, nowMs: number): Promise<Archive> {
+  static async read(
+    objects: Objects,
+    nowMs: number,
+    options: ListingOptions = {},
+  ): Promise<Archive> {
     const { store } = objects;
     if ((await listNames(store, NEXT_ROOT)).some(isClusterId)) {
       const what = 'the archive was written by a later version of Quoll';
@@ -43,10 +49,11 @@ export class Archive {
     }
     const histories: History[] = [];
     for (const cluster of (await listNames(store, ROOT)).filter(isClusterId)) {
-      const catalog = await Catalog.read(objects, cluster);
+      const catalog = await Catalog.read(objects, cluster, options);
       // Without any key, one history might be reported as several, with objects missing.
       if (catalog.keyError !== null && !objects.hasKeys) throw catalog.keyError;
       catalog.joinAcrossLosses();
+      await catalog.traceChains(objects);
       histories.push(...historiesOf(catalog, await listOrigins(store, cluster), nowMs));
     }
     return new Archive(
@@ -68,6 +75,12 @@ export class Archive {
 
   get name(): string {
     return this.objects.store.name;
+  }
+
+  /** The number of index objects. Those that clones share count once for each history. */
+  get objectCount(): number {
+    const entries = this.histories.flatMap(({ objects }) => objects);
+    return entries.reduce((sum, entry) => sum + objectCount(entry), 0);
   }
 
   /** Of all histories and claims; 0 if there is none. */

@@ -13,6 +13,7 @@ import { readSlices } from '../storage/snapshot-reader.ts';
 import type { Anchor, LogEntry } from '../storage/types.ts';
 import type { History } from './history.ts';
 import type { Digest, LogContent } from './log-object.ts';
+import { selectLogs } from './log-selection.ts';
 import { streamLogs } from './log-stream.ts';
 import { type IndexObject, pointOf, samePoint } from './names.ts';
 import type { Objects } from './objects.ts';
@@ -25,6 +26,8 @@ export class ArchivedLog implements ReplayLog {
   /** Their hashes are known only once they are loaded. */
   readonly bases: (ReplayBase & Base)[];
   readonly warnings: string[] = [];
+  /** The log ends with the first object for which this is true. */
+  isLast: (object: IndexObject) => boolean = () => false;
   private readonly objects: Objects;
   private readonly history: History;
   private readonly ranges: readonly Range[];
@@ -81,12 +84,15 @@ export class ArchivedLog implements ReplayLog {
     let last = base;
     let done = 0;
     try {
-      const stream = streamLogs(this.objects, this.history.cluster, logs, warn);
+      const { cluster } = this.history;
+      const selected = selectLogs(this.objects, cluster, logs, base.slot);
+      const stream = streamLogs(this.objects, cluster, selected, warn);
       for await (const { object, content } of stream) {
         const entries = this.entriesAfter(last, object, content);
         done += object.bytes;
         this.onProgress({ step: `replaying the log of ${this.objects.store.name}`, done, total });
         yield { entries, digest: content.digest, path: `${this.objects.store.name}/${object.key}` };
+        if (this.isLast(object)) return;
         last = entries.at(-1) as LogEntry;
         if (object.zxid > good.zxid) good = { ...object, slot: last.slot };
       }

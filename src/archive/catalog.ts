@@ -1,37 +1,27 @@
 import { StorageError } from '../storage/errors.ts';
-import { type Host, parseHost } from './hosts.ts';
-import { readLog } from './log-object.ts';
-import {
-  type IndexObject,
-  indexDirectory,
-  listNames,
-  type Point,
-  parseIndexName,
-  partsDirectory,
-  pointOf,
-  pointText,
-  samePoint,
-} from './names.ts';
+import { type Listing, type ListingOptions, listCluster, OverBudget } from './listing.ts';
+import { hasEntry } from './log-object.ts';
+import { selectLogs } from './log-selection.ts';
+import { type IndexObject, type Point, pointText, samePoint } from './names.ts';
 import type { Objects } from './objects.ts';
+import type { IndexEntry } from './span.ts';
 
-const TEMPORARY = '.tmp';
+/** Each head has a list of its entries. The budget allows so many lists of the greatest length. */
+const LONGEST_CHAINS_MAX = 16;
+const ENTRIES_PER_TURN = 2_048;
 
 /** A point that nothing continues, with every object that leads to it. */
 export interface Chain {
   readonly head: Point;
   /** In the order of their last slots. Chains that have forked share the earlier ones. */
-  readonly objects: readonly IndexObject[];
+  readonly objects: readonly IndexEntry[];
 }
 
 /** The objects of one cluster id, as a graph of log positions. */
 export class Catalog {
   readonly cluster: string;
-  readonly objects: IndexObject[] = [];
-  /** The keys of all snapshot parts. */
-  readonly parts: Set<string> = new Set();
-  readonly hosts: Host[] = [];
-  /** Files that an interrupted write has left in a directory. */
-  readonly temporaries: IndexObject[] = [];
+  readonly listing: Listing;
+  readonly objects: IndexEntry[];
   /** Ancestry that only the content of an object has shown. */
   readonly overlaps: { readonly from: Point; readonly to: Point }[] = [];
   /** Why an object that might join two chains could not be decrypted. */
@@ -39,21 +29,31 @@ export class Catalog {
   /** The points that are known to precede each point directly. */
   private readonly parents = new Map<string, Point[]>();
   private readonly ends = new Map<string, Point>();
+  /** The results of `leadingTo` since the graph last changed. */
+  private readonly traced = new Map<string, readonly IndexEntry[]>();
 
-  private constructor(cluster: string) {
+  private constructor(cluster: string, listing: Listing) {
     this.cluster = cluster;
+    this.listing = listing;
+    this.objects = listing.entries;
   }
 
-  static async read(objects: Objects, cluster: string): Promise<Catalog> {
-    const catalog = new Catalog(cluster);
-    for await (const names of objects.store.list(indexDirectory(cluster))) {
-      for (const name of names) catalog.add(name);
+  static async read(
+    objects: Objects,
+    cluster: string,
+    options: ListingOptions = {},
+  ): Promise<Catalog> {
+    const listing = await listCluster(objects, cluster, options);
+    const catalog = new Catalog(cluster, listing);
+    for (const [index, { from, to }] of listing.entries.entries()) {
+      if (index % ENTRIES_PER_TURN === 0) await objects.io.pause?.();
+      catalog.ends.set(pointText(to), to);
+      catalog.link(from, to);
     }
-    // Parts are written before their snapshot's object, so they are listed after it.
-    for (const name of await listNames(objects.store, partsDirectory(cluster)))
-      catalog.parts.add(`${partsDirectory(cluster)}/${name}`);
-    for (const { from, to } of catalog.objects) catalog.link(from, to);
     await catalog.joinOverlaps(objects);
+    const budget = LONGEST_CHAINS_MAX * (options.entriesMax ?? Infinity);
+    if (catalog.ends.size * listing.entries.length > budget)
+      throw new OverBudget(listing.nameCount);
     return catalog;
   }
 
@@ -72,10 +72,22 @@ export class Catalog {
     return this.heads.map((head) => ({ head, objects: this.leadingTo(head) }));
   }
 
+  /** Computes the result of `chains` ahead of time, one chain in each turn of the event loop. */
+  async traceChains({ io }: Objects): Promise<void> {
+    for (const head of this.heads) {
+      this.leadingTo(head);
+      await io.pause?.();
+    }
+  }
+
   /** The objects that are proven to be on the way to `point`. */
-  leadingTo(point: Point): IndexObject[] {
+  leadingTo(point: Point): readonly IndexEntry[] {
+    const known = this.traced.get(pointText(point));
+    if (known !== undefined) return known;
     const reached = this.ancestorsOf(point);
-    return this.objects.filter(({ to }) => reached.has(pointText(to)));
+    const entries = this.objects.filter(({ to }) => reached.has(pointText(to)));
+    this.traced.set(pointText(point), entries);
+    return entries;
   }
 
   leadsTo(from: Point, to: Point): boolean {
@@ -105,22 +117,8 @@ export class Catalog {
     }
   }
 
-  private add(name: string): void {
-    const host = parseHost(this.cluster, name);
-    if (host !== null) this.hosts.push(host);
-    const isTemporary = name.endsWith(TEMPORARY);
-    const stem = isTemporary ? name.slice(0, -TEMPORARY.length) : name;
-    const object = parseIndexName(this.cluster, stem);
-    if (object === null) return;
-    if (isTemporary) {
-      this.temporaries.push({ ...object, key: object.key + TEMPORARY });
-      return;
-    }
-    this.objects.push(object);
-    this.ends.set(pointText(object.to), object.to);
-  }
-
   private link(from: Point, to: Point): void {
+    if (this.traced.size > 0) this.traced.clear();
     if (from.slot === to.slot) return;
     this.ends.delete(pointText(from));
     const text = pointText(to);
@@ -133,6 +131,7 @@ export class Catalog {
    */
   private async joinOverlaps(objects: Objects): Promise<void> {
     for (const head of this.heads) {
+      await objects.io.pause?.();
       for (const object of this.objects) {
         const { kind, from, to } = object;
         if (kind !== 'log' || from.slot >= head.slot || to.slot <= head.slot) continue;
@@ -143,10 +142,11 @@ export class Catalog {
     }
   }
 
-  private async contains(objects: Objects, object: IndexObject, point: Point): Promise<boolean> {
+  private async contains(objects: Objects, log: IndexEntry, point: Point): Promise<boolean> {
     try {
-      const entry = (await readLog(objects, object)).entries[point.slot - object.from.slot - 1];
-      return entry !== undefined && samePoint(pointOf(entry), point);
+      for await (const object of selectLogs(objects, this.cluster, [log], point.slot - 1))
+        return await hasEntry(objects, object, point);
+      return false;
     } catch (error) {
       // Without proof the chains stay apart, and neither is deleted for the other.
       if (!(error instanceof StorageError)) throw error;

@@ -25,3 +25,19 @@ test.each(['index', 'parts'])('does not create %s on an empty mount point', asyn
   const store = await storeWithout('v1');
   await expect(store.put(`v1/own/${name}/b`, BYTES)).rejects.toThrow('has disappeared');
 });
+
+test('lists a directory that needs several scans in order, in short pages', async () => {
+  const count = 70_000;
+  const nameOf = (index: number) => `${100_000 + index}`;
+  const disk = new NodeDisk();
+  disk.listInBatches = async function* () {
+    for (let start = 0; start < count; start += 1_000)
+      yield Array.from({ length: 1_000 }, (_, i) => nameOf(((start + i) * 7_919) % count));
+  };
+  let next = 10;
+  for await (const { names } of new DirectoryStore(disk, tmpdir()).list('index', nameOf(9))) {
+    expect(names.length).toBeLessThanOrEqual(1_000);
+    expect(names.join()).toBe(names.map(() => nameOf(next++)).join());
+  }
+  expect(next).toBe(count);
+});

@@ -1,10 +1,14 @@
 import { errorOf } from '../base/error-of.ts';
 import { type Disk, type DiskFile, isDiskError } from '../io/disk.ts';
-import { type ObjectStore, ObjectStoreError } from '../io/object-store.ts';
+import { type NamePage, type ObjectStore, ObjectStoreError } from '../io/object-store.ts';
 import { createWhole, removeIfThere, withFile, writeAll } from '../storage/files.ts';
+import { LowestNames } from './lowest-names.ts';
 
 /** On a volume that the server uses too, the archive leaves this much free, or a quarter of it. */
 const SHARED_VOLUME_FREE_BYTES = 2_147_483_648;
+/** A directory has no order, so it is read once for each so many names that a listing returns. */
+const SCAN_NAMES = 65_536;
+const PAGE_NAMES = 1_000;
 
 /**
  * An archive in a directory, which must exist: creating it would hide a volume that is not mounted.
@@ -16,6 +20,8 @@ export class DirectoryStore implements ObjectStore {
   private readonly serverDirectories: readonly string[];
   /** Directories that existed. If one disappears, its volume has probably been unmounted. */
   private readonly known = new Set<string>();
+  /** The scans in progress, with their directories. */
+  private readonly scans = new Map<LowestNames, string>();
   private queue: Promise<unknown> = Promise.resolve();
   private isClosed = false;
 
@@ -42,6 +48,8 @@ export class DirectoryStore implements ObjectStore {
         await create();
       }
       this.known.add(directory);
+      // A scan that missed this file but found a later one would show a loss.
+      for (const [scan, scanned] of this.scans) if (scanned === directory) scan.add(name);
     });
   }
 
@@ -54,18 +62,42 @@ export class DirectoryStore implements ObjectStore {
     return this.call('delete', key, () => removeIfThere(this.disk, `${this.name}/${key}`));
   }
 
-  async *list(directory: string, after = ''): AsyncGenerator<string[]> {
-    const names = await this.call('list', directory, () =>
-      this.unlessMissing(() => this.disk.list(`${this.name}/${directory}`)),
-    );
-    if (names !== null) this.known.add(directory);
-    // The caller now knows of the loss, and decides whether to write again.
-    else if (this.known.has(directory)) this.known.clear();
-    yield (names ?? []).filter((name) => name > after).sort();
+  async *list(directory: string, after = ''): AsyncGenerator<NamePage> {
+    for (let last: string | undefined = after; last !== undefined; ) {
+      const names = await this.scan(directory, last);
+      for (let start = 0; start < names.length; start += PAGE_NAMES) {
+        // Waiting for the disk gives the event loop a turn, as a bucket's next page does.
+        if (start > 0) await this.call('list', directory, () => this.disk.idOf(this.name));
+        yield { names: names.slice(start, start + PAGE_NAMES) };
+      }
+      last = names[SCAN_NAMES - 1];
+    }
   }
 
   close(): void {
     this.isClosed = true;
+  }
+
+  /** The first names after `after`. Uploads run between the batches that it reads. */
+  private async scan(directory: string, after: string): Promise<string[]> {
+    const lowest = new LowestNames(after, SCAN_NAMES);
+    const batches = listInBatches(this.disk, `${this.name}/${directory}`);
+    const next = (): Promise<IteratorResult<string[], void> | null> =>
+      this.call('list', directory, () => this.unlessMissing(() => batches.next()));
+    this.scans.set(lowest, directory);
+    try {
+      let batch = await next();
+      for (; batch !== null && !batch.done; batch = await next()) {
+        for (const name of batch.value) lowest.add(name);
+      }
+      if (batch !== null) this.known.add(directory);
+      // The caller now knows of the loss, and decides whether to write again.
+      else if (this.known.has(directory)) this.known.clear();
+      return lowest.finish();
+    } finally {
+      this.scans.delete(lowest);
+      await batches.return();
+    }
   }
 
   /** Null if a path below the root is missing. Throws if the root is. */
@@ -83,8 +115,7 @@ export class DirectoryStore implements ObjectStore {
   private async hasLostDirectory(own: string): Promise<boolean> {
     for (const directory of this.known) {
       if (!`${directory}/`.startsWith(`${own}/`) && !own.startsWith(`${directory}/`)) continue;
-      if ((await this.unlessMissing(() => this.disk.list(`${this.name}/${directory}`))) === null)
-        return true;
+      if ((await this.disk.idOf(`${this.name}/${directory}`)) === null) return true;
     }
     return false;
   }
@@ -120,12 +151,17 @@ export class DirectoryStore implements ObjectStore {
         const isTransient =
           /\b(ESTALE|ETIMEDOUT|EAGAIN)\b/.test(reason) || isDiskError(error, 'EIO');
         const message = `cannot ${verb} ${this.name}/${key}: ${reason}`;
-        throw new ObjectStoreError(message, false, isTransient);
+        const isForbidden = verb === 'delete' && /\b(EPERM|EACCES)\b/.test(reason);
+        throw new ObjectStoreError(message, isForbidden, isTransient);
       }
     });
     this.queue = result.then(ignore, ignore);
     return result;
   }
+}
+
+async function* listInBatches(disk: Disk, path: string): AsyncGenerator<string[], void> {
+  yield* disk.listInBatches?.(path) ?? [await disk.list(path)];
 }
 
 async function readWhole(file: DiskFile): Promise<Uint8Array> {

@@ -1,6 +1,7 @@
 import { ObjectStoreError } from '../io/object-store.ts';
 import { Archive } from './archive.ts';
 import type { History } from './history.ts';
+import type { IndexObject } from './names.ts';
 import { gapOf, type Range } from './ranges.ts';
 import { listRemovals, removalKey } from './removal.ts';
 import { RevealedStore } from './revealed-store.ts';
@@ -19,7 +20,7 @@ const NONE: Hidden = { kind: 'none' };
 
 /** The archive with the objects that delete markers hide. Null if the store cannot list them. */
 export async function reveal(visible: Archive, nowMs: number): Promise<Archive | null> {
-  const store = await RevealedStore.read(visible.objects.store);
+  const store = await RevealedStore.open(visible.objects.store);
   return store === null ? null : readRevealed(visible, store, nowMs);
 }
 
@@ -30,12 +31,13 @@ export async function reveal(visible: Archive, nowMs: number): Promise<Archive |
 export async function findHidden(visible: Archive, nowMs: number): Promise<Hidden> {
   if (visible.objects.store.firstVersions === undefined || !looksIncomplete(visible)) return NONE;
   try {
-    const store = await RevealedStore.read(visible.objects.store);
+    const store = await RevealedStore.open(visible.objects.store);
     if (store === null) return { kind: 'unsupported', reason: `${visible.name}: ${NO_VERSIONS}` };
-    if (!store.hasHidden) return NONE;
+    if (!store.mayHaveHidden) return NONE;
     // The listing proves that objects are hidden, even without the permission to read them.
     store.skipsForbidden = true;
     const revealed = await readRevealed(visible, store, nowMs);
+    if (!store.hasHidden) return NONE;
     const histories = revealed.candidates.filter((one) => restoresMore(one, visible));
     return histories.length === 0 ? NONE : { kind: 'found', histories };
   } catch (error) {
@@ -77,7 +79,11 @@ function looksIncomplete({ histories }: Archive): boolean {
 
 function restoresMore(revealed: History, { histories }: Archive): boolean {
   const keys = new Set(revealed.own.map(({ key }) => key));
-  const parts = histories.filter(({ own }) => own.some(({ key }) => keys.has(key)));
+  const spans = revealed.own.filter(({ span }) => span !== undefined);
+  const isRevealed = ({ key, writer, to }: IndexObject): boolean =>
+    keys.has(key) ||
+    spans.some((one) => one.writer === writer && one.from.slot < to.slot && to.slot <= one.to.slot);
+  const parts = histories.filter(({ own }) => own.some(isRevealed));
   const visible = parts.flatMap(({ ranges }) => ranges);
   const lastSlot = Math.max(-1, ...visible.map(({ end }) => end.slot));
   const brokenSlots = visible.filter((one) => gapOf(one) === null).map(({ end }) => end.slot);

@@ -1,8 +1,9 @@
 import type { Catalog, Chain } from './catalog.ts';
 import type { Host } from './hosts.ts';
-import { type IndexObject, missingPart, type Origin } from './names.ts';
+import type { IndexObject, Origin } from './names.ts';
 import { breakText, type Range, rangesOf, withExpiry } from './ranges.ts';
-import { SILENCE_MS } from './tuning.ts';
+import type { IndexEntry } from './span.ts';
+import { SILENCE_MS, SKEW_MS_MAX } from './tuning.ts';
 
 const ID_DIGITS = 8;
 
@@ -16,7 +17,7 @@ export interface History extends Chain {
   /** Objects that the listing lacks, one sentence each. */
   readonly losses: readonly string[];
   /** The objects that no other history has. */
-  readonly own: readonly IndexObject[];
+  readonly own: readonly IndexEntry[];
   /** No zxid that its servers had reached at their last upload has a higher epoch. */
   readonly highestEpoch: number;
   /** The last upload, by the clock of its server. A running ensemble uploads even when idle. */
@@ -32,7 +33,8 @@ export function historiesOf(
   origins: readonly Origin[],
   nowMs: number,
 ): History[] {
-  const { cluster, parts } = catalog;
+  const { cluster } = catalog;
+  const { parts, hosts } = catalog.listing;
   const chains = catalog.chains();
   const owners = new Map<IndexObject, number>();
   for (const { objects } of chains) {
@@ -48,7 +50,7 @@ export function historiesOf(
       range.break?.kind === 'missing' ? `${range.break.key}: ${breakText(range.break)}` : [],
     );
     const lostParts = chain.objects
-      .flatMap((one) => (one.kind === 'snapshot' ? (missingPart(cluster, one, parts) ?? []) : []))
+      .flatMap((one) => (one.kind === 'snapshot' ? (parts.missingFrom(one) ?? []) : []))
       .map((key) => `${key}: this part of a snapshot is missing`);
     const writers = new Set(own.map(({ writer }) => writer));
     return {
@@ -59,11 +61,16 @@ export function historiesOf(
       losses: [...lostLogs, ...lostParts],
       own,
       highestEpoch: chain.objects.reduce((most, { epoch }) => Math.max(most, epoch), 0),
-      writtenMs: own.reduce((last, { writtenMs }) => Math.max(last, writtenMs), 0),
+      writtenMs: own.reduce((last, one) => Math.max(last, uploadedMs(one, nowMs)), 0),
       origins,
-      hosts: catalog.hosts.filter(({ writer }) => writers.has(writer)),
+      hosts: hosts.filter(({ writer }) => writers.has(writer)),
     };
   });
+}
+
+/** A name from a clock that was ahead would keep its history active, and from being replaced. */
+function uploadedMs({ writtenMs, storedMs = writtenMs }: IndexEntry, nowMs: number): number {
+  return writtenMs > Math.max(storedMs, nowMs) + SKEW_MS_MAX ? storedMs : writtenMs;
 }
 
 /** Nothing expires once the ensemble has stopped, so a loss stays a loss however old it is. */

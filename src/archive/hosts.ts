@@ -8,6 +8,8 @@ export interface Host {
   readonly key: string;
   readonly writer: string;
   readonly writtenMs: number;
+  /** When the object was uploaded by the store's clock, if the store reports that. */
+  readonly storedMs?: number | undefined;
   readonly name: string;
 }
 

@@ -3,7 +3,7 @@ import { Writer } from '../base/writer.ts';
 import { takeBytes } from '../cluster/transport/fields.ts';
 import { chainHash } from '../storage/record.ts';
 import type { Anchor, LogEntry } from '../storage/types.ts';
-import { type IndexObject, pointOf, samePoint } from './names.ts';
+import { type IndexObject, type Point, pointOf, samePoint } from './names.ts';
 import type { Objects } from './objects.ts';
 
 const HASH_BYTES = 32;
@@ -74,6 +74,12 @@ export function decodeLog(objects: Objects, object: IndexObject, bytes: Uint8Arr
     if (!(error instanceof DecodeError)) throw error;
   }
   throw objects.damage(object.key, 'the entries do not match the hash chain');
+}
+
+/** Downloads a log object, and returns whether one of its entries is at `point`. */
+export async function hasEntry(objects: Objects, log: IndexObject, point: Point): Promise<boolean> {
+  const entry = (await readLog(objects, log)).entries[point.slot - log.from.slot - 1];
+  return entry !== undefined && samePoint(pointOf(entry), point);
 }
 
 export async function readLog(objects: Objects, object: IndexObject): Promise<LogContent> {

@@ -5,31 +5,39 @@ import type { Objects } from './objects.ts';
 
 const OBJECTS_AHEAD = 16;
 const BYTES_AHEAD = 33_554_432;
+/** No log object has more entries. */
+const OBJECT_SLOTS_MAX = 262_144;
 
 /** Downloads log objects in order, a bounded amount ahead of the caller. */
 export async function* streamLogs(
   objects: Objects,
   cluster: string,
-  logs: readonly IndexObject[],
+  logs: AsyncIterator<IndexObject>,
   onWarning: (warning: string) => void,
 ): AsyncGenerator<{ object: IndexObject; content: LogContent }> {
-  const downloads: Promise<Uint8Array>[] = [];
+  const downloads: { object: IndexObject; bytes: Promise<Uint8Array> }[] = [];
   const substitutes = new Substitutes(objects, cluster);
-  let next = 0;
+  // Each failure is reported when its object is needed, because the caller may stop before that.
+  let next = logs.next();
   let bytesAhead = 0;
-  for (const object of logs) {
-    while (next < logs.length && downloads.length < OBJECTS_AHEAD && bytesAhead < BYTES_AHEAD) {
-      const { key, bytes } = logs[next++] as IndexObject;
-      const download = objects.get(key);
-      // The failure is reported when the object is needed.
-      download.catch(() => {});
-      downloads.push(download);
-      bytesAhead += bytes;
+  for (;;) {
+    while (downloads.length < OBJECTS_AHEAD && bytesAhead < BYTES_AHEAD) {
+      const listed = await (downloads.length === 0 ? next : next.catch(() => null));
+      if (listed === null || listed.done) break;
+      const bytes = objects.get(listed.value.key);
+      downloads.push({ object: listed.value, bytes });
+      bytesAhead += listed.value.bytes;
+      next = logs.next();
+      bytes.catch(() => {});
+      next.catch(() => {});
     }
+    const download = downloads.shift();
+    if (download === undefined) return;
+    const { object, bytes } = download;
     bytesAhead -= object.bytes;
     let content: LogContent;
     try {
-      content = decodeLog(objects, object, await (downloads.shift() as Promise<Uint8Array>));
+      content = decodeLog(objects, object, await bytes);
     } catch (error) {
       if (!(error instanceof StorageError) || error.kind !== 'damage') throw error;
       content = await substitutes.find(object, error);
@@ -55,6 +63,7 @@ class Substitutes {
     const known = this.partOfLast(lost);
     if (known !== null) return known;
     for await (const object of listIndex(this.objects.store, this.cluster, lost.to.slot)) {
+      if (object.to.slot > lost.to.slot + OBJECT_SLOTS_MAX) break;
       if (object.kind !== 'log' || object.from.slot > lost.from.slot) continue;
       this.last = await readLog(this.objects, object).catch((error: unknown) => {
         if (error instanceof StorageError) return null;

@@ -64,7 +64,7 @@ export function pointText({ slot, hash }: Point): string {
 }
 
 /** Padded, so that names sort by slot. */
-function slotText(slot: number): string {
+export function slotText(slot: number): string {
   return hex(slot).padStart(SLOT_DIGITS, '0');
 }
 
@@ -131,18 +131,18 @@ export async function* listIndex(
   cluster: string,
   fromSlot: number,
 ): AsyncGenerator<IndexObject> {
-  for await (const names of store.list(indexDirectory(cluster), slotText(fromSlot))) {
+  for await (const { names } of store.list(indexDirectory(cluster), slotText(fromSlot))) {
     yield* names.flatMap((name) => parseIndexName(cluster, name) ?? []);
   }
 }
 
 export async function listNames(store: ObjectStore, directory: string): Promise<string[]> {
   const names: string[] = [];
-  for await (const page of store.list(directory)) for (const name of page) names.push(name);
+  for await (const page of store.list(directory)) names.push(...page.names);
   return names;
 }
 
-type Upload = Pick<ObjectFields, 'from' | 'writtenMs' | 'writer'>;
+type Upload = Pick<ObjectFields, 'writtenMs' | 'writer'> & { readonly from: Pick<Point, 'slot'> };
 
 export function partKey(cluster: string, upload: Upload, index: number): string {
   const name = [hex(upload.writtenMs), upload.writer, hex(upload.from.slot), hex(index)].join('-');
@@ -153,27 +153,8 @@ export function partCount({ bytes, partBytes }: ObjectFields): number {
   return Math.ceil(bytes / partBytes);
 }
 
-/** The first part of a snapshot that is not among `parts`; null if it is complete. */
-export function missingPart(
-  cluster: string,
-  snapshot: ObjectFields,
-  parts: ReadonlySet<string>,
-): string | null {
-  for (let index = 0; index < partCount(snapshot); index++) {
-    const key = partKey(cluster, snapshot, index);
-    if (!parts.has(key)) return key;
-  }
-  return null;
-}
-
 export function partKeys(cluster: string, snapshot: ObjectFields): string[] {
   return Array.from({ length: partCount(snapshot) }, (_, i) => partKey(cluster, snapshot, i));
-}
-
-/** When the upload of a part, or of its temporary file, began. Null for any other key. */
-export function partWrittenMs(key: string): number | null {
-  const [, time] = /\/([0-9a-f]+)(?:-[0-9a-f]+){3}\.part(?:\.tmp)?$/.exec(key) ?? [];
-  return time === undefined ? null : numberOf(time);
 }
 
 /** A cluster was made from the data of `parent`, and began to archive at `sinceMs`. */

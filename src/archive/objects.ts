@@ -6,6 +6,7 @@ import { CIPHER_NONCE_BYTES, CIPHER_TAG_BYTES, type Ciphers } from '../io/cipher
 import { type ObjectStore, ObjectStoreError } from '../io/object-store.ts';
 import type { Secrets } from '../io/secrets.ts';
 import { StorageError } from '../storage/errors.ts';
+import type { Tuning } from './tuning.ts';
 
 /** `magic:4 version:4 keyId:4 salt:16`, then the content, then a CRC-32 or the cipher's tag. */
 const HEADER_BYTES = 28;
@@ -24,6 +25,9 @@ export interface ArchiveIo {
   readonly secrets: Secrets;
   readonly pause?: Pause | undefined;
   readonly ciphers?: Ciphers | undefined;
+  readonly archiveTuning?: Tuning | undefined;
+  /** Called after each page of a cluster's listing, with the number of names so far. */
+  readonly onListed?: ((nameCount: number) => void) | undefined;
 }
 
 /** The first key encrypts, and all decrypt. An empty key stands for no encryption. */

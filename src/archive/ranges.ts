@@ -1,5 +1,6 @@
 import type { Catalog, Chain } from './catalog.ts';
-import { GENESIS, type IndexObject, indexDirectory, missingPart, pointText } from './names.ts';
+import { GENESIS, type IndexObject, indexDirectory, pointText } from './names.ts';
+import type { IndexEntry } from './span.ts';
 
 /** A state that can be restored. */
 export interface RestorePoint {
@@ -35,7 +36,7 @@ export interface Range {
   /** Oldest first; at least one. */
   readonly bases: readonly Base[];
   /** They cover the range in order, and may overlap. */
-  readonly logs: readonly IndexObject[];
+  readonly logs: readonly IndexEntry[];
   /** Null if the history ends here. */
   readonly break: Break | null;
 }
@@ -49,7 +50,7 @@ export function rangesOf(catalog: Catalog, chain: Chain): Range[] {
   let bases = basesOf(catalog, chain, logs[0]);
   for (let start = bases[0]; start !== undefined; start = bases[0]) {
     let end: RestorePoint = start;
-    const used: IndexObject[] = [];
+    const used: IndexEntry[] = [];
     for (const log of logs) {
       if (log.from.slot > end.slot) break;
       if (log.to.slot <= end.slot) continue;
@@ -69,9 +70,9 @@ function later(previous: RestorePoint, next: RestorePoint): RestorePoint {
   return next.zxid >= previous.zxid ? next : { ...previous, slot: next.slot };
 }
 
-function basesOf({ cluster, parts }: Catalog, chain: Chain, first?: IndexObject): Base[] {
+function basesOf({ listing }: Catalog, chain: Chain, first?: IndexObject): Base[] {
   const bases: Base[] = chain.objects
-    .filter((one) => one.kind === 'snapshot' && missingPart(cluster, one, parts) === null)
+    .filter((one) => one.kind === 'snapshot' && listing.parts.missingFrom(one) === null)
     .sort((a, b) => a.from.slot - b.from.slot || a.writtenMs - b.writtenMs)
     .map((one) => ({ slot: one.from.slot, zxid: one.zxid, timeMs: one.timeMs, snapshot: one }));
   if (first?.from.slot !== GENESIS.slot) return bases;
@@ -102,6 +103,7 @@ export function withExpiry(
   ranges: readonly Range[],
   isExpired: (snapshot: IndexObject) => boolean,
 ): Range[] {
+  if (ranges.every((range) => range.break?.kind !== 'missing')) return [...ranges];
   const expiredSlot = ranges
     .flatMap(({ bases }) => bases)
     .findLast(({ snapshot }) => snapshot !== null && isExpired(snapshot))?.slot;

@@ -6,6 +6,7 @@ import { claimKey } from './claim.ts';
 import type { History } from './history.ts';
 import { originKey, partKeys } from './names.ts';
 import { removalKey } from './removal.ts';
+import { keyCount, listSpan } from './span.ts';
 import { SILENCE_MS } from './tuning.ts';
 
 /**
@@ -27,10 +28,7 @@ export async function removeHistory(
   const isLast = archive.histories.every((other) => other === history || other.cluster !== cluster);
   const others = archive.histories.filter((other) => other !== history);
   const sharedWriters = new Set(others.flatMap(({ objects }) => objects.map((o) => o.writer)));
-  const keys = [
-    ...own
-      .toSorted((a, b) => a.to.slot - b.to.slot)
-      .flatMap((one) => [...(one.kind === 'snapshot' ? partKeys(cluster, one) : []), one.key]),
+  const records = [
     ...hosts.filter(({ writer }) => !sharedWriters.has(writer)).map(({ key }) => key),
     ...(isLast ? origins.map((origin) => originKey(cluster, origin)) : []),
     ...archive.claims.filter(({ epoch }) => epoch <= history.highestEpoch).map(claimKey),
@@ -41,11 +39,21 @@ export async function removeHistory(
       `the removal is not recorded, so empty servers will wait if the bucket keeps versions: ${error.message}`,
     );
   });
-  for (const [done, key] of keys.entries()) {
-    onProgress({ step: `removing history ${id}`, done, total: keys.length });
-    await archive.objects.store.remove(key);
+  const { store } = archive.objects;
+  const total = own.reduce((sum, entry) => sum + keyCount(entry), records.length);
+  let done = 0;
+  const remove = async (keys: readonly string[]): Promise<void> => {
+    for (const key of keys) {
+      onProgress({ step: `removing history ${id}`, done: done++, total });
+      await store.remove(key);
+    }
+  };
+  for (const entry of own) {
+    if (entry.kind === 'snapshot') await remove(partKeys(cluster, entry));
+    for await (const { key } of listSpan(store, cluster, entry)) await remove([key]);
   }
-  return keys.length;
+  await remove(records);
+  return done;
 }
 
 /** Lets empty servers tell this removal from a delete that no operator has asked for. */

@@ -17,6 +17,7 @@ const OTHER = randomBytes(100_000);
 async function storeWith(...steps: Step[]) {
   vi.stubEnv('AWS_ACCESS_KEY_ID', 'id');
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'secret-of-the-test');
+  vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
   vi.stubEnv('AWS_MAX_ATTEMPTS', '1');
   const requests: IncomingMessage[] = [];
   const server = createServer((request, response) => {
@@ -122,4 +123,16 @@ test('a store that has never answered fails soon, and one that has gets two minu
   await read(store);
   await expect(store.get('key')).rejects.toThrow('cannot read');
   expect(time.nowMs).toBeGreaterThanOrEqual(PATIENCE_MS);
+});
+
+test.each([
+  ['b', 'b'],
+  ['b&amp;c', 'b&c'],
+])("a listing with the name %s has the dates of the store's clock", async (escaped, name) => {
+  const stored = '<LastModified>1970-01-01T00:00:05.000Z</LastModified>';
+  const body = listing(['a', escaped]).replace('</Key>', `</Key>${stored}`);
+  const date = new Date(9_000).toUTCString();
+  const { store } = await storeWith((_, response) => response.writeHead(200, { date }).end(body));
+  const { value } = await store.list('d').next();
+  expect(value).toEqual({ names: ['a', name], storedMs: [5_000, undefined], nowMs: 9_000 });
 });

@@ -1,5 +1,10 @@
 import { type Clock, sleep } from '../io/clock.ts';
-import { type FirstVersions, type ObjectStore, ObjectStoreError } from '../io/object-store.ts';
+import {
+  type FirstVersions,
+  type NamePage,
+  type ObjectStore,
+  ObjectStoreError,
+} from '../io/object-store.ts';
 
 const FIRST_PAUSE_MS = 200;
 const PAUSE_MS_MAX = 5_000;
@@ -42,11 +47,11 @@ export class RetryingStore implements ObjectStore {
   }
 
   /** After a failure, the listing continues after the last name that it has returned. */
-  async *list(directory: string, after = ''): AsyncGenerator<readonly string[]> {
+  async *list(directory: string, after = ''): AsyncGenerator<NamePage> {
     let last = after;
-    let pages: AsyncIterator<readonly string[]> | null = null;
+    let pages: AsyncIterator<NamePage> | null = null;
     let start = after;
-    const next = (): Promise<IteratorResult<readonly string[]>> => {
+    const next = (): Promise<IteratorResult<NamePage>> => {
       if (pages === null) start = last;
       pages ??= this.store.list(directory, start)[Symbol.asyncIterator]();
       return pages.next().catch((error: unknown) => {
@@ -56,9 +61,11 @@ export class RetryingStore implements ObjectStore {
     };
     for (let page = await this.retry(next); !page.done; page = await this.retry(next)) {
       // S3 names a directory again if the listing starts at it.
-      const names = page.value.filter((name) => name !== start);
+      const listed = page.value;
+      const isNew = (_: unknown, index: number): boolean => listed.names[index] !== start;
+      const names = listed.names.filter(isNew);
       last = names.reduce((highest, name) => (name > highest ? name : highest), last);
-      yield names;
+      yield { names, storedMs: listed.storedMs?.filter(isNew), nowMs: listed.nowMs };
     }
   }
 

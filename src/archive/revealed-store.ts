@@ -1,10 +1,19 @@
 import {
   type FirstVersions,
+  type NamePage,
   type ObjectStore,
   ObjectStoreError,
+  type VersionPage,
   type VersionPosition,
 } from '../io/object-store.ts';
 import { ROOT } from './names.ts';
+
+/** The ids of at least so many of the versions that were listed last stay in memory. */
+const RECENT_IDS = 4_096;
+/** The character after `/`. */
+const AFTER_SLASH = '0';
+
+type Version = VersionPage['versions'][number];
 
 /**
  * A versioned bucket as if nothing had been deleted or overwritten. No key of an archive is written
@@ -13,33 +22,29 @@ import { ROOT } from './names.ts';
 export class RevealedStore implements ObjectStore {
   readonly name: string;
   readonly firstVersions: FirstVersions;
-  /** Whether a delete marker hides any object. */
+  /** Whether any listing so far has had a delete marker. */
   hasHidden = false;
+  /** False if the first page has shown the whole archive, and no delete marker. */
+  readonly mayHaveHidden: boolean;
   /** If set, a version that may not be read counts as missing. */
   skipsForbidden = false;
   private readonly store: ObjectStore;
-  private readonly ids = new Map<string, string>();
-  private readonly directories = new Map<string, Set<string>>();
+  private ids = new Map<string, string>();
+  private earlierIds = new Map<string, string>();
+  private lookups: Promise<unknown> = Promise.resolve();
 
-  private constructor(store: ObjectStore, versions: FirstVersions) {
+  private constructor(store: ObjectStore, versions: FirstVersions, firstPage: VersionPage) {
     this.name = store.name;
     this.store = store;
     this.firstVersions = versions;
+    this.mayHaveHidden = firstPage.hasMarkers || firstPage.next !== null;
   }
 
   /** Null if the store cannot list versions. Rejects with `isForbidden` if it forbids that. */
-  static async read(store: ObjectStore): Promise<RevealedStore | null> {
+  static async open(store: ObjectStore): Promise<RevealedStore | null> {
     if (store.firstVersions === undefined) return null;
-    const revealed = new RevealedStore(store, store.firstVersions);
-    let from: VersionPosition | null = null;
-    do {
-      const page = await store.firstVersions.list(ROOT, from);
-      if (page === null) return null;
-      for (const { key, id } of page.versions) revealed.add(key, id);
-      revealed.hasHidden ||= page.hasMarkers;
-      from = page.next;
-    } while (from !== null);
-    return revealed;
+    const page = await store.firstVersions.list(ROOT, null);
+    return page === null ? null : new RevealedStore(store, store.firstVersions, page);
   }
 
   put(key: string, bytes: Uint8Array): Promise<void> {
@@ -47,9 +52,12 @@ export class RevealedStore implements ObjectStore {
   }
 
   async get(key: string): Promise<Uint8Array | null> {
-    const id = this.ids.get(key);
+    // One lookup at a time, because its page usually has the keys of the next ones too.
+    const lookup = this.lookups.then(() => this.idOf(key));
+    this.lookups = lookup.catch(() => {});
+    const id = await lookup;
     try {
-      return id === undefined ? null : await this.firstVersions.get(key, id);
+      return id === null ? null : await this.firstVersions.get(key, id);
     } catch (error) {
       if (this.skipsForbidden && error instanceof ObjectStoreError && error.isForbidden)
         return null;
@@ -61,21 +69,82 @@ export class RevealedStore implements ObjectStore {
     return this.store.remove(key);
   }
 
-  async *list(directory: string, after = ''): AsyncGenerator<string[]> {
-    yield [...(this.directories.get(directory) ?? [])].filter((name) => name > after).sort();
+  async *list(directory: string, after = ''): AsyncGenerator<NamePage> {
+    if (!`${directory}/`.startsWith(`${ROOT}/`)) return;
+    let last = '';
+    for await (const versions of this.listFirstVersions(directory, after)) {
+      const names: string[] = [];
+      for (const { key } of versions) {
+        const name = nameIn(directory, key);
+        if (name !== last && name > after) names.push(name);
+        last = name;
+      }
+      yield { names };
+    }
   }
 
   close(): void {
     this.store.close();
   }
 
-  /** The versions of one key are listed from the newest to the oldest. */
-  private add(key: string, id: string): void {
-    this.ids.set(key, id);
-    const names = key.split('/');
-    for (let name = names.pop(); name !== undefined && names.length > 0; name = names.pop()) {
-      const directory = names.join('/');
-      this.directories.set(directory, (this.directories.get(directory) ?? new Set()).add(name));
+  private async idOf(key: string): Promise<string | null> {
+    const known = this.ids.get(key) ?? this.earlierIds.get(key);
+    if (known !== undefined) return known;
+    const slash = key.lastIndexOf('/');
+    const pages = this.listFirstVersions(key.slice(0, slash), key.slice(slash + 1, -1));
+    for await (const versions of pages) {
+      const found = versions.find((one) => one.key >= key);
+      if (found !== undefined) return found.key === key ? found.id : null;
     }
+    return null;
   }
+
+  /** The oldest version of each key in a directory, and of some keys in each subdirectory. */
+  private async *listFirstVersions(directory: string, after: string): AsyncGenerator<Version[]> {
+    const prefix = `${directory}/`;
+    let from: VersionPosition | null = after === '' ? null : { key: prefix + after, id: undefined };
+    /** The versions of the last key of a page may continue on the next page. */
+    let unfinished: Version[] = [];
+    do {
+      const page: VersionPage | null = await this.firstVersions.list(directory, from);
+      if (page === null)
+        throw new ObjectStoreError(`cannot list the versions of ${this.name}/${directory}`);
+      this.hasHidden ||= page.hasMarkers;
+      const oldest = [...unfinished, ...page.versions].filter(
+        ({ key }, index, all) => key.startsWith(prefix) && key !== all[index + 1]?.key,
+      );
+      from = nextPosition(directory, page, from);
+      unfinished = from === null ? [] : oldest.splice(-1);
+      this.remember(oldest.filter(({ key }) => !key.includes('/', prefix.length)));
+      yield oldest;
+    } while (from !== null);
+  }
+
+  private remember(versions: readonly Version[]): void {
+    if (this.ids.size >= RECENT_IDS) {
+      this.earlierIds = this.ids;
+      this.ids = new Map();
+    }
+    for (const { key, id } of versions) this.ids.set(key, id);
+  }
+}
+
+/** The name of the object or subdirectory in `directory` that a key belongs to. */
+function nameIn(directory: string, key: string): string {
+  const slash = key.indexOf('/', directory.length + 1);
+  return key.slice(directory.length + 1, slash < 0 ? key.length : slash);
+}
+
+/** Skips the rest of a subdirectory, of which only the name is needed. */
+function nextPosition(
+  directory: string,
+  { versions, next }: VersionPage,
+  from: VersionPosition | null,
+): VersionPosition | null {
+  const last = versions.at(-1)?.key ?? '';
+  if (next === null || !last.includes('/', directory.length + 1)) return next;
+  const key = `${directory}/${nameIn(directory, last)}${AFTER_SLASH}`;
+  if (key === from?.key)
+    throw new ObjectStoreError('the store ignores where a listing of versions should continue');
+  return { key, id: undefined };
 }

@@ -10,6 +10,10 @@ export interface Tuning {
   readonly logBytesPerSnapshot: number;
   /** The longest time between two snapshots while there are writes. */
   readonly snapshotMs: number;
+  /** A listing keeps so many of its last names as they are, and summarizes the earlier ones. */
+  readonly windowNames: number;
+  /** Maintenance is suspended if the summary of a listing has more entries than this. */
+  readonly entriesMax: number;
 }
 
 export const TUNING: Tuning = {
@@ -18,7 +22,23 @@ export const TUNING: Tuning = {
   maintenanceMs: 300_000,
   logBytesPerSnapshot: 268_435_456,
   snapshotMs: 86_400_000,
+  windowNames: 2_048,
+  entriesMax: 50_000,
 };
+
+/** Working clocks differ by less. Amazon S3 allows the same difference. */
+export const SKEW_MS_MAX = 900_000;
+
+const REST_MS_PER_NAME = 20;
+
+/**
+ * For how long a server does not repeat a listing of so many names. It is 0 for a listing that is
+ * short enough for every period of maintenance.
+ */
+export function restAfterListingMs(nameCount: number, tuning: Tuning): number {
+  const restMs = Math.min(nameCount * REST_MS_PER_NAME, TUNING.snapshotMs);
+  return restMs > tuning.maintenanceMs ? restMs : 0;
+}
 
 /** A running ensemble uploads at least this often, even if its uploader fails while it is idle. */
 export const SILENCE_MS: number = 3 * TUNING.markMs;

@@ -4,6 +4,7 @@ import type { Archive } from './archive.ts';
 import { ArchivedLog } from './archived-log.ts';
 import type { History } from './history.ts';
 import { indexAt, lineageOf } from './lineage.ts';
+import type { IndexObject } from './names.ts';
 import { breakText, gapOf, type Range, type RestorePoint } from './ranges.ts';
 
 /** Visits a history, and before it those that a restore has replaced with it. */
@@ -38,17 +39,21 @@ export async function visitArchive(
   const all = archive.requireRanges(history);
   const isBefore = (point: RestorePoint): boolean => since !== undefined && sign(point, since) < 0;
   const isAfter = (point: RestorePoint): boolean => until !== undefined && sign(point, until) > 0;
+  const endsAfter = ({ to, zxid, timeMs }: IndexObject): boolean =>
+    isAfter({ ...to, zxid, timeMs });
   const first = Math.max(
     0,
     all.findLastIndex(({ start }) => isBefore(start)),
   );
   for (const range of all.slice(first)) {
     const bases = range.bases.slice(Math.max(0, range.bases.findLastIndex(isBefore)));
-    const last = range.logs.findIndex(({ to, zxid, timeMs }) => isAfter({ ...to, zxid, timeMs }));
+    const last = range.logs.findIndex(endsAfter);
     const logs = last < 0 ? range.logs : range.logs.slice(0, last + 1);
     const gap = last < 0 ? gapOf(range) : null;
     const part: Range = { ...range, bases, logs, break: last < 0 && !gap ? range.break : null };
     const log = new ArchivedLog(archive.objects, history, [part], () => {});
+    if (last >= 0)
+      log.isLast = (object) => object.to.slot > (logs[last]?.from.slot ?? 0) && endsAfter(object);
     // A later snapshot was chosen on purpose, so its start needs no warning.
     const fromZxid = isBefore(bases[0] as RestorePoint) ? (bases[0]?.zxid ?? 0) + 1 : 0;
     await visitQuollLog(log, { ...visitor, fromZxid: Math.max(visitor.fromZxid, fromZxid) });

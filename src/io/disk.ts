@@ -81,6 +81,8 @@ export interface Disk {
   open(path: string, mode: OpenMode): Promise<DiskFile>;
   /** Names in a directory, files and directories alike, in no order. ENOENT if there is none. */
   list(directory: string): Promise<string[]>;
+  /** As `list`, in batches, for a directory that may be too large for memory. */
+  listInBatches?(directory: string): AsyncGenerator<string[], void>;
   /** Makes the directory and its missing parents; it is then open to this user only. */
   makeDirectory(directory: string): Promise<void>;
   /** Replaces `to` if it exists. */

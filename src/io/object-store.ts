@@ -15,11 +15,19 @@ export interface ObjectStore {
    * The names in a directory that sort after `after`, in pages. Objects come in ascending order.
    * Rejects if the bucket or root directory is missing, so that it is never taken for empty.
    */
-  list(directory: string, after?: string): AsyncIterable<readonly string[]>;
+  list(directory: string, after?: string): AsyncIterable<NamePage>;
   /** Cancels the requests in flight. */
   close(): void;
   /** Absent if this kind of store never keeps deleted objects. */
   readonly firstVersions?: FirstVersions | undefined;
+}
+
+export interface NamePage {
+  readonly names: readonly string[];
+  /** For each name, when the object was uploaded by the store's clock, if the store reports it. */
+  readonly storedMs?: readonly (number | undefined)[] | undefined;
+  /** The store's clock when it answered, if the store reports it. */
+  readonly nowMs?: number | undefined;
 }
 
 /** The objects that a versioned bucket keeps after they were deleted or overwritten. */
@@ -38,7 +46,7 @@ export interface VersionPage {
   readonly next: VersionPosition | null;
 }
 
-/** Where the next page begins. Only the store interprets it. */
+/** A page begins after this version, or without an id after this key, which need not exist. */
 export interface VersionPosition {
   readonly key: string;
   readonly id: string | undefined;

@@ -114,12 +114,13 @@ test('retention waits for locked objects, and accepts 404 for a deleted one', as
     await seaweed.remove(decodeURIComponent(path).slice(`/${BUCKET}/`.length));
     return [404, 'NoSuchKey', 'The specified key does not exist.'];
   };
-  const { endpoint } = await startGateway(seaweed, { rule });
+  const gateway = await startGateway(seaweed, { rule });
   const run = (minutesLater) => {
+    gateway.aheadMs = minutesLater * 60_000;
     const preload = `${root}/later.cjs`;
     writeFileSync(preload, `const { now } = Date; Date.now = () => now() + ${minutesLater} * 6e4;`);
     const env = { ...process.env, NODE_OPTIONS: `--require ${preload}` };
-    return start('retention', endpoint, { retention: '5m' }, env);
+    return start('retention', gateway.endpoint, { retention: '5m' }, env);
   };
   const oldestZxid = async ({ source }) =>
     JSON.parse((await runQuoll(['archive', 'list', ...source, '--json'])).stdout)[0].ranges[0].from

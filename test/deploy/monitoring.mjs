@@ -44,6 +44,12 @@ export const causes = {
   QuollSlowFsync: { fsynctime_sum: '0+200', fsynctime_count: '0+1' },
   QuollSnapshotsFailing: { snapshot_error_count: '0+1' },
   QuollDiskStalled: { quoll_disk_stalled: 1 },
+  QuollArchiveUndeletable: {
+    'quoll_reason{reason="archive-objects-undeletable",severity="note"}': 1,
+  },
+  QuollArchiveMaintenanceSuspended: {
+    'quoll_reason{reason="archive-maintenance-suspended",severity="note"}': 1,
+  },
   QuollArchiveBehind: { 'quoll_reason{reason="archive-behind",severity="warning"}': 1 },
   QuollFileDescriptorsLow: { open_file_descriptor_count: 90, max_file_descriptor_count: 100 },
   QuollCertificateExpired: { quoll_quorum_tls_expiry_timestamp_seconds: 600 },

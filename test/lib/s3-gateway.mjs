@@ -13,9 +13,10 @@ async function listen(server) {
 /**
  * Counts requests by kind: LIST, GET, PUT, DELETE or POST. `rule` may return `[status, code,
  * message]` to refuse one, or `[status, body]` to answer it. `tls` has a key and a certificate.
+ * The store's clock is ahead by the gateway's `aheadMs`.
  */
 export async function startGateway(seaweed, { rule = () => null, tls } = {}) {
-  const gateway = { counts: {} };
+  const gateway = { counts: {}, aheadMs: 0 };
   const handle = async (request, response) => {
     const body = Buffer.concat(await request.toArray());
     const url = new URL(request.url, seaweed.endpoint);
@@ -41,7 +42,8 @@ export async function startGateway(seaweed, { rule = () => null, tls } = {}) {
       http.request(url, { method: request.method, headers }).end(body),
       'response',
     );
-    reply.pipe(response.writeHead(reply.statusCode, reply.headers));
+    const date = new Date(Date.now() + gateway.aheadMs).toUTCString();
+    reply.pipe(response.writeHead(reply.statusCode, { ...reply.headers, date }));
   };
   const server = (tls ? https : http).createServer(tls ?? {}, (request, response) =>
     handle(request, response).catch(() => response.destroy()),

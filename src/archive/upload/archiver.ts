@@ -51,6 +51,11 @@ export interface ArchiveStatus {
   readonly overdueMs: number;
   /** That has lasted longer than changes of the uploader explain. */
   readonly isRetentionOverdue: boolean;
+  /** The store forbids deleting objects although their retention has ended. */
+  readonly hasUndeletable: boolean;
+  readonly isMaintenanceSuspended: boolean;
+  /** The uploader has found a date that the store's clock or other objects contradict. */
+  readonly isDateInDoubt: boolean;
   readonly failures: number;
   readonly uploads: number;
   readonly uploadedBytes: number;
@@ -93,6 +98,8 @@ export class Archiver implements ArchiveStatus {
   private logUploadedMs = Number.NEGATIVE_INFINITY;
   private unansweredSinceMs: number | null = null;
   private retryMs = 0;
+  /** When the other servers last had time to continue from a slot that this one had trimmed. */
+  private deferredMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: UploadOptions) {
     this.options = options;
@@ -143,15 +150,28 @@ export class Archiver implements ArchiveStatus {
   }
 
   get undeleted(): number {
-    return this.isUploader ? this.upkeep.maintenance.undeleted : 0;
+    return this.isUploader ? this.upkeep.maintenance.cleanup.undeleted : 0;
   }
 
   get overdueMs(): number {
-    return this.isUploader ? this.upkeep.maintenance.overdueMs : 0;
+    return this.isUploader ? this.upkeep.maintenance.cleanup.overdueMs : 0;
   }
 
   get isRetentionOverdue(): boolean {
     return this.overdueMs > OVERDUE_PERIODS * this.options.tuning.maintenanceMs;
+  }
+
+  get hasUndeletable(): boolean {
+    const { undeletedMs } = this.upkeep.maintenance.cleanup;
+    return this.isUploader && undeletedMs > OVERDUE_PERIODS * this.options.tuning.maintenanceMs;
+  }
+
+  get isMaintenanceSuspended(): boolean {
+    return this.isUploader && this.upkeep.maintenance.isSuspended;
+  }
+
+  get isDateInDoubt(): boolean {
+    return this.isUploader && this.upkeep.maintenance.cleanup.isDateInDoubt;
   }
 
   get uploads(): number {
@@ -185,6 +205,7 @@ export class Archiver implements ArchiveStatus {
     this.options.logger.warn({ url }, 'beginning a new archive');
     this.upkeep.unprotectedSinceMs ??= this.presence.missingSinceMs;
     this.presence.forget();
+    this.upkeep.maintenance.restsUntilMs = 0;
     this.upkeep.checkSoon();
     this.lastError = null;
     this.retryMs = 0;
@@ -314,7 +335,9 @@ export class Archiver implements ArchiveStatus {
     // After an outage every server is overdue, so the wait by rank starts again.
     if (isFirst) this.quietMs = this.nowMs;
     if (rival !== null) this.onRival();
+    if (this.isOverdue && !this.canContinue && (await this.isLagging())) this.quietMs = this.nowMs;
     if (!this.isOverdue || !this.isRunning) return;
+    if (!this.canContinue) this.deferredMs = this.nowMs;
     this.isUploader = true;
     this.marks.reset();
     this.upkeep.checkSoon();
@@ -340,7 +363,9 @@ export class Archiver implements ArchiveStatus {
     const mayHaveRival = this.follower.hasHeard || source.hasSilentPeer();
     const periodMs = Math.min(tuning.maintenanceMs, mayHaveRival ? RIVAL_CHECK_MS : Infinity);
     if (this.lookedMs !== null && !(hasUploaded && this.sinceLookMs >= periodMs)) return;
-    const { rival, hasObjects, isOvertaken } = await this.look();
+    const { rival, hasObjects, isOvertaken, hasManyMarks } = await this.look();
+    // Every listing begins at the last slot, so an idle ensemble must leave those marks behind.
+    if (hasManyMarks) source.requestEntry();
     if (!hasObjects || isOvertaken) this.upkeep.checkSoon();
     if (rival !== null && source.preferred()?.includes(rival.serverId))
       this.standBy(`server ${rival.serverId} uploads`);
@@ -372,7 +397,10 @@ export class Archiver implements ArchiveStatus {
     if (isDue) await this.follower.recordHandover();
     const result =
       trail.tip === null ? 'unavailable' : isDue && (await this.log.uploadAfter(trail.tip));
-    if (result === 'unavailable') await this.restartFromSnapshot();
+    if (result === 'unavailable') {
+      if (await this.avoidGap()) return;
+      await this.restartFromSnapshot();
+    }
     if (result === 'uploaded') {
       this.logUploadedMs = this.nowMs;
       this.recover();
@@ -386,6 +414,30 @@ export class Archiver implements ArchiveStatus {
       this.upkeep.checkSoon();
     }
     if (await this.marks.renew(this.logUploadedMs)) this.hasUploadFailed = false;
+  }
+
+  /**
+   * A full disk makes a server trim its log early, or stop applying. Its peers then usually have
+   * the entries that it lacks, or have uploaded them since its last listing. Returns false if a gap
+   * is needed all the same.
+   */
+  private async avoidGap(): Promise<boolean> {
+    const { tip } = this.trail;
+    const { source, tuning } = this.options;
+    if (tip === null || source.preferred() === null) return false;
+    await this.look();
+    if (this.trail.tip?.slot !== tip.slot) return true;
+    // If all servers trim their logs too soon, waiting for them only makes each gap longer.
+    const hasDeferred = this.nowMs - this.deferredMs < tuning.maintenanceMs;
+    if (hasDeferred && !(await this.isLagging())) return false;
+    this.deferredMs = this.nowMs;
+    this.standBy('its log does not reach back to the end of the archive');
+    return true;
+  }
+
+  /** Whatever continues the log of a leader is a clone's. */
+  private async isLagging(): Promise<boolean> {
+    return !this.options.source.isLeader() && (await this.follower.isInsideArchive());
   }
 
   private async restartFromSnapshot(): Promise<void> {

@@ -4,6 +4,7 @@ import { historiesOf } from '../history.ts';
 import { GENESIS, type IndexObject, indexObject, partKeys } from '../names.ts';
 import type { Objects } from '../objects.ts';
 import { TUNING } from '../tuning.ts';
+import { AgeCheck } from './ages.ts';
 import { planCleanup } from './cleanup-plan.ts';
 
 const CLUSTER = 'c0ffee';
@@ -36,15 +37,18 @@ const OBJECTS = [
   object('log', 40, 50),
 ];
 
+const keysOf = (one: IndexObject) => [
+  one.key,
+  ...(one.kind === 'snapshot' ? partKeys(CLUSTER, one) : []),
+];
+
 function catalogWithout(removed: readonly string[], objects = OBJECTS): Promise<Catalog> {
-  const keys = objects
-    .flatMap((one) => [one.key, ...(one.kind === 'snapshot' ? partKeys(CLUSTER, one) : [])])
-    .filter((key) => !removed.includes(key));
+  const keys = objects.flatMap(keysOf).filter((key) => !removed.includes(key));
   async function* list(directory: string) {
     const below = keys.filter((key) => key.startsWith(`${directory}/`));
-    yield below.map((key) => key.slice(directory.length + 1)).sort();
+    yield { names: below.map((key) => key.slice(directory.length + 1)).sort() };
   }
-  return Catalog.read({ store: { list } } as unknown as Objects, CLUSTER);
+  return Catalog.read({ store: { list }, io: {} } as unknown as Objects, CLUSTER);
 }
 
 async function planAt(nowMs: number, objects = OBJECTS) {
@@ -52,7 +56,10 @@ async function planAt(nowMs: number, objects = OBJECTS) {
   const [chain] = catalog.chains();
   if (chain === undefined) throw new Error('no chain');
   const settings = { writer: WRITER, keyId: KEY_ID, retentionMs: RETENTION_MS, tuning: TUNING };
-  return planCleanup({ catalog, chain, nowMs, ...settings });
+  const clock = { wallMs: () => nowMs, monotonicMs: () => 0 };
+  const ages = new AgeCheck(clock, RETENTION_MS).measure([], nowMs);
+  const plan = planCleanup({ catalog, chain, ages, ...settings });
+  return { ...plan, remove: plan.remove.flatMap(keysOf) };
 }
 
 const removalsAt = async (nowMs: number) => (await planAt(nowMs)).remove;

@@ -1,11 +1,18 @@
+import { ObjectStoreError } from '../../io/object-store.ts';
+import { StorageError } from '../../storage/errors.ts';
+import { IndexSummary } from '../index-summary.ts';
+import { hasEntry } from '../log-object.ts';
 import {
   type IndexObject,
   listIndex,
   type Point,
   parseIndexName,
+  pointOf,
   pointText,
   samePoint,
 } from '../names.ts';
+import { type IndexEntry, objectCount } from '../span.ts';
+import { TUNING } from '../tuning.ts';
 import type { Presence } from './presence.ts';
 import type { UploadOptions } from './source.ts';
 import type { Trail } from './trail.ts';
@@ -13,6 +20,8 @@ import type { ObjectWriter } from './writer.ts';
 
 /** A replica that lags by more announcements than this lists the store instead. */
 const ANNOUNCED_MAX = 64;
+/** One page of a listing. */
+const PAGE_NAMES = 1_000;
 
 export interface News {
   /** The newest object of this history that another server has uploaded since the last look. */
@@ -21,6 +30,14 @@ export interface News {
   readonly hasObjects: boolean;
   /** An object continues the last slot of this replica: it lags, or it has a clone. */
   readonly isOvertaken: boolean;
+  /** The marks at the last slot fill a page, because the store forbids deleting them. */
+  readonly hasManyMarks: boolean;
+}
+
+interface Listed {
+  readonly listed: readonly IndexEntry[];
+  /** The first object that ends after this replica's last slot. */
+  readonly ahead: IndexObject | null;
 }
 
 /** Learns from the store and from peers how much of this history has been archived, and by whom. */
@@ -84,23 +101,12 @@ export class Follower {
 
   /** Advances the tip, after linking every earlier object of this history to it. */
   async look(): Promise<News> {
-    const { objects, source } = this.options;
     const { trail, writer, presence, confirmedWriter } = this;
     // Announcements say nothing about a store that cannot be listed, or has lost the archive.
     this.confirmedWriter = null;
     this.hasHeard = false;
-    const oldestSlot = Math.min(trail.floorSlot, source.storage.log.firstSlot - 1);
-    const fromSlot = this.fromSlot ?? trail.tip?.slot ?? oldestSlot;
     const appliedSlot = trail.newest?.slot ?? 0;
-    const listed: IndexObject[] = [];
-    let ahead: IndexObject | null = null;
-    for await (const object of listIndex(objects.store, writer.cluster, fromSlot)) {
-      if (object.to.slot > appliedSlot) {
-        ahead = object;
-        break;
-      }
-      listed.push(object);
-    }
+    const { listed, ahead } = await this.listNewest(appliedSlot);
     await presence.check(listed);
     let rival: IndexObject | null = null;
     let { tip } = trail;
@@ -125,7 +131,28 @@ export class Follower {
     presence.advance(listed, tipSlot ?? 0);
     const isOvertaken =
       ahead !== null && tipSlot === appliedSlot && continues(ahead, trail.tip as Point);
-    return { rival, hasObjects: listed.length > 0, isOvertaken };
+    const marks = listed.filter(({ kind, to }) => kind === 'mark' && to.slot === appliedSlot);
+    const hasManyMarks = marks.reduce((sum, one) => sum + objectCount(one), 0) >= PAGE_NAMES;
+    return { rival, hasObjects: listed.length > 0, isOvertaken, hasManyMarks };
+  }
+
+  /** Whether the archive has this replica's last slot inside an object that ends later. */
+  async isInsideArchive(): Promise<boolean> {
+    const { objects } = this.options;
+    const { newest } = this.trail;
+    if (newest === null) return false;
+    for await (const object of listIndex(objects.store, this.writer.cluster, newest.slot + 1)) {
+      if (object.kind !== 'log') continue;
+      if (object.from.slot >= newest.slot) break;
+      const isInside = await hasEntry(objects, object, pointOf(newest)).catch((error: unknown) => {
+        const isForbidden = error instanceof ObjectStoreError && error.isForbidden;
+        if (isForbidden || error instanceof StorageError) return false;
+        throw error;
+      });
+      if (isInside) this.trail.archivedInside(newest.slot);
+      return isInside;
+    }
+    return false;
   }
 
   /**
@@ -139,6 +166,33 @@ export class Follower {
     const ids = [predecessor.writer, writer.id];
     await Promise.all(ids.map((id) => writer.putIndex({ ...fields, writer: id })));
     this.predecessor = null;
+  }
+
+  private async listNewest(appliedSlot: number): Promise<Listed> {
+    const { trail, presence, options } = this;
+    const knownSlot = this.fromSlot ?? trail.tip?.slot;
+    if (knownSlot !== undefined) return this.list(knownSlot, appliedSlot);
+    // The local log may reach back for months, so first try where the previous run saw the archive.
+    const oldestSlot = Math.min(trail.floorSlot, options.source.storage.log.firstSlot - 1);
+    const recentSlot = presence.slot - PAGE_NAMES;
+    if (recentSlot > oldestSlot) {
+      const recent = await this.list(recentSlot, appliedSlot);
+      for (const { to } of recent.listed.toReversed()) if (await trail.has(to)) return recent;
+    }
+    return this.list(oldestSlot, appliedSlot);
+  }
+
+  private async list(fromSlot: number, toSlot: number): Promise<Listed> {
+    const summary = new IndexSummary(TUNING.windowNames);
+    for await (const object of listIndex(
+      this.options.objects.store,
+      this.writer.cluster,
+      fromSlot,
+    )) {
+      if (object.to.slot > toSlot) return { listed: summary.finish(), ahead: object };
+      summary.add(object);
+    }
+    return { listed: summary.finish(), ahead: null };
   }
 
   private noteKey(id: string): void {

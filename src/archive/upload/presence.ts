@@ -24,13 +24,13 @@ export class ArchiveMissing extends ObjectStoreError {}
 export class Presence {
   /** Monotonic time since which the archive is missing. */
   missingSinceMs: number | null = null;
+  /** The archived slot; 0 until this server has seen an archive at this URL. */
+  slot = 0;
   isLoaded = false;
   isSaving = false;
   private readonly options: UploadOptions;
   private readonly cluster: string;
   private readonly onFailure: (error: Error) => void;
-  /** 0 until this server has seen an archive at this URL. */
-  private slot = 0;
   private saved = { slot: 0, atMs: Number.NEGATIVE_INFINITY };
   private isStopped = false;
 

@@ -1,7 +1,9 @@
 import { StorageError } from '../../storage/errors.ts';
 import { Archive } from '../archive.ts';
 import type { Catalog } from '../catalog.ts';
+import { OverBudget } from '../listing.ts';
 import { listNames, ROOT } from '../names.ts';
+import { restAfterListingMs } from '../tuning.ts';
 import type { UploadOptions } from './source.ts';
 
 /** While no history appears, the whole archive is listed only once in so many runs. */
@@ -14,6 +16,8 @@ export class RestoreCheck {
   private readonly options: UploadOptions;
   private checked = '';
   private runs = 0;
+  /** Monotonic time. Another ensemble's history may be much longer than this one's. */
+  private restsUntilMs = 0;
 
   constructor(options: UploadOptions) {
     this.options = options;
@@ -21,17 +25,24 @@ export class RestoreCheck {
 
   /** Call it only while this ensemble's own history can be restored. */
   async run({ cluster, heads }: Catalog): Promise<void> {
-    const { objects, clock, logger, restoresAtBootstrap } = this.options;
-    if (!restoresAtBootstrap) return;
+    const { objects, clock, logger, restoresAtBootstrap, tuning } = this.options;
+    if (!restoresAtBootstrap || clock.monotonicMs() < this.restsUntilMs) return;
     const histories = [heads.length, ...(await listNames(objects.store, ROOT))].join();
     if (histories === this.checked && ++this.runs < RUNS_PER_LISTING) return;
-    const obstacle = await Archive.read(objects, clock.wallMs()).then(
-      (archive) => obstacleIn(archive, cluster),
-      (error: unknown) => {
-        if (error instanceof StorageError) return error.what;
-        throw error;
-      },
-    );
+    let obstacle: string | null;
+    let nameCount = 0;
+    try {
+      const archive = await Archive.read(objects, clock.wallMs(), {
+        entriesMax: tuning.entriesMax,
+      });
+      obstacle = obstacleIn(archive, cluster);
+      nameCount = archive.objectCount;
+    } catch (error) {
+      if (!(error instanceof StorageError || error instanceof OverBudget)) throw error;
+      obstacle = error instanceof StorageError ? error.what : error.message;
+      if (error instanceof OverBudget) nameCount = error.nameCount;
+    }
+    this.restsUntilMs = clock.monotonicMs() + restAfterListingMs(nameCount, tuning);
     const url = objects.store.name;
     if (obstacle !== null && obstacle !== this.obstacle)
       logger.warn({ url, reason: obstacle }, 'an automatic restore from the archive is blocked');

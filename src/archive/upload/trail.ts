@@ -81,6 +81,11 @@ export class Trail {
     this.pending = this.pending.filter(({ slot }) => slot > tip.slot);
   }
 
+  /** The archive has this slot inside an object, where no upload can continue from it. */
+  archivedInside(slot: number): void {
+    this.pending = this.pending.filter((one) => one.slot > slot);
+  }
+
   checkpointUpTo(slot: number): Checkpoint | null {
     return this.pending.findLast((one) => one.slot <= slot) ?? this.archived;
   }

@@ -1,4 +1,5 @@
 import { errorOf } from '../../base/error-of.ts';
+import { restAfterListingMs } from '../tuning.ts';
 import { Maintenance, type SnapshotNeed } from './maintenance.ts';
 import type { Presence } from './presence.ts';
 import { SnapshotUpload, UploadCancelled } from './snapshot-upload.ts';
@@ -7,8 +8,6 @@ import type { Trail } from './trail.ts';
 import type { ObjectWriter } from './writer.ts';
 
 const RETRY_MS = 5_000;
-/** Lengthens the period for a large archive, whose listing takes many requests. */
-const PERIOD_MS_PER_OBJECT = 20;
 
 /** The uploader's work beside the log: snapshots and maintenance, one of each at a time. */
 export class Upkeep {
@@ -23,6 +22,7 @@ export class Upkeep {
   /** Changes when an upload begins or ends, which outdates a listing in flight. */
   private snapshotEvents = 0;
   private isMaintaining = false;
+  private isCheckingTip = false;
   private dueMs = 0;
   private failures = 0;
   private isStopped = false;
@@ -49,8 +49,12 @@ export class Upkeep {
   tick(isUploader: boolean): void {
     this.snapshot?.tick();
     const isWanted = isUploader || (this.unprotectedSinceMs !== null && this.snapshot === null);
-    if (isWanted && !this.isMaintaining && this.options.clock.monotonicMs() >= this.dueMs)
-      void this.maintain();
+    const nowMs = this.options.clock.monotonicMs();
+    if (!isWanted || nowMs < this.dueMs || this.isCheckingTip) return;
+    const { restsUntilMs } = this.maintenance;
+    if (!this.isMaintaining && nowMs >= restsUntilMs) void this.maintain(true);
+    // Snapshots wait neither for the next full run of a long archive nor for its end.
+    else if (restsUntilMs > 0) void this.maintain(false);
   }
 
   checkSoon(): void {
@@ -69,26 +73,31 @@ export class Upkeep {
     this.snapshot?.cancel();
   }
 
-  private async maintain(): Promise<void> {
+  private async maintain(isFull: boolean): Promise<void> {
     const { clock, tuning } = this.options;
     const { tip } = this.trail;
     if (tip === null || tip.slot === 0 || this.isStopped) return;
-    this.isMaintaining = true;
-    const periodMs = Math.max(
-      tuning.maintenanceMs,
-      this.maintenance.objectCount * PERIOD_MS_PER_OBJECT,
-    );
-    this.dueMs = clock.monotonicMs() + periodMs;
+    if (isFull) this.isMaintaining = true;
+    else this.isCheckingTip = true;
+    const dueMs = clock.monotonicMs() + tuning.maintenanceMs;
+    this.dueMs = dueMs;
     const events = this.snapshotEvents;
+    const onNeed = (need: SnapshotNeed | null): void => {
+      if (events === this.snapshotEvents && this.snapshot === null) this.meet(need);
+    };
     try {
-      await this.maintenance.run(tip, (need) => {
-        if (events === this.snapshotEvents && this.snapshot === null) this.meet(need);
-      });
+      if (isFull) {
+        await this.maintenance.run(tip, onNeed);
+      } else {
+        const restMs = restAfterListingMs(await this.maintenance.checkTip(tip, onNeed), tuning);
+        if (this.dueMs === dueMs) this.dueMs = Math.max(dueMs, clock.monotonicMs() + restMs);
+      }
       this.failures = 0;
     } catch (error) {
       this.retryLater(error);
     } finally {
-      this.isMaintaining = false;
+      if (isFull) this.isMaintaining = false;
+      else this.isCheckingTip = false;
     }
   }
 
@@ -108,6 +117,7 @@ export class Upkeep {
     this.snapshotEvents++;
     try {
       await upload.run(minSlot);
+      this.maintenance.snapshotSlot = minSlot;
       if (this.snapshot === upload) this.unprotectedSinceMs = null;
       // Not at once: a store that loses what it gets would cause one snapshot after another.
       this.dueMs = Math.min(this.dueMs, this.options.clock.monotonicMs() + RETRY_MS);

@@ -104,9 +104,11 @@ export async function withArchive<T>(
   const store = new RetryingStore(direct, io.clock, ({ message }) =>
     warn(`${message}; trying again`),
   );
+  const onListed = (names: number): void =>
+    onProgress({ step: `listing ${store.name}: ${names} names`, done: 0, total: 0 });
   try {
-    onProgress({ step: `listing ${store.name}`, done: 0, total: 0 });
-    const visible = await Archive.read(new Objects(store, keys, io), Date.now());
+    onListed(0);
+    const visible = await Archive.read(new Objects(store, keys, { ...io, onListed }), Date.now());
     if (options.hidden) return await use(await withHidden(visible));
     // A warning is not worth two minutes of retries.
     await warnOfHidden(visible.over(direct), warn);

@@ -1,4 +1,4 @@
-import { constants, existsSync, type Stats, type StatsFs } from 'node:fs';
+import { constants, type Dir, existsSync, opendir, type Stats, type StatsFs } from 'node:fs';
 import { constants as osConstants } from 'node:os';
 import { dirname } from 'node:path';
 import {
@@ -17,6 +17,7 @@ import { lockDirectory } from './lock.ts';
 import { type LockLease, leaseCovering } from './lock-lease.ts';
 import { giveToOwner } from './owner.ts';
 
+const BATCH_NAMES = 1_024;
 const { O_CREAT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR, R_OK, W_OK } = constants;
 
 const FLAGS: Readonly<Record<OpenMode, number>> = {
@@ -50,6 +51,20 @@ export class NodeDisk implements Disk {
 
   async list(directory: string): Promise<string[]> {
     return call<string[]>(directory, 'list', (done) => fs.readdir(directory, done));
+  }
+
+  async *listInBatches(directory: string): AsyncGenerator<string[], void> {
+    const options = { bufferSize: BATCH_NAMES };
+    const entries = await call<Dir>(directory, 'list', (done) => opendir(directory, options, done));
+    const names: string[] = [];
+    try {
+      for await (const { name } of entries) {
+        if (names.push(name) === BATCH_NAMES) yield names.splice(0);
+      }
+    } catch (error) {
+      throw diskError(error as NodeJS.ErrnoException, directory, 'list');
+    }
+    yield names;
   }
 
   async makeDirectory(directory: string): Promise<void> {

@@ -3,6 +3,7 @@ import type { PutObjectCommandInput, S3Client, S3ClientConfig } from '@aws-sdk/c
 import { errorOf } from '../../base/error-of.ts';
 import {
   type FirstVersions,
+  type NamePage,
   type ObjectStore,
   ObjectStoreError,
   type S3Location,
@@ -13,6 +14,7 @@ import { proxyAgent } from './https-proxy.ts';
 import { RenewingClient } from './s3-credentials.ts';
 import { Download } from './s3-download.ts';
 import { describeS3Error, isTransient, statusOf } from './s3-errors.ts';
+import { readNamePage } from './s3-listing.ts';
 import { readVersionPage } from './s3-versions.ts';
 
 type Sdk = typeof import('@aws-sdk/client-s3');
@@ -78,24 +80,17 @@ export class S3Store implements ObjectStore {
     });
   }
 
-  async *list(directory: string, after = ''): AsyncGenerator<string[]> {
+  async *list(directory: string, after = ''): AsyncGenerator<NamePage> {
     const { Bucket, Key: Prefix } = this.address(`${directory}/`);
     const StartAfter = after === '' ? undefined : Prefix + after;
     let ContinuationToken: string | undefined;
     do {
       const input = { Bucket, Prefix, Delimiter: '/', StartAfter, ContinuationToken };
-      const page = await this.call('list', directory, async (sdk, client, request) => {
-        const output = await client.send(new sdk.ListObjectsV2Command(input), request);
-        // Any web server answers with status 200, which the SDK reads as an empty listing.
-        if (output.Name === undefined) throw new Error('the reply is not an S3 listing');
-        if (output.IsTruncated && !output.NextContinuationToken)
-          throw new Error('the listing is incomplete, and has no continuation token');
-        return output;
-      });
-      const objects = (page.Contents ?? []).map(({ Key }) => Key ?? '');
-      const directories = (page.CommonPrefixes ?? []).map((one) => one.Prefix?.slice(0, -1) ?? '');
-      yield [...objects, ...directories].map((key) => key.slice(Prefix.length));
-      ContinuationToken = page.IsTruncated ? page.NextContinuationToken : undefined;
+      const page = await this.call('list', directory, (sdk, client, request) =>
+        readNamePage(client, new sdk.ListObjectsV2Command(input), request),
+      );
+      yield page;
+      ContinuationToken = page.next;
     } while (ContinuationToken !== undefined);
   }
 
@@ -141,7 +136,8 @@ export class S3Store implements ObjectStore {
     from: VersionPosition | null,
   ): Promise<VersionPage | null> {
     const { Bucket, Key: Prefix } = this.address(`${directory}/`);
-    const input = { Bucket, Prefix, KeyMarker: from?.key, VersionIdMarker: from?.id };
+    const KeyMarker = from === null ? undefined : this.address(from.key).Key;
+    const input = { Bucket, Prefix, KeyMarker, VersionIdMarker: from?.id };
     return this.call('list the versions of', directory, (sdk, client, request) => {
       const command = new sdk.ListObjectVersionsCommand(input);
       return readVersionPage(client, command, request, this.location.prefix);

@@ -1,8 +1,8 @@
-import { buffer } from 'node:stream/consumers';
 import type { ListObjectVersionsCommand, S3Client } from '@aws-sdk/client-s3';
 import { errorOf } from '../../base/error-of.ts';
 import type { VersionPage, VersionPosition } from '../object-store.ts';
 import { statusOf } from './s3-errors.ts';
+import { detached, ListingReply } from './s3-listing.ts';
 
 const BAD_REQUEST = 400;
 const UNSUPPORTED_STATUSES = [405, 501];
@@ -26,12 +26,16 @@ export async function readVersionPage(
 ): Promise<VersionPage | null> {
   const { KeyMarker, VersionIdMarker } = command.input;
   const isFirst = KeyMarker === undefined;
-  const body = keepBody(command);
+  const reply = new ListingReply();
+  command.middlewareStack.add(
+    (next) => async (args) => reply.intercept(await next(args)),
+    ListingReply.STEP,
+  );
   const output = await client.send(command, request).catch((error: unknown) => {
     if (isFirst && saysUnsupported(error)) return null;
     throw error;
   });
-  if (output === null || (isFirst && OTHER_FORMAT.test(body.text))) return null;
+  if (output === null || (isFirst && OTHER_FORMAT.test(reply.text))) return null;
   const { Name, IsTruncated, NextKeyMarker, NextVersionIdMarker, Versions = [] } = output;
   // Any web server answers with status 200, which the SDK reads as an empty listing.
   if (Name === undefined && IsTruncated === undefined)
@@ -40,14 +44,16 @@ export async function readVersionPage(
   if (IsTruncated) {
     if (!NextKeyMarker || (NextKeyMarker === KeyMarker && NextVersionIdMarker === VersionIdMarker))
       throw new Error('the listing is incomplete, and does not say where it continues');
-    next = { key: NextKeyMarker, id: NextVersionIdMarker };
+    if (!NextKeyMarker.startsWith(prefix))
+      throw new Error('the listing continues outside the archive');
+    next = { key: NextKeyMarker.slice(prefix.length), id: NextVersionIdMarker };
   }
   return {
-    versions: Versions.map(({ Key = '', VersionId = 'null' }) => ({
-      key: Key.slice(prefix.length),
-      id: VersionId,
+    versions: (reply.rows?.Version ?? Versions).map(({ Key = '', VersionId = 'null' }) => ({
+      key: detached(Key.slice(prefix.length)),
+      id: detached(VersionId),
     })),
-    hasMarkers: (output.DeleteMarkers?.length ?? 0) > 0,
+    hasMarkers: (reply.rows?.DeleteMarker ?? output.DeleteMarkers ?? []).length > 0,
     next,
   };
 }
@@ -58,22 +64,4 @@ function saysUnsupported(thrown: unknown): boolean {
   // A store that ignores the query may take the request for a read of the empty key.
   if (name === 'NoSuchKey' || UNSUPPORTED_STATUSES.includes(status)) return true;
   return status === BAD_REQUEST && UNSUPPORTED_TEXT.test(`${name} ${message}`);
-}
-
-/** The XML of the reply, once it has arrived. The SDK drops the tags that it does not know. */
-function keepBody(command: ListObjectVersionsCommand): { readonly text: string } {
-  const kept = { text: '' };
-  command.middlewareStack.add(
-    (next) => async (args) => {
-      const result = await next(args);
-      const response = result.response as { body: AsyncIterable<Uint8Array> | Uint8Array };
-      const bytes = await buffer(response.body as AsyncIterable<Uint8Array>);
-      response.body = bytes;
-      kept.text = bytes.toString();
-      return result;
-    },
-    // The last in this step sees the reply before it is parsed.
-    { step: 'deserialize', priority: 'low' },
-  );
-  return kept;
 }

@@ -44,13 +44,28 @@ export const ARCHIVE: Entries = {
     ],
     clients: 'No change, but if all disks were lost now, the automatic restore would not work.',
     causes:
-      '`restoreAtBootstrap` is set, and there are four causes: the archive has a second history; its only history belongs to another ensemble; it has a newer format than the server can read; or a server lacks the encryption key or read access. The histories are checked every five minutes.',
+      '`restoreAtBootstrap` is set, and there are four causes: the archive has a second history; its only history belongs to another ensemble; it has a newer format than the server can read; or a server lacks the encryption key or read access. The histories are checked at each maintenance.',
     logsMessage: true,
     see: ['docs/operating/archive.md#histories'],
   },
   'archive-retention-overdue': {
     causes:
-      'Objects are still in the archive 30 minutes after their retention period, because another server has recorded in the archive that it still needs them. Either that server belongs to a clone of the ensemble, or its clock is ahead.',
+      'Objects are still in the archive 30 minutes after their retention period, because another server has recorded in the archive that it still needs them. That server belongs to a clone of the ensemble.',
+    see: ['docs/operating/archive.md#retention'],
+  },
+  'archive-objects-undeletable': {
+    causes:
+      'A lock or a missing permission keeps expired objects, which make every restore slower.',
+    alerts: ['QuollArchiveUndeletable'],
+  },
+  'archive-maintenance-suspended': {
+    causes:
+      'The archive has more snapshots, server restarts or histories than the uploader may keep in memory. Uploads continue, and maintenance is tried again within a day.',
+    alerts: ['QuollArchiveMaintenanceSuspended'],
+    see: ['docs/operating/archive.md#limits'],
+  },
+  'archive-date-in-doubt': {
+    causes: 'A clock is or was wrong, the archive was copied, or it had no upload for days.',
     see: ['docs/operating/archive.md#retention'],
   },
   'archive-settings-differ': {
@@ -62,9 +77,7 @@ export const ARCHIVE: Entries = {
   'archive-delete-forbidden': {
     ...WARNING,
     title: 'obsolete objects stay in the archive',
-    steps: [
-      'No action is needed if the bucket locks its objects. Otherwise allow `s3:DeleteObject`.',
-    ],
+    steps: ['Allow `s3:DeleteObject`, unless the bucket locks its objects for a limited time.'],
     causes:
       'The bucket locks its objects against deletion, or the credentials lack that permission.',
     logs: ['the store forbids deleting obsolete archive objects'],

@@ -7,7 +7,7 @@ import { WRITER_ID_BYTES } from '../../archive/names.ts';
 import type { Objects } from '../../archive/objects.ts';
 import { RetryingStore } from '../../archive/retrying-store.ts';
 import { Silence } from '../../archive/silence.ts';
-import { TUNING } from '../../archive/tuning.ts';
+import { restAfterListingMs, TUNING } from '../../archive/tuning.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
 import type { ArchiveView } from '../../cluster/bootstrap/archive-view.ts';
@@ -88,6 +88,8 @@ export class BootstrapGate implements CreationGate {
   private claimedEpoch = 0;
   private listed: { readonly view: ArchiveView; readonly atMs: number } | null = null;
   private listings = 0;
+  /** How long the last listing took, if the archive is long; otherwise 0. */
+  private longListingMs = 0;
   private checked: (ArchiveFacts['cleared'] & { readonly atMs: number }) | null = null;
   private nextCheckMs = Number.NEGATIVE_INFINITY;
   private hiddenUntilMs = Number.NEGATIVE_INFINITY;
@@ -133,9 +135,11 @@ export class BootstrapGate implements CreationGate {
     const { cleared } = this.facts;
     if (cleared !== null) return cleared.view;
     const ageMs = this.io.clock.monotonicMs() - (this.listed?.atMs ?? Number.NEGATIVE_INFINITY);
-    if (ageMs > VIEW_EVERY_MS && this.listings === 0 && !this.isStopped)
+    if (ageMs > VIEW_EVERY_MS + this.longListingMs && this.listings === 0 && !this.isStopped)
       this.list().catch((error: unknown) => this.report(error));
-    return this.listed !== null && ageMs < VIEW_MS_MAX ? this.listed.view : 'unread';
+    // A view lasts through the pause and the next listing, or the voters would never all have one.
+    const isValid = ageMs < VIEW_MS_MAX + 4 * this.longListingMs;
+    return this.listed !== null && isValid ? this.listed.view : 'unread';
   }
 
   /** For a standalone server, which has no peer to wait for: a refusal ends its start. */
@@ -187,6 +191,7 @@ export class BootstrapGate implements CreationGate {
     }
     const isHidden = clock.monotonicMs() < this.hiddenUntilMs;
     this.outcome = this.permit !== null ? 'cleared' : isHidden ? 'hidden' : 'waiting';
+    if (this.permit === null) pauseMs += this.longListingMs;
     this.nextCheckMs = clock.monotonicMs() + pauseMs;
   }
 
@@ -203,14 +208,18 @@ export class BootstrapGate implements CreationGate {
   private async list(): Promise<Archive> {
     const { config, io } = this;
     let view: ArchiveView = 'unread';
+    const startedMs = io.clock.monotonicMs();
+    let isLong = false;
     this.listings++;
     try {
       this.objects ??= openArchive(config.archive, config, io);
       const archive = await Archive.read(this.objects, io.clock.wallMs());
       view = archive.candidates.map(({ cluster, head }) => ({ cluster, slot: head.slot }));
+      isLong = restAfterListingMs(archive.objectCount, io.archiveTuning ?? TUNING) > 0;
       return archive;
     } finally {
       this.listings--;
+      this.longListingMs = isLong ? io.clock.monotonicMs() - startedMs : 0;
       this.listed = { view, atMs: io.clock.monotonicMs() };
     }
   }
@@ -258,13 +267,15 @@ export class BootstrapGate implements CreationGate {
     const { clock } = this.io;
     // A listing of all versions can take thousands of requests.
     if (clock.monotonicMs() < this.hiddenUntilMs) return true;
+    const startedMs = clock.monotonicMs();
     const hidden = await findHidden(archive, clock.wallMs());
     if (hidden.kind === 'forbidden') this.log('warn', VERSIONS_FORBIDDEN, hidden.reason);
     if (hidden.kind === 'unsupported') this.log('warn', VERSIONS_UNSUPPORTED, hidden.reason);
     if (hidden.kind !== 'found') return false;
     const { advice } = REASONS['archive-objects-hidden'];
     this.log('error', HIDDEN, `${archive.name}: ${hiddenText(hidden.histories)}. ${advice}`);
-    this.hiddenUntilMs = clock.monotonicMs() + this.markMs;
+    const tookMs = clock.monotonicMs() - startedMs;
+    this.hiddenUntilMs = clock.monotonicMs() + Math.max(this.markMs, tookMs);
     return true;
   }
 

@@ -4,7 +4,11 @@ import { KeyFile, type KeyPurpose } from '../../cluster/transport/key-file.ts';
 import type { ArchiveConfig } from '../../config/archive-location.ts';
 import { ARCHIVE_KEY_FILE } from '../../config/derive-archive.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
+import { Seldom } from '../../io/seldom.ts';
 import type { Io } from '../io.ts';
+
+const LONG_LISTING_NAMES = 100_000;
+const PROGRESS_EVERY_MS = 30_000;
 
 const ARCHIVE_KEYS: KeyPurpose = {
   key: ARCHIVE_KEY_FILE,
@@ -31,5 +35,11 @@ export function openArchive(
       ? io.openS3?.(location)
       : new DirectoryStore(io.disk, location.path, [dataDir, dataLogDir]);
   if (store === undefined) throw new Error('quoll.archive.url: S3 is not available in this server');
-  return new Objects(store, io.archiveKeys ?? NO_ENCRYPTION, io);
+  const progress = new Seldom(io.clock, PROGRESS_EVERY_MS);
+  const onListed = (names: number): void => {
+    if (names >= LONG_LISTING_NAMES && progress.ask() !== null)
+      io.logger.info({ url: store.name, names }, 'listing the archive');
+  };
+  const pause = (): Promise<void> => new Promise((resolve) => io.clock.afterTurn(resolve));
+  return new Objects(store, io.archiveKeys ?? NO_ENCRYPTION, { ...io, pause, onListed });
 }

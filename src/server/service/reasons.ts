@@ -142,6 +142,9 @@ export type ReasonCode =
   | 'archive-missing'
   | 'archive-restore-blocked'
   | 'archive-retention-overdue'
+  | 'archive-objects-undeletable'
+  | 'archive-maintenance-suspended'
+  | 'archive-date-in-doubt'
   | 'quota-not-enforced'
   | 'tenant-refused'
   | 'tenant-delayed'
@@ -578,7 +581,28 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     isLogged: true,
     message: 'the archive keeps objects beyond quoll.archive.retention',
     advice:
-      'Another server marks an old position as still in use. Run "quoll archive list" to see the hosts that upload, give a copy of the ensemble its own prefix, and check the clocks.',
+      'Another server marks an old position as still in use. Run "quoll archive list" to see the hosts that upload, and give a copy of the ensemble its own prefix.',
+  },
+  // These can last for weeks while every write is archived, so they must not stop rolling restarts.
+  'archive-objects-undeletable': {
+    ...NOTE,
+    isLogged: true,
+    message: 'the store forbids deleting archive objects whose retention has ended',
+    advice:
+      'Allow s3:DeleteObject. If the bucket locks its objects, set quoll.archive.retention to the period of the lock.',
+  },
+  'archive-maintenance-suspended': {
+    ...NOTE,
+    isLogged: true,
+    message: 'the archive is too large to maintain, so its objects no longer expire',
+    advice:
+      'Set quoll.archive.url to a new prefix, and keep the old archive for the retention period.',
+  },
+  'archive-date-in-doubt': {
+    ...NOTE,
+    isLogged: true,
+    message: 'a date in the archive or on this server is in doubt, so objects may expire later',
+    advice: 'Check the clocks of the servers and of the store.',
   },
 
   // Limits that clients share.

@@ -50,6 +50,9 @@ export interface ArchiveFacts {
   readonly isMissing?: boolean;
   readonly restoreObstacle?: string | null;
   readonly isRetentionOverdue?: boolean;
+  readonly hasUndeletable?: boolean;
+  readonly isMaintenanceSuspended?: boolean;
+  readonly isDateInDoubt?: boolean;
 }
 
 export interface ServiceFacts extends ReplicationFacts {
@@ -188,10 +191,12 @@ function archiveConditions({ archive }: ServiceFacts): Condition[] {
   const failing: Condition[] = error === null ? [] : [{ code: 'archive-failing' }];
   const blocked: Condition[] =
     restoreObstacle === null ? [] : [{ code: 'archive-restore-blocked', detail: restoreObstacle }];
-  const overdue: Condition[] = archive.isRetentionOverdue
-    ? [{ code: 'archive-retention-overdue' }]
-    : [];
-  return [...failing, ...behind, ...blocked, ...overdue];
+  const conditions = [...failing, ...behind, ...blocked];
+  if (archive.isRetentionOverdue) conditions.push({ code: 'archive-retention-overdue' });
+  if (archive.hasUndeletable) conditions.push({ code: 'archive-objects-undeletable' });
+  if (archive.isMaintenanceSuspended) conditions.push({ code: 'archive-maintenance-suspended' });
+  if (archive.isDateInDoubt) conditions.push({ code: 'archive-date-in-doubt' });
+  return conditions;
 }
 
 function rank(code: ReasonCode): number {

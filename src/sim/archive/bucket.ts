@@ -1,7 +1,13 @@
 import type { Prng } from '../../base/prng.ts';
 import type { SimProcess } from '../../io/memory/process.ts';
+import { EPOCH_MS } from '../../io/memory/process-clock.ts';
 import type { World } from '../../io/memory/world.ts';
-import { type FirstVersions, type ObjectStore, ObjectStoreError } from '../../io/object-store.ts';
+import {
+  type FirstVersions,
+  type NamePage,
+  type ObjectStore,
+  ObjectStoreError,
+} from '../../io/object-store.ts';
 
 const TIMEOUT_US = 6_000_000;
 
@@ -28,6 +34,8 @@ export class Bucket {
   /** For so long after its upload, an object can be neither deleted nor overwritten. */
   lockSeconds = 0;
   forbidsReads = false;
+  /** Without a clock, its listings have no dates, like those of a directory. */
+  hasClock = true;
   /** The first version of every object, in a versioned bucket. */
   versions: Map<string, Uint8Array> | null = null;
   forbidsVersions = false;
@@ -96,13 +104,22 @@ export class Bucket {
         .sort()
         .slice(0, this.pageNames);
     };
-    const isLast = (names: string[]): boolean => names.length < this.pageNames;
+    const dateOf = (atUs: number | undefined): number | undefined =>
+      this.hasClock && atUs !== undefined ? EPOCH_MS + atUs / 1_000 : undefined;
+    const datedPage = (directory: string, after: string): NamePage => {
+      const names = page(directory, after);
+      const storedMs = names.map((name) => dateOf(this.storedUs.get(`${directory}/${name}`)));
+      return { names, storedMs, nowMs: dateOf(this.world.nowUs) };
+    };
+    const isLast = (names: readonly string[]): boolean => names.length < this.pageNames;
     const versionsOver = (versions: Map<string, Uint8Array>): FirstVersions => ({
       get: (key) => send('get', key, () => versions.get(key)?.slice() ?? null),
       list: (directory, from) => {
         if (this.forbidsVersions) return Promise.reject(new ObjectStoreError('forbidden', true));
         return send('list', directory, () => {
-          const later = [...versions.keys()].filter((key) => key > (from?.key ?? ''));
+          const later = [...versions.keys()].filter(
+            (key) => key.startsWith(`${directory}/`) && key > (from?.key ?? ''),
+          );
           const keys = later.sort().slice(0, this.pageNames);
           return {
             versions: keys.map((key) => ({ key, id: '1' })),
@@ -124,10 +141,10 @@ export class Bucket {
       remove: (key) => send('remove', key, () => void objects.delete(key)),
       async *list(directory, from = '') {
         for (let after = from; ; ) {
-          const names = await send('list', directory, () => page(directory, after));
-          yield names;
-          if (isLast(names)) return;
-          after = names.at(-1) as string;
+          const listed = await send('list', directory, () => datedPage(directory, after));
+          yield listed;
+          if (isLast(listed.names)) return;
+          after = listed.names.at(-1) as string;
         }
       },
       close: () => {},

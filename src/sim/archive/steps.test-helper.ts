@@ -29,3 +29,13 @@ export async function drain(site: Site, ensemble: Ensemble): Promise<void> {
   await site.wait(25);
   expect(await ensemble.archivedSlot()).toBe(ensemble.lastSlot);
 }
+
+export function reasons({ servers, statuses }: Ensemble): string[] {
+  return servers.flatMap(
+    (one) =>
+      statuses
+        .get(one)
+        ?.service()
+        .reasons.map(({ code }) => code) ?? [],
+  );
+}

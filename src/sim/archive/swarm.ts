@@ -7,6 +7,7 @@ import { EPOCH_MS } from '../../io/memory/process-clock.ts';
 import type { World } from '../../io/memory/world.ts';
 import type { DecidedLog } from '../decided.ts';
 import { Bucket, type StoreFault } from './bucket.ts';
+import { SMALL_TUNING } from './tuning.ts';
 
 const FAULTS: readonly StoreFault[] = ['down', 'hung', 'full', 'slow', 'flaky'];
 /** Longer than a timeout of the store, a takeover after a gap, and a snapshot's retries. */
@@ -22,7 +23,7 @@ export class SwarmArchive {
 
   constructor(world: World, io: ArchiveIo) {
     this.world = world;
-    this.io = io;
+    this.io = { ...io, archiveTuning: SMALL_TUNING };
     this.bucket = new Bucket(world);
     this.unrelated = new Bucket(world);
   }

@@ -1,10 +1,12 @@
 import type { Tuning } from '../../archive/tuning.ts';
 
-/** Small, so that a run of seconds sees snapshots, merges and retention. */
+/** Small, so that a run of seconds sees snapshots, spans, merges and retention. */
 export const SMALL_TUNING: Tuning = {
   objectBytes: 8_192,
   markMs: 3_000,
   maintenanceMs: 8_000,
   logBytesPerSnapshot: 65_536,
   snapshotMs: 20_000,
+  windowNames: 6,
+  entriesMax: 5_000,
 };

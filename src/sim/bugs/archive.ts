@@ -20,7 +20,13 @@ export const ARCHIVE_BUGS: readonly PlantedBug[] = [
     ...common,
     name: 'retention counts from the newest snapshot',
     breaks: 'every point within the retention can be restored',
-    edits: [edit('archive/upload/cleanup-plan.ts', '<= nowMs - retentionMs', '<= nowMs')],
+    edits: [
+      edit(
+        'archive/upload/cleanup-plan.ts',
+        'snapshots.filter((one) => ages.provenMs(one) >= retentionMs)',
+        'snapshots',
+      ),
+    ],
     isFast: true,
   },
 ];

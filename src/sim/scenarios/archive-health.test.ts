@@ -5,7 +5,7 @@ import { TUNING } from '../../archive/tuning.ts';
 import type { Archiver } from '../../archive/upload/archiver.ts';
 import { Bucket } from '../archive/bucket.ts';
 import { ARCHIVE_URL, Ensemble, Site } from '../archive/site.test-helper.ts';
-import { drain, expectCurrent, writing } from '../archive/steps.test-helper.ts';
+import { drain, expectCurrent, reasons, writing } from '../archive/steps.test-helper.ts';
 import { KEY_FILE } from '../config.ts';
 import type { SimServer } from '../server.ts';
 
@@ -13,26 +13,19 @@ const SHORT = 'quoll.archive.retention=20s';
 const RESTORES = 'quoll.archive.restoreAtBootstrap=true';
 const MISSING = Array(3).fill('archive-missing');
 
-function reasons({ servers, statuses }: Ensemble): string[] {
-  return servers.flatMap(
-    (one) =>
-      statuses
-        .get(one)
-        ?.service()
-        .reasons.map(({ code }) => code) ?? [],
-  );
-}
-
-test('retention that a mark holds back is reported, until the mark is gone', async () => {
+test('retention that a mark holds back is reported, until it is no longer renewed', async () => {
   const { site, ensemble } = await writing(1, [SHORT]);
   const { cluster, objects } = (await site.read()).choose();
   const first = objects.find(({ kind }) => kind === 'log') as IndexObject;
-  // Its writer's clock was a day ahead.
-  const fields = { from: first.to, writer: 'aaaaaaaa', writtenMs: first.writtenMs + 86_400_000 };
-  const { key } = indexObject(cluster, { ...first, ...fields, kind: 'mark' });
-  site.bucket.objects.set(key, new Uint8Array(0));
-  await site.until(() => reasons(ensemble).includes('archive-retention-overdue'), 120);
-  site.bucket.objects.delete(key);
+  for (let second = 0; !reasons(ensemble).includes('archive-retention-overdue'); second += 3) {
+    expect(second).toBeLessThan(120);
+    // Its writer's clock is a day ahead.
+    const writtenMs = first.writtenMs + 86_400_000 + second * 1_000;
+    const fields = { from: first.to, writer: 'aaaaaaaa', writtenMs };
+    const { key } = indexObject(cluster, { ...first, ...fields, kind: 'mark' });
+    site.bucket.objects.set(key, new Uint8Array(0));
+    await site.wait(3);
+  }
   await site.until(() => reasons(ensemble).length === 0);
   await site.wait(10);
   expect((await ensemble.ranges())[0]?.from).toBeGreaterThan(first.to.slot);

@@ -222,6 +222,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} finds that the continuous backup is behind"
           description: For the steps, run quoll explain QuollArchiveBehind
+      - alert: QuollArchiveUndeletable
+        expr: quoll_reason{reason="archive-objects-undeletable"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot delete expired objects of the continuous backup"
+          description: For the steps, run quoll explain QuollArchiveUndeletable
+      - alert: QuollArchiveMaintenanceSuspended
+        expr: quoll_reason{reason="archive-maintenance-suspended"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has suspended the maintenance of the continuous backup"
+          description: For the steps, run quoll explain QuollArchiveMaintenanceSuspended
       - alert: QuollFileDescriptorsLow
         expr: open_file_descriptor_count / (max_file_descriptor_count > 0) > 0.85 and on (job, instance) quoll_serving
         for: 5m

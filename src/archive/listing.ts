@@ -1,0 +1,124 @@
+import { type Host, parseHost } from './hosts.ts';
+import { IndexSummary } from './index-summary.ts';
+import {
+  indexDirectory,
+  listIndex,
+  type Point,
+  parseIndexName,
+  partsDirectory,
+  pointText,
+  samePoint,
+  slotText,
+} from './names.ts';
+import type { Objects } from './objects.ts';
+import { PartList } from './part-list.ts';
+import type { IndexEntry } from './span.ts';
+import { TUNING } from './tuning.ts';
+
+const TEMPORARY = '.tmp';
+
+export interface ListingOptions {
+  /** Leaves out the objects that end before this slot. */
+  readonly fromSlot?: number;
+  /** The last objects up to this slot stay out of spans, even if a clone's names follow them. */
+  readonly tipSlot?: number;
+  /** The listing fails with an `OverBudget` if it needs more entries than this. */
+  readonly entriesMax?: number;
+}
+
+/** What the directory of one cluster id holds. */
+export interface Listing {
+  /** In the order of their last slots. */
+  readonly entries: IndexEntry[];
+  readonly parts: PartList;
+  readonly hosts: readonly Host[];
+  /** Files that an interrupted write has left in a directory. */
+  readonly temporaries: readonly IndexEntry[];
+  /** The number of names that were read. */
+  readonly nameCount: number;
+  /** The store's clock at the end of the listing, if the store reports it. */
+  readonly storeNowMs: number | undefined;
+}
+
+/** An archive has more snapshots, writers or heads than a running server may keep in memory. */
+export class OverBudget extends Error {
+  /** The number of names that were read until then. */
+  readonly nameCount: number;
+
+  constructor(nameCount: number) {
+    super('the archive has too many snapshots, uploaders or histories');
+    this.nameCount = nameCount;
+  }
+}
+
+/** Reads all names page by page, and keeps a summary of them. */
+export async function listCluster(
+  objects: Objects,
+  cluster: string,
+  options: ListingOptions,
+): Promise<Listing> {
+  const { windowNames } = objects.io.archiveTuning ?? TUNING;
+  const keptPoints = new Set<string>();
+  for (;;) {
+    const summary = new IndexSummary(windowNames, keptPoints);
+    const listing = await listOnce(objects, cluster, options, summary);
+    // A span that hides a fork would hide what a clone needs, so the listing is then repeated.
+    const known = keptPoints.size;
+    for (const point of summary.lateReferences) {
+      if (await endsObject(objects, cluster, point)) keptPoints.add(pointText(point));
+    }
+    if (keptPoints.size === known) return listing;
+  }
+}
+
+async function listOnce(
+  { store, io }: Objects,
+  cluster: string,
+  { fromSlot = 0, tipSlot = Infinity, entriesMax = Infinity }: ListingOptions,
+  summary: IndexSummary,
+): Promise<Listing> {
+  const parts = new PartList(cluster);
+  const hosts: Host[] = [];
+  const temporaries: IndexEntry[] = [];
+  let nameCount = 0;
+  let storeNowMs: number | undefined;
+  let isPastTip = false;
+  const addToIndex = (name: string, storedMs: number | undefined): void => {
+    const isTemporary = name.endsWith(TEMPORARY);
+    const object = parseIndexName(cluster, isTemporary ? name.slice(0, -TEMPORARY.length) : name);
+    if (object === null) {
+      const host = parseHost(cluster, name);
+      if (host !== null) hosts.push({ ...host, storedMs });
+    } else if (isTemporary) {
+      temporaries.push({ ...object, key: object.key + TEMPORARY });
+    } else {
+      if (!isPastTip && object.to.slot > tipSlot) summary.keepWindow();
+      isPastTip = object.to.slot > tipSlot;
+      summary.add(Object.assign(object, { storedMs }));
+    }
+  };
+  const read = async (directory: string, after: string, add: typeof addToIndex): Promise<void> => {
+    for await (const { names, storedMs, nowMs } of store.list(directory, after)) {
+      // Decoding the page has used this turn of the event loop.
+      await io.pause?.();
+      for (const [index, name] of names.entries()) add(name, storedMs?.[index]);
+      storeNowMs = nowMs;
+      nameCount += names.length;
+      if (summary.size + parts.size + hosts.length + temporaries.length > entriesMax)
+        throw new OverBudget(nameCount);
+      io.onListed?.(nameCount);
+    }
+  };
+  await read(indexDirectory(cluster), fromSlot === 0 ? '' : slotText(fromSlot), addToIndex);
+  // Parts are written before their snapshot's object, so they are listed after it.
+  await read(partsDirectory(cluster), '', (name, storedMs) => parts.add(name, storedMs));
+  return { entries: summary.finish(), parts, hosts, temporaries, nameCount, storeNowMs };
+}
+
+async function endsObject({ store }: Objects, cluster: string, point: Point): Promise<boolean> {
+  for await (const { to } of listIndex(store, cluster, point.slot)) {
+    if (samePoint(to, point)) return true;
+    if (to.slot > point.slot) break;
+  }
+  return false;
+}
