@@ -28,7 +28,7 @@ export async function bundle(input, name, { edits = [], sourcemap = false } = {}
   const { output } = await build({
     input,
     platform: 'node',
-    external: [/^node:/],
+    external: [/^node:/, 'koffi'],
     logLevel: 'warn',
     plugins: edits.length === 0 ? [] : [planting(edits, left)],
     write: false,

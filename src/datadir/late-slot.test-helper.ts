@@ -1,0 +1,19 @@
+import { offlineIo } from '../cli/data-files/offline.ts';
+import { State } from '../state/state.ts';
+import { openLog, withStorage } from './offline.ts';
+import { seedOf } from './recover.ts';
+
+/** Makes the data directory of a standalone server whose log continues after `slot`. */
+export function formatAtSlot(dataDir: string, slot: number): Promise<void> {
+  const io = offlineIo();
+  const { secrets } = io;
+  const identity = { clusterId: secrets.randomBytes(16), replicaId: secrets.randomBytes(16) };
+  return withStorage(io, { dataDir }, identity, async (storage) => {
+    await openLog(storage);
+    const state = new State({ seed: seedOf(secrets) });
+    state.applied(slot);
+    const image = state.beginImage();
+    const header = { slot, hash: secrets.randomBytes(32), zxid: state.zxid };
+    await storage.beginWith(header, image).finally(() => image.end());
+  });
+}
