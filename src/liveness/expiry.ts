@@ -53,14 +53,18 @@ export class Expiry {
   private readonly timers = new PairMap<Timer>();
   /** The timers that have not timed out, by their next age or their deadline. */
   private readonly queue = new BucketQueue<Timer>();
-  private sweptBucket: number;
+  private sweptBucket = NEVER;
   /** The end of all grants for sessions whose opening has not been applied here yet. */
   private unknownMs = NEVER;
 
-  constructor(intervalMs: number, nowMs: number, logsAges = false) {
+  constructor(intervalMs: number, logsAges = false) {
     this.intervalMs = intervalMs;
     this.logsAges = logsAges;
-    this.sweptBucket = Math.floor(nowMs / intervalMs);
+  }
+
+  /** A sweep before this time finds nothing. */
+  get nextSweepMs(): number {
+    return this.queue.firstBucket * this.intervalMs;
   }
 
   get size(): number {

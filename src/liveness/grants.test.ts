@@ -11,7 +11,7 @@ const STEP_MS = 10;
 
 /** One session on a replica, and the leader's timer for it. */
 class Pair {
-  readonly expiry = new Expiry(1, 0);
+  readonly expiry = new Expiry(1);
   readonly leases: Leases<Lease>;
   readonly lease: Lease;
 

@@ -449,3 +449,33 @@ it('activity restarts the local timer, also that of a new leadership, and never 
   for (const timer of timers) one.follow(timer);
   expect(timers.map(({ heardMs }) => heardMs)).toEqual([1_100, 1_100, 1_500]);
 });
+
+describe('a heartbeat is needed', () => {
+  it('while a report is in flight, or a request or output waits', () => {
+    const inFlight = settled().follower;
+    inFlight.send(1_010, true);
+    const muted = settled();
+    muted.follower.mute(muted.one);
+    const withheld = held();
+    withheld.follower.confirm(1_400, [withheld.one]);
+    for (const follower of [inFlight, muted.follower, withheld.follower])
+      expect(follower.nextHeartbeatMs).toBe(NEVER);
+  });
+
+  it('when the use of a session ends, even if most of its grant is left', () => {
+    const follower = new Follower();
+    follower.open({ usedMs: 750 });
+    follower.exchange(1_000);
+    expect(follower.nextHeartbeatMs).toBe(1_050);
+  });
+});
+
+it('a new leader is told of every connected session that has been active recently', () => {
+  const { follower, one } = settled(false);
+  follower.reportAgain();
+  expect(follower.beat(1_401)).toEqual({});
+  follower.noteActivity(one, 1_500, false);
+  follower.exchange(1_500);
+  follower.reportAgain();
+  expect(follower.beat(1_510)).toEqual({ 1: 'none' });
+});

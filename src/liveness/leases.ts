@@ -258,7 +258,7 @@ export class Leases<L extends Lease> {
   }
 
   private schedule(lease: L): void {
-    if (lease.state === 'renewing') this.renewals.delete(lease);
+    this.renewals.delete(lease);
     if (lease.state !== 'held' && lease.state !== 'closed') lease.state = 'due';
     this.due.add(lease);
   }

@@ -57,7 +57,7 @@ export class SessionTracker {
 
   constructor(sessions: LoggedSessions, intervalMs: number, firstMark: number, slot: number) {
     this.sessions = sessions;
-    this.expiry = new Expiry(intervalMs, 0);
+    this.expiry = new Expiry(intervalMs);
     this.lastMark = this.passedMark = firstMark;
     this.endedSlot = slot;
   }
@@ -70,7 +70,7 @@ export class SessionTracker {
   start(nowMs: number, { hasPeers, logsAges }: { hasPeers: boolean; logsAges: boolean }): void {
     this.sweptMs = nowMs;
     this.awaitedSlot = 0;
-    this.expiry = new Expiry(this.expiry.intervalMs, nowMs, logsAges);
+    this.expiry = new Expiry(this.expiry.intervalMs, logsAges);
     for (const { high, low, timeoutMs, age } of this.sessions.values()) {
       const timer = this.expiry.start(high, low, timeoutMs, nowMs - (timeoutMs * age) / QUARTERS);
       timer.age = age;
@@ -125,6 +125,7 @@ export class SessionTracker {
     this.discountStalls(nowMs, stalledMs, awaitedSlot);
     const silent: Timer[] = [];
     const ages: AgeChange[] = [];
+    if (nowMs < this.expiry.nextSweepMs) return { silent, ages };
     const onAged = ({ high, low, age }: Timer): void => {
       const session = this.sessions.get(high, low);
       if (session !== undefined) ages.push({ session, age });
