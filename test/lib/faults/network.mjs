@@ -10,6 +10,8 @@ import { eventually } from '../waiting.mjs';
 /** Stands for the clients wherever a method takes the id of a server. */
 export const CLIENTS = 254;
 
+const SIDECAR_PORT = 1_500;
+
 let networks = 0;
 
 function shell(script, prefix = []) {
@@ -74,7 +76,37 @@ export class Network {
     await nft(`flush chain ${this.#table} loss; ${percent > 0 ? rule : ''}`);
   }
 
-  /** How many packets `cut` and `lose` have dropped so far. */
+  /** Drops the full-size packets on `routes`, as a wrong MTU does, until the next call of `lose`. */
+  async dropLarge(routes) {
+    const keys = routes.map((route) => this.#keyOf(route));
+    const match = `ip saddr . ip daddr { ${keys.join()} } ip length > 1400`;
+    await nft(`add rule ${this.#table} loss ${match} counter name dropped drop`);
+  }
+
+  /** Host `id` reaches each of `targets`, which are `{ host, port }`, through a local proxy. */
+  async addSidecar(id, targets) {
+    const routes = targets.map(({ host }, i) => `${SIDECAR_PORT + i}:${host}:${SIDECAR_PORT + i}`);
+    const program = [process.execPath, join(import.meta.dirname, 'sidecar.mjs')];
+    const sidecar = launch([...this.wrapperOf(id), ...program, ...routes]);
+    this.#helpers.push(sidecar);
+    await Promise.race([once(sidecar.stdout, 'data'), sidecar.ended]);
+    // The proxy dials another port, so that its own connections are not redirected.
+    const rules = targets.map(
+      ({ host, port }, i) => `ip daddr ${host} tcp dport ${port} redirect to ${SIDECAR_PORT + i}
+        ip daddr ${host} tcp dport ${SIDECAR_PORT + i} dnat to ${host}:${port}`,
+    );
+    const chain = `chain out { type nat hook output priority -100\n${rules.join('\n')}\n}`;
+    await shell(`nft 'table ip mesh { ${chain}\n}'`, this.wrapperOf(id));
+  }
+
+  /** Limits what host `id` receives. A rate of 0 removes the limit. */
+  async limitReceiving(id, mbit) {
+    const root = `dev port${this.#number}-${id} root`;
+    const bucket = `tbf rate ${mbit}mbit burst 32k latency 50ms`;
+    await shell(mbit > 0 ? `tc qdisc add ${root} ${bucket}` : `tc qdisc del ${root}`);
+  }
+
+  /** How many packets `cut`, `lose` and `dropLarge` have dropped so far. */
   async droppedPackets() {
     return Number(/packets (\d+)/.exec(await nft(`list counter ${this.#table} dropped`))[1]);
   }

@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { CLIENTS } from '../../lib/faults/network.mjs';
 import { eventually, pauseMs, waitFor } from '../../lib/waiting.mjs';
 import { fill, importZnodes, openWatchers } from './bulk.mjs';
+import { keepLagging } from './lag.mjs';
 
 const pairs = (senders, receivers) =>
   senders.flatMap((from) => receivers.filter((to) => to !== from).map((to) => [from, to]));
@@ -72,6 +73,11 @@ export const ACTIONS = {
     await dropping(site, ms, (network) => network.lose(ROUTES[routes](site), percent));
     await site.ensemble.network.lose([], 0);
   },
+  async dropLarge(site, routes, ms) {
+    await dropping(site, ms, (network) => network.dropLarge(ROUTES[routes](site)));
+    await site.ensemble.network.lose([], 0);
+  },
+  lag: keepLagging,
   async slowDisk({ ensemble: { disks }, faulty }, syncMs, ms) {
     disks.delay(faulty, syncMs);
     await pauseMs(ms);

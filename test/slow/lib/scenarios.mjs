@@ -84,6 +84,31 @@ const illnesses = SERVERS.flatMap((faulty) => [
   }),
 ]);
 
+const halfWorking = [
+  ...[5, 16].map((seconds) =>
+    strikes(
+      'follower',
+      `lag-${seconds}`,
+      `lags by ${seconds} s`,
+      [['lag', seconds * 1_000, LASTING_MS]],
+      { lacksLeader: undefined },
+    ),
+  ),
+  strikes('follower', 'mtu', 'loses its large packets', [
+    ['values', 30, 4_000],
+    ['dropLarge', 'toPeers', LASTING_MS],
+  ]),
+  single(
+    'sidecars',
+    'Five outages of 4.5 s between servers with sidecar proxies',
+    Array.from({ length: 5 }).flatMap(() => [
+      ['cut', 'servers', 4_500],
+      ['wait', 6_000],
+    ]),
+    { lacksLeader: 'all', outageSeconds: 4.5, hasSidecars: true },
+  ),
+];
+
 const CONDITIONS = {
   bandwidth: { title: '4 Mbit/s', mbit: 4, valueBytes: 900_000 },
   cpu: { title: '3 % of a core', cpuShare: 0.03 },
@@ -150,6 +175,7 @@ const bulkImport = {
 export const SCENARIOS = [
   ...failures,
   ...illnesses,
+  ...halfWorking,
   ...kills,
   single('pause', 'All machines pause for 8 s', [['pause', 'machines', 8_000]], {
     lacksLeader: 'all',

@@ -48,6 +48,7 @@ export class Site {
     });
     this.ensemble = ensemble;
     if (lossPercent) await ensemble.network.lose(ROUTES.servers(ensemble), lossPercent);
+    if (this.#scenario.hasSidecars) await this.#addSidecars();
     if (syncMs) for (const id of ensemble.ids) ensemble.disks.delay(id, syncMs);
     for (const id of ensemble.ids) await ensemble.start(id, { wait: false });
     const areServing = async () => (await this.#notServing(ensemble.ids)).length === 0;
@@ -79,6 +80,17 @@ export class Site {
     for (const limit of this.#cpuLimits) limit.end();
     await this.clients.stop();
     await this.ensemble?.stopAll();
+  }
+
+  async #addSidecars() {
+    const { ensemble } = this;
+    for (const id of ensemble.ids) {
+      const peers = ensemble.ids.filter((one) => one !== id).map((one) => ensemble.member(one));
+      const targets = peers.flatMap(({ host, quorumPort, electionPort }) =>
+        [quorumPort, electionPort].map((port) => ({ host, port })),
+      );
+      await ensemble.network.addSidecar(id, targets);
+    }
   }
 
   /** On a busy machine, the leader or a client may have moved before the scenario begins. */
