@@ -39,7 +39,9 @@ const TOLERANCES = {
 };
 const ARCHIVE_TOLERANCE = { share: 0.25, floor: 10 };
 
-const countFiles = (directory) => readdirSync(directory, { recursive: true }).length;
+/** The archive keeps the host name of each former uploader for a day, whatever its retention. */
+const countFiles = (directory) =>
+  readdirSync(directory, { recursive: true }).filter((name) => !name.endsWith('.host')).length;
 const text = (name, value) =>
   name.endsWith('Bytes') ? `${(value / MEGABYTE).toFixed(1)} MB` : String(Math.round(value));
 

@@ -20,7 +20,7 @@ function replaceFile(path, text) {
 /** Three voters and an observer. No process is restarted, because that would hide its leaks. */
 export class Site {
   password = '';
-  #archiveKeys = [];
+  #archiveKeys = [newKey(), newKey(), newKey()];
 
   constructor(directory, binary) {
     this.directory = directory;
@@ -99,9 +99,8 @@ export class Site {
     );
     this.password = newKey();
     replaceFile(this.path('jaas.conf'), `Server { M required user_app="${this.password}"; };`);
-    // A key encrypts only from the next renewal on, when every server has it.
-    const [active = newKey(), next = newKey(), ...older] = this.#archiveKeys;
-    this.#archiveKeys = [next, newKey(), active, ...older];
+    // The keys take turns, because retained objects may need any of them.
+    this.#archiveKeys.push(this.#archiveKeys.shift());
     replaceFile(this.path('archive.keys'), this.#archiveKeys.join('\n'));
   }
 
