@@ -20,8 +20,11 @@ export async function scrape(machines) {
       .then((response) => response.text())
       .catch(() => '');
     const lines = `${text}\nup ${Number(text !== '')}`.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm);
-    for (const [, metric, labels = '', value] of lines)
-      series.set(`${metric}{job="quoll",instance="${name}",${labels}}`, value);
+    for (const [, metric, labels = '', value] of lines) {
+      // The clock of a promtool test starts at 0.
+      const shifted = metric.endsWith('_timestamp_seconds') ? value - Date.now() / 1_000 : value;
+      series.set(`${metric}{job="quoll",instance="${name}",${labels}}`, shifted);
+    }
   }
   return series;
 }

@@ -6,13 +6,13 @@ import { fullName, hasOption, leafCommands } from './options.ts';
 
 /** Their standard output has advice, and no data of users. */
 const ADVISING = /^(status|explain|safe-to-stop|recover|rescue|resolve|restore|check|archive)\b/;
+/** Placeholders for what the file supplies. */
+const SUPPLIED =
+  / (--data-dir DIR|--(into|from) DATADIR|URL)\b|(?<=^log) DATADIR\b|(?<=^check) DIR\b/g;
 /** A command in quotes, which may have been wrapped over several lines. */
 const QUOTED = /(["`])quoll\s+([^"`]+)\1/g;
 /** The line under a finding of `quoll status`. */
 const POINTER = /More: quoll explain [\w-]+/g;
-/** Placeholders for what the file supplies. */
-const SUPPLIED =
-  / (--data-dir DIR|--(into|from) DATADIR|--config FILE|URL)\b|(?<=^log) DATADIR\b|(?<=^check) DIR\b/g;
 
 /** Adds the running command's `--config` to the commands that its advice names. */
 export class PrintedCommands {

@@ -47,8 +47,8 @@ export function archiveFields(comparison: ArchiveComparison): object {
 
 /** Without `--into` or `--dry-run`. */
 export function restoreCommand(lead: ArchiveLead, archive: NamedArchive): string {
-  const until = lead.endsEarly ? ` --until ${zxidText(lead.zxid)}` : '';
-  return `quoll restore ${argumentsOf(archive)} --history ${shellWord(lead.history)}${until}`;
+  const until = lead.endsEarly ? ['--until', zxidText(lead.zxid)] : [];
+  return `quoll restore ${argumentsOf(archive, ['--history', lead.history, ...until])}`;
 }
 
 /** The survivor's data is renamed, and only after the archive has proved to be readable. */
@@ -69,9 +69,9 @@ export function restoreSteps(lead: ArchiveLead, report: ArchiveReport): string {
   return lines.map((line) => `${printable(line)}\n`).join('');
 }
 
-function argumentsOf({ url, endpoint, region, pathStyle, keyFile }: NamedArchive): string {
+function argumentsOf({ url, endpoint, region, pathStyle, keyFile }: NamedArchive, more: readonly string[] = []): string {
   const options = { '--endpoint': endpoint, '--region': region, '--key-file': keyFile };
   const words = Object.entries(options).flatMap(([flag, value]) => (value ? [flag, value] : []));
   if (pathStyle === false) words.push('--no-path-style');
-  return [url, ...words].map(shellWord).join(' ');
+  return [url, ...words, ...more].map(shellWord).join(' ');
 }

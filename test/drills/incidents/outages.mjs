@@ -23,6 +23,20 @@ export const drills = {
     site.start();
   },
 
+  async 'certificate-expired'(site) {
+    const [first, second] = await site.form();
+    const renew = (validity) => `
+      quoll certs --host zk1 --renew --valid-for ${validity}
+      scp quoll-certs/server-1.pem zk1:/etc/quoll/server.pem`;
+    // A server refuses to load an expired certificate, so this one has 40 s left.
+    const yesterday = `data:text/javascript,Date.now=()=>${Date.now() - 86_400_000 + 40_000}`;
+    await site.onWorkstation(`export NODE_OPTIONS='--import=${yesterday}'; ${renew('1d')}`);
+    await site.expectAlert('QuollCertificateExpired');
+    await site.expectFinding(second, 'certificate-expired', /Replace the key store/);
+    await site.expectFinding(first, 'certificate-expired', /Replace the key store/);
+    await site.onWorkstation(renew('365d'));
+  },
+
   async 'tree-full'(site) {
     await site.each((one) => one.run(`echo quoll.maxTreeBytes=16m >> ${CONFIG}`));
     const [first] = await site.form();
