@@ -10,6 +10,7 @@ export function askWord(
   network: Pick<Network, 'connect'>,
   server: Peer,
   word: string | Uint8Array,
+  timeoutMs: number = ANSWER_TIMEOUT_MS,
 ): Promise<string> {
   return new Promise((resolve, reject) => {
     const parts: Buffer[] = [];
@@ -21,8 +22,8 @@ export function askWord(
       close();
     };
     const timer = setTimeout(
-      () => fail(new Error(`no response within ${ANSWER_TIMEOUT_MS} ms`)),
-      ANSWER_TIMEOUT_MS,
+      () => fail(new Error(`no response within ${timeoutMs} ms`)),
+      timeoutMs,
     );
     const onData = (bytes: Uint8Array): void => {
       timer.refresh();

@@ -20,6 +20,9 @@ import { addressesOf, parseServer } from './server-address.ts';
 const POLL_MS = 200;
 /** A server that restarts in place closes its connections, but not for longer than this. */
 const SILENCE_MS_MAX = 15_000;
+/** The server first asks its peers and its archive, each of which may be slow or silent. */
+const COMPARING: readonly string[] = ['plan-recovery', 'recover', 'resolve'];
+const COMPARING_MS_MAX = 30_000;
 
 /** The server could not be reached, or closed the connection without an answer. */
 export class NoAnswerError extends CommandError {
@@ -46,7 +49,8 @@ export class OperatorClient {
   async send<C extends OperatorCommand>(command: C): Promise<OperatorResults[C['command']]> {
     const { server, host, credentials } = this;
     const request = encodeOperatorRequest(JSON.stringify({ ...command, credentials }));
-    const text = await askWord(host.network, parseServer(server), request).catch(
+    const timeoutMs = COMPARING.includes(command.command) ? COMPARING_MS_MAX : undefined;
+    const text = await askWord(host.network, parseServer(server), request, timeoutMs).catch(
       (error: unknown) => {
         throw new NoAnswerError(`${server}: ${errorOf(error).message}`);
       },

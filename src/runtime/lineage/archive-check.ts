@@ -11,7 +11,7 @@ import type { Io } from '../io.ts';
 import type { ArchiveReport } from '../operator/messages.ts';
 import type { LineageInstance } from './own-history.ts';
 
-/** An operator's request must be answered within five seconds, so the command asks again. */
+/** The command asks again. Up to version 0.5.0, it waits only five seconds for an answer. */
 const REPLY_MS = 1_000;
 /** A store that does not answer delays a recovery by this time. */
 const LIMIT_MS = 30_000;
