@@ -1,6 +1,7 @@
 // Usage: node test/drills/run.mjs [FILE|DRILL]...   Needs root. README.md describes the drills.
 import '../lib/faults/private-network.mjs';
 import { readdirSync } from 'node:fs';
+import { availableParallelism, loadavg } from 'node:os';
 import { basename } from 'node:path';
 import { chosenByArguments, removeOnSuccess, test } from '../lib/testing.mjs';
 import { Site } from './site.mjs';
@@ -25,8 +26,9 @@ async function perform(t, { name, run }) {
   await site.expectAllWrites();
 }
 
-// A drill mostly waits for the servers' default timeouts.
-test('drills', { concurrency: 2 }, async (t) => {
+// A drill mostly waits for the servers' default timeouts, but starved servers report that instead.
+const concurrency = loadavg()[0] > 3 * availableParallelism() ? 1 : 2;
+test('drills', { concurrency }, async (t) => {
   const chosen = all.filter(({ group, name }) => names.includes(group) || names.includes(name));
   await Promise.all(
     chosen.map((drill) => t.test(drill.name, { timeout: 600_000 }, (own) => perform(own, drill))),

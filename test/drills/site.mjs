@@ -24,7 +24,7 @@ const WORKSTATION = `
 let sites = 0;
 
 /** Repeats `check` until it does not throw, and returns its result. Fails with its last error. */
-export async function passes(check, limitMs = 60_000) {
+export async function passes(check, limitMs = 45_000) {
   let failure;
   const attempt = async () => {
     try {
