@@ -69,7 +69,10 @@ export function restoreSteps(lead: ArchiveLead, report: ArchiveReport): string {
   return lines.map((line) => `${printable(line)}\n`).join('');
 }
 
-function argumentsOf({ url, endpoint, region, pathStyle, keyFile }: NamedArchive, more: readonly string[] = []): string {
+function argumentsOf(
+  { url, endpoint, region, pathStyle, keyFile }: NamedArchive,
+  more: readonly string[] = [],
+): string {
   const options = { '--endpoint': endpoint, '--region': region, '--key-file': keyFile };
   const words = Object.entries(options).flatMap(([flag, value]) => (value ? [flag, value] : []));
   if (pathStyle === false) words.push('--no-path-style');

@@ -27,25 +27,30 @@ interface Check {
 /** Compares this server's log with its archive, using the server's own credentials and keys. */
 export class ArchiveCheck {
   private readonly config: ServerConfig;
-  private readonly io: Io;
   private check: Check | null = null;
 
-  constructor(config: ServerConfig, io: Io) {
+  constructor(config: ServerConfig) {
     this.config = config;
-    this.io = io;
   }
 
-  /** Null without an archive. `isConfirmed` repeats the result that the operator has just seen. */
-  async report(instance: LineageInstance, isConfirmed: boolean): Promise<ArchiveReport | null> {
+  /**
+   * Null without an archive. `io` is the role's, which has the archive's keys. `isConfirmed` repeats
+   * the result that the operator has just seen.
+   */
+  async report(
+    io: Io,
+    instance: LineageInstance,
+    isConfirmed: boolean,
+  ): Promise<ArchiveReport | null> {
     const { archive, dataDir, dataLogDir } = this.config;
     if (archive == null) return null;
-    const { clock } = this.io;
+    const { clock } = io;
     const tail = hexOf(instance.storage.log.tail.hash);
     const nowMs = clock.monotonicMs();
     const isAwaited =
       this.check?.isReported === false && nowMs - this.check.startedMs < 2 * LIMIT_MS;
     if (this.check?.tail !== tail || !(isAwaited || isConfirmed)) {
-      const result = this.compare(archive, survivingLog(instance));
+      const result = this.compare(io, archive, survivingLog(instance));
       this.check = { tail, startedMs: nowMs, result, isReported: false };
     }
     const { check } = this;
@@ -56,12 +61,16 @@ export class ArchiveCheck {
   }
 
   /** Never rejects. */
-  private async compare(config: ArchiveConfig, log: SurvivingLog): Promise<ArchiveComparison> {
-    const { clock } = this.io;
+  private async compare(
+    io: Io,
+    config: ArchiveConfig,
+    log: SurvivingLog,
+  ): Promise<ArchiveComparison> {
+    const { clock } = io;
     let lead: ArchiveComparison | null = null;
     let reason = `it was not read within ${LIMIT_MS / 1_000} s`;
     try {
-      const objects = openArchive(config, this.config, this.io);
+      const objects = openArchive(config, this.config, io);
       const compared = Archive.read(objects, clock.wallMs()).then((archive) =>
         compareArchive(archive, log, (found) => {
           lead = found;

@@ -46,7 +46,7 @@ export class LineageCommands implements LineageStatus {
     this.config = config;
     this.io = io;
     this.isServing = isServing;
-    this.archiveCheck = new ArchiveCheck(config, io);
+    this.archiveCheck = new ArchiveCheck(config);
     this.setAsideWatch = new SetAsideWatch(io, config);
   }
 
@@ -141,7 +141,11 @@ export class LineageCommands implements LineageStatus {
     if (plan.refusal !== null) return { ...plan, archive: null };
     const { instance } = lineage.own;
     if (instance === null) throw new Refusal(CHANGED);
-    const archive = await this.archiveCheck.report(instance, request.command === 'recover');
+    const archive = await this.archiveCheck.report(
+      lineage.io,
+      instance,
+      request.command === 'recover',
+    );
     const comparison = archive?.comparison;
     if (comparison === null) return { ...plan, archive, refusal: READING };
     if (comparison?.state !== 'ahead') return { ...plan, archive };
