@@ -63,15 +63,12 @@ export class Scene {
   }
 }
 
-/** Resolves when the client enters a state. */
-export function entering(zk: Client, state: SessionState): Promise<void> {
-  return new Promise((resolve) => {
-    const stop = zk.onState((change) => {
-      if (change.state !== state) return;
-      stop();
-      resolve();
-    });
-  });
+/** Resolves when the client enters a state, or at once if it is in that state. */
+export async function entering(zk: Client, state: SessionState): Promise<void> {
+  for await (const change of zk.stateChanges({ immediate: true })) {
+    if (change.state === state) return;
+  }
+  throw new Error(`the client has closed without entering the state ${state}`);
 }
 
 /** Resolves with the signal's reason when it fires. */

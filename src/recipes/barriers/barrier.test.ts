@@ -1,17 +1,19 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import type { Client } from '../../client/client.ts';
-import { connect } from '../../entry/client.ts';
-import { startEnsemble } from '../../entry/testing.ts';
-import { entering, QUICK, Scene } from '../recipes.test-helper.ts';
+import {
+  expectWaiting,
+  inSimulatedTime,
+  replaceSession,
+  SimulatedScene,
+} from '../simulated.test-helper.ts';
 import { Barrier } from './barrier.ts';
 
-let scene: Scene;
+let scene: SimulatedScene;
 let zk: Client;
-beforeAll(async () => {
-  scene = await Scene.start(QUICK);
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedScene.start();
   zk = await scene.client();
 });
-afterAll(() => scene.end());
 
 describe('a barrier', () => {
   it('blocks waiters until it is removed, and none while it is not set', async () => {
@@ -20,45 +22,42 @@ describe('a barrier', () => {
     await barrier.set();
     await barrier.set();
     const others = [await scene.client(), await scene.client()];
-    let passed = 0;
-    const waiting = others.map((other) =>
-      new Barrier(other, '/b/one').wait().then(() => {
-        passed += 1;
-      }),
-    );
+    const waiting = others.map((other) => new Barrier(other, '/b/one').wait());
+    await expectWaiting(...waiting);
     // Writing the znode's data does not open the barrier.
     await zk.setData('/b/one', 'x');
     await expect(barrier.wait({ timeoutMs: 50 })).rejects.toThrow('wait /b/one');
-    expect(passed).toBe(0);
+    await expectWaiting(...waiting);
     await barrier.remove();
     await Promise.all(waiting);
     await barrier.remove();
   });
 
   it('keeps waiting across session expiry', async () => {
-    const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
+    const { zk: far, proxy } = await scene.cuttable();
     const barrier = new Barrier(zk, '/b/two');
     await barrier.set();
     const waiting = new Barrier(far, '/b/two').wait();
-    const lost = entering(far, 'lost');
-    proxy.refuse();
-    await lost;
+    await expectWaiting(waiting);
+    await replaceSession(far, proxy);
+    await expectWaiting(waiting);
     await barrier.remove();
-    proxy.accept();
     await waiting;
   });
 
   it('blocks a waiter whose server has not applied the set yet', async () => {
-    await using ensemble = await startEnsemble(3);
-    const leader = await ensemble.leader();
-    const [behind = 0, third = 0] = ensemble.ids.filter((id) => id !== leader);
-    await using near = await connect(await ensemble.connectStringOf(leader));
-    await using far = await connect(await ensemble.connectStringOf(behind));
-    await far.sync('/');
-    ensemble.partition([behind], [leader, third]);
-    await new Barrier(near, '/late').set();
-    const early = new Barrier(far, '/late').wait({ timeoutMs: 100 });
-    await expect(early).rejects.toThrow('wait /late');
-    ensemble.heal();
+    const near = await scene.client({}, scene.cluster.leader?.name);
+    await zk.sync();
+    const heal = scene.isolate(scene.host);
+    const barrier = new Barrier(near, '/late');
+    await barrier.set();
+    expect(await zk.exists('/late')).toBeNull();
+    const waiting = new Barrier(zk, '/late').wait();
+    await expectWaiting(waiting);
+    heal();
+    await zk.sync();
+    await expectWaiting(waiting);
+    await barrier.remove();
+    await waiting;
   });
 });

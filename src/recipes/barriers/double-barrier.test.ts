@@ -1,47 +1,62 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import type { Client } from '../../client/client.ts';
-import { QUICK, Scene, untilChildren } from '../recipes.test-helper.ts';
+import {
+  inSimulatedTime,
+  pass,
+  REACTION_MS,
+  SimulatedScene,
+  untilChildren,
+} from '../simulated.test-helper.ts';
 import { DoubleBarrier } from './double-barrier.ts';
 
-let scene: Scene;
+let scene: SimulatedScene;
 let clients: Client[];
-beforeAll(async () => {
-  scene = await Scene.start(QUICK);
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedScene.start();
   clients = await Promise.all([1, 2, 3, 4].map(() => scene.client()));
 });
-afterAll(() => scene.end());
 
 describe('a double barrier', () => {
-  it('makes all members enter and leave together, in repeated rounds', async () => {
-    const counts = { entered: 0, leaving: 0 };
-    const work = async (zk: Client): Promise<void> => {
-      const barrier = new DoubleBarrier(zk, '/together', 4);
-      for (let round = 1; round <= 5; round++) {
-        counts.entered += 1;
-        await barrier.enter();
-        expect(counts.entered).toBeGreaterThanOrEqual(4 * round);
-        counts.leaving += 1;
-        await barrier.leave();
-        expect(counts.leaving).toBeGreaterThanOrEqual(4 * round);
-      }
-    };
-    await Promise.all(clients.map(work));
-    expect(await (clients[0] as Client).getChildren('/together')).toEqual([]);
-  });
+  // With a delay, the early members have the time to pass a barrier that opens too soon.
+  it.each([0, 200])(
+    'makes members that are %i ms apart enter and leave together, in rounds',
+    async (delayMs) => {
+      const counts = { entered: 0, leaving: 0 };
+      const work = async (zk: Client, index: number): Promise<void> => {
+        const barrier = new DoubleBarrier(zk, '/together', 4);
+        for (let round = 1; round <= 5; round++) {
+          await pass(index * delayMs);
+          counts.entered += 1;
+          await barrier.enter();
+          expect(counts.entered).toBeGreaterThanOrEqual(4 * round);
+          await pass(index * delayMs);
+          counts.leaving += 1;
+          await barrier.leave();
+          expect(counts.leaving).toBeGreaterThanOrEqual(4 * round);
+        }
+      };
+      await Promise.all(clients.map(work));
+      expect(await (clients[0] as Client).getChildren('/together')).toEqual([]);
+    },
+  );
 
   it('does not count a member that gave up', async () => {
     const [a, b] = clients as [Client, Client];
-    await expect(new DoubleBarrier(a, '/two', 2).enter({ timeoutMs: 50 })).rejects.toThrow('enter');
+    await expect(new DoubleBarrier(a, '/two', 2).enter({ timeoutMs: REACTION_MS })).rejects.toThrow(
+      'enter',
+    );
     await untilChildren(a, '/two', 0);
     const barriers = [new DoubleBarrier(a, '/two', 2), new DoubleBarrier(b, '/two', 2)];
     await Promise.all(barriers.map((barrier) => barrier.enter()));
-    await expect((barriers[0] as DoubleBarrier).leave({ timeoutMs: 50 })).rejects.toThrow('leave');
+    await expect((barriers[0] as DoubleBarrier).leave({ timeoutMs: REACTION_MS })).rejects.toThrow(
+      'leave',
+    );
     await (barriers[1] as DoubleBarrier).leave();
     await untilChildren(a, '/two', 0);
   });
 
   it('lets the others leave when a member crashes inside', async () => {
-    const { zk: dying, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
+    const { zk: dying, proxy } = await scene.cuttable();
     const alive = clients.slice(0, 2).map((zk) => new DoubleBarrier(zk, '/dying', 3));
     const all = [...alive, new DoubleBarrier(dying, '/dying', 3)];
     await Promise.all(all.map((barrier) => barrier.enter()));
@@ -55,7 +70,7 @@ describe('a double barrier', () => {
     await a.createRecursive('/left/ready');
     // A slow member that arrives at the same time.
     await a.create('/left/slow', '', { mode: 'ephemeral' });
-    const enter = new DoubleBarrier(b, '/left', 3).enter({ timeoutMs: 100 });
+    const enter = new DoubleBarrier(b, '/left', 3).enter({ timeoutMs: REACTION_MS });
     await expect(enter).rejects.toThrow('not all members have entered');
     await untilChildren(a, '/left', 2);
     await Promise.all([b, c].map((zk) => new DoubleBarrier(zk, '/left', 3).enter()));
@@ -77,7 +92,7 @@ describe('a double barrier', () => {
     const [a, b, late] = barriers as [DoubleBarrier, DoubleBarrier, DoubleBarrier];
     await Promise.all([a.enter(), b.enter()]);
     await late.enter();
-    await expect(a.leave({ timeoutMs: 100 })).rejects.toThrow('not all members have left');
+    await expect(a.leave({ timeoutMs: REACTION_MS })).rejects.toThrow('not all members have left');
     await Promise.all([b.leave(), late.leave()]);
     await untilChildren(clients[0] as Client, '/later', 0);
   });

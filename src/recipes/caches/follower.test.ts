@@ -1,11 +1,11 @@
-import { afterEach, describe, expect, it, vi } from 'vitest';
-import { CuttingProxy } from '../../client/client.test-helper.ts';
+import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { ClosedError, NoAuthError, OperationTimeoutError } from '../../client/errors.ts';
-import { connect, Perm } from '../../entry/client.ts';
-import { digestOf, TestRun } from '../../runtime/running-server.test-helper.ts';
+import { Perm } from '../../entry/client.ts';
+import { digestOf } from '../../runtime/running-server.test-helper.ts';
 import { Cluster } from '../membership/cluster.ts';
-import { entering, MECHANISMS, QUICK, Scene, soon } from '../recipes.test-helper.ts';
+import { entering, MECHANISMS } from '../recipes.test-helper.ts';
+import { inSimulatedTime, pass, SimulatedScene, soon } from '../simulated.test-helper.ts';
 import { SharedMap } from '../values/shared-map.ts';
 import { Cache } from './cache.ts';
 import type { LiveMap } from './live-map.ts';
@@ -13,15 +13,10 @@ import type { LiveMap } from './live-map.ts';
 const OPEN = [{ scheme: 'world', id: 'anyone', perms: Perm.all }];
 const SECRET = [{ scheme: 'digest', id: digestOf('bob', 'x'), perms: Perm.all }];
 
-const endings: (() => Promise<unknown>)[] = [];
-afterEach(async () => {
-  vi.restoreAllMocks();
-  for (const end of endings.splice(0).reverse()) await end();
-});
+const it = inSimulatedTime();
 
 async function setUp(lines: readonly string[] = []) {
-  const scene = await Scene.start([...QUICK, 'maxSessionTimeout=30000', ...lines]);
-  endings.push(() => scene.end());
+  const scene = await SimulatedScene.start(lines);
   return { scene, writer: await scene.client(), ...(await scene.cuttable()) };
 }
 
@@ -65,12 +60,12 @@ describe.each(MECHANISMS)('a map that follows with %s', (_, lines) => {
   });
 
   it('is not current after a pause that is longer than its session', async () => {
-    const { scene } = await setUp(lines);
-    const zk = await scene.client({ sessionTimeoutMs: 1_000 });
+    const { zk, process } = await setUp(lines);
     const map = await new SharedMap(zk, '/map').start();
     await soon(() => map.isCurrent).toBe(true);
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, zk.sessionTimeoutMs + 10);
-    expect(map.isCurrent).toBe(false);
+    process.pause();
+    await pass(zk.sessionTimeoutMs + 10);
+    expect([zk.state, map.isCurrent]).toEqual(['connected', false]);
   });
 
   it('rejects sync before start and after close, and waits for a start in progress', async () => {
@@ -102,10 +97,10 @@ describe.each(MECHANISMS)('a map that follows with %s', (_, lines) => {
     const { scene, zk, writer } = await setUp(lines);
     await fill(writer, 10_000);
     await writer.create('/map/7/deep');
-    const before = await scene.run.figure('packets_received');
+    const before = await scene.figure('packets_received');
     const cache = await new Cache(zk, '/map').start();
     expect(cache.size).toBe(10_002);
-    expect((await scene.run.figure('packets_received')) - before).toBeLessThan(30);
+    expect((await scene.figure('packets_received')) - before).toBeLessThan(30);
   });
 
   it('loads a large parent whose children change meanwhile', async () => {
@@ -150,7 +145,7 @@ describe('a map on a server with change streams', () => {
     const { scene, zk, proxy, writer } = await setUp();
     await fill(writer, 10_000);
     const packets = async (): Promise<number> =>
-      (await scene.run.figure('packets_received')) + (await scene.run.figure('packets_sent'));
+      (await scene.figure('packets_received')) + (await scene.figure('packets_sent'));
     const map = await new SharedMap<number>(zk, '/map').start();
     const before = await packets();
     const heard = changesOf(map);
@@ -197,31 +192,23 @@ describe('a map on a server with change streams', () => {
   });
 
   it('changes to a watch and back when it moves between servers', async () => {
-    let run = await TestRun.start(QUICK);
-    const proxy = await CuttingProxy.start(() => run.server.port);
-    const zk = await connect(proxy.address, { backOff: { minMs: 1, maxMs: 10 } });
-    endings.push(
-      () => run.end(),
-      () => proxy.close(),
-      () => zk.close(),
-    );
+    const ownLines = [0, 65_536, 0].map((bytes) => [`quoll.historyBytes=${bytes}`]);
+    const scene = await SimulatedScene.start([], { ownLines });
+    const writer = await scene.client();
+    const { zk, proxy } = await scene.cuttable({}, 's2');
     await fill(zk, 4);
     const map = await new SharedMap<number>(zk, '/map').start();
     const heard = changesOf(map);
-    for (const [key, historyBytes] of [0, 65_536, 0].entries()) {
+    for (const [key, host] of ['s1', 's2', 's3'].entries()) {
       proxy.refuse();
-      await run.end(true);
-      run = await TestRun.start([...QUICK, `quoll.historyBytes=${historyBytes}`], {
-        directory: run.directory,
-      });
-      await using writer = await connect(`127.0.0.1:${run.server.port}`);
+      proxy.host = host;
       await writer.delete(`/map/${key}`);
       const connected = entering(zk, 'connected');
       proxy.accept();
       await connected;
       await map.sync();
       expect(heard.splice(0)).toEqual([`removed ${key}`]);
-      await soon(() => run.figure('watch_count')).toBe(historyBytes === 0 ? 1 : 0);
+      await soon(() => scene.figure('watch_count', host)).toBe(host === 's2' ? 0 : 1);
       await map.set('3', key + 1);
       expect(heard.splice(0)).toEqual(['changed 3']);
     }

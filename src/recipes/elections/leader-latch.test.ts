@@ -1,17 +1,23 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { NoAuthError } from '../../client/errors.ts';
 import { Perm } from '../../protocol/constants.ts';
-import { firing, QUICK, Scene, untilChildren } from '../recipes.test-helper.ts';
+import { firing } from '../recipes.test-helper.ts';
+import {
+  inSimulatedTime,
+  pass,
+  REACTION_MS,
+  SimulatedScene,
+  untilChildren,
+} from '../simulated.test-helper.ts';
 import { LeaderLatch } from './leader-latch.ts';
 
-let scene: Scene;
+let scene: SimulatedScene;
 let zk: Client;
-beforeEach(async () => {
-  scene = await Scene.start(QUICK);
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedScene.start();
   zk = await scene.client();
 });
-afterEach(() => scene.end());
 
 describe('a leader latch', () => {
   it('keeps the first candidate as leader until it closes, then elects the next', async () => {
@@ -20,6 +26,7 @@ describe('a leader latch', () => {
     const second = await new LeaderLatch(await scene.client(), '/leader', { data: 'b' }).start();
     const heard: boolean[] = [];
     second.onChange((isLeader) => heard.push(isLeader));
+    await pass(REACTION_MS);
     expect([first.isLeader, second.isLeader]).toEqual([true, false]);
     expect((await first.participants()).map(({ data }) => data)).toEqual(['a', 'b']);
     const { signal, fencingToken } = await first.leading();
@@ -33,7 +40,7 @@ describe('a leader latch', () => {
   });
 
   it('when partitioned, stops leading before the next leads, and rejoins', async () => {
-    const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 400 });
+    const { zk: far, proxy } = await scene.cuttable();
     const cut = await new LeaderLatch(far, '/leader').start();
     const { signal } = await cut.leading();
     const next = await new LeaderLatch(zk, '/leader').start();

@@ -1,24 +1,32 @@
 import { once } from 'node:events';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { unlessAborted } from '../../client/within.ts';
 import { Perm } from '../../protocol/constants.ts';
 import type { Holding } from '../locks/grant.ts';
-import { entering, firing, QUICK, Scene, soon } from '../recipes.test-helper.ts';
+import { firing } from '../recipes.test-helper.ts';
+import {
+  inSimulatedTime,
+  pass,
+  REACTION_MS,
+  replaceSession,
+  SimulatedScene,
+  soon,
+} from '../simulated.test-helper.ts';
 import { LeaderSelector } from './leader-selector.ts';
 
-let scene: Scene;
+let scene: SimulatedScene;
 let zk: Client;
-beforeAll(async () => {
-  scene = await Scene.start();
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedScene.start();
   zk = await scene.client();
 });
-afterAll(() => scene.end());
 
 describe('a leader selector', () => {
   it('runs one task at a time, and rotates when a task returns', async () => {
     const led: string[] = [];
     let inside = 0;
+    let most = 0;
     let finish = (): void => {};
     const finished = new Promise<void>((resolve) => {
       finish = resolve;
@@ -26,9 +34,9 @@ describe('a leader selector', () => {
     const selectors = ['a', 'b', 'c'].map((id) => {
       const task = async (): Promise<void> => {
         inside += 1;
-        expect(inside).toBe(1);
+        most = Math.max(most, inside);
         led.push(id);
-        await zk.exists('/');
+        await pass(REACTION_MS);
         inside -= 1;
         if (led.length === 9) finish();
       };
@@ -37,6 +45,7 @@ describe('a leader selector', () => {
     for (const selector of selectors) await selector.start();
     await finished;
     for (const selector of selectors) await selector.close();
+    expect(most).toBe(1);
     expect(new Set(led)).toEqual(new Set(['a', 'b', 'c']));
     expect(await zk.getChildren('/leader')).toEqual([]);
   });
@@ -52,6 +61,8 @@ describe('a leader selector', () => {
     const deletions = vi.spyOn(zk, 'delete');
     await selector.start();
     await soon(() => deletions.mock.settledResults[0]?.type).toBe('rejected');
+    await pass(REACTION_MS);
+    expect(await zk.getChildren('/strict')).toHaveLength(1);
     await zk.setACL('/strict', [{ ...ids, perms: Perm.all }]);
     await soon(() => turns).toBe(2);
     await selector.close();
@@ -59,11 +70,9 @@ describe('a leader selector', () => {
   });
 
   it('leads again after session loss, even without delete permission', async () => {
-    const quick = await Scene.start(QUICK);
-    const other = await quick.client();
     const perms = Perm.all & ~Perm.delete;
-    await other.create('/strict', '', { acl: [{ scheme: 'world', id: 'anyone', perms }] });
-    const { zk: leader, proxy } = await quick.cuttable({ sessionTimeoutMs: 300 });
+    await zk.create('/strict', '', { acl: [{ scheme: 'world', id: 'anyone', perms }] });
+    const { zk: leader, proxy } = await scene.cuttable();
     let turns = 0;
     let stop = (): void => {};
     const stopped = new Promise<void>((resolve) => {
@@ -76,17 +85,12 @@ describe('a leader selector', () => {
     });
     await selector.start();
     await soon(() => turns).toBe(1);
-    const lost = entering(leader, 'lost');
-    proxy.refuse();
-    await lost;
-    proxy.accept();
+    await replaceSession(leader, proxy);
     // The task stops only after the client has a new session.
-    await leader.sync();
     stop();
     await soon(() => turns).toBe(2);
     await leader.close();
     await selector.close();
-    await quick.end();
   });
 
   it('on close, fires the signal and waits for the task', async () => {
@@ -98,7 +102,7 @@ describe('a leader selector', () => {
     const selector = new LeaderSelector(zk, '/other', async (leadership) => {
       begin(leadership);
       await firing(leadership.signal);
-      await zk.exists('/');
+      await pass(REACTION_MS);
       hasStopped = true;
     });
     await selector.start();

@@ -1,29 +1,34 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { json } from '../../client/data.ts';
 import { DoubleBarrier } from '../barriers/double-barrier.ts';
 import { LeaderLatch } from '../elections/leader-latch.ts';
 import { PriorityQueue } from '../queues/priority-queue.ts';
 import { Queue } from '../queues/queue.ts';
-import { captureWarnings, Scene, untilChildren } from '../recipes.test-helper.ts';
+import { captureWarnings } from '../recipes.test-helper.ts';
 import { setCounter } from '../sequence.test-helper.ts';
-import type { Grant } from './grant.ts';
+import {
+  expectWaiting,
+  inSimulatedTime,
+  pass,
+  REACTION_MS,
+  SimulatedScene,
+  untilChildren,
+} from '../simulated.test-helper.ts';
 import { Mutex } from './mutex.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
 import { Semaphore } from './semaphore.ts';
 
 const LAST = 2 ** 31 - 1;
 
-let scene: Scene;
+let scene: SimulatedScene;
 let clients: [Client, Client, Client];
 let zk: Client;
-beforeAll(async () => {
-  scene = await Scene.start();
-  const connect = (): Promise<Client> => scene.client({ sessionTimeoutMs: 40_000 });
-  clients = await Promise.all([connect(), connect(), connect()]);
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedScene.standalone();
+  clients = await Promise.all([scene.client(), scene.client(), scene.client()]);
   [zk] = clients;
 });
-afterAll(() => scene.end());
 
 describe.each([LAST - 2, LAST])('with the sequence counter at %i', (counter) => {
   const LOCKS = {
@@ -44,13 +49,14 @@ describe.each([LAST - 2, LAST])('with the sequence counter at %i', (counter) => 
       for (let i = 0; i < 6; i++) {
         const task = lockOf(clients[i % 3] as Client, path).run(async () => {
           events.push(`in ${i}`);
-          await zk.sync();
+          await pass(100);
           events.push(`out ${i}`);
         });
         tasks.push(task);
         await untilChildren(zk, path, i + 2);
       }
       for (const client of clients) expect(await lockOf(client, path).tryAcquire()).toBeNull();
+      await pass(REACTION_MS);
       expect(events).toEqual([]);
       await first.release();
       await Promise.all(tasks);
@@ -66,7 +72,7 @@ describe.each([LAST - 2, LAST])('with the sequence counter at %i', (counter) => 
     for (const client of clients) latches.push(await new LeaderLatch(client, path).start());
     for (const latch of latches) {
       await latch.leading();
-      for (const client of clients) await client.sync();
+      await pass(REACTION_MS);
       expect(latches.filter(({ isLeader }) => isLeader)).toEqual([latch]);
       await latch.close();
     }
@@ -78,7 +84,7 @@ describe.each([LAST - 2, LAST])('with the sequence counter at %i', (counter) => 
     await setCounter(zk, `${path}/leases`, counter);
     const [a, b, c] = clients.map((client) => new Semaphore(client, path, 2));
     const leases = [await a?.acquire(), await b?.acquire()];
-    await expect(c?.acquire({ timeoutMs: 300 })).rejects.toThrow('acquire');
+    await expect(c?.acquire({ timeoutMs: REACTION_MS })).rejects.toThrow('acquire');
     const waiting = c?.acquire();
     await leases[1]?.release();
     expect((await waiting)?.isHeld).toBe(true);
@@ -88,14 +94,10 @@ describe.each([LAST - 2, LAST])('with the sequence counter at %i', (counter) => 
     const path = `/downgrade-${counter}`;
     await setCounter(zk, path, counter);
     const writer = await new ReadWriteLock(zk, path).write.acquire();
-    let next: Grant | null = null;
-    const waiting = new ReadWriteLock(clients[1], path).write.acquire().then((grant) => {
-      next = grant;
-    });
+    const waiting = new ReadWriteLock(clients[1], path).write.acquire();
     await untilChildren(zk, path, 2);
     const reader = await writer.downgrade();
-    for (let i = 0; i < 10; i++) await clients[1].sync();
-    expect(next).toBeNull();
+    await expectWaiting(waiting);
     await reader.release();
     await waiting;
   });

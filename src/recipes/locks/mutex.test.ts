@@ -1,18 +1,27 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { ClosedError, errorOf, OperationTimeoutError } from '../../client/errors.ts';
 import { Err } from '../../protocol/constants.ts';
-import { entering, firing, QUICK, Scene, soon, untilChildren } from '../recipes.test-helper.ts';
+import { entering, firing } from '../recipes.test-helper.ts';
+import {
+  expectWaiting,
+  inSimulatedTime,
+  pass,
+  REACTION_MS,
+  replaceSession,
+  SimulatedScene,
+  soon,
+  untilChildren,
+} from '../simulated.test-helper.ts';
 import { Mutex } from './mutex.ts';
 import { LockLostError } from './session-guard.ts';
 
-let scene: Scene;
+let scene: SimulatedScene;
 let zk: Client;
-beforeEach(async () => {
-  scene = await Scene.start(QUICK);
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedScene.start();
   zk = await scene.client();
 });
-afterEach(() => scene.end());
 
 describe('a mutex', () => {
   it('has one holder at a time, in arrival order', async () => {
@@ -26,13 +35,14 @@ describe('a mutex', () => {
       const task = mutex.run(async () => {
         inside += 1;
         expect(inside).toBe(1);
-        await zk.exists('/');
+        await pass(100);
         order.push(i);
         inside -= 1;
       });
       tasks.push(task);
       await untilChildren(zk, '/lock', i + 2);
     }
+    await expectWaiting(...tasks);
     await first.release();
     await Promise.all(tasks);
     expect(order).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
@@ -58,6 +68,7 @@ describe('a mutex', () => {
     expect(lock?.isHeld).toBe(true);
     await lock?.release();
     expect(lock?.isHeld).toBe(false);
+    await pass(REACTION_MS);
     expect(lock?.signal.aborted).toBe(false);
   });
 
@@ -73,9 +84,10 @@ describe('a mutex', () => {
   it('leaves the queue on a timeout or an abort', async () => {
     const mutex = new Mutex(zk, '/lock');
     const lock = await mutex.acquire();
-    const late = await mutex.acquire({ timeoutMs: 30 }).catch((error: unknown) => error);
+    const late = await mutex.acquire({ timeoutMs: REACTION_MS }).catch((error: unknown) => error);
     expect(late).toBeInstanceOf(OperationTimeoutError);
     expect(String(late)).toContain('acquire /lock; it is held by another owner');
+    await untilChildren(zk, '/lock', 1);
     const controller = new AbortController();
     const waiting = mutex.acquire({ signal: controller.signal });
     await untilChildren(zk, '/lock', 2);
@@ -97,7 +109,8 @@ describe('a mutex', () => {
     await expect(late).rejects.toThrow('acquire /lock; no server was connected');
     expect(far.pendingCalls).toBe(0);
     proxy.accept();
-    await far.exists('/');
+    await far.connected();
+    await pass(REACTION_MS);
     expect(await zk.exists('/lock')).toBeNull();
   });
 
@@ -110,9 +123,7 @@ describe('a mutex', () => {
       const controller = new AbortController();
       const trying = new Mutex(far, '/lock').tryAcquire({ signal: controller.signal });
       await soon(() => asked.mock.calls.length).toBe(1);
-      // After two round trips, the contender has handled every earlier reply.
-      await far.sync();
-      await far.sync();
+      await expectWaiting(trying);
       controller.abort('enough');
       await expect(trying).rejects.toBe('enough');
       await untilChildren(zk, '/lock', 1);
@@ -137,12 +148,13 @@ describe('the signal of a lock', () => {
   });
 
   it('fires before the session can expire, but not for a short interruption', async () => {
-    const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 600 });
+    const { zk: far, proxy } = await scene.cuttable();
     const lock = await new Mutex(far, '/lock').acquire();
     const suspended = entering(far, 'suspended');
     proxy.cut();
     await suspended;
     await far.connected();
+    await pass(far.sessionTimeoutMs);
     expect(lock.isHeld).toBe(true);
     proxy.refuse();
     await firing(lock.signal);
@@ -165,12 +177,9 @@ describe('the signal of a lock', () => {
 });
 
 it('releasing a mutex of an expired session succeeds while the server refuses all writes', async () => {
-  const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
+  const { zk: far, proxy } = await scene.cuttable();
   const lock = await new Mutex(far, '/lock').acquire();
-  const lost = entering(far, 'lost');
-  proxy.refuse();
-  await lost;
-  proxy.accept();
+  await replaceSession(far, proxy);
   await far.sync();
   const refusal = errorOf({ code: Err.systemError, operation: 'delete', path: lock.path });
   vi.spyOn(far, 'delete').mockRejectedValue(refusal);
@@ -179,14 +188,12 @@ it('releasing a mutex of an expired session succeeds while the server refuses al
 
 describe('a waiter for a mutex', () => {
   it('queues again after session loss', async () => {
-    const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
+    const { zk: far, proxy } = await scene.cuttable();
     const lock = await new Mutex(zk, '/lock').acquire();
     const waiting = new Mutex(far, '/lock').acquire();
     await untilChildren(zk, '/lock', 2);
-    const lost = entering(far, 'lost');
-    proxy.refuse();
-    await lost;
-    proxy.accept();
+    await replaceSession(far, proxy);
+    await expectWaiting(waiting);
     await lock.release();
     const next = await waiting;
     expect((await zk.exists(next.path))?.ephemeralOwner).toBe(far.sessionId);
@@ -202,9 +209,14 @@ describe('a waiter for a mutex', () => {
       waiting.push(new Mutex(client, '/lock').run(() => client.exists('/')));
       await untilChildren(zk, '/lock', i + 2);
     }
-    const watches = await scene.run.figure('watch_count');
+    await expectWaiting(...waiting);
+    const watches = await scene.figure('watch_count');
     // The holder watches its own znode, and each waiter the one ahead of it.
     expect(watches).toBe(5);
+    const line = await new Mutex(zk, '/lock').participants();
+    for (const [i, client] of clients.entries()) {
+      expect(await client.checkWatches(line[i]?.path ?? '', 'data')).toBe(true);
+    }
     await lock.release();
     await Promise.all(waiting);
   });

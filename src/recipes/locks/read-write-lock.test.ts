@@ -1,18 +1,22 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { errorOf, OperationTimeoutError } from '../../client/errors.ts';
 import { Err } from '../../protocol/constants.ts';
-import { Scene, untilChildren } from '../recipes.test-helper.ts';
+import {
+  expectWaiting,
+  inSimulatedTime,
+  SimulatedScene,
+  untilChildren,
+} from '../simulated.test-helper.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
 import { LockLostError } from './session-guard.ts';
 
-let scene: Scene;
+let scene: SimulatedScene;
 let zk: Client;
-beforeAll(async () => {
-  scene = await Scene.start();
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedScene.standalone();
   zk = await scene.client();
 });
-afterAll(() => scene.end());
 
 describe.each(['curator', 'kazoo'] as const)('a read-write lock with names of %s', (names) => {
   it('admits many readers or one writer, and queues new readers after a waiting writer', async () => {
@@ -25,8 +29,10 @@ describe.each(['curator', 'kazoo'] as const)('a read-write lock with names of %s
     expect(await lock.read.tryAcquire()).toBeNull();
     const reading = lock.read.acquire();
     await untilChildren(zk, `/${names}`, 4);
+    await expectWaiting(writing, reading);
     for (const reader of readers) await reader.release();
     const writer = await writing;
+    await expectWaiting(reading);
     expect(await lock.read.tryAcquire()).toBeNull();
     expect((await lock.participants()).map(({ path }) => path)[0]).toBe(writer.path);
     await writer.release();
@@ -52,7 +58,7 @@ describe.each(['curator', 'kazoo'] as const)('a read-write lock with names of %s
       { path, fencingToken, data: 'me' },
       expect.anything(),
     ]);
-    expect(await Promise.race([writing, zk.sync().then(() => 'waits')])).toBe('waits');
+    await expectWaiting(writing);
     await reader.release();
     await using next = await writing;
     expect(next.fencingToken).toBeGreaterThan(fencingToken);
@@ -105,6 +111,7 @@ describe.each(['curator', 'kazoo'] as const)('a read-write lock with names of %s
     await untilChildren(zk, `/${names}`, 2);
     const others = [lock.read.acquire(), lock.read.acquire()];
     await untilChildren(zk, `/${names}`, 4);
+    await expectWaiting(writing, ...others);
     controller.abort('no more');
     await expect(writing).rejects.toBe('no more');
     for (const other of await Promise.all(others)) await other.release();

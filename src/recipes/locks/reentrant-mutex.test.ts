@@ -1,17 +1,17 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
-import { firing, Scene } from '../recipes.test-helper.ts';
+import { firing } from '../recipes.test-helper.ts';
+import { expectWaiting, inSimulatedTime, SimulatedScene } from '../simulated.test-helper.ts';
 import { Mutex } from './mutex.ts';
 import { ReentrantMutex } from './reentrant-mutex.ts';
 import { LockLostError } from './session-guard.ts';
 
-let scene: Scene;
+let scene: SimulatedScene;
 let zk: Client;
-beforeAll(async () => {
-  scene = await Scene.start();
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedScene.standalone();
   zk = await scene.client();
 });
-afterAll(() => scene.end());
 
 describe('a reentrant mutex', () => {
   it('can be acquired again by its holder, and is free after the last release', async () => {
@@ -34,6 +34,8 @@ describe('a reentrant mutex', () => {
     const controller = new AbortController();
     const first = mutex.acquire({ signal: controller.signal });
     const second = mutex.acquire();
+    await expectWaiting(first, second);
+    expect(await zk.getChildren('/lock')).toHaveLength(2);
     controller.abort('no more');
     await expect(first).rejects.toBe('no more');
     await held.release();

@@ -1,17 +1,23 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import type { Client } from '../../client/client.ts';
-import { Scene, untilChildren } from '../recipes.test-helper.ts';
+import {
+  expectWaiting,
+  inSimulatedTime,
+  pass,
+  REACTION_MS,
+  SimulatedScene,
+  untilChildren,
+} from '../simulated.test-helper.ts';
 import { SharedCount } from '../values/shared-value.ts';
 import type { Grant } from './grant.ts';
 import { Semaphore } from './semaphore.ts';
 
-let scene: Scene;
+let scene: SimulatedScene;
 let zk: Client;
-beforeAll(async () => {
-  scene = await Scene.start();
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedScene.standalone();
   zk = await scene.client();
 });
-afterAll(() => scene.end());
 
 describe('a semaphore', () => {
   it('limits its holders, and gives a released lease to the first waiter', async () => {
@@ -22,6 +28,7 @@ describe('a semaphore', () => {
     expect(await semaphore.holders()).toHaveLength(2);
     const third = semaphore.acquire();
     await untilChildren(zk, '/pool/leases', 3);
+    await expectWaiting(third);
     expect(await semaphore.holders()).toMatchObject([{ path: first.path }, { path: second.path }]);
     await second.release();
     const lease = await third;
@@ -40,12 +47,12 @@ describe('a semaphore', () => {
       new Semaphore(clients[i % 3] as Client, '/busy', 3).run(async () => {
         inside += 1;
         most = Math.max(most, inside);
-        await zk.exists('/');
+        await pass(500);
         inside -= 1;
       }),
     );
     await Promise.all(tasks);
-    expect(most).toBeLessThanOrEqual(3);
+    expect(most).toBe(3);
     await untilChildren(zk, '/busy/leases', 0);
   });
 
@@ -67,6 +74,7 @@ describe('a semaphore', () => {
     await count.set(1);
     const waiting = semaphore.acquire();
     await untilChildren(zk, '/shrinking/leases', 3);
+    await expectWaiting(waiting);
     expect(await semaphore.holders()).toMatchObject(held.map(({ path }) => ({ path })));
     for (const lease of held) await lease.release();
     await (await waiting).release();
@@ -77,7 +85,7 @@ describe('a semaphore', () => {
     const semaphore = new Semaphore(zk, '/elastic', count);
     const held: Grant[] = [await semaphore.acquire()];
     const waiting = semaphore.acquire();
-    await untilChildren(zk, '/elastic/leases', 2);
+    await expectWaiting(waiting);
     await count.set(2);
     held.push(await waiting);
     for (const lease of held) await lease.release();
@@ -87,7 +95,7 @@ describe('a semaphore', () => {
   it('leaves no znode after a timeout', async () => {
     const semaphore = new Semaphore(zk, '/late', 1);
     const lease = await semaphore.acquire();
-    await expect(semaphore.acquire({ timeoutMs: 30 })).rejects.toThrow('acquire /late');
+    await expect(semaphore.acquire({ timeoutMs: REACTION_MS })).rejects.toThrow('acquire /late');
     await untilChildren(zk, '/late/leases', 1);
     await untilChildren(zk, '/late/locks', 0);
     await lease.release();

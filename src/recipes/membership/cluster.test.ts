@@ -1,20 +1,26 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { CYCLES, QUICK, Scene, soon, traces } from '../recipes.test-helper.ts';
+import { describe, expect } from 'vitest';
+import { CYCLES, traces } from '../recipes.test-helper.ts';
+import {
+  inSimulatedTime,
+  pass,
+  REACTION_MS,
+  SimulatedScene,
+  soon,
+} from '../simulated.test-helper.ts';
 import { Cluster } from './cluster.ts';
 
-let scene: Scene;
+let scene: SimulatedScene;
 
-beforeEach(async () => {
-  scene = await Scene.start(QUICK);
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedScene.start();
 });
-afterEach(() => scene.end());
 
 describe('a cluster', () => {
   it('shows the same members and leader to all, and fails over', async () => {
     const observer = await new Cluster(await scene.client(), '/cluster').start();
     const leaders: (string | null)[] = [];
     observer.onLeader((id) => leaders.push(id));
-    const { zk, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
+    const { zk, proxy } = await scene.cuttable();
     const first = await new Cluster(zk, '/cluster').start();
     const a = await first.join('a', 'here');
     await a.election.leading();
@@ -22,6 +28,7 @@ describe('a cluster', () => {
     await second.join('idle', 'here', { stands: false });
     const b = await second.join('b', 'here');
     await soon(() => [...observer.keys()].sort()).toEqual(['a', 'b', 'idle']);
+    await pass(REACTION_MS);
     expect([observer.leader, second.leader, b.election.isLeader]).toEqual(['a', 'a', false]);
     // Member a is partitioned, and rejoins at the end of the queue.
     proxy.refuse();

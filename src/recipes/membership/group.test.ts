@@ -1,20 +1,20 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import type { Client } from '../../client/client.ts';
-import { CYCLES, QUICK, Scene, traces } from '../recipes.test-helper.ts';
+import { CYCLES, traces } from '../recipes.test-helper.ts';
+import { inSimulatedTime, SimulatedScene } from '../simulated.test-helper.ts';
 import { Group } from './group.ts';
 
-let scene: Scene;
+let scene: SimulatedScene;
 let zk: Client;
 
-beforeEach(async () => {
-  scene = await Scene.start(QUICK);
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedScene.start();
   zk = await scene.client();
 });
-afterEach(() => scene.end());
 
 describe('a group', () => {
   it('shows its members and their data', async () => {
-    const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
+    const { zk: far, proxy } = await scene.cuttable();
     const group = await new Group(zk, '/group', { as: 'json' }).start();
     const theirs = await new Group(far, '/group', { as: 'json' }).start();
     const changes = group.changes();

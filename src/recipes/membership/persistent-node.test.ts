@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import {
   BadArgumentsError,
@@ -9,17 +9,24 @@ import {
   type ZooKeeperError,
 } from '../../client/errors.ts';
 import { Err, Perm } from '../../protocol/constants.ts';
-import { CYCLES, entering, QUICK, Scene, soon, traces } from '../recipes.test-helper.ts';
+import { CYCLES, entering, traces } from '../recipes.test-helper.ts';
+import {
+  expectWaiting,
+  inSimulatedTime,
+  pass,
+  REACTION_MS,
+  SimulatedScene,
+  soon,
+} from '../simulated.test-helper.ts';
 import { PersistentNode } from './persistent-node.ts';
 
-let scene: Scene;
+let scene: SimulatedScene;
 let other: Client;
 
-beforeEach(async () => {
-  scene = await Scene.start(QUICK);
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedScene.start();
   other = await scene.client();
 });
-afterEach(() => scene.end());
 
 async function textOf(path: string): Promise<string | null> {
   return other.getData(path, { as: 'string' }).then(
@@ -52,7 +59,7 @@ describe('a persistent node', () => {
   });
 
   it('is recreated with the latest data after session loss', async () => {
-    const { zk, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
+    const { zk, proxy } = await scene.cuttable();
     const node = await new PersistentNode(zk, '/node', { data: 'one' }).start();
     for (const data of ['two', 'three']) {
       const lost = entering(zk, 'lost');
@@ -81,18 +88,25 @@ describe('a persistent node', () => {
   });
 
   it('leaves no znode if it is closed during its creation', async () => {
-    for (let turns = 0; turns < 20; turns++) {
+    let hasStarted = false;
+    for (let delayMs = 0; !hasStarted; delayMs += 0.25) {
       const node = new PersistentNode(other, '/node');
-      const started = node.start().catch(() => {});
-      for (let i = 0; i < turns; i++) await new Promise(setImmediate);
+      const started = node.start().then(
+        () => true,
+        () => false,
+      );
+      await pass(delayMs);
       await node.close();
       expect(await other.exists('/node')).toBeNull();
-      await started;
+      hasStarted = await started;
+      // A create that was still in flight would be applied before the sync.
+      await other.sync();
+      expect(await other.exists('/node')).toBeNull();
     }
   });
 
   it('closes during an outage', async () => {
-    const { zk, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
+    const { zk, proxy } = await scene.cuttable();
     const node = await new PersistentNode(zk, '/node').start();
     const lost = entering(zk, 'lost');
     proxy.refuse();
@@ -104,7 +118,7 @@ describe('a persistent node', () => {
     const zk = await scene.client();
     const first = await new PersistentNode(other, '/node', { data: 'first' }).start();
     const second = new PersistentNode(zk, '/node', { data: 'second' });
-    const waiting = second.start({ timeoutMs: 100 });
+    const waiting = second.start({ timeoutMs: REACTION_MS });
     await expect(waiting).rejects.toBeInstanceOf(OperationTimeoutError);
     expect(await textOf('/node')).toBe('first');
     const third = new PersistentNode(zk, '/node', { data: 'third' }).start();
@@ -113,7 +127,7 @@ describe('a persistent node', () => {
   });
 
   it("leaves another client's znode alone, and rejects set when the client closes", async () => {
-    const { zk, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
+    const { zk, proxy } = await scene.cuttable();
     const node = await new PersistentNode(zk, '/node', { data: 'ours' }).start();
     const lost = entering(zk, 'lost');
     proxy.refuse();
@@ -123,7 +137,8 @@ describe('a persistent node', () => {
     const setting = node.set('more of ours');
     const outcome = expect(setting).rejects.toBeInstanceOf(ClosedError);
     proxy.accept();
-    await zk.sync();
+    await zk.connected();
+    await expectWaiting(setting);
     await zk.close();
     await outcome;
     expect(await textOf('/node')).toBe('theirs');
@@ -174,7 +189,8 @@ describe('a persistent node', () => {
       .mockImplementationOnce(() => Promise.reject(lost('setData')));
     await node.set('down').catch(() => {});
     await second;
-    await soon(() => textOf('/node')).toBe('up');
+    await pass(REACTION_MS);
+    expect(await textOf('/node')).toBe('up');
   });
 
   it('starts although the reply to its create is lost and its ACL is read-only', async () => {

@@ -1,8 +1,16 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import * as q from '../../entry/client.ts';
-import { firing, QUICK, Scene, soon, traces } from '../recipes.test-helper.ts';
+import { firing, traces } from '../recipes.test-helper.ts';
+import {
+  expectWaiting,
+  inSimulatedTime,
+  pass,
+  REACTION_MS,
+  SimulatedScene,
+  soon,
+} from '../simulated.test-helper.ts';
 
-let scene: Scene;
+let scene: SimulatedScene;
 let zk: q.Client;
 let paths = 0;
 const newPath = () => `/partitions-${++paths}`;
@@ -10,11 +18,10 @@ const idle = () => {};
 const sizes = (members: readonly q.PartitionMember[]) =>
   members.map(({ owned }) => owned.size).sort();
 
-beforeAll(async () => {
-  scene = await Scene.start(QUICK);
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedScene.start();
   zk = await scene.client();
 });
-afterAll(() => scene.end());
 
 describe('a partition assignment', () => {
   it('moves only the share of a member that joins or leaves, and leaves nothing behind', async () => {
@@ -26,11 +33,13 @@ describe('a partition assignment', () => {
       started.mockClear();
       const share = 12 / members.push(await assignment.join(id, started));
       await soon(() => sizes(members)).toEqual(members.map(() => share));
+      await pass(REACTION_MS);
       expect(started).toHaveBeenCalledTimes(share);
     }
     started.mockClear();
     await members.shift()?.leave();
     await soon(() => sizes(members)).toEqual([4, 4, 4]);
+    await pass(REACTION_MS);
     expect(started).toHaveBeenCalledTimes(3);
     const owners = members.flatMap(({ id, owned }) =>
       [...owned].map(([partition, { fencingToken }]) => [partition, { id, fencingToken }] as const),
@@ -67,6 +76,7 @@ describe('a partition assignment', () => {
     const left = first.leave();
     expect([signal.reason, first.owned.size]).toEqual([expect.any(q.LockLostError), 0]);
     await soon(() => zk.getChildren(`${assignment.path}/owners/a%2Fb`)).toHaveLength(2);
+    await expectWaiting(left);
     expect([second.owned.size, (await assignment.owners()).get('a/b')?.id]).toEqual([0, 'first']);
     finish();
     await left;
@@ -76,7 +86,7 @@ describe('a partition assignment', () => {
 
   it('reassigns the partitions of a disconnected member, which rejoins by itself', async () => {
     const path = newPath();
-    const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 1_000 });
+    const { zk: far, proxy } = await scene.cuttable();
     await using a = await new q.PartitionAssignment(zk, path, 4).join('a', idle);
     await using b = await new q.PartitionAssignment(far, path, 4).join('b', idle);
     await soon(() => sizes([a, b])).toEqual([2, 2]);
@@ -136,7 +146,7 @@ describe('a partition assignment', () => {
     await using a = await assignment.join('a', idle);
     await soon(() => a.owned.size).toBe(2);
     await zk.delete(plan);
-    await soon(() => zk.exists(plan)).not.toBeNull();
+    await soon(() => zk.exists(plan)).toBeTruthy();
     expect(a.owned.size).toBe(2);
   });
 });

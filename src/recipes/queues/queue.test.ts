@@ -1,21 +1,28 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { CuttingProxy } from '../../client/client.test-helper.ts';
+import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { json } from '../../client/data.ts';
 import { LockLostError } from '../locks/session-guard.ts';
-import { entering, firing, QUICK, Scene, soon, untilChildren } from '../recipes.test-helper.ts';
+import { firing } from '../recipes.test-helper.ts';
+import {
+  expectWaiting,
+  inSimulatedTime,
+  REACTION_MS,
+  replaceSession,
+  SimulatedScene,
+  soon,
+  untilChildren,
+} from '../simulated.test-helper.ts';
 import { DelayQueue } from './delay-queue.ts';
 import { PriorityQueue } from './priority-queue.ts';
 import { Queue } from './queue.ts';
 import type { WorkQueue } from './work-queue.ts';
 
-let scene: Scene;
+let scene: SimulatedScene;
 let zk: Client;
-beforeAll(async () => {
-  scene = await Scene.start(QUICK);
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedScene.start();
   zk = await scene.client();
 });
-afterAll(() => scene.end());
 
 async function drain<T>(queue: WorkQueue<T>, count: number): Promise<T[]> {
   const taken: T[] = [];
@@ -46,7 +53,7 @@ describe('a queue', () => {
     await untilChildren(zk, '/waiting/locks', 1);
     await queue.put('x');
     const job = await taking;
-    await expect(queue.take({ timeoutMs: 50 })).rejects.toThrow('take /waiting');
+    await expect(queue.take({ timeoutMs: REACTION_MS })).rejects.toThrow('take /waiting');
     await job.release();
     expect(await drain(queue, 1)).toEqual(['x']);
     await untilChildren(zk, '/waiting/items', 0);
@@ -69,23 +76,14 @@ describe('a queue', () => {
   });
 
   it('keeps waiting for an item across session expiry', async () => {
-    const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
+    const { zk: far, proxy } = await scene.cuttable();
     const taking = new Queue(far, '/patient', json<string>()).take();
     await untilChildren(zk, '/patient/locks', 1);
-    const lost = entering(far, 'lost');
-    proxy.refuse();
-    await lost;
-    proxy.accept();
+    await replaceSession(far, proxy);
+    await expectWaiting(taking);
     await new Queue(zk, '/patient', json<string>()).put('x');
     await (await taking).done();
   });
-
-  async function loseSession(far: Client, proxy: CuttingProxy): Promise<void> {
-    const lost = entering(far, 'lost');
-    proxy.refuse();
-    await lost;
-    proxy.accept();
-  }
 
   async function losePlace(): Promise<void> {
     const [place] = await zk.getChildren('/slow/locks');
@@ -93,12 +91,12 @@ describe('a queue', () => {
   }
 
   it.each([
-    ['session', loseSession],
+    ['session', replaceSession],
     ['place in the line', losePlace],
   ])(
     'delivers an item once, although another consumer loses its %s during the claim',
     async (_, lose) => {
-      const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
+      const { zk: far, proxy } = await scene.cuttable();
       const taking = new Queue(far, '/slow', json<string>()).take();
       await untilChildren(zk, '/slow/locks', 1);
       const create = far.createWithStat.bind(far);
@@ -115,6 +113,7 @@ describe('a queue', () => {
       await lose(far, proxy);
       const job = await queue.take();
       proceed();
+      await expectWaiting(taking);
       await queue.put('y');
       const other = await taking;
       expect([job.data, other.data]).toEqual(['x', 'y']);
@@ -124,7 +123,7 @@ describe('a queue', () => {
   );
 
   it('delivers an item again when its consumer loses its session', async () => {
-    const { zk: far, proxy } = await scene.cuttable({ sessionTimeoutMs: 300 });
+    const { zk: far, proxy } = await scene.cuttable();
     const queue = new Queue(zk, '/dying', json<string>());
     await queue.put('x');
     const lost = await new Queue(far, '/dying', json<string>()).take();
@@ -156,12 +155,12 @@ describe('a priority queue', () => {
 describe('a delay queue', () => {
   it('delivers no item before it is due', async () => {
     const queue = new DelayQueue(zk, '/delay', json<string>());
-    const startedMs = Date.now();
+    const startedMs = zk.clock.wallMs();
     await queue.put('late', 2_000);
     await queue.put('soon', 100);
     expect(await drain(queue, 1)).toEqual(['soon']);
-    expect(Date.now() - startedMs).toBeGreaterThanOrEqual(100);
+    expect(zk.clock.wallMs() - startedMs).toBeGreaterThanOrEqual(100);
     expect(await drain(queue, 1)).toEqual(['late']);
-    expect(Date.now() - startedMs).toBeGreaterThanOrEqual(2_000);
+    expect(zk.clock.wallMs() - startedMs).toBeGreaterThanOrEqual(2_000);
   });
 });

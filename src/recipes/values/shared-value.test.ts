@@ -2,13 +2,13 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { json } from '../../client/data.ts';
 import { ClosedError, NoAuthError, OperationTimeoutError } from '../../client/errors.ts';
-import { QUICK, Scene } from '../recipes.test-helper.ts';
+import { Scene } from '../recipes.test-helper.ts';
 import { SharedCount, SharedValue } from './shared-value.ts';
 
 let scene: Scene;
 let zk: Client;
 beforeAll(async () => {
-  scene = await Scene.start([...QUICK, 'maxSessionTimeout=30000']);
+  scene = await Scene.start(['4lw.commands.whitelist=mntr']);
   zk = await scene.client();
 });
 afterAll(() => scene.end());

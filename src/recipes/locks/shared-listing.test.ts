@@ -1,0 +1,66 @@
+import { describe, expect } from 'vitest';
+import type { Client } from '../../client/client.ts';
+import {
+  expectWaiting,
+  inSimulatedTime,
+  SimulatedScene,
+  untilChildren,
+} from '../simulated.test-helper.ts';
+import { Mutex } from './mutex.ts';
+import { ReadWriteLock } from './read-write-lock.ts';
+
+let zk: Client;
+let other: Client;
+const it = inSimulatedTime(async () => {
+  const scene = await SimulatedScene.standalone();
+  zk = await scene.client();
+  other = await scene.client();
+});
+
+describe('contenders that share a listing', () => {
+  it('still wait for the holder when the waiters between them give up', async () => {
+    const lock = await new Mutex(other, '/gaps').acquire();
+    const stop = new AbortController();
+    const quitters: Promise<unknown>[] = [];
+    for (const [i, client] of [zk, other, zk, other].entries()) {
+      quitters.push(new Mutex(client, '/gaps').acquire({ signal: stop.signal }).catch(() => {}));
+      await untilChildren(zk, '/gaps', i + 2);
+    }
+    const last = new Mutex(zk, '/gaps').run(() => lock.isHeld);
+    await untilChildren(zk, '/gaps', 6);
+    stop.abort();
+    await Promise.all(quitters);
+    await untilChildren(zk, '/gaps', 2);
+    await expectWaiting(last);
+    await lock.release();
+    expect(await last).toBe(false);
+  });
+
+  it('queue again if their znode was deleted while they waited', async () => {
+    const mutex = new Mutex(zk, '/deleted');
+    const lock = await new Mutex(other, '/deleted').acquire();
+    const tasks = [1, 2, 3].map(() =>
+      mutex.run(async ({ path }) => (await zk.exists(path)) !== null),
+    );
+    await untilChildren(zk, '/deleted', 4);
+    await other.delete((await mutex.participants())[2]?.path ?? '');
+    await lock.release();
+    expect(await Promise.all(tasks)).toEqual([true, true, true]);
+  });
+
+  it.each(['the same', 'another'])('see the downgrade of a writer of %s client', async (whose) => {
+    const path = `/${zk.newId()}`;
+    const first = await new ReadWriteLock(other, path).write.acquire();
+    const second = new ReadWriteLock(whose === 'another' ? other : zk, path).write.acquire();
+    await untilChildren(zk, path, 2);
+    let isReading = true;
+    const third = new ReadWriteLock(zk, path).write.run(() => isReading);
+    await untilChildren(zk, path, 3);
+    await first.release();
+    const reader = await (await second).downgrade();
+    await expectWaiting(third);
+    isReading = false;
+    await reader.release();
+    expect(await third).toBe(false);
+  });
+});
