@@ -174,7 +174,9 @@ export class Client extends Operations {
     const following = new Following(this, this.engine, this.prng.fork(), checked);
     const late = (): Error => timeoutOf(this, { operation: 'followMembers', path: null });
     try {
-      await within(this.engine, checked, late, (signal) => unlessAborted(following.look(), signal));
+      await within(this.engine, checked, late, (signal) =>
+        unlessAborted(following.look(signal), signal),
+      );
     } catch (error) {
       following.stop();
       throw error;

@@ -59,11 +59,11 @@ export class Following {
     });
   }
 
-  async look(): Promise<void> {
+  async look(signal?: AbortSignal): Promise<void> {
     this.looks += 1;
     const look = this.looks;
     this.plan(this.prng.between(LOOK_EVERY_MS / 2, LOOK_EVERY_MS));
-    const configured = membersIn((await this.zk.getConfig()).data, this.engine.usesTls);
+    const configured = membersIn((await this.zk.getConfig({ signal })).data, this.engine.usesTls);
     if (configured.length === 0) return;
     this.joined = (await this.askWhoJoined()) ?? this.joined;
     const members = [...configured, ...this.joined];

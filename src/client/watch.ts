@@ -88,8 +88,9 @@ export class WatchQueue implements AsyncIterable<WatchEvent>, WatchTarget {
     const event = this.events[this.taken];
     if (event !== undefined) {
       this.taken += 1;
-      if (this.taken === this.events.length) {
-        this.events = [];
+      // A reader that always lags never empties the queue.
+      if (2 * this.taken >= this.events.length) {
+        this.events = this.events.slice(this.taken);
         this.taken = 0;
       }
       return Promise.resolve({ value: event, done: false });

@@ -23,9 +23,9 @@ const POLL_LIMIT_MS = 60_000;
 export const REACTION_MS = 1_500;
 
 const USUAL_LINES = [
-'4lw.commands.whitelist=*',
-// Tests list the directory of a lock after its last release, so containers have to stay.
-'znode.container.checkIntervalMs=86400000',
+  '4lw.commands.whitelist=*',
+  // Tests list the directory of a lock after its last release, so containers have to stay.
+  'znode.container.checkIntervalMs=86400000',
 ];
 /** The shortest that the default settings grant. Simulated seconds cost real processor time. */
 const SESSION_TIMEOUT_MS = 4_000;
@@ -89,14 +89,14 @@ export class SimulatedScene {
     cluster.start();
     await soon(() => cluster.servers.every((server) => server.running !== null)).toBe(true);
     scene.host = cluster.servers.find((server) => server !== cluster.leader)?.name ?? 's1';
-await soon(() => scene.figure('quoll_feature_level')).toBe(LEVEL_SUPPORTED);
-return scene;
-}
+    await soon(() => scene.figure('quoll_feature_level')).toBe(LEVEL_SUPPORTED);
+    return scene;
+  }
 
-/** One server, which is cheaper, for tests in which no session expires. */
-static standalone(lines: readonly string[] = []): Promise<SimulatedScene> {
-return SimulatedScene.start(lines, { size: 1 });
-}
+  /** One server, which is cheaper, for tests in which no session expires. */
+  static standalone(lines: readonly string[] = []): Promise<SimulatedScene> {
+    return SimulatedScene.start(lines, { size: 1 });
+  }
 
   async client(options?: ClientOptions, host?: string): Promise<Client> {
     return (await this.cuttable(options, host)).zk;
@@ -109,7 +109,7 @@ return SimulatedScene.start(lines, { size: 1 });
     const seed = testbed().world.prng.u32();
     const world = { network: proxy, clock: machine.clock, diagnostics: null, seed };
     const settings = { sessionTimeoutMs: SESSION_TIMEOUT_MS, ...options };
-const zk = await connectClient(`${host}:${CLIENT_PORT}`, settings, world);
+    const zk = await connectClient(`${host}:${CLIENT_PORT}`, settings, world);
     return { zk, proxy, process: machine.process };
   }
 

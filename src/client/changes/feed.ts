@@ -118,6 +118,9 @@ export class Feed {
   private assembler: PageAssembler | null = null;
   private readRaw: ((page: Reader) => void) | undefined;
   private isConnecting = false;
+  /** Withdraws the requests that still wait for a connection when the feed ends. */
+  private readonly ending = new AbortController();
+  private pendingSyncs = 0;
   /** Bytes received, and not yet returned as credit. */
   private owedBytes = 0;
 
@@ -150,6 +153,7 @@ export class Feed {
     if (!this.feeds.open.delete(this)) return;
     this.adjust(0, AdjustFlag.cancel);
     this.disconnect();
+    if (this.isConnecting) this.ending.abort();
     this.consumer.onEnd(error);
   }
 
@@ -162,11 +166,8 @@ export class Feed {
 
   /** Asks for a mark at or after a zxid. A new subscription sends one by itself. */
   requestProgress(zxid: number): void {
-    const { engine } = this.feeds;
     // The server may not have applied it yet. If the sync fails, a periodic mark follows.
-    if (zxid > engine.session.lastZxid) {
-      engine.submit(new Call(Op.sync, '/', nothing), undefined).catch(() => {});
-    }
+    if (zxid > this.feeds.engine.session.lastZxid) void this.syncServer();
     this.adjust(0, AdjustFlag.progress);
   }
 
@@ -187,12 +188,22 @@ export class Feed {
     this.consumer.onPage(batches, start);
   }
 
+  private async syncServer(): Promise<void> {
+    const { engine } = this.feeds;
+    // A sync that waits for a connection also serves every later caller.
+    if (this.pendingSyncs > 0 && engine.state !== 'connected') return;
+    this.pendingSyncs += 1;
+    await engine.submit(new Call(Op.sync, '/', nothing), undefined).catch(() => {});
+    this.pendingSyncs -= 1;
+  }
+
   private async trySubscribe(): Promise<void> {
     const { feeds } = this;
     const { engine } = feeds;
+    const limits = { ...NO_TIMEOUT, signal: this.ending.signal };
     let epoch = feeds.epoch;
     try {
-      const now = await probe(engine, NO_TIMEOUT, () => {
+      const now = await probe(engine, limits, () => {
         epoch = feeds.epoch;
       });
       if (now === null) throw errorOf(this.details(Err.unimplemented, UNSUPPORTED));
@@ -200,7 +211,7 @@ export class Feed {
       // The position may come from a server that is ahead of this one.
       if (this.from !== 'listing' && this.from.zxid > now.zxid) {
         const sync = new Call(Op.sync, '/', nothing);
-        await engine.submit(sync, NO_TIMEOUT);
+        await engine.submit(sync, limits);
       }
       // ZooKeeper closes the connection on an unknown request, so each one is probed.
       if (epoch === feeds.epoch && feeds.open.has(this)) await this.subscribe();

@@ -1,3 +1,4 @@
+import { equalBytes } from '../../base/bytes.ts';
 import type { Reader } from '../../base/reader.ts';
 import { decodeRecord } from '../../protocol/codec.ts';
 import { type Call, CallList } from './call.ts';
@@ -71,7 +72,16 @@ export class Credentials {
     if (call === undefined) return null;
     const wasKnown = this.known.has(call);
     this.fresh.remove(call);
-    if (isAccepted) this.known.add(call);
+    if (isAccepted && !wasKnown && !this.hasEqual(call)) this.known.add(call);
     return { call, wasKnown };
+  }
+
+  /** A program may add the same credential again and again, for example before each task. */
+  private hasEqual({ body }: Call): boolean {
+    if (body === null) return false;
+    return [...this.known].some(
+      (other) =>
+        other.body?.length === body.length && equalBytes(other.body, 0, body, 0, body.length),
+    );
   }
 }

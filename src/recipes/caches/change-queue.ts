@@ -44,6 +44,8 @@ export class ChangeQueue<V> implements AsyncIterableIterator<Change<V>, undefine
   /** Called after the map has changed. */
   note(key: string, before: Guarded<V> | undefined): void {
     if (!this.pending.has(key)) this.pending.set(key, before);
+    // A key that has come and gone is no change. Otherwise every key ever used would be pending.
+    if (this.pending.get(key) === undefined && !this.map.has(key)) this.pending.delete(key);
     if (this.waiting.length === 0) return;
     const change = this.take();
     if (change !== null) this.waiting.shift()?.({ value: change, done: false });

@@ -1,4 +1,5 @@
 import type { Client } from '../../client/client.ts';
+import { unlessAborted } from '../../client/within.ts';
 import { acrossSessions, UNLIMITED } from '../common/waiting.ts';
 import { isInTouch } from './freshness.ts';
 import { Mirror, type MirrorOwner, type Reach } from './mirror.ts';
@@ -47,13 +48,13 @@ export class Follower {
   }
 
   /** See {@link Mirror.caughtUp}. */
-  caughtUp(path: string, mzxid: number | null): Promise<void> {
-    return this.untilDone((mirror) => mirror.caughtUp(path, mzxid));
+  caughtUp(path: string, mzxid: number | null, signal: AbortSignal): Promise<void> {
+    return this.untilDone((mirror) => mirror.caughtUp(path, mzxid, signal), signal);
   }
 
   /** Resolves when every write that this client's server had applied at its last reply is shown. */
-  drained(): Promise<void> {
-    return this.untilDone((mirror) => mirror.drained());
+  drained(signal: AbortSignal): Promise<void> {
+    return this.untilDone((mirror) => mirror.drained(signal), signal);
   }
 
   async close(): Promise<void> {
@@ -63,9 +64,12 @@ export class Follower {
   }
 
   /** A mirror's waits also resolve when it ends, so they are repeated with its successor. */
-  private async untilDone(wait: (mirror: AnyMirror) => Promise<void>): Promise<void> {
+  private async untilDone(
+    wait: (mirror: AnyMirror) => Promise<void>,
+    signal?: AbortSignal,
+  ): Promise<void> {
     for (let { mirror } = this; mirror !== null; mirror = this.mirror) {
-      await this.loading;
+      await unlessAborted(this.loading, signal);
       if (mirror === this.mirror) await wait(mirror);
       if (mirror === this.mirror) return;
     }

@@ -9,11 +9,13 @@ import {
   QuotaExceededError,
   SessionExpiredError,
 } from '../../client/errors.ts';
+import { Listeners } from '../../client/listeners.ts';
 import type { NodeData } from '../../client/reply.ts';
 import { warnOfRefusal, warnOfRetry } from '../../client/warnings.ts';
 import type { Watch } from '../../client/watch.ts';
+import { unlessAborted } from '../../client/within.ts';
 import { sleep } from '../../io/clock.ts';
-import { isRefusedForNow, UNLIMITED } from '../common/waiting.ts';
+import { isRefusedForNow, nextNotification, UNLIMITED } from '../common/waiting.ts';
 import { syncServer } from './freshness.ts';
 import { type Revision, UNREADABLE, ZnodeIndex } from './znode-index.ts';
 
@@ -37,7 +39,13 @@ interface Look {
   readonly path: string;
   /** Whether to read its descendants too, even without an event for them. */
   isDeep: boolean;
-  readonly onEnd: (() => void)[];
+  readonly waiters: Set<LookWaiter>;
+}
+
+interface LookWaiter {
+  /** The read that it waits for now. */
+  look: Look;
+  resume: () => void;
 }
 
 const PASSING = [ConnectionLossError, SessionExpiredError] as const;
@@ -66,7 +74,7 @@ export class Mirror {
   private readonly underWay = new Map<string, Look>();
   /** Unfinished deep reads. At 0 the load or resync is complete. */
   private deepLooks = 0;
-  private onComplete: (() => void)[] = [];
+  private readonly completions = new Listeners<void>();
   /** Large parents are read one at a time, which bounds the requests in flight. */
   private largeReads: Promise<unknown> = Promise.resolve();
   /** The paths whose own reads overlap the current read of a large parent. */
@@ -117,14 +125,14 @@ export class Mirror {
       this.hasGap ||= state !== 'connected';
     });
     this.lookAtAll();
-    await new Promise<void>((resolve) => this.onComplete.push(resolve));
+    await nextNotification(this.completions);
   }
 
   /**
    * Resolves when this client's write at `mzxid`, or a later state, has been reported. Null stands
    * for a deletion. After a connection loss it waits for the next connection.
    */
-  async caughtUp(path: string, mzxid: number | null): Promise<void> {
+  async caughtUp(path: string, mzxid: number | null, signal?: AbortSignal): Promise<void> {
     const isShown = (): boolean => {
       // During a resync an entry may still carry a higher zxid from before a restore.
       if (this.deepLooks > 0) return false;
@@ -133,21 +141,22 @@ export class Mirror {
     };
     // The event arrived before the write's reply, so its read is already in flight.
     const current = this.underWay.get(path);
-    if (current !== undefined) await ended(current);
+    if (current !== undefined) await ended(current, signal);
     // That read is not enough if another client has written since, or the connection was lost.
-    if (!isShown() && !this.isClosed) await ended(this.want(path, false));
+    if (!isShown() && !this.isClosed) await ended(this.want(path, false), signal);
   }
 
   /**
    * Resolves when every change whose event has arrived has been reported. A server sends events
    * before any later reply, so this covers all that the client has seen.
    */
-  async drained(): Promise<void> {
+  async drained(signal?: AbortSignal): Promise<void> {
     while (!this.isClosed && (this.hasGap || this.deepLooks > 0)) {
-      await new Promise<void>((resolve) => this.onComplete.push(resolve));
+      await nextNotification(this.completions, signal);
     }
     if (this.isClosed) return;
-    await Promise.all([...this.underWay.values(), ...this.wanted.values()].map(ended));
+    const looks = [...this.underWay.values(), ...this.wanted.values()];
+    await Promise.all(looks.map((look) => ended(look, signal)));
   }
 
   async close(): Promise<void> {
@@ -219,7 +228,7 @@ export class Mirror {
     this.overlapping?.add(path);
     let look = this.wanted.get(path);
     if (look === undefined) {
-      look = { path, isDeep: false, onEnd: [] };
+      look = { path, isDeep: false, waiters: new Set() };
       this.wanted.set(path, look);
     }
     if (isDeep && !look.isDeep) {
@@ -231,8 +240,13 @@ export class Mirror {
   }
 
   /** Callers that wait for the failed read wait for the next one instead. */
-  private repeat({ path, isDeep, onEnd }: Look): void {
-    this.want(path, isDeep).onEnd.push(...onEnd.splice(0));
+  private repeat({ path, isDeep, waiters }: Look): void {
+    const next = this.want(path, isDeep);
+    for (const waiter of waiters) {
+      waiter.look = next;
+      next.waiters.add(waiter);
+    }
+    waiters.clear();
   }
 
   private beginLooks(): void {
@@ -315,7 +329,7 @@ export class Mirror {
       const path = childPath(parent, name);
       // Another read may have reported a newer state, or a deletion.
       const isListed = !overlapping.has(path);
-      if (isListed) this.found({ path, isDeep: false, onEnd: [] }, node);
+      if (isListed) this.found({ path, isDeep: false, waiters: new Set() }, node);
       const hasChildren = node.stat.numChildren > 0 && this.showsChildrenOf(path);
       if (!isListed || hasChildren) this.want(path, true);
     }
@@ -336,30 +350,35 @@ export class Mirror {
   }
 
   private finished(look: Look): void {
-    for (const tell of look.onEnd) tell();
+    resumeWaiters(look);
     if (look.isDeep) this.deepLooks -= 1;
     if (this.isClosed) return;
-    if (this.deepLooks === 0) this.completed();
+    if (this.deepLooks === 0) this.completions.tell();
     this.beginLooks();
-  }
-
-  private completed(): void {
-    for (const tell of this.onComplete.splice(0)) tell();
   }
 
   private end(error: unknown): void {
     if (this.isClosed) return;
     this.isClosed = true;
     this.stopListening();
-    for (const { onEnd } of this.wanted.values()) for (const tell of onEnd) tell();
+    for (const look of this.wanted.values()) resumeWaiters(look);
     this.wanted.clear();
-    this.completed();
+    this.completions.tell();
     this.owner.ended(error);
   }
 }
 
-function ended(look: Look): Promise<void> {
-  return new Promise((resolve) => look.onEnd.push(resolve));
+function ended(look: Look, signal: AbortSignal | undefined): Promise<void> {
+  const waiter: LookWaiter = { look, resume: () => {} };
+  const resumed = new Promise<void>((resolve) => {
+    waiter.resume = resolve;
+  });
+  look.waiters.add(waiter);
+  return unlessAborted(resumed, signal).finally(() => waiter.look.waiters.delete(waiter));
+}
+
+function resumeWaiters({ waiters }: Look): void {
+  for (const { resume } of waiters) resume();
 }
 
 /** Whether the error concerns the connection, session or load, so that a retry can succeed. */

@@ -5,6 +5,7 @@ import type { ChangeBatch, ZnodeChange } from '../../client/changes/types.ts';
 import type { Client } from '../../client/client.ts';
 import { errorOf, NoAuthError, NoNodeError, PositionError } from '../../client/errors.ts';
 import { warnOfRefusal } from '../../client/warnings.ts';
+import { unlessAborted } from '../../client/within.ts';
 import { Err } from '../../protocol/constants.ts';
 import { acrossSessions, childrenOf, UNLIMITED } from '../common/waiting.ts';
 import { syncServer } from './freshness.ts';
@@ -69,11 +70,12 @@ export class StreamMirror {
   }
 
   /** Resolves when all that this client has seen has been reported, or the mirror has ended. */
-  async drained(): Promise<void> {
+  async drained(signal: AbortSignal): Promise<void> {
     const { zk } = this;
     // The client forgets its last zxid when it loses its session.
     if (zk.lastZxid === 0) {
-      await acrossSessions(() => zk.sync('/', UNLIMITED)).catch((error: unknown) => {
+      await acrossSessions(() => zk.sync('/', { signal, ...UNLIMITED })).catch((error: unknown) => {
+        signal.throwIfAborted();
         if (!zk.isReadOnly)
           warnOfRefusal(this.zk, this.path, error, 'the local copy may lag briefly');
       });
@@ -84,12 +86,12 @@ export class StreamMirror {
       this.runningWait = this.reached(this.wantedZxid);
       return this.runningWait;
     });
-    await this.nextWait;
+    await unlessAborted(this.nextWait, signal);
   }
 
   /** The client has seen its own write's zxid, so the path does not matter. */
-  caughtUp(): Promise<void> {
-    return this.drained();
+  caughtUp(_path: string, _mzxid: number | null, signal: AbortSignal): Promise<void> {
+    return this.drained(signal);
   }
 
   async close(): Promise<void> {

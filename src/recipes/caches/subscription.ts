@@ -1,7 +1,7 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { warnOfFailure } from '../../client/warnings.ts';
-import { unlessAborted, within } from '../../client/within.ts';
+import { within } from '../../client/within.ts';
 import { awaitCleanup } from '../common/deadline.ts';
 import {
   closedError,
@@ -52,10 +52,11 @@ export class Subscription {
    * Resolves when every write acknowledged before the call has been reported, and then `settle`
    * has resolved. It waits for a start in progress.
    */
-  sync(options: CallOptions = {}, settle?: () => Promise<void>): Promise<void> {
-    return syncCopy(this.zk, this.path, this, options, (signal) =>
-      unlessAborted(Promise.resolve(this.follower?.drained()).then(settle), signal),
-    );
+  sync(options: CallOptions = {}, settle?: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    return syncCopy(this.zk, this.path, this, options, async (signal) => {
+      await this.follower?.drained(signal);
+      await settle?.(signal);
+    });
   }
 
   /** For a write. It only warns, because a program may close a map and then delete its keys. */
@@ -72,9 +73,7 @@ export class Subscription {
     const { follower } = this;
     if (follower === null) return;
     const late = (): Error => notShownError(this.zk, path);
-    await within(this.zk, options, late, (signal) =>
-      unlessAborted(follower.caughtUp(path, mzxid), signal),
-    );
+    await within(this.zk, options, late, (signal) => follower.caughtUp(path, mzxid, signal));
   }
 
   /** Like `caughtUp`, for a write whose zxid is not known. */

@@ -3,7 +3,9 @@ import type { CallOptions } from '../../client/engine.ts';
 import { ClosedError, SessionExpiredError } from '../../client/errors.ts';
 import { Listeners } from '../../client/listeners.ts';
 import { warnOfRefusal, warnOfRetry } from '../../client/warnings.ts';
+import { unlessAborted } from '../../client/within.ts';
 import { closedError, Lifecycle, type RecipeState } from './lifecycle.ts';
+import { singleFlight } from './single-flight.ts';
 import { pause } from './waiting.ts';
 
 interface Hooks {
@@ -75,12 +77,12 @@ export class Background {
   }
 
   /** Resolves when the last step has ended. */
-  async close(): Promise<void> {
+  readonly close: () => Promise<void> = singleFlight(async () => {
     this.lifecycle.close();
     await this.running;
     this.resolveEnded();
     this.stops.tell();
-  }
+  });
 
   private begin(stop: AbortSignal): Promise<void> {
     this.latestStop = stop;
@@ -101,7 +103,11 @@ export class Background {
           );
         });
       };
-      this.running = this.running?.then(run) ?? run();
+      const launch = (): void => {
+        if (!stop.aborted) this.running = run();
+      };
+      if (this.running === null) launch();
+      else unlessAborted(this.running, stop).then(launch, reject);
     });
   }
 

@@ -47,9 +47,13 @@ export function waitWithinLimits<T>(
   return tracedWait(zk, operation, path, () => withinLimits(zk, options, late, task));
 }
 
+/** The cleanups whose failure will cause a warning, because a caller has stopped waiting. */
+const ABANDONED = new WeakSet<Promise<void>>();
+
 /**
  * Waits for a release or a close. `signal` and `timeoutMs` end only the wait: other clients depend
- * on the cleanup, so it continues in the background.
+ * on the cleanup, so it continues in the background. Repeated calls must pass the same promise
+ * while it runs; see `singleFlight`.
  */
 export function awaitCleanup(
   zk: Client,
@@ -60,12 +64,13 @@ export function awaitCleanup(
 ): Promise<void> {
   // These methods also serve as event handlers, which are called with arbitrary arguments.
   if (options?.signal === undefined && options?.timeoutMs === undefined) return cleanup;
-  const failure = cleanup.catch((error: unknown) => error);
   const late = (): Error => tooLate(zk, operation, path, 'the cleanup continues in the background');
   const waited = within(zk, options, late, (signal) => unlessAborted(cleanup, signal));
   return waited.catch((reported: unknown) => {
-    void failure.then((error) => {
-      if (error === undefined || error === reported) return;
+    if (ABANDONED.has(cleanup)) throw reported;
+    ABANDONED.add(cleanup);
+    cleanup.catch((error: unknown) => {
+      if (error === reported) return;
       warnOfRefusal(
         zk,
         parentPath(path),

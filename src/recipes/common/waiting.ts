@@ -7,6 +7,7 @@ import {
   SessionExpiredError,
   ZooKeeperError,
 } from '../../client/errors.ts';
+import type { Listeners } from '../../client/listeners.ts';
 import type { ReadOptions } from '../../client/operations.ts';
 import { unlessAborted } from '../../client/within.ts';
 import { Err } from '../../protocol/constants.ts';
@@ -100,6 +101,15 @@ export function firstOf(signals: readonly AbortSignal[]): Promise<void> {
     for (const signal of signals) signal.addEventListener('abort', end);
     if (signals.some((signal) => signal.aborted)) end();
   });
+}
+
+/** Resolves when the listeners are next notified. */
+export function nextNotification(listeners: Listeners<void>, signal?: AbortSignal): Promise<void> {
+  let unsubscribe = (): void => {};
+  const notified = new Promise<void>((resolve) => {
+    unsubscribe = listeners.add(resolve);
+  });
+  return unlessAborted(notified, signal).finally(unsubscribe);
 }
 
 /** A read with a one-shot watch. */

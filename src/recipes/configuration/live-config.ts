@@ -120,7 +120,7 @@ export class LiveConfig<Input, Output = Input> {
         this.refuse(error as Error);
       },
       loaded: async (stop) => {
-        await this.validated();
+        await this.validated(stop);
         if (this.failure === previousFailure && fallback !== undefined) this.failure = null;
         if (this.failure !== null && this.failure !== readError) await this.recall(stop);
         if (!this.inForce.has(path)) throw this.failure ?? missing(path);
@@ -182,7 +182,7 @@ export class LiveConfig<Input, Output = Input> {
 
   /** Resolves when `value` or `error` reflects every write acknowledged before the call. */
   sync(options?: CallOptions): Promise<void> {
-    return this.subscription.sync(options, () => this.validated());
+    return this.subscription.sync(options, (signal) => this.validated(signal));
   }
 
   /** Reports each new configuration. Returns a function that unsubscribes. */
@@ -273,15 +273,15 @@ export class LiveConfig<Input, Output = Input> {
     });
     await this.subscription.caughtUp(path, mzxid, limits);
     const late = (): Error => timeoutOf(zk, { operation: 'update', path, isOutcomeUnknown: true });
-    await within(zk, limits, late, (signal) => unlessAborted(this.validated(), signal));
+    await within(zk, limits, late, (signal) => this.validated(signal));
   }
 
   /** Waits for a validation that counts: one is discarded if a newer document arrives during it. */
-  private async validated(): Promise<void> {
+  private async validated(signal: AbortSignal): Promise<void> {
     let awaited: Promise<void>;
     do {
       awaited = this.judging;
-      await awaited;
+      await unlessAborted(awaited, signal);
     } while (awaited !== this.judging);
   }
 
@@ -387,7 +387,7 @@ export class LiveConfig<Input, Output = Input> {
         'its recorded versions cannot supply the last valid document',
       );
     }
-    await this.validated();
+    await this.validated(signal);
   }
 
   /** Null if the document is invalid. */

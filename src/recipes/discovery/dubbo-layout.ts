@@ -3,6 +3,7 @@ import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { closedError } from '../common/lifecycle.ts';
 import type { AclOptions } from '../common/options.ts';
+import { queueUpdate } from '../common/update-queue.ts';
 import { PersistentNode } from '../membership/persistent-node.ts';
 import { decodeProvider, encodeProvider } from './dubbo-url.ts';
 import type { InstanceRecord, Publication, ServiceLayout } from './service-layout.ts';
@@ -24,7 +25,7 @@ export function dubboLayout(zk: Client, path: string, acl: AclOptions): ServiceL
     name,
     directory,
     decode: (found) => decodeProvider(name, nameOf(found)),
-    publication: (record) => new DubboPublication(nodeOf, record),
+    publication: (record) => new DubboPublication(zk, nodeOf, record),
   };
 }
 
@@ -34,16 +35,24 @@ export function dubboLayout(zk: Client, path: string, acl: AclOptions): ServiceL
  */
 class DubboPublication implements Publication {
   path: string;
+  private readonly zk: Client;
   private readonly nodeOf: (record: InstanceRecord) => PersistentNode;
   private current: PersistentNode | null;
   /** Every node that may have a znode: two during an update. */
   private readonly nodes = new Set<PersistentNode>();
-  private updates: Promise<void> = Promise.resolve();
+  /** Names the queue of this provider's updates, because `path` changes with each. */
+  private readonly queueId: string;
   private isClosed = false;
 
-  constructor(nodeOf: (record: InstanceRecord) => PersistentNode, record: InstanceRecord) {
+  constructor(
+    zk: Client,
+    nodeOf: (record: InstanceRecord) => PersistentNode,
+    record: InstanceRecord,
+  ) {
     const node = nodeOf(record);
+    this.zk = zk;
     this.nodeOf = nodeOf;
+    this.queueId = zk.newId();
     this.path = node.path;
     this.current = record.isEnabled ? node : null;
     this.nodes.add(node);
@@ -53,10 +62,8 @@ class DubboPublication implements Publication {
     await this.current?.start(options);
   }
 
-  update(record: InstanceRecord): Promise<void> {
-    const updated = this.updates.then(() => this.replace(record));
-    this.updates = updated.catch(() => {});
-    return updated;
+  update(record: InstanceRecord, signal: AbortSignal): Promise<void> {
+    return queueUpdate(this.zk, this.queueId, { signal }, () => this.replace(record));
   }
 
   close(): Promise<void> {

@@ -1,4 +1,5 @@
 import { nameOf, parentPath } from '../../base/path.ts';
+import { onAbort } from '../../client/abort.ts';
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
@@ -8,9 +9,18 @@ import type { Subscription } from '../caches/subscription.ts';
 import { copyOf } from '../common/copies.ts';
 import { awaitCleanup, tooLate, withinLimits } from '../common/deadline.ts';
 import { recipeOptions } from '../common/options.ts';
+import { singleFlight } from '../common/single-flight.ts';
 import { checkPeriodically, type HealthCheck } from './health-check.ts';
 import type { ServiceInstance } from './service-instance.ts';
 import type { InstanceRecord, Publication } from './service-layout.ts';
+
+/** An update that has been passed to the publication. */
+interface Update {
+  /** Counts the registration's updates. */
+  readonly serial: number;
+  /** Withdraws the update, unless it is already being written. */
+  readonly withdrawal: AbortController;
+}
 
 /** This process, as an instance of a service. */
 export class Registration<P> implements AsyncDisposable {
@@ -23,6 +33,15 @@ export class Registration<P> implements AsyncDisposable {
   private accepted: InstanceRecord<P>;
   private isHealthy: boolean;
   private stopChecks: () => void = () => {};
+  private updates = 0;
+  /** The newest update whose caller has stopped waiting. */
+  private abandoned: Update | null = null;
+  /** Ends the wait for the last change of health. */
+  private healthWait: AbortController | null = null;
+  private readonly closeOnce = singleFlight(async () => {
+    await this.publication.close();
+    await this.service.removed(this.publication.path);
+  });
 
   constructor(
     zk: Client,
@@ -58,8 +77,11 @@ export class Registration<P> implements AsyncDisposable {
       const checked = recipeOptions('Registration.update', change, ['payload', 'isEnabled']);
       const isEnabled = checked.isEnabled ?? this.wanted.isEnabled;
       const before = this.publication.path;
+      const record = { ...this.wanted, ...copyOf({ ...change }), isEnabled };
+      const update = { serial: ++this.updates, withdrawal: new AbortController() };
+      const stopListening = onAbort(signal, () => this.abandon(update));
       await unlessAborted(
-        this.publish({ ...this.wanted, ...copyOf({ ...change }), isEnabled }),
+        this.publish(record, update.withdrawal.signal).finally(stopListening),
         signal,
       );
       // In Dubbo's layout an update replaces the znode.
@@ -72,9 +94,7 @@ export class Registration<P> implements AsyncDisposable {
   /** Removes the instance from the registry. */
   close(options?: CallOptions): Promise<void> {
     this.stopChecks();
-    const { zk, publication, service } = this;
-    const closed = publication.close().then(() => service.removed(publication.path));
-    return awaitCleanup(zk, 'close', publication.path, closed, options);
+    return awaitCleanup(this.zk, 'close', this.publication.path, this.closeOnce(), options);
   }
 
   toJSON(): object {
@@ -103,10 +123,13 @@ export class Registration<P> implements AsyncDisposable {
   }
 
   /** Has no deadline, so that the next change builds on what other clients see. */
-  private async publish(record: InstanceRecord<P>): Promise<void> {
+  private async publish(record: InstanceRecord<P>, withdrawn: AbortSignal): Promise<void> {
     this.wanted = record;
     try {
-      await this.publication.update({ ...record, isEnabled: record.isEnabled && this.isHealthy });
+      await this.publication.update(
+        { ...record, isEnabled: record.isEnabled && this.isHealthy },
+        withdrawn,
+      );
       this.accepted = record;
     } catch (error) {
       if (this.wanted === record) this.wanted = this.accepted;
@@ -114,11 +137,27 @@ export class Registration<P> implements AsyncDisposable {
     }
   }
 
+  /**
+   * An update continues without its caller. It includes the changes of all earlier ones, so only
+   * the newest abandoned update has to stay in memory during an outage.
+   */
+  private abandon(update: Update): void {
+    if (update.serial < (this.abandoned?.serial ?? 0)) update.withdrawal.abort();
+    else {
+      this.abandoned?.withdrawal.abort();
+      this.abandoned = update;
+    }
+  }
+
   private setHealth(isHealthy: boolean): void {
     if (isHealthy === this.isHealthy) return;
     this.isHealthy = isHealthy;
+    this.healthWait?.abort();
+    this.healthWait = new AbortController();
+    const { signal } = this.healthWait;
     // If the write is rejected, the next check repeats it.
-    this.update({}).catch((error: unknown) => {
+    this.update({}, { signal }).catch((error: unknown) => {
+      if (signal.aborted) return;
       warnOfRetry(this.zk, parentPath(this.publication.path), error);
       this.isHealthy = !isHealthy;
     });

@@ -14,8 +14,11 @@ export interface Publication {
   /** The instance's current znode. */
   readonly path: string;
   start(options: CallOptions): Promise<unknown>;
-  /** Resolves when the registry shows the record. After a rejection it shows the previous one. */
-  update(record: InstanceRecord): Promise<void>;
+  /**
+   * Resolves when the registry shows the record. After a refusal it shows the previous one. The
+   * signal withdraws a record that a later one has replaced.
+   */
+  update(record: InstanceRecord, signal: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -41,7 +44,7 @@ export function curatorLayout(zk: Client, path: string, acl: AclOptions): Servic
       return {
         path: node.path,
         start: (options) => node.start(options),
-        update: (next) => node.set(encodeInstance(next)),
+        update: (next, signal) => node.set(encodeInstance(next), { signal }),
         close: () => node.close(),
       };
     },

@@ -2,11 +2,10 @@ import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
 import { Listeners, type ListenOptions } from '../../client/listeners.ts';
-import { unlessAborted } from '../../client/within.ts';
 import type { Background } from '../common/background.ts';
 import { awaitCleanup, waitWithinLimits } from '../common/deadline.ts';
 import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
-import { firstOf } from '../common/waiting.ts';
+import { firstOf, nextNotification } from '../common/waiting.ts';
 import type { Holding } from '../locks/grant.ts';
 import { curatorName, kazooName } from '../locks/line.ts';
 import type { LockOptions } from '../locks/mutex.ts';
@@ -68,11 +67,7 @@ export class LeaderLatch {
     return waitWithinLimits(this.zk, options, wait, async (signal) => {
       while (this.held?.isHeld !== true) {
         this.candidacy.throwIfStopped('leading');
-        let stop = (): void => {};
-        const changed = new Promise<void>((resolve) => {
-          stop = this.waiters.add(resolve);
-        });
-        await unlessAborted(changed, signal).finally(stop);
+        await nextNotification(this.waiters, signal);
       }
       return this.held;
     });

@@ -10,6 +10,7 @@ import type { Subscription } from '../caches/subscription.ts';
 import { cleanUp } from '../common/cleanup.ts';
 import { awaitCleanup } from '../common/deadline.ts';
 import { recipeOptions } from '../common/options.ts';
+import { singleFlight } from '../common/single-flight.ts';
 import { acrossSessions, UNLIMITED } from '../common/waiting.ts';
 import { LATCH_NAMES, LeaderLatch } from '../elections/leader-latch.ts';
 import { Group, type GroupOptions, Member } from './group.ts';
@@ -146,6 +147,7 @@ export class ClusterMember<A extends As> extends Member<A> {
    */
   readonly election: LeaderLatch;
   private readonly line: Candidates;
+  private readonly leaveCluster = singleFlight(() => this.resignAndLeave());
 
   constructor(
     zk: Client,
@@ -161,10 +163,12 @@ export class ClusterMember<A extends As> extends Member<A> {
 
   /** Steps down first, so that the next leader takes over at once. */
   override leave(options?: CallOptions): Promise<void> {
-    const left = this.election
-      .close()
-      .then(() => super.leave())
-      .then(() => this.line.removed(this.id));
-    return awaitCleanup(this.zk, 'leave', this.node.path, left, options);
+    return awaitCleanup(this.zk, 'leave', this.node.path, this.leaveCluster(), options);
+  }
+
+  private async resignAndLeave(): Promise<void> {
+    await this.election.close();
+    await super.leave();
+    await this.line.removed(this.id);
   }
 }

@@ -10,6 +10,7 @@ import { encodeValue } from '../common/codecs.ts';
 import { awaitCleanup } from '../common/deadline.ts';
 import { type AclOptions, recipeOptions } from '../common/options.ts';
 import { entryPath } from '../common/paths.ts';
+import { singleFlight } from '../common/single-flight.ts';
 import { PersistentNode } from './persistent-node.ts';
 
 export interface GroupOptions<A extends As> extends AclOptions {
@@ -64,6 +65,10 @@ export class Member<A extends As> implements AsyncDisposable {
   protected readonly zk: Client;
   /** The subscription of the group that it joined. */
   private readonly group: Subscription;
+  private readonly leaveGroup = singleFlight(async () => {
+    await this.node.close();
+    await this.group.removed(this.node.path);
+  });
 
   constructor(zk: Client, id: string, node: PersistentNode, as: A, group: Subscription) {
     this.zk = zk;
@@ -82,9 +87,7 @@ export class Member<A extends As> implements AsyncDisposable {
 
   /** If the client is connected, the local group no longer shows the member afterwards. */
   leave(options?: CallOptions): Promise<void> {
-    const { zk, node, group } = this;
-    const left = node.close().then(() => group.removed(node.path));
-    return awaitCleanup(zk, 'leave', node.path, left, options);
+    return awaitCleanup(this.zk, 'leave', this.node.path, this.leaveGroup(), options);
   }
 
   toJSON(): object {

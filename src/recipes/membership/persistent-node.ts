@@ -12,14 +12,14 @@ import {
 import { inspectAsJson } from '../../client/inspect.ts';
 import { Listeners } from '../../client/listeners.ts';
 import { warnOfRefusal } from '../../client/warnings.ts';
-import { unlessAborted } from '../../client/within.ts';
 import type { Stat } from '../../protocol/records.ts';
 import { Background } from '../common/background.ts';
 import { encodeValue } from '../common/codecs.ts';
 import { awaitCleanup, tooLate, withinLimits } from '../common/deadline.ts';
 import { type EphemeralOptions, makeDirectory, untilGone } from '../common/ephemeral.ts';
 import { NODE_KEYS, recipeOptions } from '../common/options.ts';
-import { isRefusedForNow, persistently, UNLIMITED } from '../common/waiting.ts';
+import { singleFlight } from '../common/single-flight.ts';
+import { isRefusedForNow, nextNotification, persistently, UNLIMITED } from '../common/waiting.ts';
 
 export interface PersistentNodeOptions extends EphemeralOptions {
   /** The mode of parents that have to be created. Default: `container`. */
@@ -69,6 +69,9 @@ export class PersistentNode {
   private wake: () => void = () => {};
   /** Notified when a write is accepted or rejected, and when the node stops. */
   private readonly outcomes: Listeners<void> = new Listeners();
+  private readonly closeOnce = singleFlight(() =>
+    this.background.close().then(() => this.cleanUp()),
+  );
 
   constructor(zk: Client, path: string, options: PersistentNodeOptions = {}) {
     this.zk = zk;
@@ -112,8 +115,7 @@ export class PersistentNode {
 
   /** Deletes the znode and stops recreating it. */
   close(options?: CallOptions): Promise<void> {
-    const closed = this.background.close().then(() => this.cleanUp());
-    return awaitCleanup(this.zk, 'close', this.path, closed, options);
+    return awaitCleanup(this.zk, 'close', this.path, this.closeOnce(), options);
   }
 
   toJSON(): object {
@@ -168,11 +170,7 @@ export class PersistentNode {
     while (this.taken.number < content.number) {
       if (content.refusal !== null) throw content.refusal;
       this.background.throwIfStopped('set');
-      let stop = (): void => {};
-      const outcome = new Promise<void>((resolve) => {
-        stop = this.outcomes.add(resolve);
-      });
-      await unlessAborted(outcome, signal).finally(stop);
+      await nextNotification(this.outcomes, signal);
     }
   }
 

@@ -3,6 +3,7 @@ import { inspectAsJson } from '../../client/inspect.ts';
 import type { ReadOptions } from '../../client/operations.ts';
 import { Background } from '../common/background.ts';
 import { awaitCleanup } from '../common/deadline.ts';
+import { singleFlight } from '../common/single-flight.ts';
 import { isSo, UNLIMITED } from '../common/waiting.ts';
 import type { PersistentNode } from '../membership/persistent-node.ts';
 import type { OwnedPartitions, Ownership } from './owned-partitions.ts';
@@ -35,6 +36,10 @@ export class PlanFollower implements PartitionMember {
   private syncedSession = 0n;
   /** When this member will replace the outdated plan, if no other does. */
   private writeAtMs: number | null = null;
+  private readonly leaveOnce = singleFlight(async () => {
+    this.stopListening();
+    await Promise.all([this.background.close(), this.partitions.assign([]), this.node.close()]);
+  });
 
   /** The member's znode must exist. */
   constructor(
@@ -62,10 +67,7 @@ export class PlanFollower implements PartitionMember {
   }
 
   leave(options?: CallOptions): Promise<void> {
-    this.stopListening();
-    const ended = [this.background.close(), this.partitions.assign([]), this.node.close()];
-    const left = Promise.all(ended).then(() => {});
-    return awaitCleanup(this.store.zk, 'leave', this.node.path, left, options);
+    return awaitCleanup(this.store.zk, 'leave', this.node.path, this.leaveOnce(), options);
   }
 
   toJSON(): object {

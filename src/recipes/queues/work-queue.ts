@@ -13,6 +13,7 @@ import { codecOf } from '../common/codecs.ts';
 import { awaitCleanup, waitWithinLimits } from '../common/deadline.ts';
 import { createOnce, discard, makeDirectory, removeInBackground } from '../common/ephemeral.ts';
 import { recipeOptions } from '../common/options.ts';
+import { singleFlight } from '../common/single-flight.ts';
 import { childrenOf, insistently, isSo, persistently, UNLIMITED } from '../common/waiting.ts';
 import { ranksOf } from '../locks/arrival-order.ts';
 import { awaitTurn, type Contest } from '../locks/contender.ts';
@@ -271,6 +272,7 @@ export class Job<T> implements Pick<Holding, 'signal' | 'isHeld' | 'fencingToken
   private readonly item: string;
   private readonly held: HeldNode;
   private isRemoved = false;
+  private readonly removeOnce = singleFlight(() => this.remove());
 
   constructor(zk: Client, item: string, data: T, held: HeldNode) {
     this.zk = zk;
@@ -296,8 +298,12 @@ export class Job<T> implements Pick<Holding, 'signal' | 'isHeld' | 'fencingToken
 
   /** Removes the item. Throws LockLostError if another consumer may have taken it. */
   done(options?: CallOptions): Promise<void> {
+    return awaitCleanup(this.zk, 'done', this.item, this.removeOnce(), options);
+  }
+
+  private async remove(): Promise<void> {
     const { zk, item, held } = this;
-    const removed = held.releaseBy(async () => {
+    await held.releaseBy(async () => {
       try {
         const removal = zk.multi().delete(item).delete(held.path);
         await insistently(zk, () => removal.commit(UNLIMITED), held.owner);
@@ -311,10 +317,7 @@ export class Job<T> implements Pick<Holding, 'signal' | 'isHeld' | 'fencingToken
       }
       this.isRemoved = true;
     });
-    const done = removed.then(() => {
-      if (!this.isRemoved) throw new LockLostError(held.path, 'the job was released');
-    });
-    return awaitCleanup(zk, 'done', item, done, options);
+    if (!this.isRemoved) throw new LockLostError(held.path, 'the job was released');
   }
 
   toJSON(): object {
