@@ -295,7 +295,12 @@ test("shows the ensemble's load, and hides the identities of others", async () =
     await see('(hidden)', card('By identity'));
     await see('127.0.0.1', card('By address'));
     await card('By subtree').getByRole('link', { name: '/watched', exact: true }).waitFor();
-    assert.doesNotMatch(await page.locator('main').innerText(), /digest:elsewhere|not included/);
+    // A refresh leaves out a server that takes more than two seconds to answer.
+    await eventually('every server is included', async () => {
+      const text = await page.locator('main').innerText();
+      assert.doesNotMatch(text, /digest:elsewhere/);
+      return !text.includes('not included');
+    });
     await screenshot('clients');
   } finally {
     await other.close();

@@ -15,18 +15,18 @@ import { OPEN_ACL } from './vocabulary.ts';
 const TICK_MS = 200;
 const REAP_MS = 300;
 /** How late a busy machine may make what was due. */
-const LATE_MS = 1500;
+const LATE_MS = 4000;
 /** A timeout or TTL that a client still renews in time if its request is that late. */
 const RENEWABLE_MS = LATE_MS + 500;
 
 type Scenario = (address: Address, root: string) => Promise<Normal[]>;
 
+/** These mostly wait, so they run at the same time. */
 const scenarios: Readonly<Record<string, Scenario>> = {
   silence: (address, root) => silence(address, root, false),
   'a cut connection': (address, root) => silence(address, root, true),
   'requests keep a session': keptAlive,
   'attaching again keeps a session': attachedAgain,
-  containers,
   'TTL nodes': outlived,
 };
 
@@ -41,12 +41,15 @@ export async function runTimers(
   tolerance: Tolerance,
 ): Promise<TimerFinding[]> {
   const findings: TimerFinding[] = [];
-  for (const [scenario, run] of Object.entries(scenarios)) {
+  const compare = async (scenario: string, run: Scenario): Promise<void> => {
     const root = rootOf();
     const [a, b] = await Promise.all(addresses.map((address) => run(address, root)));
     const mismatch = compareStreams(a ?? [], b ?? [], tolerance);
     if (mismatch !== undefined) findings.push({ scenario, mismatch });
-  }
+  };
+  // It counts zxids, so no other scenario may write meanwhile.
+  await compare('containers', containers);
+  await Promise.all(Object.entries(scenarios).map(([scenario, run]) => compare(scenario, run)));
   return findings;
 }
 

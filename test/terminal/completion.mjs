@@ -1,9 +1,8 @@
 // The completion scripts in bash, zsh and fish.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { quollBinary } from '../lib/commands.mjs';
 import { quoll } from './commands.mjs';
-import { openTerminal } from './tmux.mjs';
+import { completingQuoll, openTerminal } from './tmux.mjs';
 
 const SHELLS = [
   [['bash', '--norc', '--noprofile'], 'source <(quoll completion bash)'],
@@ -14,7 +13,7 @@ const SHELLS = [
 export async function checkCompletion({ address }, directory) {
   const home = join(directory, 'home');
   mkdirSync(home);
-  const launcher = `#!/bin/sh\nexec '${process.execPath}' '${quollBinary}' "$@"\n`;
+  const launcher = `#!/bin/sh\nexec '${completingQuoll.join("' '")}' "$@"\n`;
   writeFileSync(join(home, 'quoll'), launcher, { mode: 0o755 });
   writeFileSync(join(home, 'release.txn'), '');
   const znodes = 'create /tab\ncreate "/tab/odd $(name):1;*!" found-it\ncreate /tab/other far-away';

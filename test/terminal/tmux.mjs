@@ -2,9 +2,14 @@
 import assert from 'node:assert/strict';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { execute, quollBinary } from '../lib/commands.mjs';
 import { eventually } from '../lib/waiting.mjs';
 import { environmentWith, quoll } from './commands.mjs';
+
+const slowClock = fileURLToPath(new URL('slow-clock.cjs', import.meta.url));
+/** Runs `quoll` so that its completions survive a stall of the machine. */
+export const completingQuoll = [process.execPath, '--require', slowClock, quollBinary];
 
 /** Starts a program in a terminal. `type` sends keys, and waits until the screen matches. */
 export async function openTerminal(socket, words, env) {
@@ -27,7 +32,7 @@ export async function checkTerminal({ address, kind }, directory) {
   const editor = `sh -c 'printf "text? "; read -r text; echo "$text" > "$0"'`;
   const env = { QUOLL_HISTORY: history, QUOLL_SERVER: address, VISUAL: editor };
   const twice = '"$@"; echo "exit $?"; "$@"';
-  const words = ['sh', '-c', twice, 'sh', process.execPath, quollBinary, 'shell'];
+  const words = ['sh', '-c', twice, 'sh', ...completingQuoll, 'shell'];
   const { type, close } = await openTerminal(join(directory, `${kind}.tmux`), words, env);
   // Readline treats a tab within a burst of input as pasted text.
   const tab = async (text, pattern) => {

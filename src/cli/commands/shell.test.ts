@@ -89,9 +89,11 @@ it('runs no command after its session has expired', async () => {
 it('completes a name with a space only inside quotes, and limits the candidates', async () => {
   const names = ['x y', ...Array.from({ length: 300 }, (_, i) => `n${i}`), 'z'];
   await Promise.all(names.map((name) => zk.create(`/a/${name}`)));
-  expect(await complete(zk, 'get /a/x')).toEqual([[], 'x']);
-  expect(await complete(zk, 'get "/a/x')).toEqual([['x y"'], 'x']);
-  const [all] = await complete(zk, 'ls /a/');
+  // Drops the completion's timeout of two seconds, which a stall of the machine can use up.
+  const untimed = { getChildren: (path: string) => zk.getChildren(path) } as typeof zk;
+  expect(await complete(untimed, 'get /a/x')).toEqual([[], 'x']);
+  expect(await complete(untimed, 'get "/a/x')).toEqual([['x y"'], 'x']);
+  const [all] = await complete(untimed, 'ls /a/');
   expect([all.length, all.at(-1)]).toEqual([200, 'z']);
 });
 

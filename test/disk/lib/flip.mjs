@@ -40,6 +40,16 @@ export function recordsIn(path) {
   return records;
 }
 
+/** The records of a log segment without those of its last write, which a crash may have torn. */
+export function recordsBeforeLastWrite(path) {
+  const records = recordsIn(path);
+  if (records.length === 0) return [];
+  const { start } = records.at(-1);
+  const offsetInWriteAt = 24;
+  const writeStart = start - readFileSync(path).readUInt32BE(start + offsetInWriteAt);
+  return records.filter(({ end }) => end <= writeStart);
+}
+
 /** The first byte at or after `offset` that belongs to a record of the log segment. */
 export function recordByteFrom(path, offset) {
   return Math.max(offset, recordsIn(path).find(({ end }) => end > offset).start);

@@ -2,7 +2,7 @@
 // vote, gets back from the others what it has lost, and votes again.
 
 import { join } from 'node:path';
-import { contentEnd, filesIn, flipBit, recordByteFrom } from '../../disk/lib/flip.mjs';
+import { filesIn, flipBit, recordByteFrom, recordsBeforeLastWrite } from '../../disk/lib/flip.mjs';
 import { runQuoll } from '../../lib/commands.mjs';
 import { fourLetterWord } from '../../lib/servers.mjs';
 import { eventually } from '../../lib/waiting.mjs';
@@ -19,12 +19,12 @@ function writePastDigest({ pace, probes: [probe] }) {
   return pace.fullDuring(eventually('a digest is due', () => probe.ackedCount > goal, 60_000));
 }
 
-/** A byte well before the last write: no crash can have left that, so it is no torn end. */
+/** A byte before the last write. If SIGKILL has torn that write, the server only truncates it. */
 function flipSomewhere(ensemble, id, random) {
   const files = filesIn(join(ensemble.member(id).dataDirectory, 'quoll/log'), '.qlog');
-  const ends = files.map((path) => [path, Math.floor(contentEnd(path) * 0.9)]);
+  const ends = files.map((path) => [path, recordsBeforeLastWrite(path).at(-1)?.end ?? 0]);
   const [path, end] = random.pick(ends.filter(([, last]) => last > 2 * firstByte));
-  const offset = recordByteFrom(path, random.between(firstByte, end));
+  const offset = recordByteFrom(path, random.between(firstByte, end - 1));
   flipBit(path, offset, random.between(0, 7));
   return `byte ${offset} of ${path}`;
 }
