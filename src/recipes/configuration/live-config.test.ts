@@ -166,6 +166,9 @@ describe.each(MECHANISMS)('a live configuration with %s', (_, lines) => {
     await other.setData('/slow', '3');
     expect((await changes.next()).value).toMatchObject({ before: 1, value: 3 });
     releases[0]?.();
+    // The stale validation ends before any reply. A later change would hide its effect.
+    await config.sync();
+    expect(config.value).toBe(3);
     await config.set(4);
     expect((await changes.next()).value).toMatchObject({ before: 3, value: 4 });
     await config.close();
