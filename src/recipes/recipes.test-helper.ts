@@ -64,11 +64,15 @@ export class Scene {
 }
 
 /** Resolves when the client enters a state, or at once if it is in that state. */
-export async function entering(zk: Client, state: SessionState): Promise<void> {
-  for await (const change of zk.stateChanges({ immediate: true })) {
-    if (change.state === state) return;
-  }
-  throw new Error(`the client has closed without entering the state ${state}`);
+export function entering(zk: Client, state: SessionState): Promise<void> {
+  if (zk.state === state) return Promise.resolve();
+  return new Promise((resolve) => {
+    const stop = zk.onState((change) => {
+      if (change.state !== state) return;
+      stop();
+      resolve();
+    });
+  });
 }
 
 /** Resolves with the signal's reason when it fires. */
