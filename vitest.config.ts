@@ -57,10 +57,13 @@ const LONG_SIMULATIONS = {
 };
 
 function testsContaining(text: string): string[] {
-  return readdirSync('src', { recursive: true, encoding: 'utf8' })
+  // Vitest evaluates this file again for each project.
+  const cache = globalThis as { quollTests?: { path: string; source: string }[] };
+  cache.quollTests ??= readdirSync('src', { recursive: true, encoding: 'utf8' })
     .map((name) => `src/${name.replaceAll(sep, '/')}`)
     .filter((path) => path.endsWith('.test.ts'))
-    .filter((path) => readFileSync(path, 'utf8').includes(text));
+    .map((path) => ({ path, source: readFileSync(path, 'utf8') }));
+  return cache.quollTests.filter(({ source }) => source.includes(text)).map(({ path }) => path);
 }
 
 export default defineConfig({

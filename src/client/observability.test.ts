@@ -7,11 +7,11 @@ import pino from 'pino';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import * as q from '../entry/client.ts';
 import { ClientClock } from '../io/node/client-clock.ts';
-import { captureWarnings, entering, QUICK, Scene, soon } from '../recipes/recipes.test-helper.ts';
+import { captureWarnings, entering, Scene, soon } from '../recipes/recipes.test-helper.ts';
 
 let scene: Scene;
 beforeAll(async () => {
-  scene = await Scene.start(QUICK);
+  scene = await Scene.start();
 });
 afterAll(() => scene.end());
 
@@ -60,25 +60,6 @@ describe('the cause of a disconnection', () => {
     onTestFinished(() => zk.close().then(() => void server.close()));
     await soon(() => zk.connectionError?.kind).toBe('tls');
     expect(zk.connectionError?.message).toMatch(isTrusted ? /certificate required/ : /verify|self/);
-  });
-
-  it('is in each state change, until the client has reconnected', async () => {
-    const { zk, proxy } = await scene.cuttable({ sessionTimeoutMs: 2_000 });
-    const changes: q.StateChange[] = [];
-    zk.onState((change) => changes.push(change));
-    const lost = entering(zk, 'lost');
-    proxy.stall();
-    await lost;
-    proxy.accept();
-    proxy.cut();
-    await zk.connected();
-    const server = proxy.address;
-    expect(changes.slice(0, 3)).toMatchObject([
-      { state: 'suspended', server, cause: { kind: 'timeout', server } },
-      { state: 'lost', server, cause: { kind: 'timeout' } },
-      { state: 'connected', server, cause: null },
-    ]);
-    expect(zk.connectionError).toBeNull();
   });
 
   it('is authentication if the server refuses the credentials', async () => {

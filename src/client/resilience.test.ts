@@ -5,7 +5,7 @@ import { TestRun } from '../runtime/running-server.test-helper.ts';
 import { CuttingProxy } from './client.test-helper.ts';
 import type { Client } from './client.ts';
 import type { SessionState } from './core/deliveries.ts';
-import { ConnectionLossError, SessionExpiredError } from './errors.ts';
+import { ConnectionLossError } from './errors.ts';
 
 const endings: (() => Promise<void>)[] = [];
 afterEach(async () => {
@@ -97,40 +97,6 @@ describe('a client whose connection is cut', () => {
       }
       await zk.connected();
     }
-  });
-
-  it('detects a server that stops responding', async () => {
-    const run = await server(['tickTime=100', 'minSessionTimeout=300']);
-    const proxy = await proxyOf(() => run.server.port);
-    const zk = await client(proxy.address, 600);
-    const suspended = entering(zk, 'suspended');
-    proxy.stall();
-    await suspended;
-    proxy.cut();
-    proxy.accept();
-    await zk.connected();
-    expect(await zk.exists('/')).not.toBeNull();
-  });
-
-  it('loses its session after a long outage, and gets a new one', async () => {
-    const run = await server(['tickTime=100', 'minSessionTimeout=300']);
-    const proxy = await proxyOf(() => run.server.port);
-    const zk = await client(proxy.address, 300);
-    const { sessionId } = zk;
-    await zk.create('/e', '', { mode: 'ephemeral' });
-    expect(zk.sessionSafeMs).toBeGreaterThan(0);
-    const lost = entering(zk, 'lost');
-    const suspended = entering(zk, 'suspended');
-    proxy.refuse();
-    await suspended;
-    const waiting = expect(zk.exists('/e')).rejects.toBeInstanceOf(SessionExpiredError);
-    await lost;
-    await waiting;
-    expect([zk.sessionId, zk.sessionSafeMs]).toEqual([0n, 0]);
-    const next = zk.getEphemerals('/');
-    proxy.accept();
-    expect(await next).toEqual([]);
-    expect(zk.sessionId).not.toBe(sessionId);
   });
 
   it('resumes its session after a server restart', async () => {

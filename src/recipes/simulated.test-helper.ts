@@ -3,6 +3,7 @@
  * the test waits, so a test must not wait for a real timer, socket or file.
  */
 import { expect, it } from 'vitest';
+import { SEED } from '../../test/lib/seed.mjs';
 import { assert } from '../base/assert.ts';
 import type { Client } from '../client/client.ts';
 import { type ClientOptions, connectClient } from '../client/open.ts';
@@ -15,7 +16,6 @@ import { LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import { CYCLES, entering } from './recipes.test-helper.ts';
 import { SimulatedProxy } from './simulated-proxy.test-helper.ts';
 
-const SEED = Number(process.env.QUOLL_RECIPES_SEED ?? 1);
 /** These limits only end a test that hangs. */
 const TEST_LIMIT_SECONDS = 300 + CYCLES;
 const POLL_LIMIT_MS = 60_000;

@@ -72,9 +72,10 @@ describe('a server for tests', () => {
 
   it('grants a 400 ms session timeout, and deletes ephemerals on close', async () => {
     const server = await start();
-    const [gone, other] = [await client(server, 400), await client(server)];
+    expect((await client(server, 400)).sessionTimeoutMs).toBe(400);
+    const gone = await connect(server.connectString);
+    const other = await client(server);
     await gone.create('/e', '', { mode: 'ephemeral' });
-    expect(gone.sessionTimeoutMs).toBe(400);
     await gone.close();
     expect(await other.exists('/e')).toBe(null);
   });

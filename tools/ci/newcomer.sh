@@ -14,7 +14,9 @@ if ((EUID == 0)); then as_user=(setpriv --reuid $NOBODY --regid $NOBODY --clear-
 make_scratch() {
   local parent
   for parent in /tmp /var/tmp /opt; do
-    scratch=$(mktemp -d "$parent/quoll-XXXXXX") || continue
+    scratch=$(mktemp -d "$parent/quoll-new-XXXXXX") || continue
+    # A killed run leaves its clone behind.
+    find "$parent" -maxdepth 1 -name 'quoll-new-??????' -mtime +0 -exec rm -rf {} + || true
     chmod 755 "$scratch"
     cp /bin/true "$scratch/true"
     "${as_user[@]}" env "$scratch/true" && return

@@ -1,6 +1,6 @@
 // What `npm run search` runs with new seeds. Each search is a function from a seed to a command.
 
-const SEEDED_TEST = /from '(fast-check|[^']*\/seed\.mjs)'/;
+const SEEDED_TEST = /from '(fast-check|[^']*\/(seed\.mjs|simulated\.test-helper\.ts))'/;
 const FILES_PER_COMMAND = 5;
 /** A longer job would overrun the time of a search by too much. */
 const JOB_SECONDS_MAX = 100;

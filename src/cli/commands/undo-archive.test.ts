@@ -20,7 +20,7 @@ it('follows an archive back through a restore, and counts the numbers issued aft
   let zk = await connect(`127.0.0.1:${old.server.port}`);
   await zk.createRecursive('/app/config', 'good');
   const { mzxid, mtime } = await zk.setData('/app', 'marked');
-  await vi.waitFor(() => expect(Date.now()).toBeGreaterThan(mtime));
+  await expect.poll(() => Date.now()).toBeGreaterThan(mtime);
   await zk.setData('/app/config', 'bad');
   await zk.close();
   await archived('closeSession');

@@ -28,7 +28,7 @@ describe.each(MECHANISMS)('a cache with %s, through lost connections and session
   let writers: readonly Client[];
 
   beforeAll(async () => {
-    scene = await Scene.start([...QUICK, ...lines]);
+    scene = await Scene.start([...QUICK, 'maxSessionTimeout=30000', ...lines]);
     proxy = await CuttingProxy.start(() => scene.run.server.port);
     writers = await Promise.all([scene.client(), scene.client(), scene.client()]);
   });
