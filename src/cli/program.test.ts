@@ -135,7 +135,7 @@ describe('quoll config', () => {
     const file = zooCfg('dataDir=/d\ntickTiem=9\n');
     const ran = await run('config', file);
     expect(ran.code).toBe(0);
-    expect(ran.out).toMatch(/^dataDir +\/d +\S+zoo\.cfg:1$/m);
+    expect(ran.out).toMatch(/^dataDir +\/d +\S.*zoo\.cfg:1$/m);
     expect(ran.err).toBe(
       `warning: ${file}:2: tickTiem: no such key, ignored; did you mean tickTime?\n`,
     );

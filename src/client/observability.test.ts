@@ -158,7 +158,7 @@ it('JSON.stringify accepts a client, its state changes and its watches', async (
 });
 
 it('the types accept the options that the manual describes', async () => {
-  const env: Record<string, string | undefined> = { TIMEOUT: '2000', READ_ONLY: 'false' };
+  const env: Record<string, string | undefined> = { TIMEOUT: '20000', READ_ONLY: 'false' };
   await using zk = await q.connect(`127.0.0.1:${scene.run.server.port}`, {
     sessionTimeoutMs: env.TIMEOUT,
     connectTimeoutMs: env.UNSET,
@@ -170,6 +170,6 @@ it('the types accept the options that the manual describes', async () => {
   });
   await zk.create('/typed', 'text', { as: 'utf8', ephemeral: true });
   const text: string = (await zk.getData('/typed', { as: 'utf8' })).data;
-  expect([zk.sessionTimeoutMs, text]).toEqual([2_000, 'text']);
+  expect([zk.sessionTimeoutMs, text]).toEqual([20_000, 'text']);
   await new q.Service(zk, '/typed-service').register({ address: 'host', port: env.TIMEOUT });
 });

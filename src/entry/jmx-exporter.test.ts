@@ -19,7 +19,7 @@ async function start(rules: string | null, port?: number) {
   if (rules !== null) writeFileSync(file, rules);
   const { config } = load({
     file: `dataDir=${escapePath(directory)}/data\nclientPort=0\nclientPortAddress=127.0.0.1`,
-    environment: { KAFKA_OPTS: `-javaagent:jmx_prometheus_javaagent.jar=${address}:${file}` },
+    environment: { KAFKA_OPTS: `-javaagent:jmx_prometheus_javaagent.jar=${address}:'${file}'` },
   });
   assert(config !== null);
   const said = new Said();

@@ -8,7 +8,6 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { hostname } from 'node:os';
-import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { unpackDirectory } from '../../../test/lib/packed-directory.mjs';
 import { escapePath, withSlashes } from '../../base/testing/platform.test-helper.ts';
@@ -100,14 +99,10 @@ it('restores the newest state, or that at a zxid or a time', async () => {
   await client.close();
   await run.end();
   const { time } = JSON.parse((await quoll('log', archive, '--path', '/b', '--json')).out);
+  // The text after file:// is a literal path, which must begin with a slash.
+  const url = process.platform === 'win32' ? archive : `file://${archive}/`;
   for (const until of [zxids[1], time]) {
-    const { out } = await quoll(
-      'restore',
-      `${pathToFileURL(archive)}/`,
-      '--until',
-      until,
-      '--dry-run',
-    );
+    const { out } = await quoll('restore', url, '--until', until, '--dry-run');
     expect(out).toContain(`zxid ${zxids[1]}, `);
   }
   const beyond = await quoll('restore', archive, '--until', '0x999', '--dry-run');

@@ -239,7 +239,7 @@ it('warns about the JMX settings that will have no effect', async () => {
   const { file, preflight } = await site();
   onTestFinished(() => void vi.unstubAllEnvs());
   const rules = file('rules.yaml', 'rules:\n- pattern: a(?!b)');
-  vi.stubEnv('KAFKA_OPTS', `-javaagent:jmx_prometheus_javaagent.jar=7070:${rules}`);
+  vi.stubEnv('KAFKA_OPTS', `-javaagent:jmx_prometheus_javaagent.jar=7070:'${rules}'`);
   vi.stubEnv('KAFKA_JMX_PORT', '9101');
   expect(await preflight([])).toMatchObject({
     code: 0,

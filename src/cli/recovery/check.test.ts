@@ -87,7 +87,7 @@ it('names corruption, its location and the remedy, and exits with 3', async () =
   const ran = await run();
   expect(ran.code).toBe(3);
   expect(ran.out).toContain(': corrupt\n');
-  expect(ran.out).toMatch(/corruption: \S+\.qlog, byte \d+: .*--accept-loss/);
+  expect(ran.out).toMatch(/corruption: .+\.qlog, byte \d+: .*--accept-loss/);
   expect(ran.out).toContain('Start an ensemble member to repair it from its peers');
   const json: { whole: boolean; problems: unknown[] } = JSON.parse((await run({ json: true })).out);
   expect(json.whole).toBe(false);
@@ -109,7 +109,7 @@ it('truncates at the corruption when the loss is accepted, and keeps what it rem
   const ran = await run({ acceptLoss: true });
   expect(ran.code).toBe(0);
   expect(ran.out).toContain(': intact\n');
-  const kept = [...ran.out.matchAll(/truncated, removed bytes saved in (\S+)/g)].map(
+  const kept = [...ran.out.matchAll(/truncated, removed bytes saved in (.+)/g)].map(
     (match) => match[1] ?? '',
   );
   expect(kept.length).toBeGreaterThan(0);
