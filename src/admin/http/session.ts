@@ -45,6 +45,8 @@ export class LocalSession {
   onEvent: (event: RecordOf<'WatcherEvent'>) => void = () => {};
   onPage: (err: number, page: Reader) => void = () => {};
   private readonly waiters: Waiter[] = [];
+  /** Separate from the other requests, because a ping's reply can overtake a slow write. */
+  private readonly pingWaiters: Waiter[] = [];
   private input: Buffer = Buffer.alloc(0);
   private xid = 0;
   private isClosed = false;
@@ -104,7 +106,8 @@ export class LocalSession {
     const writer = new Writer();
     this.xid = (this.xid % 2 ** 30) + 1;
     encodeRequest(writer, { xid: type === Op.ping ? Xid.ping : this.xid, type, body });
-    const reply = decodeReply(await this.exchange(writer), type);
+    const waiters = type === Op.ping ? this.pingWaiters : this.waiters;
+    const reply = decodeReply(await this.exchange(writer, waiters), type);
     // The client port refuses a watch with the code that otherwise means a full disk.
     if (type === Op.addWatch && reply.err === Err.systemError) throw failureOf(Err.throttledOp);
     if (reply.err !== Err.ok) throw failureOf(reply.err);
@@ -133,14 +136,14 @@ export class LocalSession {
     this.call(type, null).catch(() => {});
   }
 
-  private exchange(writer: Writer): Promise<Buffer> {
+  private exchange(writer: Writer, waiters: Waiter[] = this.waiters): Promise<Buffer> {
     const limit = this.connection.context.limits.frameBytesMax;
     if (writer.at - LENGTH_BYTES > limit) {
       throw new HttpError(413, 'tooLarge', `the request exceeds jute.maxbuffer (${limit} bytes)`);
     }
     if (this.isClosed) return Promise.reject(failureOf(Err.connectionLoss));
     return new Promise((resolve, reject) => {
-      this.waiters.push({ resolve, reject });
+      waiters.push({ resolve, reject });
       this.connection.onData(writer.written());
     });
   }
@@ -155,7 +158,8 @@ export class LocalSession {
       const xid = payload.readInt32BE(0);
       if (xid === XID_CHANGES) {
         this.onPage(payload.readInt32BE(ERR_AT), new Reader(payload.subarray(ERR_AT + 4)));
-      } else if (xid !== Xid.notification) this.waiters.shift()?.resolve(payload);
+      } else if (xid === Xid.ping) this.pingWaiters.shift()?.resolve(payload);
+      else if (xid !== Xid.notification) this.waiters.shift()?.resolve(payload);
       else this.onEvent(decodeReply(payload, Op.notification).body as RecordOf<'WatcherEvent'>);
     }
   }
@@ -163,7 +167,8 @@ export class LocalSession {
   private onClose(): void {
     this.isClosed = true;
     this.connection.onClose();
-    for (const waiter of this.waiters.splice(0)) waiter.reject(failureOf(Err.connectionLoss));
+    const unanswered = [...this.waiters.splice(0), ...this.pingWaiters.splice(0)];
+    for (const waiter of unanswered) waiter.reject(failureOf(Err.connectionLoss));
     this.markClosed();
   }
 }
