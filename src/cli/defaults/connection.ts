@@ -48,8 +48,9 @@ export async function setConnectionDefaults(
   if (port === 0) throw new InvocationError(`${file} has no fixed client port; pass --server`);
   const isStatus = command.name() === 'status';
   const own = { host, port };
-  const isDown = isStatus && !(await answers(own, command.opts()));
-  const servers = isDown ? [own, ...otherAddresses(config, usesTls, port)] : [own];
+  // Only a server that serves is sure to know the other members.
+  const asksAll = isStatus && !(await isServing(own, command.opts()));
+  const servers = asksAll ? [own, ...otherAddresses(config, usesTls, port)] : [own];
   setDefault(command, 'server', [...new Set(servers.map(formatAddress))].join());
   // A command that needs the token reports why it cannot read it.
   const needsToken = !(isStatus || hasCredentials(args));
@@ -92,9 +93,9 @@ function otherAddresses({ ensemble }: ServerConfig, usesTls: boolean, ownPort: n
   });
 }
 
-async function answers(server: Peer, args: Arguments): Promise<boolean> {
+async function isServing(server: Peer, args: Arguments): Promise<boolean> {
   const { network } = await loadConnection(args);
-  return (await askWord(network, server, 'srvr').catch(() => '')) !== '';
+  return /^Mode:/m.test(await askWord(network, server, 'srvr').catch(() => ''));
 }
 
 /** Null if the server is stopped, or belongs to another user. */
