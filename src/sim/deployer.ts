@@ -1,6 +1,7 @@
 import type { Prng } from '../base/prng.ts';
 import type { World } from '../io/memory/world.ts';
 import { EntryKind } from '../paxos/entry.ts';
+import { hasTransaction } from '../runtime/startup/history.ts';
 import { CommandKind } from '../state/command.ts';
 import type { Cluster } from './cluster.ts';
 import { commandsOf } from './commands.ts';
@@ -66,6 +67,8 @@ export class Deployer {
   edit(needsSeveralVoters: boolean): void {
     const { prng, cluster, target, pending, world } = this;
     if (!cluster.hasFormed) return;
+    // An unused standalone history would be set aside, and the checkers follow only one history.
+    if (target.size === 1 && !cluster.decided.entries.some(hasTransaction)) return;
     // Servers that are two address changes apart cannot find each other.
     const isMoving = pending.some(({ port }) => port !== target.port);
     if (isMoving || (pending.length > 0 && prng.chance(0.7))) return;

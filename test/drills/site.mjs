@@ -21,6 +21,8 @@ const WORKSTATION = `
     cp "\${@:1:$#-1}" "/proc/\${!host}/root\${target#*:}"
   }`;
 
+const HEADLINE = 'See the findings below.';
+
 let sites = 0;
 
 /** Repeats `check` until it does not throw, and returns its result. Fails with its last error. */
@@ -140,7 +142,8 @@ export class Site {
     await passes(async () => {
       const { stdout, text } = await machine.attempt(`${status} --json`);
       const { findings } = JSON.parse(stdout || assert.fail(text));
-      const [{ code, reason } = {}] = findings;
+      // A headline without advice of its own only introduces the findings.
+      const { code, reason } = findings.find((one) => one.advice !== HEADLINE) ?? {};
       assert.ok([code, reason].includes(name), `not ${name}: ${JSON.stringify(findings, null, 1)}`);
       assert.match(findings.map((one) => one.advice).join('\n'), advice);
     });

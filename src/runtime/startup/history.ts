@@ -37,7 +37,7 @@ export function historyOf(storage: Storage, recovered: Recovered): History {
   };
 }
 
-function hasTransaction(entry: Entry): boolean {
+export function hasTransaction(entry: Entry): boolean {
   const others: readonly number[] = [CommandKind.openEpoch, CommandKind.mark];
   return countCommands(entry, ({ kind }) => !others.includes(kind)) > 0;
 }

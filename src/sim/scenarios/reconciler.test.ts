@@ -23,6 +23,11 @@ async function ensemble(ids: number[], more: string[] = [], level = LEVEL_SUPPOR
   scene.level = level;
   for (const id of ids) scene.start(id, files(ids, ...more));
   await scene.follow(...ids);
+  if (ids.length === 1) {
+    // Without a session, a standalone server would count as empty.
+    scene.connect(ids[0]);
+    await scene.world.run(500_000);
+  }
   return scene;
 }
 
