@@ -8,7 +8,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { expect, it, onTestFinished } from 'vitest';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { skipOnWindows } from '../base/testing/platform.test-helper.ts';
 import { NodeDisk } from '../io/node/disk.ts';
 import { GuardedDisk } from './guarded-disk.ts';
 import { writeJoined } from './joined.ts';
@@ -17,6 +18,8 @@ import { append, recover } from './storage.test-helper.ts';
 
 const BODY = new Uint8Array(100).fill(7);
 const ACTIVE = '0000000000000000.qlog';
+
+beforeEach((context) => skipOnWindows(context, 'the removal and renaming of open files'));
 
 /** Open storage with two entries, on the real file system. */
 async function opened() {

@@ -68,7 +68,7 @@ export function launch([program, ...args], { logPath, ...options } = {}) {
 
 /** Signals a launched program, even a paused one, and waits until it has ended. */
 export function end(child, signal = 'SIGTERM') {
-  child.kill('SIGCONT');
+  if (process.platform !== 'win32') child.kill('SIGCONT');
   child.kill(signal);
   return child.ended;
 }

@@ -192,6 +192,8 @@ class Server {
   }
 
   kill(signal) {
+    // Windows has no signals that pause or resume a process.
+    if (signal === 'SIGCONT' && process.platform === 'win32') return;
     if (this.exit === null) this.child.kill(signal);
   }
 
