@@ -74,7 +74,7 @@ export const drills = {
     await site.each((one) => one.stop());
     for (const one of [second, third]) one.start();
     await site.expectAlert('QuollConflictingHistory');
-    await site.expectFinding(third, 'conflicting-history', /Start all voters/);
+    await site.expectFinding(third, 'no-quorum', /Start all voters/);
     first.start();
     const steps = await site.expectAlert('QuollDataSetAside');
     const log = printed(steps, /quoll log DIR/).replace('DIR', `${DATA}/quoll/set-aside/1`);

@@ -9,7 +9,7 @@ export const drills = {
     await third.run(`echo 2 > ${DATA}/myid`);
     await third.restart();
     await site.expectAlert('QuollNotServing');
-    await site.expectFinding(first, 'not-serving', /myid/);
+    await site.expectFinding(first, 'other-member', /myid/);
     await third.run(`echo 3 > ${DATA}/myid`);
     await third.restart();
   },
