@@ -88,6 +88,7 @@ export class SimulatedScene {
     const scene = new SimulatedScene(cluster);
     cluster.start();
     await soon(() => cluster.servers.every((server) => server.running !== null)).toBe(true);
+    await soon(() => cluster.hasFormed).toBe(true);
     scene.host = cluster.servers.find((server) => server !== cluster.leader)?.name ?? 's1';
     await soon(() => scene.figure('quoll_feature_level')).toBe(LEVEL_SUPPORTED);
     return scene;
