@@ -62,6 +62,12 @@ describe('the grant of an idle session', () => {
   });
 
   it('ends no earlier than a third of the timeout ago, for the output that was sent until now', () => {
-    expect(windowAt(1_700, { reportedMs: 1_000, grantedMs: 2_000 })).toBe(-400);
+    const windowAfter = (confirmedUntilMs: number) =>
+      windowAt(1_700, { reportedMs: 1_000, grantedMs: 2_000, confirmedUntilMs });
+    expect([2_000, 1_250].map(windowAfter)).toEqual([-400, -450]);
+  });
+
+  it('is repeated, and not extended, for as long as the leader withholds it', () => {
+    expect(windowAt(1_900, { grantedMs: 1_200, isWithheld: true })).toBe(-700);
   });
 });

@@ -83,14 +83,11 @@ export class Grants {
   }
 
   private ending(lease: Lease, nowMs: number): number | null {
-    const { timeoutMs, grantedMs } = lease;
-    // Output that was sent until now keeps a ZooKeeper client connected for another 2T/3.
-    const untilMs = Math.max(
-      lease.heardMs + this.slackOf(timeoutMs),
-      nowMs - timeoutMs * PING_SHARE,
-    );
-    // Without new activity or a longer grant to shorten, a dead client would never expire.
-    return hasNews(lease, nowMs) || untilMs < grantedMs ? untilMs : null;
+    const { timeoutMs, grantedMs, confirmedUntilMs } = lease;
+    // Output that was sent under the grant keeps a ZooKeeper client connected for another 2T/3.
+    const outputMs = Math.min(nowMs - timeoutMs * PING_SHARE, confirmedUntilMs);
+    const untilMs = Math.max(lease.heardMs + this.slackOf(timeoutMs), outputMs);
+    return hasNews(lease, nowMs) || lease.isWithheld || untilMs < grantedMs ? untilMs : null;
   }
 }
 

@@ -47,7 +47,7 @@ export class Lease implements LeasedSession {
   heardMs: number;
   /** When the last request other than a ping arrived. */
   usedMs: number = NEVER;
-  /** When input last arrived on a connection that waits, or its backlog last became shorter. */
+  /** When input last arrived, or a backlog that no tenant's limit holds last became shorter. */
   inputMs: number;
   /** The client has closed its side of the connection. */
   isInputEnded = false;
@@ -74,8 +74,12 @@ export class Lease implements LeasedSession {
     this.generation = session.generation;
     this.timeoutMs = session.timeoutMs;
     this.timer = timer;
-    this.heardMs = this.inputMs = timer.heardMs;
+    this.heardMs = this.inputMs = askedMs;
     this.confirmedUntilMs = askedMs + session.timeoutMs * EXPIRY_SLACK;
+  }
+
+  noteArrival(nowMs: number): void {
+    this.inputMs = nowMs;
   }
 
   /** Whether a request that has arrived by then may be answered. */

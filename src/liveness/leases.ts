@@ -113,7 +113,6 @@ export class Leases<L extends Lease> {
   submitUnconfirmed(lease: L, nowMs: number): boolean {
     // Its client may have given the session up, and no longer expects the write to take effect.
     if (lease.hasLapsed(nowMs + lease.timeoutMs * EXPIRY_SLACK)) return false;
-    lease.inputMs = nowMs;
     lease.unconfirmedWriteMs = nowMs;
     return true;
   }

@@ -8,9 +8,11 @@ it('reports a waiting resume every eighth of its timeout, for one timeout or unt
     low,
     timeoutMs: 4_000,
     askedMs: 1_000,
+    client: {},
   }));
   for (const resume of [waiting, applied]) resumes.add(resume);
   resumes.delete(applied);
+  resumes.add({ ...applied, client: { isInputEnded: true } });
   const reportedMs = [];
   for (let nowMs = 1_000; nowMs < 9_000; nowMs += 50)
     reportedMs.push(...resumes.takeTouches(nowMs).map(() => nowMs));

@@ -6,6 +6,8 @@ import { REPORT_SHARE } from './report-log.ts';
 export interface Resume extends SessionKey {
   readonly timeoutMs: number;
   readonly askedMs: number;
+  /** A client that has closed its side of the connection has most likely given up. */
+  readonly client: { readonly isInputEnded?: boolean };
 }
 
 /** Most resumes are applied within one bucket, and are never reported. */
@@ -30,7 +32,7 @@ export class PendingResumes {
     const touches: Touch[] = [];
     for (const resume of this.queue.take(nowMs / BUCKET_MS)) {
       const { high, low, timeoutMs, askedMs } = resume;
-      if (nowMs - askedMs >= timeoutMs) continue;
+      if (nowMs - askedMs >= timeoutMs || resume.client.isInputEnded === true) continue;
       touches.push({ high, low, grant: GRANT });
       this.queue.add(resume, Math.ceil((nowMs + timeoutMs * REPORT_SHARE) / BUCKET_MS));
     }

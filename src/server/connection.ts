@@ -273,10 +273,18 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     if (this.phase !== 'opening') return;
     this.attachment = attachment;
     const { clock, leases, liveness } = this.context.replica;
-    if (this.isInputEnded && attachment?.isInputEnded === false)
-      leases.noteInputEnded(attachment, clock.monotonicMs());
-    // `onFresh` answers once the session is confirmed.
-    if (attachment !== null && !liveness.mayAnswer(attachment, clock.monotonicMs())) return;
+    const nowMs = clock.monotonicMs();
+    if (attachment !== null) {
+      // A client that has given up a late handshake must not get a new grant.
+      if (this.isInputEnded ? !attachment.covers(nowMs) : attachment.hasLapsed(nowMs)) {
+        this.close();
+        return;
+      }
+      // `onFresh` answers once the session is confirmed.
+      if (!liveness.mayAnswer(attachment, nowMs)) return;
+      if (this.isInputEnded) leases.noteInputEnded(attachment, nowMs);
+      else leases.noteInput(attachment, nowMs);
+    }
     this.handshake.answer(attachment);
     if (attachment === null) this.leave();
     else this.phase = 'ready';

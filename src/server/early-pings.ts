@@ -47,8 +47,6 @@ export class EarlyPings implements PingCounts {
   }
 
   addDeferred(): void {
-    const { attachment, context, nowMs } = this.caller;
-    if (attachment !== null) context.replica.leases.noteInput(attachment, nowMs);
     this.deferred++;
     this.answer();
   }

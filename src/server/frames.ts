@@ -41,6 +41,9 @@ export class FrameReader implements HeldInput, WaitingInput {
   wait: Wait | null = null;
   /** The stream is not read. That implies a `wait`. */
   isPaused = false;
+  receivedMs = 0;
+  /** The gate has held a request since the input was last empty. */
+  private hasTenantBacklog = false;
   private readonly caller: Caller;
   private readonly stream: Stream;
   private readonly handshake: Handshake;
@@ -86,7 +89,8 @@ export class FrameReader implements HeldInput, WaitingInput {
   }
 
   receive(bytes: Uint8Array): void {
-    this.caller.nowMs = this.caller.context.replica.clock.monotonicMs();
+    this.receivedMs = this.caller.nowMs = this.caller.context.replica.clock.monotonicMs();
+    this.caller.attachment?.noteArrival(this.receivedMs);
     this.caller.context.counters.bytesReceived += bytes.length;
     const input = this.input;
     if (input.length > 0) {
@@ -104,6 +108,7 @@ export class FrameReader implements HeldInput, WaitingInput {
       this.adjustReading();
       return;
     }
+    this.hasTenantBacklog = false;
     const { reader } = this;
     // A stream may pass the same object repeatedly.
     if (reader.bytes !== bytes) reader.reset(bytes, sharedViewOf(bytes), 0, 0);
@@ -120,6 +125,7 @@ export class FrameReader implements HeldInput, WaitingInput {
   wake(): void {
     if (this.wait === null || this.wait === 'shutdown' || this.isHeld || this.isClosing()) return;
     const wasHeld = this.wait.startsWith('tenant-');
+    this.hasTenantBacklog ||= wasHeld;
     // Buffered requests are checked at the current time, because the session may have expired
     // meanwhile. While the connection stays stalled, events sent to it do not count as activity.
     const nowMs = this.caller.context.replica.clock.monotonicMs();
@@ -129,7 +135,7 @@ export class FrameReader implements HeldInput, WaitingInput {
       this.caller.nowMs = nowMs;
       if (length > 0) this.parseInput();
       // A tenant's backlog can take hours, and must not keep a dead client's session that long.
-      if (!wasHeld && this.input.length < length) this.noteInput();
+      if (!this.hasTenantBacklog && this.input.length < length) this.noteInput();
     }
     this.adjustReading();
   }

@@ -21,9 +21,7 @@ export function dialLink(
 ): () => void {
   let isOpen = false;
   let stopProbe: (() => void) | null = null;
-  const onReturned = (queries: number): void => {
-    // The proxy repeats its first connection request at about this time.
-    if (queries === 1) return;
+  const onReturned = (): void => {
     end();
     if (!isOpen) failed();
   };

@@ -106,11 +106,7 @@ export class OutageWatch {
   }
 
   private askPeer(isSilent: () => boolean): void {
-    const { io, clock, address, hello } = this.options;
-    // After a prompt answer, the link is only congested, or TCP is about to retransmit.
-    const onReturned = (queries: number): void => {
-      if (queries >= OUTAGE_ATTEMPTS) this.options.onReturned();
-    };
+    const { io, clock, address, hello, onReturned } = this.options;
     this.stopProbe = probePeer({ io, clock, address, hello, isSilent, onReturned });
   }
 }

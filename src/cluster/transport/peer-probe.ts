@@ -20,8 +20,8 @@ export interface PeerProbeOptions {
   readonly hello: Hello;
   /** That connection has still delivered nothing. The probe ends when it has. */
   readonly isSilent: () => boolean;
-  /** The peer has answered after so many queries, and the connection is silent all the same. */
-  readonly onReturned: (queries: number) => void;
+  /** The peer has answered a query but not an earlier one, and the connection is still silent. */
+  readonly onReturned: () => void;
 }
 
 /**
@@ -39,13 +39,14 @@ export function probePeer(options: PeerProbeOptions): () => void {
     stopTimer();
     for (const abandon of open.splice(0)) abandon();
   };
-  const answered = (): void => {
+  const answered = (earlierQueries: number): void => {
     if (isAnswered) return;
     isAnswered = true;
     stopTimer();
     stopTimer = clock.after(RESUME_MS, () => {
       stop();
-      if (isSilent()) onReturned(queries);
+      // If the first is answered, the link is only slow, or TCP is about to retransmit.
+      if (earlierQueries > 0 && isSilent()) onReturned();
     });
   };
   const next = (): void => {
@@ -54,7 +55,8 @@ export function probePeer(options: PeerProbeOptions): () => void {
       return;
     }
     if (open.length === QUERIES_OPEN_MAX) open.shift()?.();
-    open.push(query(options, answered));
+    const earlierQueries = queries;
+    open.push(query(options, () => answered(earlierQueries)));
     stopTimer = clock.after(++queries < QUICK_QUERIES ? QUERY_EVERY_MS : SLOW_QUERY_EVERY_MS, next);
   };
   let stopTimer = clock.after(QUERY_EVERY_MS, next);

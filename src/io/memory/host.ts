@@ -28,6 +28,8 @@ export interface BoundSocket {
 
 /** The network as its hosts see it. */
 export interface HostNetwork {
+  /** A handler with `onEnd` is told of the end of its input, and may still write. */
+  readonly hasHalfClose: boolean;
   readonly world: World;
   readonly prng: Prng;
   packetPrng(): Prng;

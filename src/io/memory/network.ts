@@ -28,6 +28,7 @@ export class NetworkWorld implements HostNetwork {
   fragmentation = 0.05;
   /** Share of packets that come twice. */
   duplication = 0.01;
+  hasHalfClose = false;
   private readonly hosts = new Map<string, Host>();
   private chance: Prng | null = null;
 

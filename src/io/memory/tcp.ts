@@ -17,6 +17,8 @@ export class Endpoint implements Stream, TcpSocket {
   isClosed = false;
   private readonly inbound: (Uint8Array | 'end')[] = [];
   private isPaused = false;
+  private isInputEnded = false;
+  private isOutputEnded = false;
   private isDelivering = false;
   private readonly deliver: () => void = () => this.deliverNext();
 
@@ -42,6 +44,8 @@ export class Endpoint implements Stream, TcpSocket {
 
   end(): void {
     if (!this.isClosed) this.out.end();
+    this.isOutputEnded = true;
+    if (this.isInputEnded) this.reset();
   }
 
   destroy(): void {
@@ -98,8 +102,11 @@ export class Endpoint implements Stream, TcpSocket {
     this.isDelivering = false;
     if (this.isClosed || this.isPaused) return;
     if (this.inbound[0] === 'end') {
-      this.out.end();
-      this.reset();
+      if (this.isInputEnded) return;
+      this.isInputEnded = true;
+      const staysOpen = this.host.network.hasHalfClose && !this.isOutputEnded;
+      if (staysOpen && this.handler?.onEnd !== undefined) this.handler.onEnd();
+      else this.end();
       return;
     }
     const bytes = this.readAll();

@@ -31,6 +31,8 @@ export class LeaseDriver {
   readonly writePath: WritePath;
   private readonly leases: Leases<Attachment>;
   private readonly options: LeaseDriverOptions;
+  /** Up to 0.5.0, a leader would reset the age of a resuming session, and hold all others. */
+  private isLeaderEarlier = false;
 
   constructor(options: LeaseDriverOptions) {
     this.options = options;
@@ -64,7 +66,7 @@ export class LeaseDriver {
     if (!forwarder.reportsOwnSessions) return;
     const nowMs = clock.monotonicMs();
     const hasWrites = !outbox.isEmpty || !relay.chunks.isEmpty;
-    const resumes = sessions.resumes.takeTouches(nowMs);
+    const resumes = this.isLeaderEarlier ? [] : sessions.resumes.takeTouches(nowMs);
     const checksWrites = this.writePath.heartbeat(hasWrites, outbox.releases) && forwarder.isRemote;
     const isForced = checksWrites || resumes.length > 0;
     if (!isForced && nowMs < leases.nextHeartbeatMs) return;
@@ -83,6 +85,7 @@ export class LeaseDriver {
   receive(confirmation: Confirmation): void {
     const { leases, sessions, state, clock } = this.options;
     const nowMs = clock.monotonicMs();
+    this.isLeaderEarlier = confirmation.heardMs === undefined;
     this.writePath.confirmed(confirmation.heardMs, nowMs);
     // Now, because a replica that cannot apply the log would hold the confirmation indefinitely.
     for (const lapsed of leases.lapsedIn(confirmation.number, nowMs)) sessions.disconnect(lapsed);
@@ -104,6 +107,7 @@ export class LeaseDriver {
   /** The reports in flight may be lost, or be overtaken by the next ones. */
   reportAgain(): void {
     const { leases, forwarder, clock } = this.options;
+    if (!forwarder.isRemote) this.isLeaderEarlier = false;
     leases.reportAgain();
     this.lagLimit.forget();
     this.writePath.connected(forwarder.leaderId, clock.monotonicMs());

@@ -92,7 +92,13 @@ export class LocalSessions {
     const session = this.state.sessions.get(high, low);
     const opening: Opening = { client, ...request };
     if (session !== undefined && isSamePasswordHash(session.passwordHash, request.passwordHash))
-      opening.resume = { high, low, timeoutMs: session.timeoutMs, askedMs: request.askedMs };
+      opening.resume = {
+        high,
+        low,
+        timeoutMs: session.timeoutMs,
+        askedMs: request.askedMs,
+        client,
+      };
     this.submit(opening, CommandKind.attachSession, high, low, session?.generation ?? 0);
   }
 

@@ -29,11 +29,14 @@ export class Backlog {
   }
 
   /** Renews the session, or closes the connection a timeout after the last arrival. */
-  keepAlive({ tenant }: Account, nowMs: number, stalledMs: number): void {
+  keepAlive({ tenant }: Account, nowMs: number, stalledMs: number, receivedMs: number): void {
     const { caller } = this;
     const { attachment, context } = caller;
-    if (attachment === null || context.replica.leases.keepAlive(attachment, nowMs, stalledMs))
-      return;
+    const isAlive =
+      attachment === null
+        ? nowMs - receivedMs < (caller.readOnlySession?.timeoutMs ?? 0)
+        : context.replica.leases.keepAlive(attachment, nowMs, stalledMs);
+    if (isAlive) return;
     context.policyMonitor.backlogsDropped++;
     context.refusals.log(DROPPED, caller.remoteAddress, { tenant: tenant.name }, tenant.name);
     caller.close();

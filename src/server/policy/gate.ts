@@ -33,6 +33,8 @@ interface Request {
 
 /** The frame stage of the connection. */
 export interface HeldInput {
+  /** When the last byte arrived. */
+  readonly receivedMs: number;
   /** Handles the buffered requests now. */
   wake(): void;
   /** The same at the end of the turn. */
@@ -245,7 +247,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
       this.report(waitsFor, 0, null);
     if (waitsFor === 'session' && account.sessions < account.tenant.sessions) this.release(null, 0);
     else if (waitsFor === 'session' && nowMs >= this.refuseAtMs) this.endSession();
-    else this.backlog.keepAlive(account, nowMs, stalledMs);
+    else this.backlog.keepAlive(account, nowMs, stalledMs, this.input.receivedMs);
   }
 
   private count(sign: 1 | -1): void {

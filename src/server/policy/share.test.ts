@@ -326,6 +326,23 @@ describe('a held connection', () => {
     expect(server.context.policyMonitor.backlogsDropped).toBe(1);
   });
 
+  it('is closed at that time although its backlog also waits for other reasons', () => {
+    const server = new Shared({ readsPerSecond: 1 }, { outstandingMax: 1 });
+    const peer = server.open(A);
+    server.exchange(peer, times(100, Uint8Array.of(...READ, ...WRITE, ...WRITE)));
+    server.clock.advance(TIMEOUT_MS + 500);
+    expect([answers(peer).length > 12, peer.closed]).toEqual([true, true]);
+  });
+
+  it('of a read-only session is closed at that time too', () => {
+    const server = new Shared({ readsPerSecond: 1 });
+    server.readOnly = true;
+    const peer = server.open(A, { readOnly: true });
+    server.exchange(peer, times(100, READ));
+    server.clock.advance(TIMEOUT_MS + 500);
+    expect([answers(peer).length > 4, peer.closed]).toEqual([true, true]);
+  });
+
   it('is no longer renewed once its socket closes', () => {
     const server = new Shared({ readsPerSecond: 1 });
     const peer = server.open(A);

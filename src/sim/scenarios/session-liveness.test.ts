@@ -23,6 +23,7 @@ class Site extends SlowEnsemble {
 
   static async start(seed: number, joined = 0) {
     const site = new Site(seed, [], joined);
+    site.network.hasHalfClose = true;
     site.network.retryUsMax = 120_000_000;
     await site.pass(5_000 + site.world.prng.below(500));
     site.leader = site.cluster.leader as SimServer;
@@ -132,6 +133,24 @@ describe.each(SEEDS)('seed %d', (seed) => {
       expect(await site.alive(clients)).toHaveLength(clients.length);
     });
   });
+
+  it.each([4_000, 10_000])(
+    'a session of %d ms ends on time if its client dies while it resumes',
+    async (timeoutMs) => {
+      const site = await Site.start(seed);
+      const clients = await site.openEach(site.other, ALL, timeoutMs);
+      await site.lag(6_000);
+      await site.pass(1_000);
+      for (const client of clients) client.close();
+      const resumes = clients.map(
+        ({ session }) => new LibraryClient(site, site.follower, 'java', timeoutMs, session),
+      );
+      await site.pass(300);
+      for (const { name } of resumes) site.kill(name);
+      await site.pass(1.25 * timeoutMs + 500);
+      expect(await site.alive(clients)).toEqual([]);
+    },
+  );
 
   it('a resume that waits for the log keeps its session, unless its password is wrong', async () => {
     const site = await Site.start(seed);
