@@ -56,7 +56,7 @@ export const drills = {
     await resize(`$(($(df --output=used ${DATA} | tail -1) + 1024))k`);
     await fill(site, first);
     await site.expectAlert('QuollWritesRefused');
-    await site.expectFinding(first, 'writes-refused');
+    await site.expectFinding(first, 'no-writes', /Free disk space/);
     await resize('2g');
   },
 
