@@ -29,6 +29,8 @@ export interface PeerIo {
 
 /** Refusal during startup. Peers compare this text, so it is part of the wire protocol. */
 export const NOT_READY = 'this server is not ready yet';
+/** The start of the refusal of a hello for another id. Peers compare it too. */
+export const OTHER_SERVER = 'this is server';
 
 /** Logs `NOT_READY` as info, because it is normal while a server starts or stops. */
 export function logRefusal(
@@ -181,7 +183,7 @@ export class PeerListener {
     // A restored ensemble may have other ids at the same addresses.
     const isLineage = hello.purpose >= Purpose.lineage && hello.purpose <= Purpose.lineageNews;
     if (hello.toServerId !== this.serverId && !isAnybody && !isLineage) {
-      return `this is server ${this.serverId}, not ${hello.toServerId}: check the addresses of the server lines`;
+      return `${OTHER_SERVER} ${this.serverId}, not ${hello.toServerId}: check the addresses of the server lines`;
     }
     const denial = this.authorize(hello, frames.stream);
     if (denial !== null) return denial;

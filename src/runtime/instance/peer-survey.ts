@@ -7,6 +7,7 @@ import { DecodeError, type Reader } from '../../base/reader.ts';
 import { type Answer, Asker } from '../../cluster/transport/ask.ts';
 import { FrameType } from '../../cluster/transport/frames.ts';
 import { Purpose, sameId } from '../../cluster/transport/hello.ts';
+import { OTHER_SERVER } from '../../cluster/transport/listener.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
@@ -21,6 +22,8 @@ import type { ReplicaInputs } from './create-replica.ts';
  * five seconds for a verdict, and lets a server that never answers stop.
  */
 const ANSWER_MS_MAX = 4_000;
+/** Peers compare this refusal, so it is part of the wire protocol. */
+const OTHER_ENSEMBLE = 'cluster id mismatch: the peer belongs to another ensemble';
 
 interface PeerSurveyOptions {
   readonly role: Pick<
@@ -82,7 +85,7 @@ export class PeerSurvey {
     const { role, clusterId } = this.options;
     role.listener.serve(Purpose.voterReport, (hello, frames) => {
       if (hello.clusterId === null || !sameId(hello.clusterId, clusterId)) {
-        return 'cluster id mismatch: the peer belongs to another ensemble';
+        return OTHER_ENSEMBLE;
       }
       frames.begin(FrameType.voterReport).ustring(JSON.stringify(this.ownReport()));
       frames.end();
@@ -120,14 +123,14 @@ export class PeerSurvey {
     const asked = others().filter(({ serverId }) => scope === 'members' || this.isVoter(serverId));
     const answers = await Promise.all(asked.map((member) => this.ask(member)));
     const own = this.ownReport();
-    const replies = [own, ...answers.filter((one) => 'quorum' in one)];
-    // This server's membership is outdated if it lags.
+    // The first leader's view counts. This server's is outdated if it lags or has been deposed.
+    const replies = [...answers.filter((one) => 'quorum' in one), own];
     const leader = replies.find(({ isServing, followers }) => isServing && followers !== null);
     const members = [
-      role.isDynamic ? { ...memberOf(own), id: undefined } : memberOf(own),
       ...answers.map((one) => ('quorum' in one ? memberOf(one) : one)),
+      role.isDynamic ? { ...memberOf(own), id: undefined } : memberOf(own),
     ];
-    members.sort((a, b) => (a.id ?? 0) - (b.id ?? 0));
+    if (scope === 'members') members.sort((a, b) => (a.id ?? 0) - (b.id ?? 0));
     return { members, quorum: leader?.quorum ?? quorum() };
   }
 
@@ -149,7 +152,8 @@ export class PeerSurvey {
     if (answer !== undefined) return answer.reply;
     const refusal = answers.find((one) => one.kind === 'refused');
     if (refusal === undefined) return { id: toServerId, error: 'no answer on its quorum port' };
-    return { id: toServerId, error: `it answers "${refusal.reason}"`, obstacle: 'refused' };
+    const { reason } = refusal;
+    return { id: toServerId, error: `it answers "${reason}"`, obstacle: obstacleOf(reason) };
   }
 
   private ownReport(): Reply {
@@ -168,6 +172,12 @@ export class PeerSurvey {
       health: { ...health, ensemble: null },
     };
   }
+}
+
+/** A refusal shows that a member is running only if it comes from that member. */
+function obstacleOf(refusal: string): NonNullable<Member['obstacle']> {
+  if (refusal === OTHER_ENSEMBLE) return 'other-ensemble';
+  return refusal.startsWith(OTHER_SERVER) ? 'other-member' : 'refused';
 }
 
 function memberOf({ id, service, followers, votesWith, health, isServing, quorum }: Reply): Member {
