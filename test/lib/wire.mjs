@@ -310,7 +310,8 @@ export class Connection {
   }
 
   #checkPingReply({ zxid }) {
-    const before = this.#pings.shift();
+    // Version 0.5.0 answers only the newest ping early.
+    const before = zxid > 0 ? this.#pings.shift() : this.#pings.pop();
     if (before === undefined) throw new Error('a ping reply comes that was not requested');
     const due = this.#waiting[0]?.xid;
     if (zxid > 0 && due > 0 && due <= before) {
