@@ -40,7 +40,14 @@ export interface FirstVersions {
 
 export interface VersionPage {
   /** By key, and for each key from the newest version to the oldest. */
-  readonly versions: readonly { readonly key: string; readonly id: string }[];
+  readonly versions: readonly {
+    readonly key: string;
+    readonly id: string;
+    /** When the version was uploaded by the store's clock, if the store reports it. */
+    readonly storedMs?: number | undefined;
+  }[];
+  /** The store's clock when it answered, if the store reports it. */
+  readonly nowMs?: number | undefined;
   readonly hasMarkers: boolean;
   /** Null on the last page. */
   readonly next: VersionPosition | null;

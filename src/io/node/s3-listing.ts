@@ -7,7 +7,8 @@ const ROW = /<(Contents|Version|DeleteMarker)>(.*?)<\/\1>/gs;
 const ROW_END = /<\/(Contents|Version|DeleteMarker)\b/;
 const KEY = /<Key>([^<&]*)<\/Key>/;
 const VERSION_ID = /<VersionId>([^<&]*)<\/VersionId>/;
-const LAST_MODIFIED = /<LastModified>([^<&]*)<\/LastModified>/;
+/** A date without a zone would be read as local time. */
+const LAST_MODIFIED = /<LastModified>([^<&]*(?:Z|[+-]\d\d:\d\d))<\/LastModified>/;
 
 /** The fields have the SDK's names. */
 interface Row {
@@ -79,10 +80,16 @@ export async function readNamePage(
   ];
   return {
     names: keys.map((key) => detached(key.slice(command.input.Prefix?.length))),
-    storedMs: objects.map(({ LastModified }) => LastModified?.getTime() || undefined),
+    storedMs: objects.map(storedMsOf),
     nowMs: reply.nowMs,
     next: IsTruncated ? NextContinuationToken : undefined,
   };
+}
+
+/** The zero value of a date, such as the year 1 or 1970, would make every object look old. */
+export function storedMsOf({ LastModified }: Row): number | undefined {
+  const storedMs = LastModified?.getTime() ?? 0;
+  return storedMs > 0 ? storedMs : undefined;
 }
 
 /** A copy of a part of a reply. In V8, a substring keeps the whole reply in memory. */

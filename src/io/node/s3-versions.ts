@@ -2,7 +2,7 @@ import type { ListObjectVersionsCommand, S3Client } from '@aws-sdk/client-s3';
 import { errorOf } from '../../base/error-of.ts';
 import type { VersionPage, VersionPosition } from '../object-store.ts';
 import { statusOf } from './s3-errors.ts';
-import { detached, ListingReply } from './s3-listing.ts';
+import { detached, ListingReply, storedMsOf } from './s3-listing.ts';
 
 const BAD_REQUEST = 400;
 const UNSUPPORTED_STATUSES = [405, 501];
@@ -49,10 +49,12 @@ export async function readVersionPage(
     next = { key: NextKeyMarker.slice(prefix.length), id: NextVersionIdMarker };
   }
   return {
-    versions: (reply.rows?.Version ?? Versions).map(({ Key = '', VersionId = 'null' }) => ({
-      key: detached(Key.slice(prefix.length)),
-      id: detached(VersionId),
+    versions: (reply.rows?.Version ?? Versions).map((row) => ({
+      key: detached(row.Key?.slice(prefix.length) ?? ''),
+      id: detached(row.VersionId ?? 'null'),
+      storedMs: storedMsOf(row),
     })),
+    nowMs: reply.nowMs,
     hasMarkers: (reply.rows?.DeleteMarker ?? output.DeleteMarkers ?? []).length > 0,
     next,
   };
