@@ -21,6 +21,8 @@ export class Archive {
   /** The one with the latest upload comes last. */
   readonly histories: readonly History[];
   readonly claims: readonly Claim[];
+  /** The reader's date when the listing began. It may lack every upload since then. */
+  readonly listedMs: number;
   /** Histories that only an explicit id selects. */
   readonly isWithdrawn: (history: History) => boolean;
 
@@ -28,10 +30,12 @@ export class Archive {
     objects: Objects,
     histories: readonly History[],
     claims: readonly Claim[],
+    listedMs: number,
     isWithdrawn: (history: History) => boolean = () => false,
   ) {
     this.isWithdrawn = isWithdrawn;
     this.claims = claims;
+    this.listedMs = listedMs;
     this.objects = objects;
     this.histories = histories;
   }
@@ -47,30 +51,43 @@ export class Archive {
       const what = 'the archive was written by a later version of Quoll';
       throw new StorageError('version', store.name, -1, -1, what, 'Use that version');
     }
+    const clusters: string[] = [];
+    let storeNowMs: number | undefined;
+    for await (const page of store.list(ROOT)) {
+      clusters.push(...page.names.filter(isClusterId));
+      storeNowMs ??= page.nowMs;
+    }
     const histories: History[] = [];
-    for (const cluster of (await listNames(store, ROOT)).filter(isClusterId)) {
+    for (const cluster of clusters) {
       const catalog = await Catalog.read(objects, cluster, options);
       // Without any key, one history might be reported as several, with objects missing.
       if (catalog.keyError !== null && !objects.hasKeys) throw catalog.keyError;
       catalog.joinAcrossLosses();
       await catalog.traceChains(objects);
-      histories.push(...historiesOf(catalog, await listOrigins(store, cluster), nowMs));
+      histories.push(...historiesOf(catalog, await listOrigins(store, cluster), nowMs, storeNowMs));
     }
     return new Archive(
       objects,
       histories.sort((a, b) => a.writtenMs - b.writtenMs),
       await listClaims(store),
+      nowMs,
     );
   }
 
   /** The same archive, in which these histories are no candidates and replace no other. */
   without(isWithdrawn: (history: History) => boolean): Archive {
-    return new Archive(this.objects, this.histories, this.claims, isWithdrawn);
+    return new Archive(this.objects, this.histories, this.claims, this.listedMs, isWithdrawn);
   }
 
   /** The same listing, whose objects are read from another view of the store. */
   over(store: ObjectStore): Archive {
-    return new Archive(this.objects.over(store), this.histories, this.claims, this.isWithdrawn);
+    return new Archive(
+      this.objects.over(store),
+      this.histories,
+      this.claims,
+      this.listedMs,
+      this.isWithdrawn,
+    );
   }
 
   get name(): string {
@@ -105,7 +122,9 @@ export class Archive {
     // An origin names only a cluster id, so it does not say which of two clones was restored.
     if (this.histories.some((other) => other !== history && other.cluster === history.cluster))
       return undefined;
-    return this.histories.find((other) => !this.isWithdrawn(other) && replaces(other, history));
+    return this.histories.find(
+      (other) => !this.isWithdrawn(other) && replaces(other, history, this.listedMs),
+    );
   }
 
   /** Whether its ensemble seems to be running. This compares the clocks of two machines. */

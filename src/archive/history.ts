@@ -3,7 +3,8 @@ import type { Host } from './hosts.ts';
 import type { IndexObject, Origin } from './names.ts';
 import { breakText, type Range, rangesOf, withExpiry } from './ranges.ts';
 import type { IndexEntry } from './span.ts';
-import { SILENCE_MS, SKEW_MS_MAX } from './tuning.ts';
+import { SILENCE_MS } from './tuning.ts';
+import { isInFuture, lastUploadMs, uploadedMs } from './upload-dates.ts';
 
 const ID_DIGITS = 8;
 
@@ -32,7 +33,9 @@ export function historiesOf(
   catalog: Catalog,
   origins: readonly Origin[],
   nowMs: number,
+  storeNowMs?: number,
 ): History[] {
+  const dates = { nowMs, storeNowMs };
   const { cluster } = catalog;
   const { parts, hosts } = catalog.listing;
   const chains = catalog.chains();
@@ -61,16 +64,14 @@ export function historiesOf(
       losses: [...lostLogs, ...lostParts],
       own,
       highestEpoch: chain.objects.reduce((most, { epoch }) => Math.max(most, epoch), 0),
-      writtenMs: own.reduce((last, one) => Math.max(last, uploadedMs(one, nowMs)), 0),
-      origins,
+      writtenMs: lastUploadMs(own, dates),
+      origins: origins.map((one) => ({
+        ...one,
+        sinceMs: uploadedMs(one.sinceMs, one.storedMs, dates),
+      })),
       hosts: hosts.filter(({ writer }) => writers.has(writer)),
     };
   });
-}
-
-/** A name from a clock that was ahead would keep its history active, and from being replaced. */
-function uploadedMs({ writtenMs, storedMs = writtenMs }: IndexEntry, nowMs: number): number {
-  return writtenMs > Math.max(storedMs, nowMs) + SKEW_MS_MAX ? storedMs : writtenMs;
 }
 
 /** Nothing expires once the ensemble has stopped, so a loss stays a loss however old it is. */
@@ -94,11 +95,12 @@ export function hasId({ cluster, own }: History, id: string): boolean {
  * Whether `successor` was made from the data of `history` after that had stopped. A trial restore
  * beside a running ensemble does not replace it.
  */
-export function replaces(successor: History, history: History): boolean {
+export function replaces(successor: History, history: History, nowMs: number): boolean {
+  // The reader's clock may be behind, and `writtenMs` may then have ignored correct dates.
+  const isLater = ({ sinceMs }: Origin): boolean =>
+    isInFuture(sinceMs, nowMs)
+      ? history.own.every(({ writtenMs }) => sinceMs > writtenMs)
+      : sinceMs > history.writtenMs;
   const since = successor.origins.filter(({ parent }) => parent === history.cluster);
-  return (
-    successor.ranges.length > 0 &&
-    since.length > 0 &&
-    since.every(({ sinceMs }) => sinceMs > history.writtenMs)
-  );
+  return successor.ranges.length > 0 && since.length > 0 && since.every(isLater);
 }

@@ -159,17 +159,27 @@ export function partKeys(cluster: string, snapshot: ObjectFields): string[] {
 
 /** A cluster was made from the data of `parent`, and began to archive at `sinceMs`. */
 export interface Origin {
+  readonly key: string;
   readonly parent: string;
   readonly sinceMs: number;
+  /** When the record was uploaded by the store's clock, if the store reports that. */
+  readonly storedMs?: number | undefined;
 }
 
-export function originKey(cluster: string, { parent, sinceMs }: Origin): string {
+export function originKey(cluster: string, { parent, sinceMs }: Omit<Origin, 'key'>): string {
   return `${originsDirectory(cluster)}/${parent}-${hex(sinceMs)}.origin`;
 }
 
 export async function listOrigins(store: ObjectStore, cluster: string): Promise<Origin[]> {
-  return (await listNames(store, originsDirectory(cluster))).flatMap((name) => {
-    const [, parent, time] = /^([0-9a-f]{32})-([0-9a-f]+)\.origin$/.exec(name) ?? [];
-    return parent === undefined ? [] : { parent, sinceMs: numberOf(time) };
-  });
+  const directory = originsDirectory(cluster);
+  const origins: Origin[] = [];
+  for await (const { names, storedMs } of store.list(directory)) {
+    for (const [index, name] of names.entries()) {
+      const [, parent, time] = /^([0-9a-f]{32})-([0-9a-f]+)\.origin$/.exec(name) ?? [];
+      if (parent === undefined) continue;
+      const key = `${directory}/${name}`;
+      origins.push({ key, parent, sinceMs: numberOf(time), storedMs: storedMs?.[index] });
+    }
+  }
+  return origins;
 }

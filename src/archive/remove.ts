@@ -4,7 +4,7 @@ import { ObjectStoreError } from '../io/object-store.ts';
 import type { Archive } from './archive.ts';
 import { claimKey } from './claim.ts';
 import type { History } from './history.ts';
-import { originKey, partKeys } from './names.ts';
+import { partKeys } from './names.ts';
 import { removalKey } from './removal.ts';
 import { keyCount, listSpan } from './span.ts';
 import { SILENCE_MS } from './tuning.ts';
@@ -30,7 +30,7 @@ export async function removeHistory(
   const sharedWriters = new Set(others.flatMap(({ objects }) => objects.map((o) => o.writer)));
   const records = [
     ...hosts.filter(({ writer }) => !sharedWriters.has(writer)).map(({ key }) => key),
-    ...(isLast ? origins.map((origin) => originKey(cluster, origin)) : []),
+    ...(isLast ? origins.map(({ key }) => key) : []),
     ...archive.claims.filter(({ epoch }) => epoch <= history.highestEpoch).map(claimKey),
   ];
   await recordRemoval(archive, history).catch((error: unknown) => {

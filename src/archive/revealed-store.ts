@@ -72,14 +72,18 @@ export class RevealedStore implements ObjectStore {
   async *list(directory: string, after = ''): AsyncGenerator<NamePage> {
     if (!`${directory}/`.startsWith(`${ROOT}/`)) return;
     let last = '';
-    for await (const versions of this.listFirstVersions(directory, after)) {
+    for await (const { versions, nowMs } of this.listFirstVersions(directory, after)) {
       const names: string[] = [];
-      for (const { key } of versions) {
-        const name = nameIn(directory, key);
-        if (name !== last && name > after) names.push(name);
+      const storedMs: (number | undefined)[] = [];
+      for (const version of versions) {
+        const name = nameIn(directory, version.key);
+        if (name !== last && name > after) {
+          names.push(name);
+          storedMs.push(version.storedMs);
+        }
         last = name;
       }
-      yield { names };
+      yield { names, storedMs, nowMs };
     }
   }
 
@@ -92,7 +96,7 @@ export class RevealedStore implements ObjectStore {
     if (known !== undefined) return known;
     const slash = key.lastIndexOf('/');
     const pages = this.listFirstVersions(key.slice(0, slash), key.slice(slash + 1, -1));
-    for await (const versions of pages) {
+    for await (const { versions } of pages) {
       const found = versions.find((one) => one.key >= key);
       if (found !== undefined) return found.key === key ? found.id : null;
     }
@@ -100,7 +104,10 @@ export class RevealedStore implements ObjectStore {
   }
 
   /** The oldest version of each key in a directory, and of some keys in each subdirectory. */
-  private async *listFirstVersions(directory: string, after: string): AsyncGenerator<Version[]> {
+  private async *listFirstVersions(
+    directory: string,
+    after: string,
+  ): AsyncGenerator<Pick<VersionPage, 'versions' | 'nowMs'>> {
     const prefix = `${directory}/`;
     let from: VersionPosition | null = after === '' ? null : { key: prefix + after, id: undefined };
     /** The versions of the last key of a page may continue on the next page. */
@@ -116,7 +123,7 @@ export class RevealedStore implements ObjectStore {
       from = nextPosition(directory, page, from);
       unfinished = from === null ? [] : oldest.splice(-1);
       this.remember(oldest.filter(({ key }) => !key.includes('/', prefix.length)));
-      yield oldest;
+      yield { versions: oldest, nowMs: page.nowMs };
     } while (from !== null);
   }
 

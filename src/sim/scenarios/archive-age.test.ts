@@ -49,7 +49,7 @@ describe.each([true, false])('in a store that has a clock (%s)', (hasClock) => {
     }
     expect(await oldestSlot(ensemble)).toBe(0);
     expect(site.said.join()).toContain('a date in the archive or on this server is in doubt');
-    if (hasClock) expect((await site.read()).choose().writtenMs).toBeLessThan(EPOCH_MS + DAY_MS);
+    expect((await site.read()).choose().writtenMs).toBeLessThan(EPOCH_MS + DAY_MS);
   });
 
   test.each([3_650, -30])('retention goes on after a date was off by %i days', async (days) => {
