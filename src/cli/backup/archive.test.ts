@@ -8,8 +8,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { hostname } from 'node:os';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { unpackDirectory } from '../../../test/lib/packed-directory.mjs';
+import { Archive } from '../../archive/archive.ts';
 import { escapePath, withSlashes } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
@@ -260,6 +261,23 @@ it('asks which history to take if there are several', async () => {
   expect((await quoll(...removal)).code).toBe(0);
   now.mockRestore();
   expect((await quoll('archive', 'verify', archive)).out).toContain(second.id);
+});
+
+it('does not take the time of a long listing for the silence of an ensemble', async () => {
+  const archive = copy();
+  const list = async () => JSON.parse((await quoll('archive', 'list', archive, '--json')).out)[0];
+  const { id, lastUpload } = await list();
+  const { read } = Archive;
+  const now = vi.spyOn(Date, 'now').mockReturnValue(Date.parse(lastUpload));
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(Archive, 'read').mockImplementation((...args) => {
+    now.mockReturnValue(Date.now() + 600_000);
+    return read(...args);
+  });
+  const removal = await quoll('archive', 'remove', archive, '--history', id);
+  expect(removal.err).toContain('still being extended');
+  now.mockReturnValue(Date.parse(lastUpload));
+  expect((await list()).active).toBe(true);
 });
 
 it('tells an empty, a missing and a later archive apart', async () => {

@@ -69,7 +69,7 @@ export function registerArchive(program: Command, { terminal }: CommandContext):
           const history = read.choose(options.history);
           return {
             id: history.id,
-            count: await removeHistory(read, history, Date.now(), onProgress, (text) =>
+            count: await removeHistory(read, history, read.listedMs, onProgress, (text) =>
               printWarning(terminal, printable(text)),
             ),
           };
@@ -112,7 +112,7 @@ function describe(archive: Archive, history: History) {
   return {
     id: history.id,
     clusterId: history.cluster,
-    active: archive.isExtended(history, Date.now()),
+    active: archive.isExtended(history, archive.listedMs),
     replacedBy: archive.successorOf(history)?.id ?? null,
     removed: archive.isWithdrawn(history),
     hosts: [...new Set(history.hosts.map(({ name }) => name))].sort(),
