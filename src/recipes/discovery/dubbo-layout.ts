@@ -66,6 +66,11 @@ class DubboPublication implements Publication {
     return queueUpdate(this.zk, this.queueId, { signal }, () => this.replace(record));
   }
 
+  sizeOf(record: InstanceRecord): number {
+    const name = encodeProvider(record);
+    return record.isEnabled ? name.length : 0;
+  }
+
   close(): Promise<void> {
     this.isClosed = true;
     return this.closeAllBut(null);

@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import { OperationTimeoutError } from '../../client/errors.ts';
+import { captureWarnings } from '../recipes.test-helper.ts';
 import { inSimulatedTime, pass, REACTION_MS, SimulatedScene } from '../simulated.test-helper.ts';
 import { Service } from './service.ts';
 
@@ -30,3 +31,35 @@ it.each([
     expect([...service.values()]).toMatchObject([{ payload: { step: '3' } }]);
   },
 );
+
+it.each(['curator', 'dubbo'])(
+  'the %s layout keeps an update that timed out if a later one is refused',
+  async (layout) => {
+    const { zk, proxy } = await (await SimulatedScene.standalone()).cuttable();
+    const service = await new Service(zk, '/service', { layout }).start();
+    const registration = await service.register({ address: 'host', port: 1 });
+    const tooLarge = 'x'.repeat(1_100_000);
+    captureWarnings();
+    proxy.refuse();
+    for (const step of ['first', 'second', tooLarge, tooLarge]) {
+      const update = registration.update({ payload: { step } }, { timeoutMs: 10 });
+      await expect(update).rejects.toThrow(OperationTimeoutError);
+    }
+    proxy.accept();
+    await pass(REACTION_MS);
+    expect([...service.values()]).toMatchObject([{ payload: { step: 'second' } }]);
+    await registration.update({ isEnabled: true });
+    expect([...service.values()]).toMatchObject([{ payload: { step: 'second' } }]);
+  },
+);
+
+it('a refused update does not make the next one undo an earlier one', async () => {
+  const zk = await (await SimulatedScene.standalone()).client();
+  const service = await new Service(zk, '/service').start();
+  const registration = await service.register({ address: 'host', port: 1 });
+  const disabled = registration.update({ isEnabled: false });
+  await expect(registration.update({ payload: 'x'.repeat(1_100_000) })).rejects.toThrow();
+  await disabled;
+  await registration.update({ payload: 'small' });
+  expect([...service.values()]).toMatchObject([{ payload: 'small', isEnabled: false }]);
+});

@@ -14,10 +14,16 @@ import { checkPeriodically, type HealthCheck } from './health-check.ts';
 import type { ServiceInstance } from './service-instance.ts';
 import type { InstanceRecord, Publication } from './service-layout.ts';
 
+/** How many older abandoned updates are kept in case a server refuses the newest. */
+const FALLBACKS_MAX = 16;
+
 /** An update that has been passed to the publication. */
-interface Update {
-  /** Counts the registration's updates. */
-  readonly serial: number;
+interface Update<P> {
+  /** It includes the changes of all earlier updates. */
+  readonly record: InstanceRecord<P>;
+  readonly bytes: number;
+  /** Whether its caller has stopped waiting. */
+  isAbandoned: boolean;
   /** Withdraws the update, unless it is already being written. */
   readonly withdrawal: AbortController;
 }
@@ -28,14 +34,12 @@ export class Registration<P> implements AsyncDisposable {
   private readonly publication: Publication;
   /** The subscription of the service that it is registered with. */
   private readonly service: Subscription;
-  private wanted: InstanceRecord<P>;
   /** The newest record that a server has accepted. */
   private accepted: InstanceRecord<P>;
   private isHealthy: boolean;
   private stopChecks: () => void = () => {};
-  private updates = 0;
-  /** The newest update whose caller has stopped waiting. */
-  private abandoned: Update | null = null;
+  /** The unfinished updates that are newer than `accepted`, oldest first. */
+  private pending: Update<P>[] = [];
   /** Ends the wait for the last change of health. */
   private healthWait: AbortController | null = null;
   private readonly closeOnce = singleFlight(async () => {
@@ -53,7 +57,6 @@ export class Registration<P> implements AsyncDisposable {
     this.zk = zk;
     this.service = service;
     this.publication = publication;
-    this.wanted = record;
     this.accepted = record;
     this.isHealthy = isHealthy;
   }
@@ -75,15 +78,11 @@ export class Registration<P> implements AsyncDisposable {
     const late = (): Error => tooLate(this.zk, 'update', this.publication.path);
     return withinLimits(this.zk, options, late, async (signal) => {
       const checked = recipeOptions('Registration.update', change, ['payload', 'isEnabled']);
-      const isEnabled = checked.isEnabled ?? this.wanted.isEnabled;
+      const wanted = this.pending.at(-1)?.record ?? this.accepted;
+      const isEnabled = checked.isEnabled ?? wanted.isEnabled;
       const before = this.publication.path;
-      const record = { ...this.wanted, ...copyOf({ ...change }), isEnabled };
-      const update = { serial: ++this.updates, withdrawal: new AbortController() };
-      const stopListening = onAbort(signal, () => this.abandon(update));
-      await unlessAborted(
-        this.publish(record, update.withdrawal.signal).finally(stopListening),
-        signal,
-      );
+      const record = { ...wanted, ...copyOf({ ...change }), isEnabled };
+      await unlessAborted(this.publish(record, signal), signal);
       // In Dubbo's layout an update replaces the znode.
       for (const path of new Set([before, this.publication.path])) {
         await this.service.reread(path, { signal });
@@ -122,31 +121,39 @@ export class Registration<P> implements AsyncDisposable {
     };
   }
 
-  /** Has no deadline, so that the next change builds on what other clients see. */
-  private async publish(record: InstanceRecord<P>, withdrawn: AbortSignal): Promise<void> {
-    this.wanted = record;
+  /** Continues after the caller's signal, so that the next change builds on what others see. */
+  private async publish(record: InstanceRecord<P>, signal: AbortSignal): Promise<void> {
+    const shown = { ...record, isEnabled: record.isEnabled && this.isHealthy };
+    const bytes = this.publication.sizeOf(shown);
+    const update = { record, bytes, isAbandoned: false, withdrawal: new AbortController() };
+    this.pending.push(update);
+    const stopListening = onAbort(signal, () => {
+      update.isAbandoned = true;
+      this.withdrawSuperseded();
+    });
     try {
-      await this.publication.update(
-        { ...record, isEnabled: record.isEnabled && this.isHealthy },
-        withdrawn,
-      );
-      this.accepted = record;
+      await this.publication.update(shown, update.withdrawal.signal);
+      const finished = this.pending.splice(0, this.pending.indexOf(update) + 1);
+      if (finished.length > 0) this.accepted = record;
     } catch (error) {
-      if (this.wanted === record) this.wanted = this.accepted;
+      this.pending = this.pending.filter((other) => other !== update);
       throw error;
+    } finally {
+      stopListening();
     }
   }
 
   /**
-   * An update continues without its caller. It includes the changes of all earlier ones, so only
-   * the newest abandoned update has to stay in memory during an outage.
+   * Bounds the abandoned updates during an outage. An older one matters only if it is smaller than
+   * all newer ones, because a server may refuse those for their size.
    */
-  private abandon(update: Update): void {
-    if (update.serial < (this.abandoned?.serial ?? 0)) update.withdrawal.abort();
-    else {
-      this.abandoned?.withdrawal.abort();
-      this.abandoned = update;
+  private withdrawSuperseded(): void {
+    const kept: Update<P>[] = [];
+    for (const update of this.pending.filter(({ isAbandoned }) => isAbandoned).reverse()) {
+      if (update.bytes < (kept.at(-1)?.bytes ?? Number.POSITIVE_INFINITY)) kept.push(update);
+      else update.withdrawal.abort();
     }
+    for (const { withdrawal } of kept.slice(1, -FALLBACKS_MAX)) withdrawal.abort();
   }
 
   private setHealth(isHealthy: boolean): void {

@@ -19,6 +19,8 @@ export interface Publication {
    * signal withdraws a record that a later one has replaced.
    */
   update(record: InstanceRecord, signal: AbortSignal): Promise<void>;
+  /** The bytes that the record takes in the registry. Throws if it cannot be encoded. */
+  sizeOf(record: InstanceRecord): number;
   close(): Promise<void>;
 }
 
@@ -45,6 +47,7 @@ export function curatorLayout(zk: Client, path: string, acl: AclOptions): Servic
         path: node.path,
         start: (options) => node.start(options),
         update: (next, signal) => node.set(encodeInstance(next), { signal }),
+        sizeOf: (next) => new TextEncoder().encode(encodeInstance(next)).length,
         close: () => node.close(),
       };
     },

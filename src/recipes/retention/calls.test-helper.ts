@@ -42,7 +42,8 @@ function plain<const K extends string>(
 }
 
 let serial = 0;
-const newName = (): string => `n${++serial}`;
+/** All have one length, because a registration keeps a few updates of growing size. */
+const newName = (): string => `n${String(++serial).padStart(6, '0')}`;
 const ignore = (): void => {};
 const INSTANCE = { address: '127.0.0.1', port: 1 };
 
