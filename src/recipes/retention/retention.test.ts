@@ -1,5 +1,6 @@
-import { describe, expect } from 'vitest';
+import { describe, expect, onTestFinished, vi } from 'vitest';
 import { errorOf } from '../../client/errors.ts';
+import { unlessAborted } from '../../client/within.ts';
 import * as q from '../../entry/client.ts';
 import { Err } from '../../protocol/constants.ts';
 import { anything, RECIPES } from '../contract.test-helper.ts';
@@ -236,6 +237,73 @@ it('an aborted wait for a watch event retains no memory', async () => {
     (watch, limits) => watch.next(limits),
   );
   expect(await retainedBy([call], (next) => abort(next, 1).catch(expectGivenUp))).toEqual([]);
+});
+
+it('a wait for a watch event retains no memory and no timer for its timeout', async () => {
+  // A queue has no client, so it uses the global timers.
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const open = () => new q.WatchQueue();
+  const calls = [
+    callOn('a timeout', open, async (queue, limits) => {
+      const next = queue.next(limits).catch(expectGivenUp);
+      vi.advanceTimersByTime(DAY_MS);
+      expect(await next).toBe('given up');
+    }),
+    callOn('an event', open, (queue, limits) => {
+      const next = queue.next(limits);
+      queue.onEvent({ type: 'deleted', path: '/a', zxid: null });
+      return next;
+    }),
+    callOn('an abort', open, (queue, limits) =>
+      abort(({ signal }) => queue.next({ ...limits, signal }), 1).catch(expectGivenUp),
+    ),
+  ];
+  expect(await retainedBy(calls, succeed)).toEqual([]);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+describe('serviceFetch retains no memory', () => {
+  const refused = new TypeError('fetch failed', { cause: { code: 'ECONNREFUSED' } });
+  const unknown = new Error('unknown');
+  const hang: typeof fetch = (_, request) => unlessAborted(never(), request?.signal ?? undefined);
+
+  it.each([
+    ['succeeds', async () => new Response(), succeed, 200],
+    ['is answered with 503', async () => new Response('busy', { status: 503 }), succeed, 503],
+    ['reaches no instance', () => Promise.reject(refused), succeed, refused],
+    ['fails for an unknown reason', () => Promise.reject(unknown), succeed, unknown],
+    ['is aborted', hang, (call: Call) => abort(call, 1), ABORTED],
+  ])('when a request %s', async (_, fetch, run, expected) => {
+    const open = async (zk: q.Client, path: string) => {
+      const service = await new q.Service(zk, path).start();
+      for (const port of [1, 2]) await service.register({ address: '127.0.0.1', port });
+      const balancer = new q.Balancer(zk, service, { strategy: q.sticky() });
+      // The probe cannot reach the balancer through the function.
+      return { zk, balancer, send: q.serviceFetch(balancer, { fetch }) };
+    };
+    const call = callOn('serviceFetch', open, async ({ zk, send }, { signal = null }) => {
+      const outcome = await send(`/${zk.newId()}`, { signal, key: zk.newId() }).then(
+        ({ status }) => status,
+        (error: unknown) => error,
+      );
+      expect(outcome).toBe(expected);
+    });
+    expect(await retainedBy([call], run)).toEqual([]);
+  });
+});
+
+it('a registration keeps a bounded number of ever larger updates during an outage', async () => {
+  const scene = await SimulatedScene.standalone([`maxSessionTimeout=${DAY_MS}`]);
+  const { zk, proxy } = await scene.cuttable(CLIENT_OPTIONS);
+  const registration = await new q.Service(zk, '/service').register({ address: 'host' });
+  proxy.refuse();
+  let length = 0;
+  const grow = () =>
+    registration.update({ payload: 'x'.repeat(++length) }, { timeoutMs: 1 }).catch(expectGivenUp);
+  while (length < 20) await grow();
+  await probe.repeat('update', zk, registration, grow);
+  expect(probe.findings()).toEqual([]);
 });
 
 it('a health check that changes during an outage retains no memory', async () => {
