@@ -1,7 +1,19 @@
 /** Keeps a command that runs as root from leaving files that the server's user cannot open. */
-import { lchownSync, lstatSync, readdirSync, type Stats, statSync } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  existsSync,
+  fchownSync,
+  fstatSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  type Stats,
+  statSync,
+} from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
+import { errorOf } from '../../base/error-of.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
@@ -30,14 +42,30 @@ export function keepOwnership(command: Command, terminal: Terminal): () => void 
   const isNew = Boolean(into) && statOf(into) === undefined;
   const others = isNew ? [...hints, dirname(resolve(into))] : hints;
   const owner = into ? firstOwner([into, ...others]) : undefined;
-  return () => {
-    for (const path of owned) handOver(path, firstOwner([path]));
-    if (!into || statOf(into) === undefined) return;
-    for (const entry of isNew ? ['.'] : ENTRIES) handOver(join(into, entry), owner);
-    if (owner === undefined && (config || process.env.SUDO_UID)) {
-      const fix = `if the server runs as another user, run "chown -R USER ${shellWord(into)}"`;
-      printWarning(terminal, `${into} belongs to root; ${fix}`);
+  // What a directory of root already has may be anything, such as the program in /opt/quoll.
+  const isRoots = (path: string): boolean => statOf(path)?.uid === 0;
+  const entries = into ? (isNew ? ['.'] : ENTRIES).map((entry) => join(into, entry)) : [];
+  const targets = entries.filter((path) => !(isRoots(into) && isRoots(path)));
+  const warn = (path: string, what: string): void => {
+    const fix = `if the server runs as another user, run "chown -R USER ${shellWord(path)}"`;
+    printWarning(terminal, `${what}; ${fix}`);
+  };
+  // A failure here must not replace the command's own result.
+  const tryHandOver = (path: string, to: Owner | undefined): void => {
+    try {
+      if (to !== undefined) handOver(path, to);
+    } catch (error) {
+      warn(path, `cannot change the owner of the files in ${path}: ${errorOf(error).message}`);
     }
+  };
+  return () => {
+    for (const path of owned) tryHandOver(path, firstOwner([path]));
+    if (!into || statOf(into) === undefined) return;
+    for (const path of targets) tryHandOver(path, owner);
+    const own = join(into, 'quoll');
+    if (owner === undefined) {
+      if (config || process.env.SUDO_UID) warn(into, `${into} belongs to root`);
+    } else if (isRoots(own)) warn(own, `${own} belongs to root`);
   };
 }
 
@@ -55,12 +83,25 @@ function statOf(path: string): Stats | undefined {
   }
 }
 
-/** Leaves links alone, because they may lead to files of root outside the directory. */
-function handOver(path: string, owner: Owner | undefined): void {
-  const stats = owner && lstatSync(path, { throwIfNoEntry: false });
-  if (owner === undefined || stats === undefined) return;
-  if (stats.isDirectory()) {
-    for (const name of readdirSync(path)) handOver(join(path, name), owner);
-  } else if (!stats.isFile() || stats.nlink > 1) return;
-  if (stats.uid === 0) lchownSync(path, owner.uid, owner.gid);
+/**
+ * Leaves links alone, because they may lead to files of root outside the directory. The owner could
+ * replace a name with a link at any time, so it checks and changes the file that it has opened.
+ */
+function handOver(path: string, owner: Owner): void {
+  const named = lstatSync(path, { throwIfNoEntry: false });
+  if (!(named?.isDirectory() || (named?.isFile() && named.uid === 0))) return;
+  const fd = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  try {
+    const stats = fstatSync(fd);
+    if (stats.isDirectory()) {
+      // Node.js has no openat. On Linux, this name stays with the directory that was opened.
+      const opened = `/proc/self/fd/${fd}`;
+      const directory = existsSync(opened) ? opened : path;
+      for (const name of readdirSync(directory))
+        if (name !== 'lost+found') handOver(join(directory, name), owner);
+    } else if (!stats.isFile() || stats.nlink !== 1) return;
+    if (stats.uid === 0) fchownSync(fd, owner.uid, owner.gid);
+  } finally {
+    closeSync(fd);
+  }
 }

@@ -1,4 +1,13 @@
-import { chownSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chownSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  readdirSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { shellWord } from '../../base/shell-word.ts';
@@ -118,4 +127,19 @@ it("as root, leaves even an unfinished restore to the directory's owner", async 
   expect(existsSync(join(into, 'quoll'))).toBe(true);
   for (const name of readdirSync(into, { recursive: true }))
     expect(statSync(join(into, String(name))).uid).toBe(1234);
+});
+
+it('as root, gives away no linked file and no earlier file of root', async ({ skip }) => {
+  skip(process.getuid?.() !== 0, 'only root can change the owner of a file');
+  const [opt, data] = [newDirectory(), newDirectory()];
+  for (const parent of [opt, data]) mkdirSync(join(parent, 'quoll'));
+  const files = ['program', 'linked'].map((name) => join(opt, 'quoll', name));
+  for (const file of files) writeFileSync(file, '');
+  chownSync(data, 1234, 1234);
+  symlinkSync(opt, join(data, 'quoll', 'symbolic'));
+  linkSync(files[1], join(data, 'quoll', 'hard'));
+  const config = configFile(`dataDir=${escapePath(data)}`);
+  for (const into of [opt, data])
+    await runWithStdio(['restore', files[0], '--into', into, '--config', config]);
+  expect([...files, join(data, 'quoll')].map((path) => statSync(path).uid)).toEqual([0, 0, 1234]);
 });
