@@ -14,6 +14,7 @@ import type { Objects } from './objects.ts';
 import type { Range } from './ranges.ts';
 import { objectCount } from './span.ts';
 import { SILENCE_MS } from './tuning.ts';
+import { isUnused } from './unused.ts';
 
 /** What an archive held when it was listed. */
 export class Archive {
@@ -66,12 +67,11 @@ export class Archive {
       await catalog.traceChains(objects);
       histories.push(...historiesOf(catalog, await listOrigins(store, cluster), nowMs, storeNowMs));
     }
-    return new Archive(
-      objects,
-      histories.sort((a, b) => a.writtenMs - b.writtenMs),
-      await listClaims(store),
-      nowMs,
-    );
+    histories.sort((a, b) => a.writtenMs - b.writtenMs);
+    for (const [i, history] of histories.slice(0, -1).entries()) {
+      if (await isUnused(objects, history)) histories[i] = { ...history, isAbandoned: true };
+    }
+    return new Archive(objects, histories, await listClaims(store), nowMs);
   }
 
   /** The same archive, in which these histories are no candidates and replace no other. */
@@ -114,7 +114,7 @@ export class Archive {
   /** The histories that no other has replaced. */
   get candidates(): History[] {
     return this.histories.filter(
-      (one) => !this.isWithdrawn(one) && this.successorOf(one) === undefined,
+      (one) => !one.isAbandoned && !this.isWithdrawn(one) && this.successorOf(one) === undefined,
     );
   }
 

@@ -27,6 +27,8 @@ export interface History extends Chain {
   readonly origins: readonly Origin[];
   /** The machines that uploaded its own objects. Version 0.2.0 does not record them. */
   readonly hosts: readonly Host[];
+  /** It has no transaction, and an ensemble has uploaded another history since. */
+  readonly isAbandoned?: boolean;
 }
 
 export function historiesOf(

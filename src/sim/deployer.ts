@@ -1,7 +1,7 @@
 import type { Prng } from '../base/prng.ts';
+import { hasTransaction } from '../cluster/lineage/later-writes.ts';
 import type { World } from '../io/memory/world.ts';
 import { EntryKind } from '../paxos/entry.ts';
-import { hasTransaction } from '../runtime/startup/history.ts';
 import { CommandKind } from '../state/command.ts';
 import type { Cluster } from './cluster.ts';
 import { commandsOf } from './commands.ts';

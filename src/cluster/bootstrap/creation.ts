@@ -23,6 +23,8 @@ export interface ArchiveRequest {
   readonly epoch: number;
   /** A directory that is formatted already cannot take a restored state. */
   readonly isFormatted?: boolean;
+  /** A voter has set aside an unused standalone history, which it may have uploaded. */
+  readonly ranStandalone?: boolean;
 }
 
 export interface ArchiveFacts {

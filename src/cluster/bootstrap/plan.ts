@@ -190,7 +190,12 @@ function planCreation(facts: JoinFacts, notes: Notes, archive: ArchiveFacts | nu
   );
   // The others ask too, so that each of their logs says what the ensemble waits for.
   if (!isCreator && !areAllPresent) return FOR_PEERS;
-  const request = { origin: seeds.size === 0 ? 'empty' : 'lost', isCreator, epoch: 0 } as const;
+  let request: ArchiveRequest = {
+    origin: seeds.size === 0 ? 'empty' : 'lost',
+    isCreator,
+    epoch: 0,
+  };
+  if (uncounted.length > 0) request = { ...request, ranStandalone: true };
   return archiveWait(request, archive, present) ?? (isCreator ? creation : FOR_PEERS);
 }
 

@@ -88,6 +88,11 @@ export async function contains(
   return [found, ...openings].some((one) => one?.slot === slot && sameId(one.hash, hash));
 }
 
+export function hasTransaction(entry: Entry): boolean {
+  const others: readonly number[] = [CommandKind.openEpoch, CommandKind.mark];
+  return countCommands(entry, ({ kind }) => !others.includes(kind)) > 0;
+}
+
 export function hasClientWrite(entry: Entry): boolean {
   return countCommands(entry, isClientWrite) > 0;
 }

@@ -8,6 +8,7 @@ import type { Objects } from '../../archive/objects.ts';
 import { RetryingStore } from '../../archive/retrying-store.ts';
 import { Silence } from '../../archive/silence.ts';
 import { restAfterListingMs, TUNING } from '../../archive/tuning.ts';
+import { isUnused } from '../../archive/unused.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
 import type { ArchiveView } from '../../cluster/bootstrap/archive-view.ts';
@@ -233,7 +234,7 @@ export class BootstrapGate implements CreationGate {
     silence.listed(archive, io.clock.monotonicMs(), io.clock.wallMs());
     if (await this.hasHidden(archive)) return null;
     const plan = planBootstrap({
-      candidates: archive.candidates,
+      candidates: await candidatesFor(request, archive),
       obstacle: this.obstacleTo(request),
       nowMs: io.clock.wallMs(),
       unchangedMs: silence.observedMs,
@@ -355,4 +356,12 @@ export class BootstrapGate implements CreationGate {
     this.loggedMs.set(message, atMs);
     this.io.logger[level]({ reason }, message);
   }
+}
+
+/** An unused history counts as empty in the archive, as it did on the disk of its server. */
+async function candidatesFor(request: ArchiveRequest, archive: Archive): Promise<History[]> {
+  const { candidates, objects } = archive;
+  if (!request.ranStandalone || request.origin !== 'empty') return candidates;
+  const areUnused = await Promise.all(candidates.map((history) => isUnused(objects, history)));
+  return candidates.filter((_, i) => !areUnused[i]);
 }

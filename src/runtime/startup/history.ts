@@ -1,9 +1,8 @@
 import { membershipIn } from '../../cluster/bootstrap/genesis.ts';
-import { countCommands } from '../../cluster/lineage/later-writes.ts';
+import { hasTransaction } from '../../cluster/lineage/later-writes.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { type Configuration, configurationIn } from '../../paxos/configuration.ts';
-import { type Entry, EntryKind } from '../../paxos/entry.ts';
-import { CommandKind } from '../../state/command.ts';
+import { EntryKind } from '../../paxos/entry.ts';
 import type { Member } from '../../state/membership.ts';
 import type { Storage } from '../../storage/storage.ts';
 
@@ -35,11 +34,6 @@ export function historyOf(storage: Storage, recovered: Recovered): History {
     undecidedMembers: stopSign?.slot === 1 ? membershipIn(stopSign).members : null,
     hasUndecidedStopSign: stopSign !== undefined,
   };
-}
-
-export function hasTransaction(entry: Entry): boolean {
-  const others: readonly number[] = [CommandKind.openEpoch, CommandKind.mark];
-  return countCommands(entry, ({ kind }) => !others.includes(kind)) > 0;
 }
 
 export function isEmpty({ applied, undecided }: Recovered): boolean {

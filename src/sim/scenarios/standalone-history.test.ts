@@ -1,13 +1,19 @@
 import { describe, expect, it } from 'vitest';
+import { Bucket } from '../archive/bucket.ts';
+import { ARCHIVE_URL } from '../archive/site.test-helper.ts';
 import { simulatedConfig } from '../config.ts';
 import { Generations } from './lineage.test-helper.ts';
 
 const ALL = [1, 2, 3];
 const MAJORITY = ['quoll.bootstrap=majority'];
 
+class Site extends Generations {
+  override readonly bucket: Bucket = new Bucket(this.world);
+}
+
 /** The servers `ids` have run standalone twice, and those in `used` have the znode `/dataN`. */
 async function ranAlone(ids: number[], used: number[], lines: string[] = [], seed = 1) {
-  const all = new Generations(seed, 3, lines);
+  const all = new Site(seed, 3, lines);
   for (const id of ids) {
     const server = all.server(id);
     server.config = simulatedConfig(lines, id);
@@ -15,6 +21,7 @@ async function ranAlone(ids: number[], used: number[], lines: string[] = [], see
       server.start();
       await all.wait(2);
       if (isLast && used.includes(id)) await all.create(id, `/data${id}`);
+      if (lines.includes(ARCHIVE_URL)) await all.wait(10);
       server.kill();
     }
   }
@@ -61,6 +68,32 @@ describe('servers that have run standalone without a client', () => {
     }
     all.run(ALL);
     expect(await all.names(...ALL)).toEqual(['data3', 'data3', 'data3']);
+  });
+});
+
+describe('an archived standalone history', () => {
+  it.each([1, 3])('that server %i never used blocks no bootstrap and no restore', async (id) => {
+    const all = await ranAlone([id], [], [ARCHIVE_URL, 'quoll.archive.restoreAtBootstrap=true']);
+    all.run(ALL);
+    await all.wait(10);
+    expect(all.serving()).toEqual(ALL);
+    await all.create(1, '/data');
+    await all.wait(10);
+    for (const server of all.servers) server.wipe();
+    await all.wait(600);
+    all.run(ALL);
+    expect(await all.names(1)).toEqual(['data']);
+  });
+
+  it('with a write blocks an empty ensemble', async () => {
+    const all = await ranAlone([1], [1], [ARCHIVE_URL]);
+    all.server(1).wipe();
+    all.server(2).config = simulatedConfig([], 2);
+    all.server(2).start();
+    await all.wait(2);
+    all.run(ALL);
+    await all.wait(10);
+    expect(all.reasons(1)).toContain('awaiting-archive');
   });
 });
 

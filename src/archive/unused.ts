@@ -1,0 +1,27 @@
+import { hasTransaction } from '../cluster/lineage/later-writes.ts';
+import { ObjectStoreError } from '../io/object-store.ts';
+import { StorageError } from '../storage/errors.ts';
+import { ArchivedLog } from './archived-log.ts';
+import type { History } from './history.ts';
+import type { Objects } from './objects.ts';
+
+/**
+ * Whether the history is that of a standalone server which no client has used. Names alone do not
+ * prove that, because a server with a backlog does not know the zxid at the end of every object.
+ */
+export async function isUnused(objects: Objects, history: History): Promise<boolean> {
+  const { ranges, losses, highestEpoch } = history;
+  const [range] = ranges;
+  if (range === undefined || range.break !== null || losses.length > 0) return false;
+  if (highestEpoch > 0 || history.objects.some(({ zxid }) => zxid !== 0)) return false;
+  const log = new ArchivedLog(objects, history, ranges, () => {});
+  try {
+    const { base, state } = await log.load(log.bases);
+    for await (const entries of log.entries(base)) if (entries.some(hasTransaction)) return false;
+    return state.zxid === 0;
+  } catch (error) {
+    // A history that cannot be read may have data. Whoever restores it gets the error.
+    if (error instanceof StorageError || error instanceof ObjectStoreError) return false;
+    throw error;
+  }
+}
