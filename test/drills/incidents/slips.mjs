@@ -63,7 +63,7 @@ export const drills = {
     await site.each((one) => one.run(`sed -i.good '/^server.[^${one.id}]/s/=zk/=kz/' ${CONFIG}`));
     site.start();
     await site.expectAlert('QuollUnavailable');
-    await site.expectFinding(site.machines[0], 'unresolved-names', /server lines/);
+    await site.expectFinding(site.machines[0], 'no-quorum', /^Correct DNS or the server lines/);
     await site.each((one) => one.run(`mv ${CONFIG}.good ${CONFIG}`));
     await site.each((one) => one.restart());
   },
