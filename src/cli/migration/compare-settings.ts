@@ -20,6 +20,8 @@ const UNSUPPORTED_PROTECTION =
 const ACCESS = /^java\.security\.|Sasl|portUnification$|^(clientPortAddress|ensembleAuthName)$/;
 const ADMIN_TUNING = /^admin\.(serverPort|idleTimeout|commandURL|rateLimiterIntervalInMS)$/;
 const PATH = /(\.location|\.passwordPath|\.login\.config|\.krb5\.conf|Dir)$/;
+/** Wrong quotes or a missing blank make the next option, perhaps a password, part of a value. */
+const JOINED_OPTION = /-D[\w.-]+=/;
 
 /** A key with its setting in each server; undefined stands for the default. */
 interface Pair {
@@ -59,17 +61,25 @@ export function compareSettings(running: ZooKeeperProcess, quoll: Settings): Fin
       advice: 'Correct or remove that setting, and restart ZooKeeper',
     });
   }
-  // Nothing shows whether the line was in the file when ZooKeeper started.
-  for (const pair of pairsOf(collect(properties, []), collect(lines, []))) {
-    if (!pair.zooKeeper || !pair.quoll || isEqual(pair, jvm)) continue;
-    const where = formatSource(pair.quoll.source);
-    findings.push({
-      severity: 'warning',
-      what: printable(`${where} and the JVM options of ${subject} differ in ${pair.name}`),
-      advice: 'The file takes precedence, so check that its value is the intended one',
-    });
-  }
-  return findings;
+  return [...findings, ...contradictions({ ...running, lines }, subject)];
+}
+
+/** A line overrides an option only if it was in the file when ZooKeeper started. */
+function contradictions({ jvm, properties, lines }: ZooKeeperProcess, subject: string): Finding[] {
+  const options = collect(properties, []);
+  return pairsOf(options, collect(lines, [])).flatMap((pair): Finding[] => {
+    if (!pair.zooKeeper || !pair.quoll || isEqual(pair, jvm)) return [];
+    const { source } = pair.quoll;
+    const where = formatSource(source);
+    const what = printable(`${where} and the JVM options of ${subject} differ in ${pair.name}`);
+    if (source.kind === 'file' && changesAccess(pair, options) && !jvm.isUnchanged(source.path)) {
+      const advice =
+        "The file was changed after ZooKeeper started. Give the line the option's value, or restart ZooKeeper to apply the line";
+      return [{ severity: 'error', what, advice }];
+    }
+    const advice = 'The file takes precedence, so check that its value is the intended one';
+    return [{ severity: 'warning', what, advice }];
+  });
 }
 
 function pairsOf(zooKeeper: Settings, quoll: Settings): Pair[] {
@@ -125,7 +135,7 @@ function adviceFor(differences: readonly Pair[], jvm: JavaProcess): string {
   const lines = differences.flatMap(({ name, key, zooKeeper, quoll }) => {
     const removal = quoll ? [`# Remove ${name} from ${formatSource(quoll.source)}`] : [];
     if (zooKeeper === undefined) return removal;
-    if (key.type.kind === 'secret') {
+    if (key.type.kind === 'secret' || JOINED_OPTION.test(zooKeeper.text)) {
       return [...removal, `# Set ${name} to ZooKeeper's value, which is not shown`];
     }
     const isPath = PATH.test(name) && zooKeeper.text !== '';

@@ -6,7 +6,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { tmpdir, uptime } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { skipUnlessLinux } from '../../base/testing/platform.test-helper.ts';
@@ -120,10 +120,23 @@ it('fails if only Quoll would skip ACLs or open a plaintext port', async () => {
   );
 });
 
-it('warns if a line of the file contradicts an option', async () => {
-  const { start, preflight, paste } = await machine();
+it('hides a password that wrong quotes have joined to another option', async () => {
+  const { start, preflight } = await machine();
+  start(['-Dzookeeper.superUser=ops -Dzookeeper.ssl.keyStore.password=hidden']);
+  const found = await preflight();
+  expect(found).toMatchObject(result(2, /superUser/));
+  expect(found.err).not.toContain('hidden');
+});
+
+it('fails if a line contradicts an option, unless ZooKeeper has read the line', async () => {
+  const { write, start, preflight, paste } = await machine();
   start([SKIP_ACL]);
   paste('  skipACL=no\n');
+  const startAt = (seconds: number) =>
+    write('proc/7/stat', `7 (java) S ${'0 '.repeat(18)}${Math.round(seconds * 100)} 0`);
+  startAt(0);
+  expect(await preflight()).toMatchObject(result(2, /skipACL.*changed after ZooKeeper started/));
+  startAt(uptime() + 60);
   expect(await preflight()).toMatchObject(result(0, /zoo.cfg:4 and the JVM options.*skipACL/));
 });
 

@@ -1,4 +1,5 @@
 import { existsSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { uptime } from 'node:os';
 import { basename, resolve } from 'node:path';
 import { parseProperties } from '../../base/properties.ts';
 import type { Entry } from '../../config/collect.ts';
@@ -9,6 +10,10 @@ const MAIN_CLASS = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeerMain|Zoo
 const OPTIONS_FILE = /^(?:@(?!@)|-XX:VMOptionsFile=)(.+)$/;
 /** ZooKeeperServerMain takes these arguments in place of a file. */
 const POSITIONAL_KEYS = ['clientPort', 'dataDir', 'tickTime', 'maxClientCnxns'];
+/** The unit of the times in /proc, whatever the kernel's own tick. */
+const TICK_MS = 10;
+/** Of `starttime` among the fields of /proc/PID/stat that follow the program's name. */
+const START_TIME_INDEX = 19;
 
 /** A running JVM, as Linux's /proc shows it. */
 export class JavaProcess {
@@ -60,6 +65,15 @@ export class JavaProcess {
     const text = attempt(() => readFile(this.localPath(path)));
     if (text === null) this.unreadable.push(path);
     return text ?? '';
+  }
+
+  /** Whether a file is known to be as it was when the process started. */
+  isUnchanged(path: string): boolean {
+    const fields = this.readList('stat')?.[0]
+      ?.replace(/^.*\) /s, '')
+      .split(' ');
+    const startedMs = Date.now() - uptime() * 1000 + Number(fields?.[START_TIME_INDEX]) * TICK_MS;
+    return attempt(() => statSync(this.localPath(path)).ctimeMs <= startedMs) ?? false;
   }
 
   private readList(name: string): string[] | null {
