@@ -129,3 +129,17 @@ test('Ctrl-C shuts the servers of quoll ensemble down gracefully', async (t) => 
   const files = readdirSync('quoll-ensemble', { recursive: true });
   assert(!files.some((name) => name.includes('lock-')), 'each server has released its directory');
 });
+
+test('a server that stops during a DNS lookup keeps its exit code', async (t) => {
+  writeFileSync(
+    'lookup.js',
+    `process.getActiveResourcesInfo = () => ['GetAddrInfoReqWrap'];
+    setInterval(() => {}, 300_000);
+    process.stdin.once('data', () => process.emit('SIGINT', 'SIGINT'));`,
+  );
+  const args = ['serve', '-DclientPort=0', '-Dadmin.enableServer=false'];
+  const server = startNode(t, '-r', './lookup.js', quollBinary, ...args);
+  await until('the server serves', () => /127\.0\.0\.1:[1-9]/.test(server.text));
+  server.stdin.end('\n');
+  assert.equal((await server.exited)[0], 0, server.text);
+});

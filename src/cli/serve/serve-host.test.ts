@@ -1,7 +1,11 @@
 import { lookup } from 'node:dns/promises';
 import { afterEach, expect, it, vi } from 'vitest';
 import { pendingOutput } from '../../io/node/pending-output.ts';
-import { exitDespiteBlockedThreads } from './serve-host.ts';
+import { exitDespiteBlockedThreads, processHost } from './serve-host.ts';
+
+const terminateProcess = vi.hoisted(() => vi.fn());
+vi.mock('koffi', () => ({ default: { load: () => ({ func: () => terminateProcess }) } }));
+vi.mock('../../entry/server.ts', () => ({ startServer: () => {} }));
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -55,4 +59,17 @@ it("replaces a container's first process, which ignores its own signals", () => 
   vi.unstubAllGlobals();
   const { execPath } = process;
   expect(execve.mock.calls).toEqual([[execPath, [execPath, '-e', 'process.exit(3)'], {}]]);
+});
+
+it('keeps the exit code on Windows, where a signal would replace it', async () => {
+  const host = processHost({} as never);
+  vi.spyOn(process, 'platform', 'get').mockReturnValue('win32');
+  await host.startServer({} as never, {} as never, {} as never);
+  vi.spyOn(process, 'getActiveResourcesInfo').mockReturnValue(['GetAddrInfoReqWrap']);
+  vi.spyOn(process, 'removeAllListeners').mockReturnValue(process);
+  vi.spyOn(process, 'exit').mockReturnValue(undefined as never);
+  const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
+  host.exit(3);
+  expect(terminateProcess.mock.calls).toEqual([[-1, 3]]);
+  expect(terminateProcess).toHaveBeenCalledBefore(kill);
 });

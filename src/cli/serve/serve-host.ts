@@ -5,11 +5,15 @@ import { SHUTDOWN_MESSAGE } from '../signals.ts';
 import { isDetached, type Terminal } from '../terminal.ts';
 import { createLogger } from './logging.ts';
 import type { ServeHost } from './serve.ts';
+import { loadTerminate, type Terminate } from './windows-exit.ts';
 
 type Execve = (file: string, args: string[], env: object) => never;
 
 /** Shorter than the linger of `main.ts`, whose exit would wait for a blocked thread. */
 const OUTPUT_MS_MAX = 900;
+
+/** Only on Windows, and only with the optional koffi. */
+let terminate: Terminate | null = null;
 
 /** Ends a server that has closed its data, although its output or a DNS lookup is blocked. */
 export function exitDespiteBlockedThreads(code: number): void {
@@ -28,6 +32,7 @@ function exit(code: number, isThreadBlocked: boolean): never {
     const { execPath, execve } = process as NodeJS.Process & { execve?: Execve };
     execve?.(execPath, [execPath, '-e', `process.exit(${code})`], {});
   } else if (isThreadBlocked) {
+    terminate?.(code);
     process.removeAllListeners('SIGTERM');
     // systemd takes SIGTERM for a clean exit, and would not restart a server that has failed.
     process.kill(process.pid, code === 0 ? 'SIGTERM' : 'SIGKILL');
@@ -49,6 +54,7 @@ export function processHost(terminal: Terminal): ServeHost {
         fd: 2,
       }),
     startServer: async (config, logger, stopped) => {
+      if (process.platform === 'win32') terminate = await loadTerminate().catch(() => null);
       // Only after everything has loaded, or V8 would reject the code cache of Node's modules.
       const tuneV8 = (): void => setServerFlags('tuned');
       return startServer(config, { logger, stopped, tuneV8, opensHttpByDefault: true });
