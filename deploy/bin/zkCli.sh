@@ -23,24 +23,32 @@ load_environment() {
     # shellcheck disable=SC1090
     [[ ! -f $ZOOCFGDIR/$file ]] || . "$ZOOCFGDIR/$file"
   done
+  set +a
   # Operators also add options to ZooKeeper's own zkEnv.sh. It runs in a subshell, because it
-  # overwrites other variables, and with a stand-in for Java, without which it would exit.
+  # overwrites other variables, and with a stand-in for Java, without which it would exit. The file
+  # may be years out of date, so every other source overrides it.
   file=$ZOOKEEPER_PREFIX/libexec/zkEnv.sh
   [[ -f $file ]] || file=$ZOOBINDIR/zkEnv.sh
+  zkenv_client_flags=
   [[ ! -f $file ]] || eval "$(
     java() { :; }
+    server_before="$SERVER_JVMFLAGS $JVMFLAGS"
     # shellcheck disable=SC1090
     . "$file" >/dev/null </dev/null
-    for name in {,SERVER_,CLIENT_}JVMFLAGS; do printf 'add_options %s %q\n' "$name" "${!name}"; done
-    for name in ZOO_LOG_DIR ZOOPIDFILE; do printf '[[ -n $%s ]] || %s=%q\n' "$name" "$name" "${!name}"; done
+    set +eu
+    printf 'export ZKENV_JVMFLAGS=%q\n' "$(added_options "$server_before" "$SERVER_JVMFLAGS $JVMFLAGS")"
+    printf 'zkenv_%s=%q\n' client_flags "$CLIENT_JVMFLAGS $JVMFLAGS" log_dir "$ZOO_LOG_DIR" pid_file "$ZOOPIDFILE"
   )"
-  set +a
-  client_flags="$JAVA_TOOL_OPTIONS $JDK_JAVA_OPTIONS $CLIENT_JVMFLAGS $JVMFLAGS $_JAVA_OPTIONS"
+  client_flags="$zkenv_client_flags $JAVA_TOOL_OPTIONS $JDK_JAVA_OPTIONS $CLIENT_JVMFLAGS $JVMFLAGS $_JAVA_OPTIONS"
 }
 
-# Sets the variable $1 to $2, without losing the options that it already has.
-add_options() {
-  if [[ $2 == *"${!1}"* ]]; then export "$1=$2"; else export "$1=$2 ${!1}"; fi
+# Prints the options in $2 that are not in $1. It disables globbing, so run it in a subshell.
+added_options() {
+  local option
+  set -f
+  for option in $2; do
+    [[ " $1 " == *[[:space:]]"$option"[[:space:]]* ]] || printf '%s ' "$option"
+  done
 }
 
 # Quoll's own --config names a file, and ZooKeeper's a directory.

@@ -32,24 +32,32 @@ load_environment() {
     # shellcheck disable=SC1090
     [[ ! -f $ZOOCFGDIR/$file ]] || . "$ZOOCFGDIR/$file"
   done
+  set +a
   # Operators also add options to ZooKeeper's own zkEnv.sh. It runs in a subshell, because it
-  # overwrites other variables, and with a stand-in for Java, without which it would exit.
+  # overwrites other variables, and with a stand-in for Java, without which it would exit. The file
+  # may be years out of date, so every other source overrides it.
   file=$ZOOKEEPER_PREFIX/libexec/zkEnv.sh
   [[ -f $file ]] || file=$ZOOBINDIR/zkEnv.sh
+  zkenv_client_flags=
   [[ ! -f $file ]] || eval "$(
     java() { :; }
+    server_before="$SERVER_JVMFLAGS $JVMFLAGS"
     # shellcheck disable=SC1090
     . "$file" >/dev/null </dev/null
-    for name in {,SERVER_,CLIENT_}JVMFLAGS; do printf 'add_options %s %q\n' "$name" "${!name}"; done
-    for name in ZOO_LOG_DIR ZOOPIDFILE; do printf '[[ -n $%s ]] || %s=%q\n' "$name" "$name" "${!name}"; done
+    set +eu
+    printf 'export ZKENV_JVMFLAGS=%q\n' "$(added_options "$server_before" "$SERVER_JVMFLAGS $JVMFLAGS")"
+    printf 'zkenv_%s=%q\n' client_flags "$CLIENT_JVMFLAGS $JVMFLAGS" log_dir "$ZOO_LOG_DIR" pid_file "$ZOOPIDFILE"
   )"
-  set +a
-  client_flags="$JAVA_TOOL_OPTIONS $JDK_JAVA_OPTIONS $CLIENT_JVMFLAGS $JVMFLAGS $_JAVA_OPTIONS"
+  client_flags="$zkenv_client_flags $JAVA_TOOL_OPTIONS $JDK_JAVA_OPTIONS $CLIENT_JVMFLAGS $JVMFLAGS $_JAVA_OPTIONS"
 }
 
-# Sets the variable $1 to $2, without losing the options that it already has.
-add_options() {
-  if [[ $2 == *"${!1}"* ]]; then export "$1=$2"; else export "$1=$2 ${!1}"; fi
+# Prints the options in $2 that are not in $1. It disables globbing, so run it in a subshell.
+added_options() {
+  local option
+  set -f
+  for option in $2; do
+    [[ " $1 " == *[[:space:]]"$option"[[:space:]]* ]] || printf '%s ' "$option"
+  done
 }
 
 find_program() {
@@ -70,11 +78,20 @@ find_config() {
 
 # Quoll parses the file, so that encodings, dynamic files and JVMFLAGS mean the same as to the server.
 read_settings() {
-  data_dir=$(
-    "$QUOLL_BIN" config "$config" --json |
-      node -p 'JSON.parse(fs.readFileSync(0)).settings.find(({ key }) => key === "dataDir").value'
+  IFS=$'\x1f' read -r data_dir port address secure_port secure_address < <(
+    "$QUOLL_BIN" config "$config" --json | node -p '
+      const { settings } = JSON.parse(fs.readFileSync(0));
+      const valueOf = (name) => settings.find(({ key }) => key === name)?.value;
+      process.argv.slice(1).map(valueOf).join("\x1f")
+    ' dataDir clientPort clientPortAddress secureClientPort secureClientPortAddress
   ) || fail "cannot read $config" 2
   pid_file=${ZOOPIDFILE:-$data_dir/zookeeper_server.pid}
+  # zkEnv.sh's paths may be gone, and its default "." is wherever the caller happens to be.
+  [[ ${zkenv_log_dir:-.} == . || ! -w $zkenv_log_dir ]] || ZOO_LOG_DIR=${ZOO_LOG_DIR:-$zkenv_log_dir}
+  if [[ -z $ZOOPIDFILE && -n ${zkenv_pid_file-} ]] && [[ -w $zkenv_pid_file || -w $(dirname "$zkenv_pid_file") ]]; then
+    # The script of Quoll 0.5.0 does not read zkEnv.sh, and may have started the running server.
+    is_server "$(cat "$pid_file" 2>/dev/null)" || pid_file=$zkenv_pid_file
+  fi
 }
 
 # After a crash or a reboot, the pid can belong to another program. Zombies have no command line.
@@ -142,6 +159,53 @@ restart() {
   start
 }
 
+status() {
+  local errors code
+  # Only these two variables override Quoll's own.
+  [[ -z $QUOLL_TLS_CA$QUOLL_TLS_CERT ]] || client_flags="$CLIENT_JVMFLAGS $JVMFLAGS"
+  { errors=$(QUOLL_CLIENT_JVMFLAGS=$client_flags exec "$QUOLL_BIN" zkserver-status "$config" 2>&1 >&3); } 3>&1
+  code=$?
+  if [[ $errors == *'unknown command'* ]]; then
+    older_status
+  else
+    [[ -z $errors ]] || echo "$errors" >&2
+    return "$code"
+  fi
+}
+
+# For a program before 0.6.0, as after a rollback.
+older_status() {
+  read_settings
+  choose_endpoint
+  echo "Client port found: $port. Client address: $address. Client SSL: $is_tls."
+  "$QUOLL_BIN" 4lw srvr --server "$endpoint" | grep '^Mode' && return
+  echo 'Error contacting service. It is probably not running.'
+  exit 1
+}
+
+choose_endpoint() {
+  is_tls=false
+  if ! [[ $port =~ ^[0-9]+$ ]]; then
+    is_tls=true port=$secure_port address=$secure_address
+    local flags flag
+    read -r -d '' -a flags <<<"$CLIENT_JVMFLAGS $JVMFLAGS"
+    for flag in "${flags[@]}"; do
+      case ${flag#-Dzookeeper.ssl.} in
+        trustStore.location=*) export QUOLL_TLS_CA=${flag#*=} ;;
+        trustStore.password=*) export QUOLL_TLS_CA_PASSWORD=${flag#*=} ;;
+        keyStore.location=*) export QUOLL_TLS_CERT=${flag#*=} ;;
+        keyStore.password=*) export QUOLL_TLS_PASSWORD=${flag#*=} ;;
+      esac
+    done
+    export QUOLL_TLS=true
+  else
+    unset "${!QUOLL_TLS@}"
+  fi
+  case $address in '' | *' '* | 0.0.0.0 | ::) address=localhost ;; esac
+  endpoint=$address:$port
+  [[ $address != *:* || $address == \[* ]] || endpoint=[$address]:$port
+}
+
 if [[ $1 == --config ]]; then
   ZOOCFGDIR=$2
   shift 2 || usage
@@ -151,7 +215,7 @@ find_program
 
 case $1 in
   start | stop | restart) find_config "$2" && read_settings && "$1" ;;
-  status) find_config "$2" && QUOLL_CLIENT_JVMFLAGS=$client_flags exec "$QUOLL_BIN" zkserver-status "$config" ;;
+  status) find_config "$2" && status ;;
   start-foreground) find_config "$2" && start_foreground ;;
   print-cmd) find_config "$2" && printf '%q ' "${serve[@]}" && echo ;;
   version) echo "Quoll, version $("$QUOLL_BIN" version)" ;;

@@ -27,10 +27,16 @@ async function printStatus(file: string | undefined): Promise<void> {
   print(mode);
 }
 
-/** The JVM's options override Quoll's connection variables. */
+/** ZooKeeper's properties override Quoll's connection variables. */
 async function tlsDialer(): Promise<Dialer> {
-  const { args, env } = javaClientTls(new JavaClientProperties(process.env));
   const variable = (name: string): string | undefined => process.env[`QUOLL_TLS_${name}`];
+  const properties = new JavaClientProperties(process.env);
+  if (variable('CA')) {
+    // The JVM's general trust store is only a default.
+    properties.values.delete('javax.net.ssl.trustStore');
+    properties.values.delete('javax.net.ssl.trustStorePassword');
+  }
+  const { args, env } = javaClientTls(properties);
   const passwords = Object.fromEntries(Object.entries(env).filter(([, value]) => value));
   const options = {
     tls: true,

@@ -87,3 +87,27 @@ describe('java.env', () => {
     expect(loaded.config).toMatchObject({ juteMaxbuffer: 4096, maxCnxns: 1 });
   });
 });
+
+describe('the options of zkEnv.sh', () => {
+  it('apply only where nothing else sets the key', () => {
+    const environment = { ZKENV_JVMFLAGS: `${FLAG}=7` };
+    expect(load({ file, environment }).config?.maxCnxns).toBe(7);
+    expect(load({ file: `${file}\nmaxCnxns=1`, environment }).config?.maxCnxns).toBe(1);
+    const both = { ...environment, JAVA_TOOL_OPTIONS: `${FLAG}=2` };
+    expect(load({ file, environment: both }).config?.maxCnxns).toBe(2);
+  });
+
+  it.each([
+    ['skipACL', 'yes', false],
+    ['forceSync', 'no', false],
+    ['ssl.clientAuth', 'none', false],
+    ['superUser.1', 'ops', false],
+    ['DigestAuthenticationProvider.superDigest', 'super:old', false],
+    ['skipACL', 'no', true],
+    ['audit.enable', 'true', true],
+  ])('%s=%s applies: %s', (name, value, applies) => {
+    const loaded = load({ file, environment: { ZKENV_JVMFLAGS: `-Dzookeeper.${name}=${value}` } });
+    expect(loaded.settings.get(name) !== undefined).toBe(applies);
+    expect(/zkEnv.sh: .*weakens/.test(messages(loaded, 'warning').join())).toBe(!applies);
+  });
+});

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { buildRelease } from '../lib/builds.mjs';
 import { fourLetterWord, freePort } from '../lib/servers.mjs';
 import { containerEnv, entrypoint } from './container.mjs';
 import { deployPath, makeDirectory, quoll, run, start, until, writeFile } from './programs.mjs';
@@ -96,7 +97,7 @@ export async function linkedScripts() {
     return `${root}/bin/${name}`;
   });
   const sharedPart = (path) =>
-    /^load_environment.*?^add_options.*?^}/ms.exec(readFileSync(path, 'utf8'))[0];
+    /^load_environment.*?^added_options.*?^}/ms.exec(readFileSync(path, 'utf8'))[0];
   assert.equal(sharedPart(cli), sharedPart(server));
 
   const conf = `${root}/etc/zookeeper`;
@@ -115,7 +116,7 @@ export async function linkedScripts() {
   writeFile(`${conf}/java.env`, `SERVER_JVMFLAGS=${jaas}`);
   writeFile(
     `${root}/bin/zkEnv.sh`,
-    `echo noise; PATH=/none; type -p java || exit 1; ZOOCFG=/none
+    `set -u; echo noise; PATH=/none; type -p java || exit 1; ZOOCFG=/none
     SERVER_JVMFLAGS=-Dzookeeper.sessionRequireClientSASLAuth=true`,
   );
   start('linked', inRoot('sh', server, 'start-foreground'));
@@ -128,6 +129,34 @@ export async function linkedScripts() {
   assert.match(await list([], { JVMFLAGS: jaas }), /\[zookeeper\]/);
   writeFile(`${root}/other/zookeeper-env.sh`, `CLIENT_JVMFLAGS=${jaas}`);
   assert.match(await list(['--config', `${root}/other`]), /\[zookeeper\]/);
+}
+
+export async function upgradedScripts() {
+  const root = makeDirectory('upgraded');
+  const port = await freePort();
+  const script = `${makeDirectory('upgraded/bin')}/zkServer.sh`;
+  symlinkSync(deployPath('bin/zkServer.sh'), script);
+  const zkServer = (command, env) => run(['env', '-C', root, script, command], env);
+  const lines = [`clientPort=${port}`, 'clientPortAddress=127.0.0.1', 'admin.enableServer=false'];
+  writeFile(`${root}/conf/zoo.cfg`, [...lines, 'dataDir=data'].join('\n'));
+  const older = { QUOLL_BIN: buildRelease('aaaac7ce').binary };
+  try {
+    await zkServer('start', older);
+    await until('it serves', () => zkServer('status').catch(() => false));
+    assert.match(await zkServer('status', older), /^Client port.*\nMode: /);
+
+    // The server was started without this file, as by the script of 0.5.0.
+    const stale = 'JVMFLAGS=-Dzookeeper.4lw.commands.whitelist=srvr';
+    writeFile(`${root}/bin/zkEnv.sh`, `ZOOPIDFILE=other.pid; ZOO_LOG_DIR=/proc/removed; ${stale}`);
+    assert.match(await zkServer('stop'), /STOPPED/);
+    await assert.rejects(zkServer('status', older), { code: 1 });
+    await zkServer('start', { SERVER_JVMFLAGS: '-Dzookeeper.4lw.commands.whitelist=*' });
+    assert(existsSync(`${root}/other.pid`));
+    await until('it serves', () => zkServer('status').catch(() => false));
+    assert.equal(await fourLetterWord(port, 'ruok'), 'imok');
+  } finally {
+    await zkServer('stop');
+  }
 }
 
 export async function tlsScripts() {
@@ -152,6 +181,14 @@ export async function tlsScripts() {
   const status = (settings) => script(settings, 'zkServer.sh', 'status');
   await until('it serves', () => status(anyName).catch(() => false));
   await assert.rejects(status(client), { code: 1, stderr: /does not match/ });
+  await run(inRoot('zkServer.sh', 'status'), {
+    ZOOCFGDIR: root,
+    QUOLL_TLS_CA: 'ca.pem',
+    QUOLL_TLS_CERT: 'client-ops.pem',
+    QUOLL_TLS_SERVER_NAME: 'other.example',
+    JVMFLAGS: '-Djavax.net.ssl.trustStore=removed.jks',
+    JAVA_TOOL_OPTIONS: '-Dzookeeper.ssl.keyStore.location=removed.jks',
+  });
   const untrusted = anyName.filter((setting) => !setting.includes('trustStore'));
   await assert.rejects(status(untrusted), { code: 1, stderr: /certificate/ });
   const server = `127.0.0.1:${port}`;
