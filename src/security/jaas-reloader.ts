@@ -32,8 +32,10 @@ export class JaasReloader {
   }
 
   private async loadIfChanged(): Promise<void> {
-    const { source, logger, readFile, onChange } = this.options;
+    const { source, initial, logger, readFile, onChange } = this.options;
     const passwords = parsePasswords(await readFile(source.path), source);
+    rejectEmptyPasswords(passwords.clients, initial.clients);
+    rejectEmptyPasswords(passwords.peers?.users, initial.peers?.users);
     this.lastFailure = null;
     if (comparable(passwords) === this.current) return;
     this.current = comparable(passwords);
@@ -48,6 +50,16 @@ export class JaasReloader {
     this.lastFailure = reason;
     const fields = { path: source.path, reason };
     logger.error(fields, 'cannot reload the JAAS file; keeping the previous passwords');
+  }
+}
+
+type Users = ReadonlyMap<string, string> | null | undefined;
+
+/** A template whose secret is missing yields an empty password, with which anyone could log in. */
+function rejectEmptyPasswords(users: Users, atStart: Users): void {
+  for (const [name, password] of users ?? []) {
+    if (password === '' && atStart?.get(name) !== '')
+      throw new Error('a user_NAME option has an empty password; set it, or remove the option');
   }
 }
 
