@@ -20,11 +20,10 @@ function judge(faults: string[], serverId: number, quorum = {}, cuts: string[] =
         ...HEALTHY,
         phase: faults[id - 1] === 'stopping' ? 'stopping' : 'running',
         isDiskFull: faults[id - 1] === 'full',
-        isDiskStalled: faults[id - 1] === 'stalled',
-        conditions:
-          faults[id - 1] === 'rejected by 1'
-            ? [{ code: 'peer-handshake-failed', servers: [1] }]
-            : [],
+        isDiskStalled: faults[id - 1].includes('stalled'),
+        conditions: faults[id - 1].includes('rejected by 1')
+          ? [{ code: 'peer-handshake-failed', servers: [1] }]
+          : [],
       }),
       followers: id === 1 ? followers : null,
       votesWith:
@@ -83,7 +82,24 @@ it('applies weights', () => {
 });
 
 it('refuses to stop either end of a connection that could not be opened again', () => {
-  const verdicts = [1, 2, 3].map((id) => judge(['', '', 'rejected by 1'], id));
+  const verdicts = [1, 2, 3].map((id) => judge(['', '', 'rejected by 1', '', ''], id));
   expect(verdicts.map(({ safe }) => safe)).toEqual([false, true, false]);
   expect(verdicts[0].message).toContain('could not rejoin: new connections with servers 3 fail');
+});
+
+it('does not rest the remaining quorum on such a connection', () => {
+  expect(judge(['', '', 'rejected by 1'], 2)).toMatchObject({
+    safe: false,
+    message: expect.stringContaining('between the remaining servers 1 and 3 fail'),
+  });
+});
+
+it('tells whether a quorum would outlast a restart that corrects the credentials', () => {
+  const tells = (second: string) =>
+    judge(['', second, 'rejected by 1'], 3).message.includes('the other voters keep a quorum');
+  expect(['', 'hung', 'rejected by 1'].map(tells)).toEqual([true, false, false]);
+});
+
+it('allows the restart of a rejected server that is already out of service', () => {
+  expect(judge(['', '', 'stalled, rejected by 1'], 3).safe).toBe(true);
 });

@@ -1,7 +1,13 @@
 import { type QuorumSpec, Quorums } from '../paxos/quorum.ts';
 import { hasReason, type ServiceState } from '../server/service/state.ts';
 import type { FollowerStatus } from './status.ts';
-import { brokenLinks, brokenLinksText, electorates, type VoteLinks } from './vote-links.ts';
+import {
+  type BrokenLink,
+  brokenLinks,
+  brokenLinksText,
+  electorates,
+  type VoteLinks,
+} from './vote-links.ts';
 
 /** Far more than a leader has in flight to a healthy follower. */
 export const LAG_SLOTS_MAX = 1_000;
@@ -66,9 +72,9 @@ export function judgeStop(
     const message = `no quorum is possible without server ${serverId}`;
     return { safe: false, code: 'no-spare-voter', message, ready, notReady };
   }
-  const rejecting = failingHandshakes(serverId, reports).filter((id) => others.includes(id));
-  if (rejecting.length > 0) {
-    const message = `server ${serverId} could not rejoin: new connections with servers ${rejecting.join(', ')} fail; run "quoll explain peer-handshake-failed"`;
+  const risk = handshakeRisk(serverId, others, ready, reports, isQuorum);
+  if (risk !== null) {
+    const message = `${risk}; run "quoll explain peer-handshake-failed"`;
     return { safe: false, code: 'quorum-at-risk', message, ready, notReady };
   }
   const broken = brokenLinks(ready, reports);
@@ -81,6 +87,35 @@ export function judgeStop(
   const reasons = notReady.map(({ id, reason }) => `; server ${id} ${reason}`).join('');
   const message = `${count}, ${outcome}${reasons}`;
   return { safe, code: safe ? 'quorum-remains' : 'quorum-at-risk', message, ready, notReady };
+}
+
+/** Why the stop is unsafe although the open connections work; null if no handshake prevents it. */
+function handshakeRisk(
+  serverId: number,
+  others: readonly number[],
+  ready: readonly number[],
+  reports: readonly VoterReport[],
+  isQuorum: (ids: number[]) => boolean,
+): string | null {
+  // A follower that falls behind opens a new connection to catch up.
+  const failing = ready.flatMap((a) =>
+    failingHandshakes(a, reports)
+      .filter((b) => a < b && ready.includes(b))
+      .map((b): BrokenLink => [a, b]),
+  );
+  const keepsQuorum = electorates(ready, [...brokenLinks(ready, reports), ...failing]).some(
+    isQuorum,
+  );
+  const rejecting = failingHandshakes(serverId, reports).filter((id) => others.includes(id));
+  // A restart takes nothing from a server that is already out of service, and may repair it.
+  const isOut = reports.some(({ id, service }) => id === serverId && !service.countsForQuorum);
+  if (rejecting.length > 0 && !isOut) {
+    const rest = keepsQuorum ? '; the other voters keep a quorum' : '';
+    return `server ${serverId} could not rejoin: new connections with servers ${rejecting.join(', ')} fail${rest}`;
+  }
+  const [link] = failing;
+  if (keepsQuorum || link === undefined) return null;
+  return `new connections between the remaining servers ${link.join(' and ')} fail`;
 }
 
 /** The peers whose connections with `serverId` work only as long as they stay open. */

@@ -387,7 +387,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     isLogged: true,
     message: 'its open connections to peers work, but new ones fail with the current credentials',
     advice:
-      'Restart no server, because it could not rejoin. Correct the key stores, trust stores or JAAS files, or put unexpired previous ones back. The servers reload them without a restart.',
+      'Correct the key stores, trust stores or JAAS files, or put unexpired previous ones back. The servers reload them. A server that restarts before the correction cannot rejoin.',
   },
   'ignored-security-key': {
     ...WARNING,
