@@ -1,8 +1,11 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { CA_DAYS, createCertificates } from '../configuration/certs.ts';
 import { durationOption } from '../durations.ts';
 import { InvocationError } from '../exit-code.ts';
+import { printWarning } from '../terminal.ts';
 
 const HELP = `
 Existing files are kept, so a later run can add servers and clients under the same CA. Without
@@ -32,6 +35,9 @@ For a running ensemble, enable sslQuorum in stages: see docs/operating/security.
 const AFTER_RENEWAL = `Copy each created .pem file over the old one. Servers reload it within five seconds.
 Then check them: see docs/operating/security.md#renew-certificates.
 `;
+
+const NEW_CA =
+  'These certificates come from a new CA, which existing servers and clients do not trust. To renew theirs, pass the directory with the original ca-key.pem as --dir';
 
 interface CertsOptions {
   readonly dir: string;
@@ -70,7 +76,10 @@ export function registerCerts(program: Command, { terminal }: CommandContext): v
       const servers = hosts.map((names) => names.split(',').map((name) => name.trim()));
       const clients = isBare ? ['admin'] : (options.client ?? []);
       const request = { dir, installDir, renew, servers, clients, days: options.validFor };
+      const hasCa = existsSync(join(dir, 'ca-key.pem'));
       await createCertificates(request, (action, path) => terminal.out(`${action} ${path}\n`));
-      terminal.out(renew ? AFTER_RENEWAL : NEXT_STEPS);
+      // Not an error, because a script may pass --renew on its first run too.
+      if (renew && !hasCa) printWarning(terminal, `${dir} had no CA. ${NEW_CA}`);
+      else terminal.out(renew ? AFTER_RENEWAL : NEXT_STEPS);
     });
 }

@@ -1,9 +1,11 @@
 import { X509Certificate } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { Command } from 'commander';
 import { expect, it, onTestFinished } from 'vitest';
 import { expectMode } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
+import { registerCerts } from '../commands/certs.ts';
 import { layOut } from '../ensemble/ensemble-files.ts';
 import { type CertsRequest, createCertificates } from './certs.ts';
 
@@ -68,6 +70,20 @@ it('matches a partial list of servers by name, and a full list by position', asy
   expect(stores().map(names)).toEqual(['DNS:zk1', 'DNS:renamed', 'DNS:zk3']);
   for (const n of [2, 3]) rmSync(`${dir}/server-${n}.pem`);
   await expect(renew('zk3')).rejects.toThrow('no certificate');
+});
+
+it('does not advise replacing key stores if --renew had to create the CA', async () => {
+  const { dir } = workspace();
+  const renew = async () => {
+    const printed: string[] = [];
+    const print = (text: string) => printed.push(text);
+    const program = new Command();
+    registerCerts(program, { terminal: { out: print, err: print } });
+    await program.parseAsync(['certs', '--renew', '--dir', dir, '--host', 'zk1'], { from: 'user' });
+    return printed.join('').match(/had no CA|over the old one/g);
+  };
+  expect(await renew()).toEqual(['had no CA']);
+  expect(await renew()).toEqual(['over the old one']);
 });
 
 it.each([
