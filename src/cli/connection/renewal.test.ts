@@ -154,16 +154,55 @@ it("reloads the clients' SASL passwords, and keeps them if the file is half writ
   await expectIdentities(connected, ['bob']);
 });
 
-it('reloads the certificate of the metrics port', async () => {
-  const port = await freePort();
-  const { ca, changeCa, run } = await start((keyStore) => [
+it("reads a key store's renewed password file, in the server and in a command", async () => {
+  const passwordPath = `${(await TestCa.create()).directory}/password`;
+  writeFileSync(passwordPath, 'old\n');
+  const { ca, file, command, run, restart } = await start(() => [
+    `ssl.keyStore.passwordPath=${escapePath(passwordPath)}`,
+  ]);
+  const encrypted = async (issuer: TestCa, passphrase: string) => {
+    const { entry, tls } = await issuer.issue(passphrase);
+    const format = { type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase } as const;
+    return entry.key.export(format) + tls.cert;
+  };
+  const tlsCert = file('app.pem', await encrypted(ca, 'old'));
+  const args = { tlsCa: file('trusted', ca.pem), tlsCert, tlsPasswordFile: passwordPath };
+  const next = await TestCa.create();
+  file('server.pem', await encrypted(next, 'new'));
+  file('ca.pem', next.pem);
+  await run().server.reload();
+  // Until the password follows, the server keeps both previous stores.
+  const zk = await command(args);
+  await expectIdentities(zk, ['CN=old']);
+  writeFileSync(passwordPath, 'new\r\n');
+  file('app.pem', await encrypted(next, 'new'));
+  file('trusted', next.pem);
+  await run().server.reload();
+  await expectIdentities(await command(args), ['CN=new']);
+  await restart();
+  await expectIdentities(zk, ['CN=new']);
+});
+
+const HTTPS_LINES = {
+  admin: (port: number) => [
+    'admin.enableServer=true',
+    'admin.serverAddress=127.0.0.1',
+    `admin.serverPort=${port}`,
+    'admin.forceHttps=true',
+  ],
+  metrics: (port: number, keyStore: string) => [
     'metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider',
     'metricsProvider.httpHost=127.0.0.1',
     `metricsProvider.httpsPort=${port}`,
     `metricsProvider.ssl.keyStore.location=${keyStore}`,
     'metricsProvider.ssl.need.client.auth=false',
     'metricsProvider.ssl.want.client.auth=false',
-  ]);
+  ],
+};
+
+it.each(Object.entries(HTTPS_LINES))('reloads the certificate of the %s port', async (_, lines) => {
+  const port = await freePort();
+  const { ca, changeCa, run } = await start((keyStore) => lines(port, keyStore));
   const scrape = ({ pem }: TestCa) =>
     new Promise((resolve, reject) => {
       const url = `https://127.0.0.1:${port}/metrics`;
@@ -172,6 +211,7 @@ it('reloads the certificate of the metrics port', async () => {
         reject,
       );
     });
+  await expect.poll(() => scrape(ca), PATIENT).toBe(200);
   const next = await changeCa();
   await run().server.reload();
   expect(await scrape(next)).toBe(200);

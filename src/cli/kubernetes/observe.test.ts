@@ -2,9 +2,14 @@ import { Readable } from 'node:stream';
 import { afterEach, expect, it, vi } from 'vitest';
 import { PodObserver } from './observe.ts';
 
-vi.mock('node:fs', () => ({ readFileSync: () => 'test' }));
+const account = vi.hoisted(() => new Map<string | undefined, string>());
+vi.mock('node:fs', () => ({
+  readFileSync: (path: string) => account.get(path.split('/').at(-1)) ?? 'test',
+}));
+vi.mock('node:dns/promises', () => ({ lookup: async () => ({}) }));
 
 afterEach(() => {
+  account.clear();
   vi.restoreAllMocks();
   vi.unstubAllEnvs();
 });
@@ -36,4 +41,27 @@ it.each([
   await observer.observe();
   expect((await observer.observe()).notCountedBy).toEqual(expected);
   expect(observer.apiError).toBeNull();
+});
+
+it("uses the service account's renewed token and CA once the old ones have ended", async () => {
+  let valid = 'old';
+  const get = (_: string, { ca, headers }, onResponse: (response: Readable) => void) => {
+    const isAccepted = ca === valid && headers?.authorization === `Bearer ${valid}`;
+    const body = JSON.stringify({ metadata: {}, spec: { replicas: 1 }, status: {} });
+    const response = Readable.from([body], { objectMode: false });
+    onResponse(Object.assign(response, { statusCode: isAccepted ? 200 : 401 }));
+    return { on: () => {} };
+  };
+  vi.stubEnv('KUBERNETES_SERVICE_HOST', '127.0.0.1');
+  vi.spyOn(process, 'getBuiltinModule').mockReturnValue({ get });
+  const observer = new PodObserver({ set: 'zk', ordinal: 0 }, 8080);
+  const errorWith = async (secret: string) => {
+    account.set('token', `${secret}\n`).set('ca.crt', secret);
+    await observer.observe();
+    return observer.apiError;
+  };
+  expect(await errorWith('old')).toBeNull();
+  valid = 'new';
+  expect(await errorWith('old')).toContain('status 401');
+  expect(await errorWith('new')).toBeNull();
 });
