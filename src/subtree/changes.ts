@@ -1,7 +1,7 @@
 /** Turns the targets of a plan into requests, as exactly as the destination allows. */
 
 import { parentPath } from '../base/path.ts';
-import { compareVersions } from '../base/znode-version.ts';
+import { compareVersions, VERSION_MIN, versionAfter } from '../base/znode-version.ts';
 import { Perm } from '../protocol/constants.ts';
 import { NO_VERSION } from '../protocol/exact.ts';
 import { isSameAcl, OPEN_ACL } from './acl.ts';
@@ -31,6 +31,8 @@ export interface Writes {
   readonly counters: readonly PlannedCounter[];
   /** Existing znodes whose versions stay too low, for lack of the admin permission. */
   readonly lowVersions: readonly string[];
+  /** Znodes whose versions stay too low, because they cannot be made to wrap. */
+  readonly unwrappedVersions: readonly string[];
 }
 
 export interface WriteMode {
@@ -38,6 +40,8 @@ export interface WriteMode {
   /** The znodes return to a parent that has counted them before. */
   readonly isUndo: boolean;
 }
+
+type ExactTarget = ExactFields & { readonly advancesParent: boolean };
 
 interface Family {
   least: number;
@@ -60,6 +64,7 @@ export async function writesOf(
   const exactCounters: PlannedCounter[] = [];
   const lowCounters: LowCounter[] = [];
   const lowVersions: string[] = [];
+  const unwrappedVersions: string[] = [];
   await eachPaced(targets, (target) => {
     const { path, current, stat, counter } = target;
     const family = families.get(path);
@@ -71,13 +76,9 @@ export async function writesOf(
     const canBeExact = hasExactWrites && counter !== undefined;
     const advancesParent = families.get(parentPath(path))?.advances ?? true;
     const exact = { counter: wanted, stat, advancesParent };
-    let change = changeOf(target, canBeExact && mayRaise ? exact : undefined);
-    // The exact request is a little longer, so data at the limit needs the ordinary one.
-    const fits = change === null || requestBytes(tree, [change]) <= tree.requestBytesMax;
-    if (!fits) change = changeOf(target, undefined);
-    if (change !== null) changes.push(...withWrap(tree, target, change));
-    if (!fits && current === null && (wanted > 0 || stat !== undefined))
-      changes.push({ kind: 'raise', path, exact });
+    const own = changesOf(tree, target, canBeExact && mayRaise ? exact : undefined);
+    changes.push(...own);
+    if (canBeExact && mayRaise && staysBeforeWrap(target, own)) unwrappedVersions.push(path);
     if (canBeExact && !mayRaise && isVersionLow(target)) lowVersions.push(path);
     const isSet = canBeExact && (mayRaise || before >= wanted);
     if (family !== undefined) family.advances = !isSet || (before > wanted && !isUndo);
@@ -86,7 +87,8 @@ export async function writesOf(
     if (!isSet && wanted > before + created)
       lowCounters.push({ path, value: before + created, least: Math.min(least, wanted), wanted });
   });
-  return { changes, counters: [...exactCounters, ...planSteps(lowCounters)], lowVersions };
+  const counters = [...exactCounters, ...planSteps(lowCounters)];
+  return { changes, counters, lowVersions, unwrappedVersions };
 }
 
 async function familiesOf(
@@ -118,10 +120,19 @@ function isVersionLow(target: Target): boolean {
   );
 }
 
-function changeOf(
-  target: Target,
-  exact: (ExactFields & { readonly advancesParent: boolean }) | undefined,
-): Change | null {
+function changesOf(tree: Tree, target: Target, exact: ExactTarget | undefined): Change[] {
+  const change = changeOf(target, exact);
+  if (change === null) return [];
+  if (exact === undefined || requestBytes(tree, [change]) <= tree.requestBytesMax)
+    return withWrap(tree, target, change);
+  // An exact create is a little longer, so data at the limit needs the ordinary one.
+  const changes = changesOf(tree, target, undefined);
+  if (exact.counter > 0 || exact.stat !== undefined)
+    changes.push({ kind: 'raise', path: target.path, exact });
+  return changes;
+}
+
+function changeOf(target: Target, exact: ExactTarget | undefined): Change | null {
   const { path, data, acl, current, lifetime } = target;
   if (current === null)
     return { kind: 'create', path, data, acl: acl ?? OPEN_ACL, lifetime, exact };
@@ -137,13 +148,13 @@ function changeOf(
 function raisedStat(target: Target, wanted: ExactFields['stat']): ExactFields['stat'] {
   if (wanted === undefined || target.current === null) return wanted;
   const { version, aversion } = target.current.stat;
-  const ifLater = (value: number, current: number): number =>
-    compareVersions(value, current) > 0 ? value : NO_VERSION;
+  const isLater = (value: number, current: number): boolean => compareVersions(value, current) > 0;
+  // The setACL that follows adds one.
+  const beforeSetAcl = (wanted.aversion - Number(needsSetAcl(target))) | 0;
   return {
     ...wanted,
-    version: ifLater(wanted.version, version),
-    // The setACL that follows adds one.
-    aversion: ifLater((wanted.aversion - Number(needsSetAcl(target))) | 0, aversion),
+    version: isLater(wanted.version, version) ? wanted.version : NO_VERSION,
+    aversion: isLater(wanted.aversion, aversion) ? beforeSetAcl : NO_VERSION,
   };
 }
 
@@ -157,4 +168,19 @@ function withWrap(tree: Tree, target: Target, change: Change): Change[] {
   const mayWrite = ((current.perms ?? 0) & Perm.write) !== 0;
   const fits = writes.every((write) => requestBytes(tree, [write]) <= tree.requestBytesMax);
   return mayWrite && fits ? writes : [change];
+}
+
+/** Whether the changes of a target leave a version positive that should have become negative. */
+function staysBeforeWrap(target: Target, changes: readonly Change[]): boolean {
+  const { stat, current, action } = target;
+  if (stat === undefined || action === 'skip') return false;
+  // Only an ordinary create is followed by another change, and it gives both versions 0.
+  if (current === null) return changes.length > 1 && (stat.version < 0 || stat.aversion < 0);
+  const lastSet = changes.findLast((change) => change.kind === 'set');
+  const version = lastSet === undefined ? current.stat.version : versionAfter(lastSet.version);
+  const wrapsAcl = needsSetAcl(target) && stat.aversion === VERSION_MIN;
+  return (
+    needsWrap(version, stat.version) ||
+    (needsWrap(current.stat.aversion, stat.aversion) && !wrapsAcl)
+  );
 }

@@ -1,5 +1,6 @@
 import { afterAll, expect, it } from 'vitest';
 import { GUARD_CLIENT_SHARE, GUARDS_MAX } from '../base/limits.ts';
+import { VERSION_MIN } from '../base/znode-version.ts';
 import { connect } from '../entry/client.ts';
 import { startServer } from '../entry/testing.ts';
 import { GuardAction } from '../protocol/exact.ts';
@@ -46,6 +47,48 @@ it.each([
   await copySubtree(at(root), at(`${root}-copy`, via), { exact: true });
   expect(await exactly(zk, `${root}-copy`)).toEqual(expected);
   expect((await tree.announcement())?.guards).toEqual([]);
+});
+
+const WRAPPED = VERSION_MIN + 5;
+
+function createAt(path: string, { version = 0, aversion = 0, perms = 31, text = '' }) {
+  const exact = {
+    counter: 0,
+    stat: { version, aversion, ctime: 1, mtime: 1 },
+    advancesParent: true,
+  };
+  return tree.commit([{ kind: 'create', path, data: Buffer.from(text), acl: world(perms), exact }]);
+}
+
+/** Copies `root` exactly over `root-copy`, and returns the notes. */
+async function overwrite(root: string) {
+  const notes: string[] = [];
+  const onNote = (note: string) => notes.push(note);
+  await copySubtree(at(root), at(`${root}-copy`), {
+    exact: true,
+    existing: 'overwrite',
+    onNote,
+  });
+  return notes;
+}
+
+it.each([
+  ['/wrap-data', { version: WRAPPED }, {}, true],
+  ['/wrap-acl-once', { aversion: VERSION_MIN, perms: 29 }, {}, true],
+  ['/wrap-acl', { aversion: WRAPPED }, {}, false],
+  ['/wrap-unwritable', { version: WRAPPED, perms: 29 }, { perms: 29 }, false],
+])('copies the wrapped version of %s, or says that it cannot', async (root, from, to, isExact) => {
+  await createAt(root, from);
+  await createAt(`${root}-copy`, to);
+  expect(await overwrite(root)).toEqual(isExact ? [] : [expect.stringContaining('has wrapped')]);
+  if (isExact) expect(await exactly(zk, `${root}-copy`)).toEqual(await exactly(zk, root));
+});
+
+it('does not take a wrapped ACL version back to 0', async () => {
+  await createAt('/young', { perms: 29, text: 'new' });
+  await createAt('/young-copy', { aversion: WRAPPED });
+  await overwrite('/young');
+  expect((await zk.exists('/young-copy'))?.aversion).toBe(WRAPPED + 1);
 });
 
 it('keeps only the counters in a plain copy', async () => {

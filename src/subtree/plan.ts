@@ -116,7 +116,7 @@ export async function planWrite(
 }
 
 function notesOf(source: Subtree, plan: Omit<Plan, 'notes'>): string[] {
-  const { announcement, lowVersions, lostTtls, changes, label } = plan;
+  const { announcement, lowVersions, unwrappedVersions, lostTtls, changes, label } = plan;
   const notes: string[] = [];
   if (announcement?.writes !== true && changes.length > 0) {
     const why =
@@ -129,6 +129,10 @@ function notesOf(source: Subtree, plan: Omit<Plan, 'notes'>): string[] {
   if (lowVersions.length > 0)
     notes.push(
       `raising versions needs the admin permission, so they stay lower in ${somePaths(lowVersions)}`,
+    );
+  if (unwrappedVersions.length > 0)
+    notes.push(
+      `a data or ACL version has wrapped to a negative number, which cannot be set in ${somePaths(unwrappedVersions)}`,
     );
   // An undo says so in its difference.
   if (lostTtls.size > 0 && label !== UNDO_LABEL)
