@@ -1,7 +1,7 @@
 import { afterAll, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { VERSION_MAX, VERSION_MIN } from '../../base/znode-version.ts';
-import { connect, LiveConfig } from '../../entry/client.ts';
+import { AtomicValue, connect, json, LiveConfig, SharedValue } from '../../entry/client.ts';
 import { TestRun } from '../../runtime/running-server.test-helper.ts';
 import { exactly } from '../../subtree/subtree.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
@@ -98,4 +98,15 @@ it.each([VERSION_MAX - 2, -4])('a configuration keeps its history from %i on', a
   expect(await zk.getChildren(path)).toHaveLength(4);
   await config.rollback(versions[2]);
   expect((await zk.getData(path, { as: 'json' })).data).toBe(3);
+});
+
+it('a shared value loads at version -1, and concurrent updates from there all count', async () => {
+  const path = await znodeAt(-1, { text: '7' });
+  const shared = await new SharedValue(zk, path, json<number>(), 0).start();
+  expect(shared.value).toBe(7);
+  const other = await connect(server);
+  const values = [shared, new AtomicValue(other, path, json<number>(), 0)];
+  await Promise.all(values.map((value) => value.update((count) => count + 1)));
+  expect((await shared.get()).value).toBe(9);
+  await Promise.all([shared.close(), other.close()]);
 });

@@ -24,6 +24,7 @@ import { copyOf, isCopyable } from '../common/copies.ts';
 import { withinLimits } from '../common/deadline.ts';
 import { numberArgument, recipeOptions } from '../common/options.ts';
 import { awaitStep, queueUpdate } from '../common/update-queue.ts';
+import { addVersionBump } from '../common/version-bump.ts';
 import { acrossSessions } from '../common/waiting.ts';
 
 export interface ValueOptions {
@@ -47,6 +48,8 @@ export class AtomicValue<T> {
   protected readonly codec: RecipeCodec<T>;
   private readonly makeInitial: () => T;
   private readonly options: ValueOptions;
+  /** The last read found a znode at version -1. Older servers reach it after 2^32 - 1 writes. */
+  private isAtAnyVersion = false;
 
   /** The value is `initial` while the znode does not exist. */
   constructor(zk: Client, path: string, codec: Codec<T>, initial: T, options: ValueOptions = {}) {
@@ -139,9 +142,11 @@ export class AtomicValue<T> {
   protected async stored(options?: CallOptions): Promise<Versioned<Uint8Array | null>> {
     try {
       const { data, stat } = await this.zk.getData(this.path, options);
+      this.isAtAnyVersion = stat.version === NO_ZNODE;
       return { value: data, version: stat.version };
     } catch (error) {
       if (!(error instanceof NoNodeError)) throw error;
+      this.isAtAnyVersion = false;
       return { value: null, version: NO_ZNODE };
     }
   }
@@ -164,6 +169,7 @@ export class AtomicValue<T> {
     try {
       if (version !== NO_ZNODE)
         return (await zk.setData(path, data, { version, ...options })).version;
+      if (this.isAtAnyVersion) await this.skipAnyVersion(options);
       await zk.createRecursive(path, data, { parents: 'container', ...this.options, ...options });
       return 0;
     } catch (error) {
@@ -171,6 +177,15 @@ export class AtomicValue<T> {
       if (CHANGED.some((one) => error instanceof one)) return null;
       throw error;
     }
+  }
+
+  /** No write can require version -1, so this moves the znode to version 0 with the same data. */
+  private async skipAnyVersion(options: CallOptions): Promise<void> {
+    this.isAtAnyVersion = false;
+    const multi = this.zk.multi();
+    await addVersionBump(this.zk, multi, this.path, options);
+    // The write matches any version. The check after it fails if another client wrote first.
+    await multi.check(this.path, { version: 0 }).commit(options);
   }
 
   /**

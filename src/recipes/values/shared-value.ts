@@ -230,7 +230,7 @@ export class SharedValue<T> extends AtomicValue<T> {
   private async read(how: ReadOptions): Promise<Stored> {
     for (;;) {
       const now = await this.stored(how);
-      if (now.version !== -1 || (await this.zk.exists(this.path, how)) === null) return now;
+      if (now.value !== null || (await this.zk.exists(this.path, how)) === null) return now;
     }
   }
 }
