@@ -10,6 +10,7 @@ export const RULES = [
   ['src/state/', 'resources/calls sim/few durability/kill differential/standalone'],
   ['src/protocol/', 'package/examples differential/standalone'],
   ['src/replica/', 'resources/calls sim/few ensemble/kill ensemble/expiry slow/outages'],
+  ['src/liveness/', 'sim/few ensemble/expiry slow/outages'],
   ['src/cluster/', 'sim/few ensemble/kill ensemble/replace ensemble/observer slow/outages'],
   ['src/storage/', 'sim/few durability/kill ensemble/damage durability/strace'],
   ['src/server/', 'resources/calls sim/few operators/tenants differential/standalone'],
