@@ -12,6 +12,7 @@ import type { ListingOptions } from './listing.ts';
 import { listNames, listOrigins, NEXT_ROOT, ROOT } from './names.ts';
 import type { Objects } from './objects.ts';
 import type { Range } from './ranges.ts';
+import { listSightings } from './sighting.ts';
 import { objectCount } from './span.ts';
 import { SILENCE_MS } from './tuning.ts';
 import { isUnused } from './unused.ts';
@@ -65,7 +66,9 @@ export class Archive {
       if (catalog.keyError !== null && !objects.hasKeys) throw catalog.keyError;
       catalog.joinAcrossLosses();
       await catalog.traceChains(objects);
-      histories.push(...historiesOf(catalog, await listOrigins(store, cluster), nowMs, storeNowMs));
+      const origins = await listOrigins(store, cluster);
+      const sightings = origins.length === 0 ? [] : await listSightings(store, cluster);
+      histories.push(...historiesOf(catalog, origins, nowMs, storeNowMs, sightings));
     }
     histories.sort((a, b) => a.writtenMs - b.writtenMs);
     for (const [i, history] of histories.slice(0, -1).entries()) {

@@ -2,6 +2,7 @@ import type { Catalog, Chain } from './catalog.ts';
 import type { Host } from './hosts.ts';
 import type { IndexObject, Origin } from './names.ts';
 import { breakText, type Range, rangesOf, withExpiry } from './ranges.ts';
+import type { Sighting } from './sighting.ts';
 import type { IndexEntry } from './span.ts';
 import { SILENCE_MS } from './tuning.ts';
 import { isInFuture, lastUploadMs, uploadedMs } from './upload-dates.ts';
@@ -25,6 +26,8 @@ export interface History extends Chain {
   readonly writtenMs: number;
   /** The ensembles whose data it was restored or rescued from. */
   readonly origins: readonly Origin[];
+  /** Where their histories ended when this one began. Versions before 0.6.0 record none. */
+  readonly sightings: readonly Sighting[];
   /** The machines that uploaded its own objects. Version 0.2.0 does not record them. */
   readonly hosts: readonly Host[];
   /** It has no transaction, and an ensemble has uploaded another history since. */
@@ -36,6 +39,7 @@ export function historiesOf(
   origins: readonly Origin[],
   nowMs: number,
   storeNowMs?: number,
+  sightings: readonly Sighting[] = [],
 ): History[] {
   const dates = { nowMs, storeNowMs };
   const { cluster } = catalog;
@@ -71,6 +75,7 @@ export function historiesOf(
         ...one,
         sinceMs: uploadedMs(one.sinceMs, one.storedMs, dates),
       })),
+      sightings,
       hosts: hosts.filter(({ writer }) => writers.has(writer)),
     };
   });
@@ -98,11 +103,24 @@ export function hasId({ cluster, own }: History, id: string): boolean {
  * beside a running ensemble does not replace it.
  */
 export function replaces(successor: History, history: History, nowMs: number): boolean {
-  // The reader's clock may be behind, and `writtenMs` may then have ignored correct dates.
+  const sightings = successor.sightings.filter(({ parent }) => parent === history.cluster);
+  if (sightings.some((one) => hasUploadedSince(history, one))) return false;
+  // An origin in the future proves nothing alone, because its writer's clock may have been ahead.
+  // If the reader's clock is behind instead, `writtenMs` may have ignored correct dates.
   const isLater = ({ sinceMs }: Origin): boolean =>
     isInFuture(sinceMs, nowMs)
-      ? history.own.every(({ writtenMs }) => sinceMs > writtenMs)
+      ? sightings.length > 0 && history.own.every(({ writtenMs }) => sinceMs > writtenMs)
       : sinceMs > history.writtenMs;
   const since = successor.origins.filter(({ parent }) => parent === history.cluster);
   return successor.ranges.length > 0 && since.length > 0 && since.every(isLater);
+}
+
+function hasUploadedSince({ head, own, writtenMs }: History, seen: Sighting): boolean {
+  if (head.slot > seen.slot) return true;
+  // Without a date, the objects may only have been hidden, or not yet copied to this store.
+  if (seen.writtenMs === 0 || writtenMs <= seen.writtenMs) return false;
+  // An idle ensemble only renews the mark at its head.
+  return own.some(
+    (one) => one.kind === 'mark' && one.to.slot === head.slot && one.writtenMs > seen.writtenMs,
+  );
 }

@@ -87,6 +87,10 @@ describe('in a directory', () => {
     expect((await read('directory', [1, 10, 3], 4, 5)).choose().cluster).toBe(RESTORED);
   });
 
+  it('an origin in the future replaces nothing by its date alone', async () => {
+    expect((await read('directory', [1, 4], 10, 5)).candidates).toHaveLength(2);
+  });
+
   it('an ensemble whose clock is still ahead stays active', async () => {
     const archive = await read('directory', [1, 13], 4, 5);
     expect(archive.isExtended(archive.choose('a'), dateOf(5))).toBe(true);

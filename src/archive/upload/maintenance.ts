@@ -5,6 +5,7 @@ import { hostKey } from '../hosts.ts';
 import { OverBudget } from '../listing.ts';
 import { type IndexObject, listOrigins, originKey, type Point } from '../names.ts';
 import { type Range, rangesOf } from '../ranges.ts';
+import { currentSightingKey } from '../sighting.ts';
 import type { IndexEntry } from '../span.ts';
 import { restAfterListingMs } from '../tuning.ts';
 import { Cleanup } from './cleanup.ts';
@@ -184,9 +185,13 @@ export class Maintenance {
     const { cluster } = this.writer;
     const ancestors = await readAncestors({ disk, checksums: objects.io.checksums }, dataDir);
     const known = ancestors.length === 0 ? [] : await listOrigins(objects.store, cluster);
-    for (const parent of ancestors.map(({ clusterId }) => hexOf(clusterId))) {
+    for (const { clusterId, end } of ancestors) {
+      const parent = hexOf(clusterId);
       if (known.some((origin) => origin.parent === parent)) continue;
-      await this.writer.put(originKey(cluster, { parent, sinceMs: clock.wallMs() }));
+      const sinceMs = clock.wallMs();
+      // This comes first, because readers judge an origin without a sighting by its date alone.
+      await this.writer.put(await currentSightingKey(objects.store, cluster, parent, end.slot));
+      await this.writer.put(originKey(cluster, { parent, sinceMs }));
     }
     // A member that has just joined may not have learned them yet.
     this.hasOrigins = ancestors.length > 0;

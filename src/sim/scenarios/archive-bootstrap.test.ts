@@ -349,3 +349,41 @@ describe('voters that differ in their archive', () => {
     expect(versionsIn(await next.start())).toEqual(versions);
   });
 });
+
+describe('a restored ensemble whose clock is ahead, in a store without dates', () => {
+  async function startRestored(site: Site, aheadSeconds: number, until?: { zxid: number }) {
+    site.bucket.hasClock = false;
+    const archive = await site.read();
+    const restored = new Ensemble(site, 'r', 1);
+    await restoreInto(site, restored, archive.source(archive.choose(), until));
+    (restored.servers[0] as SimServer).clock.wallAheadMs = aheadSeconds * 1_000;
+    await write(site, await restored.start());
+    return restored;
+  }
+
+  it.each([
+    ['writes', 300],
+    ['writes', 700_000],
+    ['is idle', 300],
+    ['is idle', 700_000],
+  ])('does not replace an original that %s (%i s)', async (activity, aheadSeconds) => {
+    const { site, old } = await lost(1);
+    await old.start();
+    await site.wait(10);
+    const { lastSlot } = old;
+    (await startRestored(site, aheadSeconds)).kill();
+    if (activity === 'writes') await write(site, old);
+    else expect(old.lastSlot).toBe(lastSlot);
+    old.kill();
+    await site.wait(400);
+    const archive = await site.read();
+    expect(() => archive.choose()).toThrow('several histories');
+  });
+
+  it.each([0, 10])('replaces a lost original, without its last %i writes', async (dropped) => {
+    const { site, zxid } = await lost(1);
+    const until = dropped === 0 ? undefined : { zxid: zxid - dropped };
+    const restored = await startRestored(site, 700_000, until);
+    expect(restored.has((await site.read()).choose().head)).toBe(true);
+  });
+});
