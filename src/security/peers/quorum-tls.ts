@@ -29,7 +29,9 @@ export function quorumTls(
   checkUsages(config, service.context);
   const isPeer = (certificate: X509Certificate): boolean =>
     allows(certificate, SERVER_AUTH) || hasCallersAnchor(certificate, service.context);
-  const dialsAsClient = (): boolean => !isPeer(outgoing.material.certificate);
+  // A client's certificate that is reloaded into the only key store must not admit all clients.
+  const hasOwnStore = outgoing.config.keyStore.path !== path;
+  const dialsAsClient = (): boolean => hasOwnStore && !isPeer(outgoing.material.certificate);
   if (dialsAsClient()) logger.warn({ path: outgoing.config.keyStore.path }, SHARED_CA);
   const verifiesHosts = verifiesPeerHosts(config, own);
   if (config.verifiesHosts === 'auto' && !verifiesHosts) logger.warn({ path }, UNVERIFIED);
