@@ -1,17 +1,19 @@
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { Writer } from '../base/writer.ts';
+import { MessageChannel } from '../cluster/security/message-channel.ts';
 import { FrameType } from '../cluster/transport/frames.ts';
 import { encodeHello, Purpose } from '../cluster/transport/hello.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { Op } from '../protocol/constants.ts';
 import { EXPIRED, TestCa } from '../security/tls/certificates.test-helper.ts';
+import { encodeOperatorRequest } from '../server/operator-request.ts';
 import { pathBody, setBody } from '../server/server.test-helper.ts';
 import { ensembleOf, type TestEnsemble } from './ensemble.test-helper.ts';
 import * as quorumPort from './roles/quorum-port.ts';
@@ -161,12 +163,78 @@ it.each([
       (one) => one.code === code,
     );
   await ensemble.until(async () => (await reasonAt(2))?.servers.join() === '1');
-  // A server without a key just closes the connection, as a proxy of a stopped server does.
+  // A server without a key closes the connection without giving a reason.
   if (slip !== 'no key')
     await ensemble.until(async () => (await reasonAt(1))?.servers.join() === '2');
   await ensemble.stopServer(1);
   await ensemble.until(async () => (await reasonAt(2)) === undefined);
 });
+
+const SUPER = `DigestAuthenticationProvider.superDigest=super:${createHash('sha1').update('super:pw').digest('base64')}`;
+
+async function recoveryPlan(run: TestRun) {
+  const client = await run.connect();
+  const credentials = [{ scheme: 'digest', auth: 'super:pw' }];
+  client.send(encodeOperatorRequest(JSON.stringify({ command: 'plan-recovery', credentials })));
+  await client.closed;
+  return JSON.parse(new TextDecoder().decode(client.received)).result;
+}
+
+async function failedHandshakes(run: TestRun) {
+  const { reasons } = JSON.parse(await run.word('hlth')).service;
+  return reasons.find(({ code }) => code === 'peer-handshake-unanswered')?.servers.join();
+}
+
+it.each([
+  ['a key', 'nothing'],
+  ['TLS', 'a key'],
+  ['nothing', 'TLS'],
+  ['nothing', 'SASL'],
+  ['SASL and a key', 'SASL'],
+])('a server with %s is not recovered beside a quorum with %s', async (own, others) => {
+  const { ca, lines } = await credentials();
+  writeFileSync(`${ca.directory}/keys`, Buffer.alloc(32, 1).toString('base64'));
+  let kind = others;
+  const linesOf = () => [
+    ...(kind.includes('TLS') ? [...lines, 'sslQuorum=true'] : []),
+    ...(kind.includes('SASL') ? [...lines, ...SASL] : []),
+    ...(kind.includes('key') ? [`gossip.keyFile=${escapePath(ca.directory)}/keys`] : []),
+  ];
+  const ensemble = await ensembleOf([SUPER], { linesOf });
+  await ensemble.stopServer(3);
+  kind = own;
+  await ensemble.startServer(3);
+  const odd = ensemble.run(3);
+  await ensemble.until(async () => (await recoveryPlan(odd)) !== undefined);
+  expect(await recoveryPlan(odd)).toMatchObject({ refusal: expect.stringMatching(/is running/) });
+  await ensemble.until(async () => (await failedHandshakes(odd)) === '1,2');
+});
+
+it('is not recovered while its handshakes time out, but beside a proxy and a hung peer', async () => {
+  const ensemble = await ensembleOf([SUPER, ...(await credentials()).lines, ...SASL]);
+  await ensemble.stopServer(3);
+  // New logins stall after the key exchange, as they do if the KDC hangs.
+  const { send } = MessageChannel.prototype;
+  const begun = new WeakSet();
+  const stall = vi.spyOn(MessageChannel.prototype, 'send').mockImplementation(function (message) {
+    if (!begun.has(this)) send.call(this, message);
+    begun.add(this);
+  });
+  onTestFinished(() => stall.mockRestore());
+  await ensemble.startServer(3);
+  const odd = ensemble.run(3);
+  await ensemble.until(async () => (await failedHandshakes(odd)) === '1,2');
+  expect((await recoveryPlan(odd)).refusal).toMatch(/is running/);
+  const standIns = [(socket: Socket) => socket.destroy(), (socket: Socket) => socket.resume()];
+  for (const [i, accept] of standIns.entries()) {
+    await ensemble.stopServer(i + 1);
+    const server = createServer((socket) => accept(socket.on('error', () => {})));
+    onTestFinished(() => void server.close());
+    server.listen(Number(ensemble.joinAddress(i + 1).split(':')[1]), '127.0.0.1');
+    await once(server, 'listening');
+  }
+  await ensemble.until(async () => (await recoveryPlan(odd)).refusal === null);
+}, 90_000);
 
 it('installs a snapshot over TLS', async () => {
   const lines = [...(await credentials()).lines, 'sslQuorum=true'];

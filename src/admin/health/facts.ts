@@ -68,6 +68,7 @@ export const REJECTED: readonly string[] = [
   'cluster-key-mismatch',
   'peer-certificate-rejected',
   'peer-login-rejected',
+  'peer-handshake-unanswered',
 ];
 
 /** The reasons for which a server's own disk takes no writes. */

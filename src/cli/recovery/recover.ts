@@ -21,6 +21,7 @@ const STATES: Readonly<Record<SurvivorState, string>> = {
   empty: 'empty',
   unreachable: 'unreachable',
   rejecting: 'credentials do not match',
+  'handshake-failed': 'running, but the handshake fails',
   serving: 'has a leader',
   starting: 'starting',
   unknown: 'earlier version',

@@ -13,6 +13,8 @@ export type SurvivorState =
   | 'unreachable'
   /** It runs, but one of the two servers does not accept the other's credentials. */
   | 'rejecting'
+  /** It runs, but this server's connections to it are closed or time out. */
+  | 'handshake-failed'
   /** It has a leader. */
   | 'serving'
   | 'starting'
@@ -33,7 +35,7 @@ export interface Survivor {
 /** What a server answered; `refused` if it runs but gave no note. */
 export interface PeerAnswer {
   readonly serverId: number;
-  readonly answer: LineageNote | 'refused' | 'rejecting' | 'silent';
+  readonly answer: LineageNote | 'refused' | 'rejecting' | 'handshake-failed' | 'silent';
   /** Whether its history conflicts with this server's; null if the hashes do not tell. */
   readonly conflicts?: boolean | null;
   /** Its volume was last used at other addresses, so its leader is another ensemble's. */
@@ -92,7 +94,7 @@ function stateOf(
   clusterId: Uint8Array | null,
 ): SurvivorState {
   if (answer === 'silent') return 'unreachable';
-  if (answer === 'rejecting') return answer;
+  if (answer === 'rejecting' || answer === 'handshake-failed') return answer;
   if (answer === 'refused') return 'unknown';
   if (answer.clusterId === null) return 'empty';
   if (findAncestor(answer.ancestors, clusterId) !== undefined) return 'recovered';
@@ -109,6 +111,10 @@ const REFUSALS: readonly (readonly [SurvivorState, string])[] = [
   [
     'rejecting',
     'is running, but its cluster key, certificate or SASL credentials do not match those of this server, so a quorum may be alive; correct them, and run "quoll status"',
+  ],
+  [
+    'handshake-failed',
+    'is running, but completes no handshake with this server, so a quorum may be alive; compare gossip.keyFile, sslQuorum and quorum.auth.* on both, and run "quoll status" against it',
   ],
   ['recovered', 'has already been recovered; run "quoll status" against it'],
   ['recovering', 'is being recovered by another command'],

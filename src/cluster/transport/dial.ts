@@ -6,6 +6,7 @@ import { encodeHello, type Hello } from './hello.ts';
 import type { PeerIo } from './listener.ts';
 import { PROBE_EVERY_MS, probeNetwork } from './outage.ts';
 import { failedCredential, refusedCredential } from './rejections.ts';
+import { isRunningAt } from './running-check.ts';
 
 export interface Manner {
   /** An untrusted peer may send only short frames. */
@@ -55,13 +56,19 @@ export function dial(
     io.timeouts.waited(phase, address, io.nowMs() - sinceMs);
     sinceMs = io.nowMs();
   };
+  const noteUnanswered = (): void =>
+    io.rejections?.noteUnanswered(address, () => isRunningAt(io, clock, address, hello));
   const open = (stream: Stream): FrameStream => {
     endPhase();
     const opened = new FrameStream(stream, io, { onFrame: () => {}, onClose: () => {} });
     frames = opened;
     if (isTrusted) opened.trust();
     opened.handler = handler(opened);
-    noteFirstAnswer(io, address, opened, handshakes > 0);
+    // Only SASL gives a dialled stream credentials, and a login follows the certificate's check.
+    const endsWithTls = handshakes > 0 && stream.credentials === undefined;
+    noteFirstAnswer(io, address, opened, () =>
+      endsWithTls ? io.rejections?.note(address, 'certificate') : noteUnanswered(),
+    );
     encodeHello(opened.begin(FrameType.hello), hello, io.level);
     opened.end();
     return opened;
@@ -71,7 +78,9 @@ export function dial(
     // If the peer closes the connection between the two handshakes, see `noteFirstAnswer`.
     const otherwise = handshakes > 1 ? 'certificate' : null;
     const isInHandshake = error !== undefined && handshakes > 0;
-    io.rejections?.note(address, isInHandshake ? (failedCredential(error) ?? otherwise) : null);
+    const credential = isInHandshake ? (failedCredential(error) ?? otherwise) : null;
+    if (credential === null && handshakes > 0) noteUnanswered();
+    else io.rejections?.note(address, credential);
     failed();
   };
   const reached = (): void => {
@@ -98,7 +107,12 @@ export function dial(
 }
 
 /** Records whether the peer accepts this server's credentials, and then steps out of the way. */
-function noteFirstAnswer(io: PeerIo, address: Peer, frames: FrameStream, isSecure: boolean): void {
+function noteFirstAnswer(
+  io: PeerIo,
+  address: Peer,
+  frames: FrameStream,
+  onPromptClose: () => void,
+): void {
   const { rejections } = io;
   if (rejections === undefined) return;
   const { handler, stream } = frames;
@@ -118,8 +132,8 @@ function noteFirstAnswer(io: PeerIo, address: Peer, frames: FrameStream, isSecur
       const isPrompt = io.nowMs() - openedMs < io.timeouts.configured.hello.normalMs / 2;
       if (stream instanceof EncryptedStream && stream.isKeyRejected)
         rejections.note(address, 'cluster-key');
-      else if (!frames.isDestroyed)
-        rejections.note(address, isSecure && isPrompt ? 'certificate' : null);
+      else if (!frames.isDestroyed && isPrompt) onPromptClose();
+      else if (!frames.isDestroyed) rejections.note(address, null);
       handler.onClose();
     },
   };

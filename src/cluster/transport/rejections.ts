@@ -1,7 +1,10 @@
 import type { Peer } from '../../io/network.ts';
 
-/** What two servers must accept from each other before they exchange a frame. */
-export type Credential = 'cluster-key' | 'certificate' | 'sasl';
+/**
+ * What two servers must accept from each other before they exchange a frame. It is `unknown` if a
+ * running peer gives no reason.
+ */
+export type Credential = 'cluster-key' | 'certificate' | 'sasl' | 'unknown';
 
 /** Peers compare these refusals, so they are part of the wire protocol. */
 export const KEY_REFUSAL = 'encryption is required; use the same gossip.keyFile on all servers';
@@ -11,6 +14,8 @@ export const HOST_REFUSAL = 'the certificate does not name';
 const LASTING_MS = 2_000;
 /** After this time without an attempt, the address is no longer in use. */
 const FORGET_MS = 30_000;
+/** Each check costs the peer a few connections. */
+const CHECK_EVERY_MS = 10_000;
 /** Peers may announce any number of addresses. */
 const ADDRESSES_MAX = 1_024;
 
@@ -18,9 +23,11 @@ const ADDRESSES_MAX = 1_024;
 export class SaslRejection extends Error {}
 
 interface Rejection {
-  readonly credential: Credential;
+  readonly credential: Credential | null;
   readonly firstMs: number;
   readonly lastMs: number;
+  /** Shared by consecutive unanswered attempts. */
+  readonly check?: { dueMs: number; isRunning: boolean };
 }
 
 /**
@@ -38,10 +45,31 @@ export class Rejections {
   /** Records how an attempt to connect has ended. Null stands for every other outcome. */
   note(address: Peer, credential: Credential | null): void {
     const lastMs = this.nowMs();
-    const firstMs = this.find(address)?.firstMs ?? lastMs;
+    const known = this.find(address);
+    const firstMs = known?.credential ? known.firstMs : lastMs;
     this.byAddress.delete(keyOf(address));
     if (credential !== null && this.byAddress.size < ADDRESSES_MAX)
       this.byAddress.set(keyOf(address), { credential, firstMs, lastMs });
+  }
+
+  /**
+   * Records an attempt that got a TCP connection, but no answer. It counts as a rejection only if
+   * `isRunning` has found a server there since such attempts began.
+   */
+  noteUnanswered(address: Peer, isRunning: () => Promise<boolean>): void {
+    const lastMs = this.nowMs();
+    const known = this.find(address);
+    const check = known?.check ?? { dueMs: lastMs + LASTING_MS, isRunning: false };
+    const firstMs = known?.firstMs ?? lastMs;
+    const credential = check.isRunning ? 'unknown' : null;
+    this.byAddress.delete(keyOf(address));
+    if (this.byAddress.size >= ADDRESSES_MAX) return;
+    this.byAddress.set(keyOf(address), { credential, firstMs, lastMs, check });
+    if (lastMs < check.dueMs) return;
+    check.dueMs = lastMs + CHECK_EVERY_MS;
+    void isRunning().then((found) => {
+      check.isRunning = found;
+    });
   }
 
   /** The credential on which the latest attempt has failed. */

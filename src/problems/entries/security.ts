@@ -166,6 +166,11 @@ export const SECURITY: Entries = {
     causes: 'The servers have different passwords, or a keytab is outdated.',
     see: ['docs/operating/security.md#sasl-between-servers'],
   },
+  'peer-handshake-unanswered': {
+    clients: PEERS_APART,
+    causes: 'Only one side uses a cluster key, TLS or SASL, or the handshakes time out.',
+    see: [QUORUM_TLS],
+  },
   'quorum-tls-weak': {
     ...WARNING,
     title: 'quorum TLS accepts more certificates than those of the servers',

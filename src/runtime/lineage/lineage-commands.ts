@@ -11,6 +11,8 @@ import {
 } from '../../cluster/lineage/recovery-plan.ts';
 import { type Member, sideOf } from '../../cluster/lineage/sides.ts';
 import { answering, idsOf } from '../../cluster/survey.ts';
+import type { PeerAddress } from '../../cluster/transport/peers.ts';
+import { isRunningAt } from '../../cluster/transport/running-check.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { rescueInPlace } from '../../datadir/rescue-in-place.ts';
 import type { SetAside } from '../../datadir/set-aside.ts';
@@ -194,6 +196,20 @@ function joinSettingsOf({ ensemble, join }: ServerConfig): JoinSettings {
   return { isStandalone: ensemble === null, autoReplace, appliesLines };
 }
 
+/** Why a peer has sent no note. */
+async function withoutNote(
+  { self, io }: Lineage,
+  { serverId, addresses }: PeerAddress,
+  isRefused: boolean,
+): Promise<PeerAnswer['answer']> {
+  const rejected = addresses.map((one) => self.peerIo.rejections?.at(one) ?? 'unknown');
+  if (rejected.some((credential) => credential !== 'unknown')) return 'rejecting';
+  if (isRefused) return 'refused';
+  const ids = { serverId: self.serverId, toServerId: serverId };
+  const checks = addresses.map((one) => isRunningAt(self.peerIo, io.clock, one, ids));
+  return (await Promise.all(checks)).includes(true) ? 'handshake-failed' : 'silent';
+}
+
 async function planOf(lineage: Lineage, keep: unknown): Promise<RecoveryReport> {
   const { own, self } = lineage;
   const peers = lineage.neighbors.peers(own.instance?.peering?.others());
@@ -213,9 +229,8 @@ async function planOf(lineage: Lineage, keep: unknown): Promise<RecoveryReport> 
     const sightings = self.survey.read('lineage', [peer]);
     const [first] = answering(sightings);
     const isRefused = sightings.some(({ state }) => state === 'refused');
-    if (first === undefined && peer.addresses.some((one) => self.peerIo.rejections?.at(one)))
-      return { serverId, answer: 'rejecting' };
-    if (first === undefined) return { serverId, answer: isRefused ? 'refused' : 'silent' };
+    if (first === undefined)
+      return { serverId, answer: await withoutNote(lineage, peer, isRefused) };
     heard.push(first);
     const relation = lineage.neighbors.all.find((one) => one.serverId === serverId)?.relation;
     const conflicts =

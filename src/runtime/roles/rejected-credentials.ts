@@ -6,6 +6,7 @@ const CODES = [
   ['cluster-key', 'cluster-key-mismatch'],
   ['certificate', 'peer-certificate-rejected'],
   ['sasl', 'peer-login-rejected'],
+  ['unknown', 'peer-handshake-unanswered'],
 ] as const;
 
 /** Names the listed servers that are running, but do not share this server's credentials. */

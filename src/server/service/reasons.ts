@@ -107,6 +107,7 @@ export type ReasonCode =
   | 'cluster-key-mismatch'
   | 'peer-certificate-rejected'
   | 'peer-login-rejected'
+  | 'peer-handshake-unanswered'
   | 'zookeeper-has-run'
   | 'certificate-expired'
   | 'certificate-expiring'
@@ -363,6 +364,13 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'SASL authentication fails between it and other running servers',
     advice:
       'Search the logs of both sides for "quorum authentication failed". Correct the credentials in the JAAS file, and restart that server.',
+  },
+  'peer-handshake-unanswered': {
+    ...WARNING,
+    isLogged: true,
+    message: 'other servers are running, but complete no handshake with it',
+    advice:
+      'Give all servers the gossip.keyFile, sslQuorum and quorum.auth settings of those that have a leader, and restart the changed ones. If the settings agree, check for a slow network, DNS server or KDC, or a starved CPU.',
   },
   'zookeeper-has-run': {
     ...WARNING,
