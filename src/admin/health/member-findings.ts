@@ -31,7 +31,7 @@ export function* memberFindings(
   for (const reason of service?.reasons ?? []) {
     if (isReplicated(reason) || (isActive(member) && isMirrored(reason, members))) continue;
     const own = reasonFinding(name, reason);
-    if (ISOLATED.includes(reason.code) && hasAny(member, REJECTED)) {
+    if (ISOLATED.includes(reason.code) && presences.isRejectedByVoter(member)) {
       yield { ...own, advice: 'This follows from the rejected credentials above.' };
     } else if (reason.code === 'no-quorum' && presences.hasWorkingLeader) {
       const message = `${name} is not serving: it is not connected to the leader that the others have`;

@@ -3,6 +3,7 @@ import { BLOCKED_DISK, hasAny, isActive, type Member, REJECTED, type Survey } fr
 import { type Finding, finding } from './finding.ts';
 import { idsOf, type Presences } from './presence.ts';
 import { withRecovery } from './recovery-advice.ts';
+import { rejectionsOfQuorum } from './rejections.ts';
 
 const SEE_BELOW = 'See the findings below.';
 const NO_SERVICE = finding('no-service', 'no server is known to be serving requests');
@@ -27,7 +28,7 @@ export function outageOf(
   if (presences.isQuorum(up)) return presences.isQuorum(up.filter(stillWrites)) ? null : NO_WRITES;
   if (recovery === null && lacksDisks(presences)) return NO_WRITES;
   if (presences.hasWorkingLeader) return null;
-  const reasons = members.flatMap(({ service }) => service?.reasons ?? []);
+  const reasons = rejectionsOfQuorum(survey);
   const [rejection] = REJECTED.flatMap((code) => reasons.filter((one) => one.code === code));
   if (presences.isQuorum(presences.all('up', 'unchecked')))
     return { ...NO_SERVICE, advice: rejection?.advice ?? SEE_BELOW };

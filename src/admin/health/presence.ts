@@ -2,6 +2,7 @@ import { Quorums } from '../../paxos/quorum.ts';
 import { REASONS } from '../../server/service/reasons.ts';
 import type { FollowerStatus } from '../status.ts';
 import { hasAny, isActive, type Member, REJECTED, type Survey } from './facts.ts';
+import { rejectionsByVoters } from './rejections.ts';
 
 /** What the answers of all servers show about one of them. */
 export type Presence =
@@ -60,6 +61,11 @@ export class Presences {
     const known = members.filter((one) => isActive(one) || this.isRunning(one));
     if (!this.isQuorum(known)) return 'unchecked';
     return members.some(({ votesWith }) => votesWith !== undefined) ? 'down' : 'silent';
+  }
+
+  /** Whether a member reports a failed handshake with a voter. */
+  isRejectedByVoter(member: Member): boolean {
+    return rejectionsByVoters(member, this.survey).length > 0;
   }
 
   private isRunning({ id, obstacle }: Member): boolean {

@@ -1,5 +1,6 @@
 import { Quorums } from '../../paxos/quorum.ts';
-import { hasAny, isActive, type Member, REJECTED, type Survey } from './facts.ts';
+import { hasAny, isActive, type Member, type Survey } from './facts.ts';
+import { rejectionsOfQuorum } from './rejections.ts';
 
 const COMMANDS =
   'run "quoll recover" on a running survivor, or "quoll recover DIR --into NEW" on a stopped one';
@@ -13,7 +14,6 @@ const PASSING: readonly string[] = [
   'disk-exhausted',
   'awaiting-disk-space',
   'no-election',
-  ...REJECTED,
 ];
 const ADVISED: readonly string[] = [...LOST, 'no-quorum', 'no-election'];
 
@@ -21,7 +21,8 @@ const ADVISED: readonly string[] = [...LOST, 'no-quorum', 'no-election'];
  * The sentence that suggests `quoll recover`, or null. That command can lose writes, so it is
  * suggested only if no server serves, and the voters with intact data may be too few.
  */
-export function recoveryAdvice({ members, quorum }: Survey): string | null {
+export function recoveryAdvice(survey: Survey): string | null {
+  const { members, quorum } = survey;
   if (members.some(isActive)) return null;
   const isQuorum = (isCounted: (member?: Member) => boolean): boolean => {
     if (quorum === null) return false;
@@ -33,6 +34,7 @@ export function recoveryAdvice({ members, quorum }: Survey): string | null {
   if (quorum !== null && !isQuorum((member) => member === undefined || !hasAny(member, LOST)))
     return `Too many voters report lost or corrupt data. Unless their volumes can be brought back, ${COMMANDS}.`;
   if (members.some((member) => hasAny(member, PASSING))) return null;
+  if (rejectionsOfQuorum(survey).length > 0) return null;
   if (isQuorum((member) => member?.service !== undefined && !hasAny(member, LOST))) return null;
   return `Only if a majority of the voters has permanently lost its data, ${COMMANDS}.`;
 }

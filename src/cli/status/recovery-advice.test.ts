@@ -8,8 +8,13 @@ import { survey } from './survey.ts';
 
 const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`).join('\n');
 
-/** Each server is down, serves, or is leaderless with the given reasons. */
-async function findingsOf(servers: string[], ids = [1, 2, 3]) {
+function conditionOf(text: string) {
+  const [code, ids] = text.split(':');
+  return { code, ...(ids && { servers: ids.split(',').map(Number) }) };
+}
+
+/** Each server is down, serves, or is leaderless with reasons (`code:ids`). A fourth observes. */
+async function findingsOf(servers: string[], ids = [1, 2, 3, 4]) {
   const ask = async ({ host }: { host: string }, word: string) => {
     const at = Number(host.at(-1)) - 1;
     const state = servers[at] as string;
@@ -17,14 +22,15 @@ async function findingsOf(servers: string[], ids = [1, 2, 3]) {
     const hasLeader = state === 'leader' || state === 'follower';
     if (word === 'srvr') return `Zookeeper version: ${STATUS.version}\n`;
     if (word !== 'hlth') return '';
-    const conditions = hasLeader ? [] : state.split(' ').map((code) => ({ code }));
+    const conditions = hasLeader ? [] : state.split(' ').map(conditionOf);
     return healthText({
       ...STATUS,
       conf: { ...STATUS.conf, serverId: ids[at] },
       ...statusWith({ hasLeader, conditions }),
       mode: () => state,
       ensemble: {
-        membershipText: () => LINES,
+        membershipText: () =>
+          LINES + (servers.length > 3 ? '\nserver.4=zk4:2888:3888:observer' : ''),
         hasMembershipMismatch: () => false,
         followers: () => null,
       },
@@ -60,6 +66,21 @@ it.each([
   const findings = await findingsOf(servers);
   expect(findings).not.toEqual([]);
   expect(JSON.stringify(findings)).not.toMatch(/quoll recover|for the next step/);
+});
+
+it('does not advise starting voters that run but fail the handshake', async () => {
+  const findings = await findingsOf(['no-quorum peer-handshake-unanswered:2,3', 'down', 'down']);
+  expect(findings[0].advice).toContain('sslQuorum');
+  expect(JSON.stringify(findings)).not.toMatch(/Start |quoll recover/);
+});
+
+it('advises starting the missing voters although an observer has a wrong key', async () => {
+  const [voter, observer] = [4, 1].map((id) => `no-quorum cluster-key-mismatch:${id}`);
+  const [general, ...others] = await findingsOf([voter, 'down', 'down', observer]);
+  for (const { advice } of [general, others.find(({ reason }) => reason === 'no-quorum')]) {
+    expect(advice).toMatch(/^Start .*the missing voters/);
+    expect(advice).toMatch(CONDITIONAL);
+  }
 });
 
 it('no server suggests a recovery by itself', () => {
