@@ -56,31 +56,21 @@ export function dial(
     io.timeouts.waited(phase, address, io.nowMs() - sinceMs);
     sinceMs = io.nowMs();
   };
-  const noteUnanswered = (): void =>
-    io.rejections?.noteUnanswered(address, () => isRunningAt(io, clock, address, hello));
+  const attempt = { io, clock, address, hello };
   const open = (stream: Stream): FrameStream => {
     endPhase();
     const opened = new FrameStream(stream, io, { onFrame: () => {}, onClose: () => {} });
     frames = opened;
     if (isTrusted) opened.trust();
     opened.handler = handler(opened);
-    // Only SASL gives a dialled stream credentials, and a login follows the certificate's check.
-    const endsWithTls = handshakes > 0 && stream.credentials === undefined;
-    noteFirstAnswer(io, address, opened, () =>
-      endsWithTls ? io.rejections?.note(address, 'certificate') : noteUnanswered(),
-    );
+    noteFirstAnswer(attempt, opened, handshakes > 0);
     encodeHello(opened.begin(FrameType.hello), hello, io.level);
     opened.end();
     return opened;
   };
   const fail = (error?: Error): void => {
     stopTimers();
-    // If the peer closes the connection between the two handshakes, see `noteFirstAnswer`.
-    const otherwise = handshakes > 1 ? 'certificate' : null;
-    const isInHandshake = error !== undefined && handshakes > 0;
-    const credential = isInHandshake ? (failedCredential(error) ?? otherwise) : null;
-    if (credential === null && handshakes > 0) noteUnanswered();
-    else io.rejections?.note(address, credential);
+    noteFailure(attempt, handshakes, error);
     failed();
   };
   const reached = (): void => {
@@ -106,16 +96,35 @@ export function dial(
   };
 }
 
+interface Attempt {
+  readonly io: PeerIo;
+  readonly clock: Clock;
+  readonly address: Peer;
+  readonly hello: Hello;
+}
+
+function noteUnanswered({ io, clock, address, hello }: Attempt): void {
+  io.rejections?.noteUnanswered(address, () => isRunningAt(io, clock, address, hello));
+}
+
+/** Without an `error`, the attempt has timed out. */
+function noteFailure(attempt: Attempt, handshakes: number, error: Error | undefined): void {
+  // If the peer closes the connection between the two handshakes, see `noteFirstAnswer`.
+  const otherwise = handshakes > 1 ? 'certificate' : null;
+  const isInHandshake = error !== undefined && handshakes > 0;
+  const credential = isInHandshake ? (failedCredential(error) ?? otherwise) : null;
+  if (credential === null && handshakes > 0) noteUnanswered(attempt);
+  else attempt.io.rejections?.note(attempt.address, credential);
+}
+
 /** Records whether the peer accepts this server's credentials, and then steps out of the way. */
-function noteFirstAnswer(
-  io: PeerIo,
-  address: Peer,
-  frames: FrameStream,
-  onPromptClose: () => void,
-): void {
+function noteFirstAnswer(attempt: Attempt, frames: FrameStream, isSecure: boolean): void {
+  const { io, address } = attempt;
   const { rejections } = io;
   if (rejections === undefined) return;
   const { handler, stream } = frames;
+  // Only SASL gives a dialled stream credentials, and a login follows the certificate's check.
+  const endsWithTls = isSecure && stream.credentials === undefined;
   const openedMs = io.nowMs();
   frames.handler = {
     onFrame: (type, payload) => {
@@ -132,8 +141,8 @@ function noteFirstAnswer(
       const isPrompt = io.nowMs() - openedMs < io.timeouts.configured.hello.normalMs / 2;
       if (stream instanceof EncryptedStream && stream.isKeyRejected)
         rejections.note(address, 'cluster-key');
-      else if (!frames.isDestroyed && isPrompt) onPromptClose();
-      else if (!frames.isDestroyed) rejections.note(address, null);
+      else if (!frames.isDestroyed && isPrompt && !endsWithTls) noteUnanswered(attempt);
+      else if (!frames.isDestroyed) rejections.note(address, isPrompt ? 'certificate' : null);
       handler.onClose();
     },
   };
