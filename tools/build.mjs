@@ -4,6 +4,7 @@
 import { createHash } from 'node:crypto';
 import { chmodSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { build } from 'rolldown';
+import { minifySync } from 'rolldown/utils';
 import { buildConsole } from './build-console.mjs';
 import { noticesOf } from './notices.mjs';
 import { sbomOf } from './sbom.mjs';
@@ -56,7 +57,7 @@ for (const name of readdirSync('dist')) if (name.endsWith('.cache')) rmSync(`dis
 for (const [name, input] of Object.entries(entries)) {
   const output = await bundle(input, constants);
   // These two contain the whole server. A source map or a second copy would each add megabytes.
-  if (name === 'server-thread') writeFileSync(`dist/${name}.js`, output.code);
+  if (name === 'server-thread') writeShortened(`${name}.js`, output.code);
   else if (name === 'testing') writeWrapper(name, output.exports);
   else write(name, output);
 }
@@ -65,7 +66,9 @@ for (const [name, input] of Object.entries(entries)) {
 for (const [name, input] of Object.entries(entries)) {
   if (name === 'server-thread') continue;
   const { code } = await bundle(input, constants, 'cjs');
-  writeFileSync(`dist/${name}.cjs`, `'use strict';\n${code}`);
+  const text = `'use strict';\n${code}`;
+  if (name === 'testing') writeShortened(`${name}.cjs`, text);
+  else writeFileSync(`dist/${name}.cjs`, text);
 }
 await writeWithoutMap('io-thread', 'src/entry/io-thread.ts', constants);
 await writeWithoutMap('zkserver-status', 'src/cli/zkserver-status.ts', constants);
@@ -128,7 +131,23 @@ function writeWrapper(name, exports) {
 }
 
 async function writeWithoutMap(name, input, define, minify = false) {
-  writeFileSync(`dist/${name}.cjs`, (await bundle(input, define, 'cjs', minify)).code);
+  const { code } = await bundle(input, define, 'cjs', minify);
+  if (minify) writeFileSync(`dist/${name}.cjs`, code);
+  else writeShortened(`${name}.cjs`, code);
+}
+
+/**
+ * Shortens the names of local variables, which keeps the package within its size limit. Stack
+ * traces keep the names of functions and classes, and Quoll's own code keeps its line breaks.
+ */
+function writeShortened(file, text) {
+  const { code, errors } = minifySync(file, text, {
+    compress: false,
+    mangle: { toplevel: false, keepNames: true },
+    codegen: { removeWhitespace: file.startsWith('lib/') },
+  });
+  if (errors.length > 0) throw new Error(`cannot shorten ${file}: ${errors[0].message}`);
+  writeFileSync(`dist/${file}`, code);
 }
 
 /** The command line, as a function of `require` that src/cli/launch.ts calls; the result names it. */
