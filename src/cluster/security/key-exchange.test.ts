@@ -57,6 +57,7 @@ function cluster(isSecure = true) {
       isDynamic,
       members,
       onChange,
+      monitor: { received: () => {}, disconnected: () => {} },
     });
     void listener.open(`h${serverId}`, 1);
     onChange();
