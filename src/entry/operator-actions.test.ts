@@ -9,7 +9,8 @@ it('a command and an HTTP route each keep their refusals and their audit records
   const { directory, server } = started.run;
   const http = started.http.with({ auth: 'super:pw' });
   const admin = started.http.with({ headers: { authorization: 'digest super:pw' } });
-  const quoll = (line: string) => runWithStdio(`${line} --data-dir ${directory}/data`.split(' '));
+  const quoll = (line: string) =>
+    runWithStdio([...line.split(' '), '--data-dir', `${directory}/data`]);
   const shed = (body: unknown) => admin.send('POST', '/commands/shed_connections', body);
   const zk = await connect(`127.0.0.1:${server.port}`, { sessionTimeoutMs: 30_000 });
   onTestFinished(() => zk.close());
