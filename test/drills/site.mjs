@@ -143,7 +143,8 @@ export class Site {
       const { stdout, text } = await machine.attempt(`${status} --json`);
       const { findings } = JSON.parse(stdout || assert.fail(text));
       // A headline without advice of its own only introduces the findings.
-      const { code, reason } = findings.find((one) => one.advice !== HEADLINE || one.code === name) ?? {};
+      const { code, reason } =
+        findings.find((one) => one.advice !== HEADLINE || one.code === name) ?? {};
       assert.ok([code, reason].includes(name), `not ${name}: ${JSON.stringify(findings, null, 1)}`);
       assert.match(findings.map((one) => one.advice).join('\n'), advice);
     });
