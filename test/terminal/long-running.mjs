@@ -54,7 +54,7 @@ export async function checkEnsembleOutput(directory) {
   words.push(process.execPath, quollBinary, ...args);
   const { type, close } = await openTerminal(join(directory, 'ensemble.tmux'), words, {});
   try {
-    await type([], /^[^{]*3 servers serve 127\.0\.0\.1:\d{5},/);
+    await type([], /^(?!.*"level":).*3 servers serve 127\.0\.0\.1:\d{5},/s);
     await type(['C-c'], /exit 0/);
   } finally {
     await close();
