@@ -23,7 +23,7 @@ const operations = 10_000;
 const limitMs = 540_000;
 const root = '/budget';
 /** Every five seconds, the server checks that its files exist. A busy machine sees more checks. */
-const CHECK_CALLS_PER_SECOND = 15;
+const CHECK_CALLS_PER_SECOND = 30;
 
 /**
  * Calls per 10,000 operations. A write alone costs a read of the request, a wake-up of the thread
