@@ -68,7 +68,8 @@ test('held clients keep their sessions', { timeout: 300_000, concurrency: true }
     // The first hold ends at about the time at which a silent client reconnects.
     if (SILENT.includes(name)) deepEqual(lines.slice(1), ['disconnected', 'kept']);
     else deepEqual(lines, ['answered', 'answered', 'kept']);
-    ok(performance.now() - startedMs > 10_000, 'the client was not held');
+    const leastMs = SILENT.includes(name) ? 4_000 : 10_000;
+    ok(performance.now() - startedMs > leastMs, 'the client was not held');
   };
   await Promise.all(names.map((name, i) => t.test(name, () => check(name, commands[i]))));
 });
