@@ -24,7 +24,7 @@ function logKey(cluster: string, slot: number, writtenMs: number) {
     kind: 'log',
     from: pointAt(slot),
     to: pointAt(slot + 1),
-    zxid: slot,
+    zxid: slot + 1,
     timeMs: 0,
     epoch: 0,
     writtenMs,
