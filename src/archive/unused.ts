@@ -20,7 +20,7 @@ export async function isUnused(objects: Objects, history: History): Promise<bool
     for await (const entries of log.entries(base)) if (entries.some(hasTransaction)) return false;
     return state.zxid === 0;
   } catch (error) {
-    // A history that cannot be read may have data. Whoever restores it gets the error.
+    // A history that cannot be read may have data. A restore of it reports the error.
     if (error instanceof StorageError || error instanceof ObjectStoreError) return false;
     throw error;
   }

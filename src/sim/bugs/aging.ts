@@ -21,7 +21,7 @@ export const AGING_BUGS: readonly PlantedBug[] = [
       'const heartbeat = { probe,',
       'const heartbeat = { probe: probe >>> 0,',
     ),
-    // Each new leader counts its probes anew, so writes go on between the elections.
+    // Each new leader restarts its probe count, so writes go on between the elections.
     focus: { ageBits: 32, faults: [], safetyMs: 500, backToNormal: true, fillsDisks: false },
   },
 ];
