@@ -46,6 +46,20 @@ export class Grants {
     return Math.min(this.slackMs, timeoutMs * EXPIRY_SLACK);
   }
 
+  /** Call it before the ping counts as activity. A ping after a shorter silence has a grant. */
+  notePing(lease: Lease, nowMs: number): void {
+    const silentMs = nowMs - lease.heardMs;
+    if (silentMs > this.slackOf(lease.timeoutMs)) lease.pingAfterMs = silentMs;
+  }
+
+  /** Like `deadlineOf`, for the start or the end of the grant for a ping. Null if none follows. */
+  pingDeadlineOf(lease: Lease, nowMs: number): number | null {
+    const endMs = this.pingGrantEndOf(lease, nowMs);
+    if (endMs === null) return null;
+    const startMs = endMs - this.slackOf(lease.timeoutMs);
+    return (nowMs < startMs ? startMs : endMs) + this.slackMs / 2;
+  }
+
   /** Grants grow on a slow link, where they would otherwise end before they are confirmed. */
   noteRoundTrip(tookMs: number): void {
     this.roundTripMs = Math.max(tookMs, this.roundTripMs * DECAY);
@@ -82,8 +96,25 @@ export class Grants {
     return Math.max(grantedMs, nowMs + windowMs);
   }
 
+  /**
+   * A grant around the time of the next ping saves that ping a round trip to the leader. It must
+   * end so early that `ending` can take all of it back if the client has died.
+   */
+  private pingGrantEndOf(lease: Lease, nowMs: number): number | null {
+    const { heardMs, pingAfterMs, timeoutMs } = lease;
+    const slackMs = this.slackOf(timeoutMs);
+    const latestMs = timeoutMs * PING_SHARE;
+    if (lease.state === 'closed' || lease.isWithheld || slackMs < this.delaysMs) return null;
+    if (pingAfterMs >= latestMs + slackMs / 2) return null;
+    const endMs = heardMs + Math.min(pingAfterMs, latestMs) + slackMs / 2;
+    return nowMs < endMs ? endMs : null;
+  }
+
   private ending(lease: Lease, nowMs: number): number | null {
     const { timeoutMs, grantedMs, confirmedUntilMs } = lease;
+    const pingEndMs = this.pingGrantEndOf(lease, nowMs);
+    if (pingEndMs !== null && pingEndMs - nowMs <= this.slackOf(timeoutMs))
+      return pingEndMs !== grantedMs || hasNews(lease, nowMs) ? pingEndMs : null;
     // Output that was sent under the grant keeps a ZooKeeper client connected for another 2T/3.
     const outputMs = Math.min(nowMs - timeoutMs * PING_SHARE, confirmedUntilMs);
     const untilMs = Math.max(lease.heardMs + this.slackOf(timeoutMs), outputMs);

@@ -7,10 +7,12 @@ export const FOREVER: number = Number.POSITIVE_INFINITY;
 export type LeaseState =
   /** Its last grant has been sent. Activity of its client makes it `due`. */
   | 'idle'
-  /** The next report examines it, and makes it `idle` or `renewing`. */
+  /** The next report examines it, and makes it `idle`, `expecting` or `renewing`. */
   | 'due'
   /** The session is in use. It becomes `due` when its grant is half over, or the use has ended. */
   | 'renewing'
+  /** Like `idle`, but it also becomes `due` shortly before and after its next ping should come. */
+  | 'expecting'
   /**
    * A request waits for a grant. A confirmation that covers the request makes it `due`. Its
    * connection is closed a timeout after the last byte.
@@ -47,6 +49,8 @@ export class Lease implements LeasedSession {
   heardMs: number;
   /** When the last request other than a ping arrived. */
   usedMs: number = NEVER;
+  /** After how much silence the client has last sent a ping. */
+  pingAfterMs: number = FOREVER;
   /** When input last arrived, or a backlog that no tenant's limit holds last became shorter. */
   inputMs: number;
   /** The client has closed its side of the connection. */

@@ -479,3 +479,66 @@ it('a new leader is told of every connected session that has been active recentl
   follower.reportAgain();
   expect(follower.beat(1_510)).toEqual({ 1: 'none' });
 });
+
+describe('a client that pings regularly', () => {
+  /** Its last ping came at 2,000, after this much silence. */
+  function pinging(silentMs = 400) {
+    const follower = new Follower();
+    const one = follower.open({ heardMs: 2_000 - silentMs, confirmedUntilMs: 2_000 });
+    follower.noteActivity(one, 2_000, false);
+    follower.exchange(2_000);
+    /** Each grant in these heartbeats, with the times of its report and its end. */
+    const grants = (fromMs: number, toMs: number) => {
+      const found = [];
+      for (let nowMs = fromMs; nowMs <= toMs; nowMs += 10) {
+        const windowMs = follower.beat(nowMs)?.[1];
+        if (windowMs !== undefined) found.push([nowMs, nowMs + windowMs]);
+        follower.confirm(nowMs);
+      }
+      return found;
+    };
+    return { follower, one, grants };
+  }
+
+  it('finds a grant when its next ping arrives', () => {
+    const { follower, one, grants } = pinging();
+    expect(grants(2_010, 2_400)).toEqual([[2_300, 2_500]]);
+    expect(one.covers(2_400)).toBe(true);
+    follower.noteActivity(one, 2_400, false);
+    expect(grants(2_410, 2_800)).toEqual([
+      [2_410, 2_600],
+      [2_700, 2_900],
+    ]);
+  });
+
+  it.each([
+    [250, 2_150],
+    [400, 2_300],
+    [499, 2_300],
+  ])('every %i ms expires no later for that if it dies', (silentMs, startMs) => {
+    const { one, grants } = pinging(silentMs);
+    expect(grants(2_010, 3_000)).toEqual([
+      [startMs, startMs + 200],
+      [startMs + 200, 2_200],
+    ]);
+    expect(one.state).toBe('idle');
+  });
+
+  it('loses that grant when its connection closes', () => {
+    const { follower, one, grants } = pinging();
+    grants(2_010, 2_300);
+    follower.close(one);
+    expect(grants(2_310, 3_000)).toEqual([[2_310, 2_200]]);
+  });
+
+  it.each([200, 500])('every %i ms gets no grant in advance', (silentMs) => {
+    expect(pinging(silentMs).grants(2_010, 3_000)).toEqual([]);
+  });
+
+  it('gets none on a link that is too slow to take it back in time', () => {
+    const { follower, grants } = pinging();
+    follower.send(2_010, true);
+    follower.confirm(2_290);
+    expect(grants(2_300, 3_000)).toEqual([]);
+  });
+});

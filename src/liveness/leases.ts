@@ -70,9 +70,10 @@ export class Leases<L extends Lease> {
 
   /** The client is alive. `isUse`: it has sent a request other than a ping. */
   noteActivity(lease: L, nowMs: number, isUse: boolean): void {
+    if (!isUse) this.grants.notePing(lease, nowMs);
     if (nowMs > lease.heardMs) lease.heardMs = lease.timer.heardMs = nowMs;
     if (isUse) lease.usedMs = nowMs;
-    if (lease.state === 'idle') this.schedule(lease);
+    if (lease.state === 'idle' || lease.state === 'expecting') this.schedule(lease);
   }
 
   /** A waiting connection has received input or made progress. A retry is neither. */
@@ -328,7 +329,13 @@ export class Leases<L extends Lease> {
       lease.state = 'renewing';
       this.renewals.add(lease, Math.floor(this.grants.deadlineOf(lease) / BUCKET_MS));
     } else if (hasNews(lease, nowMs)) this.due.add(lease);
-    else lease.state = 'idle';
+    else this.awaitPing(lease, nowMs);
+  }
+
+  private awaitPing(lease: L, nowMs: number): void {
+    const deadlineMs = this.hasGrants ? this.grants.pingDeadlineOf(lease, nowMs) : null;
+    lease.state = deadlineMs === null ? 'idle' : 'expecting';
+    if (deadlineMs !== null) this.renewals.add(lease, Math.floor(deadlineMs / BUCKET_MS));
   }
 }
 
