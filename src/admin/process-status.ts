@@ -7,6 +7,7 @@ import type { Clock } from '../io/clock.ts';
 import { type Logger, silentLogger } from '../io/logger.ts';
 import type { LoopLoad } from '../io/loop-load.ts';
 import type { Stream } from '../io/network.ts';
+import { startTask } from '../io/scheduler.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Snapshotter } from '../replica/snapshotter.ts';
 import type { Connection } from '../server/connection.ts';
@@ -47,21 +48,21 @@ import {
   versionText,
 } from './status.ts';
 
-/** The maximum age of the reported directory sizes. */
-const SAMPLE_INTERVAL_MS = 5_000;
+/** An idle server adds up the sizes of its files once a minute. */
+const IDLE_SAMPLES_PER_LISTING = 12;
 
 /** Bytes below a directory, sampled beside the loop. */
 export interface MeasuredDirectory {
   readonly bytes: number;
   readonly volume?: Volume | null;
-  sample(): Promise<void>;
+  sample(listsFiles: boolean): Promise<void>;
 }
 
 /** What only the process can tell of itself and its machine. */
 export interface ProcessProbe {
   measureDirectory(directory: string): MeasuredDirectory;
   /** Null if it is not measured. */
-  measureLoopDelay(): (LoopDelay & { stop(): void }) | null;
+  measureLoopDelay(clock: Clock): (LoopDelay & { stop(): void }) | null;
   /** Its result reports the load since the previous call. Absent: it is not measured. */
   measureLoopLoad?(): () => LoopLoad;
   environment(): readonly (readonly [key: string, value: string])[];
@@ -158,6 +159,9 @@ export class ProcessStatus implements ServerStatus {
   private readonly sources = new Set<ConditionSource>();
   private readonly limitSources: (() => readonly LimitUsage[])[] = [];
   private readonly log: ServiceLog;
+  private sampledPosition = '';
+  /** The samples since the last write or snapshot. */
+  private idleSamples = 0;
 
   constructor(
     config: ServerConfig,
@@ -177,11 +181,11 @@ export class ProcessStatus implements ServerStatus {
     this.startedMs = clock.monotonicMs();
     this.dataDir = process.measureDirectory(this.conf.dataDir);
     this.logDir = process.measureDirectory(this.conf.dataLogDir);
-    this.stopSampling = clock.every(SAMPLE_INTERVAL_MS, () => {
+    this.stopSampling = startTask(clock, 'statusSample', () => {
       this.sample();
       this.log.update(this.service());
     });
-    this.loopDelay = process.measureLoopDelay();
+    this.loopDelay = process.measureLoopDelay(clock);
   }
 
   get uptimeMs(): number {
@@ -233,7 +237,7 @@ export class ProcessStatus implements ServerStatus {
 
   /**
    * Adds a source of conditions to the service state, and returns the function that removes it.
-   * The source is called at every handshake and ten times a second, so it must be cheap.
+   * The source is called at every handshake, so it must be cheap.
    */
   report(source: ConditionSource): () => void {
     this.sources.add(source);
@@ -347,9 +351,17 @@ export class ProcessStatus implements ServerStatus {
   }
 
   private sample(): void {
-    void this.dataDir.sample();
-    void this.logDir.sample();
-    this.instance?.sequences.step();
+    const { instance } = this;
+    const slot = instance?.replica.state.slot ?? 0;
+    const position = `${slot} ${instance?.storage.snapshots.newestSlot}`;
+    const isSame = instance !== null && position === this.sampledPosition;
+    this.sampledPosition = position;
+    this.idleSamples = isSame ? this.idleSamples + 1 : 0;
+    // Files are still created and deleted for a moment after a write or a snapshot.
+    const listsFiles = this.idleSamples < 2 || this.idleSamples % IDLE_SAMPLES_PER_LISTING === 0;
+    void this.dataDir.sample(listsFiles);
+    void this.logDir.sample(listsFiles);
+    instance?.sequences.step(slot);
   }
 }
 

@@ -21,17 +21,17 @@ function watched() {
 it('follows the highest counter, and logs each parent near the end once', () => {
   const { tree, add, paths, counters } = watched();
   const [jobs, locks] = [add('jobs', 1_000), add('locks', 7)];
-  counters.step();
+  counters.step(1);
   expect([counters.highest, paths]).toEqual([1_000, []]);
   tree.setCversion(jobs, 1_700_000_000);
   expect(counters.highest).toBe(1_700_000_000);
   tree.setCversion(locks, 2 ** 31 - 1);
-  counters.step();
-  counters.step();
+  counters.step(2);
+  counters.step(3);
   expect([counters.highest, paths]).toEqual([2 ** 31 - 1, ['/jobs', '/locks']]);
   tree.remove(locks);
   add('locks', 0);
-  counters.step();
+  counters.step(4);
   expect(counters.highest).toBe(1_700_000_000);
 });
 
@@ -39,12 +39,12 @@ it('follows a znode that shrinking moves to another row, and does not log it aga
   const { tree, add, paths, counters } = watched();
   const gap = add('gap', 0);
   add('jobs', 2 ** 31 - 1);
-  counters.step();
+  counters.step(5);
   tree.remove(gap);
   const shrinker = new Shrinker(tree, () => {});
   while (shrinker.step());
   expect([tree.rowMoves, counters.highest]).toEqual([1, 2 ** 31 - 1]);
-  counters.step();
+  counters.step(6);
   expect(paths).toEqual(['/jobs']);
 });
 
@@ -52,8 +52,8 @@ it('scans a large tree in several steps', () => {
   const { add, counters } = watched();
   for (let i = 0; i < 140_000; i++) add(`n${i}`, 0);
   add('last', 5);
-  counters.step();
+  counters.step(7);
   expect(counters.highest).toBe(0);
-  counters.step();
+  counters.step(8);
   expect(counters.highest).toBe(5);
 });

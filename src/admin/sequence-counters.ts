@@ -20,6 +20,8 @@ export class SequenceCounters {
   /** Read again at each use, since its counter grows and its znode may be deleted. */
   private top = '/';
   private next: Row = 0;
+  /** When the last scan began. Shrinking moves rows without a write, and lowers `end`. */
+  private scanned = { slot: -1, end: 0 };
 
   constructor(tree: Tree, logger: Logger) {
     this.tree = tree;
@@ -30,9 +32,14 @@ export class SequenceCounters {
     return this.counterAt(this.top);
   }
 
-  step(): void {
+  /** Does nothing once it has scanned the whole tree at this `slot`. */
+  step(slot: number): void {
     const { first, end } = this.tree.rows;
     const from = this.next >= first && this.next < end ? this.next : first;
+    if (from === first) {
+      if (slot === this.scanned.slot && end === this.scanned.end) return;
+      this.scanned = { slot, end };
+    }
     this.next = Math.min(end, from + ROWS_PER_STEP);
     let { highest } = this;
     let top: Row = 0;

@@ -1,5 +1,6 @@
 import type { Clock } from '../io/clock.ts';
 import type { Peer } from '../io/network.ts';
+import { startTask } from '../io/scheduler.ts';
 import { decodeJoiningNote, type FoundEnsemble } from './bootstrap/joining.ts';
 import { type BootstrapNote, decodeNote } from './bootstrap/note.ts';
 import { type PeerHistory, requestEntries, takePeerHistory } from './catch-up/fetcher.ts';
@@ -161,8 +162,8 @@ export class Survey {
   }
 
   /** Repeats a round of questions until the returned function is called, or the survey stops. */
-  every(intervalMs: number, round: () => void): () => void {
-    const cancel = this.clock.every(intervalMs, round);
+  repeat(round: () => void): () => void {
+    const cancel = startTask(this.clock, 'ensembleSearch', round);
     this.timers.add(cancel);
     return () => void (this.timers.delete(cancel) && cancel());
   }

@@ -14,6 +14,7 @@ import { NodeDisk } from '../io/node/disk.ts';
 import { probeWriters } from '../io/node/file-writers.ts';
 import { NodeGssapi } from '../io/node/gssapi.ts';
 import { nodeGunzip } from '../io/node/gunzip.ts';
+import { NodeLoopDelay } from '../io/node/loop-delay.ts';
 import { measureLoopLoad } from '../io/node/loop-load.ts';
 import { readFileAsync } from '../io/node/machine.ts';
 import { NodeNetwork } from '../io/node/network.ts';
@@ -22,7 +23,6 @@ import {
   environmentEntries,
   hostName,
   maxFileDescriptors,
-  NodeLoopDelay,
   openFileDescriptors,
   processMemory,
 } from '../io/node/process-facts.ts';
@@ -43,7 +43,7 @@ export type { RunningServer };
 
 const PROCESS: ProcessProbe = {
   measureDirectory: (directory) => new DirectorySize(directory),
-  measureLoopDelay: () => new NodeLoopDelay(),
+  measureLoopDelay: (clock) => new NodeLoopDelay(clock),
   measureLoopLoad,
   environment: environmentEntries,
   openFileDescriptors,

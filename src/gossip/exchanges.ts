@@ -59,6 +59,11 @@ export class Exchanges {
     return living.map(({ meta }) => meta.address);
   }
 
+  /** The first tick that has anything to do. */
+  get dueAt(): number {
+    return this.core.isBlocked === this.wasBlocked ? Math.min(this.nextAt, this.retryAt) : 0;
+  }
+
   tick(): void {
     const { core } = this;
     if (core.isDue(core.tuning.probeTicks)) this.repliesLeft = GOSSIP_EXCHANGE_REPLIES_MAX;

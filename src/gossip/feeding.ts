@@ -108,6 +108,17 @@ export class Feeding {
     this.push(from, slot, neighbour.feeds);
   }
 
+  /** The first tick that has anything to do. */
+  get dueAt(): number {
+    const { digestTicks, haveTicks } = this.core.tuning;
+    let dueAt = Number.POSITIVE_INFINITY;
+    for (const { saidAt, saidLast, feeds } of this.neighbours.all) {
+      const hasNews = !feeds && saidLast < this.tail.last;
+      dueAt = Math.min(dueAt, saidAt + (hasNews ? haveTicks : digestTicks));
+    }
+    return dueAt;
+  }
+
   tick(): void {
     const { core } = this;
     for (const neighbour of this.neighbours.all) {

@@ -187,6 +187,22 @@ export class Gossip {
     core.tickedAt = core.now;
   }
 
+  /** Without further input, only the last of this many ticks can have anything to do. */
+  get idleTicks(): number {
+    const { core, prober, exchanges, tree } = this;
+    if (core.isLeaving || core.rumours.size > 0 || this.membership.hasSuspicions) return 0;
+    const { probeTicks, rumourTicks } = core.tuning;
+    const periodTicks = core.passing.size > 0 ? rumourTicks : probeTicks;
+    return (
+      Math.min(core.tickedAt + periodTicks, prober.dueAt, exchanges.dueAt, tree.dueAt) - core.now
+    );
+  }
+
+  /** Counts ticks that the caller has left out, because `idleTicks` allowed it. */
+  skip(ticks: number): void {
+    this.core.now += ticks;
+  }
+
   /**
    * This process stalled for `ticks`, so silence during that time says nothing about its peers.
    * After a stall longer than tombstones last, it forgets all members and rejoins, or it could

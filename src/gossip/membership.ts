@@ -61,6 +61,10 @@ export class Membership {
     );
   }
 
+  get hasSuspicions(): boolean {
+    return this.nextEnd !== Number.POSITIVE_INFINITY;
+  }
+
   tick(): void {
     const { core } = this;
     if (core.now >= this.nextEnd) this.endSuspicions();

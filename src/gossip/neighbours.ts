@@ -54,6 +54,8 @@ export class Neighbours {
   private readonly refused = new Map<MemberId, number>();
   private refreshAt: number;
   private asked: { readonly id: MemberId; until: number; readonly feed: boolean } | null = null;
+  private linksAtTick = 0;
+  private wasAsking = false;
 
   constructor(core: Core, hooks: LinkHooks) {
     this.core = core;
@@ -73,6 +75,11 @@ export class Neighbours {
     return this.links.get(id);
   }
 
+  /** It waits for an answer, or its links have changed since the last tick. */
+  get isLinking(): boolean {
+    return this.asked !== null || this.wasAsking || this.links.size !== this.linksAtTick;
+  }
+
   tick(): void {
     const { core } = this;
     for (const { id, heardAt } of this.links.values()) {
@@ -81,8 +88,10 @@ export class Neighbours {
     for (const [id, until] of this.refused) if (core.now >= until) this.refused.delete(id);
     if (this.asked !== null && core.now >= this.asked.until) this.refuse(this.asked.id);
     if (this.asked !== null) return;
+    this.linksAtTick = this.links.size;
     if (this.links.size < core.tuning.degree) this.ask();
     else if (core.now >= this.refreshAt) this.refresh();
+    this.wasAsking = this.asked !== null;
   }
 
   /**

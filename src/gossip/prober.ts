@@ -59,6 +59,12 @@ export class Prober {
     this.order.splice(at, 0, id);
   }
 
+  /** The first tick that has anything to do. */
+  get dueAt(): number {
+    if (this.relays.size > 0) return 0;
+    return this.probe?.isAnswered === false ? this.probe.askAt : this.nextAt;
+  }
+
   tick(): void {
     const { now } = this.core;
     const { probe } = this;

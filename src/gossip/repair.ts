@@ -132,6 +132,10 @@ export class Repair {
     this.ask(id, true);
   }
 
+  get isBehind(): boolean {
+    return this.marks.length > 0 && !this.core.isRoot;
+  }
+
   tick(): void {
     const { core, tail, wanted } = this;
     const [mark] = this.marks;

@@ -75,6 +75,11 @@ export class Tree implements LinkHooks {
     this.repair.need(slot);
   }
 
+  /** The first tick that has anything to do. */
+  get dueAt(): number {
+    return this.neighbours.isLinking || this.repair.isBehind ? 0 : this.feeding.dueAt;
+  }
+
   tick(): void {
     this.neighbours.tick();
     this.feeding.tick();

@@ -1,5 +1,6 @@
 import { BULK_BYTES_PER_TURN } from '../base/limits.ts';
 import type { Clock } from '../io/clock.ts';
+import { startTask } from '../io/scheduler.ts';
 import { type Position, PositionErr } from '../protocol/changes.ts';
 import { Err } from '../protocol/constants.ts';
 import { Audiences } from './audiences.ts';
@@ -15,8 +16,7 @@ import {
 import { Visibility } from './visibility.ts';
 import { Walk } from './walk.ts';
 
-const CHECK_EVERY_MS = 250;
-const PROGRESS_EVERY_CHECKS = 20;
+const PROGRESS_EVERY_CHECKS = 25;
 /** Progress is also reported when this share of the history has been overwritten. */
 const PROGRESS_SHARE = 1 / 8;
 /** Within one turn, new records are matched before they take this share of the history. */
@@ -233,7 +233,7 @@ export class Subscriptions {
     };
     let reportedAt = history.end;
     let checks = 0;
-    this.stopTimer = this.clock.every(CHECK_EVERY_MS, () => {
+    this.stopTimer = startTask(this.clock, 'changeSubscriptions', () => {
       const isDue = history.end - reportedAt > history.capacity * PROGRESS_SHARE;
       if (++checks < PROGRESS_EVERY_CHECKS && !isDue) return;
       reportedAt = history.end;

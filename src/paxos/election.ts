@@ -145,6 +145,22 @@ export class Election {
     }
   }
 
+  /** A heartbeat interval while the leader is heard, and 0 long before it times out. */
+  get idleTicks(): number {
+    const { heartbeatTicks, electionTicks, isOutside } = this.core.options;
+    const { hasLeader, ticksSinceLeader } = this.acceptor;
+    if (isOutside === true) return heartbeatTicks;
+    if (this.phase !== 'idle' || !hasLeader || this.standBackTicks > 0) return 0;
+    return ticksSinceLeader + heartbeatTicks <= electionTicks / 2 ? heartbeatTicks : 0;
+  }
+
+  /** The timers of an election that has begun since then do not count these ticks. */
+  skip(ticks: number): void {
+    if (this.core.options.isOutside === true) return;
+    this.ticksSinceAnswer += ticks;
+    if (this.phase === 'idle' && this.acceptor.hasLeader) this.acceptor.ticksSinceLeader += ticks;
+  }
+
   /** A raised timeout applies only to a leader or a candidate that may still be at work. */
   private get waitsLonger(): boolean {
     const { acceptor, core } = this;

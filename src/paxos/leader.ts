@@ -24,7 +24,7 @@ export class Leader {
   private readonly learners = new Set<number>();
   private probe: number;
   private probeWanted = 0;
-  private ticks = 0;
+  private ticksSinceHeartbeat = 0;
   private confirmed = 0;
   /** The latest request for endorsement that a quorum has answered. */
   endorsedRequest = 0;
@@ -130,7 +130,10 @@ export class Leader {
   /** False if the leader has lost its quorum, so that another replica may already lead. */
   tick(): boolean {
     const { options, patience, slots, decided } = this.core;
-    if (++this.ticks % options.heartbeatTicks === 0) this.confirm();
+    if (++this.ticksSinceHeartbeat >= options.heartbeatTicks) {
+      this.ticksSinceHeartbeat = 0;
+      this.confirm();
+    }
     for (const progress of this.progress.values()) {
       progress.tick(slots.lastSlot);
       progress.silentTicks++;
@@ -141,6 +144,32 @@ export class Leader {
     this.decidedAtTick = decided;
     patience.noteWait(this.stuckTicks);
     return this.hasHeardQuorum(patience.electionTicks);
+  }
+
+  /** The ticks until the next heartbeat, or 0 while it waits for a quorum or a live follower. */
+  get idleTicks(): number {
+    const { options, slots } = this.core;
+    const { heartbeatTicks, electionTicks } = options;
+    if (this.stuckTicks > 0) return 0;
+    let isAnyLate = false;
+    for (const { match, silentTicks } of this.progress.values()) {
+      if (match < slots.lastSlot && silentTicks < electionTicks) return 0;
+      isAnyLate ||= silentTicks > heartbeatTicks;
+    }
+    if (isAnyLate && !this.hasHeardQuorum(heartbeatTicks)) return 0;
+    return heartbeatTicks - this.ticksSinceHeartbeat;
+  }
+
+  skip(ticks: number): void {
+    this.ticksSinceHeartbeat += ticks;
+    for (const progress of this.progress.values()) {
+      progress.silentTicks += ticks;
+      if (progress.lagTicks > 0) progress.lagTicks += ticks;
+    }
+  }
+
+  hastenHeartbeat(): void {
+    this.ticksSinceHeartbeat = this.core.options.heartbeatTicks;
   }
 
   /** The quorum is silent, and only a raised timeout keeps this replica in its role. */
@@ -354,8 +383,9 @@ export class Leader {
         progress.sentAtCheck = progress.next;
         progress.checkedProbe = this.probe;
       }
-      const heartbeat = { probe, decided: core.decided } as const;
-      core.send(progress.id, { type: 'heartbeat', ...this.head(), ...heartbeat });
+      const { ballot, configurationId } = this;
+      const { decided } = core;
+      core.send(progress.id, { type: 'heartbeat', ballot, configurationId, probe, decided });
     }
     this.countProbes();
   }

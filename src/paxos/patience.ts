@@ -76,6 +76,10 @@ export class Patience {
     return this.now - this.lateAt;
   }
 
+  skip(ticks: number): void {
+    this.now += ticks;
+  }
+
   tick(): void {
     this.now++;
     if (!this.isRecent(this.slowAt)) this.electionTicks = this.normalTicks;

@@ -355,6 +355,23 @@ export class Paxos {
     this.settle();
   }
 
+  /** Without further input, only the last of this many ticks can have anything to do. */
+  get idleTicks(): number {
+    return this.leading?.idleTicks ?? this.election.idleTicks;
+  }
+
+  /** Counts ticks that the caller has left out, because `idleTicks` allowed it. */
+  skip(ticks: number): void {
+    this.core.patience.skip(ticks);
+    if (this.leading === null) this.election.skip(ticks);
+    else this.leading.skip(ticks);
+  }
+
+  /** A leader sends its next heartbeat at the next tick. */
+  hastenHeartbeat(): void {
+    this.leading?.hastenHeartbeat();
+  }
+
   /** From now on, starts an election only after the other voters have had their turn. */
   campaignLast(): void {
     this.election.campaignLast();

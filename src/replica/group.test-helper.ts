@@ -1,5 +1,4 @@
 import { viewOf } from '../base/bytes.ts';
-import { everyWithStalls } from '../io/clock.ts';
 import { SimClock } from '../io/memory/clock.ts';
 import type { Entry } from '../paxos/entry.ts';
 import type { Message } from '../paxos/messages.ts';
@@ -259,8 +258,8 @@ export class TestGroup {
     });
     const every = (periodMs: number, task: (stalledMs: number) => void): void => {
       let missedMs = 0;
-      everyWithStalls(clock, periodMs, (stalledMs) => {
-        missedMs += stalledMs + (this.asleep.has(id) ? periodMs : 0);
+      clock.every(periodMs, () => {
+        missedMs += this.asleep.has(id) ? periodMs : 0;
         if (this.asleep.has(id)) return;
         task(missedMs);
         missedMs = 0;

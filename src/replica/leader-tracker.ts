@@ -1,4 +1,5 @@
 import type { Clock } from '../io/clock.ts';
+import { schedulerOf } from '../io/scheduler.ts';
 import { type Ballot, sameBallot } from '../paxos/ballot.ts';
 import type { Paxos } from '../paxos/paxos.ts';
 import type { DigestCheck } from './digests/digest-check.ts';
@@ -87,6 +88,7 @@ export class LeaderTracker {
     const { leaderId, ballot } = paxos;
     if (leaderId !== forwarder.leaderId || !sameBallot(ballot, forwarder.leaderBallot)) {
       stats.noteLeader(leaderId, clock.monotonicMs(), leaderId === serverId);
+      schedulerOf(clock).noteChange();
       if (forwarder.leaderId === serverId) this.stopLeading();
       this.options.received.forget();
       forwarder.leaderId = leaderId;

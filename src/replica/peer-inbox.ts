@@ -5,6 +5,7 @@ import { type Ballot, sameBallot } from '../paxos/ballot.ts';
 import type { Message } from '../paxos/messages.ts';
 import type { Paxos } from '../paxos/paxos.ts';
 import type { State } from '../state/state.ts';
+import type { ConsensusTimer } from './consensus-timer.ts';
 import type { DigestCheck } from './digests/digest-check.ts';
 import type { StateDigest } from './digests/digest-votes.ts';
 import { isFromVoter } from './electorate.ts';
@@ -24,6 +25,7 @@ export interface PeerInboxOptions {
   readonly paxos: Paxos;
   readonly peers: PeerPort;
   readonly turn: Turn;
+  readonly timer: ConsensusTimer;
   readonly leader: LeaderTracker;
   readonly leadership: Leadership;
   readonly proposals: ProposalQueue;
@@ -48,9 +50,10 @@ export class PeerInbox {
 
   /** `buffer` is the pooled memory that the message refers to. */
   onMessage(from: number, message: Message, buffer?: Writer): void {
-    const { paxos, state, turn, received, leader } = this.options;
+    const { paxos, state, turn, received, leader, timer } = this.options;
     if (!isFromVoter(message, paxos, state)) return;
     const { lastSlot } = paxos;
+    timer.beforeMessage(message.type === 'heartbeat');
     paxos.receive(from, message);
     if (message.type === 'accepted') leader.noteAcknowledgement(from);
     if (message.type === 'prepare') received.forget();

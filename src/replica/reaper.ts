@@ -1,3 +1,4 @@
+import { startTask } from '../io/scheduler.ts';
 import type { Replica } from './replica.ts';
 
 export interface ReaperOptions {
@@ -26,7 +27,12 @@ export class Reaper {
 
   start(): void {
     const { checkIntervalMs } = this.options;
-    this.stopTimer = this.replica.clock.every(checkIntervalMs, () => this.check());
+    this.stopTimer = startTask(
+      this.replica.clock,
+      'containerCheck',
+      () => this.check(),
+      checkIntervalMs,
+    );
   }
 
   stop(): void {

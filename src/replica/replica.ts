@@ -8,6 +8,7 @@ import type { Paxos } from '../paxos/paxos.ts';
 import { LEVEL_SUPPORTED, Level } from '../state/ensemble.ts';
 import type { Membership } from '../state/membership.ts';
 import type { State } from '../state/state.ts';
+import { ConsensusTimer } from './consensus-timer.ts';
 import { DigestCheck } from './digests/digest-check.ts';
 import { DigestPoints } from './digests/digest-points.ts';
 import { LeaderTracker } from './leader-tracker.ts';
@@ -81,6 +82,7 @@ export class Replica {
   private readonly applier: Applier;
   private readonly leader: LeaderTracker;
   readonly inbox: PeerInbox;
+  readonly timer: ConsensusTimer;
   private onIdle: (() => void) | null = null;
 
   constructor(options: ReplicaOptions) {
@@ -91,6 +93,7 @@ export class Replica {
     this.paxos = paxos;
     this.clock = clock;
     this.slices = slicesOf(clock);
+    this.timer = new ConsensusTimer(clock, paxos, () => this.needsTicks);
     this.turn = options.turn ?? new Turn(clock);
     this.turn.before(() => this.advance());
     this.watches = new Watches({ clock, turn: this.turn, hashKey: state.tree.seed });
@@ -231,6 +234,7 @@ export class Replica {
       paxos: this.paxos,
       peers: this.options.peers,
       turn: this.turn,
+      timer: this.timer,
       leader: this.leader,
       leadership: this.leadership,
       proposals: this.proposals,
@@ -458,6 +462,13 @@ export class Replica {
     return true;
   }
 
+  /** An election is in progress, or something waits that `tick` times. */
+  private get needsTicks(): boolean {
+    const { paxos, proposals } = this;
+    if (paxos.lastSlot > this.state.slot || !this.hasLeader || !this.writes.isIdle) return true;
+    return proposals.pendingBytes > 0 || this.relay.hasReports;
+  }
+
   /** Advances the Paxos timers. After a local stall, silent peers may well be alive. */
   tick(stalledMs: number): void {
     const nowMs = this.clock.monotonicMs();
@@ -523,6 +534,7 @@ export class Replica {
     this.options.peers.flush();
     this.applier.run();
     this.reportIdle();
+    this.timer.review();
   }
 
   private propose(): void {

@@ -7,6 +7,7 @@ import { errorOf } from '../base/error-of.ts';
 import { KeyFile } from '../cluster/transport/key-file.ts';
 import { hasSecretFiles } from '../config/secret-files.ts';
 import type { ServerConfig } from '../config/server-config.ts';
+import { startTask } from '../io/scheduler.ts';
 import type { Expiring } from '../replica/leadership.ts';
 import { SaslService } from '../security/sasl/service.ts';
 import { withArchiveKeys } from './archive/open.ts';
@@ -21,9 +22,6 @@ import { transferCommand } from './operator/transfer-leadership.ts';
 import type { RoleRunner } from './role-runner.ts';
 import { startRole } from './startup/act.ts';
 import { RESTARTING, type StartOver, type StartOverRequest } from './startup/start-over.ts';
-
-/** How soon a renewed secret is noticed without a signal. */
-const RELOAD_EVERY_MS = 5_000;
 
 export interface RunningServer {
   readonly address: string;
@@ -122,7 +120,7 @@ export class ServerProcess implements RunningServer {
       this.io.onStatus?.(this.status);
       await this.loadCredentials();
       if (hasSecretFiles(this.config))
-        this.stopReloading = this.io.clock.every(RELOAD_EVERY_MS, () => void this.reload());
+        this.stopReloading = startTask(this.io.clock, 'secretReload', () => void this.reload());
       const started = this.startRole(this.io);
       this.starting = started.catch(() => {});
       await started;

@@ -1,10 +1,12 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
+import { SCHEDULE } from '../io/schedule.ts';
+import { startTask } from '../io/scheduler.ts';
 import { BACKUP_READ_BYTES_MAX } from '../protocol/backup.ts';
 import { Err } from '../protocol/constants.ts';
 import type { Caller } from './caller.ts';
 import type { BackupFile } from './services.ts';
 
-const CHECK_EVERY_MS = 250;
+const CHECK_EVERY_MS = SCHEDULE.backupDownload.periodMs;
 /** An open snapshot keeps the log from being trimmed. */
 const IDLE_MS_MAX = 300_000;
 
@@ -53,7 +55,7 @@ class Download {
   constructor(caller: Caller) {
     this.caller = caller;
     this.file = caller.context.openBackup(caller.remoteAddress);
-    const stop = caller.context.replica.clock.every(CHECK_EVERY_MS, () => {
+    const stop = startTask(caller.context.replica.clock, 'backupDownload', () => {
       if (this.isBusy) return;
       this.idleMs += CHECK_EVERY_MS;
       if (caller.phase === 'ready' && this.idleMs < IDLE_MS_MAX) return;

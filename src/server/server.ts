@@ -1,7 +1,8 @@
 import { CHECKS } from '../base/check.ts';
 import { ChurnMap } from '../base/churn-map.ts';
-import { everyWithStalls } from '../io/clock.ts';
 import type { Stream } from '../io/network.ts';
+import { SCHEDULE } from '../io/schedule.ts';
+import { startTask } from '../io/scheduler.ts';
 import { WorkQueue } from '../io/slices.ts';
 import { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
@@ -17,7 +18,7 @@ const ADDRESS_FULL =
 const SLOW_LARGE_READ = 'connection closed: its large read kept other large reads waiting';
 
 /** How often connections without a session are checked for a timeout. */
-const HANDSHAKE_SWEEP_MS = 1_000;
+const HANDSHAKE_SWEEP_MS = SCHEDULE.clientTimeouts.periodMs;
 
 export type DroppedClients = 'read-only' | 'leaderless' | 'writers' | 'all';
 
@@ -51,7 +52,7 @@ export class ClientPort {
 
   start(): void {
     const { clock } = this.context.replica;
-    this.stopSweep = everyWithStalls(clock, HANDSHAKE_SWEEP_MS, (stalledMs) => {
+    this.stopSweep = startTask(clock, 'clientTimeouts', (stalledMs) => {
       if (CHECKS) checkPort(this.context, this.closing.size > 0);
       this.context.policyMonitor.record.tick(this.context.connections);
       this.context.accounts.brakes.measure();

@@ -1,5 +1,6 @@
 import type { Clock } from '../io/clock.ts';
 import { type DiskFile, isDiskError } from '../io/disk.ts';
+import { startTask } from '../io/scheduler.ts';
 import { StorageError } from './errors.ts';
 import type { Log } from './log.ts';
 import { type LogPlace, offsetBefore, unreadable } from './log-reading.ts';
@@ -19,7 +20,6 @@ export interface ScrubberOptions {
   readonly onDamage: (damage: ScrubbedDamage) => void;
 }
 
-const TICK_MS = 1_000;
 const PASS_MS = 86_400_000;
 const BLOCK_BYTES = 262_144;
 
@@ -40,7 +40,7 @@ export class Scrubber {
 
   constructor(options: ScrubberOptions) {
     this.options = options;
-    this.stopTicking = options.clock.every(TICK_MS, () => this.tick());
+    this.stopTicking = startTask(options.clock, 'scrub', () => this.tick());
   }
 
   async stop(): Promise<void> {

@@ -2,6 +2,7 @@ import { assert } from '../base/assert.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Clock } from '../io/clock.ts';
 import { type Disk, type DiskFile, isDiskError } from '../io/disk.ts';
+import { startTask } from '../io/scheduler.ts';
 import { writeAll, ZEROS } from './files.ts';
 import { headerOffset, RECORD_HEADER_BYTES } from './record.ts';
 import type { Reserve } from './reserve.ts';
@@ -57,7 +58,6 @@ const LEAD = 4;
  * block commit file system metadata as well, which costs less from about this size of append.
  */
 const LARGE_WRITE_BYTES = 65_536;
-const RETRY_MS = 1_000;
 /**
  * A new log preallocates nothing for this long, unless it needs a segment. Otherwise the first
  * clients would wait behind megabytes of zeros. Later starts find the space allocated, or a full
@@ -257,7 +257,7 @@ export class SegmentSupply {
 
   private setRoom(hasRoom: boolean): void {
     if (!hasRoom && !this.closed) {
-      this.stopRetrying ??= this.options.clock.every(RETRY_MS, () => this.retry());
+      this.stopRetrying ??= startTask(this.options.clock, 'fullDisk', () => this.retry());
     } else {
       this.stopRetrying?.();
       this.stopRetrying = null;

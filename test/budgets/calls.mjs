@@ -22,7 +22,11 @@ const BUDGETS = {
   'multi of ten writes': 2_464,
   'write through a follower': 3_569,
   'watch event': 101,
+  'idle minute': 1_960_000,
+  'idle minute with 3,000 sessions': 7_220_000,
 };
+/** The instants at which a server has something to do, added up for all three. */
+const WAKE_UP_BUDGETS = { 'idle minute': 6_100, 'idle minute with 3,000 sessions': 25_900 };
 const ALLOWANCE = 0.03;
 /** An optimizer removes allocations at unpredictable times, and its inlined calls go uncounted. */
 const FLAGS = ['--no-opt', '--no-maglev', '--sampling-heap-profiler-suppress-randomness'];
@@ -54,7 +58,14 @@ async function measure() {
   }
 }
 
-for (const { name, operations, heapBytes, functions } of await measure()) {
+for (const { name, operations, wakeUps, heapBytes, functions } of await measure()) {
+  if (name in WAKE_UP_BUDGETS) {
+    test(`${name} stays within its budget of wake-ups`, (t) => {
+      t.diagnostic(`${wakeUps} wake-ups`);
+      const share = wakeUps / WAKE_UP_BUDGETS[name];
+      ok(share >= 0.9 && share <= 1 + ALLOWANCE, `the budget is ${WAKE_UP_BUDGETS[name]}`);
+    });
+  }
   test(`${name} stays within its budget of function calls`, (t) => {
     const calls = functions.reduce((sum, one) => sum + one.calls, 0) / operations;
     const usual = functions.filter((one) => one.calls >= operations / 2);

@@ -219,6 +219,20 @@ describe('style', () => {
     expect(wrong.map((source) => source.name)).toEqual([]);
   });
 
+  it('leaves the periodic work of a server to its scheduler', () => {
+    const isServer = /^(?!cli\/|client\/|console\/|recipes\/|sim\/|testing\/)/;
+    const periodic = /[cC]lock\.every\(|setInterval\(|monitorEventLoopDelay/;
+    const starters = sources.filter(
+      ({ name, text, isTest }) => !isTest && isServer.test(name) && periodic.test(codeOnly(text)),
+    );
+    // These implement the clock, the disk and the network, below the scheduler.
+    const platform = ['clock', 'lock-lease', 'threads/thread-handle'];
+    // Each HTTP client has its own keepalives, which end with it.
+    const keepalives = ['admin/http/api/watch.ts', 'admin/http/session.ts'];
+    const allowed = [...keepalives, ...platform.map((name) => `io/node/${name}.ts`)];
+    expect(starters.map(({ name }) => name).sort()).toEqual(allowed);
+  });
+
   it('keeps lines and functions short', () => {
     const wide = sources.flatMap((source) =>
       source.lines.flatMap((line, i) =>

@@ -1,6 +1,7 @@
 import { hexOf } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { sleep } from '../../io/clock.ts';
+import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
 import { Seldom } from '../../io/seldom.ts';
 import { GENESIS, pointOf } from '../names.ts';
 import { Follower } from './follower.ts';
@@ -13,7 +14,6 @@ import { Trail } from './trail.ts';
 import { Upkeep } from './upkeep.ts';
 import { ObjectWriter } from './writer.ts';
 
-const TICK_MS = 100;
 /** How much longer than the interval the first standby waits, and each further one. */
 const GRACE_MS = 800;
 const RANK_MS = 600;
@@ -79,7 +79,7 @@ export class Archiver implements ArchiveStatus {
   private readonly presence: Presence;
   private readonly marks: Marks;
   private readonly warnings: Seldom;
-  private stopTimer: () => void = () => {};
+  private task: PeriodicTask | null = null;
   private isRunning = false;
   private isBusy = false;
   private isFlushing = false;
@@ -185,12 +185,20 @@ export class Archiver implements ArchiveStatus {
   start(): void {
     this.isRunning = true;
     this.checkpointMs = this.nowMs;
-    this.stopTimer = this.options.clock.every(TICK_MS, () => this.tick());
+    this.task = schedulerOf(this.options.clock).start('archive', () => {
+      const wasBusy = this.isBusy;
+      this.tick();
+      if (!wasBusy && !this.wantsCheckpoint && this.isCaughtUp) this.task?.rest();
+    });
   }
 
   /** Call it after each slot. */
   applied(slot: number, hash: Uint8Array): void {
     this.trail.applied(slot, hash);
+    if (this.task?.isAsleep === true) {
+      this.checkpointMs = this.nowMs;
+      this.task.wake();
+    }
     if (this.wantsCheckpoint) this.takeCheckpoint();
   }
 
@@ -231,7 +239,7 @@ export class Archiver implements ArchiveStatus {
   stop(): void {
     this.isRunning = false;
     this.isUploader = false;
-    this.stopTimer();
+    this.task?.stop();
     this.upkeep.stop();
     this.note.stop();
     this.presence.stop();

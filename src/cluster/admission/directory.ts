@@ -29,6 +29,13 @@ export interface DirectoryOptions {
   readonly onTrust: () => void;
 }
 
+interface DerivedAddresses {
+  readonly membership: Membership | null;
+  readonly trustsLog: boolean;
+  readonly members: readonly PeerAddress[];
+  readonly present: readonly string[];
+}
+
 /**
  * Where the other members are. The log of a copied directory has the addresses of the ensemble that
  * it was copied from, so after a change of the server lines those are not dialled until there is
@@ -37,6 +44,7 @@ export interface DirectoryOptions {
 export class Directory {
   private readonly options: DirectoryOptions;
   private summed: { readonly membership: Membership; readonly checksum: number } | null = null;
+  private cache: DerivedAddresses | null = null;
   /** The server lines as they are on disk now, which an operator edits before a rolling restart. */
   edited: readonly NamedServer[] = [];
 
@@ -45,7 +53,23 @@ export class Directory {
   }
 
   /** All members, each with the addresses that are dialled first. There may be none. */
-  members(): PeerAddress[] {
+  members(): readonly PeerAddress[] {
+    return this.derived.members;
+  }
+
+  /** Keepalives and periodic checks ask for these several times a second. */
+  private get derived(): DerivedAddresses {
+    const { files, memory } = this.options;
+    const { trustsLog } = memory;
+    const membership = this.options.membership();
+    if (this.cache?.membership === membership && this.cache.trustsLog === trustsLog)
+      return this.cache;
+    const present = addressesOfAll([...files, ...(trustsLog ? (membership?.members ?? []) : [])]);
+    this.cache = { membership, trustsLog, members: this.listMembers(), present };
+    return this.cache;
+  }
+
+  private listMembers(): PeerAddress[] {
     const { files, membership, memory } = this.options;
     const members = peerAddresses(files, membership());
     if (memory.trustsLog) return members;
@@ -77,10 +101,8 @@ export class Directory {
   }
 
   /** The addresses of the ensemble that this server is meant to be in. */
-  get present(): string[] {
-    const { files, membership, memory } = this.options;
-    const logged = memory.trustsLog ? (membership()?.members ?? []) : [];
-    return addressesOfAll([...files, ...logged]);
+  get present(): readonly string[] {
+    return this.derived.present;
   }
 
   /** The same, with those that this volume was used with. */

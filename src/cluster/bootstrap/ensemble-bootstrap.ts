@@ -1,5 +1,7 @@
 import { errorOf } from '../../base/error-of.ts';
 import type { Clock } from '../../io/clock.ts';
+import { SCHEDULE } from '../../io/schedule.ts';
+import { startTask } from '../../io/scheduler.ts';
 import { SERVERS_MAX } from '../../protocol/server-id.ts';
 import { announcedBy } from '../admission/addresses.ts';
 import { latest, type Sighting, type Survey } from '../survey.ts';
@@ -24,7 +26,7 @@ import {
 } from './plan.ts';
 import { sameBootstrapText } from './texts.ts';
 
-const ASK_EVERY_MS = 200;
+const ASK_EVERY_MS = SCHEDULE.bootstrap.periodMs;
 /** Avoids a warning for servers that are started together. */
 const LOG_EVERY_ROUNDS = 10;
 
@@ -101,7 +103,7 @@ export class EnsembleBootstrap {
         if (result instanceof Error) reject(result);
         else resolve(result);
       };
-      this.stopAsking = clock.every(ASK_EVERY_MS, () => this.ask());
+      this.stopAsking = startTask(clock, 'bootstrap', () => this.ask());
       this.ask();
     });
   }

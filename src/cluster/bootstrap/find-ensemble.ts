@@ -4,7 +4,6 @@ import type { Survey } from '../survey.ts';
 import { ANYBODY } from '../transport/hello.ts';
 import type { FoundEnsemble } from './joining.ts';
 
-const ASK_EVERY_MS = 500;
 const LOG_EVERY_ROUNDS = 4;
 const NOT_FOUND =
   'found no ensemble to join yet: use a quorum port (the first port of a server line); a standalone server must be started with --joinable';
@@ -37,7 +36,7 @@ export function findEnsemble(
         resolve(found);
       });
     };
-    const stop = survey.every(ASK_EVERY_MS, ask);
+    const stop = survey.repeat(ask);
     ask();
   });
 }

@@ -2,6 +2,7 @@ import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { Peer } from '../../io/network.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import { takeEntries } from '../../paxos/codec.ts';
 import type { Anchor, Unchained } from '../../paxos/entry.ts';
@@ -180,7 +181,7 @@ class Transfer implements FrameHandler {
   }
 
   begin(): void {
-    this.stopWatching = this.options.clock.every(100, () => this.watch());
+    this.stopWatching = startTask(this.options.clock, 'catchUp', () => this.watch());
     this.dial(0);
   }
 

@@ -6,9 +6,11 @@ import { isRoot, type Member, type MemberId, type Meta } from '../../gossip/memb
 import type { Envelope } from '../../gossip/messages.ts';
 import type { Change, MemberRow, Output } from '../../gossip/output.ts';
 import type { Ciphers } from '../../io/ciphers.ts';
-import { type Clock, everyWithStalls, sleep } from '../../io/clock.ts';
+import { type Clock, sleep } from '../../io/clock.ts';
 import type { DatagramSocket, Datagrams } from '../../io/datagrams.ts';
 import type { Peer } from '../../io/network.ts';
+import { SCHEDULE } from '../../io/schedule.ts';
+import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
 import type { Secrets } from '../../io/secrets.ts';
 import type { Anchor, ChainHash, Entry } from '../../paxos/entry.ts';
 import type { Flushable } from '../../replica/turn.ts';
@@ -20,7 +22,7 @@ import { Frames } from './frames.ts';
 import { LogPublisher } from './log-publisher.ts';
 import { Streams } from './streams.ts';
 
-export const GOSSIP_TICK_MS = 50;
+export const GOSSIP_TICK_MS: number = SCHEDULE.gossip.periodMs;
 /** How many ephemeral ports to try. */
 const PORT_ATTEMPTS = 8;
 /** The longest wait for the leave announcement to spread. */
@@ -81,7 +83,7 @@ export class GossipDriver implements Flushable {
   private readonly publisher: LogPublisher;
   private keys: readonly Uint8Array[];
   private running: Running | null = null;
-  private stopTicks: () => void = () => {};
+  private ticks: PeriodicTask | null = null;
   private missedMs = 0;
   /** The highest durable incarnation. `isSaving` is set while a higher one is being written. */
   private saved = 0;
@@ -122,7 +124,7 @@ export class GossipDriver implements Flushable {
       await this.stop();
       return;
     }
-    this.stopTicks = everyWithStalls(clock, GOSSIP_TICK_MS, (stalledMs) => this.tick(stalledMs));
+    this.ticks = schedulerOf(clock).start('gossip', (stalledMs) => this.tick(stalledMs));
   }
 
   /** Announces that this member leaves, waits up to a second for that to spread, and stops. */
@@ -140,7 +142,7 @@ export class GossipDriver implements Flushable {
     const { running } = this;
     this.isStopped = true;
     this.running = null;
-    this.stopTicks();
+    this.ticks?.stop();
     await Promise.all([running?.socket.close(), running?.streams.close()]);
   }
 
@@ -278,6 +280,13 @@ export class GossipDriver implements Flushable {
       // Tick after a stall too: on a starved machine every timer is late.
       gossip.tick();
     });
+    if (missed === 0) this.sleepIfIdle();
+  }
+
+  private sleepIfIdle(): void {
+    const idleTicks = this.isSaving ? 0 : (this.gossip?.idleTicks ?? 0);
+    // Work that is due between two shared wake-ups waits for the later one.
+    this.ticks?.sleep(idleTicks > 0 ? (idleTicks + 1) * GOSSIP_TICK_MS : 0);
   }
 
   private step(act: (gossip: Gossip) => void): void {
@@ -286,7 +295,9 @@ export class GossipDriver implements Flushable {
     const { gossip } = running;
     let output: Output;
     try {
+      gossip.skip(this.ticks?.takeSkipped() ?? 0);
       act(gossip);
+      if (this.ticks?.isAsleep === true) this.sleepIfIdle();
       if (this.isSaving) return;
       if (gossip.incarnation > this.saved) {
         this.save(gossip.incarnation);
@@ -328,6 +339,8 @@ export class GossipDriver implements Flushable {
   }
 
   private emit(gossip: Gossip, { changes, deliveries, fetchFrom }: Output): void {
+    // A new member may be a candidate for a link.
+    if (changes.length > 0) this.ticks?.wake();
     if (changes.length > 0 && this.publisher.setReaders(hasReaders(gossip))) {
       this.options.io.turn.add(this);
     }

@@ -2,8 +2,9 @@ import { Prng } from '../../base/prng.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Frame } from '../../gossip/codec.ts';
 import type { Message } from '../../gossip/messages.ts';
-import { type Clock, everyWithStalls } from '../../io/clock.ts';
+import type { Clock } from '../../io/clock.ts';
 import type { Listener, Stream } from '../../io/network.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { Secrets } from '../../io/secrets.ts';
 import { type FrameHandler, FrameStream, FrameType } from '../transport/frames.ts';
 import type { PeerIo } from '../transport/listener.ts';
@@ -17,7 +18,6 @@ export const INCOMING_MAX = 1_024;
 export const OUTGOING_MAX = 256;
 /** How long to wait before dialling an address that did not answer. */
 const RETRY_MS = 1_000;
-const SWEEP_MS = 1_000;
 
 export interface StreamsOptions {
   readonly io: PeerIo;
@@ -47,7 +47,7 @@ export class Streams {
     const { io, clock } = this.options;
     const options = { host, port, backlog: undefined };
     this.listener = await io.network.listen(options, (stream) => this.accept(stream));
-    this.stopSweep = everyWithStalls(clock, SWEEP_MS, (stalledMs) => this.sweep(stalledMs));
+    this.stopSweep = startTask(clock, 'gossipStreams', (stalledMs) => this.sweep(stalledMs));
   }
 
   get count(): number {

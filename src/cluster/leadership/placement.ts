@@ -1,8 +1,9 @@
 import type { Logger } from '../../io/logger.ts';
+import { SCHEDULE } from '../../io/schedule.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
 import type { Candidacy } from './candidacy.ts';
 
-export const PLACEMENT_CHECK_MS = 100;
+export const PLACEMENT_CHECK_MS: number = SCHEDULE.leaderPlacement.periodMs;
 /** How long a voter must have been healthy before it gets the leadership. */
 const PROBATION_MS = 10_000;
 /** The same while the leader has priority 0. */
@@ -32,6 +33,8 @@ export interface PlacementOptions {
  * that a stall of this process shortens no probation.
  */
 export class Placement {
+  /** At the last check, this server led and a successor had a higher priority. */
+  hasPreferredVoter = false;
   private readonly options: PlacementOptions;
   private readonly failures = new Map<number, { readonly count: number; readonly atMs: number }>();
   /** On the leader: since when each successor has been healthy. */
@@ -45,21 +48,24 @@ export class Placement {
     this.options = options;
   }
 
-  /** Call every `PLACEMENT_CHECK_MS`. */
-  check(): void {
-    const { replica, candidacyOf } = this.options;
-    this.nowMs += PLACEMENT_CHECK_MS;
+  /** `periods` of `PLACEMENT_CHECK_MS` have passed since the last call. */
+  check(periods = 1): void {
+    const { replica, candidacyOf, serverId } = this.options;
+    this.nowMs += periods * PLACEMENT_CHECK_MS;
+    this.hasPreferredVoter = false;
     this.noteLeader(replica.paxos.leaderId);
     const before = this.healthySinceMs;
     this.healthySinceMs = new Map();
     if (!replica.isLeading) return;
+    const own = candidacyOf(serverId);
     for (const { id, keepsUp } of replica.paxos.successors) {
       const { priority, isHealthy } = candidacyOf(id);
+      this.hasPreferredVoter ||= priority > own.priority;
       // A shutdown and a disk fault choose their successor by these ranks too.
       replica.paxos.ranks.set(id, isHealthy ? priority : -1);
       if (keepsUp && isHealthy) this.healthySinceMs.set(id, before.get(id) ?? this.nowMs);
     }
-    this.transferIfDue();
+    if (this.hasPreferredVoter) this.transferIfDue(own);
   }
 
   private noteLeader(leader: number | null): void {
@@ -69,9 +75,8 @@ export class Placement {
     this.lastLeader = leader;
   }
 
-  private transferIfDue(): void {
-    const { replica, serverId, candidacyOf, logger } = this.options;
-    const own = candidacyOf(serverId);
+  private transferIfDue(own: Candidacy): void {
+    const { replica, candidacyOf, logger } = this.options;
     const baseMs = own.priority === 0 ? SHORT_PROBATION_MS : PROBATION_MS;
     // The best successor comes first. Waiting for one that is almost due saves a transfer.
     const to = replica.paxos.successors.find(

@@ -126,6 +126,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
         return;
       case FrameType.touches:
         relay.report(this, payload.f64(), this.known(takeReport(payload)));
+        this.options.replica.timer.review();
         return;
       case FrameType.observerReadIndex:
         relay.ask(this, payload.f64(), payload.f64());

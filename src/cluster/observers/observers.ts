@@ -1,6 +1,8 @@
 import { hexOf } from '../../base/bytes.ts';
 import { OBSERVERS_MAX } from '../../base/limits.ts';
-import { type Clock, everyWithStalls } from '../../io/clock.ts';
+import type { Clock } from '../../io/clock.ts';
+import { SCHEDULE } from '../../io/schedule.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
@@ -10,7 +12,7 @@ import { LevelLimit } from './level-limit.ts';
 import { ObserverLink } from './observer-link.ts';
 import { Tail } from './tail.ts';
 
-const CHECK_EVERY_MS = 500;
+const CHECK_EVERY_MS = SCHEDULE.observerKeepalives.periodMs;
 const DISK_HUNG = 'disk is hung; the observer must use another server';
 const LAGGING = 'server is catching up; the observer must use another server';
 const UNREACHED = 'leader is unreachable; the observer must use another server';
@@ -63,7 +65,7 @@ export class Observers {
     // After a restart, this server's observers may not have reconnected anywhere yet.
     if (applied.slot > 0) this.levelLimit.hold(replica.state.level);
     listener.serve(Purpose.observing, (hello, frames) => this.accept(replica, hello, frames));
-    this.stopChecks = everyWithStalls(clock, CHECK_EVERY_MS, (stalledMs) =>
+    this.stopChecks = startTask(clock, 'observerKeepalives', (stalledMs) =>
       this.check(replica, stalledMs > 0),
     );
   }

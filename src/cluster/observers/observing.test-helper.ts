@@ -31,6 +31,7 @@ export function testEntry(slot: number): Entry {
 export class TestVoter {
   readonly id: number;
   readonly relay: Relay = new Relay();
+  readonly timer = { review: (): void => {} };
   readonly chunks: string[] = [];
   readonly observers: Observers;
   readonly state: unknown = {

@@ -1,5 +1,7 @@
 import type { Reader } from '../../base/reader.ts';
-import { type Clock, everyWithStalls } from '../../io/clock.ts';
+import type { Clock } from '../../io/clock.ts';
+import { SCHEDULE } from '../../io/schedule.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { SessionReport } from '../../liveness/messages.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
 import { takeEntries } from '../../paxos/codec.ts';
@@ -19,7 +21,7 @@ import { ObserverDigestCheck } from './observer-digest-check.ts';
 import { UpstreamLink, type UpstreamListener } from './upstream-link.ts';
 
 const HASH_BYTES = 32;
-const CHECK_EVERY_MS = 100;
+const CHECK_EVERY_MS = SCHEDULE.upstream.periodMs;
 /** Keepalives and catch-up retries happen at every fifth check. */
 const CHECKS_PER_KEEPALIVE = 5;
 const RETRY_MS_MIN = 20;
@@ -95,9 +97,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   start(replica: Replica): void {
     const { clock } = this.options;
     this.replica = replica;
-    this.stopChecks = everyWithStalls(clock, CHECK_EVERY_MS, (stalledMs) =>
-      this.check(stalledMs > 0),
-    );
+    this.stopChecks = startTask(clock, 'upstream', (stalledMs) => this.check(stalledMs > 0));
     this.seek();
   }
 

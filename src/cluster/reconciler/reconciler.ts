@@ -1,3 +1,4 @@
+import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { Level } from '../../state/ensemble.ts';
 import { isBound, type Membership } from '../../state/membership.ts';
@@ -10,7 +11,6 @@ import type { Probe } from './probe.ts';
 import { Responders } from './responders.ts';
 import { decodeServerLines, type ServerLines, samePeerLines } from './server-lines.ts';
 
-const INTERVAL_MS = 200;
 /** A mismatch is normal during a rolling restart. */
 const WARN_EVERY_MS = 60_000;
 const APPLYING = 'applying the edited server lines';
@@ -35,7 +35,7 @@ export class Reconciler {
   private readonly options: ReconcilerOptions;
   private readonly responders: Responders;
   private readonly newAddresses: NewAddresses;
-  private readonly cancelTimer: () => void;
+  private readonly task: PeriodicTask;
   private readonly decoded = new WeakMap<Hello, ServerLines | null>();
   /** When this server proposed to replace each voter. */
   private readonly replacedMs = new Map<number, number>();
@@ -52,11 +52,11 @@ export class Reconciler {
     this.responders = new Responders(probe, clock, options.clusterId);
     this.newAddresses = new NewAddresses(probe);
     this.quietSinceMs = clock.monotonicMs();
-    this.cancelTimer = clock.every(INTERVAL_MS, () => this.tick());
+    this.task = schedulerOf(clock).start('membership', () => this.tick());
   }
 
   stop(): void {
-    this.cancelTimer();
+    this.task.stop();
   }
 
   /** This server's files are meant to control the membership, and differ from it. */
@@ -86,6 +86,7 @@ export class Reconciler {
     }
     this.recentSlot = paxos.decidedSlot;
     this.warnOfMismatch(step);
+    if (step.kind === 'none' && this.absentSinceMs.size === 0) this.task.rest();
   }
 
   private reconcile(membership: Membership): Step {

@@ -2,13 +2,13 @@ import { hexOf } from '../../base/bytes.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
+import { startTask } from '../../io/scheduler.ts';
 import { dial } from '../transport/dial.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { ID_BYTES, Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
 import type { KeyRing } from './key-ring.ts';
 
-const TICK_MS = 1_000;
 /** Subscribers get the keys at every change, and this often as a keepalive. */
 const PUSH_TICKS = 3;
 const SUBSCRIBERS_MAX = 4_096;
@@ -56,7 +56,7 @@ export class KeyExchange {
     this.options = options;
     const { listener, clock, isDynamic } = options;
     if (!isDynamic) listener.serve(Purpose.gossipKeys, (_, frames) => this.accept(frames));
-    this.stopTicks = clock.every(TICK_MS, () => this.tick());
+    this.stopTicks = startTask(clock, 'gossipKeys', () => this.tick());
     this.subscribe();
   }
 

@@ -1,3 +1,4 @@
+import { equalBytes } from '../../base/bytes.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import {
@@ -138,5 +139,5 @@ export function takeId(reader: Reader): Uint8Array {
 }
 
 export function sameId(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i]);
+  return a.length === b.length && equalBytes(a, 0, b, 0, a.length);
 }

@@ -1,7 +1,8 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
-import { type Clock, everyWithStalls } from '../../io/clock.ts';
+import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { Confirmation, SessionReport } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import { decodeMessage, encodeMessage } from '../../paxos/codec.ts';
@@ -31,8 +32,6 @@ import {
   sendEndorsementFrame,
   sendReport,
 } from './session-frames.ts';
-
-const CHECK_EVERY_MS = 500;
 
 /** Another member, as this replica may reach it. */
 export interface PeerAddress {
@@ -97,9 +96,7 @@ export class Peers implements PeerPort, Connections {
     const { listener, clock } = this.options;
     this.replica = replica;
     listener.serve(Purpose.messages, (hello, frames) => this.accept(hello, frames));
-    this.stopChecks = everyWithStalls(clock, CHECK_EVERY_MS, (stalledMs) =>
-      this.check(stalledMs > 0),
-    );
+    this.stopChecks = startTask(clock, 'peerKeepalives', (stalledMs) => this.check(stalledMs > 0));
   }
 
   stop(): void {

@@ -14,6 +14,8 @@ export class SimProcess {
   onError: (error: unknown) => void = (error) => {
     throw error;
   };
+  /** How often an event has found it idle. */
+  wakeUps = 0;
   private paused = false;
   private readonly inbox: (() => void)[] = [];
   private busyUntilUs = 0;
@@ -73,6 +75,7 @@ export class SimProcess {
   }
 
   private run(task: () => void): void {
+    if (this.world.nowUs > this.busyUntilUs) this.wakeUps++;
     this.busyUntilUs = this.world.nowUs + this.eventCostUs;
     try {
       task();

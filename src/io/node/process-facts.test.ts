@@ -6,7 +6,6 @@ import {
   DirectorySize,
   environmentEntries,
   maxFileDescriptors,
-  NodeLoopDelay,
   openFileDescriptors,
 } from './process-facts.ts';
 
@@ -65,26 +64,6 @@ describe('the size of a directory', () => {
     expect(size.bytes).toBe(123);
   });
 });
-
-describe('the delay of the loop', () => {
-  it('shows that the loop was held up, until it is reset', async () => {
-    const delay = new NodeLoopDelay();
-    await ticks(3);
-    const startedMs = performance.now();
-    while (performance.now() - startedMs < 80);
-    await ticks(2);
-    expect(delay.maxUs).toBeGreaterThan(60_000);
-    expect(delay.quantileUs(1)).toBeGreaterThan(60_000);
-    delay.reset();
-    expect([delay.maxUs, delay.quantileUs(0.5)]).toEqual([0, 0]);
-    delay.stop();
-  });
-});
-
-/** Waits until timers of 20 ms have run so often. */
-async function ticks(count: number): Promise<void> {
-  for (let i = 0; i < count; i++) await new Promise((resolve) => setTimeout(resolve, 20));
-}
 
 it('reports the environment when the working directory is gone', () => {
   const cwd = vi.spyOn(process, 'cwd').mockImplementation(() => {

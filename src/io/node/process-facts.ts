@@ -2,7 +2,6 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { readdir, stat, statfs } from 'node:fs/promises';
 import { homedir, hostname, release, tmpdir, type, userInfo } from 'node:os';
 import { dirname } from 'node:path';
-import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
 import type { ProcessMemory } from '../../base/memory-budget.ts';
 import { memoryBytes } from './machine.ts';
@@ -111,13 +110,13 @@ export class DirectorySize {
     this.directory = directory;
   }
 
-  /** A sample that fails leaves the one before. */
-  async sample(): Promise<void> {
+  /** A sample that fails leaves the one before. The free space is read in any case. */
+  async sample(listsFiles = true): Promise<void> {
     // A disk that hangs must not gather samples.
     if (this.sampling) return;
     this.sampling = true;
     try {
-      this.bytes = await directoryBytes(this.directory);
+      if (listsFiles) this.bytes = await directoryBytes(this.directory);
       const { bavail, blocks, bsize } = await statfs(this.directory);
       // Some FUSE file systems report no size.
       if (blocks > 0) this.volume = { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
@@ -127,38 +126,4 @@ export class DirectorySize {
       this.sampling = false;
     }
   }
-}
-
-const LOOP_DELAY_RESOLUTION_MS = 10;
-const NANOS_PER_MICRO = 1_000;
-
-/** How late the event loop runs a timer that is due every 10 ms. */
-export class NodeLoopDelay {
-  private readonly histogram = monitorEventLoopDelay({ resolution: LOOP_DELAY_RESOLUTION_MS });
-
-  constructor() {
-    this.histogram.enable();
-  }
-
-  quantileUs(share: number): number {
-    return this.histogram.count === 0 ? 0 : lateUs(this.histogram.percentile(share * 100));
-  }
-
-  get maxUs(): number {
-    return this.histogram.count === 0 ? 0 : lateUs(this.histogram.max);
-  }
-
-  reset(): void {
-    this.histogram.reset();
-  }
-
-  stop(): void {
-    this.histogram.disable();
-  }
-}
-
-/** The histogram holds whole intervals between two runs of the timer. */
-function lateUs(intervalNanos: number): number {
-  const lateNanos = intervalNanos - LOOP_DELAY_RESOLUTION_MS * 1_000_000;
-  return Math.max(Math.round(lateNanos / NANOS_PER_MICRO), 0);
 }

@@ -2,6 +2,7 @@ import { errorOf } from '../../base/error-of.ts';
 import type { Clock } from '../../io/clock.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { Logger } from '../../io/logger.ts';
+import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { Condition } from '../../server/service/state.ts';
@@ -11,7 +12,7 @@ import type { Storage } from '../../storage/storage.ts';
 /** A check takes about thirty file system calls. */
 const CHECK_MS = 5_000;
 /** Between the steps of a repair. An `rm -r` in progress ends before the first one. */
-const REPAIR_STEP_MS = 100;
+const REPAIR_STEP_MS = 200;
 const FILES_LOGGED_MAX = 8;
 
 const MISSING = 'files needed for a restart are missing; exclude the data directory from cleanup';
@@ -45,7 +46,8 @@ export class FileWatch {
   private hasFailed = false;
   private isWritable = true;
   private checking: Promise<void> = Promise.resolve();
-  private cancelTimer: () => void = () => {};
+  private isChecking = false;
+  private task: PeriodicTask | null = null;
   private isStopped = false;
 
   constructor(options: FileWatchOptions) {
@@ -69,13 +71,14 @@ export class FileWatch {
   }
 
   start(): void {
-    this.checkAfter(0);
+    this.task = schedulerOf(this.options.clock).start('dataFiles', () => this.startCheck());
+    this.startCheck();
   }
 
   /** Resolves when no check is running. Held writes stay held. */
   stop(): Promise<void> {
     this.isStopped = true;
-    this.cancelTimer();
+    this.task?.stop();
     return this.checking;
   }
 
@@ -85,13 +88,13 @@ export class FileWatch {
     await this.check(true);
   }
 
-  private checkAfter(delayMs: number): void {
-    if (this.isStopped) return;
-    this.cancelTimer = this.options.clock.after(delayMs, () => {
-      this.checking = this.check(false).then(() => {
-        const isRepairing = this.losses !== null && !this.isDetached && !this.hasFailed;
-        this.checkAfter(isRepairing ? REPAIR_STEP_MS : CHECK_MS);
-      });
+  private startCheck(): void {
+    if (this.isStopped || this.isChecking) return;
+    this.isChecking = true;
+    this.checking = this.check(false).then(() => {
+      this.isChecking = false;
+      const isRepairing = this.losses !== null && !this.isDetached && !this.hasFailed;
+      this.task?.sleep(isRepairing ? REPAIR_STEP_MS : CHECK_MS);
     });
   }
 

@@ -1,9 +1,9 @@
 import type { Clock } from '../../io/clock.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { State } from '../../state/state.ts';
 import type { Storage } from '../../storage/storage.ts';
 
-const CHECK_MS = 5_000;
 /** With a used-up quota the volume seems to have space, and each attempt fills the quota again. */
 const CHECKS_BETWEEN_MAX = 720;
 const CHECKS_BETWEEN_MIN = 12;
@@ -26,7 +26,7 @@ export function startSnapshotRetry(options: SnapshotRetryOptions): () => void {
   let checksLeft = 0;
   /** `snapshotter.failed` at the last request; null if none is open. */
   let failures: number | null = null;
-  return clock.every(CHECK_MS, () => {
+  return startTask(clock, 'snapshotRetry', () => {
     if (!snapshotter.isFailing) {
       checksBetween = checksLeft = 0;
       failures = null;

@@ -7,6 +7,7 @@ import { isRoot, type Member, type Meta } from '../../gossip/member.ts';
 import { TUNING } from '../../gossip/options.ts';
 import type { Change, ChangeKind } from '../../gossip/output.ts';
 import { DiskError } from '../../io/disk.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { Anchor, Entry } from '../../paxos/entry.ts';
 import { serverOfTag } from '../../protocol/server-id.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -27,8 +28,6 @@ import {
   voterAddresses,
 } from './meta.ts';
 
-/** How often this server checks whether its metadata has changed. */
-const CHECK_INTERVAL_MS = 1_000;
 /** After this many checks without a known peer, the server logs that it is isolated. */
 const CHECKS_BEFORE_ISOLATED = 30;
 /** The wait before gossip is restarted after a failure. */
@@ -117,7 +116,7 @@ export class GossipAgent {
   /** Starts gossip in the background. */
   start(): void {
     const { clock, keyFile, peerSecurity } = this.options.io;
-    this.stopChecking = clock.every(CHECK_INTERVAL_MS, () => this.refresh());
+    this.stopChecking = startTask(clock, 'gossipMetadata', () => this.refresh());
     this.unsubscribeKeys =
       (peerSecurity ?? keyFile)?.onKeys((keys) => this.driver?.setKeys(keys)) ??
       this.unsubscribeKeys;

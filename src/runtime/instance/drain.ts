@@ -1,11 +1,11 @@
 import type { Clock } from '../../io/clock.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Io } from '../io.ts';
 
 /** How long a shutdown waits for writes in flight. */
 const DRAIN_MS_MAX = 10_000;
 const DRAIN_MS_MAX_WITHOUT_LEADER = 500;
-const CHECK_MS = 250;
 /** Long enough for an election. A quorum that shuts down at the same time never holds one. */
 const LEADER_LOST_MS_MAX = 2000;
 
@@ -34,7 +34,7 @@ export class Drain {
     let stopChecks = (): void => {};
     const isInTime = await isDoneWithin(clock, limitMs, (done) => {
       this.cancel = done;
-      stopChecks = clock.every(CHECK_MS, () => {
+      stopChecks = startTask(clock, 'shutdownDrain', () => {
         if (replica.hasLeader) leaderSeenMs = clock.monotonicMs();
         isLeaderLost = clock.monotonicMs() - leaderSeenMs >= LEADER_LOST_MS_MAX;
         // Writes through other servers may keep this one from ever becoming idle.

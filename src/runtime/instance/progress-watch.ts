@@ -1,8 +1,9 @@
 import type { Timeouts } from '../../config/timeouts.ts';
+import { SCHEDULE } from '../../io/schedule.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Condition } from '../../server/service/state.ts';
 
-export const PROGRESS_CHECK_MS = 500;
+export const PROGRESS_CHECK_MS: number = SCHEDULE.writeProgress.periodMs;
 
 type Watched = Pick<
   Replica,

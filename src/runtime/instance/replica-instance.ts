@@ -3,6 +3,7 @@ import type { ProcessStatus } from '../../admin/process-status.ts';
 import { SequenceCounters } from '../../admin/sequence-counters.ts';
 import type { Archiver } from '../../archive/upload/archiver.ts';
 import { sleep } from '../../io/clock.ts';
+import { startTask } from '../../io/scheduler.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Expiring } from '../../replica/leadership.ts';
 import { Reaper } from '../../replica/reaper.ts';
@@ -32,7 +33,7 @@ import { createReplica, type ReplicaInputs } from './create-replica.ts';
 import { Drain } from './drain.ts';
 import { featureLevelMax } from './feature-level.ts';
 import { startPeerSurvey } from './peer-survey.ts';
-import { PROGRESS_CHECK_MS, ProgressWatch } from './progress-watch.ts';
+import { ProgressWatch } from './progress-watch.ts';
 import { startSessionLookup } from './session-lookup.ts';
 import { startSessionSweep } from './session-sweep.ts';
 import { Shrinking } from './shrinking.ts';
@@ -280,7 +281,7 @@ export class ReplicaInstance {
     const writeSnapshot = (): void => this.requestSnapshot();
     this.files.start();
     this.stops.push(
-      clock.every(PROGRESS_CHECK_MS, () => this.progress.check()),
+      startTask(clock, 'writeProgress', () => this.progress.check()),
       this.shrinking.start(),
       startSnapshotRetry({ clock, storage, snapshotter, state: replica.state, writeSnapshot }),
     );

@@ -1,12 +1,12 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { State } from '../../state/state.ts';
 import type { Shrinker } from '../../state/tree/shrinker.ts';
 import type { Tree } from '../../state/tree/tree.ts';
 import type { Storage } from '../../storage/storage.ts';
 
-const CHECK_MS = 2_000;
 /** Leaves most of the time to requests. */
 const STEP_PAUSE_MS = 5;
 const BLOCKED_PAUSE_MS = 50;
@@ -63,7 +63,7 @@ export class Shrinking {
 
   /** The result stops it. */
   start(): () => void {
-    const stopChecks = this.options.clock.every(CHECK_MS, () => this.check());
+    const stopChecks = startTask(this.options.clock, 'treeShrinking', () => this.check());
     return () => {
       stopChecks();
       this.cancelStep?.();

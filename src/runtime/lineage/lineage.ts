@@ -28,6 +28,8 @@ import { readAncestors, writeAncestors } from '../../datadir/ancestors.ts';
 import type { Directories } from '../../datadir/offline.ts';
 import { readSeedMarker } from '../../datadir/seed.ts';
 import { setAside } from '../../datadir/set-aside.ts';
+import { SCHEDULE } from '../../io/schedule.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { Configuration } from '../../paxos/configuration.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { REASONS } from '../../server/service/reasons.ts';
@@ -41,7 +43,7 @@ import { Neighbors } from './neighbors.ts';
 import { OwnDispute } from './own-dispute.ts';
 import { type LineageInstance, type Memory, OwnHistory } from './own-history.ts';
 
-const ROUND_MS = 1_000;
+const ROUND_MS = SCHEDULE.lineage.periodMs;
 /** Versions 0.2.0 and 0.3.0 also ask with `contest` and `reopen`, which are only questions here. */
 const PURPOSES: number[] = [Purpose.lineage, Purpose.contest, Purpose.lineageNews, Purpose.reopen];
 const SPLIT =
@@ -142,7 +144,7 @@ export class Lineage {
     // An empty server has no data that another ensemble could replace.
     const isEmpty = this.clusterId === null && this.ancestors.length === 0;
     this.startedMs = isEmpty ? Number.NEGATIVE_INFINITY : this.io.clock.monotonicMs();
-    this.stopRounds = this.io.clock.every(ROUND_MS, () => this.round());
+    this.stopRounds = startTask(this.io.clock, 'lineage', () => this.round());
     this.round();
   }
 

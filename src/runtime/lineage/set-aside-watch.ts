@@ -1,9 +1,9 @@
 import type { Directories } from '../../datadir/offline.ts';
 import { listSetAside, type SetAside, UNUSED } from '../../datadir/set-aside.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { Io } from '../io.ts';
 
 export const SET_ASIDE = 'data has been set aside: inspect it with "quoll log", then remove it';
-const POLL_MS = 5_000;
 
 /** Lists the data that has been set aside, until the operator has removed all of it. */
 export class SetAsideWatch {
@@ -21,6 +21,7 @@ export class SetAsideWatch {
   /** Call at each start: data is set aside only while the server is stopped. Never rejects. */
   async refresh(): Promise<void> {
     const { disk, clock, logger } = this.io;
+    this.cancelPoll();
     const all = await listSetAside(disk, this.place).catch(() => this.directories);
     const found = all.filter(({ reason }) => reason !== UNUSED);
     for (const { number, dataDir, reason, detail } of found) {
@@ -30,7 +31,7 @@ export class SetAsideWatch {
     this.directories = found;
     this.cancelPoll();
     if (found.length > 0 && !this.isStopped)
-      this.cancelPoll = clock.after(POLL_MS, () => void this.refresh());
+      this.cancelPoll = startTask(clock, 'setAsideData', () => void this.refresh());
   }
 
   stop(): void {

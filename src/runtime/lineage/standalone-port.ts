@@ -5,12 +5,11 @@ import { PeerListener } from '../../cluster/transport/listener.ts';
 import { soleVoter } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { readAncestors } from '../../datadir/ancestors.ts';
+import { startTask } from '../../io/scheduler.ts';
 import { printServerLine } from '../../protocol/server-line.ts';
 import type { Io } from '../io.ts';
 import { createPeerIo } from '../roles/peer-io.ts';
 import { Lineage } from './lineage.ts';
-
-const RETRY_MS = 5_000;
 
 export interface StandalonePort {
   readonly lineage: Lineage;
@@ -55,7 +54,11 @@ export async function openStandalonePort(
       'cannot listen on the quorum port, so old servers cannot find this one; retrying';
     io.logger.warn({ reason: String(error) }, message);
   }
-  const stopRetrying = io.clock.every(RETRY_MS, () => void listener.listenOn(sockets));
+  const stopRetrying = startTask(
+    io.clock,
+    'quorumPortRetry',
+    () => void listener.listenOn(sockets),
+  );
   lineage.start();
   const close = async (): Promise<void> => {
     stopRetrying();

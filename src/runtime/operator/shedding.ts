@@ -1,11 +1,11 @@
 import type { Obstacles, OperatorFields } from '../../admin/operator-actions.ts';
 import type { ProcessStatus } from '../../admin/process-status.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { Io } from '../io.ts';
 import type { OperatorTable } from './dispatcher.ts';
 import { SHED_SECONDS_MAX, type ShedProgress } from './messages.ts';
 
-const STEP_MS = 50;
 /** The Java client may sleep for two seconds before it reconnects. */
 const RECONNECT_MS = 3_000;
 /** How long after the planned end the server still waits for connections that it can close. */
@@ -73,7 +73,7 @@ export class Shedding {
       candidates: new Set(interleaved(candidates, planned)),
       draining: new Set(),
       closed: 0,
-      cancelTimer: this.io.clock.every(STEP_MS, () => this.step(run)),
+      cancelTimer: startTask(this.io.clock, 'shedding', () => this.step(run)),
     };
     this.run = run;
     return this.progress();

@@ -2,6 +2,8 @@ import type { ServerMode } from '../../admin/status.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
+import { SCHEDULE } from '../../io/schedule.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { Isolation } from '../../liveness/leaderless.ts';
 import { compareBallots, sameBallot } from '../../paxos/ballot.ts';
 import { isVoter } from '../../paxos/configuration.ts';
@@ -14,7 +16,8 @@ import { LagWatch } from './lag-watch.ts';
 
 /** As in ZooKeeper, a server looks for a leader for this long before it turns read-only. */
 const READ_ONLY_AFTER_MS = 2_000;
-const CHECK_INTERVAL_MS = 100;
+const CHECK_INTERVAL_MS = SCHEDULE.availability.periodMs;
+const CHECKS_PER_SERVICE_STATE = 50;
 
 /** Returns the number of clients that it has disconnected. */
 type Drop = (which: DroppedClients) => number;
@@ -30,6 +33,8 @@ export interface AvailabilityOptions {
   readonly disk: DiskPolicy;
   /** False while this server hears the leader, but its own messages do not arrive there. */
   readonly reachesLeader: () => boolean;
+  /** True while another ensemble may have replaced this one. */
+  readonly isContested?: () => boolean;
   /** See `Peering.isLeaderOverdue`. */
   readonly isLeaderOverdue?: () => boolean;
   /** See `Peering.awaitsSnapshot`. */
@@ -58,6 +63,7 @@ export class EnsembleAvailability implements Availability {
   private lostLeaderMs: number | null;
   private readOnly = false;
   private refusing = false;
+  private checks = 0;
   /** Consecutive checks in which the leader was unreachable. */
   private unreachableChecks = 0;
   /** The checks that have found no leader, or an unreachable one, since the last recovery. */
@@ -149,13 +155,14 @@ export class EnsembleAvailability implements Availability {
 
   start(drop: Drop, service: () => ServiceState): void {
     const { clock } = this.options;
-    this.stopChecking = clock.every(CHECK_INTERVAL_MS, () => {
+    this.stopChecking = startTask(clock, 'availability', () => {
       this.checkLeader(drop);
       this.options.disk.check();
       this.checkLeaderReachable();
       this.checkIsolation(drop);
       if (this.options.replica.areWritesBlocked) this.dropWriters(drop);
       this.lag.check(CHECK_INTERVAL_MS);
+      if (!this.mayRefuseClients && ++this.checks % CHECKS_PER_SERVICE_STATE !== 0) return;
       const refusesClients = disconnectsAtOnce(service());
       if (refusesClients && !this.refusing) drop('all');
       this.refusing = refusesClients;
@@ -164,6 +171,13 @@ export class EnsembleAvailability implements Availability {
 
   stop(): void {
     this.stopChecking();
+  }
+
+  /** The inputs by which the service state disconnects clients, which are much cheaper than it. */
+  private get mayRefuseClients(): boolean {
+    const { ensemble, replica, disk, isContested } = this.options;
+    if (this.refusing || disk.refusesClients || isContested?.() === true) return true;
+    return !ensemble.leaderServes && replica.paxos.role === 'leader';
   }
 
   private dropWriters(drop: Drop): void {

@@ -1,6 +1,7 @@
 import { Fetcher, type FetchTarget } from '../../cluster/catch-up/fetcher.ts';
 import { lineOf, peerAddresses } from '../../cluster/voters.ts';
 import type { Recovered } from '../../datadir/recover.ts';
+import { startTask } from '../../io/scheduler.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import { SnapshotSpaceError } from '../../storage/install.ts';
 import type { Storage } from '../../storage/storage.ts';
@@ -8,9 +9,6 @@ import type { Io } from '../io.ts';
 import { isEmpty } from '../startup/history.ts';
 import { abortable } from './bootstrap.ts';
 import type { ReplicatedRole } from './replicated.ts';
-
-const RETRY_MS = 20;
-const LOG_EVERY_MS = 10_000;
 
 /**
  * Installs a peer's snapshot on an initial voter that got no slot 1. An empty voter does not vote,
@@ -35,13 +33,15 @@ export async function fetchFirstSnapshot(
     line: lineOf(servers, serverId),
   };
   const stops = [
-    clock.every(LOG_EVERY_MS, () => logger.warn({}, 'waiting for the first snapshot from a peer')),
+    startTask(clock, 'firstSnapshotWarning', () =>
+      logger.warn({}, 'waiting for the first snapshot from a peer'),
+    ),
   ];
   const installed = new Promise<unknown>((resolve) => {
     const target = installTarget(storage, recovered, resolve);
     const fetcher = new Fetcher({ io: peerIo, clock, hello, peers: () => peers, target });
     const start = (): void => fetcher.start(serverId);
-    stops.push(clock.every(RETRY_MS, start), () => fetcher.stop());
+    stops.push(startTask(clock, 'firstSnapshot', start), () => fetcher.stop());
     start();
   });
   try {

@@ -1,5 +1,6 @@
 import type { PeerListener } from '../../cluster/transport/listener.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
+import { startTask } from '../../io/scheduler.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
 import { isLoopbackHost } from '../../protocol/server-line.ts';
 import type { Condition } from '../../server/service/state.ts';
@@ -26,7 +27,7 @@ export class LoopbackWatch {
     const addresses = hasOneAddress ? others.flatMap((one) => one.addresses) : [];
     let next = 0;
     // One name at a time, because a peer's name may not resolve yet, or only slowly.
-    this.stopChecking = clock.every(timeouts.contactMs, () => {
+    const check = (): void => {
       const peer = addresses[next++ % addresses.length];
       if (peer === undefined || this.hasRemotePeer || !this.isUnreached) return;
       // This resolves the name and chooses a route, but sends nothing.
@@ -37,7 +38,8 @@ export class LoopbackWatch {
         // `unresolved-names` and `bootstrap-blocked` report that.
         () => {},
       );
-    });
+    };
+    this.stopChecking = startTask(clock, 'loopbackCheck', check, timeouts.contactMs);
   }
 
   get conditions(): Condition[] {

@@ -20,19 +20,18 @@ import { peerAddresses, serversInFiles } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { setAside } from '../../datadir/set-aside.ts';
 import type { Peer } from '../../io/network.ts';
+import { startTask } from '../../io/scheduler.ts';
 import { sameBallot } from '../../paxos/ballot.ts';
-import { isVoter } from '../../paxos/configuration.ts';
+import { type Configuration, isVoter } from '../../paxos/configuration.ts';
 import { type Anchor, type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Membership } from '../../state/membership.ts';
 import type { Lineage } from '../lineage/lineage.ts';
-import { type PeeringOptions, TICK_MS } from './peering.ts';
+import type { PeeringOptions } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 
-const POLL_INTERVAL_MS = 500;
 const PROBE_INTERVAL_MS = 100;
 const PROBE_INTERVAL_AFTER_QUORUM_MS = 1_000;
-const SAVE_CHECK_INTERVAL_MS = 1_000;
 const REJOINING =
   'conflicting log: setting the data aside and rejoining the ensemble; writes that only this server has are lost to clients, and "quoll log" lists them';
 
@@ -64,6 +63,8 @@ export class MemberAdmission {
   } | null = null;
   private election: ElectionPlan | null = null;
   private isHeld = true;
+  /** The configuration in which the last review found nothing to ask or to wait for. */
+  private settledIn: Configuration | null = null;
   /** Until each voter has had the chance to report a rollback, and those claims are checked. */
   private abstains = true;
   private hasNotedUse = false;
@@ -121,9 +122,8 @@ export class MemberAdmission {
     this.gate.start(replica, config.forceSync);
     paxos.abstain(this.abstains);
     this.stops = [
-      clock.every(TICK_MS, () => this.tick()),
-      clock.every(POLL_INTERVAL_MS, () => this.poll(replica, config)),
-      clock.every(SAVE_CHECK_INTERVAL_MS, () => memory.saveIfDue()),
+      startTask(clock, 'admission', () => this.poll(replica, config)),
+      startTask(clock, 'peerNotes', () => memory.saveIfDue()),
     ];
   }
 
@@ -133,10 +133,15 @@ export class MemberAdmission {
     this.gate.stop();
   }
 
+  /** Call it before each consensus tick. */
   tick(): void {
     if (this.running === null) return;
     const { replica, startedMs } = this.running;
-    this.reviewElection(replica, startedMs);
+    const isSettled =
+      replica.hasLeader &&
+      replica.paxos.configuration === this.settledIn &&
+      !this.options.role.lineage.holdsElections;
+    if (!isSettled) this.reviewElection(replica, startedMs);
     if (replica.isLeading && !this.wasLeading) this.directory.review(true);
     this.wasLeading = replica.isLeading;
     // After a fetch, the log of an idle leader has no further entry that would reach `decided`.
@@ -149,6 +154,7 @@ export class MemberAdmission {
   /** Call before the new members are dialled. */
   membersChanged(): void {
     const { role, membership } = this.options;
+    this.settledIn = null;
     this.directory.review(this.running?.replica.isLeading === true);
     const voters = membership()?.members.filter((one) => one.role === 'participant') ?? [];
     const listed = role.servers.filter(({ id }) => voters.some((voter) => voter.id === id));
@@ -247,6 +253,8 @@ export class MemberAdmission {
       isHeld(this.election) ||
       role.lineage.holdsElections ||
       (this.gate.isCheckingClaim && !replica.hasLeader);
+    const isWaiting = this.isHeld || this.abstains || asked.length > 0;
+    this.settledIn = isWaiting ? null : facts.configuration;
     if (this.isHeld === wasHeld) return;
     replica.paxos.hold(this.isHeld);
     replica.turn.wake();

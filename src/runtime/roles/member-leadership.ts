@@ -4,10 +4,11 @@ import {
   type Space,
   successorWithSpace,
 } from '../../cluster/leadership/disk-space.ts';
-import { PLACEMENT_CHECK_MS, Placement } from '../../cluster/leadership/placement.ts';
+import { Placement } from '../../cluster/leadership/placement.ts';
 import { LeaderTransfer } from '../../cluster/leadership/transfer.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';
 import type { Peers } from '../../cluster/transport/peers.ts';
+import { schedulerOf } from '../../io/scheduler.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { VoterDisks } from '../disk/policy.ts';
 import type { PeeringOptions } from './peering.ts';
@@ -37,7 +38,11 @@ export class MemberLeadership implements VoterDisks {
     const { serverId } = role;
     const candidacyOf = (id: number): Candidacy => this.candidacyOf(id);
     const placement = new Placement({ serverId, replica, logger, candidacyOf });
-    this.stopChecks = clock.every(PLACEMENT_CHECK_MS, () => placement.check());
+    const task = schedulerOf(clock).start('leaderPlacement', () => {
+      placement.check(1 + task.takeSkipped());
+      if (!placement.hasPreferredVoter) task.rest();
+    });
+    this.stopChecks = task.stop;
     this.transfer = new LeaderTransfer({
       self: role,
       clusterId: storage.identity.clusterId,

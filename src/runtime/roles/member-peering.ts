@@ -23,14 +23,16 @@ import { type PeerAddress, Peers } from '../../cluster/transport/peers.ts';
 import { peerAddresses } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
-import { everyWithStalls, sleep } from '../../io/clock.ts';
+import { sleep } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
+import { schedulerOf, startTask } from '../../io/scheduler.ts';
 import { sameBallot } from '../../paxos/ballot.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import { NO_SERVER } from '../../protocol/server-id.ts';
 import { parseServerLine } from '../../protocol/server-line.ts';
+import { TICK_MS } from '../../replica/consensus-timer.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Condition } from '../../server/service/state.ts';
 import type { Membership } from '../../state/membership.ts';
@@ -40,7 +42,7 @@ import { fetchSource } from './fetch-source.ts';
 import { ReplicaTarget } from './fetch-target.ts';
 import { MemberAdmission } from './member-admission.ts';
 import { MemberLeadership } from './member-leadership.ts';
-import { type Peering, type PeeringOptions, TICK_MS } from './peering.ts';
+import type { Peering, PeeringOptions } from './peering.ts';
 import { rejectedCredentials } from './rejected-credentials.ts';
 import type { ReplicatedRole } from './replicated.ts';
 import { Slowness } from './slowness.ts';
@@ -50,7 +52,6 @@ export const NOT_A_MEMBER = "only a verified member may pass on an operator's re
 /** How long a leader that shuts down waits for a successor. */
 const TRANSFER_MS_MAX = 1_000;
 const TRANSFER_EVERY_TICKS = 5;
-const QUORUM_CHECK_INTERVAL_MS = 1_000;
 /** A busy machine raises the election timeout by less now and then, which is not worth a note. */
 const NOTABLE_EXTRA_MS = 2_000;
 const ANY_PEER = NO_SERVER;
@@ -257,17 +258,18 @@ export class MemberPeering implements Peering {
     serveFetches(role.listener, source, (hello) => this.refuse(hello), io.logger);
     const { heartbeatMs } = config.timeouts;
     this.stops = [
-      everyWithStalls(io.clock, TICK_MS, (stalledMs) => this.tick(replica, stalledMs)),
-      io.clock.every(heartbeatMs, () => replica.reportTouches()),
-      io.clock.every(QUORUM_CHECK_INTERVAL_MS, () => {
+      replica.timer.start((stalledMs, ticks) => this.tick(replica, stalledMs, ticks)),
+      startTask(io.clock, 'sessionReports', () => replica.reportTouches(), heartbeatMs),
+      startTask(io.clock, 'quorumCheck', () => {
         this.catchUpIfStuck(replica);
         this.logUnreachableVoters(replica);
       }),
     ];
   }
 
-  private tick(replica: Replica, stalledMs: number): void {
-    this.slowness.tick();
+  private tick(replica: Replica, stalledMs: number, ticks: number): void {
+    this.admission.tick();
+    this.slowness.tick(ticks);
     this.peers.noteArrivals((id, { arriving }) => this.slowness.noteArriving(id, arriving));
     replica.tick(stalledMs);
     this.unsteady.tick(replica.paxos, this.peers);
@@ -400,6 +402,7 @@ export class MemberPeering implements Peering {
   }
 
   membersChanged(): void {
+    schedulerOf(this.options.io.clock).noteChange();
     this.admission.membersChanged();
     const members = this.members();
     for (const { serverId } of members) {
@@ -450,7 +453,7 @@ export class MemberPeering implements Peering {
     return waiting ?? (this.reconciler?.hasReplaced(serverId) === true ? present : undefined);
   }
 
-  private members(): PeerAddress[] {
+  private members(): readonly PeerAddress[] {
     return this.admission.directory.members();
   }
 
@@ -543,6 +546,7 @@ export class MemberPeering implements Peering {
   }
 
   private onConnection(hello: Hello, isHere: boolean): void {
+    schedulerOf(this.options.io.clock).noteChange();
     const { serverId } = hello;
     this.fetcher.doubt(serverId);
     if (isHere) this.connected.set(serverId, hello);

@@ -47,7 +47,7 @@ function observer(
   } as never);
   const replica = {
     hasDiskBacklog: false,
-    tick: () => {},
+    timer: { start: () => () => {} },
     reportTouches: () => {},
     paxos: { learnFrom: { slot: 0 } },
     learn: ({ slot }: Anchor, entries: readonly unknown[]) => {

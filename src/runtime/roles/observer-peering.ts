@@ -10,8 +10,8 @@ import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { peerAddresses } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { isRoot } from '../../gossip/member.ts';
-import { everyWithStalls } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
+import { startTask } from '../../io/scheduler.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
 import { NO_SERVER, serverOfTag } from '../../protocol/server-id.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -21,7 +21,7 @@ import type { VoterDisks } from '../disk/policy.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
 import { fetchSource } from './fetch-source.ts';
 import { ReplicaTarget } from './fetch-target.ts';
-import { type Peering, type PeeringOptions, TICK_MS } from './peering.ts';
+import type { Peering, PeeringOptions } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 import { Slowness } from './slowness.ts';
 
@@ -31,7 +31,6 @@ const FIND_MS_MAX = 1_000;
 const NEIGHBOURS_MAX = 3;
 /** No preferred source: start with the first. */
 const ANY = NO_SERVER;
-const SWEEP_MS = 500;
 
 export interface ObserverPeeringOptions extends PeeringOptions {
   readonly role: ReplicatedRole & { findEnsemble(): Promise<FoundEnsemble>; trustLog(): void };
@@ -147,14 +146,14 @@ export class ObserverPeering implements Peering {
     this.peers.start(replica);
     const { heartbeatMs } = config.timeouts;
     this.stops = [
-      everyWithStalls(clock, TICK_MS, (stalledMs) => this.tick(replica, stalledMs)),
-      clock.every(heartbeatMs, () => replica.reportTouches()),
-      clock.every(SWEEP_MS, () => listener.sweep()),
+      replica.timer.start((stalledMs, ticks) => this.tick(replica, stalledMs, ticks)),
+      startTask(clock, 'sessionReports', () => replica.reportTouches(), heartbeatMs),
+      startTask(clock, 'helloTimeouts', () => listener.sweep()),
     ];
   }
 
-  private tick(replica: Replica, stalledMs: number): void {
-    this.slowness.tick();
+  private tick(replica: Replica, stalledMs: number, ticks: number): void {
+    this.slowness.tick(ticks);
     this.peers.noteArrivals((id, { arriving }) => this.slowness.noteArriving(id, arriving));
     replica.tick(stalledMs);
   }

@@ -11,9 +11,6 @@ import type { GossipAgent } from '../gossip/agent.ts';
 import type { Io } from '../io.ts';
 import type { StartOver } from '../startup/start-over.ts';
 
-/** The period of the consensus clock. */
-export const TICK_MS = 20;
-
 export interface PeeringOptions {
   readonly io: Io;
   readonly storage: Storage;

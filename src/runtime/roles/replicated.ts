@@ -93,6 +93,7 @@ export abstract class ReplicatedRole {
       clock,
       logger,
       reachesLeader,
+      isContested: () => this.lineage?.refusesClients === true,
       isLeaderOverdue: () => peering.isLeaderOverdue,
       awaitsSnapshot: () => peering.awaitsSnapshot,
       leaderDecidedSlot: () => peering.leaderDecidedSlot,

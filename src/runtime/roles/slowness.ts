@@ -1,7 +1,7 @@
 import type { FrameStream } from '../../cluster/transport/frames.ts';
 import { CALM_MS } from '../../config/timeouts.ts';
+import { TICK_MS } from '../../replica/consensus-timer.ts';
 import type { Condition } from '../../server/service/state.ts';
-import { TICK_MS } from './peering.ts';
 
 /** A frame that takes this long shows a slow link. A pause in the middle of one takes few reads. */
 const SLOW_FRAME_MS = 1_000;
@@ -26,10 +26,10 @@ export class Slowness {
     this.windowMs = this.tickedMs = nowMs();
   }
 
-  /** Call it from a timer with the period `TICK_MS`. */
-  tick(): void {
+  /** Call it from the consensus timer, which has planned to wait for this many ticks. */
+  tick(ticks = 1): void {
     const nowMs = this.nowMs();
-    this.waitedMs += Math.min(nowMs - this.tickedMs - TICK_MS, PAUSE_MS_MAX);
+    this.waitedMs += Math.min(nowMs - this.tickedMs - ticks * TICK_MS, PAUSE_MS_MAX);
     this.tickedMs = nowMs;
     for (const [id, { measuredMs }] of this.links) {
       if (nowMs - measuredMs >= CALM_MS) this.links.delete(id);

@@ -2,6 +2,8 @@ import { LONE_CONFIGURATION, LONE_SERVER_ID } from '../../cluster/voters.ts';
 import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { sleep } from '../../io/clock.ts';
+import { SCHEDULE } from '../../io/schedule.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { Configuration } from '../../paxos/configuration.ts';
 import { Turn } from '../../replica/turn.ts';
 import { HEALTHY } from '../../server/service/state.ts';
@@ -12,7 +14,7 @@ import type { StandalonePort } from '../lineage/standalone-port.ts';
 import type { Availability } from './availability.ts';
 import type { InstanceParts, Preparing, ServerRole } from './role.ts';
 
-const CHECK_INTERVAL_MS = 100;
+const CHECK_INTERVAL_MS = SCHEDULE.rivalCheck.periodMs;
 
 /** A server without peers: its own disk is the quorum. */
 export class StandaloneRole implements ServerRole {
@@ -94,7 +96,7 @@ export class StandaloneRole implements ServerRole {
         replica.upgradeLog([]);
         if (lineage === null) return;
         let wasRefusing = false;
-        stopChecking = io.clock.every(CHECK_INTERVAL_MS, () => {
+        stopChecking = startTask(io.clock, 'rivalCheck', () => {
           // Only once, or the connection of `quoll resolve` would be closed too.
           if (lineage.refusesClients && !wasRefusing) drop('all');
           wasRefusing = lineage.refusesClients;

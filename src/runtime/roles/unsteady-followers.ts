@@ -1,8 +1,8 @@
 import type { Peers } from '../../cluster/transport/peers.ts';
 import { CALM_MS } from '../../config/timeouts.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
+import { TICK_MS } from '../../replica/consensus-timer.ts';
 import type { Condition } from '../../server/service/state.ts';
-import { TICK_MS } from './peering.ts';
 
 /** A restart is one silence, and a snapshot that it then installs is another. */
 const SILENCES_MIN = 3;

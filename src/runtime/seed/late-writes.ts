@@ -5,13 +5,13 @@ import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { type LogEnd, LogWatch } from '../../datadir/zookeeper/log-watch.ts';
 import type { Disk } from '../../io/disk.ts';
+import { startTask } from '../../io/scheduler.ts';
 import { pathsOf, removeIfThere } from '../../storage/files.ts';
 import { readMarker, writeMarker } from '../../storage/marker.ts';
 import type { Io } from '../io.ts';
 
 /** `ZXID LOG OFFSET`: where ZooKeeper's log ended when it was fenced. */
 const MARKER = 'zookeeper-end';
-const POLL_MS = 2_000;
 const LOG_EVERY_MS = 60_000;
 const HAS_RUN = 'ZooKeeper has run since the take-over';
 const HAS_WRITES = 'split brain: ZooKeeper has logged client writes since the take-over';
@@ -80,7 +80,10 @@ export class LateWrites {
     const { hasGrown, hasClientWrites } = this.watch;
     if (hasGrown)
       this.log('error', hasClientWrites ? HAS_WRITES : HAS_RUN, { advice: this.advice });
-    this.cancel = this.io.clock.after(POLL_MS, () => void this.poll().then(() => this.start()));
+    this.cancel = startTask(this.io.clock, 'lateWrites', () => {
+      this.cancel();
+      void this.poll().then(() => this.start());
+    });
   }
 
   stop(): void {

@@ -1,4 +1,5 @@
-import { type Clock, everyWithStalls } from '../../io/clock.ts';
+import type { Clock } from '../../io/clock.ts';
+import { startTask } from '../../io/scheduler.ts';
 import type { Turn } from '../../replica/turn.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
 import type { State } from '../../state/state.ts';
@@ -117,7 +118,12 @@ export class Accounts {
 
   hold(connection: HeldConnection): void {
     this.held.add(connection);
-    this.stopSweep ??= everyWithStalls(this.clock, this.sweepMs, (ms) => this.sweep(ms));
+    this.stopSweep ??= startTask(
+      this.clock,
+      'heldConnections',
+      (ms) => this.sweep(ms),
+      this.sweepMs,
+    );
   }
 
   private sweep(stalledMs: number): void {

@@ -18,8 +18,8 @@ export const AGING_BUGS: readonly PlantedBug[] = [
     ...truncated(
       "a probe's number",
       'paxos/leader.ts',
-      'const heartbeat = { probe,',
-      'const heartbeat = { probe: probe >>> 0,',
+      'configurationId, probe, decided',
+      'configurationId, probe: probe >>> 0, decided',
     ),
     // Each new leader restarts its probe count, so writes go on between the elections.
     focus: { ageBits: 32, faults: [], safetyMs: 500, backToNormal: true, fillsDisks: false },

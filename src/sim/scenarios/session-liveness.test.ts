@@ -69,6 +69,8 @@ class Site extends SlowEnsemble {
   /** From now on, a writer keeps the follower's narrow link so far behind. */
   async lag(lagMs: number) {
     const writer = await this.open(this.leader, 'java', 60_000);
+    // The lag counts from a confirmation that found the follower up to date.
+    await this.pass(300);
     const uplink = { bytesPerMs: 25, segmentBytes: 1_000, busyUntilUs: 0 };
     this.network.links.change([this.leader.name], [this.follower.name], { uplink });
     const next = (left: number) => {

@@ -2,6 +2,7 @@
 // counters tell the server's code from the simulator's.
 import type { HeapProfiler } from 'node:inspector';
 import { Session } from 'node:inspector/promises';
+import { IDLE_WORKLOADS } from './idle.ts';
 import { WORKLOADS, type Workload } from './workloads.ts';
 
 const WARM_UP_ROUNDS = 20;
@@ -32,17 +33,20 @@ session.connect();
 await session.post('Profiler.enable');
 await session.post('Profiler.startPreciseCoverage', { callCount: true });
 
-for (const [name, start] of Object.entries(WORKLOADS)) {
+for (const [name, start] of Object.entries({ ...WORKLOADS, ...IDLE_WORKLOADS })) {
   const workload = await start();
-  await run(workload, WARM_UP_ROUNDS);
+  const wakeUpsBefore = workload.wakeUps?.();
+  const isLong = wakeUpsBefore !== undefined;
+  await run(workload, isLong ? 0 : WARM_UP_ROUNDS);
   // Taking the counters resets them.
   await session.post('Profiler.takePreciseCoverage');
   await session.post('HeapProfiler.startSampling', {
-    samplingInterval: SAMPLE_EVERY_BYTES,
+    samplingInterval: SAMPLE_EVERY_BYTES * (isLong ? 64 : 1),
     includeObjectsCollectedByMajorGC: true,
     includeObjectsCollectedByMinorGC: true,
   });
-  const operations = await run(workload, ROUNDS);
+  const operations = await run(workload, isLong ? 1 : ROUNDS);
+  const wakeUps = isLong ? workload.wakeUps() - wakeUpsBefore : undefined;
   const { profile } = await session.post('HeapProfiler.stopSampling');
   const { result } = await session.post('Profiler.takePreciseCoverage');
   const functions = result.flatMap(({ url, functions }) => {
@@ -52,5 +56,5 @@ for (const [name, start] of Object.entries(WORKLOADS)) {
       .filter(({ calls }) => file !== null && calls > 0);
   });
   const heapBytes = productBytes(profile.head);
-  process.stdout.write(`${JSON.stringify({ name, operations, heapBytes, functions })}\n`);
+  process.stdout.write(`${JSON.stringify({ name, operations, wakeUps, heapBytes, functions })}\n`);
 }

@@ -1,5 +1,6 @@
 import { Writer } from '../../../src/base/writer.ts';
 import type { Stream, StreamHandler } from '../../../src/io/network.ts';
+import { Op } from '../../../src/protocol/constants.ts';
 import { encodeRecordFrame, encodeRequest, type Request } from '../../../src/protocol/frames.ts';
 import { CLIENT_PORT } from '../../../src/sim/config.ts';
 import type { ClientMachine } from '../../../src/sim/testbed.ts';
@@ -33,6 +34,11 @@ export class RawClient implements StreamHandler {
     this.stream?.write(frames);
   }
 
+  close(): void {
+    this.send(framesOf({ type: Op.closeSession, body: null }));
+    this.stream = null;
+  }
+
   onData(bytes: Uint8Array): void {
     let input = Buffer.concat([this.input, bytes]);
     while (input.length >= 4 && input.length >= 4 + input.readInt32BE()) {
@@ -46,7 +52,7 @@ export class RawClient implements StreamHandler {
   onDrain(): void {}
 
   onClose(): void {
-    throw new Error('the server closed a connection');
+    if (this.stream !== null) throw new Error('the server closed a connection');
   }
 
   private openSession(stream: Stream): this {

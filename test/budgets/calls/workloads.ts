@@ -9,6 +9,8 @@ import { framesOf, RawClient, type RawRequest } from './raw-client.ts';
 export interface Workload {
   /** Runs one round, and returns the number of operations in it. */
   round(): Promise<number>;
+  /** The servers' wake-ups so far. Such a workload is long, and runs one round. */
+  wakeUps?(): number;
 }
 
 const PARENT = '/app/config';
@@ -34,7 +36,7 @@ const REAL_SETUP = {
 };
 
 /** Starts `size` servers. The clients connect to one that does not lead, if there is one. */
-async function start(size: number) {
+export async function start(size: number) {
   const testbed = new Testbed({ checksums: new NodeChecksums(), hashes: new NodeSecrets() });
   const options = { level: LEVEL_SUPPORTED, setup: REAL_SETUP };
   const servers = testbed.addEnsemble({ size, observers: 0 }, () => options);
@@ -67,7 +69,7 @@ async function start(size: number) {
     body: { path, data, acl, flags: 0 },
   }));
   await call(client, framesOf(...creates), creates.length);
-  return { testbed, client, connect, call };
+  return { testbed, servers, client, connect, call };
 }
 
 /** `requestOf` takes each path that it needs from its argument. */

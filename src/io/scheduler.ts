@@ -1,0 +1,231 @@
+import type { Clock } from './clock.ts';
+import { GRID_MS, SCHEDULE, type ScheduleEntry, type TaskName } from './schedule.ts';
+
+export type SchedulerClock = Pick<Clock, 'after' | 'monotonicMs'>;
+
+/**
+ * `stalledMs` is how long this process did not run (SIGSTOP, a suspended machine, a blocked event
+ * loop), or 0. Timers fire before sockets are read, so after a stall the peers' messages have not
+ * been seen yet.
+ */
+export type TaskBody = (stalledMs: number) => void;
+
+/** Shorter delays are normal on a busy machine, or under a CPU quota with its period of 100 ms. */
+const STALL_MS_MIN = 150;
+/** No task rests for this long after the ensemble has changed, because more changes may follow. */
+const SETTLE_MS = 5_000;
+const SECOND_MS = 1_000;
+const NEVER = Number.POSITIVE_INFINITY;
+
+/** A running entry of the schedule. Its times count from the start of the scheduler. */
+export class PeriodicTask {
+  dueMs: number;
+  /** By how much the current or last run was late. */
+  lateMs = 0;
+  /** It skips the runs before `dueMs`. */
+  isAsleep = false;
+  /** The current or last run has ended a sleep. */
+  hasSlept = false;
+  private readonly scheduler: Scheduler;
+  readonly entry: ScheduleEntry;
+  private readonly periodMs: number;
+  private readonly body: TaskBody;
+  /** Runs fall on multiples of this. */
+  private readonly stepMs: number;
+  /** When the last run was due. */
+  private ranMs: number;
+  /** The periods up to this time have had a run, were missed, or are counted as skipped. */
+  private countedMs: number;
+  private skipped = 0;
+
+  constructor(scheduler: Scheduler, entry: ScheduleEntry, periodMs: number, body: TaskBody) {
+    this.scheduler = scheduler;
+    this.entry = entry;
+    this.periodMs = periodMs;
+    this.body = body;
+    const longStepMs = periodMs % SECOND_MS === 0 ? SECOND_MS : GRID_MS;
+    this.stepMs = periodMs <= SECOND_MS ? periodMs : longStepMs;
+    this.dueMs = this.runAfter(scheduler.nowMs);
+    this.ranMs = this.countedMs = this.dueMs - periodMs;
+  }
+
+  readonly stop = (): void => {
+    this.dueMs = NEVER;
+    this.isAsleep = false;
+    this.scheduler.remove(this);
+  };
+
+  /**
+   * Skips the runs before the last shared wake-up within `limitMs`, or wakes the task if there is
+   * none. The limit counts from the last run or call of `takeSkipped`.
+   */
+  sleep(limitMs: number): void {
+    const fromMs = Math.max(this.ranMs, this.countedMs);
+    const untilMs = Math.floor((fromMs + limitMs) / GRID_MS) * GRID_MS;
+    if (untilMs <= fromMs || (!this.isAsleep && untilMs < this.dueMs)) {
+      this.wake();
+      return;
+    }
+    this.isAsleep = true;
+    this.moveTo(untilMs);
+  }
+
+  /** Call it in a run that found nothing to do. The next run follows after the idle period. */
+  rest(): void {
+    const { idlePeriodMs = this.periodMs } = this.entry;
+    if (this.scheduler.isSettled) this.sleep(idlePeriodMs - (this.ranMs % idlePeriodMs));
+  }
+
+  /** Returns to the normal period. */
+  wake(): void {
+    if (!this.isAsleep) return;
+    this.countSkipped(this.scheduler.nowMs);
+    this.isAsleep = false;
+    this.moveTo(Math.min(this.dueMs, this.countedMs + this.periodMs));
+  }
+
+  /** The periods that it has slept through since the last call. A stall adds none. */
+  takeSkipped(): number {
+    if (this.isAsleep) this.countSkipped(this.scheduler.nowMs);
+    const { skipped } = this;
+    this.skipped = 0;
+    return skipped;
+  }
+
+  /** True if the next run may happen now, because the time of the last one has passed. */
+  mayRunEarly(nowMs: number): boolean {
+    return this.ranMs <= nowMs && this.entry.isPunctual !== true;
+  }
+
+  /** Missed runs are not repeated. */
+  run(nowMs: number): void {
+    const { periodMs, dueMs } = this;
+    if (this.isAsleep) this.countSkipped(nowMs);
+    this.hasSlept = this.isAsleep;
+    this.isAsleep = false;
+    this.lateMs = Math.max(0, nowMs - dueMs);
+    this.ranMs = this.runAfter(Math.max(nowMs, dueMs)) - periodMs;
+    this.countedMs = nowMs < dueMs ? Math.min(this.countedMs + periodMs, dueMs) : this.ranMs;
+    this.dueMs = (this.hasSlept ? this.countedMs : this.ranMs) + periodMs;
+    this.body(this.lateMs > Math.max(periodMs, STALL_MS_MIN) ? this.lateMs : 0);
+  }
+
+  private runAfter(fromMs: number): number {
+    return Math.round((fromMs + this.periodMs) / this.stepMs) * this.stepMs;
+  }
+
+  private countSkipped(nowMs: number): void {
+    const { periodMs } = this;
+    const sleptMs = Math.min(nowMs, this.dueMs - periodMs) - this.countedMs;
+    const periods = Math.max(0, Math.floor(sleptMs / periodMs));
+    this.skipped += periods;
+    this.countedMs += periods * periodMs;
+  }
+
+  private moveTo(dueMs: number): void {
+    if (dueMs === this.dueMs) return;
+    this.dueMs = dueMs;
+    this.scheduler.setTimer();
+  }
+}
+
+/** Runs all periodic work of a server from one timer. */
+export class Scheduler {
+  /** When the timer last fired more than a consensus tick late. */
+  delayedMs: number = Number.NEGATIVE_INFINITY;
+  private readonly clock: SchedulerClock;
+  private readonly startedMs: number;
+  private tasks: readonly PeriodicTask[] = [];
+  private timerDueMs = NEVER;
+  private cancelTimer: () => void = () => {};
+  private isRunning = false;
+  private changedMs = 0;
+
+  constructor(clock: SchedulerClock) {
+    this.clock = clock;
+    this.startedMs = clock.monotonicMs();
+  }
+
+  get nowMs(): number {
+    return this.clock.monotonicMs() - this.startedMs;
+  }
+
+  get isSettled(): boolean {
+    return this.nowMs - this.changedMs >= SETTLE_MS;
+  }
+
+  start(name: TaskName, body: TaskBody, periodMs: number = SCHEDULE[name].periodMs): PeriodicTask {
+    const task = new PeriodicTask(this, SCHEDULE[name], Math.max(1, periodMs), body);
+    this.tasks = [...this.tasks, task];
+    this.setTimer();
+    return task;
+  }
+
+  remove(task: PeriodicTask): void {
+    this.tasks = this.tasks.filter((other) => other !== task);
+    this.setTimer();
+  }
+
+  /** The leader, the membership or a connection to a peer has changed. Ends the tasks' rest. */
+  noteChange(): void {
+    this.changedMs = this.nowMs;
+    for (const task of this.tasks) if (task.entry.idlePeriodMs !== undefined) task.wake();
+  }
+
+  /** The process is awake for a heartbeat, so it does the work of the next wake-up now. */
+  readonly shareWakeUp = (): void => this.runDue(this.nowMs, GRID_MS);
+
+  setTimer(): void {
+    if (this.isRunning) return;
+    let dueMs = NEVER;
+    for (const task of this.tasks) if (task.dueMs < dueMs) dueMs = task.dueMs;
+    if (dueMs === this.timerDueMs) return;
+    if (this.timerDueMs !== NEVER) this.cancelTimer();
+    this.timerDueMs = dueMs;
+    if (dueMs === NEVER) return;
+    this.cancelTimer = this.clock.after(Math.max(0, Math.round(dueMs - this.nowMs)), this.onTimer);
+  }
+
+  private readonly onTimer = (): void => {
+    // Node.js rounds its timers to milliseconds, so they can fire slightly early.
+    const nowMs = Math.max(this.nowMs, this.timerDueMs);
+    if (nowMs - this.timerDueMs > SCHEDULE.consensus.periodMs) this.delayedMs = nowMs;
+    this.timerDueMs = NEVER;
+    this.runDue(nowMs, 0);
+  };
+
+  private runDue(nowMs: number, earlyMs: number): void {
+    this.isRunning = true;
+    try {
+      for (const task of this.tasks) {
+        const leftMs = task.dueMs - nowMs;
+        if (leftMs <= 0 || (leftMs < earlyMs && task.mayRunEarly(nowMs))) task.run(nowMs);
+      }
+    } finally {
+      this.isRunning = false;
+      this.setTimer();
+    }
+  }
+}
+
+const schedulersByClock = new WeakMap<SchedulerClock, Scheduler>();
+
+/** Each server has a clock of its own, and so one scheduler. */
+export function schedulerOf(clock: SchedulerClock): Scheduler {
+  let scheduler = schedulersByClock.get(clock);
+  if (scheduler === undefined) {
+    scheduler = new Scheduler(clock);
+    schedulersByClock.set(clock, scheduler);
+  }
+  return scheduler;
+}
+
+/** Starts a task that never sleeps. Returns the function that stops it. */
+export function startTask(
+  clock: SchedulerClock,
+  name: TaskName,
+  body: TaskBody,
+  periodMs?: number,
+): () => void {
+  return schedulerOf(clock).start(name, body, periodMs).stop;
+}
