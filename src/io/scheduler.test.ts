@@ -62,6 +62,16 @@ it('counts the periods of a sleep, but not those of a stall', () => {
   ]);
 });
 
+it('tells a task of a stall in an earlier task of the same wake-up', () => {
+  const { time, runUntil, record } = setUp();
+  record('availability', () => {
+    if (time.nowMs === 300) time.nowMs = 60_300;
+  });
+  const { runs } = record('sessionExpiry');
+  runUntil(60_600);
+  expect(runs.map(({ stalledMs }) => stalledMs)).toEqual([60_000, 0]);
+});
+
 it('runs a task within one period after it is woken', () => {
   const { runUntil, record } = setUp();
   const { task, runs } = record('consensus', (one) => one.sleep(100));

@@ -194,12 +194,16 @@ export class Scheduler {
     this.runDue(nowMs, 0);
   };
 
-  private runDue(nowMs: number, earlyMs: number): void {
+  private runDue(wokenMs: number, earlyMs: number): void {
+    let nowMs = wokenMs;
     this.isRunning = true;
     try {
       for (const task of this.tasks) {
-        const leftMs = task.dueMs - nowMs;
-        if (leftMs <= 0 || (leftMs < earlyMs && task.mayRunEarly(nowMs))) task.run(nowMs);
+        const leftMs = task.dueMs - wokenMs;
+        if (leftMs > 0 && !(leftMs < earlyMs && task.mayRunEarly(wokenMs))) continue;
+        task.run(nowMs);
+        // The process may have stalled in that task, which the remaining ones must be told.
+        nowMs = Math.max(nowMs, this.clock.monotonicMs() - this.startedMs);
       }
     } finally {
       this.isRunning = false;
