@@ -6,6 +6,8 @@ export interface ScheduleEntry {
   readonly idlePeriodMs?: number;
   /** It does not run early to share a wake-up. */
   readonly isPunctual?: true;
+  /** Its first run comes within one period, and may come at once. */
+  readonly startsEarly?: true;
 }
 
 /** Periods are multiples or divisors of this, so that tasks share the heartbeat's wake-up. */
@@ -37,7 +39,7 @@ const TABLE = {
   admission: { periodMs: 500 },
   peerNotes: { periodMs: 1_000 },
   quorumCheck: { periodMs: 1_000 },
-  lineage: { periodMs: 1_000 },
+  lineage: { periodMs: 1_000, startsEarly: true }, // A successor waits only `ancestorCallMs`.
   loopbackCheck: { periodMs: 3_000 }, // Grows with the election timeout.
 
   // On dynamic observers.

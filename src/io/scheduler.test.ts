@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { DEFAULT_TIMEOUTS } from '../config/timeouts.ts';
 import { Scheduler } from './scheduler.ts';
 
 /** A scheduler on a clock that has one timer, and can stall. */
@@ -70,6 +71,14 @@ it('tells a task of a stall in an earlier task of the same wake-up', () => {
   const { runs } = record('sessionExpiry');
   runUntil(60_600);
   expect(runs.map(({ stalledMs }) => stalledMs)).toEqual([60_000, 0]);
+});
+
+it.each([0, 499, 500, 999])('repeats a lineage round of %i ms while a successor waits', (atMs) => {
+  const { runUntil, record } = setUp();
+  runUntil(atMs);
+  const { times } = record('lineage');
+  runUntil(atMs + DEFAULT_TIMEOUTS.ancestorCallMs);
+  expect(times()[0]).toBe(1_000);
 });
 
 it('runs a task within one period after it is woken', () => {

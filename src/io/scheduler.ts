@@ -45,7 +45,7 @@ export class PeriodicTask {
     this.body = body;
     const longStepMs = periodMs % SECOND_MS === 0 ? SECOND_MS : GRID_MS;
     this.stepMs = periodMs <= SECOND_MS ? periodMs : longStepMs;
-    this.dueMs = this.runAfter(scheduler.nowMs);
+    this.dueMs = this.runAfter(scheduler.nowMs - (entry.startsEarly ? this.stepMs / 2 : 0));
     this.ranMs = this.countedMs = this.dueMs - periodMs;
   }
 
