@@ -76,6 +76,10 @@ export class PeerSecurity {
     return isRequired ? keys.filter(({ length }) => length > 0) : keys;
   }
 
+  get dialsTls(): boolean {
+    return this.config.quorumTls?.isDialled ?? false;
+  }
+
   onKeys(listener: KeyListener): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);

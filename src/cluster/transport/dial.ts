@@ -113,7 +113,10 @@ function noteFailure(attempt: Attempt, handshakes: number, error: Error | undefi
   const otherwise = handshakes > 1 ? 'certificate' : null;
   const isInHandshake = error !== undefined && handshakes > 0;
   const credential = isInHandshake ? (failedCredential(error) ?? otherwise) : null;
-  if (credential === null && handshakes > 0) noteUnanswered(attempt);
+  // A SASL login may wait for a hung KDC. TLS times out only on a slow link or CPU, and the check
+  // would add to that load.
+  const isSlowTls = error === undefined && handshakes === 1 && attempt.io.dialsTls === true;
+  if (credential === null && handshakes > 0 && !isSlowTls) noteUnanswered(attempt);
   else attempt.io.rejections?.note(attempt.address, credential);
 }
 

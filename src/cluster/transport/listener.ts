@@ -17,6 +17,8 @@ export interface PeerIo {
   readonly network: Network;
   /** TCP without the handshakes of `network`. Absent: that has none. */
   readonly plainNetwork?: Pick<Network, 'connect'>;
+  /** The connections that `network` opens begin with a TLS handshake. */
+  readonly dialsTls?: boolean;
   readonly checksums: Checksums;
   readonly turn: Turn;
   readonly logger: Logger;

@@ -1,12 +1,14 @@
 import { expect, it } from 'vitest';
 import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
+import { DECODE_ERROR_ALERT, EMPTY_CLIENT_HELLO } from '../../io/tls-probe.ts';
 import { Turn } from '../../replica/turn.ts';
 import { FrameType } from './frames.ts';
 import { Purpose } from './hello.ts';
 import { NamedNetwork, NO_CHECKSUMS } from './named-network.test-helper.ts';
 import { OutLink } from './out-link.ts';
 import { peerTime } from './peer-timeouts.test-helper.ts';
+import { Rejections } from './rejections.ts';
 
 const IDENTITY = new Uint8Array(16).fill(3);
 const ADDRESS = '10.0.0.3';
@@ -14,10 +16,11 @@ const ADDRESS = '10.0.0.3';
 const LIMIT_MS = 10_000;
 
 /** An open link. `probes` carries the empty connections. */
-function opened() {
+function opened(dialsTls = false) {
   const clock = new SimClock();
   const network = new NamedNetwork(clock);
   const probes = new NamedNetwork(clock);
+  const rejections = new Rejections(() => clock.monotonicMs());
   const events: string[] = [];
   const setCut = (isCut: boolean): void => {
     for (const { names, listening, silent } of [network, probes]) {
@@ -32,6 +35,8 @@ function opened() {
     io: {
       network,
       plainNetwork: probes,
+      dialsTls,
+      rejections,
       checksums: NO_CHECKSUMS,
       turn: new Turn(clock),
       logger: silentLogger,
@@ -137,6 +142,36 @@ it.each([
   network.say(FrameType.probeReply, new Uint8Array(0));
   clock.advance(300);
   expect(network.reached.length - length).toBe(dials);
+});
+
+it('behind a proxy, the end of an outage is found without a TLS handshake', () => {
+  const { clock, network, probes } = opened(true);
+  clock.advance(4_600);
+  expect(network.reached).toHaveLength(1);
+  probes.handler?.onData(DECODE_ERROR_ALERT);
+  clock.advance(300);
+  expect(network.reached).toHaveLength(2);
+});
+
+it('a silent connection is kept if a slow peer answers the open queries in order', () => {
+  const { clock, network, probes } = opened(true);
+  clock.advance(3_100);
+  const oldestOpen = probes.handler;
+  clock.advance(1_500);
+  oldestOpen?.onData(DECODE_ERROR_ALERT);
+  const { length } = probes.reached;
+  clock.advance(3_000);
+  expect([network.reached.length, probes.reached.length]).toEqual([1, length]);
+});
+
+it('slow TLS handshakes run one at a time, and the peer gets no other protocol', () => {
+  const { clock, network, probes } = opened(true);
+  network.slow.add(ADDRESS);
+  network.hangUp();
+  clock.advance(15_000);
+  // The first connection, and attempts with limits of 2, 2, 4 and 8 s.
+  expect(network.reached).toHaveLength(5);
+  expect(new Set(probes.sent.map(String))).toEqual(new Set([String(EMPTY_CLIENT_HELLO)]));
 });
 
 it('a dial that the network has dropped is repeated as soon as the network returns', () => {

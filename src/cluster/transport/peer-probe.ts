@@ -1,16 +1,19 @@
 import type { Clock } from '../../io/clock.ts';
-import type { Peer, Stream } from '../../io/network.ts';
+import type { Peer, Stream, StreamHandler } from '../../io/network.ts';
+import { EMPTY_CLIENT_HELLO } from '../../io/tls-probe.ts';
 import { FrameStream, FrameType } from './frames.ts';
 import { encodeHello, type Hello, Purpose } from './hello.ts';
 import type { PeerIo } from './listener.ts';
 
 const QUERY_EVERY_MS = 500;
-/** Each query may cost the peer a handshake, so a hung peer must not collect many. */
+/** Each query costs the peer a connection, so a hung peer must not collect many. */
 const QUICK_QUERIES = 10;
 const SLOW_QUERY_EVERY_MS = 2_000;
 const QUERIES_OPEN_MAX = 4;
 /** A peer that resumes after a pause answers on all its connections within this time. */
 const RESUME_MS = 200;
+/** A timer that is later than this shows that this process has not run. */
+const STALL_MS = 200;
 
 export interface PeerProbeOptions {
   readonly io: PeerIo;
@@ -24,57 +27,91 @@ export interface PeerProbeOptions {
   readonly onReturned: () => void;
 }
 
+interface Query {
+  isAnswered: boolean;
+  abandon: () => void;
+}
+
 /**
  * Finds the end of an outage when connections succeed but nothing arrives on them. The peer may
  * be paused, or a proxy on this host may accept them, so only the peer's own answer counts. It gets
  * a query on a new connection twice a second. Returns a function that ends the probe.
  */
 export function probePeer(options: PeerProbeOptions): () => void {
-  const { clock, isSilent, onReturned } = options;
-  const open: (() => void)[] = [];
+  const { io, clock, isSilent, onReturned } = options;
+  const open: Query[] = [];
   let queries = 0;
-  let isAnswered = false;
+  let isEnding = false;
   const stop = (): void => {
-    isAnswered = true;
+    isEnding = true;
     stopTimer();
-    for (const abandon of open.splice(0)) abandon();
+    for (const { abandon } of open.splice(0)) abandon();
   };
-  const answered = (earlierQueries: number): void => {
-    if (isAnswered) return;
-    isAnswered = true;
+  const answered = (): void => {
+    if (isEnding) return;
+    isEnding = true;
     stopTimer();
     stopTimer = clock.after(RESUME_MS, () => {
+      const wasOutage = hasOvertakenQuery(open);
       stop();
-      // If the first is answered, the link is only slow, or TCP is about to retransmit.
-      if (earlierQueries > 0 && isSilent()) onReturned();
+      if (wasOutage && isSilent()) onReturned();
     });
   };
-  const next = (): void => {
+  const next = (dueMs: number): void => {
     if (!isSilent()) {
       stop();
       return;
     }
-    if (open.length === QUERIES_OPEN_MAX) open.shift()?.();
-    const earlierQueries = queries;
-    open.push(query(options, () => answered(earlierQueries)));
-    stopTimer = clock.after(++queries < QUICK_QUERIES ? QUERY_EVERY_MS : SLOW_QUERY_EVERY_MS, next);
+    // After a local stall the answer may wait unread, and a query would use scarce CPU time.
+    if (io.nowMs() - dueMs <= STALL_MS) {
+      if (open.length === QUERIES_OPEN_MAX) open.shift()?.abandon();
+      open.push(sendQuery(options, answered));
+      queries++;
+    }
+    stopTimer = schedule();
   };
-  let stopTimer = clock.after(QUERY_EVERY_MS, next);
+  const schedule = (): (() => void) => {
+    const delayMs = queries < QUICK_QUERIES ? QUERY_EVERY_MS : SLOW_QUERY_EVERY_MS;
+    const dueMs = io.nowMs() + delayMs;
+    return clock.after(delayMs, () => next(dueMs));
+  };
+  let stopTimer = schedule();
   return stop;
 }
 
-/** Any frame is an answer, even a refusal. Without a cluster id, the query has no other effect. */
-function query({ io, address, hello }: PeerProbeOptions, onAnswer: () => void): () => void {
-  const opened = (stream: Stream): FrameStream => {
-    const frames = new FrameStream(stream, io, { onFrame: onAnswer, onClose: () => {} });
-    abandon = () => frames.destroy();
+/** A slow or paused peer answers in order. Only lost packets let a later query overtake. */
+function hasOvertakenQuery(queries: readonly Query[]): boolean {
+  return queries.some((query, i) => !query.isAnswered && queries[i + 1]?.isAnswered === true);
+}
+
+/**
+ * A query avoids the TLS handshake. On a server that is short of CPU time, those handshakes would
+ * delay the connection that waits, and so cause further queries.
+ */
+function sendQuery({ io, address, hello }: PeerProbeOptions, onAnswer: () => void): Query {
+  const belowTls = io.dialsTls === true ? io.plainNetwork : undefined;
+  const answered = (): void => {
+    query.isAnswered = true;
+    onAnswer();
+  };
+  const opened = (stream: Stream): StreamHandler => {
+    if (belowTls !== undefined) {
+      query.abandon = () => stream.destroy();
+      stream.write(EMPTY_CLIENT_HELLO);
+      return { onData: answered, onDrain: () => {}, onClose: () => {} };
+    }
+    // Any frame is an answer, even a refusal. Without a cluster id, the hello has no other effect.
+    const frames = new FrameStream(stream, io, { onFrame: answered, onClose: () => {} });
+    query.abandon = () => frames.destroy();
     // A dynamic observer's credentials do not permit a member's query.
     const purpose = hello.purpose === Purpose.observing ? Purpose.joining : Purpose.probe;
-    const question = { ...hello, purpose, clusterId: null };
-    encodeHello(frames.begin(FrameType.hello), question, io.level);
+    encodeHello(frames.begin(FrameType.hello), { ...hello, purpose, clusterId: null }, io.level);
     frames.end();
     return frames;
   };
-  let abandon = io.network.connect(address, opened, () => {});
-  return () => abandon();
+  const query: Query = {
+    isAnswered: false,
+    abandon: (belowTls ?? io.network).connect(address, opened, () => {}),
+  };
+  return query;
 }

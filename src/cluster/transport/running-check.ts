@@ -1,5 +1,6 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Peer, Stream, StreamHandler } from '../../io/network.ts';
+import { EMPTY_CLIENT_HELLO, TLS_ALERT } from '../../io/tls-probe.ts';
 import { AUTH_MESSAGE } from '../security/message-channel.ts';
 import { FrameStream, FrameType } from './frames.ts';
 import { encodeHello, type Hello, ID_BYTES, Purpose } from './hello.ts';
@@ -7,9 +8,6 @@ import type { PeerIo } from './listener.ts';
 
 /** `quoll recover` waits for the check, and its request has a time limit. */
 const WAIT_MS_MAX = 10_000;
-/** A TLS record with an empty ClientHello, which a listener rejects before any cryptography. */
-const EMPTY_CLIENT_HELLO = Uint8Array.of(0x16, 3, 1, 0, 4, 1, 0, 0, 0);
-const TLS_ALERT = 0x15;
 /** The base point of P-256, compressed. Any valid public key would do. */
 const PUBLIC_KEY = [
   0x03, 0x6b, 0x17, 0xd1, 0xf2, 0xe1, 0x2c, 0x42, 0x47, 0xf8, 0xbc, 0xe6, 0xe5, 0x63, 0xa4, 0x40,

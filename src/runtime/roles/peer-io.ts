@@ -17,6 +17,7 @@ export function createPeerIo(io: Io, configured: Timeouts, alwaysSecure = false)
   return {
     network,
     plainNetwork: io.network,
+    dialsTls: io.peerSecurity?.dialsTls ?? false,
     checksums,
     turn: new Turn(clock),
     logger,

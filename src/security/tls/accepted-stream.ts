@@ -6,6 +6,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { PeerCredentials, Stream, StreamHandler } from '../../io/network.ts';
 import { readOpenSocket } from '../../io/node/open-socket.ts';
 import { SocketStream } from '../../io/node/socket-stream.ts';
+import { DECODE_ERROR_ALERT, EMPTY_CLIENT_HELLO } from '../../io/tls-probe.ts';
 import type { TlsConfig } from './config.ts';
 import { HANDSHAKE_MS_MAX, type Handshakes } from './handshakes.ts';
 import { matchesHost, subjectOf, urisOf } from './names.ts';
@@ -139,6 +140,11 @@ export class AcceptedStream implements Stream {
           ? 'PROXY protocol header; turn that protocol off in the load balancer'
           : 'plaintext on a TLS port; enable TLS on the caller',
       );
+      return;
+    }
+    // A peer's probe is not a failed handshake, and must not wait behind the real ones.
+    if (this.early.equals(EMPTY_CLIENT_HELLO)) {
+      this.socket.end(DECODE_ERROR_ALERT, () => this.destroy());
       return;
     }
     const displace = (): void => {

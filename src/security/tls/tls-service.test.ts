@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
+import { DECODE_ERROR_ALERT, EMPTY_CLIENT_HELLO } from '../../io/tls-probe.ts';
 import { TestCa } from './certificates.test-helper.ts';
 import { HANDSHAKE_MS_MAX } from './handshakes.ts';
 import { TlsContext } from './tls-context.ts';
@@ -37,6 +38,21 @@ it('notices a renewed certificate when its files are polled', async () => {
   const { tls } = await ca.issue('a');
   await context.reload();
   expect(String(context.material.certificate)).toBe(tls.cert);
+});
+
+it("answers a peer's probe, and counts no failed handshake", async () => {
+  const { service } = await open();
+  const handler = { onData: vi.fn(), onDrain: () => {}, onClose: vi.fn() };
+  const listener = await service
+    .network({ acceptsPlaintext: false, verifiesServerHost: true, verifyCaller: async () => true })
+    .listen({ host: '127.0.0.1', port: 0, backlog: undefined }, () => handler);
+  onTestFinished(() => listener.close());
+  const socket = connect(listener.port, '127.0.0.1');
+  socket.write(EMPTY_CLIENT_HELLO);
+  expect([...Buffer.concat(await socket.toArray())]).toEqual([...DECODE_ERROR_ALERT]);
+  await expect.poll(() => handler.onClose.mock.calls, PATIENT).toHaveLength(1);
+  expect(handler.onData).not.toHaveBeenCalled();
+  expect(service.status).toMatchObject({ handshakesFailed: 0, handshakesOutstanding: 0 });
 });
 
 it('closes a stalled handshake at its deadline', async () => {
