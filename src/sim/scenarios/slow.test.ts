@@ -156,6 +156,27 @@ it('a dynamic observer names its slow link and its starved CPU, until they end',
   expect(reasonsOf(observer)).toEqual([]);
 });
 
+it.each(seeds(3))(
+  'sessions of 6 s on dynamic observers notice no failover: seed %i',
+  async (seed) => {
+    const ensemble = new SlowEnsemble(seed, [], 4);
+    await ensemble.pass(5_000);
+    const { servers, everyone } = ensemble.cluster;
+    const writers = everyone.slice(servers.length).map((one) => ensemble.clientAt(one, 6_000));
+    const sync = () => ensemble.until(Promise.all(writers.map((client) => client.sync('/'))));
+    await sync();
+    ensemble.keepBusy(writers, (client) => client.setData('/', 'x'));
+    await ensemble.pass(1_000);
+    ensemble.elections = 0;
+    ensemble.cluster.leader?.kill();
+    // An observer also leaves the new leader, after five seconds.
+    await ensemble.pass(8_000);
+    await sync();
+    expect(ensemble.elections).toBeGreaterThan(0);
+    expect(ensemble.disconnections).toBe(0);
+  },
+);
+
 it('with an election timeout of 15 s, a pause of 5 s keeps the leader', async () => {
   const { ensemble, leader, atFollower } = await formed(['quoll.electionTimeoutMs=15000']);
   leader.pause();
