@@ -18,8 +18,13 @@ export class Crowd {
   observers = [];
   #ensemble;
   #random;
+  #timeoutMs;
+  #limitMs;
 
-  constructor(ensemble, random, pace = new Pace(true)) {
+  constructor(ensemble, random, pace = new Pace(true), sessionTimeoutMs = undefined) {
+    this.#timeoutMs = sessionTimeoutMs;
+    // A client with a long session waits longer before it moves.
+    this.#limitMs = Math.max(20_000, sessionTimeoutMs ?? 0);
     this.pace = pace;
     this.#ensemble = ensemble;
     this.#random = random;
@@ -42,11 +47,19 @@ export class Crowd {
     await this.openProbes(ids);
     for (const [index, id] of ids.entries()) {
       const seed = this.#random.between(1, 2 ** 31);
-      this.loaders.push(new Loader(this.#ensemble, id, `w${id}`, new Random(seed), this.pace));
+      this.loaders.push(
+        new Loader(this.#ensemble, id, `w${id}`, new Random(seed), this.pace, this.#timeoutMs),
+      );
       const { path } = this.probes[index];
       // At the next server: what is written here is read there.
       this.observers.push(
-        new Observer(this.#ensemble, ids[(index + 1) % ids.length], path, this.pace),
+        new Observer(
+          this.#ensemble,
+          ids[(index + 1) % ids.length],
+          path,
+          this.pace,
+          this.#timeoutMs,
+        ),
       );
     }
     for (const client of [...this.loaders, ...this.observers]) {
@@ -59,7 +72,7 @@ export class Crowd {
   async openProbes(ids = this.#ensemble.ids) {
     await this.#makeParents(ids[0]);
     for (const id of ids) {
-      const probe = new Probe(this.#ensemble, id, `/probes/p${id}`, this.pace);
+      const probe = new Probe(this.#ensemble, id, `/probes/p${id}`, this.pace, this.#timeoutMs);
       this.probes.push(probe);
       await this.#isUpToDate(id);
       await probe.open();
@@ -91,12 +104,14 @@ export class Crowd {
     const before = this.ackedCount;
     const startedMs = performance.now();
     const isEnough = () => this.ackedCount - before >= count;
-    await this.pace.fullDuring(eventually(`${count} writes succeed ${when}`, isEnough));
+    await this.pace.fullDuring(
+      eventually(`${count} writes succeed ${when}`, isEnough, this.#limitMs),
+    );
     return Math.round(((this.ackedCount - before) * 1000) / (performance.now() - startedMs));
   }
 
   /** Waits until each probe and worker has been answered again. */
-  async allAnswered(limitMs = 20_000) {
+  async allAnswered(limitMs = this.#limitMs) {
     const writers = [...this.loaders.map(({ worker }) => worker), ...this.probes];
     const before = writers.map(({ ackedCount }) => ackedCount);
     const waiting = () => writers.filter(({ ackedCount }, i) => ackedCount === before[i]);

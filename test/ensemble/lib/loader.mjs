@@ -11,8 +11,8 @@ export class Loader extends Client {
   #pace;
   #depth = 0;
 
-  constructor(ensemble, home, name, random, pace) {
-    super(ensemble, home, { name: `worker ${name}` });
+  constructor(ensemble, home, name, random, pace, timeoutMs) {
+    super(ensemble, home, { name: `worker ${name}`, timeoutMs });
     this.#worker = new Worker(name, random);
     this.#pace = pace;
   }

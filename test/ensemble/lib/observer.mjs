@@ -15,8 +15,8 @@ export class Observer extends Client {
   #ephemeral;
   #pace;
 
-  constructor(ensemble, home, path, pace) {
-    super(ensemble, home, { name: `observer of ${path}` });
+  constructor(ensemble, home, path, pace, timeoutMs) {
+    super(ensemble, home, { name: `observer of ${path}`, timeoutMs });
     this.path = path;
     this.#pace = pace;
     this.#ephemeral = `/probes/alive-${home}`;

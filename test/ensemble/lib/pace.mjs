@@ -2,15 +2,15 @@
 // only waits, such as for a server to start, it would use all the CPU time that the machine has.
 import { pauseMs } from '../../lib/waiting.mjs';
 
-const beatMs = 200;
-
 export class Pace {
   #holds;
+  #beatMs;
   #beat = null;
   #wake = () => {};
 
   /** With `isAlwaysFull`, clients never rest. */
-  constructor(isAlwaysFull) {
+  constructor(isAlwaysFull, beatMs = 200) {
+    this.#beatMs = beatMs;
     this.#holds = isAlwaysFull ? 1 : 0;
   }
 
@@ -33,7 +33,7 @@ export class Pace {
   beat() {
     this.#beat ??= new Promise((done) => {
       this.#wake = done;
-      void pauseMs(beatMs).then(done);
+      void pauseMs(this.#beatMs).then(done);
     }).then(() => {
       this.#beat = null;
     });

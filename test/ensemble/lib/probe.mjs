@@ -15,8 +15,8 @@ export class Probe extends Client {
   #loop = null;
   #pace;
 
-  constructor(ensemble, home, path, pace) {
-    super(ensemble, home, { name: `probe ${path}` });
+  constructor(ensemble, home, path, pace, timeoutMs) {
+    super(ensemble, home, { name: `probe ${path}`, timeoutMs });
     this.path = path;
     this.#pace = pace;
   }

@@ -14,14 +14,15 @@ const fullLoadMs = 150;
 export class Scenario {
   gapsMs = [];
 
-  constructor(context, name, ensemble, writes = usualWrites) {
+  constructor(context, name, ensemble, { writes = usualWrites, beatMs, sessionTimeoutMs } = {}) {
     this.name = name;
     this.writes = writes;
     this.report = context.report;
     this.random = context.random;
     this.rounds = context.rounds;
     this.ensemble = ensemble;
-    this.crowd = new Crowd(ensemble, context.random, new Pace(context.isFullLoad));
+    const pace = new Pace(context.isFullLoad, beatMs);
+    this.crowd = new Crowd(ensemble, context.random, pace, sessionTimeoutMs);
   }
 
   #checkProgress(when) {
@@ -105,11 +106,12 @@ export async function withEnsemble(context, name, options, body) {
 
 /**
  * The same with clients; `homes`, once the ensemble serves, names the servers that get them.
- * `writes` is how many must succeed before, during and after each fault.
+ * `writes` is how many must succeed before, during and after each fault. `sessionTimeoutMs` is that
+ * of the clients, and `beatMs` the time between their batches while the scenario waits.
  */
 export async function withCrowd(context, name, options, body) {
   await withEnsemble(context, name, options, async (ensemble) => {
-    const scenario = new Scenario(context, name, ensemble, options.writes);
+    const scenario = new Scenario(context, name, ensemble, options);
     const { crowd } = scenario;
     try {
       await crowd.open(await options.homes?.(ensemble));

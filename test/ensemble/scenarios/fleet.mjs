@@ -13,14 +13,32 @@ const late = 2;
 
 /** Among 13, a suspicion may last half a minute until a death is known. */
 const knownLimitMs = 60_000;
+/** A server without a leader then keeps its clients for `syncLimit`, even on a slow machine. */
+const sessionTimeoutMs = 60_000;
 
 export async function run(context) {
   const options = {
-    ...{ size: 3, joined, cuttable: true, sealed: true, starts: (ids) => ids.slice(0, -late) },
-    homes: (ensemble) => ensemble.runningIds.slice(3),
-    settings: { reconfigEnabled: true, '4lw.commands.whitelist': '*' },
+    size: 3,
+    joined,
+    cuttable: true,
+    sealed: true,
+    // The voters start first, because eight observers that poll them would slow the bootstrap.
+    starts: (ids) => ids.slice(0, 3),
+    homes: async (ensemble) => {
+      const settled = ensemble.ids.slice(3, -late);
+      await ensemble.startAll(settled, { startTimeoutMs: 180_000 });
+      return settled;
+    },
+    sessionTimeoutMs,
+    // Thirteen servers apply each write.
+    beatMs: 2_000,
+    settings: {
+      maxSessionTimeout: sessionTimeoutMs,
+      reconfigEnabled: true,
+      '4lw.commands.whitelist': '*',
+    },
   };
-  await withCrowd({ ...context, isFullLoad: true }, 'fleet', options, async (scenario) => {
+  await withCrowd(context, 'fleet', options, async (scenario) => {
     const { ensemble, random, report } = scenario;
     const voters = [...ensemble.configuredIds];
     const observers = ensemble.ids.filter((id) => !voters.includes(id));
