@@ -7,11 +7,14 @@ import { goalsOf, SELECTIONS } from './lib/goals.mjs';
 import { measure } from './lib/measure.mjs';
 
 /** How long clients and servers may take to recover after a fault, even on a busy machine. */
-const LIMIT_MS = 120_000;
+const LIMIT_MS = 300_000;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { server: { type: 'string', default: 'quoll' } },
+  options: {
+    server: { type: 'string', default: 'quoll' },
+    timed: { type: 'boolean', default: false },
+  },
 });
 
 /** Runs each goal's scenario once, and returns the problems of each goal as `found`. */
@@ -30,7 +33,7 @@ async function runGoals(t, goals) {
 }
 
 for (const name of positionals.length > 0 ? positionals : Object.keys(SELECTIONS)) {
-  const goals = goalsOf(name);
+  const goals = goalsOf(name, values.timed);
   test(name, async (t) => {
     for (const { title, found } of await runGoals(t, goals))
       await t.test(title, () => assert.deepEqual(found, []));

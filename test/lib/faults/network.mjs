@@ -62,10 +62,18 @@ export class Network {
     return ['nsenter', '--target', String(this.#holders.get(id).pid), '--net'];
   }
 
-  /** Drops all packets on `routes` for `ms`. The kernel ends it, on time even on a busy machine. */
+  /**
+   * Drops all packets on `routes` for `ms`. The kernel ends it, on time even on a busy machine.
+   * Without `ms`, it lasts until `endCuts`.
+   */
   async cut(routes, ms) {
-    const elements = routes.map((route) => `${this.#keyOf(route)} timeout ${ms}ms`);
+    const timeout = ms === undefined ? '' : ` timeout ${ms}ms`;
+    const elements = routes.map((route) => `${this.#keyOf(route)}${timeout}`);
     await nft(`add element ${this.#table} cut { ${elements.join()} }`);
+  }
+
+  async endCuts() {
+    await nft(`flush set ${this.#table} cut`);
   }
 
   /** Drops `percent` of the packets on `routes`, in place of the previous loss. */

@@ -7,6 +7,8 @@ import { eventually, pauseMs, waitFor } from '../../lib/waiting.mjs';
 import { fill, importZnodes, openWatchers } from './bulk.mjs';
 import { keepLagging } from './lag.mjs';
 
+const PAUSE_MS_MAX = 20_000;
+
 const pairs = (senders, receivers) =>
   senders.flatMap((from) => receivers.filter((to) => to !== from).map((to) => [from, to]));
 const bothWays = (some, others) => [...pairs(some, others), ...pairs(others, some)];
@@ -40,6 +42,27 @@ async function pause({ ensemble, clients, ids, faulty }, which, ms) {
   for (const child of children) child.kill('SIGCONT');
 }
 
+/** Each pause is less than twice the last, so that a timeout that follows them never expires. */
+async function pauseUntilReplaced(site) {
+  const { ensemble, ids, faulty } = site;
+  const others = ids.filter((id) => id !== faulty);
+  for (let ms = 500; ms < PAUSE_MS_MAX; ms *= 1.3) {
+    await pause(site, 'faulty', ms);
+    await pauseMs(500);
+    if ((await Promise.all(others.map((id) => ensemble.roleOf(id)))).includes('leader')) return;
+  }
+  assert.fail('the sick server still leads');
+}
+
+/** A client of the faulty server can complete new work only on another one. */
+async function cutUntilClientsMove(site) {
+  const { network } = site.ensemble;
+  await network.cut(ROUTES.peers(site));
+  assert.ok(await site.clients.probe(site.limitMs), 'some clients did not move');
+  assert.ok((await network.droppedPackets()) > 0, 'no packet was dropped');
+  await network.endCuts();
+}
+
 /** The leader is last, as the manuals of both systems advise. */
 async function restartInTurn({ ensemble, ids }) {
   for (const id of ids.toReversed()) {
@@ -66,6 +89,8 @@ export const ACTIONS = {
   wait: (_, ms) => pauseMs(ms),
   kill: ({ ensemble, faulty }) => ensemble.kill(faulty),
   pause,
+  pauseUntilReplaced,
+  cutUntilClientsMove,
   restartInTurn,
   catchUp,
   cut: (site, routes, ms) => dropping(site, ms, (network) => network.cut(ROUTES[routes](site), ms)),

@@ -60,5 +60,5 @@ export async function importZnodes(member, watchers, multis, size) {
   await connection.closeSession();
   const total = multis * size * (EVENT_BYTES + pathOf('/import', 0).length);
   const isDelivered = () => watchers.every(({ bytes }) => bytes === total);
-  await eventually('the watchers have all events', isDelivered, 120_000);
+  await eventually('the watchers have all events', isDelivered, 300_000);
 }

@@ -7,7 +7,8 @@ const CLOCK_TICK_MS = 10;
 /** On a busy machine this program is late, and must not make up for that with one long stop. */
 const STOP_MS_MAX = 2_000;
 
-function usedMs(pid) {
+/** The CPU time of a process since its start. */
+export function usedMs(pid) {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ');
   return (Number(fields[11]) + Number(fields[12])) * CLOCK_TICK_MS;
 }

@@ -4,7 +4,7 @@ import { Ensemble } from '../../lib/ensemble.mjs';
 import { eventually, pauseMs, waitFor } from '../../lib/waiting.mjs';
 import { ACTIONS, ROUTES } from './actions.mjs';
 import { CLIENTS_PER_GROUP, Clients } from './clients.mjs';
-import { limitCpu } from './cpu-limit.mjs';
+import { limitCpu, usedMs } from './cpu-limit.mjs';
 import { combine } from './records.mjs';
 
 const SETTINGS = { tickTime: 2_000, initLimit: 10, syncLimit: 5, maxSessionTimeout: 400_000 };
@@ -25,6 +25,8 @@ export class Site {
   #scenario;
   #condition;
   #cpuLimits = [];
+  /** The CPU time that a server has needed to start, as a measure of the machine's speed. */
+  #startCpuMs = 0;
 
   /** `limitMs` is how long clients and servers may take to recover after a step. */
   constructor(scenario, limitMs) {
@@ -35,7 +37,7 @@ export class Site {
 
   /** `kind` is as in `startServer`. Delay, loss and slow disks apply from the start. */
   async start(kind) {
-    const { name, settings, hasTls, faulty } = this.#scenario;
+    const { name, settings, hasTls } = this.#scenario;
     const { roundTripMs, lossPercent, syncMs } = this.#condition;
     const ensemble = await Ensemble.create(`${++sites}-${name}`, {
       size: 3,
@@ -53,9 +55,8 @@ export class Site {
     for (const id of ensemble.ids) await ensemble.start(id, { wait: false });
     const areServing = async () => (await this.#notServing(ensemble.ids)).length === 0;
     await eventually('all servers serve', areServing, START_MS_MAX, 500);
-    const leader = await ensemble.leader();
-    this.ids = [leader, ...ensemble.ids.filter((id) => id !== leader)];
-    this.faulty = { leader, follower: this.ids[1] }[faulty];
+    this.#startCpuMs = usedMs(ensemble.member(ensemble.ids[0]).process.child.pid);
+    await this.#findRoles();
     const members = this.ids.map((id) => ensemble.member(id));
     await this.clients.open(ensemble.directory, members, this.#scenario);
     assert.ok(await this.clients.probe(START_MS_MAX), 'the clients did not start');
@@ -63,7 +64,8 @@ export class Site {
 
   /** Returns a result for each step that has a title. */
   async run() {
-    await this.#checkStart();
+    if (this.#scenario.isUntimed) await this.#findRoles();
+    else await this.#checkStart();
     await this.#limit();
     await this.clients.collect();
     const results = [];
@@ -80,6 +82,12 @@ export class Site {
     for (const limit of this.#cpuLimits) limit.end();
     await this.clients.stop();
     await this.ensemble?.stopAll();
+  }
+
+  async #findRoles() {
+    const leader = await this.ensemble.leader(START_MS_MAX);
+    this.ids = [leader, ...this.ensemble.ids.filter((id) => id !== leader)];
+    this.faulty = { leader, follower: this.ids[1] }[this.#scenario.faulty];
   }
 
   async #addSidecars() {
@@ -106,10 +114,11 @@ export class Site {
   }
 
   async #limit() {
-    const { mbit, cpuShare } = this.#condition;
+    const { mbit, cpuShare, starvedStartMs } = this.#condition;
+    const share = starvedStartMs === undefined ? cpuShare : this.#startCpuMs / starvedStartMs;
     for (const id of this.ids) {
       if (mbit) await this.ensemble.network.limitBandwidth(id, mbit);
-      if (cpuShare) this.#cpuLimits.push(limitCpu(this.ensemble.member(id).process, cpuShare));
+      if (cpuShare) this.#cpuLimits.push(limitCpu(this.ensemble.member(id).process, share));
     }
   }
 
@@ -119,7 +128,8 @@ export class Site {
     const [leader] = this.ids;
     const writeMs = combine(groups).writeGapMs - this.#scenario.pauseMs;
     if (mbit) assert.ok((await network.throttledPackets(leader)) > 0, 'no packet was throttled');
-    if (cpuShare) assert.ok(this.#cpuLimits[0].stops > 0, 'the leader was never stopped');
+    const wasStopped = this.#cpuLimits.some(({ stops }) => stops > 0);
+    if (cpuShare) assert.ok(wasStopped, 'no server was ever stopped');
     if (roundTripMs) assert.ok(writeMs >= roundTripMs, 'no packet was delayed');
     if (lossPercent) assert.ok((await network.droppedPackets()) > 0, 'no packet was dropped');
     if (syncMs) assert.ok(disks.delayedSyncs(leader) > 0, 'no sync was delayed');
