@@ -4,6 +4,7 @@ import { scratchDirectory } from '../../test/lib/builds.mjs';
 import { ACTIONS } from '../../test/slow/lib/actions.mjs';
 import { combine } from '../../test/slow/lib/records.mjs';
 import { SCENARIOS, scenarioOf } from '../../test/slow/lib/scenarios.mjs';
+import { UNTIMED } from '../../test/slow/lib/untimed.mjs';
 import { ACCEPTED } from './accepted.mjs';
 import { differencesOf, isWorse } from './faults.mjs';
 import { tableOf, withTable } from './report.mjs';
@@ -138,7 +139,8 @@ test('the table counts all clients, and times those of the healthy servers', () 
 
 test('the scenarios have distinct names and known actions', () => {
   expect(new Set(SCENARIOS.map(({ name }) => name)).size).toBe(SCENARIOS.length);
-  const actions = SCENARIOS.flatMap(({ steps }) => steps.flatMap((step) => step.actions));
+  const all = [...SCENARIOS, ...Object.values(UNTIMED)];
+  const actions = all.flatMap(({ steps }) => steps.flatMap((step) => step.actions));
   expect(new Set(actions.map(([name]) => name))).toEqual(new Set(Object.keys(ACTIONS)));
   expect(() => scenarioOf('all-delay+rain')).toThrow('unknown scenario');
 });
