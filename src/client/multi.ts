@@ -1,4 +1,5 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
+import { ANY_VERSION } from '../base/znode-version.ts';
 import { Writer } from '../base/writer.ts';
 import { encodeRecord } from '../protocol/codec.ts';
 import { Err, Op } from '../protocol/constants.ts';
@@ -26,7 +27,6 @@ export interface MultiCreated {
 }
 
 const END = { type: -1, done: true, err: -1 } as const;
-const ANY_VERSION = -1;
 
 /**
  * A transaction: its operations are applied at one zxid, or not at all. Each method adds one, and

@@ -1,4 +1,5 @@
 import { Writer } from '../base/writer.ts';
+import { ANY_VERSION } from '../base/znode-version.ts';
 import { encodeRecord } from '../protocol/codec.ts';
 import { AddWatchMode, Err, Op, WatcherType } from '../protocol/constants.ts';
 import type { Stat } from '../protocol/records.ts';
@@ -96,7 +97,6 @@ export interface ReconfigOptions extends CallOptions {
   readonly fromVersion?: bigint;
 }
 
-const ANY_VERSION = -1;
 const ONE_SHOT: readonly WatchKind[] = ['data', 'exist', 'child'];
 
 const SELECTIONS: Readonly<

@@ -1,4 +1,5 @@
 import type { ApiFailure, JobEvent, JobProgress, Page } from '../admin/http/api-types.ts';
+import { ANY_VERSION } from '../base/znode-version.ts';
 import { encodeText, toBase64 } from './data.ts';
 
 export type Query = Record<string, string | number | boolean | null>;
@@ -75,12 +76,19 @@ export async function getPage<T>(
   }
 }
 
+/** A `version` is one that the page has read, and the API would not check it if it is -1. */
 export async function write(
   method: 'POST' | 'PUT' | 'DELETE',
   route: string,
   query: Query,
-  body?: object,
+  body?: Record<string, unknown>,
 ): Promise<void> {
+  if ((body?.version ?? query.version) === ANY_VERSION) {
+    const command = route === 'acl' ? 'acl --set' : method === 'DELETE' ? 'rm' : 'edit';
+    throw new Error(
+      `Nothing was changed, because the console cannot detect another client's change at version -1. Use "quoll ${command}" for this change.`,
+    );
+  }
   await request(route, query, {
     method,
     headers: { 'content-type': 'application/json' },

@@ -1,7 +1,8 @@
+import { ANY_VERSION } from '../base/znode-version.ts';
 import { Err, Perm } from '../protocol/constants.ts';
 import { type Acl, type AclEntry, isSameAcl } from './acl.ts';
 import { isRedacted } from './digest.ts';
-import { requestError, SubtreeError, unless } from './errors.ts';
+import { requestError, SubtreeError, uncheckedAclError, unless } from './errors.ts';
 import { mapPaced, sortByPath } from './pace.ts';
 import { checkPath } from './paths.ts';
 import { type Listed, type ListOptions, listSubtree } from './read.ts';
@@ -65,7 +66,10 @@ export async function changeAcls(
         `the ACL of ${path} would be empty; nothing was changed`,
       );
     }
-    return isSameAcl(after, acl) ? null : { path, before: acl, after, aversion: stat.aversion };
+    if (isSameAcl(after, acl)) return null;
+    // The result of `set` does not depend on the ACL that was read.
+    if (stat.aversion === ANY_VERSION && edit.mode !== 'set') throw uncheckedAclError(path);
+    return { path, before: acl, after, aversion: stat.aversion };
   });
   const lockedOut = await mapPaced(changes, ({ path, before, after }) =>
     grantsAdmin(before) && !grantsAdmin(after) ? path : null,

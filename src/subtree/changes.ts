@@ -1,7 +1,12 @@
 /** Turns the targets of a plan into requests, as exactly as the destination allows. */
 
 import { parentPath } from '../base/path.ts';
-import { compareVersions, VERSION_MIN, versionAfter } from '../base/znode-version.ts';
+import {
+  compareVersions,
+  VERSION_MIN,
+  versionAfter,
+  versionBefore,
+} from '../base/znode-version.ts';
 import { Perm } from '../protocol/constants.ts';
 import { NO_VERSION } from '../protocol/exact.ts';
 import { isSameAcl, OPEN_ACL } from './acl.ts';
@@ -150,7 +155,7 @@ function raisedStat(target: Target, wanted: ExactFields['stat']): ExactFields['s
   const { version, aversion } = target.current.stat;
   const isLater = (value: number, current: number): boolean => compareVersions(value, current) > 0;
   // The setACL that follows adds one.
-  const beforeSetAcl = (wanted.aversion - Number(needsSetAcl(target))) | 0;
+  const beforeSetAcl = needsSetAcl(target) ? versionBefore(wanted.aversion) : wanted.aversion;
   return {
     ...wanted,
     version: isLater(wanted.version, version) ? wanted.version : NO_VERSION,

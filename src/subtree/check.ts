@@ -2,19 +2,21 @@
  * The one check that a copy, move, load or undo passes before its first write: ACLs, hard quotas,
  * and the tenant policy's keys, which `policy-keys.ts` lists.
  */
+
+import { ANY_VERSION } from '../base/znode-version.ts';
 import type { TenantRates } from '../protocol/policy.ts';
 import type { Work } from './access.ts';
 import { fitsOneRequest } from './batches.ts';
-import { needsSetAcl } from './changes.ts';
+import { needsSetAcl, type Target } from './changes.ts';
 import type { Rereads } from './delays.ts';
-import { SubtreeError } from './errors.ts';
-import { mapPaced } from './pace.ts';
+import { SubtreeError, uncheckedAclError } from './errors.ts';
+import { eachPaced, mapPaced } from './pace.ts';
 import type { Plan } from './plan.ts';
 import { rulesOf } from './policy.ts';
 import { checkPermitted, type Deleting, judgeLoad } from './policy-keys.ts';
 import { type Round, roundsOf } from './rounds.ts';
 import type { StepOptions } from './steps.ts';
-import { closedParents } from './temporary-acl.ts';
+import { closedParents, hasTemporaryEntry } from './temporary-acl.ts';
 import type { Change, LiveZnode, Place, Tree } from './tree.ts';
 import {
   type Finding,
@@ -68,6 +70,7 @@ export async function checkPlan(
 ): Promise<CheckedPlan> {
   const { doomed = [], later, isOneMulti, guardsExisting = false, outcome = UNWRITTEN } = additions;
   const { root, current } = plan;
+  await eachPaced(plan.targets, checkAclVersion);
   const rereads = [additions, later].flatMap((one) => one?.rereads ?? []);
   // Deleting last leaves more for the operator if the run is interrupted and given up.
   const usual = plan.changes.concat(await deletionsOf(doomed));
@@ -135,6 +138,13 @@ export async function fullLimitNotes({ tree, path }: Place): Promise<string[]> {
 
 export function deletionsOf(doomed: readonly LiveZnode[]): Promise<Change[]> {
   return mapPaced(doomed, ({ path, stat }) => ({ kind: 'delete', path, version: stat.version }));
+}
+
+function checkAclVersion(target: Target): void {
+  const { path, acl, current } = target;
+  if (current?.stat.aversion !== ANY_VERSION || !needsSetAcl(target)) return;
+  // An interrupted run leaves its temporary entries at that version, under a guard.
+  if (!hasTemporaryEntry(current.acl ?? [], acl ?? [])) throw uncheckedAclError(path);
 }
 
 async function readRates(tree: Tree, root: string): Promise<TenantRates> {

@@ -25,7 +25,7 @@ function creates(name: string, count: number): Change[] {
 }
 
 function deletes(name: string, count: number): Change[] {
-  return creates(name, count).map(({ path }) => ({ kind: 'delete', path, version: -1 }));
+  return creates(name, count).map(({ path }) => ({ kind: 'delete', path }));
 }
 
 /** One connection of tenant `a`. */

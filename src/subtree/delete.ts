@@ -42,7 +42,7 @@ export async function deleteSubtree(
   const isDone = options.dryRun || (await deleteAtOnce(tree, root, listed.length, pathBytes));
   for (const level of isDone ? [] : await deepestFirst(listed)) {
     await steps.each(level, ({ path }) =>
-      unless(tree.commit([{ kind: 'delete', path, version: -1 }]), 'noNode'),
+      unless(tree.commit([{ kind: 'delete', path }]), 'noNode'),
     );
   }
   return {

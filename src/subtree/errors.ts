@@ -37,6 +37,14 @@ export class RaceError extends SubtreeError {
   }
 }
 
+/** A request takes -1 for any version, and an ACL cannot be set in a multi that checks afterwards. */
+export function uncheckedAclError(path: string): SubtreeError {
+  return new SubtreeError(
+    'conflict',
+    `the ACL of ${path} has version -1, at which another client's change cannot be detected; nothing was changed. Give that znode its new ACL with "quoll acl --set", and try again`,
+  );
+}
+
 const EXPLANATIONS: Partial<Record<SubtreeErrorCode, string>> = {
   noNode: 'the znode or its parent does not exist',
   noAuth: 'the ACL or the tenant policy denies it',

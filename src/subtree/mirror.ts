@@ -1,8 +1,13 @@
 /** Keeps a destination equal to its source, given the paths that have changed on either side. */
 
 import { parentPath } from '../base/path.ts';
-import { compareVersions, latestVersion, versionAfter } from '../base/znode-version.ts';
-import { isSameAcl, OPEN_ACL } from './acl.ts';
+import {
+  ANY_VERSION,
+  compareVersions,
+  latestVersion,
+  versionAfter,
+} from '../base/znode-version.ts';
+import { type Acl, isSameAcl, OPEN_ACL } from './acl.ts';
 import { BATCH_CHANGES, batchesOf } from './batches.ts';
 import { isRedacted } from './digest.ts';
 import { hasCode, isInDoubt, RaceError, SubtreeError, unless } from './errors.ts';
@@ -11,7 +16,7 @@ import { isReserved, rebase } from './paths.ts';
 import { findZnode, isLeftOut, isSameData, type ReadOptions, readSubtree } from './read.ts';
 import { Steps } from './steps.ts';
 import type { Change, LiveZnode, Place, Stamps, Znode } from './tree.ts';
-import { needsWrap, wrappingWrites } from './version-wrap.ts';
+import { aclVersionSteps, needsWrap, wrappingWrites } from './version-wrap.ts';
 
 /** The server removes containers and TTL znodes by itself, which can fail a round or two. */
 const CONFLICTS_MAX = 5;
@@ -40,7 +45,10 @@ export interface MirrorOptions extends ReadOptions {
 /** The writes of one round. */
 interface Round {
   readonly changes: Change[];
-  readonly acls: Copy[];
+  /** The ACLs to set after the changes, each with the version that it expects. */
+  readonly acls: { readonly path: string; readonly acl: Acl; readonly aversion: number }[];
+  /** Raises the ACL versions that have wrapped when the ACLs were set. */
+  readonly afterAcls: Change[];
   /** What the changed paths had before. */
   readonly before: Map<string, Copy | undefined>;
 }
@@ -252,7 +260,7 @@ export class Mirror {
   private async write(wanted: readonly Wanted[]): Promise<number> {
     const { tree } = this.to;
     const { writesSingly } = this.options;
-    const round: Round = { changes: [], acls: [], before: new Map() };
+    const round: Round = { changes: [], acls: [], afterAcls: [], before: new Map() };
     await eachPaced(wanted, (one) => this.plan(one, round));
     try {
       const batches = await batchesOf(tree, round.changes, writesSingly ? 1 : BATCH_CHANGES);
@@ -260,9 +268,8 @@ export class Mirror {
       await steps.each(batches, (batch) => tree.commit(batch), {
         window: writesSingly ? undefined : MIRROR_WINDOW,
       });
-      await steps.each(round.acls, ({ path, acl, stat }) =>
-        tree.setAcl(this.copyPath(path), acl ?? OPEN_ACL, (stat.aversion - 1) | 0),
-      );
+      await steps.each(round.acls, ({ path, acl, aversion }) => tree.setAcl(path, acl, aversion));
+      await steps.each(round.afterAcls, (change) => tree.commit([change]));
       this.conflicts = 0;
     } catch (error) {
       this.failed = round;
@@ -334,16 +341,15 @@ export class Mirror {
   private planUpdate(copy: Copy, znode: LiveZnode, round: Round): void {
     const { data, acl, stat } = znode;
     const setsData = !isSameData(copy.data, data);
-    const setsAcl = hasOtherAcl(copy, znode);
     const counter = Math.max(copy.counter, znode.counter);
     const current = copy.stat.version;
     const version = latestVersion(setsData ? versionAfter(current) : current, stat.version);
-    // The setACL that follows adds one.
-    const raised = Math.max(copy.stat.aversion, (stat.aversion - Number(setsAcl)) | 0);
-    const aversion = setsAcl ? versionAfter(raised) : raised;
+    const aclState = acl === null ? 'unknown' : hasOtherAcl(copy, znode) ? 'differs' : 'same';
+    const steps = aclVersionSteps(copy.stat.aversion, stat.aversion, aclState);
+    const aversion = steps.result;
     if (counter === copy.counter && version === current && aversion === copy.stat.aversion) return;
     const path = this.copyPath(copy.path);
-    const exact = { counter, stat: { ...stat, version, aversion: raised } };
+    const exact = { counter, stat: { ...stat, version, aversion: steps.raised } };
     this.note(copy.path, round);
     const { changes } = round;
     if (needsWrap(current, version)) changes.push(...wrappingWrites(path, data, current, exact));
@@ -351,7 +357,9 @@ export class Mirror {
     else changes.push({ kind: 'raise', path, exact });
     const updated = { ...copy, data, acl, counter, stat: { ...copy.stat, version, aversion } };
     this.remember(updated);
-    if (setsAcl) round.acls.push(updated);
+    if (steps.setsAcl) round.acls.push({ path, acl: acl ?? OPEN_ACL, aversion: steps.raised });
+    if (steps.raisesAgain)
+      round.afterAcls.push({ kind: 'raise', path, exact: { counter, stat: updated.stat } });
   }
 
   private planRemoval(top: string, round: Round): void {
@@ -359,7 +367,7 @@ export class Mirror {
     for (const path of paths) for (const child of this.children.get(path) ?? []) paths.push(child);
     for (const path of paths.reverse()) {
       if (this.copyPath(path) === '/') continue;
-      const version = this.copies.get(path)?.stat.version ?? -1;
+      const version = this.copies.get(path)?.stat.version;
       this.note(path, round);
       round.changes.push({ kind: 'delete', path: this.copyPath(path), version });
       this.forget(path);
@@ -399,6 +407,16 @@ function hasOtherAcl(copy: Copy, { acl }: LiveZnode): boolean {
   return acl !== null && copy.acl !== null && !isSameAcl(acl, copy.acl);
 }
 
+/** False if only a new copy can get the source's ACL version. */
+function reachesAclVersion(copy: Copy, znode: LiveZnode): boolean {
+  const [current, wanted] = [copy.stat.aversion, znode.stat.aversion];
+  const setsAcl = hasOtherAcl(copy, znode);
+  // A setACL can neither require nor produce -1.
+  if (setsAcl && (current === ANY_VERSION || wanted === ANY_VERSION)) return false;
+  if (znode.acl === null && needsWrap(current, wanted)) return false;
+  return compareVersions(wanted, current) >= Number(setsAcl);
+}
+
 /** False if the znode was deleted and created again, because nothing can be lowered. */
 function canBecome(copy: Copy, znode: LiveZnode): boolean {
   const { stat } = znode;
@@ -410,7 +428,7 @@ function canBecome(copy: Copy, znode: LiveZnode): boolean {
     !hasOtherKind &&
     compareVersions(stat.version, copy.stat.version) >=
       Number(!isSameData(copy.data, znode.data)) &&
-    copy.stat.aversion + Number(hasOtherAcl(copy, znode)) <= stat.aversion &&
+    reachesAclVersion(copy, znode) &&
     copy.counter <= Math.max(znode.counter, stat.numChildren)
   );
 }

@@ -116,6 +116,6 @@ export class Markers {
   }
 
   private deletion(parent: string): Change {
-    return { kind: 'delete', path: childPath(parent, this.name), version: -1 };
+    return { kind: 'delete', path: childPath(parent, this.name) };
   }
 }

@@ -94,7 +94,7 @@ export async function moveSubtree(
   }
   // A killed move leaves its markers until its session expires. Without them it deletes nothing.
   await new Steps({}, 'delete', null).each(read.znodes.filter(isMarker), ({ path }) =>
-    unless(from.tree.commit([{ kind: 'delete', path, version: -1 }]), 'noNode'),
+    unless(from.tree.commit([{ kind: 'delete', path }]), 'noNode'),
   );
   // Not every server reports its limits.
   if (doomed[0] !== undefined && (await source.markers.isDenied(doomed[0].path)))

@@ -1,4 +1,5 @@
 import type { Reader } from '../base/reader.ts';
+import { ANY_VERSION } from '../base/znode-version.ts';
 import { CreateMode, Err, Op } from '../protocol/constants.ts';
 import {
   EXACT_PATH,
@@ -14,7 +15,14 @@ import type { Acl } from './acl.ts';
 import { requestError, SubtreeError, unless } from './errors.ts';
 import { aclOfRecords, exactZnode, LISTING_FLAGS, Listing } from './listing.ts';
 import { rebase } from './paths.ts';
-import type { Change, ExactFields, ListingOptions, LiveZnode, Tree } from './tree.ts';
+import {
+  type Change,
+  type ExactFields,
+  expectsMinusOne,
+  type ListingOptions,
+  type LiveZnode,
+  type Tree,
+} from './tree.ts';
 
 /**
  * Sends requests of the client protocol, with absolute paths. It rejects with a `code` such as
@@ -110,10 +118,16 @@ class ProtocolTree {
   }
 
   async commit(changes: readonly Change[]): Promise<void> {
-    const parts = changes.map((change) => multiOp(change, this.absolute(change.path)));
-    const request = this.session.call<MultiResult[]>(Op.multi, parts);
+    const parts = changes.flatMap((change) =>
+      multiOps(change, this.absolute(change.path)).map((op) => ({ change, op })),
+    );
+    const request = this.session.call<MultiResult[]>(
+      Op.multi,
+      parts.map(({ op }) => op),
+    );
     const results = await named('write', changes[0]?.path ?? '/', request);
-    for (const [index, { kind, path }] of changes.entries()) {
+    for (const [index, { change }] of parts.entries()) {
+      const { kind, path } = change;
       const err = results[index]?.err ?? Err.marshallingError;
       if (err === Err.badVersion && kind === 'check the guard of')
         throw new SubtreeError('guarded', `the guard of ${path} was released or taken over`);
@@ -159,14 +173,34 @@ function aclRecords(acl: Acl): RecordOf<'ACL'>[] {
   return acl.map(({ scheme, id, perms }) => ({ perms, id: { scheme, id } }));
 }
 
+/** To require version -1, a first operation writes the znode, and a second one requires version 0. */
+function multiOps(change: Change, path: string): MultiOp[] {
+  if (!expectsMinusOne(change)) return [multiOp(change, path)];
+  const written = { path, version: 0 };
+  if (change.kind !== 'set') {
+    const request = { path, data: null, version: ANY_VERSION };
+    return [
+      { type: Op.setData, request },
+      { type: Op.delete, request: written },
+    ];
+  }
+  const { exact } = change;
+  if (exact === undefined) return [multiOp(change, path), { type: Op.check, request: written }];
+  const stat = exact.stat && { ...exact.stat, version: NO_VERSION };
+  return [
+    multiOp({ ...change, exact: { ...exact, stat } }, path),
+    setExactOp({ ...written, data: null, hasData: false }, exact),
+  ];
+}
+
 function multiOp(change: Change, path: string): MultiOp {
   switch (change.kind) {
     case 'create':
       return createOp(change, path);
     case 'delete':
-      return { type: Op.delete, request: { path, version: change.version } };
+      return { type: Op.delete, request: { path, version: change.version ?? ANY_VERSION } };
     case 'raise':
-      return setExactOp({ path, data: null, version: -1, hasData: false }, change.exact);
+      return setExactOp({ path, data: null, version: ANY_VERSION, hasData: false }, change.exact);
     case 'set': {
       const request = { path, data: change.data, version: change.version };
       if (change.exact === undefined) return { type: Op.setData, request };

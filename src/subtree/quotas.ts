@@ -129,7 +129,7 @@ export class QuotaTransfer {
       if ((await findZnode(this.from.tree, path, false)) !== null) continue;
       const mirror = parentPath(limits.path);
       const remove = (one: string): Promise<unknown> =>
-        unless(tree.commit([{ kind: 'delete', path: one, version: -1 }]), 'noNode');
+        unless(tree.commit([{ kind: 'delete', path: one }]), 'noNode');
       if ((await unless(remove(limits.path).then(Boolean), 'noAuth')) === null) {
         onNote?.(`the ACL of ${mirror} keeps the old quota of ${path}, which limits no znode`);
         continue;

@@ -1,3 +1,4 @@
+import { ANY_VERSION } from '../base/znode-version.ts';
 import type { ExactAnnouncement } from '../protocol/exact.ts';
 import type { Stat } from '../protocol/records.ts';
 import type { Acl } from './acl.ts';
@@ -53,7 +54,8 @@ export type Change =
       readonly exact?: ExactFields | undefined;
     }
   | { readonly kind: 'raise'; readonly path: string; readonly exact: ExactFields }
-  | { readonly kind: 'delete'; readonly path: string; readonly version: number }
+  /** Without a version, it is unconditional. */
+  | { readonly kind: 'delete'; readonly path: string; readonly version?: number | undefined }
   /** Fails unless this session holds the guard of the path. */
   | { readonly kind: 'check the guard of'; readonly path: string };
 
@@ -107,11 +109,17 @@ const OVERHEAD_BYTES = 64;
 /** What an exact create needs besides. */
 const EXACT_BYTES = 24;
 
+/** Such a change needs two operations, because a request takes -1 for any version. */
+export function expectsMinusOne(change: Change): boolean {
+  return (change.kind === 'set' || change.kind === 'delete') && change.version === ANY_VERSION;
+}
+
 /** An upper bound for the size of the changes in a request. */
 export function requestBytes({ chroot }: Tree, changes: readonly Change[]): number {
   let bytes = 0;
   for (const change of changes) {
-    bytes += OVERHEAD_BYTES + Buffer.byteLength(chroot + change.path);
+    const operations = expectsMinusOne(change) ? 2 : 1;
+    bytes += operations * (OVERHEAD_BYTES + Buffer.byteLength(chroot + change.path));
     if (change.kind === 'set' || change.kind === 'create') bytes += change.data?.length ?? 0;
     if (change.kind !== 'create') continue;
     if (change.exact !== undefined) bytes += EXACT_BYTES;

@@ -1,4 +1,11 @@
-import { compareVersions, VERSION_MAX } from '../base/znode-version.ts';
+import {
+  compareVersions,
+  latestVersion,
+  VERSION_MAX,
+  VERSION_MIN,
+  versionAfter,
+  versionBefore,
+} from '../base/znode-version.ts';
 import type { Change, Data, ExactFields } from './tree.ts';
 
 /** Whether a znode must pass the largest version to get from `current` to `wanted`. */
@@ -20,4 +27,31 @@ export function wrappingWrites(
   if (current === VERSION_MAX) return [wrap];
   const stat = exact.stat && { ...exact.stat, version: VERSION_MAX };
   return [{ kind: 'set', path, data, version: current, exact: { ...exact, stat } }, wrap];
+}
+
+/** The writes that advance an ACL version, in their order. */
+export interface AclVersionSteps {
+  /** The version that an exact write sets first. */
+  readonly raised: number;
+  readonly setsAcl: boolean;
+  /** Whether a second exact write must set `result`. */
+  readonly raisesAgain: boolean;
+  readonly result: number;
+}
+
+/** Only a setACL takes the version past the maximum, so it stays lower if the ACL is unknown. */
+export function aclVersionSteps(
+  current: number,
+  wanted: number,
+  acl: 'same' | 'differs' | 'unknown',
+): AclVersionSteps {
+  if (needsWrap(current, wanted)) {
+    return acl === 'unknown'
+      ? { raised: current, setsAcl: false, raisesAgain: false, result: current }
+      : { raised: VERSION_MAX, setsAcl: true, raisesAgain: wanted !== VERSION_MIN, result: wanted };
+  }
+  const setsAcl = acl === 'differs';
+  const latest = latestVersion(current, wanted);
+  const raised = setsAcl && latest !== current ? Math.max(current, versionBefore(latest)) : latest;
+  return { raised, setsAcl, raisesAgain: false, result: setsAcl ? versionAfter(raised) : raised };
 }

@@ -80,6 +80,9 @@ it.each([VERSION_MAX - 2, -4])('cp --follow keeps versions that wrap from %i', a
   const multi = zk.multi();
   for (const data of 'abcde') multi.setData(root, data).setData(child, data);
   await multi.commit();
+  for (const perms of [23, 31, 23, 31, 23])
+    for (const path of [root, child])
+      await zk.setACL(path, [{ scheme: 'world', id: 'anyone', perms }]);
   for (const listener of process.listeners('SIGTERM'))
     if (!others.includes(listener)) listener('SIGTERM');
   await ended;

@@ -9,6 +9,7 @@ import { nameOf } from '../../base/path.ts';
 import { decodeTextFile } from '../../base/text-file.ts';
 import { BadVersionError, NoNodeError } from '../../client/errors.ts';
 import type { Stat } from '../../protocol/records.ts';
+import { setDataIfVersion } from '../../recipes/common/conditional-writes.ts';
 import { isText } from '../../subtree/encoding.ts';
 import { CommandError } from '../exit-code.ts';
 import { withSignals } from '../signals.ts';
@@ -128,7 +129,9 @@ async function save(run: ZnodeRun, original: Original, draft: Buffer): Promise<v
   // The version alone would miss a znode that was deleted and created again.
   if (current.stat?.mzxid === original.stat.mzxid) {
     try {
-      const { version } = await zk.setData(path, draft, { version: original.stat.version });
+      const { version } = await setDataIfVersion(zk, path, draft, {
+        version: original.stat.version,
+      });
       return output.line(`saved ${path} as version ${version}`);
     } catch (error) {
       if (!(error instanceof BadVersionError)) throw error;

@@ -1,4 +1,5 @@
 import { childPath, nameOf } from '../../base/path.ts';
+import { ANY_VERSION } from '../../base/znode-version.ts';
 import type { Client } from '../../client/client.ts';
 import {
   BadVersionError,
@@ -9,6 +10,7 @@ import {
 import type { ReadOptions } from '../../client/operations.ts';
 import type { CreatedNode } from '../../client/reply.ts';
 import type { Stat } from '../../protocol/records.ts';
+import { addDeleteIfVersion, skipAnyVersion } from '../common/conditional-writes.ts';
 import { removeEphemeral } from '../common/ephemeral.ts';
 import { acrossSessions, childrenOf, insistently, isSo, UNLIMITED } from '../common/waiting.ts';
 
@@ -94,7 +96,8 @@ export class Departure {
   private async removeBoth({ version }: Stat): Promise<boolean> {
     const { zk, place, ready } = this;
     try {
-      const removal = zk.multi().delete(place.path).delete(ready, { version });
+      const removal = zk.multi().delete(place.path);
+      addDeleteIfVersion(removal, ready, version);
       await insistently(zk, () => removal.commit(UNLIMITED), place.stat.ephemeralOwner);
     } catch (error) {
       if (error instanceof BadVersionError) return false;
@@ -118,10 +121,12 @@ export class Departure {
     const sign = await acrossSessions(() => zk.exists(ready, UNLIMITED));
     const isOver = (await this.children()).length === 1;
     if (parent === null || sign === null || !isOver) return;
-    const removal = zk
-      .multi()
-      .check(path, { version: parent.version })
-      .delete(ready, { version: sign.version });
+    if (parent.version === ANY_VERSION) {
+      await acrossSessions(() => unlessOvertaken(skipAnyVersion(zk, path, UNLIMITED)));
+      return this.cleanUp();
+    }
+    const removal = zk.multi().check(path, { version: parent.version });
+    addDeleteIfVersion(removal, ready, sign.version);
     await acrossSessions(() => unlessOvertaken(removal.commit(UNLIMITED)));
   }
 }

@@ -5,10 +5,10 @@ import type { ReadOptions } from '../../client/operations.ts';
 import type { CreatedNode } from '../../client/reply.ts';
 import { unlessAborted } from '../../client/within.ts';
 import type { Stat } from '../../protocol/records.ts';
+import { addSetIfVersion, addVersionBump } from '../common/conditional-writes.ts';
 import { waitWithinLimits } from '../common/deadline.ts';
 import { type EphemeralOptions, removeInBackground } from '../common/ephemeral.ts';
 import { NODE_KEYS, numberArgument, recipeOptions } from '../common/options.ts';
-import { addVersionBump } from '../common/version-bump.ts';
 import { isSo, UNLIMITED } from '../common/waiting.ts';
 import { awaitTurn, type Contest, listingGate } from '../locks/contender.ts';
 import { Departure, READY, unlessOvertaken } from './departure.ts';
@@ -123,7 +123,7 @@ export class DoubleBarrier {
     const { zk, path, ready, contest } = this;
     const multi = zk.multi();
     for (const name of enough) multi.check(childPath(path, name));
-    if (sign !== null) multi.setData(ready, '', { version: sign.version });
+    if (sign !== null) addSetIfVersion(multi, ready, '', sign.version);
     else {
       multi.create(ready, '', contest.acl === undefined ? {} : { acl: contest.acl });
       // A new `ready` restarts at version 0; see Departure.cleanUp.

@@ -1,3 +1,4 @@
+import { ANY_VERSION } from '../../base/znode-version.ts';
 import { timeoutOf } from '../../client/call-errors.ts';
 import type { Client } from '../../client/client.ts';
 import type { Codec } from '../../client/data.ts';
@@ -14,6 +15,7 @@ import type { Change } from '../caches/change-queue.ts';
 import { LiveMap } from '../caches/live-map.ts';
 import { Subscription } from '../caches/subscription.ts';
 import { bytesOf, codecOf, type Data, type Edit, type RecipeCodec } from '../common/codecs.ts';
+import { skipAnyVersion } from '../common/conditional-writes.ts';
 import { copyOf } from '../common/copies.ts';
 import { type RecipeState, warnUnlessStarted } from '../common/lifecycle.ts';
 import { type AclOptions, numberArgument, recipeOptions } from '../common/options.ts';
@@ -82,7 +84,7 @@ export class LiveConfig<Input, Output = Input> {
   private readonly subscription: Subscription;
   private readonly inForce: Slot<Output>;
   private readonly versions: ConfigHistory;
-  private versionInForce = -1;
+  private versionInForce: number | null = null;
   private failure: Error | null = null;
   /** The validation of the newest document. Validators may be async and finish out of order. */
   private judging: Promise<void> = Promise.resolve();
@@ -157,7 +159,7 @@ export class LiveConfig<Input, Output = Input> {
 
   /** The znode's data version when it held the document in effect; -1 if none is in effect. */
   get version(): number {
-    return this.versionInForce;
+    return this.versionInForce ?? -1;
   }
 
   /** As for a live map. The newest document is then in effect, or `error` says why not. */
@@ -285,7 +287,7 @@ export class LiveConfig<Input, Output = Input> {
     } while (awaited !== this.judging);
   }
 
-  /** Returns null if another client wrote first. */
+  /** Returns null if the version has changed since the read, as when another client wrote first. */
   private async tryWrite(make: Make, options: CallOptions): Promise<Pick<Stat, 'mzxid'> | null> {
     const { path, zk } = this;
     const present = await zk.getData(path, options).catch((error: unknown) => {
@@ -294,6 +296,10 @@ export class LiveConfig<Input, Output = Input> {
     });
     const data = await awaitStep(zk, path, make(copyOf(present), options), options);
     try {
+      if (present?.stat.version === ANY_VERSION) {
+        await skipAnyVersion(zk, path, options);
+        return null;
+      }
       if (this.versions.isKept) return await this.versions.write(present, data, options);
       if (present !== null) {
         return await zk.setData(path, data, { ...options, version: present.stat.version });
@@ -354,9 +360,9 @@ export class LiveConfig<Input, Output = Input> {
   }
 
   private warn(): void {
-    const { failure, path, version } = this;
+    const { failure, path, versionInForce: version } = this;
     if (failure === null || this.onError !== undefined) return;
-    const inEffect = version === -1 ? 'the fallback' : `version ${version}`;
+    const inEffect = version === null ? 'the fallback' : `version ${version}`;
     warnOf(this.zk, 'QUOLL_INVALID_DATA', `${failure.message}; ${path} uses ${inEffect}`);
   }
 
@@ -368,14 +374,14 @@ export class LiveConfig<Input, Output = Input> {
         const valid = await this.validValue(data);
         signal.throwIfAborted();
         // A valid document may have arrived meanwhile.
-        if (this.versionInForce !== -1) return;
+        if (this.versionInForce !== null) return;
         if (valid === null) continue;
         this.versionInForce = version;
         this.inForce.fill(valid.value);
         return;
       }
     };
-    if (this.versionInForce !== -1) return;
+    if (this.versionInForce !== null) return;
     try {
       await acrossSessions(() => insistently(zk, search));
     } catch (error) {

@@ -3,6 +3,7 @@ import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { BadVersionError, NodeExistsError, NoNodeError } from '../../client/errors.ts';
 import type { ReadOptions } from '../../client/operations.ts';
+import { setDataIfVersion } from '../common/conditional-writes.ts';
 import { nameOfKey } from '../common/key-names.ts';
 import type { AclOptions } from '../common/options.ts';
 import { acrossSessions, childrenOf } from '../common/waiting.ts';
@@ -66,7 +67,7 @@ export class PartitionStore {
     const data = encodePlan(plan);
     try {
       if (version === null) await zk.createRecursive(this.plan, data, { ...acl, ...limits });
-      else await zk.setData(this.plan, data, { version, ...limits });
+      else await setDataIfVersion(zk, this.plan, data, { version, ...limits });
     } catch (error) {
       const conflicts = version === null ? [NodeExistsError] : [BadVersionError, NoNodeError];
       if (conflicts.some((conflict) => error instanceof conflict)) return false;

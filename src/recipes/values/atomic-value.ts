@@ -20,11 +20,11 @@ import {
   isSameData,
   type RecipeCodec,
 } from '../common/codecs.ts';
+import { skipAnyVersion } from '../common/conditional-writes.ts';
 import { copyOf, isCopyable } from '../common/copies.ts';
 import { withinLimits } from '../common/deadline.ts';
 import { numberArgument, recipeOptions } from '../common/options.ts';
 import { awaitStep, queueUpdate } from '../common/update-queue.ts';
-import { addVersionBump } from '../common/version-bump.ts';
 import { acrossSessions } from '../common/waiting.ts';
 
 export interface ValueOptions {
@@ -169,7 +169,10 @@ export class AtomicValue<T> {
     try {
       if (version !== NO_ZNODE)
         return (await zk.setData(path, data, { version, ...options })).version;
-      if (this.isAtAnyVersion) await this.skipAnyVersion(options);
+      if (this.isAtAnyVersion) {
+        this.isAtAnyVersion = false;
+        await skipAnyVersion(zk, path, options);
+      }
       await zk.createRecursive(path, data, { parents: 'container', ...this.options, ...options });
       return 0;
     } catch (error) {
@@ -177,15 +180,6 @@ export class AtomicValue<T> {
       if (CHANGED.some((one) => error instanceof one)) return null;
       throw error;
     }
-  }
-
-  /** No write can require version -1, so this moves the znode to version 0 with the same data. */
-  private async skipAnyVersion(options: CallOptions): Promise<void> {
-    this.isAtAnyVersion = false;
-    const multi = this.zk.multi();
-    await addVersionBump(this.zk, multi, this.path, options);
-    // The write matches any version. The check after it fails if another client wrote first.
-    await multi.check(this.path, { version: 0 }).commit(options);
   }
 
   /**

@@ -1,4 +1,5 @@
 import { childPath, nameOf } from '../../base/path.ts';
+import { ANY_VERSION } from '../../base/znode-version.ts';
 import type { Client } from '../../client/client.ts';
 import type { Codec } from '../../client/data.ts';
 import type { CallOptions } from '../../client/engine.ts';
@@ -6,10 +7,10 @@ import { BadVersionError, NodeExistsError, NoNodeError } from '../../client/erro
 import { withOneDeadline } from '../../client/within.ts';
 import { FollowedMap, type OnNodeError } from '../caches/followed-map.ts';
 import { codecOf, type Data, isSameData, type RecipeCodec } from '../common/codecs.ts';
+import { addVersionBump, skipAnyVersion } from '../common/conditional-writes.ts';
 import { keyOfName, nameOfKey } from '../common/key-names.ts';
 import { type AclOptions, recipeOptions } from '../common/options.ts';
 import { awaitStep, queueUpdate } from '../common/update-queue.ts';
-import { addVersionBump } from '../common/version-bump.ts';
 
 export interface SharedMapOptions<V> extends AclOptions {
   /** The format of the values. Default: JSON. */
@@ -210,7 +211,7 @@ export class SharedMap<V> extends FollowedMap<V> {
     });
   }
 
-  /** False if the value has changed, or some key was deleted. */
+  /** False if the version of the key or of the parent has changed, as after any deletion. */
   private async write(
     path: string,
     { mzxid, version, deletions }: Current,
@@ -218,6 +219,11 @@ export class SharedMap<V> extends FollowedMap<V> {
     options: CallOptions,
   ): Promise<boolean> {
     if (mzxid === null) return data === null || this.create(path, data, options);
+    if (version === ANY_VERSION || deletions === ANY_VERSION) {
+      const unchecked = version === ANY_VERSION ? path : this.path;
+      await unlessChanged(skipAnyVersion(this.zk, unchecked, options));
+      return false;
+    }
     const multi = this.zk.multi().check(this.path, { version: deletions });
     if (data === null) {
       const bumped = addVersionBump(this.zk, multi.delete(path, { version }), this.path, options);
