@@ -5,7 +5,7 @@
 [ -n "$BASH_VERSION" ] || exec bash "$0" "$@"
 set +o posix
 
-# zkServer.sh and zkCli.sh both contain this function and the next, so that a copy of either works.
+# zkServer.sh and zkCli.sh both contain this function, so that a copy of either works.
 load_environment() {
   local file
   ZOOBINDIR=$(cd "$(dirname "$0")" >/dev/null && pwd)
@@ -26,29 +26,18 @@ load_environment() {
   set +a
   # Operators also add options to ZooKeeper's own zkEnv.sh. It runs in a subshell, because it
   # overwrites other variables, and with a stand-in for Java, without which it would exit. The file
-  # may be years out of date, so every other source overrides it.
+  # may be years out of date, so Quoll only reports its JVM options.
   file=$ZOOKEEPER_PREFIX/libexec/zkEnv.sh
   [[ -f $file ]] || file=$ZOOBINDIR/zkEnv.sh
-  zkenv_client_flags=
   [[ ! -f $file ]] || eval "$(
     java() { :; }
-    server_before="$SERVER_JVMFLAGS $JVMFLAGS"
     # shellcheck disable=SC1090
     . "$file" >/dev/null </dev/null
     set +eu
-    printf 'export ZKENV_JVMFLAGS=%q\n' "$(added_options "$server_before" "$SERVER_JVMFLAGS $JVMFLAGS")"
-    printf 'zkenv_%s=%q\n' client_flags "$CLIENT_JVMFLAGS $JVMFLAGS" log_dir "$ZOO_LOG_DIR" pid_file "$ZOOPIDFILE"
+    printf 'export ZKENV_%s=%q\n' JVMFLAGS "$SERVER_JVMFLAGS $JVMFLAGS" CLIENT_JVMFLAGS "$CLIENT_JVMFLAGS $JVMFLAGS"
+    printf 'zkenv_%s=%q\n' log_dir "$ZOO_LOG_DIR" pid_file "$ZOOPIDFILE"
   )"
-  client_flags="$zkenv_client_flags $JAVA_TOOL_OPTIONS $JDK_JAVA_OPTIONS $CLIENT_JVMFLAGS $JVMFLAGS $_JAVA_OPTIONS"
-}
-
-# Prints the options in $2 that are not in $1. It disables globbing, so run it in a subshell.
-added_options() {
-  local option
-  set -f
-  for option in $2; do
-    [[ " $1 " == *[[:space:]]"$option"[[:space:]]* ]] || printf '%s ' "$option"
-  done
+  client_flags="$JAVA_TOOL_OPTIONS $JDK_JAVA_OPTIONS $CLIENT_JVMFLAGS $JVMFLAGS $_JAVA_OPTIONS"
 }
 
 # Quoll's own --config names a file, and ZooKeeper's a directory.

@@ -28,7 +28,7 @@ const LOG_FORMATS: readonly LogFormat[] = ['auto', 'pretty', 'json'];
 export function deriveConfig(
   settings: Settings,
   machine: Pick<Derivation, 'memoryBytes' | 'readFile' | 'properties'> &
-    Pick<HttpConfig, 'jmxExporter'>,
+    Pick<HttpConfig, 'jmxExporter'> & Pick<ServerConfig, 'zkEnvAccessKeys'>,
   problems: Problem[],
 ): Derived {
   const { memoryBytes, readFile, properties } = machine;
@@ -63,6 +63,7 @@ export function deriveConfig(
     archive: deriveArchive(d),
     ...deriveSecurity(d, clientTls !== null),
     ignoredSecurityKeys: ignoredSecurityKeys(problems),
+    zkEnvAccessKeys: machine.zkEnvAccessKeys,
     reconfigEnabled: settings.boolean('reconfigEnabled'),
     logLevel: wordOf(d, 'quoll.logLevel', LOG_LEVELS),
     logFormat: wordOf(d, 'quoll.logFormat', LOG_FORMATS),

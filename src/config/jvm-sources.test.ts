@@ -89,25 +89,25 @@ describe('java.env', () => {
 });
 
 describe('the options of zkEnv.sh', () => {
-  it('apply only where nothing else sets the key', () => {
-    const environment = { ZKENV_JVMFLAGS: `${FLAG}=7` };
-    expect(load({ file, environment }).config?.maxCnxns).toBe(7);
-    expect(load({ file: `${file}\nmaxCnxns=1`, environment }).config?.maxCnxns).toBe(1);
-    const both = { ...environment, JAVA_TOOL_OPTIONS: `${FLAG}=2` };
-    expect(load({ file, environment: both }).config?.maxCnxns).toBe(2);
+  it.each([
+    ['zookeeper.', 'sessionRequireClientSASLAuth', 'true', true],
+    ['', 'java.security.auth.login.config', '/removed/jaas.conf', true],
+    ['zookeeper.', 'skipACL', 'yes', true],
+    ['zookeeper.', 'superUser.1', 'ops', true],
+    ['zookeeper.', 'admin.serverPort', '9090', false],
+    ['', 'jute.maxbuffer', '4096', false],
+  ])('%s%s is named without its value, and not applied', (prefix, name, value, isAccess) => {
+    const loaded = load({ file, environment: { ZKENV_JVMFLAGS: `-D${prefix}${name}=${value}` } });
+    const zkEnvAccessKeys = isAccess ? [name] : [];
+    expect(loaded.config).toEqual({ ...load({ file }).config, zkEnvAccessKeys });
+    expect(messages(loaded, 'warning').join()).toContain(`zkEnv.sh: ${name}: has no effect`);
+    expect(messages(loaded, 'warning').join()).not.toContain(value);
   });
 
-  it.each([
-    ['skipACL', 'yes', false],
-    ['forceSync', 'no', false],
-    ['ssl.clientAuth', 'none', false],
-    ['superUser.1', 'ops', false],
-    ['DigestAuthenticationProvider.superDigest', 'super:old', false],
-    ['skipACL', 'no', true],
-    ['audit.enable', 'true', true],
-  ])('%s=%s applies: %s', (name, value, applies) => {
-    const loaded = load({ file, environment: { ZKENV_JVMFLAGS: `-Dzookeeper.${name}=${value}` } });
-    expect(loaded.settings.get(name) !== undefined).toBe(applies);
-    expect(/zkEnv.sh: .*weakens/.test(messages(loaded, 'warning').join())).toBe(!applies);
+  it('are not named once zoo.cfg has the key', () => {
+    const environment = { ZKENV_JVMFLAGS: '-Xmx1000m -Dzookeeper.superUser=ops' };
+    const loaded = load({ file: `${file}\nsuperUser=ops`, environment });
+    expect(loaded.config?.zkEnvAccessKeys).toEqual([]);
+    expect(messages(loaded, 'warning').join()).not.toContain('zkEnv.sh');
   });
 });

@@ -2,9 +2,7 @@ import { errorOf } from '../base/error-of.ts';
 import type { Entry } from './collect.ts';
 import { isExporterOption, JMX_PORT_VARIABLES, type JvmVariable } from './jmx.ts';
 import { parseJvmFlags, splitWords } from './jvm-flags.ts';
-import { keyByProperty } from './keys.ts';
 import type { Problem, Source } from './problem.ts';
-import { weakensDefault } from './protections.ts';
 import { type Environment, readShellVariables, UNKNOWN } from './shell-variables.ts';
 
 interface JvmSources {
@@ -26,32 +24,17 @@ const BELOW_FILE = [
 const ABOVE_FILE = ['SERVER_JVMFLAGS', 'JVMFLAGS'];
 /** Debian's service reads the first; zkEnv.sh sources the others. */
 const SCRIPTS = ['environment', 'zookeeper-env.sh', 'java.env'];
-/** zkServer.sh passes the options of ZooKeeper's zkEnv.sh in this variable, which ranks lowest. */
-const ZKENV = 'ZKENV_JVMFLAGS';
 
 /** System properties that zoo.cfg overrides, in rising precedence. */
 export function entriesBelowFile(sources: JvmSources, problems: Problem[]): Entry[] {
   const scripted = scriptVariables(sources, problems);
   return [
-    ...zkEnvEntries(sources, problems),
     ...BELOW_FILE.flatMap((name) => entriesOf(name, sources.environment[name], problems)),
     ...[...BELOW_FILE, ...ABOVE_FILE].flatMap((name) => {
       const found = scripted.get(name);
       return found === undefined ? [] : entriesOf(`${found.where}: ${name}`, found.value, problems);
     }),
   ];
-}
-
-/** Quoll 0.5.0 ignores zkEnv.sh, so an upgrade must not revive a forgotten super user in it. */
-function zkEnvEntries(sources: JvmSources, problems: Problem[]): Entry[] {
-  const entries = entriesOf('zkEnv.sh', sources.environment[ZKENV], problems);
-  return entries.filter(({ name, text, source }) => {
-    const key = keyByProperty(name);
-    if (key === undefined || !weakensDefault(key, text)) return true;
-    const message = 'ignored, because it weakens a protection; move it to zoo.cfg or remove it';
-    problems.push({ severity: 'warning', source, key: name, message });
-    return false;
-  });
 }
 
 /** System properties that override zoo.cfg, in rising precedence. */
@@ -70,7 +53,6 @@ export function jvmVariables(sources: JvmSources): JvmVariable[] {
     ...BELOW_FILE,
     'KAFKA_JMX_OPTS',
     'EXTRA_ARGS',
-    ZKENV,
     ...JMX_PORT_VARIABLES,
   ];
   return names.flatMap((name) => {

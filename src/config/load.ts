@@ -1,4 +1,5 @@
 import { parseProperties } from '../base/properties.ts';
+import { reviewZkEnv } from './zkenv.ts';
 import { collect, type Entry } from './collect.ts';
 import type { DerivedText } from './derivation.ts';
 import { type Derived, deriveConfig } from './derive.ts';
@@ -59,9 +60,10 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   const settings = collect(entries, problems);
   const properties = systemProperties(sources, entries);
   const jmxExporter = findJmxExporter(jvmVariables(sources), problems);
+  const zkEnvAccessKeys = reviewZkEnv(sources.environment, settings, problems);
   const derived: Derived = deriveConfig(
     settings,
-    { ...sources, properties, jmxExporter },
+    { ...sources, properties, jmxExporter, zkEnvAccessKeys },
     problems,
   );
   const failed = problems.some((problem) => problem.severity === 'error');

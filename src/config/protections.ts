@@ -1,5 +1,4 @@
-import type { ConfigKey } from './key.ts';
-import { parseValue, type Value } from './value.ts';
+import type { Value } from './value.ts';
 
 /** The value at which each key protects the data. */
 const PROTECTIVE_VALUES: ReadonlyMap<string, Value> = new Map<string, Value>([
@@ -24,19 +23,6 @@ const PROTECTIVE_VALUES: ReadonlyMap<string, Value> = new Map<string, Value>([
     [`${side}.clientHostnameVerification`, true],
   ]),
 ]);
-
-const BYPASSES_ACLS = /super(User|Digest|Password)|^letAnySaslUserDoX$/;
-
-/** Whether a server with this setting is less protected than one without it. */
-export function weakensDefault(key: ConfigKey, text: string): boolean {
-  if (key.default === null) {
-    // Such a protection follows another key unless it is set.
-    return BYPASSES_ACLS.test(key.name) || (protectsWhenTrue(key.name) && text !== 'true');
-  }
-  const unset = parseValue(key, key.default);
-  const differs = text.toLowerCase() !== key.default;
-  return differs && unset.ok && PROTECTIVE_VALUES.get(key.name) === unset.value;
-}
 
 export function protectsWhenTrue(name: string): boolean {
   return PROTECTIVE_VALUES.get(name) === true;

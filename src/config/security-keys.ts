@@ -25,11 +25,19 @@ const SECURITY_KEY = new RegExp(
   'i',
 );
 
+/** The keys that control access, besides the families of `isSecurityKey`. */
+const ACCESS = /^java\.security\.|Sasl|portUnification$|^(clientPortAddress|ensembleAuthName)$/;
+const ADMIN_TUNING = /^admin\.(serverPort|idleTimeout|commandURL|rateLimiterIntervalInMS)$/;
+
 /** From ZooKeeper 3.10 on, this property of the JVM is the default of `ssl.crl`. */
 export const CHECK_REVOCATION = 'com.sun.net.ssl.checkRevocation';
 
 export function isSecurityKey(name: string): boolean {
   return SECURITY_KEY.test(name);
+}
+
+export function controlsAccess(name: string): boolean {
+  return !ADMIN_TUNING.test(name) && (isSecurityKey(name) || ACCESS.test(name));
 }
 
 export function ignoredSecurityKeys(problems: readonly Problem[]): string[] {

@@ -109,6 +109,8 @@ export interface ServerConfig {
   readonly fourLetterWhitelist: readonly string[];
   /** Unknown keys that may have protected something. */
   readonly ignoredSecurityKeys: readonly string[];
+  /** Keys that control access, and that only ZooKeeper's zkEnv.sh sets. They have no effect. */
+  readonly zkEnvAccessKeys: readonly string[];
   readonly keeperExtensions: boolean;
   readonly availabilityZone: string | null;
   readonly multiRead: MultiReadLimits;

@@ -97,7 +97,7 @@ export async function linkedScripts() {
     return `${root}/bin/${name}`;
   });
   const sharedPart = (path) =>
-    /^load_environment.*?^added_options.*?^}/ms.exec(readFileSync(path, 'utf8'))[0];
+    /^load_environment.*?^}/ms.exec(readFileSync(path, 'utf8'))[0];
   assert.equal(sharedPart(cli), sharedPart(server));
 
   const conf = `${root}/etc/zookeeper`;
@@ -119,13 +119,20 @@ export async function linkedScripts() {
     `set -u; echo noise; PATH=/none; type -p java || exit 1; ZOOCFG=/none
     SERVER_JVMFLAGS=-Dzookeeper.sessionRequireClientSASLAuth=true`,
   );
+  writeFile(`${root}/old/version-2/snapshot.0`, 'never read');
+  const takeOver = `dataDir=old\nquoll.takeOver=true\n`;
+  writeFile(`${conf}/old.cfg`, readFileSync(`${conf}/zoo.cfg`, 'utf8') + takeOver);
+  await assert.rejects(run(inRoot('sh', server, 'start-foreground', 'old.cfg')), {
+    stderr: /left unfenced: only zkEnv.sh sets sessionRequireClientSASLAuth/,
+  });
+  writeFile(`${conf}/environment`, 'JAVA_OPTS=-Dzookeeper.sessionRequireClientSASLAuth=true');
   start('linked', inRoot('sh', server, 'start-foreground'));
   await until('it serves', () => run(inRoot('sh', server, 'status')).catch(() => false));
   assert.match(await run(inRoot('bash', '--posix', server, 'status')), /^Client port.*\nMode: /);
 
   const list = (args, env) =>
     run(inRoot('sh', cli, ...args, '-server', `127.0.0.1:${port}`, 'ls', '/'), env);
-  await assert.rejects(list([]), { code: 1 }, "zkEnv.sh's option requires SASL");
+  await assert.rejects(list([]), { code: 1 }, 'the server requires SASL');
   assert.match(await list([], { JVMFLAGS: jaas }), /\[zookeeper\]/);
   writeFile(`${root}/other/zookeeper-env.sh`, `CLIENT_JVMFLAGS=${jaas}`);
   assert.match(await list(['--config', `${root}/other`]), /\[zookeeper\]/);
@@ -146,7 +153,8 @@ export async function upgradedScripts() {
     assert.match(await zkServer('status', older), /^Client port.*\nMode: /);
 
     // The server was started without this file, as by the script of 0.5.0.
-    const stale = 'JVMFLAGS=-Dzookeeper.4lw.commands.whitelist=srvr';
+    const stale = `JVMFLAGS="-Dzookeeper.4lw.commands.whitelist=srvr -Dzookeeper.client.secure=true
+      -Dzookeeper.sessionRequireClientSASLAuth=true -Djava.security.auth.login.config=removed"`;
     writeFile(`${root}/bin/zkEnv.sh`, `ZOOPIDFILE=other.pid; ZOO_LOG_DIR=/proc/removed; ${stale}`);
     assert.match(await zkServer('stop'), /STOPPED/);
     await assert.rejects(zkServer('status', older), { code: 1 });
@@ -154,6 +162,9 @@ export async function upgradedScripts() {
     assert(existsSync(`${root}/other.pid`));
     await until('it serves', () => zkServer('status').catch(() => false));
     assert.equal(await fourLetterWord(port, 'ruok'), 'imok');
+    symlinkSync(deployPath('bin/zkCli.sh'), `${root}/bin/zkCli.sh`);
+    const list = [`${root}/bin/zkCli.sh`, '-server', `127.0.0.1:${port}`, 'ls', '/'];
+    assert.match(await run(list), /\[zookeeper\]/);
   } finally {
     await zkServer('stop');
   }

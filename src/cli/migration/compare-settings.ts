@@ -6,7 +6,7 @@ import { collect } from '../../config/collect.ts';
 import type { ConfigKey } from '../../config/key.ts';
 import { keyByName } from '../../config/keys.ts';
 import { formatSource, type Problem } from '../../config/problem.ts';
-import { isSecurityKey } from '../../config/security-keys.ts';
+import { controlsAccess, isSecurityKey } from '../../config/security-keys.ts';
 import type { Setting, Settings } from '../../config/settings.ts';
 import { pathOfUrl } from '../../security/jaas-logins.ts';
 import { isSameFile, type JavaProcess, type ZooKeeperProcess } from './zookeeper-process.ts';
@@ -16,9 +16,6 @@ const NOT_COMPARED = /^(quoll\.|gossip\.|server\.|group\.|weight\.|dynamicConfig
 /** Protections that Quoll lacks. With such a line in zoo.cfg, it reports that itself. */
 const UNSUPPORTED_PROTECTION =
   /^ssl\..*(crl|ocsp|supplier\.class|authProvider)$|^ensembleAuthName$/;
-/** The keys that control access, besides the families of `isSecurityKey`. */
-const ACCESS = /^java\.security\.|Sasl|portUnification$|^(clientPortAddress|ensembleAuthName)$/;
-const ADMIN_TUNING = /^admin\.(serverPort|idleTimeout|commandURL|rateLimiterIntervalInMS)$/;
 const PATH = /(\.location|\.passwordPath|\.login\.config|\.krb5\.conf|Dir)$/;
 /** Wrong quotes or a missing blank make the next option, perhaps a password, part of a value. */
 const JOINED_OPTION = /-D[\w.-]+=/;
@@ -126,8 +123,8 @@ function changesAccess({ name, zooKeeper, quoll }: Pair, running: Settings): boo
   if (name === 'clientPort') return !zooKeeper && running.get('secureClientPort') !== undefined;
   // Quoll may have a certificate of its own, and a wrong password fails the checks of a start.
   if (name.endsWith('keyStore.location')) return quoll === undefined;
-  if (name.includes('Store.password') || ADMIN_TUNING.test(name)) return false;
-  return isSecurityKey(name) || ACCESS.test(name);
+  if (name.includes('Store.password')) return false;
+  return controlsAccess(name);
 }
 
 /** Every line can be pasted: whatever is not a setting is a comment. */

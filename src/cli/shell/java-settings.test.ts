@@ -46,9 +46,16 @@ it('prefers the connection options to the JAAS file', async () => {
   expect((await shell('', '--sasl-user', 'ops', 'whoami')).out).toContain('sasl: ops');
 });
 
-it('raises the request limit to jute.maxbuffer, and refuses a value that is no number', async () => {
+it('raises the request limit to jute.maxbuffer, and ignores a value that is no number', async () => {
   const create = ['create', '/large', 'x'.repeat(1_100_000)];
   expect((await shell('', ...create)).code).toBe(1);
   expect((await shell('-Djute.maxbuffer=0x200000', ...create)).code).toBe(0);
-  expect((await shell('-Djute.maxbuffer=4m', 'ls', '/')).code).toBe(2);
+  const { code, err } = await shell('-Djute.maxbuffer=4m', 'ls', '/');
+  expect([code, err]).toEqual([0, expect.stringContaining('jute.maxbuffer is ignored')]);
+});
+
+it('names the options that only zkEnv.sh has, and connects without them', async () => {
+  vi.stubEnv('ZKENV_CLIENT_JVMFLAGS', '-Xmx1g -Dzookeeper.client.secure=true -Djute.maxbuffer=9');
+  const { code, err } = await shell('-Djute.maxbuffer=9', 'ls', '/');
+  expect([code, err]).toEqual([0, expect.stringContaining('zkEnv.sh: zookeeper.client.secure;')]);
 });

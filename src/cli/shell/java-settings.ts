@@ -6,9 +6,10 @@ import { type Authentication, loadAuthentication } from '../connection/authentic
 import { JavaClientProperties, javaClientTls } from '../connection/java-client.ts';
 import { type Connection, loadConnection } from '../connection/load.ts';
 import type { ConnectionArguments } from '../connection/options.ts';
-import { InvocationError } from '../exit-code.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
 import { readProperties } from './properties-file.ts';
+
+const JAAS_FILE = 'java.security.auth.login.config';
 
 export interface ShellSettings {
   readonly connection: Connection;
@@ -29,17 +30,28 @@ export async function loadShellSettings(
   const tls = isSecure ? javaClientTls(properties) : null;
   const given = await loadConnection({ ...tls?.args, ...args }, { ...tls?.env, ...process.env });
   const login = given.authentication.sasl === undefined ? saslOf(properties, terminal) : {};
-  const juteMaxbuffer = maxbufferOf(properties);
+  const juteMaxbuffer = maxbufferOf(properties, terminal);
   const unread = properties.unread();
   if (unread.length > 0) {
     printWarning(terminal, printable(`no effect in this shell: ${unread.join(', ')}`));
   }
+  warnOfZkEnv(properties, terminal);
   const authentication = { ...login, ...given.authentication };
   return { connection: { ...given, authentication }, juteMaxbuffer };
 }
 
+/** The server does not apply zkEnv.sh either, so a login or TLS from that file could fail. */
+function warnOfZkEnv({ values }: JavaClientProperties, terminal: Terminal): void {
+  const zkEnv = new JavaClientProperties({ QUOLL_CLIENT_JVMFLAGS: process.env.ZKENV_CLIENT_JVMFLAGS });
+  const login = zkEnv.values.has(JAAS_FILE) ? [JAAS_FILE] : [];
+  const names = [...login, ...zkEnv.unread()].filter((name) => !values.has(name));
+  if (names.length === 0) return;
+  const advice = 'set the options that you need in zookeeper-env.sh';
+  printWarning(terminal, printable(`no effect in zkEnv.sh: ${names.join(', ')}; ${advice}`));
+}
+
 function saslOf(properties: JavaClientProperties, terminal: Terminal): Authentication {
-  const location = properties.read('java.security.auth.login.config');
+  const location = properties.read(JAAS_FILE);
   if (properties.readBoolean('zookeeper.sasl.client') === false || !location) return {};
   const krb5Config = properties.read('java.security.krb5.conf');
   if (krb5Config) Object.assign(process.env, { KRB5_CONFIG: krb5Config });
@@ -67,10 +79,12 @@ function servicePrincipalOf(properties: JavaClientProperties): string | undefine
   return principal === 'zookeeper/_HOST' ? undefined : principal;
 }
 
-function maxbufferOf(properties: JavaClientProperties): number | undefined {
+function maxbufferOf(properties: JavaClientProperties, terminal: Terminal): number | undefined {
   const text = properties.read('jute.maxbuffer');
   if (text === undefined) return undefined;
   const bytes = Number(text);
   if (Number.isInteger(bytes) && bytes > 0) return Math.min(bytes, 2 ** 31 - 1);
-  throw new InvocationError(printable(`jute.maxbuffer must be a number of bytes, not "${text}"`));
+  // JVMFLAGS is shared with the server, and ZooKeeper's server ignores such a value too.
+  printWarning(terminal, printable(`jute.maxbuffer is ignored: "${text}" is not a number of bytes`));
+  return undefined;
 }

@@ -130,6 +130,11 @@ async function loadAndFence(
 
 /** Also right before the fence: a certificate may have expired since the preflight. */
 async function rehearse(config: ServerConfig, io: Io, isZooKeeperRunning: boolean): Promise<void> {
+  if (config.zkEnvAccessKeys.length > 0) {
+    throw new CredentialsError(
+      `the take-over would change access control, so ZooKeeper's files are left unfenced: only zkEnv.sh sets ${config.zkEnvAccessKeys.join(', ')}. Copy these settings to zoo.cfg, or remove them from zkEnv.sh`,
+    );
+  }
   await rehearseQuorumPort(config, io.network, isZooKeeperRunning);
   if (io.security === undefined) return;
   const errors = logWarnings(io, await rehearseHandshakes(config, io.security, isZooKeeperRunning));

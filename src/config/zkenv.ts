@@ -1,0 +1,35 @@
+/**
+ * The JVM options that ZooKeeper's zkEnv.sh adds are reported, and never applied. The file often
+ * stays behind after a take-over, and Quoll 0.5.0 ignores it, so applying it would let an upgrade
+ * revive a super user or lock out the clients.
+ */
+import { collect } from './collect.ts';
+import { parseJvmFlags } from './jvm-flags.ts';
+import type { Problem, Source } from './problem.ts';
+import { controlsAccess } from './security-keys.ts';
+import type { Settings } from './settings.ts';
+import type { Environment } from './shell-variables.ts';
+
+const SOURCE: Source = { kind: 'environment', variable: 'zkEnv.sh' };
+
+/**
+ * Warns of each option whose key no other source sets, and returns the keys among them that control
+ * access. zkServer.sh passes the options in a variable.
+ */
+export function reviewZkEnv(
+  { ZKENV_JVMFLAGS = '' }: Environment,
+  settings: Settings,
+  problems: Problem[],
+): string[] {
+  const { properties } = parseJvmFlags(ZKENV_JVMFLAGS);
+  const entries = properties.map(({ name, value }) => ({ name, text: value, source: SOURCE }));
+  const unset = [...collect(entries, []).all()]
+    .filter(({ key, text }) => key.status === 'honoured' && text !== key.default)
+    .map(({ name }) => name)
+    .filter((name) => settings.get(name) === undefined);
+  for (const key of unset) {
+    const message = 'has no effect in this file; move it to zoo.cfg or remove it';
+    problems.push({ severity: 'warning', source: SOURCE, key, message });
+  }
+  return unset.filter(controlsAccess);
+}
