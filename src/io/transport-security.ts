@@ -57,6 +57,8 @@ export interface TransportSecurity {
   onPeerCredentialsChanged: () => void;
   /** Called with the clients' SASL passwords, by user, when the JAAS file has been reloaded. */
   onClientPasswords: (users: ReadonlyMap<string, string>) => void;
+  /** Whether the last reload has refused a file. */
+  readonly hasFailedReload: boolean;
   status(service: 'client' | 'quorum'): TlsStatus | null;
   /** Finds what ZooKeeper accepts and this server would not, by real handshakes where it can. */
   rehearse(rehearsal: Rehearsal): Promise<Finding[]>;

@@ -1,4 +1,5 @@
 import { certificateExpiry } from '../admin/certificate-expiry.ts';
+import { reloadFailures } from './reload-failures.ts';
 import { ioSaturation } from '../admin/io-saturation.ts';
 import { ProcessStatus } from '../admin/process-status.ts';
 import { tenantConditions } from '../admin/tenant-conditions.ts';
@@ -70,6 +71,7 @@ export class ServerProcess implements RunningServer {
     this.status.report(unenforcedQuotas(this.status, io.clock));
     this.status.report(tenantConditions(this.status, io.clock, config.http.revealsNames));
     this.status.report(certificateExpiry(this.status, io.clock));
+    this.status.report(() => reloadFailures(io));
     this.status.report(() => {
       const servers = io.security?.failingPeers() ?? [];
       return servers.length === 0 ? [] : [{ code: 'peer-handshake-failed', servers }];

@@ -24,6 +24,10 @@ export class JaasReloader {
     this.current = comparable(options.initial);
   }
 
+  get hasFailedReload(): boolean {
+    return this.lastFailure !== null;
+  }
+
   reload(): Promise<void> {
     this.reloading = this.reloading
       .then(() => this.loadIfChanged())

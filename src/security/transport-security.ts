@@ -145,6 +145,10 @@ class NodeTransportSecurity implements TransportSecurity {
     return findings;
   }
 
+  get hasFailedReload(): boolean {
+    return this.jaas?.hasFailedReload || [...this.services.values()].some(({ context }) => context.hasFailedReload);
+  }
+
   async reload(): Promise<void> {
     for (const { context } of this.services.values()) await context.reload();
     await this.jaas?.reload();

@@ -34,6 +34,8 @@ export interface HttpBundle {
 export interface HttpControl {
   /** Null while the admin port is closed. */
   readonly url: string | null;
+  /** Whether the last reload has refused a file. */
+  readonly hasFailedReload: boolean;
   open(status: ProcessStatus): Promise<void>;
   reload(): Promise<void>;
   close(): Promise<void>;

@@ -77,6 +77,10 @@ export class HttpPorts implements HttpControl {
       this.service ??= this.load(status);
   }
 
+  get hasFailedReload(): boolean {
+    return [...this.tls.values()].some((tls) => tls.hasFailedReload);
+  }
+
   async reload(): Promise<void> {
     for (const tls of this.tls.values()) await tls.reload();
   }

@@ -44,6 +44,10 @@ export class KeyFile {
     this.purpose = options.purpose ?? PEER_KEYS;
   }
 
+  get hasFailedReload(): boolean {
+    return this.trouble !== null;
+  }
+
   /** Throws if no keys can be read at startup, so that nothing is sent unencrypted. */
   async begin(): Promise<void> {
     const { path } = this.options;

@@ -34,16 +34,11 @@ export const SECURITY: Entries = {
     see: [RENEW],
   },
   'reload-failed': {
-    severity: 'error',
-    title: 'the server cannot load changed certificates, keys or passwords',
-    steps: [
-      'Correct the file, or the line of the key file, that the log line names. Do so before you restart the server.',
-    ],
     clients: 'No change, because the server keeps the previous ones.',
     causes: 'The new file is unreadable, incomplete or invalid.',
     logs: ['cannot reload TLS certificates', 'cannot reload the JAAS file', 'invalid key file'],
     see: [RENEW, ROTATE],
-  } satisfies OwnEntry,
+  },
   'same-ca-name': {
     severity: 'warning',
     title: 'two CAs in the trust store have the same subject name',

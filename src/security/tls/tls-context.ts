@@ -61,7 +61,11 @@ export class TlsContext {
   onReloaded: () => void = () => {};
   onExpired: () => void = () => {};
   private readonly io: TlsIo;
+  /** Of the files that were last read, and of those in use. */
   private fingerprint: string;
+  private loadedFingerprint: string;
+  /** False if the files in use have changed or disappeared, and the reload has failed. */
+  private isCurrent = true;
   private lastFailure: string | null = null;
   private warnedMs = Number.NEGATIVE_INFINITY;
   private reloading: Promise<void> = Promise.resolve();
@@ -71,6 +75,7 @@ export class TlsContext {
     this.io = io;
     this.material = material;
     this.fingerprint = files.fingerprint;
+    this.loadedFingerprint = files.fingerprint;
     this.checkExpiry();
     this.checkNames();
   }
@@ -103,6 +108,10 @@ export class TlsContext {
     return this.expiresAtMs - Math.min(WARN_BEFORE_MS, lifetimeMs / 4);
   }
 
+  get hasFailedReload(): boolean {
+    return this.both.some(({ isCurrent }) => !isCurrent);
+  }
+
   /** Affects new connections only. Invalid files leave the previous certificates in use. */
   async reload(): Promise<void> {
     for (const context of this.both) await context.reloadOwn();
@@ -119,6 +128,7 @@ export class TlsContext {
   private async loadIfChanged(): Promise<void> {
     const { config, io } = this;
     const files = await readFiles(config);
+    if (files.fingerprint === this.loadedFingerprint) this.isCurrent = true;
     if (files.fingerprint === this.fingerprint) return;
     this.fingerprint = files.fingerprint;
     const material = await decode(config, files);
@@ -127,6 +137,8 @@ export class TlsContext {
       throw new CredentialsError(`${config.keyStore.path}: the new certificate has expired`);
     }
     this.material = material;
+    this.loadedFingerprint = files.fingerprint;
+    this.isCurrent = true;
     this.onReloaded();
     this.lastFailure = null;
     this.warnedMs = Number.NEGATIVE_INFINITY;
@@ -149,6 +161,7 @@ export class TlsContext {
   }
 
   private logFailure(reason: string): void {
+    this.isCurrent = false;
     if (reason === this.lastFailure) return;
     this.lastFailure = reason;
     this.reloadFailures++;

@@ -112,6 +112,7 @@ export type ReasonCode =
   | 'certificate-expired'
   | 'certificate-expiring'
   | 'peer-handshake-failed'
+  | 'reload-failed'
   | 'ignored-security-key'
   | 'membership-mismatch'
   | 'low-disk'
@@ -396,6 +397,12 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'its open connections to peers work, but new ones fail with the current credentials',
     advice:
       'Correct the key stores, trust stores or JAAS files, or put unexpired previous ones back. The servers reload them. A server that restarts before the correction cannot rejoin.',
+  },
+  // A note, because a new store password or path in zoo.cfg causes it until the rolling restart.
+  'reload-failed': {
+    ...NOTE,
+    message: 'it cannot load changed certificates, keys or passwords, and may fail to restart',
+    advice: 'Correct the file that its log names before you restart the server.',
   },
   'ignored-security-key': {
     ...WARNING,
