@@ -111,8 +111,9 @@ export function replaces(successor: History, history: History, nowMs: number): b
     isInFuture(sinceMs, nowMs)
       ? sightings.length > 0 && history.own.every(({ writtenMs }) => sinceMs > writtenMs)
       : sinceMs > history.writtenMs;
+  const hasStopped = sightings.length > 0 && sightings.every((one) => endsAsSeen(history, one));
   const since = successor.origins.filter(({ parent }) => parent === history.cluster);
-  return successor.ranges.length > 0 && since.length > 0 && since.every(isLater);
+  return successor.ranges.length > 0 && since.length > 0 && (hasStopped || since.every(isLater));
 }
 
 function hasUploadedSince({ head, own, writtenMs }: History, seen: Sighting): boolean {
@@ -123,4 +124,17 @@ function hasUploadedSince({ head, own, writtenMs }: History, seen: Sighting): bo
   return own.some(
     (one) => one.kind === 'mark' && one.to.slot === head.slot && one.writtenMs > seen.writtenMs,
   );
+}
+
+/**
+ * Proves without any clock that a history has had no upload since the sighting. A mark with an
+ * earlier date leaves that open, because its writer's clock may have been set back.
+ */
+function endsAsSeen({ head, own }: History, seen: Sighting): boolean {
+  const isSeen = ({ kind, writtenMs, span }: IndexEntry): boolean =>
+    kind === 'mark'
+      ? writtenMs === seen.writtenMs && span === undefined
+      : kind === 'log' || writtenMs <= seen.writtenMs;
+  const last = own.filter(({ to }) => to.slot === head.slot);
+  return seen.writtenMs !== 0 && head.slot === seen.slot && last.every(isSeen);
 }

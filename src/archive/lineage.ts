@@ -1,5 +1,6 @@
 /** A restore or rescue begins a new history. What happened before it is in the one it replaced. */
 import type { LogPosition } from '../datadir/log/record.ts';
+import { unusable } from '../datadir/unusable.ts';
 import type { Archive } from './archive.ts';
 import type { History } from './history.ts';
 
@@ -16,12 +17,21 @@ export function lineageOf(archive: Archive, id: string | undefined): History[] {
   return lineage;
 }
 
-/** The index of the history that was in use at a position. */
+/** The index of the history that was in use at a position. Throws if a time is in two of them. */
 export function indexAt(lineage: readonly History[], position: LogPosition): number {
   // A first snapshot has the time of the data that was restored, so its origin gives the start.
   const hasBegun = ({ ranges, origins }: History): boolean =>
     'zxid' in position
       ? (ranges[0]?.start.zxid ?? 0) <= position.zxid
       : origins.some(({ sinceMs }) => sinceMs <= position.timeMs);
-  return Math.max(lineage.findLastIndex(hasBegun), 0);
+  const index = Math.max(lineage.findLastIndex(hasBegun), 0);
+  const overlapping = lineage
+    .slice(0, index)
+    .find(({ writtenMs }) => 'timeMs' in position && position.timeMs <= writtenMs);
+  if (overlapping === undefined) return index;
+  throw unusable(
+    `history ${overlapping.id}`,
+    `a clock was wrong, so that time is also in history ${lineage[index]?.id}`,
+    'Give a zxid, or use --history',
+  );
 }

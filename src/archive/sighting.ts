@@ -12,7 +12,10 @@ export interface Sighting {
   readonly key: string;
   readonly parent: string;
   readonly slot: number;
-  /** The latest date in the parent's names from the restored slot on; 0 if there was none. */
+  /**
+   * The latest date of the parent's marks at that slot. Without such a mark, the latest date in its
+   * names from the restored slot on, or 0.
+   */
   readonly writtenMs: number;
 }
 
@@ -25,11 +28,14 @@ export async function currentSightingKey(
 ): Promise<string> {
   let slot = restoredSlot;
   let writtenMs = 0;
+  let markedMs = 0;
   for await (const object of listIndex(store, parent, restoredSlot)) {
+    if (object.to.slot > slot) markedMs = 0;
+    if (object.kind === 'mark') markedMs = Math.max(markedMs, object.writtenMs);
     slot = Math.max(slot, object.to.slot);
     writtenMs = Math.max(writtenMs, object.writtenMs);
   }
-  const name = [parent, slot.toString(16), writtenMs.toString(16)].join('-');
+  const name = [parent, slot.toString(16), (markedMs || writtenMs).toString(16)].join('-');
   return `${originsDirectory(cluster)}/${name}.seen`;
 }
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { currentSightingKey } from './sighting.ts';
 import type { ObjectStore } from '../io/object-store.ts';
 import { Archive } from './archive.ts';
 import { indexAt, lineageOf } from './lineage.ts';
@@ -19,11 +20,11 @@ function upload(days: Days, keyOf: (writtenMs: number) => string) {
   return { key: keyOf(dateOf(written)), id: '1', storedMs: dateOf(stored) };
 }
 
-function logKey(cluster: string, slot: number, writtenMs: number) {
+function logKey(cluster: string, slot: number, writtenMs: number, kind = 'log') {
   return indexObject(cluster, {
-    kind: 'log',
+    kind,
     from: pointAt(slot),
-    to: pointAt(slot + 1),
+    to: pointAt(kind === 'log' ? slot + 1 : slot),
     zxid: slot + 1,
     timeMs: 0,
     epoch: 0,
@@ -44,6 +45,10 @@ async function read(kind: string, logs: Days[], origin: Days, today: number, sto
     upload(origin, (atMs) => logKey(RESTORED, 0, atMs)),
     upload(origin, (sinceMs) => originKey(RESTORED, { parent: ORIGINAL, sinceMs })),
   ];
+  return archiveOf(await storeOf(kind, uploads, storeToday), today);
+}
+
+function storeOf(kind: string, uploads: ReturnType<typeof upload>[], storeToday = 0) {
   const list = async (directory: string) => ({
     versions: uploads
       .filter(({ key }) => key.startsWith(directory))
@@ -51,7 +56,10 @@ async function read(kind: string, logs: Days[], origin: Days, today: number, sto
     nowMs: kind === 'bucket' ? dateOf(storeToday) : undefined,
     next: null,
   });
-  const store = await RevealedStore.open({ firstVersions: { list } } as unknown as ObjectStore);
+  return RevealedStore.open({ firstVersions: { list } } as unknown as ObjectStore);
+}
+
+function archiveOf(store: ObjectStore, today: number) {
   return Archive.read({ store, io: {} } as unknown as Objects, dateOf(today));
 }
 
@@ -102,4 +110,47 @@ describe('in a directory', () => {
       expect((await read('directory', [1, 3, -26], 2, today)).candidates).toHaveLength(2);
     },
   );
+});
+
+describe('in a directory, after the restored ensemble has recorded where the original ended', () => {
+  /** The days of the original's last log, of its marks before and after the restore, and of that. */
+  async function restored(log: number, before: number[], after: number[], origin: number) {
+    const original = (marks: number[]) => [
+      upload(log, (atMs) => logKey(ORIGINAL, 0, atMs)),
+      ...marks.map((day) => upload(day, (atMs) => logKey(ORIGINAL, 1, atMs, 'mark'))),
+    ];
+    const seen = await currentSightingKey(await storeOf('directory', original(before)), RESTORED, ORIGINAL, 1);
+    return storeOf('directory', [
+      ...original(after),
+      upload(origin, (atMs) => logKey(RESTORED, 0, atMs)),
+      upload(origin, () => seen),
+      upload(origin, (sinceMs) => originKey(RESTORED, { parent: ORIGINAL, sinceMs })),
+    ]);
+  }
+
+  it.each([
+    ['last log was ahead', 10, [], 4],
+    ['last log was ahead, but not the last mark', 10, [3], 4],
+    ['last mark was ahead', 1, [10], 4],
+    ['restored ensemble was behind', 1, [3], -26],
+  ])('a stopped original is replaced although the %s', async (_, log, marks, origin) => {
+    const store = await restored(log, marks, marks, origin);
+    for (const today of [5, 40]) expect((await archiveOf(store, today)).choose().cluster).toBe(RESTORED);
+  });
+
+  it.each([
+    [10, [], [5]],
+    [1, [10], [5]],
+    [1, [10], [5, 10]],
+    [1, [3], [5]],
+  ])('an idle original that goes on is not replaced (%j, %j, %j)', async (log, before, after) => {
+    const archive = await archiveOf(await restored(log, before, after, 4), 6);
+    expect(archive.candidates).toHaveLength(2);
+  });
+
+  it('a time that both histories have is refused', async () => {
+    const lineage = lineageOf(await archiveOf(await restored(1, [3], [3], -26), 5), undefined);
+    expect(() => indexAt(lineage, { timeMs: dateOf(2) })).toThrow('a clock was wrong');
+    expect(indexAt(lineage, { timeMs: dateOf(5) })).toBe(1);
+  });
 });
