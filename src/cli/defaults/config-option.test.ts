@@ -116,6 +116,13 @@ it('repeats the option in the commands that it prints', async () => {
   expect(out).toContain(`quoll status --config ${shellWord(file)}`);
 });
 
+it('does not add the option to a log message that it quotes', async () => {
+  const file = configFile(...SERVER);
+  const { out } = await runWithStdio(['explain', 'data-set-aside', '--config', file]);
+  expect(out).toContain('quoll log DIR --config');
+  expect(out).toContain('inspect it with "quoll log", then');
+});
+
 it("as root, leaves even an unfinished restore to the directory's owner", async ({ skip }) => {
   skip(process.getuid?.() !== 0, 'only root can change the owner of a file');
   const source = newDirectory();

@@ -11,6 +11,8 @@ const SUPPLIED =
   / (--data-dir DIR|--(into|from) DATADIR|URL)\b|(?<=^log) DATADIR\b|(?<=^check) DIR\b/g;
 /** A command in quotes, which may have been wrapped over several lines. */
 const QUOTED = /(["`])quoll\s+([^"`]+)\1/g;
+/** The part of `quoll explain` that is searched for in logs, and so must stay as it is. */
+const LOG_MESSAGES = /(^Log messages:\n(?:.+\n)*)/m;
 /** The line under a finding of `quoll status`. */
 const POINTER = /More: quoll explain [\w-]+/g;
 
@@ -43,6 +45,13 @@ export class PrintedCommands {
 
   private completed(text: string): string {
     if (this.file === '') return text;
+    return text
+      .split(LOG_MESSAGES)
+      .map((part) => (LOG_MESSAGES.test(part) ? part : this.withOption(part)))
+      .join('');
+  }
+
+  private withOption(text: string): string {
     const option = `--config ${printable(shellWord(this.file))}`;
     return text
       .replace(POINTER, (pointer) => `${pointer} ${option}`)
