@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { currentSightingKey } from './sighting.ts';
 import type { ObjectStore } from '../io/object-store.ts';
 import { Archive } from './archive.ts';
 import { indexAt, lineageOf } from './lineage.ts';
 import { GENESIS, indexObject, originKey } from './names.ts';
 import type { Objects } from './objects.ts';
 import { RevealedStore } from './revealed-store.ts';
+import { currentSightingKey } from './sighting.ts';
 
 const ORIGINAL = 'a'.repeat(32);
 const RESTORED = 'b'.repeat(32);
@@ -119,7 +119,12 @@ describe('in a directory, after the restored ensemble has recorded where the ori
       upload(log, (atMs) => logKey(ORIGINAL, 0, atMs)),
       ...marks.map((day) => upload(day, (atMs) => logKey(ORIGINAL, 1, atMs, 'mark'))),
     ];
-    const seen = await currentSightingKey(await storeOf('directory', original(before)), RESTORED, ORIGINAL, 1);
+    const seen = await currentSightingKey(
+      await storeOf('directory', original(before)),
+      RESTORED,
+      ORIGINAL,
+      1,
+    );
     return storeOf('directory', [
       ...original(after),
       upload(origin, (atMs) => logKey(RESTORED, 0, atMs)),
@@ -135,7 +140,8 @@ describe('in a directory, after the restored ensemble has recorded where the ori
     ['restored ensemble was behind', 1, [3], -26],
   ])('a stopped original is replaced although the %s', async (_, log, marks, origin) => {
     const store = await restored(log, marks, marks, origin);
-    for (const today of [5, 40]) expect((await archiveOf(store, today)).choose().cluster).toBe(RESTORED);
+    for (const today of [5, 40])
+      expect((await archiveOf(store, today)).choose().cluster).toBe(RESTORED);
   });
 
   it.each([

@@ -1,6 +1,6 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
-import { ANY_VERSION } from '../base/znode-version.ts';
 import { Writer } from '../base/writer.ts';
+import { ANY_VERSION } from '../base/znode-version.ts';
 import { encodeRecord } from '../protocol/codec.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { operations } from '../protocol/operations.ts';

@@ -28,7 +28,8 @@ const LOG_FORMATS: readonly LogFormat[] = ['auto', 'pretty', 'json'];
 export function deriveConfig(
   settings: Settings,
   machine: Pick<Derivation, 'memoryBytes' | 'readFile' | 'properties'> &
-    Pick<HttpConfig, 'jmxExporter'> & Pick<ServerConfig, 'zkEnvAccessKeys'>,
+    Pick<HttpConfig, 'jmxExporter'> &
+    Pick<ServerConfig, 'zkEnvAccessKeys'>,
   problems: Problem[],
 ): Derived {
   const { memoryBytes, readFile, properties } = machine;

@@ -1,5 +1,4 @@
 import { parseProperties } from '../base/properties.ts';
-import { reviewZkEnv } from './zkenv.ts';
 import { collect, type Entry } from './collect.ts';
 import type { DerivedText } from './derivation.ts';
 import { type Derived, deriveConfig } from './derive.ts';
@@ -9,6 +8,7 @@ import { entriesAboveFile, entriesBelowFile, jvmVariables } from './jvm-sources.
 import type { Problem, Source } from './problem.ts';
 import type { ServerConfig } from './server-config.ts';
 import type { Settings } from './settings.ts';
+import { reviewZkEnv } from './zkenv.ts';
 
 /** Everything that a configuration is made of, weakest first. */
 export interface ConfigSources {

@@ -1,5 +1,4 @@
 import { certificateExpiry } from '../admin/certificate-expiry.ts';
-import { reloadFailures } from './reload-failures.ts';
 import { ioSaturation } from '../admin/io-saturation.ts';
 import { ProcessStatus } from '../admin/process-status.ts';
 import { tenantConditions } from '../admin/tenant-conditions.ts';
@@ -20,6 +19,7 @@ import { clientCommands } from './operator/clients.ts';
 import { OperatorDispatcher } from './operator/dispatcher.ts';
 import { Shedding } from './operator/shedding.ts';
 import { transferCommand } from './operator/transfer-leadership.ts';
+import { reloadFailures } from './reload-failures.ts';
 import type { RoleRunner } from './role-runner.ts';
 import { startRole } from './startup/act.ts';
 import { RESTARTING, type StartOver, type StartOverRequest } from './startup/start-over.ts';
@@ -71,7 +71,7 @@ export class ServerProcess implements RunningServer {
     this.status.report(unenforcedQuotas(this.status, io.clock));
     this.status.report(tenantConditions(this.status, io.clock, config.http.revealsNames));
     this.status.report(certificateExpiry(this.status, io.clock));
-    this.status.report(() => reloadFailures(io));
+    this.status.report(() => reloadFailures(this.io));
     this.status.report(() => {
       const servers = io.security?.failingPeers() ?? [];
       return servers.length === 0 ? [] : [{ code: 'peer-handshake-failed', servers }];

@@ -146,7 +146,10 @@ class NodeTransportSecurity implements TransportSecurity {
   }
 
   get hasFailedReload(): boolean {
-    return this.jaas?.hasFailedReload || [...this.services.values()].some(({ context }) => context.hasFailedReload);
+    return (
+      this.jaas?.hasFailedReload ||
+      [...this.services.values()].some(({ context }) => context.hasFailedReload)
+    );
   }
 
   async reload(): Promise<void> {

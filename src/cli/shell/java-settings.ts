@@ -42,7 +42,9 @@ export async function loadShellSettings(
 
 /** The server does not apply zkEnv.sh either, so a login or TLS from that file could fail. */
 function warnOfZkEnv({ values }: JavaClientProperties, terminal: Terminal): void {
-  const zkEnv = new JavaClientProperties({ QUOLL_CLIENT_JVMFLAGS: process.env.ZKENV_CLIENT_JVMFLAGS });
+  const zkEnv = new JavaClientProperties({
+    QUOLL_CLIENT_JVMFLAGS: process.env.ZKENV_CLIENT_JVMFLAGS,
+  });
   const login = zkEnv.values.has(JAAS_FILE) ? [JAAS_FILE] : [];
   const names = [...login, ...zkEnv.unread()].filter((name) => !values.has(name));
   if (names.length === 0) return;
@@ -85,6 +87,9 @@ function maxbufferOf(properties: JavaClientProperties, terminal: Terminal): numb
   const bytes = Number(text);
   if (Number.isInteger(bytes) && bytes > 0) return Math.min(bytes, 2 ** 31 - 1);
   // JVMFLAGS is shared with the server, and ZooKeeper's server ignores such a value too.
-  printWarning(terminal, printable(`jute.maxbuffer is ignored: "${text}" is not a number of bytes`));
+  printWarning(
+    terminal,
+    printable(`jute.maxbuffer is ignored: "${text}" is not a number of bytes`),
+  );
   return undefined;
 }

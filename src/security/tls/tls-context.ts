@@ -109,7 +109,7 @@ export class TlsContext {
   }
 
   get hasFailedReload(): boolean {
-    return this.both.some(({ isCurrent }) => !isCurrent);
+    return this.both.some((context) => !context.isCurrent);
   }
 
   /** Affects new connections only. Invalid files leave the previous certificates in use. */

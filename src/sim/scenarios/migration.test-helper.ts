@@ -54,6 +54,7 @@ export class Migration extends Testbed {
       setup: {
         http: {
           url: null,
+          hasFailedReload: false,
           open: async () => this.note(HTTP_OPENED),
           reload: async () => {},
           close: async () => {},
