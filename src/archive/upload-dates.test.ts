@@ -113,7 +113,7 @@ describe('in a directory', () => {
 });
 
 describe('in a directory, after the restored ensemble has recorded where the original ended', () => {
-  /** The days of the original's last log, of its marks before and after the restore, and of that. */
+  /** The days of the original's last log, of its earlier and later marks, and of the restore. */
   async function restored(log: number, before: number[], after: number[], origin: number) {
     const original = (marks: number[]) => [
       upload(log, (atMs) => logKey(ORIGINAL, 0, atMs)),

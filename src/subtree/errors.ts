@@ -37,7 +37,7 @@ export class RaceError extends SubtreeError {
   }
 }
 
-/** A request takes -1 for any version, and an ACL cannot be set in a multi that checks afterwards. */
+/** A request takes -1 for any version, and no multi can set an ACL and check afterwards. */
 export function uncheckedAclError(path: string): SubtreeError {
   return new SubtreeError(
     'conflict',

@@ -409,7 +409,8 @@ function hasOtherAcl(copy: Copy, { acl }: LiveZnode): boolean {
 
 /** False if only a new copy can get the source's ACL version. */
 function reachesAclVersion(copy: Copy, znode: LiveZnode): boolean {
-  const [current, wanted] = [copy.stat.aversion, znode.stat.aversion];
+  const current = copy.stat.aversion;
+  const wanted = znode.stat.aversion;
   const setsAcl = hasOtherAcl(copy, znode);
   // A setACL can neither require nor produce -1.
   if (setsAcl && (current === ANY_VERSION || wanted === ANY_VERSION)) return false;

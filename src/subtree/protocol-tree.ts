@@ -173,7 +173,7 @@ function aclRecords(acl: Acl): RecordOf<'ACL'>[] {
   return acl.map(({ scheme, id, perms }) => ({ perms, id: { scheme, id } }));
 }
 
-/** To require version -1, a first operation writes the znode, and a second one requires version 0. */
+/** To require version -1, one operation writes the znode, and the next requires version 0. */
 function multiOps(change: Change, path: string): MultiOp[] {
   if (!expectsMinusOne(change)) return [multiOp(change, path)];
   const written = { path, version: 0 };
