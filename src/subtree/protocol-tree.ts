@@ -118,16 +118,11 @@ class ProtocolTree {
   }
 
   async commit(changes: readonly Change[]): Promise<void> {
-    const parts = changes.flatMap((change) =>
-      multiOps(change, this.absolute(change.path)).map((op) => ({ change, op })),
-    );
-    const request = this.session.call<MultiResult[]>(
-      Op.multi,
-      parts.map(({ op }) => op),
-    );
+    const parts = changes.map((change) => multiOps(change, this.absolute(change.path)));
+    const owners = changes.flatMap((change, index) => parts[index]?.map(() => change) ?? []);
+    const request = this.session.call<MultiResult[]>(Op.multi, parts.flat());
     const results = await named('write', changes[0]?.path ?? '/', request);
-    for (const [index, { change }] of parts.entries()) {
-      const { kind, path } = change;
+    for (const [index, { kind, path }] of owners.entries()) {
       const err = results[index]?.err ?? Err.marshallingError;
       if (err === Err.badVersion && kind === 'check the guard of')
         throw new SubtreeError('guarded', `the guard of ${path} was released or taken over`);
