@@ -32,7 +32,7 @@ const MANAGERS = ['pnpm@12.30.1', 'yarn@1.22.22', '@yarnpkg/cli-dist@4.19.0', 'b
 /** Yarn 1 causes deprecation warnings of Node.js, and Yarn 4 warns about every ES module. */
 const OWN_WARNINGS = /^\(.*|.*YN0092.*|Done with warnings/gm;
 const INSTALL = ['install', '--prefer-offline', '--no-audit', '--no-fund'];
-/** This only ends a hung command. A git install builds the package, beside four other groups. */
+/** This only ends a hung command. A git install builds the package. */
 const HUNG_MS = 1_500_000;
 const TYPESCRIPT_PROGRAM = `
 import { connect } from 'quoll';
@@ -99,6 +99,21 @@ async function checkInstalls(t, name, source) {
     await run(prefix, 'npm', ...INSTALL, '--global', '--prefix', prefix, source);
     await serveAndWrite(prefix, join(prefix, 'lib/node_modules'), join(prefix, 'bin/quoll'));
   });
+}
+
+/** A repository without the history, which npm would clone several times for each installation. */
+async function lastCommitUrl() {
+  const repository = join(scratch, 'quoll.git');
+  await run(scratch, 'git', 'init', '--bare', '--initial-branch=main', repository);
+  await run(
+    repository,
+    'git',
+    'fetch',
+    '--depth=1',
+    pathToFileURL(root).href,
+    'HEAD:refs/heads/main',
+  );
+  return `git+${pathToFileURL(repository)}`;
 }
 
 async function checkTools(t, tarball) {
@@ -234,7 +249,7 @@ async function checkContents(t, tarball) {
 let tarball;
 const groups = {
   tarball: (t) => checkInstalls(t, 'tarball', tarball),
-  git: (t) => checkInstalls(t, 'git', `git+${pathToFileURL(root)}`),
+  git: async (t) => checkInstalls(t, 'git', await lastCommitUrl()),
   tools: (t) => checkTools(t, tarball),
   managers: (t) => checkManagers(t, tarball),
   contents: (t) => checkContents(t, tarball),
@@ -242,7 +257,8 @@ const groups = {
 const names = chosenByArguments(Object.keys(groups));
 
 removeOnSuccess(scratch);
-describe('installations', { concurrency: true }, () => {
+// One group at a time, because an installation beside a server takes most of its CPU time.
+describe('installations', () => {
   before(() => {
     tarball = packInto(scratch);
   });

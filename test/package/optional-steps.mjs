@@ -49,7 +49,8 @@ async function growAndShrink(address, metricsUrl, returnsMemory) {
     const hasPassed = async () => (await metric('uptime')) > endMs;
     await eventually('the steps have run', hasPassed, LIMIT_MS, POLL_MS);
   };
-  const zk = await connect(address, { sessionTimeoutMs: 40_000 });
+  const limits = { connectTimeoutMs: LIMIT_MS, requestTimeoutMs: LIMIT_MS };
+  const zk = await connect(address, { ...limits, sessionTimeoutMs: 40_000 });
   try {
     const paths = Array.from({ length: VALUES }, (_, i) => `/value-${i}`);
     for (const path of paths) await zk.create(path, Buffer.alloc(VALUE_BYTES, 1));

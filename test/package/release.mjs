@@ -8,7 +8,8 @@ import { removeOnSuccess, test } from '../lib/testing.mjs';
 const { version } = JSON.parse(readFileSync(`${projectRoot}/package.json`, 'utf8'));
 const helm = `${projectRoot}/.tmp/deploy-tools/kubernetes/bin/helm`;
 const directory = scratchDirectory('release-files');
-const run = (program, ...args) => outputOf(program, args, { cwd: directory });
+// A release installs and builds everything, and CI gives it a low priority.
+const run = (program, ...args) => outputOf(program, args, { cwd: directory, timeout: 1_800_000 });
 const release = () => run(process.execPath, `${projectRoot}/tools/release.mjs`, '.');
 
 removeOnSuccess(directory);

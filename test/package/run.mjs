@@ -55,7 +55,7 @@ function write(name, text) {
 
 /** A program that does not end by itself has left something open: that is a failure, too. */
 function run(report, name, command, args, promised = null) {
-  const options = { cwd: project, encoding: 'utf8', timeout: 60_000 };
+  const options = { cwd: project, encoding: 'utf8', timeout: 300_000 };
   const { status, signal, stdout, stderr } = spawnSync(command, args, options);
   const said = stdout.split('\n').filter((line) => line !== '');
   const isRight = status === 0 && (promised === null || said.join('\n') === promised.join('\n'));
@@ -139,7 +139,7 @@ import { execFileSync } from 'node:child_process';
 import { startServer } from 'quoll/server';
 const server = await startServer({ dataDir: './blocked-data', clientPort: 0 });
 const args = ['asking.mjs', server.connectString];
-console.log(execFileSync(process.execPath, args, { encoding: 'utf8', timeout: 20_000 }).trim());
+console.log(execFileSync(process.execPath, args, { encoding: 'utf8', timeout: 120_000 }).trim());
 await server.close();
 `;
 

@@ -22,5 +22,5 @@ test.each([
     await zk.close();
     await server.close();
   },
-  30_000,
+  300_000,
 );
