@@ -6,7 +6,7 @@ import { skipUnlessLinux } from '../../src/base/testing/platform.test-helper.ts'
 import { runJob } from '../../tools/ci/job.mjs';
 import { parseJobs, selectJobs } from '../../tools/ci/job-list.mjs';
 import { longestFirst, runQueue } from '../../tools/ci/queue.mjs';
-import { costliestJobs, failedJobs, secondTries } from '../../tools/ci/summary.mjs';
+import { costliestJobs, failedJobs, NOT_STARTED, secondTries } from '../../tools/ci/summary.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
 const jobsOf = (script) => parseJobs(readFileSync(`.ci/${script}.jobs`, 'utf8'));
@@ -63,9 +63,14 @@ describe('the queue', () => {
     expect(Math.max(...seen.map(({ length }) => length))).toBe(4);
   });
 
-  it('runs a job that must be alone beside low-priority jobs only', async () => {
+  it('runs nothing beside a job that must be alone', async () => {
     const seen = await play(Infinity, [...jobs, { name: 'fleet', kind: 'alone', seconds: 1 }]);
-    expect(seen.findLast((names) => names.includes('fleet'))).toEqual(['fleet', 'cpu-3', 'cpu-2']);
+    expect(seen.findLast((names) => names.includes('fleet'))).toEqual(['fleet']);
+  });
+
+  it('starts only one long low-priority job before the short ones', () => {
+    const all = [30, 200, 700, 50, 300].map((seconds) => ({ kind: 'cpu', seconds }));
+    expect(longestFirst(all).map(({ seconds }) => seconds)).toEqual([700, 50, 30, 300, 200]);
   });
 
   it('runs one tolerant job beside the others', async () => {
@@ -133,8 +138,19 @@ describe('the summary', () => {
   it('stays short when many tests of several jobs fail', () => {
     const log = Array.from({ length: 100 }, (_, n) => ` FAIL  test ${n}\nError: ${n}`).join('\n');
     const lines = failedJobs([failed(log, 'a'), failed(log, 'b')]);
-    expect(lines).toHaveLength(28);
-    expect(lines.slice(12, 14)).toEqual(['  FAIL  test 11  Error: 11', '  and 88 more']);
+    expect(lines).toHaveLength(14);
+    expect(lines.slice(5, 7)).toEqual(['  FAIL  test 4  Error: 4', '  and 95 more']);
+  });
+
+  it('ends with the failed assertions, after the jobs that only ran out of time', () => {
+    const timedOut = (log, name) => ({ ...failed(log, name), isTimedOut: true });
+    const unstarted = ['c', 'd'].map((name) => ({ ...failed('', name), failure: NOT_STARTED }));
+    expect(failedJobs([timedOut('✖ lost', 'a'), timedOut('✔ kept', 'b'), ...unstarted])).toEqual([
+      `FAIL ${NOT_STARTED}: c, d`,
+      'FAIL timed out: b (1 s)',
+      expect.stringContaining('CPU  a '),
+      '  ✖ lost',
+    ]);
   });
 
   it('lists the jobs that took the most CPU time first', () => {

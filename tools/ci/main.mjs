@@ -35,7 +35,7 @@ function readArguments() {
 
 /** Only a hung job reaches this. A low-priority job may wait for the CPU for the whole run. */
 function limitSecondsOf({ kind, seconds }) {
-  return Math.max(kind === 'cpu' ? 5400 : 600, 8 * seconds);
+  return Math.max(kind === 'cpu' || kind === 'tolerant' ? 5400 : 1200, 10 * seconds);
 }
 
 /** Resolves to whether every job passed. */

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { SEED } from '../../test/lib/seed.mjs';
 import { canIsolate, runJob } from './job.mjs';
-import { costliestJobs, failedJobs, lineOf, secondTries } from './summary.mjs';
+import { costliestJobs, failedJobs, lineOf, NOT_STARTED, secondTries } from './summary.mjs';
 
 /** A failed job's output is printed up to this length; its log file has all of it. */
 const OUTPUT_CHARACTERS_MAX = 16_000;
@@ -68,7 +68,7 @@ export class Runner {
   }
 
   async #run(job, limitSeconds) {
-    if (limitSeconds <= 0) throw new Error('not started within the time limit of the run');
+    if (limitSeconds <= 0) throw new Error(NOT_STARTED);
     const { isOnline } = job;
     const logPath = resolve(this.#logs, `${job.name.replaceAll('/', '.')}.log`);
     const outcome = await runJob(job, {
@@ -83,7 +83,7 @@ export class Runner {
 
   record(result) {
     this.results.push(result);
-    console.log(lineOf(result));
+    if (result.failure !== NOT_STARTED) console.log(lineOf(result));
   }
 
   /** `commandFor` returns the command that repeats the given jobs. */
@@ -93,11 +93,11 @@ export class Runner {
     for (const result of failed) if (result.logPath !== undefined) printOutput(result);
     const cpuSeconds = results.reduce((sum, result) => sum + result.cpuSeconds, 0);
     const times = `${process.uptime().toFixed(0)} s wall, ${cpuSeconds.toFixed(0)} s CPU`;
-    console.log(`\n=== summary (${times})`);
-    const lines = [...costliestJobs(results), ...secondTries(results), ...failedJobs(failed)];
-    for (const line of lines) console.log(line);
+    console.log('\n=== summary');
+    for (const line of [...costliestJobs(results), ...secondTries(results)]) console.log(line);
     const jobs = failed.map(({ job }) => job);
     if (failed.length > 0) console.log(`to repeat the failed jobs: ${commandFor(jobs)}`);
-    console.log(`${results.length - failed.length} passed, ${failed.length} failed`);
+    for (const line of failedJobs(failed)) console.log(line);
+    console.log(`${results.length - failed.length} passed, ${failed.length} failed (${times})`);
   }
 }

@@ -1,8 +1,10 @@
 // The end of a run's output. Some CI services show only the last lines, so these name every failure.
 import { stripVTControlCharacters } from 'node:util';
 
+export const NOT_STARTED = 'not started within the time limit of the run';
+
 /** Shared by the failed jobs. */
-const FAILURE_LINES_MAX = 28;
+const FAILURE_LINES_MAX = 14;
 const LINE_CHARACTERS_MAX = 400;
 const COSTLIEST_JOBS = 32;
 const JOBS_PER_LINE = 8;
@@ -36,21 +38,46 @@ export function secondTries(results) {
   );
 }
 
-/** Each of `failed` is a job's result, with the text of its log as `log`. */
+/**
+ * Each of `failed` is a job's result, with the text of its log as `log`. The jobs that only ran out
+ * of time share two lines, and the failed assertions come last.
+ */
 export function failedJobs(failed) {
-  const share = Math.max(1, Math.floor(FAILURE_LINES_MAX / failed.length) - 1);
-  return failed.flatMap((result) => [
+  const unstarted = failed.filter(({ failure }) => failure === NOT_STARTED);
+  const timedOut = failed.filter(
+    ({ isTimedOut, log }) => isTimedOut && failuresIn(linesIn(log)).length === 0,
+  );
+  const lists = [
+    ...listLine(NOT_STARTED, unstarted, ({ job }) => job.name),
+    ...listLine(
+      'timed out',
+      timedOut,
+      (one) => `${one.job.name} (${one.wallSeconds.toFixed(0)} s)`,
+    ),
+  ];
+  const others = failed.filter((one) => !unstarted.includes(one) && !timedOut.includes(one));
+  const share = Math.max(1, Math.floor((FAILURE_LINES_MAX - lists.length) / others.length) - 1);
+  const details = others.flatMap((result) => [
     lineOf(result),
     ...excerpt(result.log, share).map((line) => `  ${line.slice(0, LINE_CHARACTERS_MAX)}`),
   ]);
+  return [...lists, ...details];
+}
+
+function listLine(title, results, textOf) {
+  return results.length === 0 ? [] : [`FAIL ${title}: ${results.map(textOf).join(', ')}`];
+}
+
+function linesIn(log) {
+  return stripVTControlCharacters(log)
+    .split('\n')
+    .map((line) => line.trim())
+    .filter((line) => line !== '');
 }
 
 /** Each failure with its error; on one line each if there are many; or else the end of the log. */
 function excerpt(log, linesMax) {
-  const lines = stripVTControlCharacters(log)
-    .split('\n')
-    .map((line) => line.trim())
-    .filter((line) => line !== '');
+  const lines = linesIn(log);
   const failures = failuresIn(lines);
   if (failures.length === 0) return lines.slice(-Math.min(linesMax, 8));
   const long = failures.flatMap(({ name, error }) => (error ? [name, `  ${error}`] : [name]));
