@@ -91,10 +91,14 @@ async function checkS3(seaweed, url, keyFile, clusterId) {
   assert.match(noKeyFile.stderr, /is encrypted with key/);
 }
 
-/** Creates /w/0, /w/1 and so on, each after the previous one, until it is stopped. */
+/**
+ * Creates /w/0, /w/1 and so on, each after the previous one, until it is stopped. It writes at full
+ * speed during `more` and for a few writes afterwards, so that a fault at that point meets writes.
+ */
 function startWriter(client) {
   const writer = { count: 0, isStopped: false };
   const dataOf = (i) => `value ${i}`.padEnd(2_000, '.');
+  let goal = 0;
   const run = async () => {
     while (!writer.isStopped) {
       try {
@@ -103,11 +107,11 @@ function startWriter(client) {
       } catch (error) {
         if (error.name === 'NodeExistsError') writer.count++;
       }
-      await pauseMs(2);
+      await pauseMs(writer.count < goal + 50 ? 2 : 200);
     }
   };
   const more = async (count) => {
-    const goal = writer.count + count;
+    goal = writer.count + count;
     await until(`${count} more writes`, () => writer.count >= goal);
   };
   return Object.assign(writer, { done: run(), more, dataOf });
@@ -173,6 +177,7 @@ async function loseEverything(ensemble, store) {
   const { czxid } = await client.exists(`/w/${safe - 1}`);
   await assertNoSecrets(ensemble, store.secrets);
 
+  await writer.more(50);
   await Promise.all(ensemble.ids.map((id) => ensemble.kill(id)));
   writer.isStopped = true;
   await client.close().catch(() => {});
@@ -249,7 +254,7 @@ async function check(t, name, store) {
 
 const STORES = { s3: s3Store, directory: directoryStore };
 for (const name of chosenByArguments(Object.keys(STORES))) {
-  test(`${name}: a restore after every volume is lost`, { timeout: 480_000 }, async (t) =>
+  test(`${name}: a restore after every volume is lost`, { timeout: 900_000 }, async (t) =>
     check(t, name, await STORES[name]()),
   );
 }

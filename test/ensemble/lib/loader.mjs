@@ -5,6 +5,8 @@ import { eventually } from '../../lib/waiting.mjs';
 import { Client } from './client.mjs';
 
 const settleMs = 30_000;
+/** The writes of one beat. Full batches would leave a slow machine no time to start a server. */
+const restingDepthMax = 2;
 
 export class Loader extends Client {
   #worker;
@@ -40,7 +42,8 @@ export class Loader extends Client {
 
   #load() {
     if (this.#depth === 0 || this.connection.isClosed || this.isBusy) return;
-    this.#worker.startLoad(this.#depth, () => this.#pace.isFull);
+    const depth = this.#pace.isFull ? this.#depth : Math.min(this.#depth, restingDepthMax);
+    this.#worker.startLoad(depth, () => this.#pace.isFull);
   }
 
   async #loadAtEachBeat() {

@@ -57,10 +57,11 @@ async function writeBulk(ensemble, id) {
   await client.closeSession();
 }
 
-async function fill({ ensemble, report }, disk, id) {
+async function fill({ ensemble, report, crowd }, disk, id) {
   const client = await Connection.open(ensemble.port(id));
   await disk.fillWithoutBlocking();
-  await eventually('its log says so', () => /disk full/.test(ensemble.member(id).log), 90_000, 200);
+  const isLogged = () => /disk full/.test(ensemble.member(id).log);
+  await crowd.pace.fullDuring(eventually('its log says so', isLogged, 90_000, 200));
   await eventually('its clients write, or are sent on', () => isCaredFor(client, id), 15_000);
   await writeBulk(
     ensemble,
