@@ -6,10 +6,12 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   statSync,
   symlinkSync,
+  writeFileSync,
 } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -25,6 +27,10 @@ export const releasedCommits = [
   'aaaac7ce',
 ];
 export const releasedCommit = releasedCommits.at(-1);
+
+/** No release's bundles need these. With their dependencies, they are most of an installation. */
+const TEST_TOOLS =
+  /^(@(arethetypeswrong|biomejs|opentelemetry|redis|types)\/.*|fast-check|playwright-core|publint|typescript|vitest)$/;
 
 /** A new, empty directory under .tmp/. The caller removes it. */
 export function scratchDirectory(name) {
@@ -52,6 +58,18 @@ function extract(commit, directory) {
   rmSync(archive);
 }
 
+function installWithoutTestTools(directory) {
+  const path = join(directory, 'package.json');
+  const original = readFileSync(path, 'utf8');
+  const manifest = JSON.parse(original);
+  for (const name of Object.keys(manifest.devDependencies)) {
+    if (TEST_TOOLS.test(name)) delete manifest.devDependencies[name];
+  }
+  writeFileSync(path, JSON.stringify(manifest));
+  run(directory, 'npm', 'ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund');
+  writeFileSync(path, original);
+}
+
 /** Builds `commit` with its own lockfile, once per checkout. Returns `{ root, binary }`. */
 export function buildRelease(commit = releasedCommit) {
   const build = buildAt(join(projectRoot, '.tmp', `release-${commit}`));
@@ -60,7 +78,7 @@ export function buildRelease(commit = releasedCommit) {
   const staging = scratchDirectory('staging');
   try {
     extract(commit, staging);
-    run(staging, 'npm', 'ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund');
+    installWithoutTestTools(staging);
     run(staging, process.execPath, 'tools/build.mjs');
     renameSync(staging, build.root);
   } catch (error) {

@@ -51,6 +51,9 @@ export async function jarsFromMaven(directory, libraries) {
   const settings = join(directory, 'settings.xml');
   writeFileSync(settings, centralOnly(directory));
   const files = ['-gs', settings, '-f', description];
-  await run('mvn', ['-q', '-B', ...files, 'dependency:copy-dependencies']);
+  // Maven ends before the optimizing compiler pays off.
+  const MAVEN_OPTS = `-XX:TieredStopAtLevel=1 ${process.env.MAVEN_OPTS ?? ''}`;
+  const env = { ...process.env, MAVEN_OPTS };
+  await run('mvn', ['-q', '-B', ...files, 'dependency:copy-dependencies'], { env });
   writeFileSync(complete, wanted);
 }

@@ -3,6 +3,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { quickToolFlags } from '../../lib/quick-jvm.mjs';
 import { classPath, projectRoot } from '../../lib/servers.mjs';
 
 const here = join(projectRoot, 'test/ensemble/clients');
@@ -32,7 +33,8 @@ export function java(directory, name) {
   const classes = join(directory, 'classes');
   mkdirSync(classes, { recursive: true });
   const path = classPath(jars);
-  execFileSync('javac', ['-nowarn', '-d', classes, '-cp', path, join(here, `${name}.java`)]);
+  const options = [...quickToolFlags, '-nowarn', '-proc:none', '-d', classes, '-cp', path];
+  execFileSync('javac', [...options, join(here, `${name}.java`)]);
   const quiet = '-Dorg.slf4j.simpleLogger.defaultLogLevel=off';
   return ['java', '-Xmx256m', '-XX:+UseSerialGC', quiet, '-cp', `${classes}:${path}`, name];
 }
