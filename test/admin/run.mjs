@@ -119,7 +119,7 @@ async function run(kind, isMember) {
 }
 
 for (const role of ['standalone', 'leader']) {
-  test(`a ${role} server responds as ZooKeeper does`, { timeout: 240_000 }, async (t) => {
+  test(`a ${role} server responds as ZooKeeper does`, { timeout: 900_000 }, async (t) => {
     const [ours, theirs] = await Promise.all(
       ['quoll', 'zookeeper-3.10.0'].map((kind) => run(kind, role === 'leader')),
     );

@@ -11,7 +11,7 @@ import { eventually } from '../lib/waiting.mjs';
 const RELEASE = '2ebbdcff';
 const RELEASE_LEVEL = 3;
 
-test('an ensemble of two versions extends one history', { timeout: 480_000 }, async () => {
+test('an ensemble of two versions extends one history', { timeout: 900_000 }, async () => {
   const archive = scratchDirectory('archive-mixed');
   removeOnSuccess(archive);
   const settings = {

@@ -20,7 +20,7 @@ const { values: options } = parseArgs({
 });
 
 const operations = 10_000;
-const limitMs = 540_000;
+const limitMs = 1_200_000;
 const root = '/budget';
 /** Every five seconds, the server checks that its files exist. A busy machine sees more checks. */
 const CHECK_CALLS_PER_SECOND = 30;

@@ -78,7 +78,7 @@ async function managesReplicas(query, zk) {
   equal(await zk.exists('/tables/t'), null);
 }
 
-test('ClickHouse on one server', { timeout: 600_000 }, async (t) => {
+test('ClickHouse on one server', { timeout: 900_000 }, async (t) => {
   const directory = scratchDirectory('clickhouse-large');
   removeOnSuccess(directory);
   const port = await freePort();

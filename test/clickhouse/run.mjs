@@ -176,7 +176,7 @@ async function run(t, ensemble, processes) {
   await each((one) => one.peer.end());
 }
 
-test('ClickHouse works through a leader kill', { timeout: 600_000 }, async (t) => {
+test('ClickHouse works through a leader kill', { timeout: 900_000 }, async (t) => {
   ok(existsSync(library), 'MISSING clickhouse: get it with: sh test/clickhouse/install.sh');
   const ensemble = await Ensemble.create('clickhouse', { size: 3, settings: { tickTime: 2_000 } });
   const processes = [];

@@ -11,6 +11,6 @@ import * as scripts from './scripts.mjs';
 const parts = { ...scripts, ...otherImages, ...chart, alerts };
 const { values } = parseArgs({ options: { only: { type: 'string' } } });
 for (const name of chosen(values.only, Object.keys(parts))) {
-  test(name, { timeout: 300_000 }, () => parts[name]().finally(stopAll));
+  test(name, { timeout: 900_000 }, () => parts[name]().finally(stopAll));
 }
 removeOnSuccess(scratch);

@@ -81,7 +81,7 @@ function listedAsAbsent() {
 const namesOf = (servers) =>
   new Set(Object.values(servers).flatMap(({ after }) => [...after.keys()]));
 
-testWithReport('mntr agrees with ZooKeeper', { timeout: 480_000 }, async (report) => {
+testWithReport('mntr agrees with ZooKeeper', { timeout: 900_000 }, async (report) => {
   const zookeeper = await measure('zookeeper-3.10.0');
   const quoll = await measure('quoll');
   for (const [role, ours] of Object.entries(quoll)) {

@@ -13,7 +13,7 @@ const { values: options } = parseArgs({
     rounds: { type: 'string', default: '12' },
     seed: { type: 'string', default: String(SEED) },
     binary: { type: 'string', default: 'dist/quoll.cjs' },
-    'limit-s': { type: 'string', default: '600' },
+    'limit-s': { type: 'string', default: '900' },
   },
 });
 

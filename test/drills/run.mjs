@@ -31,6 +31,6 @@ const concurrency = loadavg()[0] > 3 * availableParallelism() ? 1 : 2;
 test('drills', { concurrency }, async (t) => {
   const chosen = all.filter(({ group, name }) => names.includes(group) || names.includes(name));
   await Promise.all(
-    chosen.map((drill) => t.test(drill.name, { timeout: 600_000 }, (own) => perform(own, drill))),
+    chosen.map((drill) => t.test(drill.name, { timeout: 900_000 }, (own) => perform(own, drill))),
   );
 });

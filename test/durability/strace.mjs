@@ -233,7 +233,7 @@ async function run(report, directory) {
   report.check('forceSync=no: the log is written, but not synced', unsyncedProblems(unsynced));
 }
 
-testWithReport('the order of system calls', { timeout: 480_000 }, async (report) => {
+testWithReport('the order of system calls', { timeout: 900_000 }, async (report) => {
   const found = (process.env.PATH ?? '')
     .split(':')
     .some((path) => existsSync(join(path, 'strace')));

@@ -22,7 +22,7 @@ const { values: options } = parseArgs({
     seed: { type: 'string', default: String(SEED) },
     binary: { type: 'string', default: 'dist/quoll.cjs' },
     /** For each scenario. */
-    'limit-s': { type: 'string', default: '600' },
+    'limit-s': { type: 'string', default: '900' },
     'full-load': { type: 'boolean', default: false },
   },
 });

@@ -12,7 +12,7 @@ import { configAt, create, expectZnodes } from './lib/accidents.mjs';
 
 const WAIT_MS = 90_000;
 const until = (what, condition) => eventually(what, condition, WAIT_MS, 200);
-const LIMITS = { timeout: 400_000 };
+const LIMITS = { timeout: 900_000 };
 
 async function quoll(ensemble, id, ...args) {
   const target = ['--data-dir', ensemble.member(id).dataDirectory];

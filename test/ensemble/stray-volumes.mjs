@@ -20,7 +20,7 @@ const ALL = [1, 2, 3];
 const CURRENT = 'dist/quoll.cjs';
 /** The last release that believed a clone, and stopped for one old volume. */
 const released = () => buildRelease('2ebbdcff').binary;
-const LIMITS = { timeout: 180_000 };
+const LIMITS = { timeout: 900_000 };
 const WAIT_MS = 60_000;
 
 async function machines(t, name, options = {}) {

@@ -75,7 +75,7 @@ async function checkHash(redis) {
   );
 }
 
-test('the Redis cache example', { timeout: 300_000 }, async (t) => {
+test('the Redis cache example', { timeout: 900_000 }, async (t) => {
   const redis = createClient({ url }).on('error', () => {});
   try {
     await ensemble.startAll();

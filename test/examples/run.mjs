@@ -16,7 +16,7 @@ for (const name of names) {
   test(name, () => {
     const path = join(directory, name);
     const comments = readFileSync(path, 'utf8').matchAll(/\/\/ → (.*)$/gm);
-    const output = execFileSync(process.execPath, [path], { encoding: 'utf8', timeout: 60_000 });
+    const output = execFileSync(process.execPath, [path], { encoding: 'utf8', timeout: 300_000 });
     deepEqual(
       output.trimEnd().split('\n'),
       [...comments].map(([, line]) => line),

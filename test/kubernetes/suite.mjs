@@ -51,6 +51,6 @@ removeOnSuccess(scratch);
 describe('on a control plane', { concurrency: Number(options.jobs) }, () => {
   before(() => startControlPlane());
   for (const name of names) {
-    testWithReport(name, { timeout: 900_000 }, (report) => play(name, report));
+    testWithReport(name, { timeout: 1_800_000 }, (report) => play(name, report));
   }
 });

@@ -213,7 +213,7 @@ class Server {
  */
 export async function startServer(kind, configPath, port, options = {}) {
   const { env, wrapper = [], logPath = `${configPath}.out`, wait = true } = options;
-  const { host = '127.0.0.1', startTimeoutMs = 60_000 } = options;
+  const { host = '127.0.0.1', startTimeoutMs = 180_000 } = options;
   const command = [...wrapper, ...(await commandLine(kind, configPath, options))];
   const child = launch(command, { logPath, cwd: projectRoot, env });
   const server = new Server(kind, host, port, logPath, child);

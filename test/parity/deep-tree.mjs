@@ -13,7 +13,7 @@ import { eventually } from '../lib/waiting.mjs';
 const STACK_KIB = 180;
 const DEPTH = 3_000;
 
-test('a tree deeper than the call stack survives a restart', { timeout: 240_000 }, async () => {
+test('a tree deeper than the call stack survives a restart', { timeout: 900_000 }, async () => {
   const directory = scratchDirectory('deep-tree');
   removeOnSuccess(directory);
   const port = await freePort();

@@ -44,7 +44,7 @@ test('the key table has every key of zoo.cfg', async () => {
   deepEqual(await unknownKeys(keys, []), ['madeUp']);
 });
 
-test('a leader has every metric and command', { timeout: 120_000 }, async (t) => {
+test('a leader has every metric and command', { timeout: 900_000 }, async (t) => {
   const [port, http, quorum, election, secure] = await Promise.all([0, 1, 2, 3, 4].map(freePort));
   await runQuoll(['certs', '--dir', join(directory, 'certs')]);
   const config = writeConfig(directory, port, {

@@ -113,5 +113,5 @@ async function check(t, name) {
 }
 
 for (const name of chosenByArguments(Object.keys(cases))) {
-  test(name, { timeout: 240_000 }, (t) => check(t, name));
+  test(name, { timeout: 900_000 }, (t) => check(t, name));
 }

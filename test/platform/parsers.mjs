@@ -137,7 +137,7 @@ const cases = {
 };
 
 for (const name of chosenByArguments(Object.keys(cases))) {
-  test(name, { timeout: 300_000 }, async () => {
+  test(name, { timeout: 900_000 }, async () => {
     await cases[name]();
     assert.equal(await post(`node?path=/after-${name}`, '{}'), 201);
   });

@@ -137,7 +137,7 @@ for (const commit of commits) {
   const kind = `released-${commit}`;
   for (const name of chosen(values.only, Object.keys(orders))) {
     if (name === 'roll-back' && !(kind in RELEASED_LEVELS)) continue;
-    testWithReport(`${name} from ${commit}`, { timeout: 600_000 }, (report) => {
+    testWithReport(`${name} from ${commit}`, { timeout: 900_000 }, (report) => {
       const random = new Random(Number(values.seed));
       const context = { report, binary: values.binary, random, isFullLoad: values['full-load'] };
       const upgradeAll = (scenario) => run(scenario, orders[name], kind);

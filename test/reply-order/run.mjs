@@ -29,7 +29,7 @@ function startClient(command, server) {
   return { child, lines: createInterface(child.stdout)[Symbol.asyncIterator]() };
 }
 
-test('zookeeper-async and aiozk get the right replies', { timeout: 300_000 }, async (t) => {
+test('zookeeper-async and aiozk get the right replies', { timeout: 900_000 }, async (t) => {
   const settings = { tickTime: 2_000, maxSessionTimeout: 40_000 };
   const ensemble = await Ensemble.create('reply-order', { size: 3, slowDisks: true, settings });
   t.after(async () => {

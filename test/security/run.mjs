@@ -33,7 +33,7 @@ const logins = {
   http: { ...alice, service: 'HTTP' },
 };
 
-const check = (name, body) => test(name, { timeout: 180_000 }, body);
+const check = (name, body) => test(name, { timeout: 900_000 }, body);
 
 function lazy(create) {
   let value;

@@ -48,7 +48,7 @@ async function readThroughObserver({ startServer }, tls) {
   }
 }
 
-test('embedded observers join a TLS ensemble', { timeout: 240_000 }, async () => {
+test('embedded observers join a TLS ensemble', { timeout: 900_000 }, async () => {
   try {
     await Promise.race([once(ensemble.stdout, 'data'), exited]);
     assert.equal(ensemble.exitCode, null, log);

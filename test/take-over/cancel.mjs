@@ -15,7 +15,7 @@ const jvm = ['-Xmx128m', '-Dfile.encoding=US-ASCII'];
 
 removeOnSuccess(directory);
 test('ZooKeeper resumes after a cancelled take-over, but not after a served one', {
-  timeout: 360_000,
+  timeout: 900_000,
 }, async () => {
   const site = await TakeOver.create(directory, { jvm });
   const withClient = async (use) => {

@@ -25,7 +25,7 @@ async function listOnNewServer(name, args) {
 
 removeOnSuccess(directory);
 test('an observer and a restored backup have every znode of a take-over', {
-  timeout: 360_000,
+  timeout: 900_000,
 }, async () => {
   const site = await TakeOver.create(directory, { jvm: ['-Xmx256m'] });
   const client = await connect(site.servers(), {

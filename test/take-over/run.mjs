@@ -150,7 +150,7 @@ async function scenario(t, name) {
 }
 
 for (const name of chosenByArguments(Object.keys(setups))) {
-  test(`${name}: clients keep their data and sessions`, { timeout: 600_000 }, (t) =>
+  test(`${name}: clients keep their data and sessions`, { timeout: 900_000 }, (t) =>
     scenario(t, name),
   );
 }

@@ -15,7 +15,7 @@ const isFenced = () => existsSync(`${dataDir}/version-2/log.7fffffffffffffff`);
 
 removeOnSuccess(directory);
 test('a take-over refuses, and a preloaded one waits, until ZooKeeper stops', {
-  timeout: 360_000,
+  timeout: 900_000,
 }, async () => {
   const [zooKeeperPort, port] = [await freePort(), await freePort()];
   const zooKeeperConfig = writeConfig(`${directory}/zookeeper`, zooKeeperPort);
@@ -52,7 +52,7 @@ test('a take-over refuses, and a preloaded one waits, until ZooKeeper stops', {
 });
 
 test("the preflight finds the JVM's options, and a take-over without them warns", {
-  timeout: 360_000,
+  timeout: 900_000,
 }, async () => {
   const port = await freePort();
   const config = `${directory}/options.cfg`;

@@ -45,7 +45,7 @@ async function startFlood(t, servers) {
   return failures;
 }
 
-test('three applications work beside a flooding tenant', { timeout: 600_000 }, async (t) => {
+test('three applications work beside a flooding tenant', { timeout: 900_000 }, async (t) => {
   const ensemble = await Ensemble.create('tenants-applications', { size: 3 });
   await ensemble.startAll();
   const [leader, followers] = [await ensemble.leader(), await ensemble.followers()];

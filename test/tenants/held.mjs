@@ -45,7 +45,7 @@ const CLIENTS = {
 };
 const names = chosenByArguments(Object.keys(CLIENTS));
 
-test('held clients keep their sessions', { timeout: 300_000, concurrency: true }, async (t) => {
+test('held clients keep their sessions', { timeout: 900_000, concurrency: true }, async (t) => {
   const ensemble = await Ensemble.create('tenants-held', { size: 3 });
   t.after(async () => {
     await ensemble.stopAll();

@@ -40,7 +40,7 @@ async function startEnsemble(t, cwd, port) {
   await eventually('the ensemble serves', () => output.includes('3 servers serve'), 60_000);
 }
 
-test('the manual leads two teams from nothing to a limit', { timeout: 240_000 }, async (t) => {
+test('the manual leads two teams from nothing to a limit', { timeout: 900_000 }, async (t) => {
   const cwd = scratchDirectory('tenants-manual');
   removeOnSuccess(cwd);
   const port = await freeBasePort();

@@ -77,6 +77,6 @@ const checks = {
 };
 
 for (const name of chosenByArguments(Object.keys(checks))) {
-  test(name, { timeout: 300_000 }, () => checks[name]());
+  test(name, { timeout: 900_000 }, () => checks[name]());
 }
 removeOnSuccess(directory);

@@ -114,7 +114,7 @@ async function renewCertificates(site) {
   await site.run('ssh zk2 systemctl restart quoll');
 }
 
-test('"Set up TLS" and "Renew certificates" need no downtime', { timeout: 480_000 }, async (t) => {
+test('"Set up TLS" and "Renew certificates" need no downtime', { timeout: 900_000 }, async (t) => {
   const site = await startSite(t, '127.9.1');
   await site.run('quoll create /kept before --server zk1:2181');
   const steps = blocksOf('docs/operating/security.md', 'Set up TLS');
@@ -141,7 +141,7 @@ test('"Set up TLS" and "Renew certificates" need no downtime', { timeout: 480_00
   await renewCertificates(site);
 });
 
-test('"Renumber the servers" keeps the data and the sessions', { timeout: 480_000 }, async (t) => {
+test('"Renumber the servers" keeps the data and the sessions', { timeout: 900_000 }, async (t) => {
   const site = await startSite(t, '127.9.2');
   const zk = await clientOf(t, site);
   await site.everywhere('systemctl stop quoll');

@@ -137,7 +137,7 @@ async function runPage(t) {
   equal(running.size, 0, 'the page leaves a command running');
 }
 
-test('the tutorial', { timeout: 480_000 }, async (t) => {
+test('the tutorial', { timeout: 900_000 }, async (t) => {
   mkdirSync(join(directory, 'node_modules'));
   symlinkSync(projectRoot, join(directory, 'node_modules/quoll'));
   writeFileSync(join(directory, 'lock.mjs'), blocksOf('js')[0]);

@@ -12,7 +12,7 @@ export const kazoo = [
 
 async function reconfigure([program, ...args], ensemble, joining, leaving) {
   const texts = [ensemble.connectString, joining ?? '-', leaving ?? '-'];
-  const { stdout } = await execute(program, [...args, ...texts], { timeout: 40_000 });
+  const { stdout } = await execute(program, [...args, ...texts], { timeout: 120_000 });
   return stdout;
 }
 

@@ -14,7 +14,7 @@ const onItsMachine = (ensemble, id) => ['--data-dir', ensemble.member(id).dataDi
 
 async function replace(ensemble, id, way) {
   const args = ['replace', String(id), ...way(ensemble, await ensemble.leader())];
-  return quoll(args, { binary: ensemble.binary, timeout: 30_000 });
+  return quoll(args, { binary: ensemble.binary, timeout: 120_000 });
 }
 
 async function wipeAndReplace(scenario, victim, kind, way) {

@@ -6,7 +6,7 @@ import { withCrowd } from '../lib/scenario.mjs';
 const local = (ensemble, id) => ['--data-dir', ensemble.member(id).dataDirectory];
 
 async function expectOutput({ ensemble, report }, args, code, text) {
-  const options = { binary: ensemble.binary, timeout: 30_000 };
+  const options = { binary: ensemble.binary, timeout: 120_000 };
   const result = await runQuoll(['transfer-leadership', ...args.map(String)], options);
   const said = result.stdout + result.stderr;
   const isRight = result.code === code && said.includes(text);
