@@ -2,7 +2,10 @@
 // only waits, such as for a server to start, it would use all the CPU time that the machine has.
 import { pauseMs } from '../../lib/waiting.mjs';
 
+const slowBeatMs = 1000;
+
 export class Pace {
+  #isSlow = false;
   #holds;
   #beatMs;
   #beat = null;
@@ -29,11 +32,22 @@ export class Pace {
     }
   }
 
+  /** Beats are rare until the promise `work` settles. Gaps between writes cannot be measured then. */
+  async slowDuring(work) {
+    this.#isSlow = true;
+    try {
+      return await work;
+    } finally {
+      this.#isSlow = false;
+      this.#wake();
+    }
+  }
+
   /** Resolves at the next beat, or when full load begins. All clients share it, so their writes meet. */
   beat() {
     this.#beat ??= new Promise((done) => {
       this.#wake = done;
-      void pauseMs(this.#beatMs).then(done);
+      void pauseMs(Math.max(this.#beatMs, this.#isSlow ? slowBeatMs : 0)).then(done);
     }).then(() => {
       this.#beat = null;
     });

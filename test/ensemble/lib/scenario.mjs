@@ -48,7 +48,7 @@ export class Scenario {
     if (isAnsweredDuring) await crowd.allAnswered();
     const during = isAnsweredDuring ? await this.#checkProgress('during') : 0;
     const gapMs = crowd.takeGapMs(untouched);
-    await mend();
+    await crowd.pace.slowDuring(mend());
     await crowd.allAnswered();
     const after = await this.#checkProgress('after');
     const problems = await crowd.verify();

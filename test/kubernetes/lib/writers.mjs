@@ -2,6 +2,10 @@ import { connect } from '../../../dist/client.js';
 import { pauseMs } from '../../lib/waiting.mjs';
 import { until } from './control-plane.mjs';
 
+/** While a scenario waits for writes, and while it waits for anything else. */
+const FAST_PERIOD_MS = 200;
+const SLOW_PERIOD_MS = 1_000;
+
 export async function withClient(pod, work) {
   const limits = { connectTimeoutMs: 2_000, requestTimeoutMs: 4_000, closeTimeoutMs: 200 };
   const zk = await connect(`${pod.ip}:2181`, limits);
@@ -16,6 +20,7 @@ export async function withClient(pod, work) {
 export class Writers {
   acknowledged = [];
   #attempts = 0;
+  #wanted = 0;
   #writers = new Map();
 
   constructor(kubelet) {
@@ -36,12 +41,15 @@ export class Writers {
       const name = `w${this.#attempts++}`;
       await zk.create(`/${name}`, '');
       this.acknowledged.push(name);
-      await pauseMs(200);
+      const periodMs = this.acknowledged.length < this.#wanted ? FAST_PERIOD_MS : SLOW_PERIOD_MS;
+      // The writers send at the same moments, so their writes meet and share a round of consensus.
+      await pauseMs(periodMs - (Date.now() % periodMs));
     }
   }
 
   progress(count = 10) {
     const wanted = this.acknowledged.length + count;
+    this.#wanted = wanted;
     return until('writes are acknowledged', () => this.acknowledged.length >= wanted);
   }
 
