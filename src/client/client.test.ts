@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, expectTypeOf, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { connect, open } from '../entry/client.ts';
 import { Perm } from '../protocol/constants.ts';
 import type { Stat } from '../protocol/records.ts';
@@ -338,9 +338,12 @@ describe('limits of a call', () => {
     expect(error.isOutcomeUnknown).toBe(false);
     expect(lonely.pendingCalls).toBe(0);
     await expect(lonely.connected({ timeoutMs: 30 })).rejects.toBeInstanceOf(OperationTimeoutError);
-    const failed = await errorOf(connect('127.0.0.1:1', { connectTimeoutMs: 1_000 }));
-    expect(failed).toBeInstanceOf(OperationTimeoutError);
-    expect(failed.message).toContain('ECONNREFUSED');
+    // A pause of the process can end the call before its first attempt is refused.
+    await vi.waitFor(async () => {
+      const failed = await errorOf(connect('127.0.0.1:1', { connectTimeoutMs: 100 }));
+      expect(failed).toBeInstanceOf(OperationTimeoutError);
+      expect(failed.message).toContain('ECONNREFUSED');
+    }, 30_000);
   });
 
   it('an oversized reply fails only its own call', async () => {

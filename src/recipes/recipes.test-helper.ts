@@ -7,13 +7,6 @@ import { RefusingProxy } from '../client/refusing-proxy.test-helper.ts';
 import { connect } from '../entry/client.ts';
 import { TestRun } from '../runtime/running-server.test-helper.ts';
 
-/** Server settings that allow short session timeouts. */
-export const QUICK: readonly string[] = [
-  'tickTime=100',
-  'minSessionTimeout=300',
-  '4lw.commands.whitelist=*',
-];
-
 /** Server settings for each way in which a recipe follows znodes. */
 export const MECHANISMS: readonly (readonly [name: string, lines: readonly string[]])[] = [
   ['a change stream', []],

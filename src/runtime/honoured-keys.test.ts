@@ -9,7 +9,6 @@ import { CONFIG_KEYS } from '../config/keys.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { createBody, pathBody, request, setBody } from '../server/server.test-helper.ts';
 import {
-  type Client,
   digestOf,
   freePort,
   newDirectory,
@@ -142,12 +141,6 @@ function snapshotsLeft(written: number): Probe {
   };
 }
 
-/** Waits for the watch event of the znode's deletion. */
-async function untilDeleted(client: Client, path: string): Promise<Outcome> {
-  await client.call(Op.exists, pathBody(path, true));
-  return (await client.reply())?.xid;
-}
-
 async function emptiedContainer(run: TestRun): Promise<Outcome> {
   const client = await run.client();
   await client.call(Op.createContainer, createBody('/c', '', 4));
@@ -216,11 +209,13 @@ const CASES: readonly Case[] = [
   },
   {
     keys: ['tickTime'],
-    lines: ['tickTime=50'],
+    lines: ['tickTime=50', 'maxSessionTimeout=10000'],
     probe: async (run) => {
-      const [silent, other] = [await run.client(1), await run.client(1_000)];
-      await silent.create('/e', '', 1);
-      return untilDeleted(other, '/e');
+      const watcher = await run.client();
+      // After a pause of the process, the silent session has expired before the watch is set.
+      do await (await run.client(1)).create('/e', '', 1);
+      while ((await watcher.call(Op.getData, pathBody('/e', true))) === Err.noNode);
+      return (await watcher.reply())?.xid;
     },
     expected: -1,
   },

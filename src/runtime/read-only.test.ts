@@ -5,18 +5,21 @@ import { createBody, pathBody, setBody } from '../server/server.test-helper.ts';
 import { TestEnsemble } from './ensemble.test-helper.ts';
 import type { Client, TestRun } from './running-server.test-helper.ts';
 
+/** Read-only mode begins after two seconds, and the other limits outlast a pause of the process. */
+const TIMING = ['tickTime=500', 'syncLimit=30', 'maxSessionTimeout=30000'];
+
 let ensemble: TestEnsemble;
 
 afterEach(() => ensemble.end());
 
 /** The last running server of three, with or without read-only mode. */
 async function lastOfThree(readOnlyMode: boolean): Promise<TestRun> {
-  ensemble = await TestEnsemble.start([`readonlymode.enabled=${readOnlyMode}`, 'tickTime=500']);
+  ensemble = await TestEnsemble.start([`readonlymode.enabled=${readOnlyMode}`, ...TIMING]);
   const leader = await ensemble.leader();
-  const client = await ensemble.run(leader).client();
+  const client = await ensemble.run(leader).client(30_000);
   await client.create('/a', 'data');
   const [gone = 0, left = 0] = await ensemble.followers();
-  const reader = await ensemble.run(left).client();
+  const reader = await ensemble.run(left).client(30_000);
   await ensemble.until(
     async () => (await reader.call(Op.exists, pathBody('/a', false))) === Err.ok,
   );
@@ -27,8 +30,8 @@ async function lastOfThree(readOnlyMode: boolean): Promise<TestRun> {
 
 async function readOnlyClient(run: TestRun): Promise<Client> {
   const client = await run.connect();
-  const opened = await client.openSession({ readOnly: true, timeoutMs: 4_000 });
-  expect(opened).toMatchObject({ readOnly: true, timeoutMs: 4_000 });
+  const opened = await client.openSession({ readOnly: true, timeoutMs: 30_000 });
+  expect(opened).toMatchObject({ readOnly: true, timeoutMs: 30_000 });
   return client;
 }
 

@@ -2,9 +2,12 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connect, Mutex } from '../entry/client.ts';
 import { startEnsemble, startServer } from '../entry/testing.ts';
 
+/** Clients stay connected through the election that a pause of the process can cause. */
+const config = { syncLimit: 150 };
+
 describe.each([
   ['a test server', () => startServer()],
-  ['a test ensemble', () => startEnsemble(3)],
+  ['a test ensemble', () => startEnsemble(3, { config })],
 ])('%s', (_, start) => {
   async function setUp(sessionTimeoutMs = 60_000) {
     const server = await start();
@@ -63,9 +66,10 @@ describe.each([
 });
 
 it('never has two lock holders when the expired client cannot reconnect', async () => {
-  await using ensemble = await startEnsemble(3);
+  await using ensemble = await startEnsemble(3, { config });
   const [first = '', ...rest] = ensemble.connectString.split(',');
-  await using zk = await connect(first, { sessionTimeoutMs: 5_000 });
+  // The session has to last until `expire`, which then waits for most of this timeout.
+  await using zk = await connect(first, { sessionTimeoutMs: 10_000 });
   await using other = await connect(rest.join(), { sessionTimeoutMs: 60_000 });
   const lock = await new Mutex(zk, '/lock').acquire();
   await ensemble.kill(1);

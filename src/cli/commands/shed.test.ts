@@ -11,7 +11,9 @@ const shed = (line: string) => runWithStdio(splitWords(`shed ${line}`));
 
 it('closes the given share gradually, and keeps every session', async () => {
   const audited = ['audit.enable=true', 'quoll.auditLogFile=$DIR/audit.log'];
-  const run = (await ensembleOf([...HTTP_LINES, ...audited, 'minSessionTimeout=1000'])).run(1);
+  // An election, which a pause of the process could cause, would end the shedding.
+  const timing = ['minSessionTimeout=1000', 'quoll.electionTimeoutMs=5000'];
+  const run = (await ensembleOf([...HTTP_LINES, ...audited, ...timing])).run(1);
   const [address, local] = [`127.0.0.1:${run.server.port}`, `--data-dir ${run.directory}/data`];
   const clients = await Promise.all(
     Array.from({ length: 10 }, () => connect(address, { sessionTimeoutMs: 30_000 })),

@@ -1,11 +1,8 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { SEED } from '../../../test/lib/seed.mjs';
 import { Prng } from '../../base/prng.ts';
 import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
-import { CuttingProxy } from '../../client/client.test-helper.ts';
 import type { Client } from '../../client/client.ts';
-import { connect } from '../../entry/client.ts';
 import { sleep } from '../../io/clock.ts';
 import { Cache } from '../../recipes/caches/cache.ts';
 import {
@@ -15,30 +12,30 @@ import {
   Witness,
   type Written,
 } from '../../recipes/caches/witness.test-helper.ts';
-import { entering, MECHANISMS, QUICK, Scene } from '../../recipes/recipes.test-helper.ts';
+import { entering, MECHANISMS } from '../../recipes/recipes.test-helper.ts';
+import {
+  type CuttableClient,
+  inSimulatedTime,
+  pass,
+  SimulatedScene,
+  soon,
+} from '../../recipes/simulated.test-helper.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 
 const RUNS = fuzzCount(2);
 const SEEDS = Array.from({ length: RUNS }, (_, i) => SEED + i);
 const REACHES = ['node', 'children', 'tree'] as const;
+const SHORT_SESSIONS = ['tickTime=100', 'minSessionTimeout=300', 'maxSessionTimeout=30000'];
 
 describe.each(MECHANISMS)('a cache with %s, through lost connections and sessions', (_, lines) => {
-  let scene: Scene;
-  let proxy: CuttingProxy;
-  let writers: readonly Client[];
-
-  beforeAll(async () => {
-    scene = await Scene.start([...QUICK, 'maxSessionTimeout=30000', ...lines]);
-    proxy = await CuttingProxy.start(() => scene.run.server.port);
-    writers = await Promise.all([scene.client(), scene.client(), scene.client()]);
-  });
-  afterAll(async () => {
-    await proxy.close();
-    await scene.end();
-  });
+  const it = inSimulatedTime();
 
   /** Closes the connection, or blocks it during changes. Sometimes the session expires. */
-  async function harm(prng: Prng, zk: Client, change: () => Promise<void>): Promise<void> {
+  async function harm(
+    prng: Prng,
+    { zk, proxy }: CuttableClient,
+    change: () => Promise<void>,
+  ): Promise<void> {
     if (prng.chance(0.4)) return;
     if (prng.chance(0.4)) {
       proxy.cut();
@@ -53,26 +50,27 @@ describe.each(MECHANISMS)('a cache with %s, through lost connections and session
   }
 
   it.each(SEEDS)('converges, and reports only states that existed (seed %i)', async (seed) => {
+    const scene = await SimulatedScene.standalone([...SHORT_SESSIONS, ...lines]);
+    const writers = await Promise.all([scene.client(), scene.client(), scene.client()]);
     const prng = new Prng(seed);
     const root = `/r${seed}`;
     const written: Written = new Set();
     const change = (): Promise<void> => burst(prng, writers, root, written);
-    await using zk = await connect(proxy.address, { sessionTimeoutMs: 300 });
+    const client = await scene.cuttable({ sessionTimeoutMs: 300 });
     await change();
     const opened = REACHES.map(async (reach) => {
-      const cache = await new Cache(zk, root, { as: 'string', reach }).start();
-      return { reach, witness: new Witness(cache, reach, written, nextTurn) };
+      const cache = await new Cache(client.zk, root, { as: 'string', reach }).start();
+      return { reach, witness: new Witness(cache, reach, written, () => pass(1)) };
     });
     // Some caches start while changes are in flight.
     await change();
     const followers = await Promise.all(opened);
-    for (let i = 0; i < 12; i++) await Promise.all([change(), harm(prng, zk, change)]);
+    for (let i = 0; i < 12; i++) await Promise.all([change(), harm(prng, client, change)]);
     for (const { reach, witness } of followers) {
       const wanted = summaryOf(await truth(writers[0] as Client, root, reach));
       await witness.cache.sync();
       expect(summaryOf(witness.cache)).toEqual(wanted);
-      // The test's timeout bounds this loop.
-      while (`${summaryOf(witness.taken)}` !== `${wanted}`) await nextTurn();
+      await soon(() => summaryOf(witness.taken)).toEqual(wanted);
       expect(summaryOf(witness.cache)).toEqual(wanted);
       expect(summaryOf(witness.heard)).toEqual(wanted);
       expect(witness.faults).toEqual([]);
