@@ -6,11 +6,6 @@ import { KeeperPath } from '../protocol/keeper.ts';
 import { CuttingProxy } from './client.test-helper.ts';
 import { Session } from './core/session.ts';
 
-vi.mock('../base/limits.ts', async (original) => ({
-  ...(await original()),
-  RECURSIVE_DELETE_ZNODES_MAX: 8,
-}));
-
 const LIKE_ZOOKEEPER = { 'quoll.keeperExtensions': false };
 const KINDS = [
   ['with extensions', {}],
@@ -111,7 +106,13 @@ it('deletes znode by znode if the server refuses the whole', async () => {
   await zk.deleteRecursive('/p');
   expect(await zk.exists('/p')).toBeNull();
   await zk.createRecursive('/1/2/3/4/5/6/7/8/9');
+  const { submit } = Session.prototype;
   const sent = recordRequests();
+  // The server refuses a subtree above the request's limit as it does one above its own.
+  vi.mocked(Session.prototype.submit).mockImplementation(function (call, nowMs) {
+    if (call.op === Op.removeRecursive) call.argument = 8;
+    submit.call(this, call, nowMs);
+  });
   await zk.deleteRecursive('/1');
   expect(sent().filter((op) => op === Op.delete)).toHaveLength(9);
   expect(await zk.getChildren('/')).toEqual(['zookeeper']);

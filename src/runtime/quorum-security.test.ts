@@ -16,7 +16,7 @@ import { EXPIRED, TestCa } from '../security/tls/certificates.test-helper.ts';
 import { encodeOperatorRequest } from '../server/operator-request.ts';
 import { pathBody, setBody } from '../server/server.test-helper.ts';
 import { ensembleOf, type TestEnsemble } from './ensemble.test-helper.ts';
-import * as quorumPort from './roles/quorum-port.ts';
+import { RoleStart } from './startup/act.ts';
 import { freePorts, type TestRun } from './running-server.test-helper.ts';
 
 const JAAS = `QuorumServer { a.DigestLoginModule required user_peer="secret"; };
@@ -90,8 +90,8 @@ const warns = (run: TestRun, text: string) => run.said.messages.some((one) => on
 
 it.each(['TLS', 'SASL'] as const)('enables %s by three rolling restarts', async (kind) => {
   // Only servers that other machines can reach warn of unauthenticated peers.
-  const loopback = vi.spyOn(quorumPort, 'isOnLoopback').mockReturnValue(false);
-  onTestFinished(() => loopback.mockRestore());
+  const exposed = vi.spyOn(RoleStart.prototype, 'exposesPeerPort').mockReturnValue(true);
+  onTestFinished(() => exposed.mockRestore());
   let stage: string[] = [];
   // With two voters, every write needs a server of each stage.
   const ensemble = await ensembleOf((await credentials()).lines, { size: 2, linesOf: () => stage });

@@ -88,7 +88,7 @@ type Outcome =
   | { readonly next: ServerConfig; readonly change?: StartOverRequest['change'] };
 
 /** One attempt to start a role. Unless that succeeds, it releases everything that it has opened. */
-class RoleStart {
+export class RoleStart {
   private readonly config: ServerConfig;
   private readonly io: RoleIo;
   private readonly ioOnAnyAddress: Io;
