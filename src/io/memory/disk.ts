@@ -496,5 +496,10 @@ function parentOf(path: string): string {
 }
 
 function failure(code: DiskErrorCode, action: string, path: string): DiskError {
-  return new DiskError(code, path, `could not ${action} ${path}: ${code}`);
+  // Servers often look for missing files. The stack is costly, and would show only the scheduler.
+  const { stackTraceLimit } = Error;
+  Reflect.set(Error, 'stackTraceLimit', 0);
+  const error = new DiskError(code, path, `could not ${action} ${path}: ${code}`);
+  Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
+  return error;
 }

@@ -73,10 +73,10 @@ export const LIMITS = '/zookeeper_limits';
 export const STATS = '/zookeeper_stats';
 export const QUOTA = '/zookeeper/quota';
 
-export class Failure extends Error {
+/** An operation's error code. It is no `Error`, because capturing a stack for each is costly. */
+export class Failure {
   readonly code: number;
   constructor(code: number) {
-    super(`code ${code}`);
     this.code = code;
   }
 }
