@@ -84,8 +84,9 @@ async function newServerLines(
   });
 }
 
-const EVERY_MS = 20;
-const PATIENCE_MS = 20_000;
+const POLL_MS_MIN = 20;
+const POLL_MS_MAX = 200;
+const PATIENCE_MS = 60_000;
 
 /** An ensemble in this process. Each server has free ports and its own directory. */
 export class TestEnsemble {
@@ -208,10 +209,13 @@ export class TestEnsemble {
 
   /** Polls until the condition holds. */
   async until(isSo: () => Promise<boolean> | boolean): Promise<void> {
-    const giveUpMs = Date.now() + PATIENCE_MS;
+    const startedMs = Date.now();
     while (!(await isSo())) {
-      if (Date.now() > giveUpMs) throw new Error(`it never came to be: ${isSo}`);
-      await new Promise((resolve) => setTimeout(resolve, EVERY_MS));
+      const waitedMs = Date.now() - startedMs;
+      if (waitedMs > PATIENCE_MS) throw new Error(`it never came to be: ${isSo}`);
+      // Most conditions ask each server for `mntr`, which costs more than the work that they await.
+      const pauseMs = Math.min(POLL_MS_MIN + waitedMs / 5, POLL_MS_MAX);
+      await new Promise((resolve) => setTimeout(resolve, pauseMs));
     }
   }
 

@@ -8,12 +8,7 @@ import { sasl } from '../config/keys/sasl.ts';
 import { CONFIG_KEYS } from '../config/keys.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { createBody, pathBody, request, setBody } from '../server/server.test-helper.ts';
-import {
-  digestOf,
-  freePort,
-  newDirectory,
-  TestRun,
-} from './running-server.test-helper.ts';
+import { digestOf, freePort, newDirectory, TestRun } from './running-server.test-helper.ts';
 
 type Outcome = unknown;
 

@@ -16,8 +16,8 @@ import { EXPIRED, TestCa } from '../security/tls/certificates.test-helper.ts';
 import { encodeOperatorRequest } from '../server/operator-request.ts';
 import { pathBody, setBody } from '../server/server.test-helper.ts';
 import { ensembleOf, type TestEnsemble } from './ensemble.test-helper.ts';
-import { RoleStart } from './startup/act.ts';
 import { freePorts, type TestRun } from './running-server.test-helper.ts';
+import { RoleStart } from './startup/act.ts';
 
 const JAAS = `QuorumServer { a.DigestLoginModule required user_peer="secret"; };
 Learner { a.DigestLoginModule required username="peer" password="secret"; };`;

@@ -12,26 +12,33 @@ export interface Frame {
 
 /** Cuts what a peer has received into whole frames; the first is the ConnectResponse. */
 export function rawFrames(peer: InstantPeer): Uint8Array[] {
-  const reader = new Reader(peer.received);
-  const frames: Uint8Array[] = [];
-  while (reader.remaining >= 4) {
-    const length = reader.i32();
-    if (length > reader.remaining) break;
-    frames.push(peer.received.slice(reader.at, reader.at + length));
-    reader.skip(length);
-  }
-  return frames;
+  return frameRanges(peer).map(([from, to]) => peer.received.slice(from, to));
 }
 
 /** Replies and notifications after the ConnectResponse. */
 export function replies(peer: InstantPeer): Frame[] {
-  return rawFrames(peer)
+  // Tests call this after each of thousands of requests, and a reader for each frame is costly.
+  const reader = new Reader(peer.received);
+  return frameRanges(peer)
     .slice(1)
-    .map((bytes) => {
-      const reader = new Reader(bytes);
+    .map(([from, to]) => {
+      reader.at = from;
       const [xid, zxid, err] = [reader.i32(), reader.i64(), reader.i32()];
-      return { xid, zxid, err, body: bytes.slice(reader.at) };
+      if (reader.at > to) throw new Error('a reply is shorter than its header');
+      return { xid, zxid, err, body: peer.received.slice(reader.at, to) };
     });
+}
+
+function frameRanges(peer: InstantPeer): [from: number, to: number][] {
+  const reader = new Reader(peer.received);
+  const ranges: [number, number][] = [];
+  while (reader.remaining >= 4) {
+    const length = reader.i32();
+    if (length > reader.remaining) break;
+    ranges.push([reader.at, reader.at + length]);
+    reader.skip(length);
+  }
+  return ranges;
 }
 
 /** A frame with its length in front. */

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { sampleOf } from '../base/testing/runs.test-helper.ts';
@@ -71,7 +72,9 @@ class Pair {
 
   private compare(command: PlainCommand, result: Result): void {
     const expected = this.model.apply(command);
-    expect(result, fc.stringify(command)).toEqual(expected);
+    // The assertion and its message cost more than the command.
+    if (!isDeepStrictEqual(result, expected))
+      expect(result, fc.stringify(command)).toEqual(expected);
   }
 
   /** What the policy alone lets a caller read and list, at every znode. */

@@ -104,10 +104,15 @@ export class InstantPeer {
   }
 
   private append(bytes: Uint8Array): void {
-    const grown = new Uint8Array(this.received.length + bytes.length);
-    grown.set(this.received);
-    grown.set(bytes, this.received.length);
-    this.received = grown;
+    const before = this.received;
+    const length = before.length + bytes.length;
+    const fits = before.byteOffset + length <= before.buffer.byteLength;
+    // Doubling the capacity keeps many small writes cheap.
+    this.received = fits
+      ? new Uint8Array(before.buffer, before.byteOffset, length)
+      : new Uint8Array(Math.max(length, 2 * before.length)).subarray(0, length);
+    if (!fits) this.received.set(before);
+    this.received.set(bytes, before.length);
   }
 
   private finish(): void {
