@@ -16,7 +16,10 @@ export async function keepLagging({ ensemble, faulty, ids }, lagMs, ms) {
   const startedMs = performance.now();
   for (let bytes = 0, atMs = 0; atMs < ms; atMs = performance.now() - startedMs) {
     const dueBytes = BYTES_PER_MS * (atMs + lagMs * Math.min(atMs / BUILD_UP_MS, 1));
-    for (; bytes < dueBytes; bytes += VALUE_BYTES) assert.equal((await writer.write(write)).err, 0);
+    // One write at a time would not fill the link on a slow machine.
+    const replies = [];
+    for (; bytes < dueBytes; bytes += VALUE_BYTES) replies.push(writer.write(write));
+    for (const { err } of await Promise.all(replies)) assert.equal(err, 0);
     await pauseMs(50);
   }
   await ensemble.network.limitReceiving(faulty, 0);
