@@ -13,6 +13,7 @@ const MUTATORS = /^(add|delete|clear|set|push|pop|shift|unshift|splice|fill|sort
 /** They fill a cache or a scratch buffer, which no caller can observe. */
 const CACHES = [
   'Connection.tenant',
+  'Directory.derived',
   'Directory.trustedMembership',
   'Output.writer',
   'OwnedPartitions.held',
