@@ -2,9 +2,9 @@ import { printable } from '../base/printable.ts';
 import type { LogLevel } from '../config/server-config.ts';
 import type { LineSink } from '../io/line-sink.ts';
 import { AuditLog, type AuditSink } from '../server/audit/audit-log.ts';
-import type { Io } from './io.ts';
+import type { Platform } from './io.ts';
 
-type AuditIo = Pick<Io, 'clock' | 'logger' | 'process'>;
+type AuditIo = Pick<Platform, 'clock' | 'logger' | 'process'>;
 
 /** Without a file, the records go to the server log. */
 export function createAuditLog(file: LineSink | null, logLevel: LogLevel, io: AuditIo): AuditLog {

@@ -6,8 +6,11 @@ import type { Stream, StreamHandler } from '../io/network.ts';
 import type { ClientAddress, ServerLine } from '../protocol/server-line.ts';
 import { type Accept, EarlyConnection } from '../server/early-connection.ts';
 import type { OperatorHandler } from '../server/operator-request.ts';
-import type { Io } from './io.ts';
+import type { Platform, StartupResults } from './io.ts';
 import { writeLocalAccess } from './local-access.ts';
+
+type ClientListenerIo = Pick<Platform, 'clock' | 'disk' | 'network' | 'clientNetwork' | 'logger'> &
+  Pick<StartupResults, 'security' | 'localToken'>;
 
 /** Beyond this the oldest is closed, so that idle connections cannot block a health probe. */
 const EARLY_CONNECTIONS_MAX = 256;
@@ -26,7 +29,7 @@ export class ClientListener {
   holdsClients = false;
   answerOperator: OperatorHandler | undefined;
   private readonly config: ServerConfig;
-  private readonly io: Io;
+  private readonly io: ClientListenerIo;
   private readonly sockets: ListenerSet;
   private readonly secureSockets: ListenerSet;
   private readonly early = new Set<EarlyConnection>();
@@ -34,7 +37,7 @@ export class ClientListener {
   private wantedSecure: readonly ClientAddress[];
   private target: Accept | null = null;
 
-  constructor(config: ServerConfig, io: Io, status: ServerStatus) {
+  constructor(config: ServerConfig, io: ClientListenerIo, status: ServerStatus) {
     this.config = config;
     this.io = io;
     this.fourLetterWord = createFourLetterWords(status);

@@ -28,8 +28,8 @@ import type { ShrinkTuning } from '../state/tree/shrinker.ts';
 import type { GuardedDisk } from '../storage/guarded-disk.ts';
 import type { StorageOptions } from '../storage/types.ts';
 
-/** A replica's access to the outside world. The simulator replaces the Node.js implementation. */
-export interface Io {
+/** A server's access to its machine and process. The simulator replaces that of Node.js. */
+export interface Platform {
   readonly clock: Clock;
   readonly disk: Disk;
   readonly network: Network;
@@ -40,27 +40,12 @@ export interface Io {
   /** Absent: nothing can be encrypted. */
   readonly ciphers?: Ciphers;
   readonly secrets: Secrets;
-  /** The cluster keys, once they are read. Absent: they do not encrypt traffic between servers. */
-  readonly keyFile?: KeyFile;
   /** Absent: the archive can only be a directory. */
   readonly openS3?: (location: S3Location) => ObjectStore;
-  /** Set during startup if the archive is encrypted. */
-  readonly archiveKeys?: KeyFile;
-  /** Absent: the usual sizes and periods. */
-  readonly archiveTuning?: Tuning;
   /** Absent: the archive does not record this machine. */
   readonly hostName?: string;
   /** Absent: Kerberos is unavailable. */
   readonly gssapi?: Gssapi;
-  /** SASL for clients, once its credentials are loaded. */
-  readonly sasl?: SaslService;
-  /** Required if the configuration asks for TLS or quorum authentication. */
-  readonly security?: TransportSecurity;
-  readonly audit?: AuditLog | undefined;
-  /** Set during startup if `sslQuorum` or `quorum.auth.*` is configured. */
-  readonly peerSecurity?: PeerSecurity;
-  /** Restricts where a network that replaces `network` may listen for peers. */
-  readonly guardListeners?: (network: Network) => Network;
   /** Absent: ZooKeeper's gzip snapshots cannot be read. */
   readonly gunzip?: Gunzip;
   /** Absent: a take-over does not check whether ZooKeeper's log is open. */
@@ -75,18 +60,41 @@ export interface Io {
   readonly memory?: ProcessMemory;
   /** Collects garbage and shrinks the process. Absent: the runtime decides when to do so. */
   readonly releaseMemory?: () => Promise<void>;
-  /** Receives the live status of the process before bootstrap and recovery start. */
-  readonly onStatus?: (status: ServerStatus) => void;
   /** Ends a start that still loads its data or waits for other servers. */
   readonly stopped?: AbortSignal;
   /** Aborted when a part of this interface has failed. The server then stops with that error. */
   readonly failed?: AbortSignal;
-  /** The token that proves local access (`local-access.ts`). Absent: local access is off. */
-  readonly localToken?: string;
   /** Atomically edits a configuration file; absent: files are never rewritten. */
   readonly rewriteFile?: (path: string, edit: (bytes: Uint8Array) => Uint8Array) => Promise<void>;
   /** The server lines that a configuration file has now; absent: files are read only at startup. */
   readonly readServerLines?: (path: string) => Promise<readonly NamedServer[]>;
+}
+
+/** What startup has loaded or opened, as the configuration asks: keys, credentials and logs. */
+export interface StartupResults {
+  /** The cluster keys, once they are read. Absent: they do not encrypt traffic between servers. */
+  readonly keyFile?: KeyFile;
+  /** Set during startup if the archive is encrypted. */
+  readonly archiveKeys?: KeyFile;
+  /** SASL for clients, once its credentials are loaded. */
+  readonly sasl?: SaslService;
+  /** Required if the configuration asks for TLS or quorum authentication. */
+  readonly security?: TransportSecurity;
+  readonly audit?: AuditLog | undefined;
+  /** Set during startup if `sslQuorum` or `quorum.auth.*` is configured. */
+  readonly peerSecurity?: PeerSecurity;
+  /** Restricts where a network that replaces `network` may listen for peers. */
+  readonly guardListeners?: (network: Network) => Network;
+  /** The token that proves local access (`local-access.ts`). Absent: local access is off. */
+  readonly localToken?: string;
+}
+
+/** Hooks and overrides for the simulator and the tests. A production server sets none. */
+export interface TestSettings {
+  /** Absent: the usual sizes and periods. */
+  readonly archiveTuning?: Tuning;
+  /** Receives the live status of the process before bootstrap and recovery start. */
+  readonly onStatus?: (status: ServerStatus) => void;
   readonly hooks?: ReplicaHooks;
   /** File sizes; absent: the defaults. Small ones make rolls and trims frequent. */
   readonly storageSizes?: StorageSizes;
@@ -103,6 +111,9 @@ export interface Io {
   /** Initializes an empty state. It must be the same on all replicas. */
   readonly prepare?: (blank: State) => void;
 }
+
+/** For the code that assembles a server. Its parts declare only the members that they use. */
+export interface Io extends Platform, StartupResults, TestSettings {}
 
 /** The interface of one role, whose files belong to the data directory that it has opened. */
 export interface RoleIo extends Io {

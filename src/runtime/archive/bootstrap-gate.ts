@@ -28,9 +28,13 @@ import { sleep } from '../../io/clock.ts';
 import { REASONS } from '../../server/service/reasons.ts';
 import type { Condition } from '../../server/service/state.ts';
 import { StorageError } from '../../storage/errors.ts';
-import type { Io } from '../io.ts';
+import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import { abortable } from '../roles/bootstrap.ts';
 import { openArchive } from './open.ts';
+
+type BootstrapGateIo = Platform &
+  Pick<StartupResults, 'archiveKeys'> &
+  Pick<TestSettings, 'archiveTuning' | 'storageSizes'>;
 
 const CHECK_EVERY_MS = 2_000;
 const JITTER_MS = 500;
@@ -81,7 +85,7 @@ export class BootstrapGate implements CreationGate {
   /** Set while `facts` say that it is cleared. */
   permit: Permit | null = null;
   private readonly config: ServerConfig & { readonly archive: ArchiveConfig };
-  private readonly io: Io;
+  private readonly io: BootstrapGateIo;
   private watch: Watch | null = null;
   private objects: Objects | null = null;
   private refusal: StorageError | null = null;
@@ -100,13 +104,13 @@ export class BootstrapGate implements CreationGate {
   private readonly loggedMs = new Map<string, number>();
   private isStopped = false;
 
-  private constructor(config: BootstrapGate['config'], io: Io) {
+  private constructor(config: BootstrapGate['config'], io: BootstrapGateIo) {
     this.config = config;
     this.io = io;
   }
 
   /** Null without an archive. */
-  static of(config: ServerConfig, io: Io): BootstrapGate | null {
+  static of(config: ServerConfig, io: BootstrapGateIo): BootstrapGate | null {
     const { archive } = config;
     return archive == null ? null : new BootstrapGate({ ...config, archive }, io);
   }

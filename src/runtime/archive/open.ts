@@ -5,7 +5,11 @@ import type { ArchiveConfig } from '../../config/archive-location.ts';
 import { ARCHIVE_KEY_FILE } from '../../config/derive-archive.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { Seldom } from '../../io/seldom.ts';
-import type { Io } from '../io.ts';
+import type { Io, Platform, StartupResults, TestSettings } from '../io.ts';
+
+type OpenArchiveIo = Platform &
+  Pick<StartupResults, 'archiveKeys'> &
+  Pick<TestSettings, 'archiveTuning'>;
 
 const LONG_LISTING_NAMES = 100_000;
 const PROGRESS_EVERY_MS = 30_000;
@@ -28,7 +32,7 @@ export async function withArchiveKeys({ archive }: ServerConfig, io: Io): Promis
 export function openArchive(
   { location }: ArchiveConfig,
   { dataDir, dataLogDir }: ServerConfig,
-  io: Io,
+  io: OpenArchiveIo,
 ): Objects {
   const store =
     location.kind === 's3'

@@ -4,11 +4,11 @@ import type { History } from '../../history/history.ts';
 import type { Anchor } from '../../paxos/entry.ts';
 import { historyBytesFor } from '../../storage/space-budget.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 
 export interface HistoryBudgetOptions {
   readonly config: Pick<ServerConfig, 'dataDir'>;
-  readonly io: Io;
+  readonly io: Pick<Platform, 'disk' | 'checksums' | 'logger'>;
   readonly storage: Storage;
 }
 

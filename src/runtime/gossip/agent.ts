@@ -16,7 +16,7 @@ import type { Membership } from '../../state/membership.ts';
 import { loadIncarnation, saveIncarnation } from '../../storage/incarnation.ts';
 import { chainHash } from '../../storage/record.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { Io } from '../io.ts';
+import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import {
   advertised,
   fanoutOf,
@@ -27,6 +27,10 @@ import {
   usesGossip,
   voterAddresses,
 } from './meta.ts';
+
+type AgentIo = Platform &
+  Pick<StartupResults, 'keyFile' | 'peerSecurity'> &
+  Pick<TestSettings, 'hooks' | 'messageNumberBase'>;
 
 /** After this many checks without a known peer, the server logs that it is isolated. */
 const CHECKS_BEFORE_ISOLATED = 30;
@@ -53,7 +57,7 @@ const UNRESOLVED: GossipEndpoint = { listenHost: undefined, host: '', port: 0, b
 
 export interface AgentOptions {
   readonly config: ServerConfig;
-  readonly io: Io;
+  readonly io: AgentIo;
   readonly storage: Storage;
   readonly role: GossipRole;
   readonly replica: Replica;

@@ -2,12 +2,12 @@ import { sleep } from '../../io/clock.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { SnapshotHandle } from '../../storage/types.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 
 const POLL_MS = 20;
 
 interface BackupOptions {
-  readonly io: Io;
+  readonly io: Pick<Platform, 'clock' | 'logger'>;
   readonly storage: Storage;
   readonly snapshotter: Snapshotter;
   readonly writeSnapshot: () => void;

@@ -2,11 +2,11 @@ import type { Controls } from '../../admin/status.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 import type { MemberPeering } from '../roles/member-peering.ts';
 
 interface ControlsOptions {
-  readonly io: Io;
+  readonly io: Pick<Platform, 'logger'>;
   readonly storage: Storage;
   readonly replica: Replica;
   readonly member: MemberPeering | null;

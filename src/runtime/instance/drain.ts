@@ -1,7 +1,9 @@
 import type { Clock } from '../../io/clock.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
+
+type DrainIo = Pick<Platform, 'clock' | 'logger'>;
 
 /** How long a shutdown waits for writes in flight. */
 const DRAIN_MS_MAX = 10_000;
@@ -14,9 +16,9 @@ export class Drain {
   /** Ends the wait for writes in flight, when they can no longer complete. */
   cancel: () => void = () => {};
   private readonly replica: Replica;
-  private readonly io: Io;
+  private readonly io: DrainIo;
 
-  constructor(replica: Replica, io: Io) {
+  constructor(replica: Replica, io: DrainIo) {
     this.replica = replica;
     this.io = io;
   }

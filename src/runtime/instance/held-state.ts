@@ -1,7 +1,7 @@
 import { sleep } from '../../io/clock.ts';
 import type { Membership } from '../../state/membership.ts';
 import type { State } from '../../state/state.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 
 /** A smaller tree is not worth a full garbage collection, which also pauses a host program. */
 const COLLECTED_BYTES_MIN = 8_388_608;
@@ -20,7 +20,7 @@ export class HeldState {
   }
 
   /** Lets go of the state, and waits a few seconds at most until the memory of its tree is free. */
-  async release(io: Pick<Io, 'clock' | 'logger' | 'releaseMemory'>): Promise<void> {
+  async release(io: Pick<Platform, 'clock' | 'logger' | 'releaseMemory'>): Promise<void> {
     const { clock, logger, releaseMemory } = io;
     const bytes = this.state?.tree.bytesUsed ?? 0;
     const tree = this.letGo();

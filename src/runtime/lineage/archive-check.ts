@@ -7,9 +7,13 @@ import type { ArchiveConfig } from '../../config/archive-location.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Clock } from '../../io/clock.ts';
 import { openArchive } from '../archive/open.ts';
-import type { Io } from '../io.ts';
+import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import type { ArchiveReport } from '../operator/messages.ts';
 import type { LineageInstance } from './own-history.ts';
+
+type ArchiveCheckIo = Platform &
+  Pick<StartupResults, 'archiveKeys'> &
+  Pick<TestSettings, 'archiveTuning'>;
 
 /** The command asks again. Up to version 0.5.0, it waits only five seconds for an answer. */
 const REPLY_MS = 1_000;
@@ -34,11 +38,11 @@ export class ArchiveCheck {
   }
 
   /**
-   * Null without an archive. `io` is the role's, which has the archive's keys. `isConfirmed` repeats
-   * the result that the operator has just seen.
+   * Null without an archive. `io` is the role's, which has the archive's keys. `isConfirmed`
+   * repeats the result that the operator has just seen.
    */
   async report(
-    io: Io,
+    io: ArchiveCheckIo,
     instance: LineageInstance,
     isConfirmed: boolean,
   ): Promise<ArchiveReport | null> {
@@ -62,7 +66,7 @@ export class ArchiveCheck {
 
   /** Never rejects. */
   private async compare(
-    io: Io,
+    io: ArchiveCheckIo,
     config: ArchiveConfig,
     log: SurvivingLog,
   ): Promise<ArchiveComparison> {

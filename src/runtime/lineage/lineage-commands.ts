@@ -17,7 +17,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import { rescueInPlace } from '../../datadir/rescue-in-place.ts';
 import type { SetAside } from '../../datadir/set-aside.ts';
 import type { Condition } from '../../server/service/state.ts';
-import type { Io } from '../io.ts';
+import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import { type OperatorTable, Refusal } from '../operator/dispatcher.ts';
 import { KEEP_CHOICES, type OperatorStatus, type RecoveryReport } from '../operator/messages.ts';
 import { ArchiveCheck } from './archive-check.ts';
@@ -25,6 +25,10 @@ import { compareWrites, rejoiningOf, selfIn, shownBy } from './comparison.ts';
 import type { Lineage } from './lineage.ts';
 import { CHANGED, resolve } from './resolve.ts';
 import { SetAsideWatch } from './set-aside-watch.ts';
+
+type LineageCommandsIo = Platform &
+  Pick<StartupResults, 'archiveKeys'> &
+  Pick<TestSettings, 'archiveTuning' | 'storageSizes'>;
 
 const REPLY_MS = 100;
 const READING = 'the server is still reading its archive; run the command again';
@@ -37,14 +41,14 @@ export class LineageCommands implements LineageStatus {
   private current: Lineage | null = null;
   readonly setAsideWatch: SetAsideWatch;
   private readonly config: ServerConfig;
-  private readonly io: Io;
+  private readonly io: LineageCommandsIo;
   private readonly isServing: () => boolean;
   private readonly archiveCheck: ArchiveCheck;
   private failure: string | null = null;
   /** What `quoll resolve` had this server need, if the previous role has set its data aside. */
   private linesToSet: readonly NumberedLine[] | null = null;
 
-  constructor(config: ServerConfig, io: Io, isServing: () => boolean) {
+  constructor(config: ServerConfig, io: LineageCommandsIo, isServing: () => boolean) {
     this.config = config;
     this.io = io;
     this.isServing = isServing;

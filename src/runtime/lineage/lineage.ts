@@ -37,11 +37,15 @@ import type { Membership } from '../../state/membership.ts';
 import type { State } from '../../state/state.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { readSuperblocks } from '../../storage/superblock.ts';
-import type { Io } from '../io.ts';
+import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';
 import { Neighbors } from './neighbors.ts';
 import { OwnDispute } from './own-dispute.ts';
 import { type LineageInstance, type Memory, OwnHistory } from './own-history.ts';
+
+type LineageIo = Platform &
+  Pick<StartupResults, 'archiveKeys'> &
+  Pick<TestSettings, 'archiveTuning' | 'storageSizes'>;
 
 const ROUND_MS = SCHEDULE.lineage.periodMs;
 /** Versions 0.2.0 and 0.3.0 also ask with `contest` and `reopen`, which are only questions here. */
@@ -81,7 +85,7 @@ export class Lineage {
   departure: StartOverRequest | null = null;
   /** Its data has been moved aside, by an operator's choice or for a successor. */
   hasLeft = false;
-  readonly io: Io;
+  readonly io: LineageIo;
   private readonly runId: number;
   private ancestors: readonly Ancestor[] = [];
   private stored = this.ancestors;
@@ -96,7 +100,7 @@ export class Lineage {
   /** Storage may close under a task, or the disk may be full. A later round tries again. */
   private readonly retry = (error: unknown) => this.io.logger.debug({ error }, 'lineage: retrying');
 
-  constructor(self: LineageSelf, io: Io, directories: Directories) {
+  constructor(self: LineageSelf, io: LineageIo, directories: Directories) {
     this.self = self;
     this.io = io;
     this.directories = directories;

@@ -1,19 +1,19 @@
 import type { Directories } from '../../datadir/offline.ts';
 import { listSetAside, type SetAside, UNUSED } from '../../datadir/set-aside.ts';
 import { startTask } from '../../io/scheduler.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 
 export const SET_ASIDE = 'data has been set aside: inspect it with "quoll log", then remove it';
 
 /** Lists the data that has been set aside, until the operator has removed all of it. */
 export class SetAsideWatch {
   directories: readonly SetAside[] = [];
-  private readonly io: Pick<Io, 'disk' | 'clock' | 'logger'>;
+  private readonly io: Pick<Platform, 'disk' | 'clock' | 'logger'>;
   private readonly place: Directories;
   private cancelPoll = (): void => {};
   private isStopped = false;
 
-  constructor(io: Pick<Io, 'disk' | 'clock' | 'logger'>, place: Directories) {
+  constructor(io: Pick<Platform, 'disk' | 'clock' | 'logger'>, place: Directories) {
     this.io = io;
     this.place = place;
   }

@@ -7,9 +7,13 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import { readAncestors } from '../../datadir/ancestors.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { printServerLine } from '../../protocol/server-line.ts';
-import type { Io } from '../io.ts';
+import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import { createPeerIo } from '../roles/peer-io.ts';
 import { Lineage } from './lineage.ts';
+
+type StandalonePortIo = Platform &
+  Pick<StartupResults, 'keyFile' | 'archiveKeys' | 'peerSecurity' | 'guardListeners'> &
+  Pick<TestSettings, 'archiveTuning' | 'storageSizes' | 'levelSupported'>;
 
 export interface StandalonePort {
   readonly lineage: Lineage;
@@ -22,7 +26,7 @@ export interface StandalonePort {
  */
 export async function openStandalonePort(
   config: ServerConfig,
-  io: Io,
+  io: StandalonePortIo,
 ): Promise<StandalonePort | null> {
   const own = config.standaloneLine;
   if (own === undefined || (await readAncestors(io, config.dataDir)).length === 0) return null;

@@ -13,8 +13,11 @@ import { Authenticator } from '../../server/auth.ts';
 import type { OperatorCaller } from '../../server/operator-request.ts';
 import { Identities } from '../../state/identities.ts';
 import { authOptionsOf } from '../context.ts';
-import type { Io } from '../io.ts';
+import type { Platform, StartupResults } from '../io.ts';
 import type { OperatorCredential, OperatorReply, OperatorResults } from './messages.ts';
+
+type DispatcherIo = Pick<Platform, 'secrets' | 'logger'> &
+  Pick<StartupResults, 'audit' | 'localToken'>;
 
 const UNAUTHORIZED =
   "only the super user or the server's local user may do this; pass --data-dir DIR on its machine, --auth digest:super:<password>, or the super user's certificate";
@@ -38,10 +41,10 @@ export type OperatorTable = {
 /** Authorizes, runs and audits the operator's commands, which need no session. */
 export class OperatorDispatcher implements OperatorActions {
   private readonly config: ServerConfig;
-  private readonly io: Io;
+  private readonly io: DispatcherIo;
   private readonly table: OperatorTable;
 
-  constructor(config: ServerConfig, io: Io, table: OperatorTable) {
+  constructor(config: ServerConfig, io: DispatcherIo, table: OperatorTable) {
     this.config = config;
     this.io = io;
     this.table = table;

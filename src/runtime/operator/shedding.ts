@@ -2,7 +2,7 @@ import type { Obstacles, OperatorFields } from '../../admin/operator-actions.ts'
 import type { ProcessStatus } from '../../admin/process-status.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { Connection } from '../../server/connection.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 import type { OperatorTable } from './dispatcher.ts';
 import { SHED_SECONDS_MAX, type ShedProgress } from './messages.ts';
 
@@ -25,11 +25,11 @@ interface Run {
 
 /** Serves `quoll shed`: closes a share of the client connections, at an even rate. */
 export class Shedding {
-  private readonly io: Pick<Io, 'clock' | 'logger'>;
+  private readonly io: Pick<Platform, 'clock' | 'logger'>;
   private readonly status: ProcessStatus;
   private run: Run | null = null;
 
-  constructor(io: Pick<Io, 'clock' | 'logger'>, status: ProcessStatus) {
+  constructor(io: Pick<Platform, 'clock' | 'logger'>, status: ProcessStatus) {
     this.io = io;
     this.status = status;
   }

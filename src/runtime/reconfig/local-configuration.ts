@@ -5,10 +5,12 @@ import type { EnsembleText, NamedServer } from '../../protocol/ensemble-text.ts'
 import { clientPartOf } from '../../protocol/server-line.ts';
 import { type Membership, membershipText } from '../../state/membership.ts';
 import type { ClientListener } from '../client-listener.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 import { quorumSockets } from '../roles/quorum-port.ts';
 import { binds, isLocalHost, type PublishedAddress } from './published-address.ts';
 import { applyChange, sameAddresses, withServerLines } from './server-lines.ts';
+
+type UpdaterIo = Pick<Platform, 'clock' | 'disk' | 'network' | 'logger' | 'rewriteFile'>;
 
 const RETRY_MS = 5_000;
 
@@ -18,7 +20,7 @@ type Memory = Pick<PeerMemory, 'trustsLog' | 'ownsLoggedLine' | 'ownLoggedLine'>
 export class LocalConfiguration {
   /** This server's line, once its quorum addresses are bound. */
   bound: NamedServer;
-  private readonly io: Io;
+  private readonly io: UpdaterIo;
   private readonly config: EnsembleConfig;
   private readonly peers: PeerListener;
   private readonly memory: () => Memory;
@@ -34,7 +36,7 @@ export class LocalConfiguration {
   private isClosed = false;
 
   constructor(
-    io: Io,
+    io: UpdaterIo,
     config: EnsembleConfig,
     peers: PeerListener,
     published: PublishedAddress,

@@ -9,7 +9,9 @@ import {
   type ServerLine,
 } from '../../protocol/server-line.ts';
 import { writePublishedLine } from '../../storage/published-line.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
+
+type PublishedAddressIo = Pick<Platform, 'clock' | 'disk' | 'network' | 'logger'>;
 
 const NOT_LOCAL = new Set(['EADDRNOTAVAIL', 'ENOTFOUND']);
 const RETRY_MS = 5_000;
@@ -37,7 +39,7 @@ export class PublishedAddress {
   line: ServerLine | null = null;
   /** The stored line is only another name of the bound address. Version 0.2.0 stored such lines. */
   isStoredAlias = false;
-  private readonly io: Io;
+  private readonly io: PublishedAddressIo;
   private readonly self: Surveyor & { readonly survey: Survey };
   private readonly dataDir: string;
   private stored = '';
@@ -45,13 +47,15 @@ export class PublishedAddress {
   private isStopped = false;
   private cancelRetry: () => void = () => {};
 
-  constructor(io: Io, self: PublishedAddress['self'], dataDir: string) {
+  constructor(io: PublishedAddressIo, self: PublishedAddress['self'], dataDir: string) {
     this.io = io;
     this.self = self;
     this.dataDir = dataDir;
   }
 
-  /** `isNew`: the server has just found its ensemble, so the addresses in the log are no other's. */
+  /**
+   * `isNew`: the server has just found its ensemble, so the addresses in the log are no other's.
+   */
   load(stored: string, isNew: boolean): void {
     this.stored = stored;
     this.isNew = isNew;
@@ -145,14 +149,17 @@ function hasSamePorts(a: ServerAddress, b: ServerAddress): boolean {
 }
 
 /** False if the operating system says that this machine has no such address. */
-export async function isLocalHost(io: Io, host: string): Promise<boolean> {
+export async function isLocalHost(io: PublishedAddressIo, host: string): Promise<boolean> {
   if (isWildcardHost(host)) return true;
   const result = await boundAddress(io, host);
   return !(result instanceof Error && 'code' in result && NOT_LOCAL.has(String(result.code)));
 }
 
 /** The address that listening on `host` binds, or the reason why it cannot be bound. */
-async function boundAddress({ network }: Io, host: string): Promise<string | Error> {
+async function boundAddress(
+  { network }: PublishedAddressIo,
+  host: string,
+): Promise<string | Error> {
   try {
     const listener = await network.listen({ host, port: 0, backlog: undefined }, () => null);
     await listener.close();

@@ -8,7 +8,7 @@ import { hasOtherVoters } from '../../paxos/configuration.ts';
 import { encodeHardState } from '../../paxos/hard-state.ts';
 import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 import type { Lineage } from '../lineage/lineage.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';
 import { completed } from './bootstrap.ts';
@@ -22,7 +22,7 @@ const PEERS_HAVE_DATA =
 
 interface ConversionOptions {
   readonly role: ReplicatedRole & { readonly lineage: Lineage };
-  readonly io: Io;
+  readonly io: Pick<Platform, 'clock' | 'logger' | 'stopped'>;
   readonly storage: Storage;
   readonly dataDir: string;
   readonly needsAllVoters: boolean;

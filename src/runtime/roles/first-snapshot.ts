@@ -5,7 +5,7 @@ import { startTask } from '../../io/scheduler.ts';
 import { isVoter } from '../../paxos/configuration.ts';
 import { SnapshotSpaceError } from '../../storage/install.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 import { isEmpty } from '../startup/history.ts';
 import { abortable } from './bootstrap.ts';
 import type { ReplicatedRole } from './replicated.ts';
@@ -16,7 +16,7 @@ import type { ReplicatedRole } from './replicated.ts';
  */
 export async function fetchFirstSnapshot(
   role: ReplicatedRole,
-  io: Io,
+  io: Pick<Platform, 'clock' | 'logger' | 'stopped'>,
   storage: Storage,
   recovered: Recovered,
 ): Promise<void> {

@@ -4,7 +4,7 @@ import { startTask } from '../../io/scheduler.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
 import { isLoopbackHost } from '../../protocol/server-line.ts';
 import type { Condition } from '../../server/service/state.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 
 /**
  * Finds a quorum port that only this machine can reach, as when Debian's /etc/hosts gives the
@@ -19,7 +19,7 @@ export class LoopbackWatch {
   constructor(
     { serverId, servers, timeouts }: Pick<EnsembleConfig, 'serverId' | 'servers' | 'timeouts'>,
     listener: LoopbackWatch['listener'],
-    { clock, datagrams }: Pick<Io, 'clock' | 'datagrams'>,
+    { clock, datagrams }: Pick<Platform, 'clock' | 'datagrams'>,
   ) {
     this.listener = listener;
     const hasOneAddress = servers.find(({ id }) => id === serverId)?.addresses.length === 1;

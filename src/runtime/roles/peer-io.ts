@@ -5,10 +5,21 @@ import { Rejections } from '../../cluster/transport/rejections.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import type { Network } from '../../io/network.ts';
 import { Turn } from '../../replica/turn.ts';
-import type { Io } from '../io.ts';
+import type { Platform, StartupResults, TestSettings } from '../io.ts';
+
+type PeerNetworkIo = Pick<
+  Platform,
+  'clock' | 'network' | 'ciphers' | 'secrets' | 'checksums' | 'logger'
+> &
+  Pick<StartupResults, 'keyFile' | 'peerSecurity' | 'guardListeners'> &
+  Pick<TestSettings, 'levelSupported'>;
 
 /** The I/O for peer connections, which are encrypted if the servers share a key. */
-export function createPeerIo(io: Io, configured: Timeouts, alwaysSecure = false): PeerIo {
+export function createPeerIo(
+  io: PeerNetworkIo,
+  configured: Timeouts,
+  alwaysSecure = false,
+): PeerIo {
   const { checksums, logger, clock, levelSupported } = io;
   const nowMs = (): number => clock.monotonicMs();
   const secured = io.peerSecurity?.network(io.network, alwaysSecure) ?? io.network;
@@ -28,7 +39,7 @@ export function createPeerIo(io: Io, configured: Timeouts, alwaysSecure = false)
   };
 }
 
-function peerNetwork(io: Io, nowMs: () => number): Network {
+function peerNetwork(io: PeerNetworkIo, nowMs: () => number): Network {
   const { keyFile, ciphers, network, checksums, secrets, logger } = io;
   if (keyFile === undefined) return network;
   if (ciphers === undefined)

@@ -3,7 +3,7 @@ import type { EnsembleConfig } from '../../config/server-config.ts';
 import { sleep } from '../../io/clock.ts';
 import type { ListenOptions } from '../../io/network.ts';
 import { isLoopbackHost, type ServerAddress } from '../../protocol/server-line.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 import { QuorumPortError } from '../system-errors.ts';
 
 const RETRY_MS = 1_000;
@@ -42,7 +42,7 @@ export function isWaitingForName(
 export async function openQuorumPort(
   listener: Pick<PeerListener, 'listenOn' | 'port'>,
   config: EnsembleConfig,
-  io: Pick<Io, 'clock' | 'logger' | 'stopped'>,
+  io: Pick<Platform, 'clock' | 'logger' | 'stopped'>,
 ): Promise<void> {
   const { serverId, servers } = config;
   const addresses = servers.find(({ id }) => id === serverId)?.addresses;

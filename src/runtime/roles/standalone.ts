@@ -8,11 +8,13 @@ import type { Configuration } from '../../paxos/configuration.ts';
 import { Turn } from '../../replica/turn.ts';
 import { HEALTHY } from '../../server/service/state.ts';
 import { configuredEndpoint, type GossipEndpoint } from '../gossip/meta.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 import type { Lineage } from '../lineage/lineage.ts';
 import type { StandalonePort } from '../lineage/standalone-port.ts';
 import type { Availability } from './availability.ts';
 import type { InstanceParts, Preparing, ServerRole } from './role.ts';
+
+type StandaloneIo = Pick<Platform, 'clock' | 'secrets'>;
 
 const CHECK_INTERVAL_MS = SCHEDULE.rivalCheck.periodMs;
 
@@ -27,10 +29,10 @@ export class StandaloneRole implements ServerRole {
   readonly trustsLog = false;
   readonly initialConfiguration: Configuration = LONE_CONFIGURATION;
   readonly lineage: Lineage | null;
-  private readonly io: Io;
+  private readonly io: StandaloneIo;
   private readonly port: StandalonePort | null;
 
-  constructor(io: Io, port: StandalonePort | null = null) {
+  constructor(io: StandaloneIo, port: StandalonePort | null = null) {
     this.io = io;
     this.port = port;
     this.lineage = port?.lineage ?? null;

@@ -7,13 +7,15 @@ import { discardSeed, seedOwnDirectory, writeSeed } from '../../datadir/seed.ts'
 import { type Configuration, encodeConfiguration } from '../../paxos/configuration.ts';
 import type { State } from '../../state/state.ts';
 import type { BootstrapGate } from '../archive/bootstrap-gate.ts';
-import type { Io } from '../io.ts';
+import type { Platform, TestSettings } from '../io.ts';
 import { abortable } from '../roles/bootstrap.ts';
 import type { MemberRole } from '../roles/member.ts';
 import type { ServerRole } from '../roles/role.ts';
 import type { CancelWindow } from './cancel.ts';
 import { createHistory, type Origin } from './create-history.ts';
 import type { Stage } from './stage.ts';
+
+type SeedIo = Platform & Pick<TestSettings, 'storageSizes'>;
 
 const EPOCH = 2 ** 32;
 const VERIFY_EVERY_MS = 200;
@@ -36,7 +38,7 @@ export interface Offer {
  */
 export async function seedMember(
   config: ServerConfig,
-  io: Io,
+  io: SeedIo,
   role: MemberRole,
   offer: Offer,
 ): Promise<void> {
@@ -49,7 +51,7 @@ export async function seedMember(
 /** Turns an offer into the start of a standalone server's history. */
 export async function seedStandalone(
   config: ServerConfig,
-  io: Io,
+  io: SeedIo,
   role: ServerRole,
   offer: Offer,
   gate: BootstrapGate | null,
@@ -81,7 +83,7 @@ function originOf({ seed, state, stage }: Offer, seeds: readonly Seed[]): Origin
 /** Gives an empty standalone server the archive's data, if it has any. */
 export async function restoreStandalone(
   config: ServerConfig,
-  io: Io,
+  io: SeedIo,
   gate: BootstrapGate,
   ifEmpty: Error | undefined,
 ): Promise<boolean> {
@@ -94,7 +96,7 @@ export async function restoreStandalone(
 
 async function bootstrapMember(
   config: ServerConfig,
-  io: Io,
+  io: SeedIo,
   role: MemberRole,
   offer: Offer,
 ): Promise<void> {
@@ -125,7 +127,7 @@ async function bootstrapMember(
 }
 
 async function negotiate(
-  io: Io,
+  io: SeedIo,
   role: MemberRole,
   offer: Offer,
 ): ReturnType<MemberRole['negotiate']> {
@@ -144,7 +146,7 @@ async function negotiate(
 /** Makes the staged data this server's first snapshot; null if it has to fetch one. */
 async function adopt(
   config: ServerConfig,
-  io: Io,
+  io: SeedIo,
   role: MemberRole,
   stage: Stage,
   { clusterId, configuration, handoff }: Ensemble,
@@ -177,7 +179,7 @@ function sameConfiguration(...configurations: [Configuration, Configuration]): b
  * The fence does not stop a ZooKeeper that is already running. A write that it acknowledges during
  * the wait is in the logs of a quorum, so a quorum of the servers fails here and none serves.
  */
-async function whileCurrent<T>({ clock }: Io, { verify }: Offer, task: Promise<T>): Promise<T> {
+async function whileCurrent<T>({ clock }: SeedIo, { verify }: Offer, task: Promise<T>): Promise<T> {
   if (verify === undefined) return task;
   let isSettled = false;
   let wake = (): void => {};

@@ -6,8 +6,11 @@ import { beginHistory, seedOwnDirectory, writeSeed } from '../../datadir/seed.ts
 import { replay } from '../../replica/replay.ts';
 import type { State } from '../../state/state.ts';
 import { chainHash } from '../../storage/record.ts';
-import type { Io } from '../io.ts';
+import type { Platform, TestSettings } from '../io.ts';
 import type { Stage } from './stage.ts';
+
+type CreateHistoryIo = Pick<Platform, 'clock' | 'disk' | 'secrets' | 'checksums' | 'memory'> &
+  Pick<TestSettings, 'storageSizes'>;
 
 /** Where the data of a new history is. */
 export type Origin =
@@ -45,7 +48,7 @@ export interface CreatedHistory {
 
 /** Writes the first snapshot of an ensemble or standalone server that starts with existing data. */
 export async function createHistory(
-  io: Io,
+  io: CreateHistoryIo,
   target: Directories,
   origin: Origin,
   creator: Creator,
@@ -74,7 +77,12 @@ export async function createHistory(
 }
 
 /** Gives the state its first zxid and its members. */
-function completed(io: Io, state: State, clusterId: Uint8Array, creator: Creator): State {
+function completed(
+  io: CreateHistoryIo,
+  state: State,
+  clusterId: Uint8Array,
+  creator: Creator,
+): State {
   const { firstZxid, genesis } = creator;
   state.zxid = Math.max(state.zxid, firstZxid);
   if (genesis === null) return state;

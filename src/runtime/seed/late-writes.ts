@@ -8,7 +8,9 @@ import type { Disk } from '../../io/disk.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { pathsOf, removeIfThere } from '../../storage/files.ts';
 import { readMarker, writeMarker } from '../../storage/marker.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
+
+type DetectorIo = Pick<Platform, 'clock' | 'disk' | 'logger'>;
 
 /** `ZXID LOG OFFSET`: where ZooKeeper's log ended when it was fenced. */
 const MARKER = 'zookeeper-end';
@@ -42,7 +44,7 @@ export function removeFencedEnd(disk: Disk, dataDir: string): Promise<void> {
  * only reports it: stopping would not bring those writes back, and would fail Quoll's clients too.
  */
 export class LateWrites {
-  private readonly io: Io;
+  private readonly io: DetectorIo;
   private readonly dataDir: string;
   private readonly directory: string;
   private readonly advice: string;
@@ -51,7 +53,7 @@ export class LateWrites {
   private cancel = (): void => {};
   private isStopped = false;
 
-  private constructor({ dataDir, dataLogDir }: ServerConfig, io: Io, end: FencedEnd) {
+  private constructor({ dataDir, dataLogDir }: ServerConfig, io: DetectorIo, end: FencedEnd) {
     this.io = io;
     this.dataDir = dataDir;
     this.directory = zooKeeperDirectories(dataDir, dataLogDir).logs;
@@ -63,7 +65,7 @@ export class LateWrites {
   }
 
   /** Throws if clients have written to ZooKeeper since the take-over. */
-  static async check(config: ServerConfig, io: Io, end: FencedEnd): Promise<LateWrites> {
+  static async check(config: ServerConfig, io: DetectorIo, end: FencedEnd): Promise<LateWrites> {
     const late = new LateWrites(config, io, end);
     await late.poll();
     if (late.watch.hasClientWrites) throw unusable(late.directory, HAS_WRITES, late.advice);

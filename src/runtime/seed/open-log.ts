@@ -1,7 +1,9 @@
 import type { ServerConfig } from '../../config/server-config.ts';
 import { listFiles, zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { sleep } from '../../io/clock.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
+
+type DetectorIo = Pick<Platform, 'clock' | 'disk' | 'probeWriters' | 'logger' | 'stopped'>;
 
 const POLL_MS = 20;
 /** A ZooKeeper that is exiting may free its port before its files. */
@@ -14,11 +16,11 @@ const UNKNOWN = "cannot check whether ZooKeeper's log is open";
  * transaction, and keeps the newest one open.
  */
 export class OpenLog {
-  private readonly io: Io;
+  private readonly io: DetectorIo;
   private readonly directory: string;
   private readonly logged = new Set<string>();
 
-  constructor({ dataDir, dataLogDir }: ServerConfig, io: Io) {
+  constructor({ dataDir, dataLogDir }: ServerConfig, io: DetectorIo) {
     this.io = io;
     this.directory = zooKeeperDirectories(dataDir, dataLogDir).logs;
   }

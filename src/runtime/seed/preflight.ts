@@ -10,7 +10,7 @@ import type { StorageError } from '../../storage/errors.ts';
 import { listIfThere } from '../../storage/files.ts';
 import { findZooKeeperData } from '../../storage/inventory.ts';
 import { ignoredZooKeeperFiles } from '../../storage/unloaded-data.ts';
-import type { Io } from '../io.ts';
+import type { Platform, TestSettings } from '../io.ts';
 
 const MIB = 1_048_576;
 const NEARLY_FULL = 0.8;
@@ -28,7 +28,8 @@ export function openReader(
     gunzip,
     memory,
     levelSupported,
-  }: Pick<Io, 'disk' | 'secrets' | 'gunzip' | 'memory' | 'levelSupported'>,
+  }: Pick<Platform, 'disk' | 'secrets' | 'gunzip' | 'memory'> &
+    Pick<TestSettings, 'levelSupported'>,
   onProgress: OnProgress,
 ): ZooKeeperReader {
   const directories = zooKeeperDirectories(dataDir, dataLogDir);

@@ -5,7 +5,7 @@ import { type Disk, isDiskError } from '../../io/disk.ts';
 import { StorageError } from '../../storage/errors.ts';
 import { pathsOf, removeIfThere } from '../../storage/files.ts';
 import { readMarker, writeMarker } from '../../storage/marker.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 import { removeStaleStage, type Stage } from './stage.ts';
 
 /** Written by the server: `ready`, or why it is not. */
@@ -18,7 +18,7 @@ const RETRY_MS = 5_000;
 
 interface PreloadOptions {
   readonly dataDir: string;
-  readonly io: Io;
+  readonly io: Pick<Platform, 'clock' | 'disk' | 'logger' | 'stopped'>;
   readonly reader: ZooKeeperReader;
   readonly stage: Stage;
   /** Loads the data; throws if it cannot be taken over. */

@@ -18,7 +18,7 @@ import { sleep } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
 import { pathsOf, removeIfThere } from '../../storage/files.ts';
 import { StagedSnapshot } from '../../storage/staged-snapshot.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 
 const MIB = 1_048_576;
 const HASH_BYTES = 32;
@@ -41,7 +41,7 @@ export function removeStaleStage(disk: Disk, dataDir: string): Promise<void> {
   return removeIfThere(disk, stagePath(dataDir));
 }
 
-type StageIo = Pick<Io, 'disk' | 'checksums' | 'clock' | 'secrets' | 'logger' | 'stopped'>;
+type StageIo = Pick<Platform, 'disk' | 'checksums' | 'clock' | 'secrets' | 'logger' | 'stopped'>;
 
 /**
  * Keeps a snapshot file in step with a running ZooKeeper, so that the cutover only completes it.

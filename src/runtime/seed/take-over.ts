@@ -16,7 +16,7 @@ import { pathsOf } from '../../storage/files.ts';
 import { removeIdentity } from '../../storage/identity.ts';
 import { fencePath, readFence, removeFence, writeFence } from '../../storage/zookeeper-fence.ts';
 import type { ClientListener } from '../client-listener.ts';
-import type { Io } from '../io.ts';
+import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import type { Offer } from './bootstrap.ts';
 import { type CancelWindow, syncClosedWindow } from './cancel.ts';
 import { type FencedEnd, readFencedEnd, writeFencedEnd } from './late-writes.ts';
@@ -25,6 +25,10 @@ import { BACKUP_ADVICE, inspect, openReader } from './preflight.ts';
 import { preload } from './preload.ts';
 import { rehearseHandshakes, rehearseQuorumPort } from './rehearsal.ts';
 import { removeStaleStage, Stage } from './stage.ts';
+
+type TakeOverIo = Platform &
+  Pick<StartupResults, 'security'> &
+  Pick<TestSettings, 'levelSupported'>;
 
 const PROGRESS_EVERY_MS = 5_000;
 const OUTDATED_BACKUPS = "backups of ZooKeeper's files will contain no writes after the take-over";
@@ -39,7 +43,7 @@ interface Ports {
 /** Fences and reads ZooKeeper's files, once ZooKeeper has released the client port. */
 export async function takeOver(
   config: ServerConfig,
-  io: Io,
+  io: TakeOverIo,
   ports: Ports,
   window: CancelWindow,
   preloads: boolean,
@@ -56,7 +60,7 @@ export async function takeOver(
 /** Records outside Quoll's directory that ZooKeeper's files are outdated from now on. */
 export async function completeTakeOver(
   { dataDir, dataLogDir }: ServerConfig,
-  { disk, logger }: Io,
+  { disk, logger }: TakeOverIo,
 ): Promise<void> {
   await removeStaleStage(disk, dataDir);
   await disk.syncDirectory(pathsOf(dataDir).own);
@@ -67,7 +71,7 @@ export async function completeTakeOver(
 
 async function loadAndFence(
   config: ServerConfig,
-  io: Io,
+  io: TakeOverIo,
   ports: Ports,
   window: CancelWindow,
   stage: Stage | null,
@@ -129,7 +133,11 @@ async function loadAndFence(
 }
 
 /** Also right before the fence: a certificate may have expired since the preflight. */
-async function rehearse(config: ServerConfig, io: Io, isZooKeeperRunning: boolean): Promise<void> {
+async function rehearse(
+  config: ServerConfig,
+  io: TakeOverIo,
+  isZooKeeperRunning: boolean,
+): Promise<void> {
   if (config.zkEnvAccessKeys.length > 0) {
     throw new CredentialsError(
       `the take-over would change access control, so ZooKeeper's files are left unfenced: only zkEnv.sh sets ${config.zkEnvAccessKeys.join(', ')}. Copy these settings to zoo.cfg, or remove them from zkEnv.sh`,
@@ -146,7 +154,7 @@ async function rehearse(config: ServerConfig, io: Io, isZooKeeperRunning: boolea
 }
 
 /** Returns the errors. */
-function logWarnings({ logger }: Io, findings: readonly Finding[]): Finding[] {
+function logWarnings({ logger }: TakeOverIo, findings: readonly Finding[]): Finding[] {
   for (const { severity, what, advice } of findings)
     if (severity === 'warning') logger.warn({ what, advice }, 'take-over warning');
   return findings.filter(({ severity }) => severity === 'error');
@@ -155,7 +163,7 @@ function logWarnings({ logger }: Io, findings: readonly Finding[]): Finding[] {
 /** Records the end of ZooKeeper's log. The result throws once the log has grown. */
 async function watchLog(
   { dataDir, dataLogDir }: ServerConfig,
-  { disk }: Io,
+  { disk }: TakeOverIo,
   end: FencedEnd,
 ): Promise<() => Promise<void>> {
   // An ensemble that lists this identity has compared the outdated seed, and must not be entered.
@@ -191,7 +199,7 @@ async function fence(
 /** A failure lifts a new fence. An earlier one stays, because peers may rely on that attempt. */
 async function fenceAndRead(
   config: ServerConfig,
-  { disk }: Io,
+  { disk }: TakeOverIo,
   reader: ZooKeeperReader,
   openLog: OpenLog,
   window: CancelWindow,
@@ -231,7 +239,7 @@ function stillRunning(dataDir: string, evidence: string): StorageError {
 }
 
 /** Also lets a signal interrupt a long load. */
-function progressLogger({ clock, logger, stopped }: Io): OnProgress {
+function progressLogger({ clock, logger, stopped }: TakeOverIo): OnProgress {
   let loggedMs = clock.monotonicMs();
   return ({ step, done, total }) => {
     stopped?.throwIfAborted();

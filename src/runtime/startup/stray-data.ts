@@ -3,14 +3,14 @@ import { DiskError } from '../../io/disk.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { takeInventory } from '../../storage/inventory.ts';
 import { strayFiles } from '../../storage/unloaded-data.ts';
-import type { Io } from '../io.ts';
+import type { Platform } from '../io.ts';
 
 const STRAY =
   'ignoring stray data in dataDir or dataLogDir; check both settings, then move that data away';
 
 /** Call after recovery, which may have moved the log to a new dataLogDir. */
 export async function warnOfStrayData(
-  io: Io,
+  io: Pick<Platform, 'disk' | 'checksums' | 'logger'>,
   { dataDir, dataLogDir }: ServerConfig,
 ): Promise<void> {
   try {
