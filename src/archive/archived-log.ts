@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { equalBytes } from '../base/bytes.ts';
 import { DecodeError } from '../base/reader.ts';
 import type { OnProgress } from '../datadir/progress.ts';
@@ -10,7 +11,7 @@ import { StorageError } from '../storage/errors.ts';
 import { GENESIS_HASH } from '../storage/record.ts';
 import { readSnapshotInfo } from '../storage/snapshot-file.ts';
 import { readSlices } from '../storage/snapshot-reader.ts';
-import type { Anchor, LogEntry } from '../storage/types.ts';
+import type { LogEntry } from '../storage/types.ts';
 import type { History } from './history.ts';
 import type { Digest, LogContent } from './log-object.ts';
 import { selectLogs } from './log-selection.ts';

@@ -1,8 +1,9 @@
+import type { Anchor } from '../base/anchor.ts';
 import { DecodeError, Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import { takeBytes } from '../cluster/transport/fields.ts';
 import { chainHash } from '../storage/record.ts';
-import type { Anchor, LogEntry } from '../storage/types.ts';
+import type { LogEntry } from '../storage/types.ts';
 import { type IndexObject, type Point, pointOf, samePoint } from './names.ts';
 import type { Objects } from './objects.ts';
 

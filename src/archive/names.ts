@@ -1,6 +1,6 @@
+import type { Anchor } from '../base/anchor.ts';
 import { hexOf } from '../base/bytes.ts';
 import type { ObjectStore } from '../io/object-store.ts';
-import type { Anchor } from '../storage/types.ts';
 
 /** The format is described in docs/internals/archive-format.md. */
 export const ROOT = 'v1';

@@ -1,5 +1,7 @@
 import type { Prng } from '../base/prng.ts';
 import type { Clock } from '../io/clock.ts';
+import type { AclEntry } from '../protocol/acl.ts';
+import { OPEN_ACL } from '../protocol/acl.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { isByteStream, readStream, type Sendable } from './byte-stream.ts';
 import { timeoutOf } from './call-errors.ts';
@@ -27,12 +29,11 @@ import { inspectAsJson } from './inspect.ts';
 import { Listeners, type ListenOptions } from './listeners.ts';
 import { type ChildrenWithData, getChildrenWithData, type Listing } from './listing.ts';
 import { Following, type FollowOptions } from './members.ts';
-import { OPEN_ACL } from './node-options.ts';
 import { OBSERVERS } from './observers.ts';
 import { type CreateOptions, type GetDataOptions, Operations } from './operations.ts';
 import { CALL_RULES, checkOptions, limitsOf } from './options.ts';
 import { getQuota, type Quota, type QuotaLimits, removeQuota, setQuota } from './quota.ts';
-import { type AclEntry, type NodeData, nothing } from './reply.ts';
+import { type NodeData, nothing } from './reply.ts';
 import type { StateChange } from './state-change.ts';
 import { StateStream } from './state-stream.ts';
 import {

@@ -1,6 +1,7 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import { ANY_VERSION } from '../base/znode-version.ts';
+import type { AclEntry } from '../protocol/acl.ts';
 import { encodeRecord } from '../protocol/codec.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { operations } from '../protocol/operations.ts';
@@ -13,7 +14,7 @@ import type { CallOptions, Engine } from './engine.ts';
 import { errorOf } from './errors.ts';
 import { type NodeOptions, newCreate } from './node-options.ts';
 import { checkOptions } from './options.ts';
-import { type AclEntry, nothing, readPath, readPathOfCreated, readStat } from './reply.ts';
+import { nothing, readPath, readPathOfCreated, readStat } from './reply.ts';
 
 export interface MultiVersion {
   /** The version that the znode must have. Default: any. */

@@ -1,8 +1,10 @@
-import { CreateMode, Err, Op, Perm } from '../protocol/constants.ts';
+import type { AclEntry } from '../protocol/acl.ts';
+import { OPEN_ACL } from '../protocol/acl.ts';
+import { CreateMode, Err, Op } from '../protocol/constants.ts';
 import type { ACL } from '../protocol/records.ts';
 import { Call, type Decode } from './core/call.ts';
 import { errorOf } from './errors.ts';
-import { type AclEntry, readCreated, readPath, readPathOfCreated } from './reply.ts';
+import { readCreated, readPath, readPathOfCreated } from './reply.ts';
 
 export interface NodeOptions {
   /**
@@ -21,8 +23,6 @@ export interface NodeOptions {
   /** Default: the client's `acl` option. */
   readonly acl?: readonly AclEntry[] | undefined;
 }
-
-export const OPEN_ACL: readonly AclEntry[] = [{ scheme: 'world', id: 'anyone', perms: Perm.all }];
 
 const MODES: readonly unknown[] = ['persistent', 'ephemeral', 'container'];
 const LARGEST_TTL_MS = 1_099_511_627_775;

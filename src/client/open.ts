@@ -3,6 +3,7 @@ import { Prng } from '../base/prng.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Diagnostics } from '../io/diagnostics.ts';
 import type { Network } from '../io/network.ts';
+import type { AclEntry } from '../protocol/acl.ts';
 import { AsyncLogin, type AsyncSaslMechanism } from './async-sasl.ts';
 import { Client } from './client.ts';
 import { parseConnectString } from './connect-string.ts';
@@ -12,7 +13,6 @@ import { Engine } from './engine.ts';
 import { ClientLog, LOGGER_RULE, type Logger } from './log.ts';
 import { credentialCall } from './operations.ts';
 import { checkOptions, type Given, Option, type Rules, satisfying } from './options.ts';
-import type { AclEntry } from './reply.ts';
 
 export interface Credential {
   readonly scheme: string;

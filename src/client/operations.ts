@@ -1,5 +1,6 @@
 import { Writer } from '../base/writer.ts';
 import { ANY_VERSION } from '../base/znode-version.ts';
+import type { AclEntry, Identity } from '../protocol/acl.ts';
 import { encodeRecord } from '../protocol/codec.ts';
 import { AddWatchMode, Err, Op, WatcherType } from '../protocol/constants.ts';
 import type { Stat } from '../protocol/records.ts';
@@ -32,9 +33,7 @@ import {
   satisfying,
 } from './options.ts';
 import {
-  type AclEntry,
   type CreatedNode,
-  type Identity,
   type NodeAcl,
   type NodeChildren,
   type NodeData,

@@ -1,10 +1,11 @@
+import { OPEN_ACL } from '../protocol/acl.ts';
 import { Op } from '../protocol/constants.ts';
 import { QUOTA_RULES } from './call-rules.ts';
 import { Call, type Decode } from './core/call.ts';
 import { absolutePath } from './core/request.ts';
 import type { CallOptions, Engine } from './engine.ts';
 import { NodeExistsError, NoNodeError, NotEmptyError } from './errors.ts';
-import { newCreate, OPEN_ACL } from './node-options.ts';
+import { newCreate } from './node-options.ts';
 import { checkOptions } from './options.ts';
 import { type NodeData, nothing, readNodeData, readStat } from './reply.ts';
 

@@ -1,4 +1,5 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
+import type { AclEntry, Identity } from '../protocol/acl.ts';
 import type { Stat } from '../protocol/records.ts';
 import type { Call } from './core/call.ts';
 import { relativePath } from './core/request.ts';
@@ -24,17 +25,6 @@ export interface CreatedNode {
   /** Includes the number of a sequential znode. */
   readonly path: string;
   readonly stat: Stat;
-}
-
-/** One identity of a connection. */
-export interface Identity {
-  readonly scheme: string;
-  readonly id: string;
-}
-
-/** An identity and its permissions: `perms` is a sum of {@link Perm} bits. */
-export interface AclEntry extends Identity {
-  readonly perms: number;
 }
 
 export interface NodeAcl {

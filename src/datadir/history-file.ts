@@ -6,6 +6,8 @@
  * file := crc:i32 version:i32 slot:i64 identity:buffer oldestZxid:i64 oldestCheck:i32 records
  * ```
  */
+
+import type { Anchor } from '../base/anchor.ts';
 import { equalBytes } from '../base/bytes.ts';
 import { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
@@ -13,7 +15,6 @@ import type { History } from '../history/history.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { type Disk, DiskError, isDiskError } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
-import type { Anchor } from '../paxos/entry.ts';
 import { pathsOf, removeIfThere, withFile, writeAll } from '../storage/files.ts';
 
 const VERSION = 1;
@@ -36,8 +37,8 @@ export interface SavedHistory {
 }
 
 /**
- * Saves the newest records that fit in `bytesMax`. The state must stay at `applied` meanwhile. There
- * is no fsync, since the file has a checksum.
+ * Saves the newest records that fit in `bytesMax`. The state must stay at `applied` meanwhile.
+ * There is no fsync, since the file has a checksum.
  */
 export async function saveHistory(
   place: HistoryPlace,

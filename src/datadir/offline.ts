@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import type { ProcessMemory } from '../base/memory-budget.ts';
 import { LONE_CONFIGURATION, LONE_SERVER_ID } from '../cluster/voters.ts';
 import type { Checksums } from '../io/checksums.ts';
@@ -13,7 +14,7 @@ import { findQuollData, type InventoryIo } from '../storage/inventory.ts';
 import { readMarker, writeMarker } from '../storage/marker.ts';
 import { openStorage, type Storage } from '../storage/storage.ts';
 import { isFormatted } from '../storage/superblock.ts';
-import type { Anchor, Identity, StorageOptions } from '../storage/types.ts';
+import type { Identity, StorageOptions } from '../storage/types.ts';
 import { misplacedQuollError } from '../storage/unloaded-data.ts';
 import { recover } from './recover.ts';
 import type { Pause } from './snapshot-loader.ts';

@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { configurationIn } from '../cluster/voters.ts';
 import { History } from '../history/history.ts';
 import type { Checksums } from '../io/checksums.ts';
@@ -6,7 +7,7 @@ import type { Secrets } from '../io/secrets.ts';
 import { NO_BALLOT } from '../paxos/ballot.ts';
 import { type BallotRange, extendRanges } from '../paxos/ballot-ranges.ts';
 import { type Configuration, hasOtherVoters } from '../paxos/configuration.ts';
-import { type Anchor, type Entry, EntryKind } from '../paxos/entry.ts';
+import { type Entry, EntryKind } from '../paxos/entry.ts';
 import { decodeHardState, type HardState, stateIn } from '../paxos/hard-state.ts';
 import { Quorums } from '../paxos/quorum.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';

@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { DecodeError, Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import { type Ancestor, descend } from '../cluster/lineage/ancestor.ts';
@@ -9,7 +10,7 @@ import { StorageError } from '../storage/errors.ts';
 import { withFile } from '../storage/files.ts';
 import { readSnapshotInfo, snapshotDamage } from '../storage/snapshot-file.ts';
 import { readSlices } from '../storage/snapshot-reader.ts';
-import type { Anchor, LogEntry } from '../storage/types.ts';
+import type { LogEntry } from '../storage/types.ts';
 import { refuseUnfinished } from '../storage/unfinished.ts';
 import { readAncestors } from './ancestors.ts';
 import { raiseAbove } from './epochs.ts';

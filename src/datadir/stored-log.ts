@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Disk, DiskFile } from '../io/disk.ts';
 import type { Secrets } from '../io/secrets.ts';
@@ -14,7 +15,7 @@ import { type FoundSegment, findSegments } from '../storage/segments.ts';
 import { readSnapshotInfo, SNAPSHOT_EXTENSION } from '../storage/snapshot-file.ts';
 import { readSlices } from '../storage/snapshot-reader.ts';
 import { readSuperblocks } from '../storage/superblock.ts';
-import type { Anchor, LogEntry } from '../storage/types.ts';
+import type { LogEntry } from '../storage/types.ts';
 import { seedOf } from './recover.ts';
 import { logDirOf } from './set-aside.ts';
 import { type Pause, SnapshotLoader } from './snapshot-loader.ts';

@@ -51,7 +51,7 @@ export type { MemberServer } from '../client/member-list.ts';
 export type { FollowOptions } from '../client/members.ts';
 export type { Multi, MultiCreated, MultiVersion } from '../client/multi.ts';
 export type { MultiRead, ReadResult } from '../client/multi-read.ts';
-export { type NodeOptions, OPEN_ACL } from '../client/node-options.ts';
+export type { NodeOptions } from '../client/node-options.ts';
 export {
   type ClientOptions,
   type Credential,
@@ -70,14 +70,7 @@ export type {
   WatchSelection,
 } from '../client/operations.ts';
 export type { Quota, QuotaLimits } from '../client/quota.ts';
-export type {
-  AclEntry,
-  CreatedNode,
-  Identity,
-  NodeAcl,
-  NodeChildren,
-  NodeData,
-} from '../client/reply.ts';
+export type { CreatedNode, NodeAcl, NodeChildren, NodeData } from '../client/reply.ts';
 export { type DigestMd5Options, digestMd5 } from '../client/sasl.ts';
 export type { StateChange } from '../client/state-change.ts';
 export type { CreateRecursiveOptions } from '../client/tree.ts';
@@ -91,6 +84,8 @@ export type {
   Tracer,
 } from '../io/diagnostics.ts';
 export type { Network, Peer, Stream, StreamHandler } from '../io/network.ts';
+export type { AclEntry, Identity } from '../protocol/acl.ts';
+export { OPEN_ACL } from '../protocol/acl.ts';
 export { Perm } from '../protocol/constants.ts';
 export type { Stat } from '../protocol/records.ts';
 export { Barrier } from '../recipes/barriers/barrier.ts';

@@ -1,5 +1,6 @@
+import type { Anchor } from '../base/anchor.ts';
 import { Core, type Counters } from './core.ts';
-import type { Anchor, Entry } from './entry.ts';
+import type { Entry } from './entry.ts';
 import { Exchanges } from './exchanges.ts';
 import type { Member, MemberId, Meta } from './member.ts';
 import { Membership } from './membership.ts';

@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { equalBytes } from '../base/bytes.ts';
 import {
   GOSSIP_AHEAD_BYTES,
@@ -5,7 +6,7 @@ import {
   GOSSIP_WINDOW_BYTES,
   GOSSIP_WINDOW_SLOTS,
 } from '../base/limits.ts';
-import type { Anchor, Entry } from './entry.ts';
+import type { Entry } from './entry.ts';
 
 export interface TailLimits {
   readonly windowBytes: number;

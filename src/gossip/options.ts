@@ -1,4 +1,5 @@
-import type { Anchor, Entry } from './entry.ts';
+import type { Anchor } from '../base/anchor.ts';
+import type { Entry } from './entry.ts';
 import type { MemberId, Meta } from './member.ts';
 
 /**

@@ -40,10 +40,6 @@ export class Roster {
     return this.buried.values();
   }
 
-  get tombstoneCount(): number {
-    return this.buried.size;
-  }
-
   find(id: MemberId): Member | undefined {
     return this.living.get(id);
   }

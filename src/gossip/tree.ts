@@ -1,6 +1,7 @@
+import type { Anchor } from '../base/anchor.ts';
 import { assert } from '../base/assert.ts';
 import type { Core } from './core.ts';
-import type { Anchor, Entry } from './entry.ts';
+import type { Entry } from './entry.ts';
 import { Feeding } from './feeding.ts';
 import { LogTail } from './log-tail.ts';
 import type { MemberId } from './member.ts';

@@ -42,6 +42,9 @@ export interface Stream {
   destroy(): void;
 }
 
+/** Returns the handler of a new connection, or null to close it at once. */
+export type AcceptStream = (stream: Stream) => StreamHandler | null;
+
 export interface Listener {
   readonly address: string;
   readonly port: number;
@@ -70,11 +73,7 @@ export interface Peer {
 }
 
 export interface Network {
-  /** `accept` returns the handler of the new stream, or null to close it at once. */
-  listen(
-    options: ListenOptions,
-    accept: (stream: Stream) => StreamHandler | null,
-  ): Promise<Listener>;
+  listen(options: ListenOptions, accept: AcceptStream): Promise<Listener>;
   /**
    * Dials a peer. Either `open` is called with the stream and returns its handler, or `failed` is
    * called, but never before `connect` has returned. The returned function cancels the dial, after

@@ -1,8 +1,9 @@
+import type { Anchor } from '../base/anchor.ts';
 import { assert } from '../base/assert.ts';
 import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from './ballot.ts';
 import { segmentsOf } from './configuration.ts';
 import type { Core } from './core.ts';
-import { type Anchor, chainEntries, type Entry } from './entry.ts';
+import { chainEntries, type Entry } from './entry.ts';
 import type {
   Accept,
   Accepted,

@@ -1,7 +1,8 @@
+import type { Anchor } from '../base/anchor.ts';
 import { DecodeError, type Reader } from '../base/reader.ts';
 import type { Writer } from '../base/writer.ts';
 import type { Ballot } from './ballot.ts';
-import type { Anchor, Unchained } from './entry.ts';
+import type { Unchained } from './entry.ts';
 import type { Message } from './messages.ts';
 
 /** A message's first byte. A number is never used again for something else. */

@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { assert } from '../base/assert.ts';
 import { SLOTS_RETAINED_MAX } from '../base/limits.ts';
 import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from './ballot.ts';
@@ -9,7 +10,7 @@ import {
   quorumsOf,
   segmentsOf,
 } from './configuration.ts';
-import { type Anchor, type ChainHash, type Entry, EntryKind } from './entry.ts';
+import { type ChainHash, type Entry, EntryKind } from './entry.ts';
 import { FreshBallots } from './fresh-ballots.ts';
 import { type HardState, stateIn } from './hard-state.ts';
 import type { Message } from './messages.ts';

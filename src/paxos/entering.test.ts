@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
+import type { Anchor } from '../base/anchor.ts';
 import { Writer } from '../base/writer.ts';
 import { NO_BALLOT } from './ballot.ts';
 import { beginStopSign, type Configuration } from './configuration.ts';
-import { type Anchor, type Entry, EntryKind } from './entry.ts';
+import { type Entry, EntryKind } from './entry.ts';
 import { Paxos } from './paxos.ts';
 import { NO_HASH, testChain } from './testing/chain.ts';
 import { loneOptions } from './testing/lone.ts';

@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { equalBytes } from '../base/bytes.ts';
 
 export const EntryKind = {
@@ -18,12 +19,6 @@ export interface Entry {
   readonly kind: number;
   readonly body: Uint8Array;
   /** SHA-256 over the predecessor's hash and this entry: equal hashes mean equal histories. */
-  readonly hash: Uint8Array;
-}
-
-/** A position in the log: a slot and the hash of its entry. Slot 0 precedes the first entry. */
-export interface Anchor {
-  readonly slot: number;
   readonly hash: Uint8Array;
 }
 

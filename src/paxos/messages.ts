@@ -1,5 +1,6 @@
+import type { Anchor } from '../base/anchor.ts';
 import type { Ballot } from './ballot.ts';
-import type { Anchor, Unchained } from './entry.ts';
+import type { Unchained } from './entry.ts';
 
 /** Every message carries its ballot and the sender's configuration id. */
 interface Base {
@@ -7,7 +8,9 @@ interface Base {
   readonly configurationId: number;
 }
 
-/** Asks whether the receiver would promise this ballot. Changes no state. See also `PromiseChecks`. */
+/**
+ * Asks whether the receiver would promise this ballot. Changes no state. See also `PromiseChecks`.
+ */
 export interface PreVote extends Base {
   readonly type: 'preVote';
   readonly accepted: Ballot;

@@ -1,10 +1,11 @@
+import type { Anchor } from '../base/anchor.ts';
 import { unreachable } from '../base/assert.ts';
 import { Acceptor, NO_PROBE } from './acceptor.ts';
 import { type Ballot, compareBallots, sameBallot } from './ballot.ts';
 import type { Configuration } from './configuration.ts';
 import { Core, type PaxosOptions } from './core.ts';
 import { Election, type Victory } from './election.ts';
-import { type Anchor, chainEntries, type Unchained } from './entry.ts';
+import { chainEntries, type Unchained } from './entry.ts';
 import { Leader } from './leader.ts';
 import type { Envelope, FromLeader, Message, Nack } from './messages.ts';
 import { emptyOutput, NOTHING, type Output } from './output.ts';

@@ -1,6 +1,7 @@
+import type { Anchor } from '../base/anchor.ts';
 import { assert } from '../base/assert.ts';
 import { equalBytes } from '../base/bytes.ts';
-import type { Anchor, Entry } from './entry.ts';
+import type { Entry } from './entry.ts';
 
 /**
  * The in-memory tail of the log: all undecided entries, and the decided ones that peers may still

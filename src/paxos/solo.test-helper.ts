@@ -1,9 +1,10 @@
+import type { Anchor } from '../base/anchor.ts';
 import { Writer } from '../base/writer.ts';
 import { type Ballot, NO_BALLOT } from './ballot.ts';
 import { beginStopSign, type Configuration } from './configuration.ts';
 import type { Core, PaxosOptions } from './core.ts';
 import type { Election } from './election.ts';
-import { type Anchor, type Entry, EntryKind } from './entry.ts';
+import { type Entry, EntryKind } from './entry.ts';
 import type { Message } from './messages.ts';
 import { emptyOutput, NOTHING, type Output } from './output.ts';
 import { Paxos } from './paxos.ts';
@@ -38,7 +39,9 @@ export function stopSignOf(next: Configuration): Uint8Array {
   return writer.written().slice();
 }
 
-/** A digit is the stop-sign of that configuration, `L` a long batch, and another letter one byte. */
+/**
+ * A digit is the stop-sign of that configuration, `L` a long batch, and another letter one byte.
+ */
 export function logOf(letters: string): Entry[] {
   let previous = NO_HASH;
   return [...letters].map((letter, i) => {

@@ -1,9 +1,10 @@
+import type { Anchor } from '../base/anchor.ts';
 import type { Clock } from '../io/clock.ts';
 import { type Slices, slicesOf } from '../io/slices.ts';
 import { type Expiry, SWEEPS_PER_TICK } from '../liveness/expiry.ts';
 import { Leases } from '../liveness/leases.ts';
 import type { Ballot } from '../paxos/ballot.ts';
-import { type Anchor, EntryKind, type Unchained } from '../paxos/entry.ts';
+import { EntryKind, type Unchained } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
 import { LEVEL_SUPPORTED, Level } from '../state/ensemble.ts';
 import type { Membership } from '../state/membership.ts';

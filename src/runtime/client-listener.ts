@@ -2,9 +2,9 @@ import { createFourLetterWords, type FourLetterWords } from '../admin/four-lette
 import type { ServerStatus } from '../admin/status.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import { ListenerSet } from '../io/listener-set.ts';
-import type { Stream, StreamHandler } from '../io/network.ts';
+import type { AcceptStream, Stream, StreamHandler } from '../io/network.ts';
 import type { ClientAddress, ServerLine } from '../protocol/server-line.ts';
-import { type Accept, EarlyConnection } from '../server/early-connection.ts';
+import { EarlyConnection } from '../server/early-connection.ts';
 import type { OperatorHandler } from '../server/operator-request.ts';
 import type { Platform, StartupResults } from './io.ts';
 import { writeLocalAccess } from './local-access.ts';
@@ -35,7 +35,7 @@ export class ClientListener {
   private readonly early = new Set<EarlyConnection>();
   private wanted: readonly ClientAddress[];
   private wantedSecure: readonly ClientAddress[];
-  private target: Accept | null = null;
+  private target: AcceptStream | null = null;
 
   constructor(config: ServerConfig, io: ClientListenerIo, status: ServerStatus) {
     this.config = config;
@@ -49,7 +49,7 @@ export class ClientListener {
       throw new Error('secureClientPort: TLS is not available in this process');
     }
     const unified = config.clientTls?.clientPortMode === 'unified' ? tls?.unified : undefined;
-    const accept: Accept = (stream) => this.accept(stream);
+    const accept: AcceptStream = (stream) => this.accept(stream);
     this.sockets = new ListenerSet(unified ?? io.clientNetwork ?? io.network, accept);
     this.secureSockets = new ListenerSet(tls?.secure ?? io.network, accept);
   }
@@ -143,7 +143,7 @@ export class ClientListener {
     if (error !== undefined && (this.sockets.first === undefined || lacksSecure)) throw error;
   }
 
-  attach(target: Accept): void {
+  attach(target: AcceptStream): void {
     this.target = target;
     for (const connection of [...this.early]) connection.transferTo(target);
   }

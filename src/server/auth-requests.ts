@@ -1,7 +1,8 @@
 import { IDENTITIES_BYTES_MAX, IDENTITIES_PER_CONNECTION_MAX } from '../base/limits.ts';
 import type { Reader } from '../base/reader.ts';
+import type { Identity } from '../protocol/acl.ts';
 import { Err } from '../protocol/constants.ts';
-import { ANY_SASL_USER, type Identities, type Identity, URI_SCHEME } from '../state/identities.ts';
+import { ANY_SASL_USER, type Identities, URI_SCHEME } from '../state/identities.ts';
 import { visibleUser } from './auth.ts';
 import type { Caller } from './caller.ts';
 

@@ -1,7 +1,8 @@
 import { equalBytes } from '../base/bytes.ts';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import type { Secrets } from '../io/secrets.ts';
-import { ANY_SASL_USER, type Identities, type Identity, URI_SCHEME } from '../state/identities.ts';
+import type { Identity } from '../protocol/acl.ts';
+import { ANY_SASL_USER, type Identities, URI_SCHEME } from '../state/identities.ts';
 
 const IDENTITY_CHARS_MAX = 256;
 

@@ -1,9 +1,7 @@
-import type { Stream, StreamHandler } from '../io/network.ts';
+import type { AcceptStream, Stream, StreamHandler } from '../io/network.ts';
 import { readWord, type WordHandler } from './handshake.ts';
 import { Input } from './input.ts';
 import { type OperatorHandler, readOperatorRequest } from './operator-request.ts';
-
-export type Accept = (stream: Stream) => StreamHandler | null;
 
 export interface EarlyConnectionOptions {
   readonly answerWord: WordHandler;
@@ -48,7 +46,7 @@ export class EarlyConnection implements StreamHandler {
   }
 
   /** Passes the stream, and the bytes read so far, to the replica's client port. */
-  transferTo(accept: Accept): void {
+  transferTo(accept: AcceptStream): void {
     if (this.isFinished) return;
     const { input, stream } = this;
     this.successor = accept(stream);

@@ -1,6 +1,7 @@
 import { loadConfig } from '../config/load.ts';
 import { formatProblem } from '../config/problem.ts';
 import type { ServerConfig } from '../config/server-config.ts';
+import type { Role } from '../protocol/server-line.ts';
 
 /** The port that servers of a simulation listen at for clients. */
 export const CLIENT_PORT = 2181;
@@ -12,8 +13,6 @@ export const SUPER_AUTH = 'super:quoll';
 /** The gossip key file, outside the data directory as in production. */
 export const KEY_FILE = '/etc/quoll/gossip.keys';
 export const KEY_LINES: string = `${'quoll'.repeat(9).slice(0, 42)}A=\n`;
-
-export type Role = 'participant' | 'observer';
 
 /** The members of an ensemble, with the ids from 1. */
 export interface Membership {

@@ -1,10 +1,11 @@
 import type { TraceFields } from '../io/memory/trace.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import type { RecordOf } from '../protocol/records.ts';
+import type { Role } from '../protocol/server-line.ts';
 import type { Actor } from './actor.ts';
 import type { Cluster } from './cluster.ts';
 import { textOf } from './commands.ts';
-import { type Role, serverLine } from './config.ts';
+import { serverLine } from './config.ts';
 import type { Call } from './history.ts';
 import type { SimServer } from './server.ts';
 

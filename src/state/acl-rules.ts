@@ -1,9 +1,10 @@
 import { equalConstantTime } from '../base/constant-time.ts';
+import type { AclEntry, Identity } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
-import type { Acl, AclEntry } from './acl.ts';
+import type { Acl } from './acl.ts';
 import { CommandFlag } from './command.ts';
 import { isDistinguishedName } from './distinguished-name.ts';
-import { ANY_SASL_USER, type Identities, type Identity } from './identities.ts';
+import { ANY_SASL_USER, type Identities } from './identities.ts';
 import { inCidr, isCidr } from './ip.ts';
 
 const LONG_ACL_ENTRIES = 32;

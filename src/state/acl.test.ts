@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { DecodeError } from '../base/reader.ts';
+import type { AclEntry } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
-import { Acl, type AclEntry, AclTable, decodeStoredAcl } from './acl.ts';
+import { Acl, AclTable, decodeStoredAcl } from './acl.ts';
 import { type AclClaim, expandAcl, permits, visibleEntries } from './acl-rules.ts';
 import { CommandFlag } from './command.ts';
 import { Identities } from './identities.ts';

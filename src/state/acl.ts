@@ -3,6 +3,7 @@ import { equalBytes } from '../base/bytes.ts';
 import { ACLS_BYTES_MAX } from '../base/limits.ts';
 import { DecodeError, Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
+import type { AclEntry } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
 import { hashBytes, LANE_HIGH, LANE_LOW, Sum64 } from './hash.ts';
 
@@ -10,12 +11,6 @@ import { hashBytes, LANE_HIGH, LANE_LOW, Sum64 } from './hash.ts';
 const ACL_OVERHEAD_BYTES = 512;
 /** More distinct ACLs than fit in memory, so a snapshot with a larger id is invalid. */
 const ACL_IDS_MAX = 67_108_864;
-
-export interface AclEntry {
-  readonly perms: number;
-  readonly scheme: string;
-  readonly id: string;
-}
 
 /** An access control list. Immutable except for `id`, which the table sets. */
 export class Acl {

@@ -1,14 +1,10 @@
 import { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
-
-export interface Identity {
-  readonly scheme: string;
-  readonly id: string;
-}
+import type { Identity } from '../protocol/acl.ts';
 
 /**
- * The scheme of the identity that `letAnySaslUserDoX` adds. It matches the `sasl` entry with its id,
- * but `auth` in an ACL does not expand to it.
+ * The scheme of the identity that `letAnySaslUserDoX` adds. It matches the `sasl` entry with its
+ * id, but `auth` in an ACL does not expand to it.
  */
 export const ANY_SASL_USER = 'sasl-any';
 

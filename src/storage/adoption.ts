@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { viewOf } from '../base/bytes.ts';
 import { StorageError } from './errors.ts';
 import { createWhole, hex16, listIfThere, removeIfThere, ZEROS } from './files.ts';
@@ -9,7 +10,7 @@ import type { Reserve } from './reserve.ts';
 import { SegmentScan } from './scan.ts';
 import { checkSegmentHeader, encodeSegmentHeader, SEGMENT_HEADER_BYTES } from './segment.ts';
 import type { PendingAdoption } from './superblock.ts';
-import type { Adoption, Anchor, LogEntry } from './types.ts';
+import type { Adoption, LogEntry } from './types.ts';
 
 /**
  * An adoption's entries are staged in a file with the layout of a segment. The adoption commits

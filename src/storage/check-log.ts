@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { equalBytes } from '../base/bytes.ts';
 import { stagedProblem } from './adoption.ts';
 import { compareWithBackup } from './advice.ts';
@@ -11,7 +12,7 @@ import { type ScanEnd, SegmentScan } from './scan.ts';
 import { SEGMENT_HEADER_BYTES, type Segment } from './segment.ts';
 import { type FoundSegment, findSegments } from './segments.ts';
 import type { PendingAdoption, Superblock } from './superblock.ts';
-import type { Anchor, SnapshotInfo } from './types.ts';
+import type { SnapshotInfo } from './types.ts';
 
 export interface Problem {
   readonly file: string;

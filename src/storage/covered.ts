@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { equalBytes } from '../base/bytes.ts';
 import type { DiskFile } from '../io/disk.ts';
 import { blocksOf, findHeader } from './find-header.ts';
@@ -5,7 +6,6 @@ import type { LogPlace } from './log-reading.ts';
 import { headerOffset, previousHashAt, type RecordHeader } from './record.ts';
 import type { SegmentScan } from './scan.ts';
 import type { FoundSegment } from './segments.ts';
-import type { Anchor } from './types.ts';
 
 /**
  * The index of the first segment that is needed after a snapshot of `slot`: the last one that

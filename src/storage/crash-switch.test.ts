@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import type { Anchor } from '../base/anchor.ts';
 import { sampleOf } from '../base/testing/runs.test-helper.ts';
 import { SimDisk } from '../io/memory/disk.ts';
 import { check } from './check.ts';
@@ -17,7 +18,7 @@ import {
   snapshotAtTail,
 } from './storage.test-helper.ts';
 import type { Storage } from './storage.ts';
-import type { Anchor, LogEntry, StorageOptions } from './types.ts';
+import type { LogEntry, StorageOptions } from './types.ts';
 
 /** Crash points per schedule; a long run sets 1 and more schedules. */
 const STRIDE = Number(process.env.QUOLL_CRASH_STRIDE ?? 8);

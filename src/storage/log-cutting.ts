@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { assert } from '../base/assert.ts';
 import { removeIfThere } from './files.ts';
 import { type LogPlace, readEntry, segmentOf } from './log-reading.ts';
@@ -5,7 +6,6 @@ import { eraseRange } from './loss.ts';
 import type { Reserve } from './reserve.ts';
 import { createSegment, SEGMENT_HEADER_BYTES, type Segment } from './segment.ts';
 import type { OpenSegment } from './supply.ts';
-import type { Anchor } from './types.ts';
 
 /** Removes and returns the oldest segment if it has no entry after `upToSlot`; otherwise null. */
 export function takeOldest(segments: Segment[], upToSlot: number): Segment | null {

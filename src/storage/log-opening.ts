@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { endAdoption, readStaged } from './adoption.ts';
 import { StorageError } from './errors.ts';
 import { appendAll, Log } from './log.ts';
@@ -12,7 +13,7 @@ import { findSegments } from './segments.ts';
 import type { LogStart } from './superblock.ts';
 import type { SuperblockStore } from './superblock-store.ts';
 import { openSegments } from './supply.ts';
-import type { Anchor, LogEntry, SnapshotInfo } from './types.ts';
+import type { LogEntry, SnapshotInfo } from './types.ts';
 
 const SEGMENT_BYTES_MAX = 16_777_216;
 

@@ -1,9 +1,10 @@
+import type { Anchor } from '../base/anchor.ts';
 import type { DiskFile } from '../io/disk.ts';
 import { type LogPlace, offsetBefore, segmentOf, unreadable } from './log-reading.ts';
 import { RECORD_HEADER_BYTES } from './record.ts';
 import { type ScannedEntry, SegmentScan } from './scan.ts';
 import type { Segment } from './segment.ts';
-import type { Anchor, LogEntry } from './types.ts';
+import type { LogEntry } from './types.ts';
 
 /** The live view of the log that a reader needs. */
 export interface ReadableLog {

@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { assert } from '../base/assert.ts';
 import { equalBytes, viewOf } from '../base/bytes.ts';
 import { LOG_BODY_BYTES_MAX } from '../base/limits.ts';
@@ -16,7 +17,7 @@ import { encodeHeader, headerOffset, RECORD_HEADER_BYTES } from './record.ts';
 import { forgetRecords, noteRecord, SEGMENT_HEADER_BYTES, type Segment } from './segment.ts';
 import type { LogStart } from './superblock.ts';
 import { type OpenSegment, openSegments, SegmentSupply, type SupplyOptions } from './supply.ts';
-import type { Anchor, LogEntry } from './types.ts';
+import type { LogEntry } from './types.ts';
 
 export type AppendDone = (error: Error | null) => void;
 export type LogOptions = Omit<

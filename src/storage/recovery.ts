@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { equalBytes } from '../base/bytes.ts';
 import type { DiskFile } from '../io/disk.ts';
 import { compareWithBackup } from './advice.ts';
@@ -20,7 +21,7 @@ import {
 import { type FoundSegment, findSegments, isUsed } from './segments.ts';
 import type { LogStart, SuperblockContent } from './superblock.ts';
 import type { SuperblockStore } from './superblock-store.ts';
-import type { Anchor, LogEntry, RecoveryReport, SnapshotInfo } from './types.ts';
+import type { LogEntry, RecoveryReport, SnapshotInfo } from './types.ts';
 
 export interface RecoveryOptions {
   readonly place: LogPlace;

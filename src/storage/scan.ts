@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { equalBytes, viewOf } from '../base/bytes.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { DiskFile } from '../io/disk.ts';
@@ -14,7 +15,7 @@ import {
   recordHash,
   zeroSectors,
 } from './record.ts';
-import type { Anchor, LogEntry } from './types.ts';
+import type { LogEntry } from './types.ts';
 
 /** Why no further record could be read. */
 export type ScanEnd =

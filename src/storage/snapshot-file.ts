@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import { equalBytes, viewOf } from '../base/bytes.ts';
 import { SNAPSHOT_CHUNK_BYTES_MAX } from '../base/limits.ts';
 import type { Checksums } from '../io/checksums.ts';
@@ -6,7 +7,7 @@ import { readAround } from './bad-sectors.ts';
 import { StorageError } from './errors.ts';
 import { hex16 } from './files.ts';
 import { getU64, setU64 } from './record.ts';
-import type { Anchor, SnapshotInfo } from './types.ts';
+import type { SnapshotInfo } from './types.ts';
 
 /**
  * A snapshot file: header, chunks, footer.

@@ -1,3 +1,4 @@
+import type { Anchor } from '../base/anchor.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Logger } from '../io/logger.ts';
@@ -12,12 +13,6 @@ export interface LogEntry {
   readonly kind: number;
   readonly body: Uint8Array;
   /** SHA-256 over the predecessor's hash and this entry: equal hashes mean equal histories. */
-  readonly hash: Uint8Array;
-}
-
-/** A position in the log: a slot and its entry's hash. Slot 0 precedes the first entry. */
-export interface Anchor {
-  readonly slot: number;
   readonly hash: Uint8Array;
 }
 

@@ -4,8 +4,9 @@
  */
 
 import { isWithin, parentPath } from '../base/path.ts';
+import { OPEN_ACL } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
-import { type Acl, entryText, OPEN_ACL } from './acl.ts';
+import { type Acl, entryText } from './acl.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { eachPaced } from './pace.ts';
 import { rulesOf } from './policy.ts';

@@ -1,15 +1,7 @@
+import type { AclEntry } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
 
-export interface AclEntry {
-  readonly scheme: string;
-  readonly id: string;
-  /** The bits of `Perm`. */
-  readonly perms: number;
-}
-
 export type Acl = readonly AclEntry[];
-
-export const OPEN_ACL: Acl = [{ scheme: 'world', id: 'anyone', perms: Perm.all }];
 
 const LETTERS = new Map<string, number>([
   ['c', Perm.create],

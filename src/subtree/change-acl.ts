@@ -1,6 +1,7 @@
 import { ANY_VERSION } from '../base/znode-version.ts';
+import type { AclEntry } from '../protocol/acl.ts';
 import { Err, Perm } from '../protocol/constants.ts';
-import { type Acl, type AclEntry, isSameAcl } from './acl.ts';
+import { type Acl, isSameAcl } from './acl.ts';
 import { isRedacted } from './digest.ts';
 import { requestError, SubtreeError, uncheckedAclError, unless } from './errors.ts';
 import { mapPaced, sortByPath } from './pace.ts';

@@ -7,9 +7,10 @@ import {
   versionAfter,
   versionBefore,
 } from '../base/znode-version.ts';
+import { OPEN_ACL } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
 import { NO_VERSION } from '../protocol/exact.ts';
-import { isSameAcl, OPEN_ACL } from './acl.ts';
+import { isSameAcl } from './acl.ts';
 import { type LowCounter, numberAfter, type PlannedCounter, planSteps } from './counters.ts';
 import { eachPaced } from './pace.ts';
 import { isSameData } from './read.ts';

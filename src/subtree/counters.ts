@@ -5,7 +5,7 @@
  */
 
 import { childPath } from '../base/path.ts';
-import { OPEN_ACL } from './acl.ts';
+import { OPEN_ACL } from '../protocol/acl.ts';
 import { unless } from './errors.ts';
 import type { StepOptions } from './steps.ts';
 import { type Change, requestBytes, type Tree } from './tree.ts';

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
-import type { Acl, AclEntry } from './acl.ts';
+import type { AclEntry } from '../protocol/acl.ts';
+import type { Acl } from './acl.ts';
 import { SubtreeError } from './errors.ts';
 
 /** The sizes of MD5, SHA-1, SHA-2 and SHA-3 hashes. */

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { OPEN_ACL } from './acl.ts';
+import { OPEN_ACL } from '../protocol/acl.ts';
 import { dumpLines, parseDump } from './dump-file.ts';
 
 const SAMPLE = readFileSync(new URL('testdata/version-1.dump', import.meta.url), 'utf8');

@@ -1,6 +1,6 @@
 /** Plans how `cp --follow` makes its destination equal to the source, before it follows. */
 
-import { OPEN_ACL } from './acl.ts';
+import { OPEN_ACL } from '../protocol/acl.ts';
 import { BATCH_CHANGES, batchesOf } from './batches.ts';
 import { type CheckedPlan, checkPlan, deletionsOf } from './check.ts';
 import { MIRROR_WINDOW } from './mirror.ts';

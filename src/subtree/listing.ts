@@ -1,10 +1,11 @@
 /** Reads the listing of a change stream that has details: a whole subtree as of one zxid. */
 import type { Reader } from '../base/reader.ts';
+import { OPEN_ACL } from '../protocol/acl.ts';
 import { ChangeCode, NOT_AT_END, SubscribeFlag } from '../protocol/changes.ts';
 import { decodeRecord } from '../protocol/codec.ts';
 import { CONTAINER_LIFETIME } from '../protocol/exact.ts';
 import type { RecordOf, Stat } from '../protocol/records.ts';
-import { type Acl, OPEN_ACL } from './acl.ts';
+import type { Acl } from './acl.ts';
 import { rebase } from './paths.ts';
 import { counterOf, type Data, type Lifetime, type LiveZnode } from './tree.ts';
 

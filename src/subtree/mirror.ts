@@ -7,7 +7,8 @@ import {
   latestVersion,
   versionAfter,
 } from '../base/znode-version.ts';
-import { type Acl, isSameAcl, OPEN_ACL } from './acl.ts';
+import { OPEN_ACL } from '../protocol/acl.ts';
+import { type Acl, isSameAcl } from './acl.ts';
 import { BATCH_CHANGES, batchesOf } from './batches.ts';
 import { isRedacted } from './digest.ts';
 import { hasCode, isInDoubt, RaceError, SubtreeError, unless } from './errors.ts';

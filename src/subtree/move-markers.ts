@@ -5,7 +5,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { childPath, nameOf } from '../base/path.ts';
-import { OPEN_ACL } from './acl.ts';
+import { OPEN_ACL } from '../protocol/acl.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { findZnode } from './read.ts';
 import type { Change, LiveZnode, Tree } from './tree.ts';

@@ -1,6 +1,7 @@
 import { isWithin, parentPath } from '../base/path.ts';
+import { OPEN_ACL } from '../protocol/acl.ts';
 import type { ExactAnnouncement } from '../protocol/exact.ts';
-import { isSameAcl, OPEN_ACL } from './acl.ts';
+import { isSameAcl } from './acl.ts';
 import { type Target, type Writes, writesOf } from './changes.ts';
 import { lacksHash } from './digest.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';

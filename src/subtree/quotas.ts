@@ -1,8 +1,8 @@
 /** Quotas are znodes below `/zookeeper/quota`, so a copy of a subtree does not include them. */
 
 import { childPath, nameOf, parentPath } from '../base/path.ts';
+import { OPEN_ACL } from '../protocol/acl.ts';
 import type { SubtreeLimit } from '../protocol/policy.ts';
-import { OPEN_ACL } from './acl.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { rebase } from './paths.ts';
 import { findZnode, readSubtree } from './read.ts';

@@ -4,8 +4,9 @@
  */
 
 import { parentPath } from '../base/path.ts';
+import type { AclEntry } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
-import { type Acl, type AclEntry, isSameAcl } from './acl.ts';
+import { type Acl, isSameAcl } from './acl.ts';
 import { hasCode, unless } from './errors.ts';
 import { eachPaced, mapPaced } from './pace.ts';
 import type { Change, Tree } from './tree.ts';

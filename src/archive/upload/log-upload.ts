@@ -1,4 +1,5 @@
-import type { Anchor, LogEntry } from '../../storage/types.ts';
+import type { Anchor } from '../../base/anchor.ts';
+import type { LogEntry } from '../../storage/types.ts';
 import { encodeLog, entryBytes, NO_DIGEST } from '../log-object.ts';
 import { type Point, pointOf, samePoint } from '../names.ts';
 import type { UploadOptions } from './source.ts';

@@ -1,3 +1,4 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { DecodeError, Reader } from '../../base/reader.ts';
@@ -5,7 +6,6 @@ import { Writer } from '../../base/writer.ts';
 import { takeBytes } from '../../cluster/transport/fields.ts';
 import { isDiskError } from '../../io/disk.ts';
 import { createWhole, pathsOf, removeIfThere, withFile, writeAll } from '../../storage/files.ts';
-import type { Anchor } from '../../storage/types.ts';
 import { POINT_HASH_BYTES, type Point, pointOf, samePoint } from '../names.ts';
 import type { UploadOptions } from './source.ts';
 import type { Trail } from './trail.ts';

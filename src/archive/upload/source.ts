@@ -1,8 +1,8 @@
+import type { Anchor } from '../../base/anchor.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { Anchor } from '../../storage/types.ts';
 import type { Digest } from '../log-object.ts';
 import type { Objects } from '../objects.ts';
 import type { Tuning } from '../tuning.ts';

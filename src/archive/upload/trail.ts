@@ -1,7 +1,7 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { GENESIS_HASH } from '../../storage/record.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { Anchor } from '../../storage/types.ts';
 import { POINT_HASH_BYTES, type Point, pointOf, samePoint } from '../names.ts';
 import type { Checkpoint } from './source.ts';
 

@@ -41,10 +41,6 @@ export class Upkeep {
     this.maintenance = new Maintenance(options, trail, writer, presence);
   }
 
-  get isUploadingSnapshot(): boolean {
-    return this.snapshot !== null;
-  }
-
   /** A server that has stopped uploading still sees its own snapshot through. */
   tick(isUploader: boolean): void {
     this.snapshot?.tick();

@@ -2,9 +2,9 @@
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { connect, LiveConfig, SharedMap } from '../../entry/client.ts';
+import { OPEN_ACL } from '../../protocol/acl.ts';
 import { addDeleteIfVersion, setDataIfVersion } from '../../recipes/common/conditional-writes.ts';
 import { TestRun } from '../../runtime/running-server.test-helper.ts';
-import { OPEN_ACL } from '../../subtree/acl.ts';
 import { changeAcls } from '../../subtree/change-acl.ts';
 import { treeOf } from '../../subtree/subtree.test-helper.ts';
 import { copySubtree } from '../../subtree/write.ts';

@@ -2,12 +2,13 @@ import { errorOf } from '../../base/error-of.ts';
 import type { SaslMechanism } from '../../client/core/sign-in.ts';
 import type { ClientOptions, Credential } from '../../client/open.ts';
 import { digestMd5 } from '../../client/sasl.ts';
+import type { Environment } from '../../config/shell-variables.ts';
 import { type KerberosOptions, kerberos } from '../../entry/kerberos.ts';
 import { environmentEntries } from '../../io/node/process-facts.ts';
 import { JaasError, parseJaas } from '../../security/jaas.ts';
 import { type DigestLogin, digestLogin, kerberosLogin } from '../../security/jaas-logins.ts';
 import { InvocationError } from '../exit-code.ts';
-import type { AuthArguments, Environment } from './options.ts';
+import type { AuthArguments } from './options.ts';
 
 export interface Authentication extends Pick<ClientOptions, 'auth' | 'sasl'> {
   /** The likely cause, should the server reject the SASL credentials. */

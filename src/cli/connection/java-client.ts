@@ -1,5 +1,6 @@
 import { splitDefine } from '../../config/jvm-flags.ts';
-import type { Environment, TlsArguments } from './options.ts';
+import type { Environment } from '../../config/shell-variables.ts';
+import type { TlsArguments } from './options.ts';
 
 /** These select what Quoll detects by itself, or say where Java writes its log. */
 const NEEDLESS = /^zookeeper\.(clientCnxnSocket|ssl\..*store\.type|log\.\w+|root\.logger)$/i;

@@ -1,8 +1,9 @@
+import type { Environment } from '../../config/shell-variables.ts';
 import type { Peer } from '../../io/network.ts';
 import { Dialer } from '../../io/node/dialer.ts';
 import { readFile } from '../../io/node/machine.ts';
 import { type Authentication, loadAuthentication } from './authentication.ts';
-import type { ConnectionArguments, Environment } from './options.ts';
+import type { ConnectionArguments } from './options.ts';
 import { loadTls } from './tls.ts';
 
 /** How a command reaches servers: pass it to `connectOnce`, or its network to `askWord`. */

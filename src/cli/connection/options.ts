@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import type { Environment } from '../../config/shell-variables.ts';
 import type { DialerTlsSource } from '../../io/node/dialer.ts';
 
 export interface TlsArguments {
@@ -31,8 +32,6 @@ export interface AuthArguments {
 }
 
 export type ConnectionArguments = TlsArguments & AuthArguments;
-
-export type Environment = Readonly<Record<string, string | undefined>>;
 
 const OPTIONS = {
   '--tls-ca <file>': 'trusted CAs, as PEM, PKCS#12 or JKS',

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { decodeTextFile } from '../../base/text-file.ts';
+import type { Environment } from '../../config/shell-variables.ts';
 import type { CommandTls, DialerTls, DialerTlsSource } from '../../io/node/dialer.ts';
 import {
   decodeKeyStore,
@@ -10,7 +11,7 @@ import {
   type StoreFile,
 } from '../../security/tls/key-store.ts';
 import { InvocationError } from '../exit-code.ts';
-import type { Environment, TlsArguments } from './options.ts';
+import type { TlsArguments } from './options.ts';
 
 interface Stores {
   readonly trustStore: StoreFile | null;

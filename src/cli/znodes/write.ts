@@ -2,7 +2,7 @@ import { JUTE_MAXBUFFER_DEFAULT } from '../../base/limits.ts';
 import { parentPath } from '../../base/path.ts';
 import { NodeExistsError, NoNodeError } from '../../client/errors.ts';
 import type { NodeOptions } from '../../client/node-options.ts';
-import type { AclEntry } from '../../client/reply.ts';
+import type { AclEntry } from '../../protocol/acl.ts';
 import type { Stat } from '../../protocol/records.ts';
 import { deleteSubtree } from '../../subtree/delete.ts';
 import { hasCode } from '../../subtree/errors.ts';

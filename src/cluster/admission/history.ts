@@ -1,6 +1,7 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import { rangesConflict } from '../../paxos/ballot-ranges.ts';
-import type { Anchor, Entry } from '../../paxos/entry.ts';
+import type { Entry } from '../../paxos/entry.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
 import type { PeerHistory } from '../catch-up/fetcher.ts';
 import type { PeerMemory } from './peer-memory.ts';

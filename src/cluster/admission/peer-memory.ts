@@ -1,3 +1,4 @@
+import type { Anchor } from '../../base/anchor.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import {
@@ -6,7 +7,7 @@ import {
   joinRanges,
   LEADERS_MAX,
 } from '../../paxos/ballot-ranges.ts';
-import type { Anchor, Entry } from '../../paxos/entry.ts';
+import type { Entry } from '../../paxos/entry.ts';
 import { hasGoneBack, highestWatermark, type Watermark } from '../../paxos/watermark.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { sameId } from '../transport/hello.ts';

@@ -1,10 +1,10 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { viewOf } from '../../base/bytes.ts';
 import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Checksums } from '../../io/checksums.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
 import type { BallotRange } from '../../paxos/ballot-ranges.ts';
-import type { Anchor } from '../../paxos/entry.ts';
 import type { Watermark } from '../../paxos/watermark.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { createWhole, pathsOf, withFile, writeAll } from '../../storage/files.ts';

@@ -1,9 +1,10 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import { type NamedServer, parseEnsemble } from '../../protocol/ensemble-text.ts';
+import { ID_BYTES } from '../../state/membership.ts';
 import { takeBytes } from '../transport/fields.ts';
 import { FrameType } from '../transport/frames.ts';
-import { ID_BYTES, Purpose } from '../transport/hello.ts';
+import { Purpose } from '../transport/hello.ts';
 import type { PeerListener } from '../transport/listener.ts';
 
 /** A member's reply to a joining observer. */

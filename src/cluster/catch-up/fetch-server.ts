@@ -1,9 +1,10 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { OBSERVER_FETCHES_MAX } from '../../base/limits.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import { putEntries } from '../../paxos/codec.ts';
-import type { Anchor, Entry } from '../../paxos/entry.ts';
+import type { Entry } from '../../paxos/entry.ts';
 import type { PeerMemory } from '../admission/peer-memory.ts';
 import { takeAddresses } from '../admission/used-addresses.ts';
 import { isDynamicObserver } from '../observers/origin.ts';

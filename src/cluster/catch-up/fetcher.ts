@@ -1,3 +1,4 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import { DiskError } from '../../io/disk.ts';
@@ -5,7 +6,7 @@ import type { Peer } from '../../io/network.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import { takeEntries } from '../../paxos/codec.ts';
-import type { Anchor, Unchained } from '../../paxos/entry.ts';
+import type { Unchained } from '../../paxos/entry.ts';
 import { putAddresses } from '../admission/used-addresses.ts';
 import { dial } from '../transport/dial.ts';
 import { takeAnchor, takeBallotRanges, takeBytes } from '../transport/fields.ts';

@@ -1,3 +1,4 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { Prng } from '../../base/prng.ts';
 import type { Meta } from '../../gossip/member.ts';
 import type { Change } from '../../gossip/output.ts';
@@ -11,7 +12,7 @@ import { World } from '../../io/memory/world.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
-import type { Anchor, Entry } from '../../paxos/entry.ts';
+import type { Entry } from '../../paxos/entry.ts';
 import { Turn } from '../../replica/turn.ts';
 import { chainHash, GENESIS_HASH } from '../../storage/record.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';

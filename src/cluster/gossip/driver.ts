@@ -1,3 +1,4 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { Prng } from '../../base/prng.ts';
 import type { Entry as Carried } from '../../gossip/entry.ts';
@@ -12,7 +13,7 @@ import type { Peer } from '../../io/network.ts';
 import { SCHEDULE } from '../../io/schedule.ts';
 import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
 import type { Secrets } from '../../io/secrets.ts';
-import type { Anchor, ChainHash, Entry } from '../../paxos/entry.ts';
+import type { ChainHash, Entry } from '../../paxos/entry.ts';
 import type { Flushable } from '../../replica/turn.ts';
 import type { PeerIo } from '../transport/listener.ts';
 import { addressText, parseAddress } from './address.ts';

@@ -1,7 +1,8 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import type { Entry as Carried } from '../../gossip/entry.ts';
 import type { Gossip } from '../../gossip/gossip.ts';
-import type { Anchor, Entry } from '../../paxos/entry.ts';
+import type { Entry } from '../../paxos/entry.ts';
 import { toCarried } from './entries.ts';
 
 /**

@@ -1,7 +1,7 @@
+import type { Anchor } from '../../base/anchor.ts';
 import type { Reader } from '../../base/reader.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import type { Writer } from '../../base/writer.ts';
-import type { Anchor } from '../../paxos/entry.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { addressesOfAll, putAddresses, takeAddresses } from '../admission/used-addresses.ts';
 import { putAnchor, takeAnchor } from '../transport/fields.ts';

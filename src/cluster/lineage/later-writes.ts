@@ -1,5 +1,6 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { Reader } from '../../base/reader.ts';
-import type { Anchor, Entry } from '../../paxos/entry.ts';
+import type { Entry } from '../../paxos/entry.ts';
 import { Op } from '../../protocol/constants.ts';
 import { openEntry } from '../../replica/pipeline/applier.ts';
 import { CommandHeader, CommandKind } from '../../state/command.ts';

@@ -1,7 +1,8 @@
+import type { Anchor } from '../../base/anchor.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import { type Ballot, compareBallots, NO_BALLOT } from '../../paxos/ballot.ts';
-import type { Anchor, Entry } from '../../paxos/entry.ts';
+import type { Entry } from '../../paxos/entry.ts';
 import { putBallot, takeBallot } from '../transport/fields.ts';
 
 /**

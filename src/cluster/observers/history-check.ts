@@ -1,5 +1,5 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { equalBytes, viewOf } from '../../base/bytes.ts';
-import type { Anchor } from '../../paxos/entry.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import { ObserverDigestCheck } from './observer-digest-check.ts';
 

@@ -1,9 +1,10 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { OBSERVERS_MAX } from '../../base/limits.ts';
 import type { Clock } from '../../io/clock.ts';
 import { SCHEDULE } from '../../io/schedule.ts';
 import { startTask } from '../../io/scheduler.ts';
-import type { Anchor, Entry } from '../../paxos/entry.ts';
+import type { Entry } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Greeting, type Hello, Purpose, sameId } from '../transport/hello.ts';

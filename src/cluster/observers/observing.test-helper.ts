@@ -1,8 +1,9 @@
+import type { Anchor } from '../../base/anchor.ts';
 import type { Reader } from '../../base/reader.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
-import type { Anchor, Entry, Unchained } from '../../paxos/entry.ts';
+import type { Entry, Unchained } from '../../paxos/entry.ts';
 import type { DigestCheck } from '../../replica/digests/digest-check.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import { areSubmittable } from '../../replica/pipeline/proposal-queue.ts';

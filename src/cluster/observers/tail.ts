@@ -1,5 +1,6 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { OBSERVER_TAIL_BYTES, OBSERVER_TAIL_SLOTS } from '../../base/limits.ts';
-import type { Anchor, Entry } from '../../paxos/entry.ts';
+import type { Entry } from '../../paxos/entry.ts';
 
 /** Contiguous entries, and the entry that they follow. */
 export interface Piece {

@@ -1,3 +1,4 @@
+import type { Anchor } from '../../base/anchor.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import { SCHEDULE } from '../../io/schedule.ts';
@@ -5,7 +6,6 @@ import { startTask } from '../../io/scheduler.ts';
 import type { SessionReport } from '../../liveness/messages.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
 import { takeEntries } from '../../paxos/codec.ts';
-import type { Anchor } from '../../paxos/entry.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { PeerPort } from '../../replica/peer-port.ts';
 import type { Chunk } from '../../replica/pipeline/outbox.ts';

@@ -1,7 +1,8 @@
 import type { Clock } from '../../io/clock.ts';
+import { ID_BYTES } from '../../state/membership.ts';
 import { Asker } from '../transport/ask.ts';
 import { FrameType } from '../transport/frames.ts';
-import { ID_BYTES, Purpose } from '../transport/hello.ts';
+import { Purpose } from '../transport/hello.ts';
 import type { Acceptance, PeerIo, PeerListener } from '../transport/listener.ts';
 import { type MemberAddress, nameOf } from './key-exchange.ts';
 

@@ -3,9 +3,10 @@ import type { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
 import { startTask } from '../../io/scheduler.ts';
+import { ID_BYTES } from '../../state/membership.ts';
 import { dial } from '../transport/dial.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
-import { ID_BYTES, Purpose } from '../transport/hello.ts';
+import { Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
 import type { KeyRing } from './key-ring.ts';
 

@@ -1,9 +1,9 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { SessionReport, Touch, Withheld } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import { type BallotRange, LEADERS_MAX } from '../../paxos/ballot-ranges.ts';
-import type { Anchor } from '../../paxos/entry.ts';
 import { DIGESTS_MAX, type StateDigest } from '../../replica/digests/digest-votes.ts';
 
 /** Touches in one frame. */

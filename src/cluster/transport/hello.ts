@@ -8,6 +8,7 @@ import {
   withHost,
 } from '../../protocol/server-line.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
+import { ID_BYTES } from '../../state/membership.ts';
 
 /** What a connection between replicas is for. */
 export const Purpose = {
@@ -53,7 +54,6 @@ export const ANYBODY = 0;
 const MAGIC = 0x51504552;
 /** The version of the peer protocol. Each side refuses a version that it does not know. */
 const VERSION = 1;
-export const ID_BYTES = 16;
 const NO_CLUSTER = new Uint8Array(ID_BYTES);
 
 /** The first frame on every connection between replicas. */

@@ -1,9 +1,10 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Peer, Stream, StreamHandler } from '../../io/network.ts';
 import { EMPTY_CLIENT_HELLO, TLS_ALERT } from '../../io/tls-probe.ts';
+import { ID_BYTES } from '../../state/membership.ts';
 import { AUTH_MESSAGE } from '../security/message-channel.ts';
 import { FrameStream, FrameType } from './frames.ts';
-import { encodeHello, type Hello, ID_BYTES, Purpose } from './hello.ts';
+import { encodeHello, type Hello, Purpose } from './hello.ts';
 import type { PeerIo } from './listener.ts';
 
 /** `quoll recover` waits for the check, and its request has a time limit. */

@@ -1,5 +1,5 @@
+import type { Identity } from '../../protocol/acl.ts';
 import { Op } from '../../protocol/constants.ts';
-import type { Identity } from '../../state/identities.ts';
 import type { OnProgress } from '../progress.ts';
 
 /** The error of the operations of a multi that another of its operations failed. */

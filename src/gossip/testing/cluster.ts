@@ -1,9 +1,10 @@
+import type { Anchor } from '../../base/anchor.ts';
 import type { Prng } from '../../base/prng.ts';
 import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { NO_HASH } from '../../paxos/testing/chain.ts';
 import { decodeFrame, encodeFrame, frameBytes } from '../codec.ts';
-import type { Anchor, Entry } from '../entry.ts';
+import type { Entry } from '../entry.ts';
 import type { Fact, MemberId, Role } from '../member.ts';
 import type { Envelope, Message } from '../messages.ts';
 import type { Tuning } from '../options.ts';

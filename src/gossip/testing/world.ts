@@ -1,6 +1,7 @@
+import type { Anchor } from '../../base/anchor.ts';
 import type { Prng } from '../../base/prng.ts';
 import { testChain } from '../../paxos/testing/chain.ts';
-import type { Anchor, Entry } from '../entry.ts';
+import type { Entry } from '../entry.ts';
 import type { MemberId, Meta, Role } from '../member.ts';
 import type { Envelope } from '../messages.ts';
 import type { Tuning } from '../options.ts';

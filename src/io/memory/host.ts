@@ -1,10 +1,8 @@
 import type { Prng } from '../../base/prng.ts';
-import type { Peer, Stream, StreamHandler } from '../network.ts';
+import type { AcceptStream, Peer } from '../network.ts';
 import type { Links } from './links.ts';
 import type { SimProcess } from './process.ts';
 import type { World } from './world.ts';
-
-export type Accept = (stream: Stream) => StreamHandler | null;
 
 /** A machine on the network. */
 export interface Host {
@@ -13,7 +11,7 @@ export interface Host {
   readonly network: HostNetwork;
   /** False: its power is off, nothing comes back from it. */
   isUp: boolean;
-  readonly ports: Map<number, { readonly process: SimProcess; readonly accept: Accept }>;
+  readonly ports: Map<number, { readonly process: SimProcess; readonly accept: AcceptStream }>;
   /** Those for packets, whose ports are others than those for streams. */
   readonly sockets: Map<number, BoundSocket>;
   readonly endpoints: Set<TcpSocket>;

@@ -1,6 +1,14 @@
 import type { Prng } from '../../base/prng.ts';
-import type { Listener, ListenOptions, Network, Peer, Stream, StreamHandler } from '../network.ts';
-import type { Accept, Host, HostNetwork } from './host.ts';
+import type {
+  AcceptStream,
+  Listener,
+  ListenOptions,
+  Network,
+  Peer,
+  Stream,
+  StreamHandler,
+} from '../network.ts';
+import type { Host, HostNetwork } from './host.ts';
 import { Links } from './links.ts';
 import { DIAL_AGAIN_US } from './pipe.ts';
 import type { SimProcess } from './process.ts';
@@ -98,7 +106,7 @@ export class SimNetwork implements Network {
     this.host = host;
   }
 
-  listen(options: ListenOptions, accept: Accept): Promise<Listener> {
+  listen(options: ListenOptions, accept: AcceptStream): Promise<Listener> {
     const { host, process } = this;
     const port = options.port === 0 ? host.nextPort++ : options.port;
     if (host.ports.has(port)) {

@@ -1,8 +1,9 @@
+import type { Anchor } from '../../base/anchor.ts';
 import type { Prng } from '../../base/prng.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Ballot } from '../ballot.ts';
 import { beginStopSign, type Configuration, quorumsOf } from '../configuration.ts';
-import { type Anchor, type Entry, EntryKind } from '../entry.ts';
+import { type Entry, EntryKind } from '../entry.ts';
 import type { Message } from '../messages.ts';
 import { ballotKey, check, checkQuorumsIntersect, Ghost } from './ghost.ts';
 import { type LinkFaults, Links, type Packet } from './links.ts';

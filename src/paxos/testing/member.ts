@@ -1,7 +1,8 @@
+import type { Anchor } from '../../base/anchor.ts';
 import type { Prng } from '../../base/prng.ts';
 import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from '../ballot.ts';
 import { type Configuration, configurationIn } from '../configuration.ts';
-import { type Anchor, type Entry, EntryKind } from '../entry.ts';
+import { type Entry, EntryKind } from '../entry.ts';
 import { stateIn } from '../hard-state.ts';
 import type { Message } from '../messages.ts';
 import type { Output, Write } from '../output.ts';

@@ -1,7 +1,8 @@
+import type { Anchor } from '../../base/anchor.ts';
 import type { Prng } from '../../base/prng.ts';
 import { NO_BALLOT } from '../ballot.ts';
 import type { Configuration } from '../configuration.ts';
-import type { Anchor, Entry } from '../entry.ts';
+import type { Entry } from '../entry.ts';
 import type { HardState } from '../hard-state.ts';
 import type { Write } from '../output.ts';
 import { NO_HASH } from './chain.ts';

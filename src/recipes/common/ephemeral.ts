@@ -8,8 +8,9 @@ import {
   NodeExistsError,
   NoNodeError,
 } from '../../client/errors.ts';
-import type { AclEntry, CreatedNode } from '../../client/reply.ts';
+import type { CreatedNode } from '../../client/reply.ts';
 import { isConnectionError } from '../../client/warnings.ts';
+import type { AclEntry } from '../../protocol/acl.ts';
 import { cleanUp } from './cleanup.ts';
 import { insistently, persistently, UNLIMITED } from './waiting.ts';
 

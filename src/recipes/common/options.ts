@@ -6,7 +6,7 @@ import {
   type Rules,
   satisfying,
 } from '../../client/options.ts';
-import type { AclEntry } from '../../client/reply.ts';
+import type { AclEntry } from '../../protocol/acl.ts';
 import { copyOf } from './copies.ts';
 
 export interface AclOptions {

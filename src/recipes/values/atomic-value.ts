@@ -10,8 +10,8 @@ import {
   SessionExpiredError,
   type ZooKeeperError,
 } from '../../client/errors.ts';
-import type { AclEntry } from '../../client/reply.ts';
 import { withOneDeadline } from '../../client/within.ts';
+import type { AclEntry } from '../../protocol/acl.ts';
 import {
   bytesOf,
   codecOf,

@@ -1,3 +1,4 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { parseAddress } from '../../cluster/gossip/address.ts';
 import { GossipDriver, type Incarnations } from '../../cluster/gossip/driver.ts';
@@ -8,7 +9,7 @@ import { TUNING } from '../../gossip/options.ts';
 import type { Change, ChangeKind } from '../../gossip/output.ts';
 import { DiskError } from '../../io/disk.ts';
 import { startTask } from '../../io/scheduler.ts';
-import type { Anchor, Entry } from '../../paxos/entry.ts';
+import type { Entry } from '../../paxos/entry.ts';
 import { serverOfTag } from '../../protocol/server-id.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Turn } from '../../replica/turn.ts';

@@ -1,7 +1,8 @@
+import type { Anchor } from '../../base/anchor.ts';
 import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
 import type { FetchTarget, SnapshotSink } from '../../cluster/catch-up/fetcher.ts';
 import type { BallotRange } from '../../paxos/ballot-ranges.ts';
-import type { Anchor, Unchained } from '../../paxos/entry.ts';
+import type { Unchained } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { GENESIS_HASH } from '../../storage/record.ts';
 import type { Storage } from '../../storage/storage.ts';

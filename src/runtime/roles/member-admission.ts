@@ -1,3 +1,4 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { sameAddress } from '../../cluster/admission/addresses.ts';
 import { Admission } from '../../cluster/admission/admission.ts';
 import { Directory } from '../../cluster/admission/directory.ts';
@@ -23,7 +24,7 @@ import type { Peer } from '../../io/network.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { sameBallot } from '../../paxos/ballot.ts';
 import { type Configuration, isVoter } from '../../paxos/configuration.ts';
-import { type Anchor, type Entry, EntryKind } from '../../paxos/entry.ts';
+import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Membership } from '../../state/membership.ts';
 import type { Lineage } from '../lineage/lineage.ts';

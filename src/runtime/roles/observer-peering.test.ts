@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import type { Anchor } from '../../base/anchor.ts';
 import { MemoryNetwork } from '../../cluster/transport/memory-network.test-helper.ts';
 import { peerTime } from '../../cluster/transport/peer-timeouts.test-helper.ts';
 import { DEFAULT_TIMEOUTS as timeouts } from '../../config/timeouts.ts';
@@ -6,7 +7,6 @@ import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
-import type { Anchor } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { Turn } from '../../replica/turn.ts';
 import type { Membership } from '../../state/membership.ts';

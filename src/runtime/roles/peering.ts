@@ -1,6 +1,6 @@
+import type { Anchor } from '../../base/anchor.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import type { Anchor } from '../../paxos/entry.ts';
 import type { PeerPort } from '../../replica/peer-port.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Condition } from '../../server/service/state.ts';

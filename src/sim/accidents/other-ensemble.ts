@@ -1,7 +1,8 @@
 import { hexOf } from '../../base/bytes.ts';
 import { isVoter } from '../../paxos/configuration.ts';
+import type { Role } from '../../protocol/server-line.ts';
 import { isMember } from '../budget.ts';
-import { CLIENT_PORT, type Role } from '../config.ts';
+import { CLIENT_PORT } from '../config.ts';
 import { History } from '../history.ts';
 import type { SimServer } from '../server.ts';
 import { act } from '../workload.ts';

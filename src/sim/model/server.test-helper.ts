@@ -1,3 +1,4 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { initialNotes } from '../../cluster/admission/initial-notes.ts';
 import { PeerMemory } from '../../cluster/admission/peer-memory.ts';
 import { Rollbacks } from '../../cluster/admission/rollbacks.ts';
@@ -7,7 +8,6 @@ import { SimClock } from '../../io/memory/clock.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import type { Configuration } from '../../paxos/configuration.ts';
-import type { Anchor } from '../../paxos/entry.ts';
 import type { Output } from '../../paxos/output.ts';
 import { Paxos } from '../../paxos/paxos.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';

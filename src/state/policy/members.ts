@@ -1,4 +1,5 @@
-import { type Identities, type Identity, URI_SCHEME } from '../identities.ts';
+import type { Identity } from '../../protocol/acl.ts';
+import { type Identities, URI_SCHEME } from '../identities.ts';
 import { parseCidr, parseOwnAddress } from '../ip.ts';
 
 /** `scheme:id`. A SPIFFE id may be written without `uri:`. */

@@ -1,8 +1,9 @@
 import fc from 'fast-check';
 import { utf8Encode } from '../../base/utf8.ts';
+import type { Identity } from '../../protocol/acl.ts';
 import { Op } from '../../protocol/constants.ts';
 import { CommandKind } from '../command.ts';
-import { Identities, type Identity } from '../identities.ts';
+import { Identities } from '../identities.ts';
 import {
   agesBody,
   type Entry,

@@ -1,6 +1,6 @@
+import type { Identity } from '../../protocol/acl.ts';
 import { Err, Op, Perm } from '../../protocol/constants.ts';
 import { ERR_GUARDED, GuardAction } from '../../protocol/exact.ts';
-import type { Identity } from '../identities.ts';
 import { ensure, type ModelNode, type PlainWrite, parentOf } from './model-parts.ts';
 import { modelPathIsValid } from './model-rules.ts';
 

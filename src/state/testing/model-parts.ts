@@ -1,6 +1,6 @@
+import type { Identity } from '../../protocol/acl.ts';
 import { Op } from '../../protocol/constants.ts';
 import { Level } from '../ensemble.ts';
-import type { Identity } from '../identities.ts';
 import type { Entry, Write } from './commands.ts';
 
 /** A command as plain values; `write` where there is a body of a client. */

@@ -1,8 +1,8 @@
 import { utf8Encode } from '../../base/utf8.ts';
+import type { Identity } from '../../protocol/acl.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import type { PolicyDocument } from '../../protocol/policy.ts';
 import type { NodeWriteOpcode } from '../../protocol/traits.ts';
-import type { Identity } from '../identities.ts';
 import { inCidr } from '../ip.ts';
 import { isWithin } from './model-guards.ts';
 import { ensure, type ModelNode, type PlainWrite, QUOTA, sizeOf } from './model-parts.ts';

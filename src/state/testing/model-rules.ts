@@ -1,4 +1,4 @@
-import type { Identity } from '../identities.ts';
+import type { Identity } from '../../protocol/acl.ts';
 import type { Entry } from './commands.ts';
 
 /**

@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import { type AclEntry, parseEntry } from '../../../subtree/acl.ts';
+import type { AclEntry } from '../../../protocol/acl.ts';
+import { parseEntry } from '../../../subtree/acl.ts';
 import { hashPasswords, lacksHash } from '../../../subtree/digest.ts';
 import type { AclItem } from '../api-types.ts';
 import type { Call } from '../call.ts';

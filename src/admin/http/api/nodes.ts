@@ -3,12 +3,13 @@ import { VERSION_MAX, VERSION_MIN } from '../../../base/znode-version.ts';
 import { CreateMode, Op } from '../../../protocol/constants.ts';
 import type { RecordOf } from '../../../protocol/records.ts';
 import { permsText } from '../../../subtree/acl.ts';
+import { isPath } from '../../../subtree/paths.ts';
 import type { AclItem, NodeAcl, Written, Znode } from '../api-types.ts';
 import type { Call } from '../call.ts';
 import { badRequest } from '../errors.ts';
 import { aclItems, aclOf, aclSchema } from './acl-schema.ts';
 import { type Route, route } from './route.ts';
-import { integerParameter, isPath, NOT_A_PATH, pathSchema, statOf, statSchema } from './schemas.ts';
+import { integerParameter, NOT_A_PATH, pathSchema, statOf, statSchema } from './schemas.ts';
 
 const OPEN_ACL = [{ scheme: 'world', id: 'anyone', perms: 'cdrwa' }];
 

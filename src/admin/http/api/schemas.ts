@@ -1,15 +1,10 @@
 import * as z from 'zod';
-import { isValidPath } from '../../../protocol/paths.ts';
 import type { RecordOf } from '../../../protocol/records.ts';
 import type { Row } from '../../../state/tree/layout.ts';
+import { isPath } from '../../../subtree/paths.ts';
 import { zxidHex } from '../../four-letter/format.ts';
 import type { Entry, NodeStat } from '../api-types.ts';
 import type { TreeView } from '../tree-view.ts';
-
-export function isPath(text: string): boolean {
-  const bytes = Buffer.from(text);
-  return isValidPath(bytes, 0, bytes.length);
-}
 
 export const NOT_A_PATH = 'must be a znode path such as /app/config';
 

@@ -4,8 +4,10 @@ import { Reader } from '../../../base/reader.ts';
 import { utf8Decode, utf8Encode } from '../../../base/utf8.ts';
 import { Writer } from '../../../base/writer.ts';
 import type { Disk } from '../../../io/disk.ts';
+import type { AclEntry } from '../../../protocol/acl.ts';
 import { Op, Perm } from '../../../protocol/constants.ts';
-import { type AclEntry, encodeAcl } from '../../../state/acl.ts';
+import type { SessionId } from '../../../replica/sessions/session-ids.ts';
+import { encodeAcl } from '../../../state/acl.ts';
 import { nextInPreorder } from '../../../state/tree/preorder.ts';
 import type { Tree } from '../../../state/tree/tree.ts';
 import { createWhole, writeAll } from '../../../storage/files.ts';
@@ -26,11 +28,6 @@ import { TreeBuilder } from '../tree-builder.ts';
 const OPTIONS = { seed: [1, 2] } as const;
 const OPEN = [{ perms: Perm.all, scheme: 'world', id: 'anyone' }];
 const START_MS = 1_700_000_000_000;
-
-export interface SessionId {
-  readonly high: number;
-  readonly low: number;
-}
 
 export interface CreateOptions {
   readonly owner?: SessionId;
