@@ -29,18 +29,19 @@ export interface ClientQuestionsOptions {
   readonly clusterId: Uint8Array;
   /** The ids of the other members. */
   readonly members: () => number[];
-  /** Null on a dynamic observer, which no server answers. */
+  /** The servers that this one may ask. Null on a dynamic observer, which no server answers. */
   readonly askable: AskableServers | null;
   /** The reason why a caller is no verified member of this ensemble, or null. */
   readonly refuse: (hello: Greeting) => Promise<string | null> | string | null;
 }
 
 /**
- * Asks and answers on the quorum port, with one short connection per question. The answers name all
- * clients, and one question ends a session, so the cluster id is not enough: a clone has it too.
+ * Carries requests about clients and sessions between servers. Asks and answers on the quorum port,
+ * with one short connection per question. The answers name all clients, and one question ends a
+ * session, so the cluster id is not enough: a clone has it too.
  */
 export class ClientQuestions {
-  /** Both values travel as JSON. */
+  /** Answers a peer's question. The question and the answer travel as JSON. */
   onQuestion: (question: unknown, from: QuestionSender) => Promise<unknown> = async () => null;
   readonly members: () => number[];
   readonly askable: AskableServers | null;

@@ -38,7 +38,10 @@ export interface SessionLookupOptions {
   readonly findLocal: (ids: readonly SessionId[]) => ConnectedSession[];
 }
 
-/** Asks and answers on the quorum port, with one short connection per question. */
+/**
+ * Finds the servers to which sessions are connected. Asks and answers on the quorum port, with one
+ * short connection per question.
+ */
 export class SessionLookup {
   private readonly options: SessionLookupOptions;
   private readonly asker: Asker;

@@ -69,7 +69,10 @@ export interface Surveyor extends Pick<Hello, 'serverId' | 'identity'> {
   readonly peerIo: PeerIo;
 }
 
-/** The latest answer, and its age, from each address. Every decision about joining reads it. */
+/**
+ * Polls other servers, and keeps the latest answer from each address, with its age. Every decision
+ * about joining reads it.
+ */
 export class Survey {
   isStopped = false;
   private readonly self: Surveyor;

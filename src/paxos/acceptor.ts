@@ -41,6 +41,7 @@ export class Acceptor {
   ticksSincePromise: number = Number.POSITIVE_INFINITY;
   /** The last slot that was reported to the leader as accepted. */
   private reported: Anchor | null = null;
+  /** The chunks of a leader's log that have arrived, and are adopted together with the last one. */
   private staging: Staging | null = null;
   /** The highest slot that the leader has reported as accepted by itself. */
   private leaderVote = 0;

@@ -30,7 +30,10 @@ export interface PaxosOptions {
   readonly heartbeatTicks: number;
   /** A follower starts an election after 1 to 1.5 times this many ticks without a leader. */
   readonly electionTicks: number;
-  /** Absent: the timeouts are fixed, and arriving bytes count without a limit. */
+  /**
+   * The bounds within which the timeouts adapt. Absent: the timeouts are fixed, and arriving bytes
+   * count without a limit.
+   */
   readonly patience?: PatienceOptions;
   /** Decided entries stay in memory for others up to this many bytes. */
   readonly retainBytes: number;
@@ -83,6 +86,7 @@ export class Core {
   readonly id: number;
   readonly slots: Slots;
   readonly patience: Patience;
+  /** The highest ballot that this replica has promised. */
   promised: Ballot;
   /**
    * The ballot under which the log was accepted in the configuration in force. A stop-sign resets
@@ -93,7 +97,10 @@ export class Core {
    * ballot would beat D's and entry 31 would be lost.
    */
   accepted: Ballot;
-  /** False once anything but the accepted ballot's leader has changed the log. */
+  /**
+   * Whether the log is a prefix of the log of the accepted ballot's leader. False once anything but
+   * that leader has changed it.
+   */
   inSync = true;
   /**
    * The log lost entries that may have been accepted in the configuration in force, so elections
@@ -102,14 +109,17 @@ export class Core {
   damaged: boolean;
   /** The log lost entries, and with them perhaps the stop-sign of the configuration in force. */
   lacksStopSign: boolean;
-  /** See `HardState.rolledBackIn`; 0 if no rollback is known. */
+  /**
+   * The earliest configuration whose leader can repair a rollback (`HardState.rolledBackIn`); 0 if
+   * no rollback is known.
+   */
   rolledBackIn: number;
   readonly freshBallots: FreshBallots = new FreshBallots();
   /** It neither promises nor campaigns, but still follows a leader. */
   isHeld: boolean;
   /** Peers that follow without a vote, whatever the configuration says. */
   readonly uncounted: Set<number> = new Set();
-  /** In force by what is known to be chosen here, delivered or not. */
+  /** The configuration in force by what is known to be chosen here, delivered or not. */
   configuration: Configuration;
   quorums: Quorums;
   /**
@@ -124,17 +134,20 @@ export class Core {
   roundSeen: number;
   /** The last slot that was output as decided. */
   delivered: number;
-  /** Up to here the log is on disk. */
+  /** The slot up to which the log is on disk. */
   durable: number;
-  /** See `Paxos.runAhead`. */
+  /** Whether chosen entries may be delivered before they are durable here; see `Paxos.runAhead`. */
   private mayRunAhead = false;
   output: Output = emptyOutput();
   /** Called when a configuration has come into force. */
   onConfiguration: () => void = () => {};
+  /** The highest slot that is known to be chosen. */
   private chosen: number;
   /** Storage has recorded a loss of entries. */
   private isLossOnDisk: boolean;
+  /** The number of the last disk write that was output. */
   private writesHandedOut = 0;
+  /** The number of the last disk write that has completed. */
   private writesDurable = 0;
   /** The write that persists the promise. */
   private promisedWrite = 0;
@@ -142,7 +155,9 @@ export class Core {
   private acceptedWrite = 0;
   /** The latest write that includes the hard state. */
   private stateWrite = 0;
+  /** The appends that are not durable yet, each with its last slot. */
   private readonly appends: PendingAppend[] = [];
+  /** The messages that must wait for a disk write before they are sent. */
   private readonly replies: Reply[] = [];
   /** Slots of stop-signs that are not in force. */
   private stopSigns: number[] = [];

@@ -40,12 +40,14 @@ export class Election {
   private readonly acceptor: Acceptor;
   private ballot: Ballot = NO_BALLOT;
   private ticks = 0;
+  /** The randomized election timeout that is running. */
   private dueTicks: number;
   private hadLeader = false;
   /** Added to each timeout, so that other voters campaign first. */
   private extraTicks = 0;
   /** The ticks that remain of `standBack`. */
   private standBackTicks = 0;
+  /** The voters that have granted the current pre-vote. */
   private readonly grants = new Set<number>();
   private readonly promises = new Map<number, Promised>();
   private readonly checks = new PromiseChecks();
@@ -55,6 +57,7 @@ export class Election {
   private readonly arriving = new Set<number>();
   /** The last round that has decided something here, or has been counted as a failed election. */
   private judgedRound: number;
+  /** The decided slot at the previous tick. */
   private decidedAtTick: number;
   /** The last pre-vote timed out, and no grant has arrived since. */
   private isUnanswered = false;

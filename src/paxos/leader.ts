@@ -19,17 +19,22 @@ export class Leader {
   /** The slot of its own first entry; 0 before it was proposed. */
   private openingSlot = 0;
   private readonly core: Core;
+  /** The replication progress of each peer. */
   private readonly progress = new Map<number, Progress>();
   /** Non-members that are joining. They receive the log and count toward no quorum. */
   private readonly learners = new Set<number>();
+  /** The number of the latest heartbeat. */
   private probe: number;
+  /** The number of the heartbeat that the latest request for confirmation needs. */
   private probeWanted = 0;
   private ticksSinceHeartbeat = 0;
+  /** The latest heartbeat that a quorum has answered. */
   private confirmed = 0;
   /** The latest request for endorsement that a quorum has answered. */
   endorsedRequest = 0;
   /** For `stuckTicks`, this probe has not been confirmed and no slot has been decided. */
   private awaitedProbe = 0;
+  /** The decided slot at the previous tick. */
   private decidedAtTick = 0;
   private stuckTicks = 0;
   /** The highest slot for which this replica has sent its own vote to a follower. */
@@ -106,7 +111,9 @@ export class Leader {
     return slot;
   }
 
-  /** Asks a quorum whether this ballot is still the highest; `confirmedProbe` will reach the result. */
+  /**
+   * Asks a quorum whether this ballot is still the highest; `confirmedProbe` will reach the result.
+   */
   confirm(): number {
     this.probeWanted = this.probe + 1;
     return this.probeWanted;

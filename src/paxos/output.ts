@@ -24,10 +24,16 @@ export type Write =
  * by the `written` call for that write, so `sends` may be sent at once.
  */
 export interface Output {
-  /** Numbered consecutively across outputs. `written` takes the last durable number. */
+  /**
+   * The disk writes to perform, numbered consecutively across outputs. `written` takes the last
+   * durable number.
+   */
   writes: Write[];
   sends: Envelope[];
-  /** Chosen, and durable here unless `Paxos.runAhead` is on. Apply them in this order. */
+  /**
+   * The entries to apply, in order. They are chosen, and durable here unless `Paxos.runAhead` is
+   * on.
+   */
   decided: Entry[];
   /**
    * The peer to fetch from, if this replica lacks decided entries that will not be pushed to it.

@@ -44,8 +44,11 @@ export class Patience {
   private readonly normalTicks: number;
   private readonly lateTicks: number;
   private readonly limits: PatienceOptions;
+  /** What has been measured of each peer, by server id. */
   private readonly contacts = new Map<number, Contact>();
+  /** The current tick. The fields that end in `At` are ticks too. */
   private now = 0;
+  /** When the latest sign of slowness occurred. */
   private slowAt = NEVER;
   /** When a delay last called for more than half of the current election timeout. */
   private neededAt = NEVER;

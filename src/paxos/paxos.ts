@@ -26,6 +26,7 @@ export class Paxos {
   private readonly core: Core;
   private readonly acceptor: Acceptor;
   private readonly election: Election;
+  /** The leader's state, or null while this replica does not lead. */
   private leading: Leader | null = null;
   private readonly learners = new Set<number>();
   /** Peers that have disconnected and sent nothing since. */

@@ -27,6 +27,7 @@ export function needsCheck(quorums: Quorums, candidate: number, promisers: numbe
  * A check is a pre-vote with a serial number in place of the replica, which every version echoes.
  */
 export class PromiseChecks {
+  /** The number of the latest check. */
   private serial = 0;
   /** For each promise, the first check after it, and the latest one that its sender answered. */
   private readonly spans = new Map<number, { readonly first: number; answered: number }>();

@@ -13,6 +13,7 @@ export class Slots {
   private readonly entries: Entry[] = [];
   /** Bytes of all bodies so far, up to and including each entry's. */
   private readonly ends: number[] = [];
+  /** The bytes of all bodies up to and including that of `base`. */
   private baseEnd = 0;
 
   constructor(base: Anchor, entries: readonly Entry[] = []) {

@@ -8,7 +8,10 @@ import { type Ballot, compareBallots } from './ballot.ts';
 export interface Watermark {
   readonly configurationId: number;
   readonly accepted: Ballot;
-  /** Decided and durable. Undecided entries do not count: decided ones may replace them. */
+  /**
+   * The last slot that is decided and durable. Undecided entries do not count: decided ones may
+   * replace them.
+   */
   readonly slot: number;
   readonly promised: Ballot;
 }

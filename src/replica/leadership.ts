@@ -51,6 +51,7 @@ export class Leadership {
   private readonly levelMax: number;
   private readonly conversionCommand: Uint8Array | null;
   private readonly reports: Confirmations;
+  /** The read index requests that wait for a quorum to confirm the leadership. */
   private readonly questions: Question[] = [];
   /** Requests that came before the opening was decided, when the decided slot was not yet known. */
   readonly earlyIndexRequests: Pick<Question, 'peer' | 'number'>[] = [];
@@ -63,6 +64,7 @@ export class Leadership {
    * Session timers start once this slot is applied; null if they have started or when not leading.
    */
   private startsAt: number | null = null;
+  /** The decided slot at the last sweep for expired sessions. */
   private sweptSlot = 0;
 
   constructor(options: {

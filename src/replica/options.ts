@@ -26,7 +26,10 @@ export interface ReplicaOptions {
   /** Shared with the peer connections, so that a turn's output is sent at its end. */
   readonly turn?: Turn;
   readonly sessionIds: SessionIds;
-  /** Differs between instances by more than one instance can count up; see `Outbox`. */
+  /**
+   * The number from which this instance counts its chunks. Differs between instances by more than
+   * one instance can count up; see `Outbox`.
+   */
   readonly firstNumber: number;
   /** Session reports and read index requests count from here. Default: 0. */
   readonly messageNumberBase?: number | undefined;
@@ -35,11 +38,11 @@ export interface ReplicaOptions {
   readonly heartbeatMs?: number;
   /** How long a new leader lets a reconfig wait for followers. Absent: not at all. */
   readonly reconfigSyncMs?: number;
-  /** See `LagLimit` and `WritePath`. Absent: no limit. */
+  /** ZooKeeper's `syncLimit`, for `LagLimit` and `WritePath`. Absent: no limit. */
   readonly syncLimitMs?: number;
   /** CommandFlag bits of this server's configuration, stamped into every command it leads. */
   readonly flags: number;
-  /** Absent: no append counts as slow. */
+  /** When an append counts as slow, and what happens then. Absent: none does. */
   readonly slowAppends?: SlowAppends;
   /** Looks up the identity of a non-member that follows this replica. */
   readonly identityOf: IdentityOf;

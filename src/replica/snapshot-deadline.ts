@@ -9,6 +9,7 @@ const SAMPLE_MS = 500;
 export class SnapshotDeadline {
   private readonly clock: Clock;
   private readonly endMs: number;
+  /** The first measurement, from which the rate of writing is estimated. */
   private sample: { readonly atMs: number; readonly bytesLeft: number } | null = null;
 
   /** `shutdownMs` is when the shutdown began. */

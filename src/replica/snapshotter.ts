@@ -50,6 +50,7 @@ const WRITTEN_SHARE = 0.85;
 /** A smaller snapshot is not worth replacing only because the state has shrunk. */
 const SHRUNK_BYTES_MIN = 8_388_608;
 
+/** Ends the writing of a snapshot that has been cancelled. */
 class CancelledError extends Error {}
 
 /**
@@ -68,10 +69,12 @@ export class Snapshotter {
   private readonly logBytesMax: number;
   /** Log bytes at the last failure: the next try comes after as much log again. */
   private failedAtBytes = 0;
+  /** Whether a snapshot has been requested, however little the log has grown. */
   private isWanted = false;
   /** Repairs requested, and how many of them a completed snapshot has covered. */
   private repairs = 0;
   private repaired = 0;
+  /** When the shutdown began, or null before that. */
   private shutdownMs: number | null = null;
   private isCancelled = false;
   private retryAtMs = Number.NEGATIVE_INFINITY;

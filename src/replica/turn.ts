@@ -11,9 +11,11 @@ export interface Flushable {
  */
 export class Turn {
   private readonly clock: Clock;
+  /** What has output to flush at the end of this turn. */
   private dirty: Flushable[] = [];
   /** An empty array that collects what becomes dirty during a flush. */
   private spare: Flushable[] = [];
+  /** The task that runs before the flushes. */
   private first: (() => void) | null = null;
   private scheduled = false;
   private isAwake = false;

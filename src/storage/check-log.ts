@@ -16,7 +16,7 @@ import type { SnapshotInfo } from './types.ts';
 
 export interface Problem {
   readonly file: string;
-  /** -1 when it concerns the file as a whole. */
+  /** The position in the file, or -1 if the problem concerns all of it. */
   readonly offset: number;
   /** Whether a standalone server refuses to start. Otherwise it repairs or ignores the problem. */
   readonly isFatal: boolean;
@@ -28,7 +28,7 @@ export interface LogReport {
   readonly found: readonly FoundSegment[];
   readonly problems: readonly Problem[];
   readonly entries: number;
-  /** 0 when the log is empty. */
+  /** The slot of the oldest entry, or 0 if the log is empty. */
   readonly firstSlot: number;
   readonly lastSlot: number;
 }
@@ -52,6 +52,7 @@ export function checkLog(place: LogPlace, context: Context): Promise<LogReport> 
   return new LogCheck(place, context).run();
 }
 
+/** Reads all segments of a log without changing them, and collects their problems. */
 class LogCheck implements LogReport {
   private readonly place: LogPlace;
   private readonly context: Context;

@@ -23,7 +23,7 @@ export interface CheckReport {
   readonly snapshots: SnapshotInfo[];
   readonly segments: number;
   readonly entries: number;
-  /** 0 when the log is empty. */
+  /** The slot of the oldest entry, or 0 if the log is empty. */
   readonly firstSlot: number;
   readonly lastSlot: number;
   /** Acknowledged entries may be missing, so an ensemble member does not vote. */

@@ -14,9 +14,12 @@ import { pathsOf } from './files.ts';
  * therefore changes nothing in `<dataDir>/quoll` unless that is the directory that storage opened.
  */
 export class GuardedDisk implements Disk {
-  /** For storage, which decides by itself what it may restore. */
+  /** The underlying disk, for storage, which decides by itself what it may restore. */
   readonly unguarded: Disk;
-  /** Set this to `Storage.isInPlace` whenever storage has been opened. */
+  /**
+   * Whether the path still leads to the directory that storage opened. Set this to
+   * `Storage.isInPlace` whenever storage has been opened.
+   */
   isInPlace: () => Promise<boolean> = () => Promise.resolve(true);
   private readonly own: string;
 

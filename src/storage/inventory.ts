@@ -36,7 +36,10 @@ export interface ZooKeeperDataFile extends DataFile {
 
 export interface ZooKeeperInventory {
   readonly files: readonly ZooKeeperDataFile[];
-  /** With a complete fence the files are outdated, and do not count as data. */
+  /**
+   * The fence of a take-over. With a complete fence the files are outdated, and do not count as
+   * data.
+   */
   readonly fence: Fence | null;
 }
 

@@ -45,12 +45,13 @@ export interface LogContent {
 export class Log {
   private readonly options: LogOptions;
   private readonly supply: SegmentSupply;
-  /** Oldest first. Preallocated segments are added when they are first used. */
+  /** The log's segments, oldest first. Preallocated segments are added when they are first used. */
   readonly segments: Segment[];
   private readonly reader: LogReader;
   private current: Segment;
   private file: DiskFile;
   private failure: Error | null = null;
+  /** The last entry that has been written. */
   private last: Anchor;
   /** Bytes of records appended since the log was opened. */
   bytesAppended = 0;
@@ -77,6 +78,7 @@ export class Log {
   rewrites = 0;
   /** True during a truncation or reset. */
   private isChanging = false;
+  /** The latest removal of segments. Removals run one at a time. */
   private removing: Promise<unknown> = Promise.resolve();
   /** Resolves when earlier segments have been synced and closed. */
   private leaving: Promise<void> = Promise.resolve();

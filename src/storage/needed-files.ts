@@ -34,7 +34,7 @@ export interface Losses {
  * server writes through open descriptors, so no write fails when its files are deleted.
  */
 export class NeededFiles {
-  /** The result of the last inspection. */
+  /** Whether the last inspection found no sign that the directories are still this server's. */
   isDetached = false;
   private readonly parts: StorageParts;
   private readonly ids: DirectoryIds;

@@ -12,7 +12,9 @@ export class Reserve {
   private readonly disk: Disk;
   private readonly directories: ReadonlySet<string>;
   readonly bytes: number;
+  /** How often the file has been deleted to free its space. */
   private releases = 0;
+  /** The latest creation or deletion of the file. They run one at a time. */
   private change: Promise<void> = Promise.resolve();
 
   constructor(disk: Disk, directories: readonly string[], bytes: number) {

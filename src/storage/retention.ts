@@ -31,7 +31,9 @@ export class Retention {
   /** Free space for a snapshot. A released reserve does not count, so this can be negative. */
   private spareBytes = 0;
   private watcher: SpaceWatcher | null = null;
+  /** The latest purge. Purges run one at a time. */
   private queue: Promise<void> = Promise.resolve();
+  /** The lowest number of kept snapshots that has been reported. */
   private lowestReported: number;
 
   constructor(parts: StorageParts, snapshots: Snapshots, log: Log, files: NeededFiles) {

@@ -31,10 +31,12 @@ const BLOCK_BYTES = 262_144;
 export class Scrubber {
   private readonly options: ScrubberOptions;
   private readonly stopTicking: () => void;
+  /** The current pass over all files, or null between passes. */
   private pass: AsyncGenerator<number, void, undefined> | null = null;
   private nextPassMs = Number.NEGATIVE_INFINITY;
   /** Bytes that may be read now. Negative after a read that exceeded the budget. */
   private budget = 0;
+  /** The reads in progress, or null. */
   private work: Promise<void> | null = null;
   private isStopped = false;
 

@@ -110,7 +110,10 @@ class BlockStream {
   private readonly file: ReadableFile;
   private readonly to: number;
   private readonly blockBytes: number;
-  /** Zero if one block holds the whole file, which saves memory for the usual small snapshot. */
+  /**
+   * The spare bytes before each block. Zero if one block holds the whole file, which saves memory
+   * for the usual small snapshot.
+   */
   private readonly headroom: number;
   /** The window; `at` is where the next byte to be used lies in it. */
   bytes: Uint8Array = new Uint8Array(0);

@@ -26,7 +26,7 @@ export interface SnapshotsOptions {
 /** The snapshots of one directory. One is written at a time. */
 export class Snapshots {
   private readonly options: SnapshotsOptions;
-  /** Oldest first. */
+  /** The snapshots in the directory, oldest first. */
   private known: SnapshotInfo[] = [];
   /** The number of open readers of each file. */
   private readonly pins = new Map<string, number>();

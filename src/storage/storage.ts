@@ -124,6 +124,7 @@ async function makeSure(disk: Disk, paths: Paths, store: SuperblockStore): Promi
   ]);
 }
 
+/** An open, locked data directory: its superblock, snapshots and log. */
 export class Storage {
   readonly report: RecoveryReport;
   readonly snapshots: Snapshots;
@@ -134,6 +135,7 @@ export class Storage {
   private readonly locks: readonly DirectoryLock[];
   private readonly superblock: SuperblockStore;
   private readonly readWarnings: Seldom;
+  /** True while a snapshot is being written. */
   private saving = false;
   /** True during an adoption, or while a snapshot replaces the log. */
   private changing = false;
@@ -142,6 +144,7 @@ export class Storage {
   /** The snapshot that was loaded; undefined before `loadSnapshot`. */
   private base: SnapshotInfo | null | undefined;
   private retention: Retention | null = null;
+  /** The log, or null until recovery has read it. */
   private opened: Log | null = null;
   private directoryIds: DirectoryIds = { own: null, log: null };
   private needed: NeededFiles | null = null;

@@ -25,12 +25,14 @@ export interface SuperblockPlace {
 export class SuperblockStore {
   private readonly place: SuperblockPlace;
   private readonly files: DiskFile[];
+  /** The newest superblock that is durable. */
   private block: Superblock;
   /**
    * The sequence number of the last attempted write. A failed write may have reached some copies,
    * so reusing its number would make two different superblocks look equal.
    */
   private sequence: number;
+  /** The latest write. Writes run one at a time. */
   private turn: Promise<unknown> = Promise.resolve();
 
   private constructor(place: SuperblockPlace, files: DiskFile[], block: Superblock) {

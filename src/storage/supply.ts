@@ -82,14 +82,19 @@ const READY_COUNT = 2;
  */
 export class SegmentSupply {
   private readonly options: SupplyOptions;
+  /** The preallocated segments, in the order of their use. */
   private readonly ready: OpenSegment[] = [];
   private nextSequence = 0;
   /** The size of the record that is waiting for a segment, or 0. */
   private wantedBytes = 0;
+  /** The allocation in progress, or null. */
   private work: Promise<void> | null = null;
   private releasing: Promise<void> = Promise.resolve();
   private stopRetrying: (() => void) | null = null;
-  /** Null unless this is the first second of a new log. */
+  /**
+   * Cancels the delay before a new log preallocates. Null unless this is the first second of a new
+   * log.
+   */
   private stopResting: (() => void) | null = null;
   /** The log is new, and its reserve has not been created yet. */
   private owesReserve: boolean;

@@ -52,7 +52,7 @@ export interface AdmissionOptions
 /** The process that is connected, or was connected last, under one server id. */
 interface Caller {
   readonly hello: Greeting;
-  /** Null until Paxos has been told. */
+  /** Whether Paxos counts this peer's vote, or null before Paxos has been informed. */
   isCounted: boolean | null;
   isConflicting: boolean;
   /** Its volume was last used in this ensemble, not in a clone. Null until it has said so. */
@@ -69,14 +69,16 @@ interface CheckedWelcome extends WelcomeNote {
 }
 
 /**
- * The one check on the peer port. A caller is refused, follows without a vote, or counts. It counts
- * if it is the verified process (`Processes`), its volume was last used in this ensemble, and its
- * history does not conflict with this one.
+ * Decides whether a caller on the peer port is refused, follows without a vote, or counts. It
+ * counts if it is the verified process (`Processes`), its volume was last used in this ensemble,
+ * and its history does not conflict with this one.
  */
 export class Admission implements Gate {
   private readonly options: AdmissionOptions;
   private readonly processes: Processes;
+  /** The peers that are connected to this server, by server id. */
   private readonly callers = new Map<number, Caller>();
+  /** The result of checking each welcome that a dialled peer has sent. */
   private readonly welcomes = new WeakMap<Welcome, CheckedWelcome>();
   private comparisons = 0;
   private pollsAfterMove = 0;
@@ -324,7 +326,9 @@ export class Admission implements Gate {
     replica.turn.wake();
   }
 
-  /** Once all voters have moved, a volume from the former addresses is a clone's or the source's. */
+  /**
+   * Once all voters have moved, a volume from the former addresses is a clone's or the source's.
+   */
   private finishMove(): void {
     const { memory, directory } = this.options;
     const { current, former } = memory.used;

@@ -43,6 +43,7 @@ interface DerivedAddresses {
  */
 export class Directory {
   private readonly options: DirectoryOptions;
+  /** The cached checksum of the latest membership. */
   private summed: { readonly membership: Membership; readonly checksum: number } | null = null;
   private cache: DerivedAddresses | null = null;
   /** The server lines as they are on disk now, which an operator edits before a rolling restart. */

@@ -33,9 +33,13 @@ interface Replay extends Pick<PeerNotes, 'ballots' | 'openings'> {
 export class PeerMemory {
   private readonly options: PeerMemoryOptions;
   private notes: PeerNotes;
-  /** Changed in place for each entry, and put into the notes when they are saved. */
+  /**
+   * The slots of the latest leaders. Changed in place for each entry, and put into the notes when
+   * they are saved.
+   */
   private ranges: BallotRange[];
   private hasNewSlots = false;
+  /** The notes as they were last saved. */
   private saved: PeerNotes | null = null;
   private savedMs: number;
   private isUrgent = true;

@@ -35,8 +35,11 @@ export interface ProcessesOptions {
  */
 export class Processes {
   private readonly options: ProcessesOptions;
+  /** The name of the verified process, by server id. */
   private readonly verified = new Map<number, string>();
+  /** When each server id was last probed. */
   private readonly probedMs = new Map<number, number>();
+  /** When a second process was last refused under each server id. */
   private readonly refusedMs = new Map<number, number>();
   private isStopped = false;
 

@@ -23,7 +23,7 @@ export interface PeerReport {
 
 /** What a member appends to its welcome. */
 export interface WelcomeNote {
-  /** Null unless it has seen the caller's replica vote before. */
+  /** What the sender remembers of the caller's votes, or null if it has seen none. */
   readonly remembered: Remembered | null;
   readonly used: UsedAddresses;
 }

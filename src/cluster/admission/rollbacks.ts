@@ -13,7 +13,10 @@ export interface RollbacksOptions {
   readonly paxos: Paxos;
   readonly memory: PeerMemory;
   readonly logger: Logger;
-  /** Without fsync a power failure shortens every log, which would disqualify all voters. */
+  /**
+   * Whether the log is synced. Without fsync a power failure shortens every log, which would
+   * disqualify all voters.
+   */
   readonly forceSync: boolean;
 }
 
@@ -24,7 +27,7 @@ export interface RollbacksOptions {
  */
 export class Rollbacks {
   private readonly options: RollbacksOptions;
-  /** Acknowledgements are frequent, so only the latest is kept and examined later. */
+  /** The latest acknowledgement of each voter. They are frequent, so they are examined later. */
   private readonly acknowledged = new Map<number, Accepted>();
   /** The latest configuration of a peer whose claim this process has believed. */
   believedConfigurationId = 0;

@@ -14,10 +14,11 @@ type Memory = Pick<PeerMemory, 'unconfirmed' | 'flush'>;
  */
 export class StartState {
   private readonly getMemory: () => Memory;
+  /** The watermark that was on disk when this process started. */
   private atStart: Watermark | null = null;
   private readonly confirmedBy = new Set<number>();
   private isEnded = false;
-  /** Null while the disk agrees with `memory.unconfirmed`. */
+  /** The save in progress, or null while the disk agrees with `memory.unconfirmed`. */
   private saving: Promise<void> | null = null;
 
   constructor(getMemory: () => Memory) {

@@ -15,7 +15,7 @@ const ADDRESSES_MAX = 32;
  */
 export interface UsedAddresses {
   readonly current: readonly string[];
-  /** Those before a move, until every voter has moved too, and those of `boundTo`. */
+  /** The addresses before a move, until every voter has moved too, and those of `boundTo`. */
   readonly former: readonly string[];
 }
 

@@ -21,7 +21,7 @@ export interface ArchiveRequest {
   readonly isCreator: boolean;
   /** The lowest epoch that a restored directory may begin with. */
   readonly epoch: number;
-  /** A directory that is formatted already cannot take a restored state. */
+  /** Whether the directory is formatted already. If so, it cannot take a restored state. */
   readonly isFormatted?: boolean;
   /** A voter has set aside an unused standalone history, which it may have uploaded. */
   readonly ranStandalone?: boolean;

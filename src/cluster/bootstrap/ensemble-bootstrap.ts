@@ -48,7 +48,7 @@ export interface EnsembleBootstrapOptions extends EmptyServer {
   /** Durably gives up the right to cancel a take-over. Absent: there is none. */
   readonly commit?: (() => Promise<void>) | undefined;
   readonly gate?: CreationGate | null;
-  /** A directory that is formatted already cannot take a restored state. */
+  /** Whether the directory is formatted already. If so, it cannot take a restored state. */
   readonly isFormatted?: boolean;
 }
 
@@ -60,9 +60,11 @@ export class EnsembleBootstrap {
   private readonly startedMs: number;
   /** Members of an existing ensemble that have dialled this server, and are not in its files. */
   private readonly unlisted = new Map<number, PeerAddress>();
+  /** The peers that have reached this server under its own id. */
   private readonly askedBy = new Set<number>();
   /** The fields with which each warning was last logged. */
   private readonly logged = new Map<string, string>();
+  /** When a member of an existing ensemble last dialled this server. */
   private contactedMs = Number.NEGATIVE_INFINITY;
   private ensembleSeenMs: number | null = null;
   private commitment: Commitment;
@@ -70,6 +72,7 @@ export class EnsembleBootstrap {
   private rounds = 0;
   private isOver = false;
   private stopAsking: () => void = () => {};
+  /** Ends the bootstrap with its result or an error. */
   private settle: (result: BootstrapResult | Error) => void = () => {};
 
   constructor(options: EnsembleBootstrapOptions) {

@@ -32,14 +32,14 @@ export interface BootstrapNote {
   readonly identity: Uint8Array;
   /** Its server lines, groups, weights and quorum sizes. */
   readonly text: string;
-  /** Null while there is no ensemble. */
+  /** The ensemble that the sender belongs to, or null while it has none. */
   readonly ensemble: Ensemble | null;
   readonly seed?: Seed | undefined;
-  /** See `EmptyServer`. */
+  /** The sender has set aside an unused standalone history; see `EmptyServer`. */
   readonly ranStandalone?: boolean | undefined;
-  /** Absent: committed. */
+  /** Whether the sender may still cancel its take-over. Absent: committed. */
   readonly commitment?: Commitment;
-  /** Absent: no archive, or an empty one. */
+  /** What the sender has seen in its archive. Absent: no archive, or an empty one. */
   readonly archive?: ArchiveView | undefined;
 }
 

@@ -19,7 +19,7 @@ const AHEAD_BYTES = 4_194_304;
 
 /** The log and snapshots that peers can fetch. */
 export interface FetchSource {
-  /** `Timeouts.fetchIdleMs`. */
+  /** How long a transfer may be idle: `Timeouts.fetchIdleMs`. */
   readonly idleMs: number;
   readonly clock: Clock;
   /** What slot 1 follows. */
@@ -87,6 +87,7 @@ export function serveFetches(
   });
 }
 
+/** Answers one peer's catch-up request with decided entries or a snapshot. */
 class Fetch implements FrameHandler {
   private readonly frames: FrameStream;
   private readonly source: FetchSource;
@@ -96,6 +97,7 @@ class Fetch implements FrameHandler {
   private readonly isDoubtful: (slot: number) => boolean;
   private isBusy = false;
   private isClosed = false;
+  /** Resumes the transfer when the connection's output has drained. */
   private room: () => void = () => {};
   private stopWaiting: () => void = () => {};
 

@@ -151,6 +151,7 @@ export class Fetcher {
   }
 }
 
+/** One attempt to fetch entries or a snapshot from one peer. */
 class Transfer implements FrameHandler {
   readonly peer: PeerAddress;
   /** Until the peer sends something after this time, a short silence ends the transfer. */
@@ -165,9 +166,13 @@ class Transfer implements FrameHandler {
   private stopWatching: () => void = () => {};
   private sink: SnapshotSink | null = null;
   private bytesLeft = 0;
-  /** Received frames are processed one at a time, because the disk is slower than the network. */
+  /**
+   * The processing of the received frames. They are handled one at a time, because the disk is
+   * slower than the network.
+   */
   private work: Promise<void> = Promise.resolve();
   private tasksLeft = 0;
+  /** Whether the transfer has brought entries or a snapshot. */
   private helped = false;
   private isOver = false;
 

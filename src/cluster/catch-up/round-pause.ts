@@ -15,7 +15,9 @@ const SPACE_CHECK_MS = 250;
 export class RoundPause {
   private readonly io: Pick<PeerIo, 'nowMs' | 'logger'>;
   private pauseMs = PAUSE_MS_MIN;
+  /** When the current pause began. */
   private sinceMs = 0;
+  /** When the free disk space was last checked. */
   private checkedMs = 0;
   /** The last failure for lack of space in this round. */
   private spaceError: DiskError | null = null;

@@ -50,7 +50,7 @@ export interface DriverOptions {
   readonly clusterId: Uint8Array;
   /** The address to listen on for packets and streams; undefined for all addresses. */
   readonly host: string | undefined;
-  /** 0 picks a free one. */
+  /** The port to listen on; 0 picks a free one. */
   readonly port: number;
   readonly keys: readonly Uint8Array[];
   /** This member's metadata, given the port that it listens on. */
@@ -83,8 +83,10 @@ export class GossipDriver implements Flushable {
   private readonly options: DriverOptions;
   private readonly publisher: LogPublisher;
   private keys: readonly Uint8Array[];
+  /** The core and its sockets, or null while the driver is not running. */
   private running: Running | null = null;
   private ticks: PeriodicTask | null = null;
+  /** Time in which the core got no ticks, because of a stall or a save. */
   private missedMs = 0;
   /** The highest durable incarnation. `isSaving` is set while a higher one is being written. */
   private saved = 0;

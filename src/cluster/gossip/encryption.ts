@@ -50,14 +50,21 @@ export interface EncryptionOptions {
  * in five days.
  */
 export class Encryption {
-  /** Raised when the member learns of a higher earlier one, for example after a disk restore. */
+  /**
+   * The incarnation in outgoing messages. Raised when the member learns of a higher earlier one,
+   * for example after a disk restore.
+   */
   incarnation: number;
   private readonly options: EncryptionOptions;
   private readonly salt: Uint8Array;
   private keys: readonly Uint8Array[] = [];
+  /** Whether plaintext messages are accepted. */
   private opensPlain = true;
+  /** The derived key for outgoing messages, or null to send plaintext. */
   private own: Uint8Array | null = null;
+  /** Counts the encrypted messages. */
   private number = 0;
+  /** A cache of the keys that were derived for other senders. */
   private readonly known = new Map<string, Uint8Array>();
 
   constructor(options: EncryptionOptions) {

@@ -42,6 +42,7 @@ export class OutStream implements FrameHandler {
   private readonly giveUp: () => void;
   private stream: FrameStream | null = null;
   private challenge: Uint8Array | null = null;
+  /** The number of the next frame, which is part of its associated data. */
   private index = 0;
   private queue: Message[] = [];
   private queuedBytes = 0;

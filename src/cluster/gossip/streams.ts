@@ -34,6 +34,7 @@ export class Streams {
   /** When an address may be tried again. */
   private readonly refused = new Map<string, number>();
   private readonly unauthenticated = new Set<FrameStream>();
+  /** The incoming connections that have authenticated. */
   private readonly known = new Set<FrameStream>();
   private readonly lots = new Prng(1);
   private listener: Listener | null = null;
@@ -160,6 +161,7 @@ class Incoming implements FrameHandler {
   private readonly challenge: Uint8Array;
   private readonly frames: Frames;
   private readonly hooks: IncomingHooks;
+  /** The number of the next frame, which is part of its associated data. */
   private index = 0;
 
   constructor(challenge: Uint8Array, frames: Frames, hooks: IncomingHooks) {

@@ -20,7 +20,7 @@ export interface PlacementOptions {
     handOver(to: number): boolean;
   };
   readonly logger: Logger;
-  /** Also of this server. */
+  /** The priority and health of a voter, which may be this server. */
   readonly candidacyOf: (serverId: number) => Candidacy;
 }
 
@@ -36,6 +36,7 @@ export class Placement {
   /** At the last check, this server led and a successor had a higher priority. */
   hasPreferredVoter = false;
   private readonly options: PlacementOptions;
+  /** The failed handovers to each voter, and the time of the last one. */
   private readonly failures = new Map<number, { readonly count: number; readonly atMs: number }>();
   /** On the leader: since when each successor has been healthy. */
   private healthySinceMs = new Map<number, number>();

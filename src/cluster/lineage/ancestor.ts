@@ -27,7 +27,7 @@ export interface Ancestor {
   readonly end: Anchor;
   /** Up to this slot, the entries are the same on all members of the ancestor. */
   readonly decidedSlot: number;
-  /** Of the member whose whole log was used; null for a backup, or a part of a log. */
+  /** The position of the member whose whole log was used; null for a backup, or a part of a log. */
   readonly position: Position | null;
   /** An ensemble has been formed in its place. Until then the successor is only data. */
   readonly hasFormed: boolean;

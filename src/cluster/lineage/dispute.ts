@@ -27,7 +27,7 @@ export interface Dispute extends JoinSettings {
   readonly members: readonly number[];
   /** While `quoll resolve` runs on it: the lines that the servers which give way need. */
   readonly linesToSet: readonly NumberedLine[];
-  /** Null until it has read its log. */
+  /** What its log shows about client writes since the split, or null until it has read the log. */
   readonly writes: WriteEvidence | null;
 }
 

@@ -27,7 +27,7 @@ const IS_RECOVERING = 0b1000;
 /** What a server tells about the history that it holds. */
 export interface LineageNote {
   readonly serverId: number;
-  /** Null while the server belongs to no ensemble. */
+  /** The id of the server's ensemble, or null while it belongs to none. */
   readonly clusterId: Uint8Array | null;
   /** The ids of its server lines. */
   readonly listed: readonly number[];
@@ -38,13 +38,16 @@ export interface LineageNote {
   readonly isDamaged: boolean;
   /** `quoll recover` has run on this process, and the new ensemble has not formed yet. */
   readonly isRecovering: boolean;
-  /** Null while it has a leader, and until it has loaded its data. */
+  /** How far its log has advanced. Null while it has a leader, and until it has loaded its data. */
   readonly position: Position | null;
-  /** Null from version 0.2.0. */
+  /** Facts about its volume, quorum and tree. Null from version 0.2.0. */
   readonly details: Details | null;
-  /** Null from versions before 0.4.0. */
+  /** Facts about its running process. Null from versions before 0.4.0. */
   readonly live: Live | null;
-  /** Absent unless it knows of another ensemble, and up to version 0.4.0. */
+  /**
+   * What it reports to `quoll resolve`. Absent unless it knows of another ensemble, and up to
+   * version 0.4.0.
+   */
   readonly dispute?: Dispute | undefined;
 }
 
@@ -54,9 +57,9 @@ export interface Details {
   readonly isAtHome: boolean;
   /** It has a leader, or reaches enough intact voters to elect one. */
   readonly hasQuorum: boolean;
-  /** See `siblingRank`. */
+  /** Its rank among the successors of one ancestor; see `siblingRank`. */
   readonly rank: number;
-  /** Of its last applied transaction. */
+  /** The zxid of its last applied transaction. */
   readonly zxid: number;
   readonly timeMs: number;
   readonly znodes: number;
@@ -84,7 +87,7 @@ export interface Rival {
   readonly address: string;
   /** The two ensembles name each other: they list the same quorum address, as text. */
   readonly isNamed: boolean;
-  /** False if only a member has reached it. */
+  /** Whether the sender has reached the rival itself. False if only a member has reached it. */
   readonly isFirstHand: boolean;
 }
 

@@ -11,7 +11,10 @@ export interface Side {
   readonly hasQuorum: boolean;
   /** The last transaction of its most advanced server, also a session's. Null if unreported. */
   readonly last: { readonly zxid: number; readonly timeMs: number; readonly znodes: number } | null;
-  /** Only for `quoll resolve`, and absent up to version 0.4.0. */
+  /**
+   * Whether clients have written to this side since the split. Only for `quoll resolve`, and absent
+   * up to version 0.4.0.
+   */
   readonly writesSinceSplit?: WritesAnswer;
 }
 

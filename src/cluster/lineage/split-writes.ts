@@ -36,7 +36,7 @@ export interface SearchedLog extends OwnLog {
  * this ensemble; without one, the split is this ensemble's own start.
  */
 export class WriteSearch {
-  /** Null until the first search has ended. */
+  /** The evidence from the latest search, or null until the first one has ended. */
   result: Omit<WriteEvidence, 'tailSlot'> | null = null;
   readonly splitSlot: number;
   private readonly record: Ancestor | undefined;

@@ -12,7 +12,7 @@ import {
 /** What one step leaves to the next. It exists only in memory. */
 export interface LineageState {
   readonly plan: ServicePlan;
-  /** See `ServiceFacts`. */
+  /** The time up to which `quoll resolve` has released the holds of all contacts. */
   readonly releasedMs: number;
   /**
    * A starting server looks for relatives before it votes or serves.

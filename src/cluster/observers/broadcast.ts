@@ -14,11 +14,14 @@ export interface Tree {
  * works, additional observers cost the voters nothing.
  */
 export class Broadcast {
+  /** Whether the log currently comes from the broadcast tree. */
   isUsed = false;
   private readonly tree: Tree;
   private readonly nowMs: () => number;
   private readonly lagMsMax: number;
+  /** When the broadcast tree may next be tried. */
   private trialAtMs: number;
+  /** The backoff before the next trial, which doubles with each failure. */
   private trialMs = TRIAL_MS_MIN;
   /** The slot that is missing, and since when; null: none is. */
   private missing: { readonly slot: number; readonly sinceMs: number } | null = null;

@@ -45,10 +45,11 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
   private isResting = false;
   private announcedSlot = 0;
   private pulledSlot = 0;
+  /** The numbers and sizes of the observer's chunks that are still in flight. */
   private readonly pending: Pending[] = [];
   private pendingBytes = 0;
   private isPaused = false;
-  /** What the observer was last told. */
+  /** Whether too few voters have disk space, as last sent to the observer. */
   private isQuorumFull = false;
 
   constructor(options: ObserverLinkOptions) {

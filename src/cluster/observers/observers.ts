@@ -42,6 +42,7 @@ export class Observers {
   private readonly links = new Map<number, ObserverLink>();
   private readonly tail: Tail;
   private stopChecks: () => void = () => {};
+  /** Consecutive checks at which this server could not send to the leader. */
   private unreachedChecks = 0;
   /** Why observers should use another server, because this one is not making progress. */
   private unavailableReason: string | null = null;

@@ -10,6 +10,7 @@ export interface Piece {
 
 /** The newest decided entries, for connected observers. Empty while there are none. */
 export class Tail {
+  /** The entry before the first one that is kept. */
   private base: Anchor;
   private entries: Entry[] = [];
   private bytes = 0;

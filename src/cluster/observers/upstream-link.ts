@@ -34,7 +34,10 @@ export class UpstreamLink implements FrameHandler {
   isFed = false;
   /** The member has reported that too few voters have disk space. */
   isQuorumFull = false;
-  /** Sent with every request for the leader. 0 until the member has announced one. */
+  /**
+   * The epoch of the member's relay. Sent with every request for the leader. 0 until the member has
+   * announced one.
+   */
   relayEpoch = 0;
   leaderId: number | null = null;
   ballot: Ballot = NO_BALLOT;

@@ -76,8 +76,11 @@ export class Upstream implements PeerPort, UpstreamListener {
   private wantedSlot = 0;
   private stopChecks: () => void = () => {};
   private checks = 0;
+  /** Consecutive checks at which the link led to the leader itself. */
   private checksAtLeader = 0;
+  /** Consecutive checks at which no leader was known. */
   private checksLeaderless = 0;
+  /** Consecutive checks at which `candidate` still waited for its welcome. */
   private checksUnwelcome = 0;
   /** The voter whose link broke last, which is skipped in the next attempt. */
   private gone: number | null = null;

@@ -5,7 +5,7 @@ import type { Probe } from './probe.ts';
 import { sameLine } from './server-lines.ts';
 
 interface Check {
-  /** With the identity of the connected server. */
+  /** The server line to check, with the identity of the connected server. */
   readonly member: Member;
   isProbing: boolean;
   answers: boolean;

@@ -18,7 +18,7 @@ export interface ServerView {
   readonly identity: Uint8Array;
   /** It follows this leader and has the recently decided slots on disk. */
   readonly isSynced: boolean;
-  /** Null if its files do not control the membership. */
+  /** The server lines in its files, or null if those do not control the membership. */
   readonly lines: ServerLines | null;
 }
 

@@ -15,11 +15,13 @@ export interface Prober {
   readonly process: Uint8Array;
 }
 
-/** `identity:16 level:i32 hasCluster:bool [clusterId:16] [process:16 configurationId:f64 [used]]` */
+/**
+ * `identity:16 level:i32 hasCluster:bool [clusterId:16] [process:16 configurationId:f64 [used]]`
+ */
 export interface ProbeReply {
   readonly identity: Uint8Array;
   readonly level: number;
-  /** Null if the data directory is empty. */
+  /** The id of the server's ensemble, or null if its data directory is empty. */
   readonly clusterId: Uint8Array | null;
   readonly process: Uint8Array | undefined;
   /** The configuration that it has applied; 0 if it has none or does not say. */

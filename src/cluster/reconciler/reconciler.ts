@@ -36,10 +36,13 @@ export class Reconciler {
   private readonly responders: Responders;
   private readonly newAddresses: NewAddresses;
   private readonly task: PeriodicTask;
+  /** A cache of the server lines in each peer's hello. */
   private readonly decoded = new WeakMap<Hello, ServerLines | null>();
   /** When this server proposed to replace each voter. */
   private readonly replacedMs = new Map<number, number>();
+  /** Since when each disconnected voter has been absent. */
   private absentSinceMs = new Map<number, number>();
+  /** The id of a replaced voter that is still catching up, or null. */
   private catchingUp: number | null = null;
   /** Decided at the previous tick; a follower that has it counts as synced. */
   private recentSlot = 0;

@@ -18,7 +18,7 @@ import { peerAddresses } from '../voters.ts';
 
 /** The membership that one server's configuration files ask for. */
 export interface ServerLines {
-  /** Without identities, number or version. */
+  /** The membership that the files ask for, without identities, number or version. */
   readonly desired: Membership;
   /** Unchanged since a time when files did not control the membership, so possibly outdated. */
   readonly isInherited: boolean;
@@ -67,8 +67,9 @@ export function decodeServerLines(bytes: Uint8Array | undefined): ServerLines | 
 }
 
 /**
- * Compares everything that files can say. A wildcard host matches any host. If `a` is from the files
- * of `owner`, that line only says where it binds, unless no other server could give its address.
+ * Compares everything that files can say. A wildcard host matches any host. If `a` is from the
+ * files of `owner`, that line only says where it binds, unless no other server could give its
+ * address.
  */
 export function sameLines(a: Membership, b: Membership, owner?: number): boolean {
   const bindsOnly = a.members.length > 1 ? owner : undefined;

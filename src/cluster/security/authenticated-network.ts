@@ -55,6 +55,7 @@ export function authenticatedNetwork(network: Network, options: AuthenticationOp
 
 const CLOSED = 'the connection closed during the handshake; see the log of the peer';
 
+/** A connection between servers that runs the quorum authentication before it carries data. */
 class AuthenticatedStream implements Stream, StreamHandler {
   handler: StreamHandler | null = null;
   hasReceived = false;

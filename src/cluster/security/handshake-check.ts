@@ -32,9 +32,9 @@ interface Link {
 }
 
 /**
- * Open connections outlive their credentials, so unusable new credentials would show only after a
- * restart. This tries a new connection to each connected peer when the credentials change. It has
- * no timer: each keepalive on the open connection repeats a failed attempt.
+ * Tries a new connection to each connected peer when the credentials change. Open connections
+ * outlive their credentials, so unusable new credentials would otherwise show only after a restart.
+ * It has no timer: each keepalive on the open connection repeats a failed attempt.
  */
 export class HandshakeCheck {
   private readonly options: HandshakeCheckOptions;

@@ -14,7 +14,10 @@ const KEYS_MAX = 16;
 
 interface Entry {
   readonly key: Uint8Array;
-  /** On this server's monotonic clock. Ages are exchanged, so wall clocks need not agree. */
+  /**
+   * When the key was created, on this server's monotonic clock. Ages are exchanged, so wall clocks
+   * need not agree.
+   */
   readonly createdMs: number;
 }
 
@@ -25,7 +28,7 @@ interface Entry {
 export class KeyRing {
   private readonly clock: Clock;
   private readonly secrets: Secrets;
-  /** Oldest first. */
+  /** The keys, oldest first. */
   private entries: Entry[] = [];
 
   constructor(clock: Clock, secrets: Secrets) {

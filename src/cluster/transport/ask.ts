@@ -10,7 +10,7 @@ import type { PeerIo } from './listener.ts';
 export interface Question<T> {
   readonly hello: Hello;
   readonly replyType: number;
-  /** A `DecodeError` makes the peer count as silent. */
+  /** Decodes the reply. A `DecodeError` makes the peer count as silent. */
   readonly decode: (payload: Reader) => T;
   /** A fixed deadline, for a question whose answer a user waits for. Absent: `limit` applies. */
   readonly timeoutMs?: number;

@@ -127,12 +127,18 @@ export class FrameStream implements StreamHandler, Flushable {
   private readonly turn: Turn;
   private frameBytesMax = GREETING_BYTES_MAX;
   private writer = new Writer(BUFFER_BYTES);
+  /** The output buffer that the socket is still sending. */
   private inFlight: Writer | null = null;
+  /** Whether a flush is scheduled for the end of the turn. */
   private dirty = false;
+  /** The offset in `writer` of the frame that is being written. */
   private frameAt = 0;
   private isClosed = false;
   private ending = false;
-  /** `takesCommands` returned false, so a turn is due when the output drains. */
+  /**
+   * Whether a sender waits for the output to drain. `takesCommands` has returned false, so a turn
+   * is due then.
+   */
   private isAwaited = false;
   /** The frame that is arriving: its header, then its body. */
   private readonly header = new Uint8Array(HEADER_BYTES);
@@ -142,6 +148,7 @@ export class FrameStream implements StreamHandler, Flushable {
   private filled = 0;
   private reads = 0;
   private rawBytesRead: number | undefined;
+  /** When the first bytes of the arriving frame were received. */
   private begunMs = 0;
   private readonly reader = new Reader();
   private readonly now: () => number;

@@ -59,7 +59,7 @@ const NO_CLUSTER = new Uint8Array(ID_BYTES);
 /** The first frame on every connection between replicas. */
 export interface Hello {
   readonly purpose: number;
-  /** Null from a replica that belongs to no ensemble yet. */
+  /** The id of the sender's ensemble, or null if it belongs to none yet. */
   readonly clusterId: Uint8Array | null;
   readonly serverId: number;
   /** The identity of the replica with that id. A wiped server comes back with a new one. */
@@ -70,7 +70,10 @@ export interface Hello {
   readonly line: string;
   /** Encoded `ServerLines`, if the sender's files control the membership. */
   readonly serverLines?: Uint8Array | undefined;
-  /** Random at each start, so it tells copies of one replica apart. Released versions send none. */
+  /**
+   * The id of the sender's process. Random at each start, so it tells copies of one replica apart.
+   * Released versions send none.
+   */
   readonly process?: Uint8Array | undefined;
   /** The sender handles session frames on this connection. Needs `process`. Not up to 0.4.0. */
   readonly offersReturnPath?: boolean;

@@ -8,7 +8,7 @@ export interface KeyFileOptions {
   readonly disk: Disk;
   readonly logger: Logger;
   readonly path: string;
-  /** Absent: the keys are those between servers. */
+  /** What the keys protect. Absent: the traffic between servers. */
   readonly purpose?: KeyPurpose;
 }
 

@@ -59,8 +59,11 @@ export class PeerListener {
   hasBeenCalled = false;
   private readonly io: PeerIo;
   private readonly serverId: number;
+  /** The handler of incoming connections for each `Purpose`. */
   private readonly acceptances = new Map<number, Acceptance>();
+  /** The connections that have not sent their hello yet. */
   private readonly unidentified = new Set<FrameStream>();
+  /** The other connections, each with its hello. */
   private readonly known = new Map<FrameStream, Greeting>();
   private readonly lots = new Prng(1);
   /** When each recently logged refusal may be logged again. */

@@ -49,14 +49,17 @@ export interface OutLinkOptions {
  */
 export class OutLink {
   readonly serverId: number;
-  /** Null while there is no connection. */
+  /** The open connection, or null while there is none. */
   frames: FrameStream | null = null;
-  /** Null while there is no connection. */
+  /** The peer's welcome on the open connection, or null while there is none. */
   welcome: Welcome | null = null;
   /** Why the last connection was refused; null once one is accepted. */
   refusal: string | null = null;
   private readonly options: OutLinkOptions;
-  /** Each reason is logged once. A set, because each address may give a different reason. */
+  /**
+   * The reasons for refusals that have been logged, each once. Each address may give a different
+   * reason.
+   */
   private readonly loggedReasons = new Set<string>();
   /** The connection that waits for the peer's welcome. */
   private dialled: FrameStream | null = null;
@@ -73,6 +76,7 @@ export class OutLink {
   /** Attempts since a server last answered at any address. */
   private unanswered = 0;
   private retryMs = RETRY_MS_MIN;
+  /** Cancels the current attempt, or the wait for the next one. */
   private giveUp: () => void = () => {};
   private isClosed = false;
   /** True between connection attempts. */
@@ -138,9 +142,9 @@ export class OutLink {
   }
 
   /**
-   * Dials now, because the peer's `process` has called. That also ends an attempt that only a raised
-   * limit has kept going, since it may have begun during an outage. A handshake with that same
-   * process continues: it is merely slow, and a new one would take as long again.
+   * Dials now, because the peer's `process` has called. That also ends an attempt that only a
+   * raised limit has kept going, since it may have begun during an outage. A handshake with that
+   * same process continues: it is merely slow, and a new one would take as long again.
    */
   hurry(process?: Uint8Array): void {
     const { io } = this.options;

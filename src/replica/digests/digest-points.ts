@@ -15,6 +15,7 @@ interface Digested {
 export class DigestPoints {
   /** zxid, high and low half of the digest. */
   private readonly points: number[] = [];
+  /** The zxid of the newest point. */
   private last = 0;
 
   note(zxid: number, tree: Digested): void {

@@ -34,7 +34,7 @@ export interface Comparison {
  * snapshot, is therefore checked late but never wrongly.
  */
 export class DigestVotes {
-  /** By slot, then by server id. */
+  /** The reported digests, by slot and then by server id. */
   private readonly slots = new Map<number, Map<number, StateDigest>>();
   /** By slot: the servers whose mismatch has already been returned. */
   private readonly named = new Map<number, Set<number>>();

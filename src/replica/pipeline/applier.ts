@@ -28,6 +28,7 @@ export class Applier {
   private readonly onEntry: (entry: Entry) => void;
   private readonly onIdle: () => void;
   private readonly onTooOld: (error: BehaviourLevelError) => void;
+  /** The decided entries that wait to be applied, in slot order. */
   private readonly decided: Entry[] = [];
   private readonly reader = new Reader();
   private readonly command = new Reader();
@@ -38,6 +39,7 @@ export class Applier {
   private untimed = 0;
   /** The current slice has passed its deadline. */
   private isLate = false;
+  /** The outcome of an applied command whose delivery has been paused. */
   private undelivered: Outcome | null = null;
 
   constructor(options: {

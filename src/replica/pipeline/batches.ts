@@ -16,10 +16,14 @@ const HEADROOM_BYTES = 256;
  * modified until `release`, after which its buffer is reused.
  */
 export class Batches {
+  /** The batch that takes the next command. */
   private filling = new Writer(4_096);
+  /** The full batches, oldest first. */
   private readonly sealed: Writer[] = [];
+  /** Empty buffers for reuse. */
   private readonly free: Writer[] = [];
   private sealedBytes = 0;
+  /** The offset in `filling` of the command that is being written, or -1. */
   private commandAt = -1;
 
   /** Bytes collected and not yet taken. */

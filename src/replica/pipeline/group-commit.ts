@@ -36,9 +36,11 @@ export class GroupCommit {
   /** The value of `commandsArrived` that ends the wait; 0 if there is no wait. */
   private expected = 0;
   private deadlineMs = 0;
-  /** Set once the wait has delayed a batch. */
+  /** Cancels the timeout of the wait. Set once the wait has delayed a batch. */
   private cancelTimer: (() => void) | null = null;
+  /** Rises with each wait that has not helped, and falls with each that has. */
   private penalty = 0;
+  /** How many appends go without a wait, after one that has not helped. */
   private appendsToSkip = 0;
 
   constructor(options: GroupCommitOptions) {

@@ -18,7 +18,9 @@ export interface Chunk {
  * and all earlier ones.
  */
 export class Outbox {
+  /** The commands that are not in a chunk yet. */
   private readonly gathering = new Batches();
+  /** The chunks that have not been applied here, oldest first. */
   private readonly chunks: Chunk[] = [];
   private chunkBytes = 0;
   /** How many of `chunks` have been handed out since the last `rewind`. */

@@ -47,7 +47,7 @@ export class ProposalQueue {
   private bytesWaiting = 0;
   /** Counts the commands of all chunks that were ever queued. */
   commandsArrived = 0;
-  /** Later chunks wait until this reconfig has been proposed. */
+  /** The reconfig that waits to be proposed. Later chunks wait for it. */
   private held: PendingReconfig | null = null;
 
   constructor(clock: Clock, flags: number) {

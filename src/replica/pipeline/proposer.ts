@@ -40,7 +40,7 @@ export interface ProposerOptions {
   readonly proposals: ProposalQueue;
   readonly stats: ReplicaStats;
   readonly identityOf: IdentityOf;
-  /** See `ReplicaOptions`. */
+  /** How long a new leader lets a reconfig wait for followers. */
   readonly reconfigSyncMs: number;
   readonly groupCommit?: GroupCommit;
 }
@@ -48,7 +48,7 @@ export interface ProposerOptions {
 /** Decides what the leader proposes, and when. */
 export class Proposer {
   private readonly options: ProposerOptions;
-  /** Oldest first. */
+  /** The proposed batches whose buffers are still in use, oldest first. */
   private proposed: Proposed[] = [];
   /** When the last call of `propose` left full batches for the next turn. */
   private backlogSinceMs: number | null = null;

@@ -21,7 +21,9 @@ const RETRY_MS = 1_000;
  * valid only for the group that asked. A leader change voids the answers and repeats the requests.
  */
 export class ReadIndexQueue {
+  /** The clients that the next request will cover. */
   private gathering: Client[] = [];
+  /** The requests that have been sent, each with its waiting clients. */
   private asked: Group[] = [];
   private lastNumber: number;
   private isRetryDue = false;

@@ -4,7 +4,7 @@ import { EntryKind, type Unchained } from '../../paxos/entry.ts';
 
 /** On a follower, returns the frames that hold entries to the pool once nothing refers to them. */
 export class ReceivedBuffers {
-  /** Oldest first, each with its last slot. */
+  /** The buffers that are still in use, oldest first, each with its last slot. */
   private held: { readonly slot: number; readonly buffer: Writer }[] = [];
 
   hold(entries: readonly Unchained[], buffer: Writer): void {

@@ -55,7 +55,9 @@ export class Relay {
   private gathering = new Map<RelayedObserver, number[]>();
   /** The observer reports that each report of this replica covers, by its number. */
   private readonly reports = new Map<number, Map<RelayedObserver, number[]>>();
+  /** The observers' read index requests that this replica's next request covers. */
   private asking: Asked[] = [];
+  /** The observers' read index requests that each request of this replica covers, by its number. */
   private readonly questions = new Map<number, readonly Asked[]>();
   private lastIndexRequest = 0;
 

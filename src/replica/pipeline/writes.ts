@@ -39,6 +39,7 @@ export class Writes {
   private readonly onDurable: (write: number, append: AppendReport | null) => void;
   private readonly onFatal: (error: Error) => void;
   private readonly queue: Write[] = [];
+  /** The number of writes that have completed. */
   private done = 0;
   /** The number of writes merged into the call in flight, or 0. */
   private inFlight = 0;
@@ -47,16 +48,18 @@ export class Writes {
   lastTookMs = 0;
   lastEndMs = 0;
   private readonly earlierTookMs = new Float64Array(2);
+  /** The start and size of the append in flight, or null. */
   private append: AppendReport | null = null;
   /** Bytes of entries that are not durable yet. */
   pendingBytes = 0;
   private failed = false;
-  /** See `hold`. */
+  /** Whether writes are suspended, from `hold` until `release`. */
   isHeld = false;
   /** While held: the writes up to this number may still be performed. */
   private allowed = 0;
   /** While held: since when a write has been waiting or unreported. */
   private heldSinceMs: number | null = null;
+  /** The number of writes that have been reported as complete. */
   private reported = 0;
   private onPaused: (() => void)[] = [];
   private readonly onDone: Done = (error) => this.finish(error);

@@ -50,7 +50,10 @@ export class Confirmations {
   private readonly paxos: Confirming;
   private readonly peers: PeerPort;
   private readonly serverId: number;
-  /** By sender, because confirming a report makes its sender discard the earlier ones. */
+  /**
+   * The waiting reports, by sender, because confirming a report makes its sender discard the
+   * earlier ones.
+   */
   private readonly queues = new Map<number, Waiting[]>();
   /** For each replica with withheld sessions, the first mark that lets one of them be confirmed. */
   private readonly awaitedMarks = new Map<number, number>();

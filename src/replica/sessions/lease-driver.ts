@@ -31,7 +31,10 @@ export class LeaseDriver {
   readonly writePath: WritePath;
   private readonly leases: Leases<Attachment>;
   private readonly options: LeaseDriverOptions;
-  /** Up to 0.5.0, a leader would reset the age of a resuming session, and hold all others. */
+  /**
+   * Whether the leader runs version 0.5.0 or older. Such a leader would reset the age of a resuming
+   * session, and hold all others.
+   */
   private isLeaderEarlier = false;
 
   constructor(options: LeaseDriverOptions) {

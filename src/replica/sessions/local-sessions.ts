@@ -16,7 +16,7 @@ import type { SessionId, SessionIds } from './session-ids.ts';
 export interface OpeningRequest {
   readonly timeoutMs: number;
   readonly passwordHash: Uint8Array;
-  /** On the monotonic clock. */
+  /** When the client asked for the session, on the monotonic clock. */
   readonly askedMs: number;
 }
 
@@ -42,7 +42,7 @@ export class LocalSessions {
   private readonly ids: SessionIds;
   private readonly sink: OpeningSink;
   private readonly attachments = new PairMap<Attachment>();
-  /** By the sequence number of their command. */
+  /** The sessions that are being opened or attached, by the sequence number of their command. */
   private readonly openings = new Map<number, Opening>();
   /**
    * Functions that submit the openings once there is a leader and capacity. Without a leader,

@@ -20,7 +20,10 @@ export class Series {
   readonly events: WatchEvent[] = [];
   /** The inboxes that have not finished it. */
   readers = 0;
-  /** Events may be appended only while it is the last and unread series of all those inboxes. */
+  /**
+   * Whether events may be appended: only while it is the last and unread series of all those
+   * inboxes.
+   */
   isOpen = true;
 }
 
@@ -55,7 +58,7 @@ export class Backlog {
   private readonly clock: Pick<Clock, 'afterTurn'>;
   private readonly told: readonly Summary[];
   private readonly slab = new Slab();
-  /** By the slot of the watcher. */
+  /** The waiting events of each watcher, by its slot. */
   private readonly inboxes: (Inbox | null)[] = [];
   /** Where `shrinkTo` goes on. */
   private shrinkAt = 0;

@@ -4,6 +4,7 @@ const PAGE_BITS = 10;
 const PAGE_CELLS = 1 << PAGE_BITS;
 const PAGE_MASK = PAGE_CELLS - 1;
 
+/** A block of cells in one typed array, with its own free list. */
 class Page {
   readonly words = new Int32Array(PAGE_CELLS * CELL_WORDS);
   readonly bytes = new Uint8Array(this.words.buffer);
@@ -21,10 +22,13 @@ class Page {
  */
 export class Cells {
   private readonly pages: (Page | null)[] = [null];
+  /** The pages that have a free cell. */
   private readonly open: Page[] = [];
   private readonly vacantNumbers: number[] = [];
   private pageCount = 0;
-  /** One empty page stays, or a renewed watch could allocate a page each time. */
+  /**
+   * An empty page that is kept, because a renewed watch could otherwise allocate a page each time.
+   */
   private spare: Page | null = null;
 
   get allocatedBytes(): number {

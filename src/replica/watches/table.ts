@@ -41,16 +41,23 @@ export class WatchTable {
   childCount = 0;
   /** The watchers that have an entry in the data table. */
   dataWatchers = 0;
-  /** This and the next two include the watches of dropped watchers until they are released. */
+  /**
+   * The number of paths in the data table. This and the next two include the watches of dropped
+   * watchers until they are released.
+   */
   dataPaths = 0;
   recursiveCount = 0;
   bytes = 0;
   private readonly cells = new Cells();
-  /** Lacks a watch that began as the first of its path. Most paths have no other. */
+  /**
+   * Finds a watch by its path and watcher. Lacks a watch that began as the first of its path. Most
+   * paths have no other.
+   */
   private readonly index = new CellIndex(this.cells);
   private readonly key: number;
   private readonly watchers: (Watcher | null)[] = [null];
   private readonly freeSlots: number[] = [];
+  /** The dropped watchers whose watches have not been released yet. */
   private readonly dropped: Watcher[] = [];
   /** The first cell that `retire` has left in the index. They are linked by `NEXT_OF_PATH`. */
   private retired = 0;
@@ -90,7 +97,9 @@ export class WatchTable {
     if (this.unlinkIfCleared(watch, modes)) this.free(watch);
   }
 
-  /** Like `clear`, but leaves the cell to `release`: removing it from the index is half the cost. */
+  /**
+   * Like `clear`, but leaves the cell to `release`: removing it from the index is half the cost.
+   */
   retire(watch: number, modes: number): void {
     if (!this.unlinkIfCleared(watch, modes)) return;
     // No lookup is for path 0.

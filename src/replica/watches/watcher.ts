@@ -19,7 +19,7 @@ export interface Watcher {
   readonly watched: Watched;
   /** Where the table counts the watched paths of its tenant. */
   readonly account?: { watches: number } | null;
-  /** Null without a tenant policy. */
+  /** The tenant of the watcher's client, or null without a tenant policy. */
   readonly tenant: Tenant | null;
   aclAllowsRead(acl: Acl): boolean;
   notify(type: number, path: Uint8Array, from: number, to: number, zxid: number): void;

@@ -124,22 +124,33 @@ export class Brake implements WaitQueue {
     const { used, inFlight, ceiling } = this;
     // Apply refuses it, unless an earlier write of the connection makes room.
     if (used + growth > this.limit) return isSettled ? 'now' : 'soon';
-    // The other servers' writes in flight are unknown, so each takes only a part of the room.
+    // `ceiling - used` is the free allowance. The other servers' writes in flight are unknown, so
+    // each of n servers stops at 1/(2n) of it. Together they then have about half of it in flight,
+    // and the other half is a margin for the last write of each.
     const servers = this.state.membership?.members.length ?? 0;
     if (inFlight > 0 && 2 * servers * inFlight > ceiling - used && !this.isDryRun) return 'soon';
     if (!this.isBeyond(growth)) return 'now';
     const rank = this.rankOf(grower, growth);
+    // The write passes if `needed + growth` fits under the ceiling, where `needed` is the usage
+    // plus what this session must leave free for others. That is as much as it has grown itself,
+    // up to `reserve`. A session that has reached `reserve` counts from the recent peak instead of
+    // the usage, so it cannot take what others have just freed. For example, with a burst of 20, a
+    // ceiling of 820 and 812 znodes in use, a session that has added 3 may add 5 more at once. A
+    // session that has added 50 waits until the ceiling has risen to 823.
     const reserve = this.burst / 2;
     const grown = Math.max(rank - growth, 0);
     const needed = grown < reserve ? used + grown : this.peak + reserve;
     if (needed + growth > ceiling) {
+      // The burst may never cover so large a write, so `measure` lets the ceiling rise further.
       if (growth > reserve && rank <= this.firstRank) {
         this.savingFor = growth;
         this.savingMs = this.measuredMs;
       }
       return 'slowed';
     }
+    // The write fits by itself, so the results of the writes in flight decide.
     if (needed + inFlight + growth > ceiling) return this.isDryRun ? 'slowed' : 'soon';
+    // A waiting session that has grown less goes first.
     return rank > this.firstRank ? 'slowed' : 'now';
   }
 
