@@ -6,8 +6,17 @@ import { gossipStatus } from './gossip-status.ts';
 
 function metaOf(serverId: number, some: Partial<Meta> = {}): Meta {
   return {
-    ...{ role: 'voter', serverId, address: `zk${serverId}:3888`, bulkAddress: '', clientPort: 1 },
-    ...{ version: '0.1.0', leader: 0, leaderRound: 0, load: 0, appliedSlot: 0, appliedZxid: 0 },
+    role: 'voter',
+    serverId,
+    address: `zk${serverId}:3888`,
+    bulkAddress: '',
+    clientPort: 1,
+    version: '0.1.0',
+    leader: 0,
+    leaderRound: 0,
+    load: 0,
+    appliedSlot: 0,
+    appliedZxid: 0,
     ...some,
   };
 }

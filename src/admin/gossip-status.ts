@@ -34,7 +34,10 @@ function membersOf(agent: GossipSource): GossipMemberStatus[] {
   const newest = Math.max(...living.map(({ meta }) => meta?.appliedSlot ?? 0));
   const leader = leaderOf(living);
   return rows.map((row) => ({
-    ...{ id: row.id, status: row.status, incarnation: row.incarnation, meta: row.meta },
+    id: row.id,
+    status: row.status,
+    incarnation: row.incarnation,
+    meta: row.meta,
     lagSlots: Math.max(0, newest - (row.meta?.appliedSlot ?? newest)),
     isSelf: row === self,
     isLeader: leader > 0 && row.meta?.serverId === leader && living.includes(row),

@@ -22,7 +22,9 @@ describe('gossip', () => {
     expect(configOf().gossip).toEqual(NOWHERE);
     const lines = ['gossip.port=3888', 'gossip.address=127.0.0.1'];
     expect(configOf(...lines).gossip).toEqual({
-      ...{ address: '127.0.0.1', port: 3888, listensEverywhere: false },
+      address: '127.0.0.1',
+      port: 3888,
+      listensEverywhere: false,
     });
     expect(
       configOf(...lines, 'quorumListenOnAllIPs=true', 'gossip.insecure=true').gossip,

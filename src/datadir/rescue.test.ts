@@ -15,8 +15,12 @@ import { type Rescued, rescue } from './rescue.ts';
 
 function rescued(from: string, into: string, disk: Disk = new NodeDisk()): Promise<Rescued> {
   return rescue({
-    ...{ disk, checksums: new NodeChecksums(), clock: new NodeClock() },
-    ...{ secrets: new NodeSecrets(), from: { dataDir: from }, into },
+    disk,
+    checksums: new NodeChecksums(),
+    clock: new NodeClock(),
+    secrets: new NodeSecrets(),
+    from: { dataDir: from },
+    into,
   });
 }
 

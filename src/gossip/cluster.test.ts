@@ -7,7 +7,11 @@ import { LAN } from './testing/network.ts';
 
 function clusterOf(observers: number, options: Partial<ClusterOptions> = {}): Cluster {
   return new Cluster(new Prng(7).fork(), {
-    ...{ voters: 3, observers, faults: LAN, codecEvery: 1, tellsStalls: false },
+    voters: 3,
+    observers,
+    faults: LAN,
+    codecEvery: 1,
+    tellsStalls: false,
     ...options,
   });
 }

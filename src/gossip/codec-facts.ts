@@ -87,8 +87,17 @@ export function takeMeta(reader: Reader): Meta {
   if (address === '') throw new DecodeError('a member without an address');
   if (reader.at - from > GOSSIP_META_BYTES_MAX) throw new DecodeError('a member says too much');
   return {
-    ...{ role, serverId, address, bulkAddress, clientPort, version },
-    ...{ leader, leaderRound, load, appliedSlot, appliedZxid },
+    role,
+    serverId,
+    address,
+    bulkAddress,
+    clientPort,
+    version,
+    leader,
+    leaderRound,
+    load,
+    appliedSlot,
+    appliedZxid,
   };
 }
 

@@ -30,8 +30,14 @@ const META: Meta = {
 };
 
 const ALIVE: Fact = {
-  ...{ id: B, status: 'alive', incarnation: 2, life: 1, counter: 5 },
-  ...{ meta: META, accuser: null, ageTicks: 0 },
+  id: B,
+  status: 'alive',
+  incarnation: 2,
+  life: 1,
+  counter: 5,
+  meta: META,
+  accuser: null,
+  ageTicks: 0,
 };
 const SUSPECT: Fact = { ...ALIVE, status: 'suspect', meta: null, accuser: A };
 const DEAD: Fact = { ...ALIVE, status: 'dead', meta: null, ageTicks: 200 };

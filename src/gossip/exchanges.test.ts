@@ -46,7 +46,8 @@ describe('a joiner', () => {
 describe('an exchange', () => {
   it('is answered with all known members, the responder last', () => {
     const lone = new Lone(QUIET).knows(2, 3).hears({
-      ...{ type: 'rumours', facts: [statusFact(2, 'suspect'), statusFact(3, 'left')] },
+      type: 'rumours',
+      facts: [statusFact(2, 'suspect'), statusFact(3, 'left')],
     });
     lone.hears({ type: 'exchange', wantsReply: true, facts: [aliveFact(1)] }, 1, null);
     const [reply] = lone.said('exchange');
@@ -58,7 +59,8 @@ describe('an exchange', () => {
   it('from a member considered dead is answered at its stated address, with its tombstone', () => {
     const lone = new Lone(QUIET).knows(1, 2).hears(
       {
-        ...{ type: 'rumours', facts: [statusFact(1, 'dead')] },
+        type: 'rumours',
+        facts: [statusFact(1, 'dead')],
       },
       2,
     );

@@ -63,7 +63,10 @@ export class Gossip {
     return [
       { id, status, incarnation, meta },
       ...[...core.roster.members, ...core.roster.tombstones].map((each) => ({
-        ...{ id: each.id, status: each.status, incarnation: each.incarnation, meta: each.meta },
+        id: each.id,
+        status: each.status,
+        incarnation: each.incarnation,
+        meta: each.meta,
       })),
     ];
   }

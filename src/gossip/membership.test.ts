@@ -93,7 +93,9 @@ describe('a member that is accused itself', () => {
     lone.hears(rumours(statusFact(0, 'suspect', 1)));
     expect(lone.gossip.incarnation).toBe(2);
     expect(lone.said('rumours')[0]?.message.facts[0]).toMatchObject({
-      ...{ id: idOf(0), status: 'alive', incarnation: 2 },
+      id: idOf(0),
+      status: 'alive',
+      incarnation: 2,
     });
     expect(lone.gossip.counters.refutations).toBe(1);
   });

@@ -248,8 +248,14 @@ export class Membership {
     this.bury({ ...fact, meta: known.meta }, isNewerMeta(fact, known) ? fact : known);
     const { id, status, incarnation, life, counter, ageTicks } = fact;
     core.rumours.put({
-      ...{ id, status, incarnation, life, counter, ageTicks },
-      ...{ meta: null, accuser: null },
+      id,
+      status,
+      incarnation,
+      life,
+      counter,
+      ageTicks,
+      meta: null,
+      accuser: null,
     });
     core.change(status === 'left' ? 'left' : 'died', id, incarnation);
     this.onDeparture(id);
@@ -260,7 +266,11 @@ export class Membership {
     const { id, incarnation, meta } = fact;
     const status = fact.status === 'left' ? 'left' : 'dead';
     core.roster.bury({
-      ...{ id, status, incarnation, life, counter },
+      id,
+      status,
+      incarnation,
+      life,
+      counter,
       meta: meta ?? core.roster.tombstone(id)?.meta ?? null,
       since: core.now - fact.ageTicks,
     });

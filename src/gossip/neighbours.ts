@@ -193,8 +193,17 @@ export class Neighbours {
   private add(id: MemberId): Neighbour {
     const { now } = this.core;
     const neighbour: Neighbour = {
-      ...{ id, feeds: false, told: 0, first: 1, last: 0, round: 0 },
-      ...{ refusesUntil: 0, heardAt: now, saidAt: -1_000_000, saidLast: -1, servedAt: -1_000_000 },
+      id,
+      feeds: false,
+      told: 0,
+      first: 1,
+      last: 0,
+      round: 0,
+      refusesUntil: 0,
+      heardAt: now,
+      saidAt: -1_000_000,
+      saidLast: -1,
+      servedAt: -1_000_000,
     };
     this.links.set(id, neighbour);
     return neighbour;

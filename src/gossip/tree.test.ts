@@ -11,11 +11,19 @@ const QUIET = { probeTicks: 1e9, exchangeTicks: 1e9, refreshTicks: 1e9 };
 const log = someLog(10);
 
 const push = (entries: readonly Entry[], isFeed = true, round = 1): Message => ({
-  ...{ type: 'push', round, isFeed, entries },
+  type: 'push',
+  round,
+  isFeed,
+  entries,
 });
 
 const have = (last: number, first = 1, round = 1): Message => ({
-  ...{ type: 'have', first, last, round, isNeighbour: true, isFeed: false },
+  type: 'have',
+  first,
+  last,
+  round,
+  isNeighbour: true,
+  isFeed: false,
 });
 
 /** With neighbours 1 to `count`, of which those in `fed` have asked to be fed. */

@@ -10,8 +10,10 @@ import { hasGoneBack } from './watermark.ts';
 const BODY = new Uint8Array(1);
 const ballot = (round: number) => ({ round, replica: 1 });
 const watermark = (configurationId: number, round: number, slot: number, promised = round) => ({
-  ...{ configurationId, slot },
-  ...{ accepted: ballot(round), promised: ballot(promised) },
+  configurationId,
+  slot,
+  accepted: ballot(round),
+  promised: ballot(promised),
 });
 
 it.each([

@@ -95,8 +95,17 @@ export function optionsOf(setup: Setup = {}): PaxosOptions {
 const REPLIES = new Set(['promise', 'nack', 'heartbeatReply']);
 const DEFAULTS = {
   ...part('', ''),
-  ...{ accepted: NO_BALLOT, promised: NO_BALLOT, last: 0, decided: 0, probe: 1 },
-  ...{ granted: true, synced: true, isFirst: true, isLast: true, behind: false, damaged: false },
+  accepted: NO_BALLOT,
+  promised: NO_BALLOT,
+  last: 0,
+  decided: 0,
+  probe: 1,
+  granted: true,
+  synced: true,
+  isFirst: true,
+  isLast: true,
+  behind: false,
+  damaged: false,
 };
 
 /** One core, whose peers and disk the test plays. Each event replaces `output`. */

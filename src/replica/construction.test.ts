@@ -20,7 +20,13 @@ it('a replica applies the entries that Paxos has already decided only after its 
   expect(paxos.learn(options.applied, [entry], hash)).toBe(true);
   const applied: number[] = [];
   new Replica({
-    ...{ serverId: 2, paxos, clock, peers: NO_PEERS, firstNumber: 0, tickTimeMs: 1_000, flags: 0 },
+    serverId: 2,
+    paxos,
+    clock,
+    peers: NO_PEERS,
+    firstNumber: 0,
+    tickTimeMs: 1_000,
+    flags: 0,
     state: new State({ seed: [1, 2] }),
     store: new TestStore(clock),
     sessionIds: new SessionIds(2, clock.wallMs()),

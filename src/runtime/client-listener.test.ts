@@ -9,7 +9,11 @@ import type { Io } from './io.ts';
 
 async function listening() {
   const config = loadConfig({
-    ...{ file: null, readFile: () => '', environment: {}, flags: [], memoryBytes: 2 ** 30 },
+    file: null,
+    readFile: () => '',
+    environment: {},
+    flags: [],
+    memoryBytes: 2 ** 30,
     definitions: ['4lw.commands.whitelist=ruok,isro,mntr'],
   }).config as ServerConfig;
   const [clock, network] = [new SimClock(), new InstantNetwork()];

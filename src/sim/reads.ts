@@ -118,8 +118,12 @@ class PipelinedReader implements StreamHandler {
     this.stream = stream;
     const writer = new Writer();
     encodeRecordFrame(writer, 'ConnectRequest', {
-      ...{ protocolVersion: 0, lastZxidSeen: 0, timeOut: 30_000, sessionId: 0n },
-      ...{ passwd: new Uint8Array(16), readOnly: false },
+      protocolVersion: 0,
+      lastZxidSeen: 0,
+      timeOut: 30_000,
+      sessionId: 0n,
+      passwd: new Uint8Array(16),
+      readOnly: false,
     });
     stream.write(writer.written().slice());
     return this;

@@ -14,10 +14,13 @@ function member(serverId: number, some: Partial<GossipMemberStatus> = {}): Gossi
       bulkAddress: `zk${serverId}:2888`,
       clientPort: 2181,
       version: '0.1.0',
-      ...{ load: 3, appliedSlot: 9, appliedZxid: 0x100000005 },
+      load: 3,
+      appliedSlot: 9,
+      appliedZxid: 0x100000005,
     },
     lagSlots: 0,
-    ...{ isSelf: false, isLeader: false },
+    isSelf: false,
+    isLeader: false,
     ...some,
   };
 }
@@ -49,7 +52,9 @@ const observer = member(0, {
     bulkAddress: '',
     clientPort: 0,
     version: '0.1.0',
-    ...{ load: 0, appliedSlot: 7, appliedZxid: 3 },
+    load: 0,
+    appliedSlot: 7,
+    appliedZxid: 3,
   },
   lagSlots: 2,
 });

@@ -17,8 +17,17 @@ const point = (slot: number) =>
 /** There is one slot each second. */
 function object(kind: IndexObject['kind'], from: number, to: number, writer = WRITER) {
   return indexObject(CLUSTER, {
-    ...{ kind, from: point(from), to: point(to), writer, keyId: KEY_ID, serverId: 1 },
-    ...{ zxid: to, timeMs: 0, epoch: 0, bytes: 1, partBytes: 1 },
+    kind,
+    from: point(from),
+    to: point(to),
+    writer,
+    keyId: KEY_ID,
+    serverId: 1,
+    zxid: to,
+    timeMs: 0,
+    epoch: 0,
+    bytes: 1,
+    partBytes: 1,
     writtenMs: to * 1_000,
     retentionMs: RETENTION_MS,
   });

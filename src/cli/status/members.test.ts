@@ -64,9 +64,20 @@ describe('quoll members', () => {
     const { out } = await shown([ANSWER], { json: true });
     const [first, , last] = JSON.parse(out);
     expect(first).toEqual({
-      ...{ status: 'alive', role: 'leader', server: 1, gossip: 'zk1:3888', peers: 'zk1:2888' },
-      ...{ client: 'zk1:2181', incarnation: 3, zxid: '0x1f', slot: 9, lag: 0, load: 12 },
-      ...{ version: '0.1.0', id: 'aa', here: true },
+      status: 'alive',
+      role: 'leader',
+      server: 1,
+      gossip: 'zk1:3888',
+      peers: 'zk1:2888',
+      client: 'zk1:2181',
+      incarnation: 3,
+      zxid: '0x1f',
+      slot: 9,
+      lag: 0,
+      load: 12,
+      version: '0.1.0',
+      id: 'aa',
+      here: true,
     });
     expect(last).toMatchObject({ status: 'dead', server: null, incarnation: 4, lag: null });
   });

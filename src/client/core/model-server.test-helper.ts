@@ -192,7 +192,16 @@ export class ModelConnection {
 
 function statOf(mzxid: number): Stat {
   return {
-    ...{ czxid: 0, mzxid, ctime: 0, mtime: 0, version: 0, cversion: 0, aversion: 0 },
-    ...{ ephemeralOwner: 0n, dataLength: 0, numChildren: 0, pzxid: 0 },
+    czxid: 0,
+    mzxid,
+    ctime: 0,
+    mtime: 0,
+    version: 0,
+    cversion: 0,
+    aversion: 0,
+    ephemeralOwner: 0n,
+    dataLength: 0,
+    numChildren: 0,
+    pzxid: 0,
   };
 }

@@ -102,8 +102,16 @@ describe('a stat', () => {
     const long = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
     const int = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
     const stat = fc.record({
-      ...{ czxid: long, mzxid: long, ctime: long, mtime: long, pzxid: long },
-      ...{ version: int, cversion: int, aversion: int, dataLength: int, numChildren: int },
+      czxid: long,
+      mzxid: long,
+      ctime: long,
+      mtime: long,
+      pzxid: long,
+      version: int,
+      cversion: int,
+      aversion: int,
+      dataLength: int,
+      numChildren: int,
       // Without a sign, as session ids are.
       ephemeralOwner: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),
     });

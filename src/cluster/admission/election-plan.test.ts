@@ -10,8 +10,15 @@ it.each([
   const quorums = { voters, electionSize: 0, writeSize: 0, hierarchical: false };
   const no = () => false;
   const facts = {
-    ...{ serverId: 1, configuration: { id: 1, quorums }, listed: quorums, knownVoters: [] },
-    ...{ hasLeader: false, hasTried: no, isRefusedBy: no, counts: no, isForeign: no },
+    serverId: 1,
+    configuration: { id: 1, quorums },
+    listed: quorums,
+    knownVoters: [],
+    hasLeader: false,
+    hasTried: no,
+    isRefusedBy: no,
+    counts: no,
+    isForeign: no,
     clusterId: new Uint8Array(16),
     timeouts: deriveTimeouts({ ...DEFAULT_TIMING, electionTimeoutMs: ms }),
   };

@@ -44,7 +44,8 @@ describe('the notes at a start', () => {
   const watermark = { configurationId: 2, accepted: ballot, slot: 2 ** 33, promised: ballot };
   const saved = {
     ...initialNotes(null, checksums, facts),
-    ...{ trustsLog: true, knownVoters: [1, 2, 3] },
+    trustsLog: true,
+    knownVoters: [1, 2, 3],
     voters: new Map([[2, { identity: new Uint8Array(16).fill(2), watermark }]]),
     openings: [{ slot: 9, hash: new Uint8Array(32).fill(9) }],
     ballots: [{ first: 9, last: 2 ** 33, ...ballot }],

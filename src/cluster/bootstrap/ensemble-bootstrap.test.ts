@@ -188,8 +188,13 @@ describe('empty replicas', () => {
     const bootstrap = new EnsembleBootstrap({
       survey: new Survey({ peerIo: io, serverId: 1, identity: identityOf(1) }, clock),
       voterSpec: { ...SIZES, voters: [1, 2].map((id) => ({ id, ...ONE_VOTE })) },
-      ...{ io, clock, listener: new PeerListener(io, 1), serverId: 1, identity: identityOf(1) },
-      ...{ line: '', text: '' },
+      io,
+      clock,
+      listener: new PeerListener(io, 1),
+      serverId: 1,
+      identity: identityOf(1),
+      line: '',
+      text: '',
       others: [{ serverId: 2, addresses: [{ host: 'zk2', port: 2888 }], identity: null }],
     });
     void bootstrap.enter();

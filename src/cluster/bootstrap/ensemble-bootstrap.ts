@@ -176,7 +176,9 @@ export class EnsembleBootstrap {
       options.survey.poll('lineage', options.others, ASK_EVERY_MS, () => this.decide());
     }
     const facts = {
-      ...{ ...options, commitment, askedBy },
+      ...options,
+      commitment,
+      askedBy,
       lineages: options.survey.read('lineage', options.others),
       timeouts: options.io.timeouts.configured,
       waitedMs: nowMs - this.startedMs,

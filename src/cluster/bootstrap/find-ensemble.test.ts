@@ -17,8 +17,10 @@ it('an observer that finds no ensemble logs that once, and keeps polling', async
   const clock = new ProcessClock(process, { wallAheadMs: 0, rate: 1 });
   const said: object[] = [];
   const io = {
-    ...{ network: new SimNetwork(process, host), checksums: new NodeChecksums() },
-    ...{ turn: new Turn(clock), ...peerTime(() => clock.monotonicMs()) },
+    network: new SimNetwork(process, host),
+    checksums: new NodeChecksums(),
+    turn: new Turn(clock),
+    ...peerTime(() => clock.monotonicMs()),
     logger: { ...silentLogger, warn: (fields: object) => void said.push(fields) },
   };
   const survey = new Survey({ peerIo: io, serverId: 1, identity: new Uint8Array(16) }, clock);

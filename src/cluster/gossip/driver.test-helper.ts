@@ -94,7 +94,11 @@ export class Machine {
       bulkAddress: `${this.name}:2888`,
       clientPort: 2181,
       version: '0.1.0',
-      ...{ leader: 0, leaderRound: 0, load: 0, appliedSlot: 0, appliedZxid: 0 },
+      leader: 0,
+      leaderRound: 0,
+      load: 0,
+      appliedSlot: 0,
+      appliedZxid: 0,
     };
   }
 

@@ -258,7 +258,8 @@ describe('the log', () => {
     await machines.run(2_000);
     for (const voter of voters) announce(voter, 1, 10);
     const reader = await machines.add({
-      ...{ role: 'observer', keys: [key(1)] },
+      role: 'observer',
+      keys: [key(1)],
       anchor: anchorOf(LOG, 10),
     });
     await machines.until(() => everyoneKnows(machines.all));

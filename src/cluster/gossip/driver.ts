@@ -110,7 +110,10 @@ export class GossipDriver implements Flushable {
     encryption.setKeys(this.keys);
     const frames = new Frames({ id, clusterId, checksums, encryption });
     const streams = new Streams({
-      ...{ io, clock, secrets, frames },
+      io,
+      clock,
+      secrets,
+      frames,
       receive: ({ from, message }) => this.step((gossip) => gossip.receive(from, message, null)),
     });
     const socket = await this.open(streams, host, port);
@@ -253,7 +256,10 @@ export class GossipDriver implements Flushable {
     const prng = new Prng(new DataView(seed.buffer, seed.byteOffset, 4).getUint32(0));
     const { anchor } = this.publisher;
     return new Gossip({
-      ...{ id, incarnation, meta: metaAt(port), anchor },
+      id,
+      incarnation,
+      meta: metaAt(port),
+      anchor,
       isGenuine: (entry) => isGenuine(chain, entry),
       random: () => prng.fraction(),
       probeBase: this.options.probeBase,

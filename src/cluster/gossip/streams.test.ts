@@ -51,7 +51,9 @@ class End {
     const turn = new Turn(clock);
     this.streams = new Streams({
       io: { network: this.network, checksums, turn, logger: silentLogger, ...peerTime(nowMs) },
-      ...{ clock, secrets, frames: this.frames },
+      clock,
+      secrets,
+      frames: this.frames,
       receive: ({ message }: Frame) => this.got.push(message),
     });
   }

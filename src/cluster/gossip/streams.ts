@@ -73,7 +73,10 @@ export class Streams {
     if (address === null || this.refused.has(text) || !this.makeRoom()) return null;
     let isOver = false;
     const stream = new OutStream({
-      ...{ io, clock, frames, address },
+      io,
+      clock,
+      frames,
+      address,
       onClosed: (wasOpen) => {
         isOver = true;
         this.outgoing.delete(text);

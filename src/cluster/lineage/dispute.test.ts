@@ -84,7 +84,9 @@ it.each<[string, (Partial<WriteEvidence> | number)[], string]>([
     typeof one === 'number'
       ? { clusterId: OLD, ancestors: [], hasLeader: true, details: { zxid: one } }
       : {
-          ...{ clusterId: OLD, ancestors: [], details: { zxid: 100 } },
+          clusterId: OLD,
+          ancestors: [],
+          details: { zxid: 100 },
           dispute: disputeOf([], { writes: { ...CLEAN, ...one } }),
         },
   );
@@ -105,8 +107,11 @@ describe('rejoining', () => {
     const live = { addresses: listed.map((id) => `s${id}:2888`) };
     const reply = { listed, live, dispute: more ? disputeOf(listed, more) : undefined };
     return {
-      ...{ serverId, address: { host: `s${serverId}`, port: 2888 }, reply: reply as LineageNote },
-      ...{ listsKept: false, isListedByKept: false },
+      serverId,
+      address: { host: `s${serverId}`, port: 2888 },
+      reply: reply as LineageNote,
+      listsKept: false,
+      isListedByKept: false,
     };
   }
   const KEPT = server(2, [1, 2, 3]);

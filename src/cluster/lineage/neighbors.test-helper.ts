@@ -7,7 +7,11 @@ export const id = (byte: number) => new Uint8Array(16).fill(byte);
 export const OWN = id(5);
 export const OTHER = id(9);
 export const rival = (clusterId: Uint8Array, isFirstHand = true): Rival => ({
-  ...{ clusterId, serverId: 7, address: 's7:2888', isNamed: true, isFirstHand },
+  clusterId,
+  serverId: 7,
+  address: 's7:2888',
+  isNamed: true,
+  isFirstHand,
 });
 
 export type Change = Partial<Neighbor & LineageNote & Live & Details & Pick<Ancestor, 'hasFormed'>>;

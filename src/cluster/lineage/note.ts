@@ -137,7 +137,10 @@ export function takeNote(reader: Reader): LineageNote {
   const ancestors = takeAncestors(reader);
   const position = takePosition(reader);
   return {
-    ...{ serverId, clusterId, listed, position },
+    serverId,
+    clusterId,
+    listed,
+    position,
     hasLeader: (flags & 1) !== 0,
     isDamaged: (flags & IS_DAMAGED) !== 0,
     isRecovering: (flags & IS_RECOVERING) !== 0,
@@ -164,8 +167,11 @@ function takeLive(reader: Reader): Live {
     leaderlessMs: reader.f64(),
     addresses: takeAddresses(reader) ?? [],
     heldBy: takeList(reader, () => ({
-      ...{ clusterId: takeId(reader), serverId: reader.i32(), address: reader.ustring() ?? '' },
-      ...{ isNamed: reader.bool(), isFirstHand: reader.bool() },
+      clusterId: takeId(reader),
+      serverId: reader.i32(),
+      address: reader.ustring() ?? '',
+      isNamed: reader.bool(),
+      isFirstHand: reader.bool(),
     })),
     setsAside: takeList(reader, () => reader.i32()),
     releases: takeList(reader, () => reader.i32()),

@@ -39,12 +39,10 @@ async function send(
   };
   const side = (mechanism: Mechanism) =>
     authenticatedNetwork(network, {
-      ...{
-        isDialled: true,
-        isRequired: true,
-        ciphers: new NodeCiphers(),
-        secrets: new NodeSecrets(),
-      },
+      isDialled: true,
+      isRequired: true,
+      ciphers: new NodeCiphers(),
+      secrets: new NodeSecrets(),
       handshake: peerHandshake(mechanism),
       onFailure: (_, reason) => result.failures.push(reason),
     });

@@ -110,8 +110,12 @@ export class KeyExchange {
       monitor.received(member);
     };
     const hello = {
-      ...{ purpose: Purpose.gossipKeys, serverId, toServerId: member.serverId },
-      ...{ clusterId: null, identity: new Uint8Array(ID_BYTES), line: '' },
+      purpose: Purpose.gossipKeys,
+      serverId,
+      toServerId: member.serverId,
+      clusterId: null,
+      identity: new Uint8Array(ID_BYTES),
+      line: '',
     };
     this.subscriptions.set(name, subscription);
     const disconnect = dial(io, clock, member, hello, () => ({ onFrame, onClose }), onClose, {

@@ -12,7 +12,10 @@ export function encryptedWith(
   logger: Logger = silentLogger,
 ): EncryptedNetwork {
   return new EncryptedNetwork({
-    ...{ network, logger, keys, nowMs: () => 0 },
+    network,
+    logger,
+    keys,
+    nowMs: () => 0,
     ciphers: new NodeCiphers(),
     checksums: new NodeChecksums(),
     secrets: new NodeSecrets(),

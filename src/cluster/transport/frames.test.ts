@@ -8,8 +8,13 @@ it('a frame with an entry is too long for the shared slab', () => {
   const entry = { slot: 2, round: 1, replica: 1, kind: 0, body: new Uint8Array(0), hash };
   const writer = new Writer(256);
   encodeMessage(writer, {
-    ...{ type: 'accept', ballot, configurationId: 1, decided: 1 },
-    ...{ after: { slot: 1, hash }, entries: [entry], hash },
+    type: 'accept',
+    ballot,
+    configurationId: 1,
+    decided: 1,
+    after: { slot: 1, hash },
+    entries: [entry],
+    hash,
   });
   expect(writer.at).toBeGreaterThan(PASSING_BYTES_MAX);
 });

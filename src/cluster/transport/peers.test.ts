@@ -191,7 +191,10 @@ async function tlsNetwork(clock: Clock): Promise<Network> {
   const io = { clock, logger: silentLogger };
   const context = await TlsContext.open(
     {
-      ...{ prefix: 'ssl', protocols: ['TLSv1.3'], cipherSuites: [], clientAuth: 'none' },
+      prefix: 'ssl',
+      protocols: ['TLSv1.3'],
+      cipherSuites: [],
+      clientAuth: 'none',
       keyStore: store((await ca.issue('a')).path),
       trustStore: store(ca.path),
       verifiesCallerHost: false,
@@ -218,8 +221,11 @@ function saslNetwork(network: Network): Network {
   const learner = { username: 'peer', password: 'secret' };
   const mechanism = passwordMechanism({ learner, users: new Map([['peer', 'secret']]) });
   return authenticatedNetwork(network, {
-    ...{ isDialled: true, isRequired: true, onFailure: () => {} },
-    ...{ ciphers: new NodeCiphers(), secrets: new NodeSecrets() },
+    isDialled: true,
+    isRequired: true,
+    onFailure: () => {},
+    ciphers: new NodeCiphers(),
+    secrets: new NodeSecrets(),
     handshake: peerHandshake(mechanism),
   });
 }

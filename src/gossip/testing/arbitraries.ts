@@ -84,8 +84,10 @@ const have: fc.Arbitrary<Message> = fc
     isFeed: fc.boolean(),
   })
   .map(({ first, more, ...rest }) => ({
-    ...{ type: 'have', ...rest },
-    ...{ first: Math.max(first, 1), last: Math.max(first, 1) + more },
+    type: 'have',
+    ...rest,
+    first: Math.max(first, 1),
+    last: Math.max(first, 1) + more,
   }));
 
 export const message: fc.Arbitrary<Message> = fc.oneof(

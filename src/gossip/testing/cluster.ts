@@ -246,7 +246,13 @@ export class Cluster implements World<Node> {
 
 function factOf({ id, meta, incarnation }: Node): Fact {
   return {
-    ...{ id, status: 'alive', incarnation, life: incarnation, counter: 0 },
-    ...{ meta, accuser: null, ageTicks: 0 },
+    id,
+    status: 'alive',
+    incarnation,
+    life: incarnation,
+    counter: 0,
+    meta,
+    accuser: null,
+    ageTicks: 0,
   };
 }

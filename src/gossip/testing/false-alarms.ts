@@ -38,7 +38,11 @@ export function measureFalseAlarms(slowness: Slowness, defence: Defence): FalseA
   const { members, slowShare, stallsMs, seconds, seed } = slowness;
   const { lifeguard, tellsStalls } = defence;
   const cluster = new Cluster(new Prng(seed).fork(), {
-    ...{ voters: 3, observers: members - 3, faults: LAN, codecEvery: Infinity, tellsStalls },
+    voters: 3,
+    observers: members - 3,
+    faults: LAN,
+    codecEvery: Infinity,
+    tellsStalls,
     tuning: { lifeguard },
   });
   cluster.startKnown();

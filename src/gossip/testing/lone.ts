@@ -34,7 +34,8 @@ export class Lone {
   /** Others, by number, known to be alive from the start. */
   knows(...indices: readonly number[]): this {
     return this.hears({
-      ...{ type: 'exchange', wantsReply: false },
+      type: 'exchange',
+      wantsReply: false,
       facts: indices.map((index) => aliveFact(index)),
     });
   }
@@ -89,8 +90,14 @@ export class Lone {
 
 export function aliveFact(index: number, incarnation = 1, counter = 0): Fact {
   return {
-    ...{ id: idOf(index), status: 'alive', incarnation, life: 1, counter },
-    ...{ meta: metaOf(index, 'observer'), accuser: null, ageTicks: 0 },
+    id: idOf(index),
+    status: 'alive',
+    incarnation,
+    life: 1,
+    counter,
+    meta: metaOf(index, 'observer'),
+    accuser: null,
+    ageTicks: 0,
   };
 }
 
@@ -102,7 +109,13 @@ export function statusFact(
   accuser = 1,
 ): Fact {
   return {
-    ...{ id: idOf(index), status, incarnation, life: 1, counter: 0, meta: null, ageTicks: 0 },
+    id: idOf(index),
+    status,
+    incarnation,
+    life: 1,
+    counter: 0,
+    meta: null,
+    ageTicks: 0,
     accuser: status === 'suspect' ? idOf(accuser) : null,
   };
 }

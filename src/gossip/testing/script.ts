@@ -10,8 +10,14 @@ import { hashOf, idOf, metaOf } from './world.ts';
 
 /** Keeps background activity out of a script's output. */
 const TUNING = {
-  ...{ probeTicks: 4, probeTimeoutTicks: 2, rumourTicks: 2, suspicionFactor: 2 },
-  ...{ exchangeTicks: 1_000_000, refreshTicks: 1_000_000, digestTicks: 1_000_000, degree: 0 },
+  probeTicks: 4,
+  probeTimeoutTicks: 2,
+  rumourTicks: 2,
+  suspicionFactor: 2,
+  exchangeTicks: 1_000_000,
+  refreshTicks: 1_000_000,
+  digestTicks: 1_000_000,
+  degree: 0,
 };
 
 interface Packet extends Envelope {
@@ -95,8 +101,14 @@ class Script {
   private introduce(): void {
     const facts = [...this.members.values()].map(
       ({ id, meta, incarnation }): Fact => ({
-        ...{ id, status: 'alive', incarnation, life: incarnation, counter: 0 },
-        ...{ meta, accuser: null, ageTicks: 0 },
+        id,
+        status: 'alive',
+        incarnation,
+        life: incarnation,
+        counter: 0,
+        meta,
+        accuser: null,
+        ageTicks: 0,
       }),
     );
     for (const name of this.members.keys()) {

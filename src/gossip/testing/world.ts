@@ -55,6 +55,10 @@ export function metaOf(index: number, role: Role): Meta {
     bulkAddress: `10.0.${index >> 8}.${index & 255}:2888`,
     clientPort: 2181,
     version: '0.1.0',
-    ...{ leader: 1, leaderRound: 1, load: 0, appliedSlot: 0, appliedZxid: 0 },
+    leader: 1,
+    leaderRound: 1,
+    load: 0,
+    appliedSlot: 0,
+    appliedZxid: 0,
   };
 }

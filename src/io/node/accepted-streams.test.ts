@@ -70,8 +70,13 @@ async function networkOf(port: Port, threads: IoThreads | null) {
   const io = { clock: new NodeClock(), logger: silentLogger };
   const context = await TlsContext.open(
     {
-      ...{ prefix: 'ssl', protocols: ['TLSv1.3'], cipherSuites: [], clientAuth: 'need' },
-      ...{ keyStore: store(path), trustStore: store(ca.path), verifiesCallerHost: false },
+      prefix: 'ssl',
+      protocols: ['TLSv1.3'],
+      cipherSuites: [],
+      clientAuth: 'need',
+      keyStore: store(path),
+      trustStore: store(ca.path),
+      verifiesCallerHost: false,
     },
     io,
   );

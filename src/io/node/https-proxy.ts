@@ -27,7 +27,11 @@ export async function proxyAgent(env: Environment): Promise<Agent | null> {
       const { request } = proxy.url.protocol === 'https:' ? https : http;
       const host = withoutBrackets(proxy.url.hostname);
       const connect = request({
-        ...{ host, port: proxy.url.port, method: 'CONNECT', path: target, agent: false },
+        host,
+        port: proxy.url.port,
+        method: 'CONNECT',
+        path: target,
+        agent: false,
         // The proxy's certificate would otherwise be checked against the Host header.
         servername: isIP(host) === 0 ? host : '',
         headers: { host: target, ...proxy.headers },

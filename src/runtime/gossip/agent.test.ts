@@ -52,13 +52,18 @@ function newAgent(config: ServerConfig = configOf(), role?: AgentOptions['role']
     logged.push('error' in fields ? `${message}: ${fields.error}` : message);
   };
   const io: Io = {
-    ...{ clock, disk, datagrams, network: new SimNetwork(process, host) },
+    clock,
+    disk,
+    datagrams,
+    network: new SimNetwork(process, host),
     secrets: new NodeSecrets(),
     checksums: new NodeChecksums(),
     ciphers: new NodeCiphers(),
     logger: {
       debug: (fields, message) => log(fields, `debug ${message}`),
-      ...{ info: log, warn: log, error: log },
+      info: log,
+      warn: log,
+      error: log,
     },
     hooks: {
       onRecovering: () => {},
@@ -73,7 +78,9 @@ function newAgent(config: ServerConfig = configOf(), role?: AgentOptions['role']
   const configuration = { id: 1, quorums, observers: [] };
   const paxos = { role: 'leader', leaderId: 1, ballot: { round: 1, replica: 1 }, configuration };
   const agent = GossipAgent.for({
-    ...{ config, io, role: role ?? new StandaloneRole(io) },
+    config,
+    io,
+    role: role ?? new StandaloneRole(io),
     storage: { identity: { replicaId: id, clusterId: id } } as unknown as Storage,
     replica: { paxos, state: { slot: 3, zxid: 4 }, hasLeader: true } as unknown as Replica,
     membership: () => null,
@@ -89,7 +96,10 @@ function newAgent(config: ServerConfig = configOf(), role?: AgentOptions['role']
 function outside(servers: readonly unknown[]): AgentOptions['role'] {
   const clock = new ProcessClock(process, { wallAheadMs: 0, rate: 1 });
   return {
-    ...{ hasPeers: true, serverId: 999, isDynamic: true, servers },
+    hasPeers: true,
+    serverId: 999,
+    isDynamic: true,
+    servers,
     turn: () => new Turn(clock),
     canGossip: () => true,
     gossipEndpoint: (gossip: never, findHost: never) =>
@@ -204,7 +214,9 @@ describe('the gossip agent', () => {
     expect(port).toBeGreaterThan(1_024);
     expect([...host.ports.keys()]).toEqual([port]);
     expect(agent.driver?.members()[0]?.meta).toMatchObject({
-      ...{ address: `${host.address}:${port}`, role: 'observer', serverId: 0 },
+      address: `${host.address}:${port}`,
+      role: 'observer',
+      serverId: 0,
     });
   });
 
@@ -245,7 +257,7 @@ describe('the gossip agent', () => {
     await run(1_500);
     const gossip = agent.driver?.gossip;
     if (gossip === null || gossip === undefined) throw new Error('no gossip');
-    const said = { ...{ status: 'dead', life: 1, counter: 0 }, ...{ meta: null, accuser: null } };
+    const said = { status: 'dead', life: 1, counter: 0, meta: null, accuser: null };
     const lie = { ...said, id: gossip.id, incarnation: 2 ** 52 - 1, ageTicks: 0 } as const;
     gossip.receive('ff'.repeat(16), { type: 'rumours', facts: [lie as Fact] }, null);
     expect([gossip.incarnation, gossip.counters.refusedFacts]).toEqual([1, 1]);

@@ -252,7 +252,12 @@ export class GossipAgent {
     const driver = new GossipDriver({
       // Gossip encrypts its own packets and streams.
       io: { network, checksums, turn: this.turn, logger, nowMs, timeouts },
-      ...{ clock, datagrams, secrets, ciphers, keys, clusterId },
+      clock,
+      datagrams,
+      secrets,
+      ciphers,
+      keys,
+      clusterId,
       chain: chainHash(checksums),
       incarnations: this.incarnations,
       probeBase: this.options.io.messageNumberBase,

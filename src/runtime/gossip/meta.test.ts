@@ -34,7 +34,9 @@ function configOf(...lines: string[]): ServerConfig {
 function replicaOf(voters: readonly number[], role: 'leader' | 'follower' = 'follower'): Replica {
   const quorums = { voters: voters.map((id) => ({ id, weight: 1, group: 0 })) };
   const paxos = {
-    ...{ role, leaderId: 1, ballot: { round: 7, replica: 1 } },
+    role,
+    leaderId: 1,
+    ballot: { round: 7, replica: 1 },
     configuration: { id: 1, quorums, observers: [] },
   };
   return { paxos, state: { slot: 9, zxid: 5 } } as unknown as Replica;
@@ -57,18 +59,25 @@ describe('the gossip endpoint', () => {
   it('comes from the second port of the own line', async () => {
     const { gossip, role } = located(...SERVERS);
     expect(await role.gossipEndpoint(gossip, found)).toEqual({
-      ...{ listenHost: '::2', host: '::2', port: 3888, bulkAddress: '[::2]:2888' },
+      listenHost: '::2',
+      host: '::2',
+      port: 3888,
+      bulkAddress: '[::2]:2888',
     });
     const everywhere = located(...SERVERS, 'quorumListenOnAllIPs=true');
     expect(await everywhere.role.gossipEndpoint(everywhere.gossip, found)).toMatchObject({
-      ...{ listenHost: undefined, host: '::2' },
+      listenHost: undefined,
+      host: '::2',
     });
   });
 
   it('comes from gossip.port and gossip.address for a standalone server', async () => {
     const { gossip } = located('gossip.port=7', 'gossip.address=localhost');
     expect(await located().role.gossipEndpoint(gossip, found)).toEqual({
-      ...{ listenHost: 'localhost', host: 'localhost', port: 7, bulkAddress: '' },
+      listenHost: 'localhost',
+      host: 'localhost',
+      port: 7,
+      bulkAddress: '',
     });
   });
 
@@ -76,11 +85,16 @@ describe('the gossip endpoint', () => {
     const openPort = () => Promise.resolve(77);
     const { gossip } = located('gossip.join=127.0.0.1');
     expect(await observerEndpoint(gossip, found, openPort)).toEqual({
-      ...{ listenHost: '10.0.0.9', host: '10.0.0.9', port: 0, bulkAddress: '10.0.0.9:77' },
+      listenHost: '10.0.0.9',
+      host: '10.0.0.9',
+      port: 0,
+      bulkAddress: '10.0.0.9:77',
     });
     const explicit = { ...gossip, port: 5, address: 'o1', listensEverywhere: true };
     expect(await observerEndpoint(explicit, found, openPort)).toMatchObject({
-      ...{ listenHost: undefined, host: 'o1', port: 5 },
+      listenHost: undefined,
+      host: 'o1',
+      port: 5,
     });
   });
 
@@ -102,8 +116,12 @@ describe('the gossip endpoint', () => {
       .slice(3)
       .map((server) => ({ ...server, identity: new Uint8Array(16) }));
     const membership = {
-      ...{ number: 2, version: 1, members, hierarchical: false },
-      ...{ electionSize: 0, writeSize: 0 },
+      number: 2,
+      version: 1,
+      members,
+      hierarchical: false,
+      electionSize: 0,
+      writeSize: 0,
     };
     const trusting = ({ servers }: typeof role) => ({ servers, trustsLog: true });
     expect(voterAddresses(trusting(role), membership)).toEqual(['zk4:3888']);
@@ -128,8 +146,16 @@ describe("a server's metadata", () => {
 
   it('has its role, addresses, progress and leader', () => {
     expect(say(2)).toMatchObject({
-      ...{ role: 'voter', serverId: 2, address: 'a:1', bulkAddress: 'a:2', clientPort: 2181 },
-      ...{ leader: 1, leaderRound: 7, load: 3, appliedSlot: 9, appliedZxid: 5 },
+      role: 'voter',
+      serverId: 2,
+      address: 'a:1',
+      bulkAddress: 'a:2',
+      clientPort: 2181,
+      leader: 1,
+      leaderRound: 7,
+      load: 3,
+      appliedSlot: 9,
+      appliedZxid: 5,
     });
     expect(say(3)).toMatchObject({ role: 'observer', serverId: 3 });
   });

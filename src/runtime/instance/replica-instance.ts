@@ -461,7 +461,10 @@ export class ReplicaInstance {
     const { config, io, storage, recovered, role } = this.options;
     const { state } = recovered;
     return GossipAgent.for({
-      ...{ config, io, storage, role },
+      config,
+      io,
+      storage,
+      role,
       load: () => loadOf(this.context),
       replica: this.replica,
       membership: () => state.membership,

@@ -20,7 +20,12 @@ function afterDeletion() {
   const logger = silentLogger;
   const snapshotBytes: number[] = [];
   const snapshotter = new Snapshotter({
-    ...{ state, logger, clock, logBytesMax: MIB, snapshotSlot: 1, onFatal: () => {} },
+    state,
+    logger,
+    clock,
+    logBytesMax: MIB,
+    snapshotSlot: 1,
+    onFatal: () => {},
     storage: {
       bytesSinceSnapshot: 0,
       isSnapshotDue: () => false,
@@ -115,7 +120,11 @@ function withSize(mib: number) {
   const snapshotter = { hasShrunk: false, isWriting: false };
   const returnedAtMib: number[] = [];
   new Shrinking({
-    ...{ clock, logger: silentLogger, tree, state: tree, writeSnapshot: () => {} },
+    clock,
+    logger: silentLogger,
+    tree,
+    state: tree,
+    writeSnapshot: () => {},
     storage: { spareBytes: async () => 0 },
     shrinker: { isDue: false, isBlocked: false, step: () => false },
     snapshotter,

@@ -110,7 +110,9 @@ export class Lineage {
     const { survey, serverId } = self;
     const inFile = peerAddresses(self.servers, null).filter((one) => one.serverId !== serverId);
     this.neighbors = new Neighbors({
-      ...{ survey, clock: io.clock, hello: () => ({ clusterId: this.clusterId, line: self.line }) },
+      survey,
+      clock: io.clock,
+      hello: () => ({ clusterId: this.clusterId, line: self.line }),
       noteAgeMs: this.timeouts.noteAgeMs,
       listed: () => [...inFile, ...(this.own.instance?.peering?.configuredOthers() ?? [])],
     });
@@ -221,7 +223,11 @@ export class Lineage {
     const isAtHome = own.hasLeader || !areDisjoint(own.used.current, inFile);
     const heldBy = this.plan.holds.filter(({ by }) => by !== 'successor');
     return {
-      ...{ ...own, serverId, clusterId, ancestors, isRecovering },
+      ...own,
+      serverId,
+      clusterId,
+      ancestors,
+      isRecovering,
       listed: servers.map(({ id }) => id),
       details: { ...own, isAtHome, rank: siblingRank(voters, ancestors, inFile) },
       live: { ...own, ...this.order, runId, heldBy, addresses },

@@ -124,7 +124,12 @@ export class Neighbors {
         const hasCalled = calls.length > 0;
         const theirs = reply.live?.addresses ?? reply.details?.used.current ?? [];
         return {
-          ...{ ...one, reply, text, isListed, contactMs, hasCalled },
+          ...one,
+          reply,
+          text,
+          isListed,
+          contactMs,
+          hasCalled,
           relation: relationOf(own, reply, text, isListed && hasCalled),
           isNamed: theirs.some((address) => own.note.live?.addresses.includes(address)),
           isInContact: one.state === 'reply' && (isListed || nowMs - contactMs < noteAgeMs),

@@ -74,7 +74,9 @@ export class OwnHistory {
       position: hasLeader || instance === null ? null : position,
       used: this.memory.used,
       hasQuorum: hasLeader || this.reachesQuorum,
-      ...{ zxid: state?.zxid ?? 0, timeMs: state?.timeMs ?? 0, znodes: state?.tree.count ?? 0 },
+      zxid: state?.zxid ?? 0,
+      timeMs: state?.timeMs ?? 0,
+      znodes: state?.tree.count ?? 0,
     };
   }
 

@@ -16,8 +16,11 @@ it('a member that cannot bind its quorum port fails with an error that names its
   await disk.makeDirectory('/d');
   const refusal = Object.assign(new Error('listen EADDRNOTAVAIL'), { code: 'EADDRNOTAVAIL' });
   const io = {
-    ...{ disk, clock: new SimClock(), logger: silentLogger },
-    ...{ checksums: new NodeChecksums(), secrets: new NodeSecrets() },
+    disk,
+    clock: new SimClock(),
+    logger: silentLogger,
+    checksums: new NodeChecksums(),
+    secrets: new NodeSecrets(),
     network: { listen: () => Promise.reject(refusal) },
   } as unknown as Io;
   const ensemble = config?.ensemble;

@@ -23,12 +23,10 @@ function observer(
   const id = new Uint8Array(16);
   const nowMs = () => clock.monotonicMs();
   const role = {
-    ...{
-      identity: id,
-      trustsLog: true,
-      config: { serverId: 300, servers: [], timeouts },
-      listener: { serve: () => {}, sweep: () => {} },
-    },
+    identity: id,
+    trustsLog: true,
+    config: { serverId: 300, servers: [], timeouts },
+    listener: { serve: () => {}, sweep: () => {} },
     peerIo: { network, turn: new Turn(clock), logger: silentLogger, ...peerTime(nowMs) },
     findEnsemble: () => found,
   };
@@ -90,7 +88,11 @@ it('an observer logs once that its join addresses lead to another ensemble', asy
 
 it('an observer keeps dialling the voters in its log, whichever server is at its join addresses', async () => {
   const serverAt = (id: number, host: string) => ({
-    ...{ id, role: 'participant', weight: 1, group: 0, client: null },
+    id,
+    role: 'participant',
+    weight: 1,
+    group: 0,
+    client: null,
     addresses: [{ host, quorumPort: 2888, electionPort: 3888 }],
   });
   // A server that was removed long ago, and reaches no member.

@@ -35,7 +35,9 @@ export class ThreadTlsAcceptor implements ThreadTls {
     // A caller that is waiting for its handshake gets the new certificates too.
     if (this.policy !== null) this.policy.context.material = material;
     this.policy ??= {
-      ...{ clock, onFailure, context: { material, config } },
+      clock,
+      onFailure,
+      context: { material, config },
       handshakes: new Handshakes(clock, handshakesMax, handshakeCounts, IO_THREAD_PACE),
       verifyCaller: clientVerifier(config),
     };

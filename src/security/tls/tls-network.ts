@@ -52,7 +52,9 @@ export class TlsNetwork implements Network {
     reached?: () => void,
   ): () => void {
     const socket = process.getBuiltinModule('node:tls').connect({
-      ...{ host, port, lookup: peerLookup },
+      host,
+      port,
+      lookup: peerLookup,
       ...(isIP(host) === 0 ? { servername: host } : {}),
       secureContext: this.options.context.outgoing.material.secureContext,
       rejectUnauthorized: true,

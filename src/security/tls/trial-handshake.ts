@@ -16,7 +16,9 @@ function networkOf(
   onFailure: (reason: string) => void,
 ): TlsNetwork {
   return new TlsNetwork({
-    ...{ context, clock, verifiesServerHost },
+    context,
+    clock,
+    verifiesServerHost,
     handshakes: new Handshakes(clock, Number.POSITIVE_INFINITY),
     acceptsPlaintext: false,
     verifyCaller: async () => true,

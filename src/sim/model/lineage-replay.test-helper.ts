@@ -40,7 +40,10 @@ class LineageReplay {
 
   private readonly steps: Record<string, (a: string, b: string) => unknown> = {
     // These need no action: they describe the initial state, or the end that every replay has.
-    ...{ named: () => {}, restored: () => {}, settle: () => {}, violates: () => {} },
+    named: () => {},
+    restored: () => {},
+    settle: () => {},
+    violates: () => {},
     siblings: async () => {
       for (const server of this.servers) await server.start();
     },
@@ -83,8 +86,12 @@ class LineageReplay {
     this.isNamed = isNamed;
     this.areSiblings = areSiblings;
     const madeFromOld = (byte: number): Ensemble => ({
-      ...{ clusterId: idOf(byte), ancestors: [ancestorOf(idOf(1))], voters: 3 },
-      ...{ hasLeader: areSiblings, hasFormed: areSiblings, hasQuorum: () => true },
+      clusterId: idOf(byte),
+      ancestors: [ancestorOf(idOf(1))],
+      voters: 3,
+      hasLeader: areSiblings,
+      hasFormed: areSiblings,
+      hasQuorum: () => true,
     });
     const hasQuorum = (): boolean => this.running(this.old).length >= 2;
     const original = { ...madeFromOld(1), ancestors: [], hasFormed: true, hasQuorum };

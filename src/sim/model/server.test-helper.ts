@@ -101,8 +101,13 @@ export class ModelServer {
 function emptyMemory(): PeerMemory {
   const checksums = new NodeChecksums();
   const notes = initialNotes(null, checksums, {
-    ...{ clusterId: new Uint8Array(16), serverId: 1, files: [], logged: [] },
-    ...{ isEmpty: true, hasSameLines: false, wasReconfigured: false },
+    clusterId: new Uint8Array(16),
+    serverId: 1,
+    files: [],
+    logged: [],
+    isEmpty: true,
+    hasSameLines: false,
+    wasReconfigured: false,
   });
   const place = { disk: new SimDisk(), checksums, dataDir: '/d' };
   return new PeerMemory({ ...place, clock: new SimClock(), logger }, notes);

@@ -99,25 +99,38 @@ interface Case {
 const CASES: Record<string, Case> = {
   'a successor with the old lines': {
     start: (site) => site.run([1], ALL),
-    ...{ keep: 'old', prospects: ['1 joins'], listed: [], waiting: [] },
+    keep: 'old',
+    prospects: ['1 joins'],
+    listed: [],
+    waiting: [],
   },
   'a member with only its own line': {
     start: (site) => site.runAt([1], [1], MEMBER),
-    ...{ keep: 'old', prospects: ['1 joins'], listed: [1, 2, 3], waiting: [] },
+    keep: 'old',
+    prospects: ['1 joins'],
+    listed: [1, 2, 3],
+    waiting: [],
   },
   'a standalone successor': {
     start: (site) => site.runAt([1], [1]),
-    ...{ keep: 'old', prospects: ['1 is-standalone'], listed: [1, 2, 3], waiting: [1] },
+    keep: 'old',
+    prospects: ['1 is-standalone'],
+    listed: [1, 2, 3],
+    waiting: [1],
   },
   'old servers beside a standalone successor': {
     start: (site) => site.runAt([1], [1]),
     keep: 'new',
     prospects: ['2 kept-is-standalone', '3 kept-is-standalone'],
-    ...{ listed: [1, 2, 3], waiting: [2, 3] },
+    listed: [1, 2, 3],
+    waiting: [2, 3],
   },
   'old servers beside a successor that does not list them': {
     start: (site) => site.runAt([1], [1], MEMBER),
-    ...{ keep: 'new', prospects: ['2 follows', '3 follows'], listed: [1, 2, 3], waiting: [] },
+    keep: 'new',
+    prospects: ['2 follows', '3 follows'],
+    listed: [1, 2, 3],
+    waiting: [],
   },
 };
 

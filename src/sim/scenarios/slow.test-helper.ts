@@ -33,8 +33,15 @@ export class SlowEnsemble extends SimulatedEnsemble {
 
   constructor(seed: number, lines: readonly string[] = [], joined = 0, servers = 3) {
     const said = {
-      ...{ servers, faults: [], deploys: false, accidents: false, archive: false },
-      ...{ retainBytes: 16_777_216, chunkBytes: 1_048_576, gossip: joined > 0, joined },
+      servers,
+      faults: [],
+      deploys: false,
+      accidents: false,
+      archive: false,
+      retainBytes: 16_777_216,
+      chunkBytes: 1_048_576,
+      gossip: joined > 0,
+      joined,
       lines: [`tickTime=${TICK_MS}`, 'maxSessionTimeout=600000', ...lines],
     };
     super(seed, said);
