@@ -16,7 +16,7 @@ bool isCorrupt;
 int lateLog;
 byte lateLast, lateBallot;
 
-/* Rule CORRUPT_HAS_NO_VOTE (Core.isLogVoid): a corrupt voter neither promises nor leads. */
+/* Rule CORRUPT_HAS_NO_VOTE (PaxosState.isLogVoid): a corrupt voter neither promises nor leads. */
 #ifndef WITHOUT_CORRUPT_HAS_NO_VOTE
 #define countsInElection(x) (x != V || !isCorrupt)
 #endif

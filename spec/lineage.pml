@@ -164,7 +164,7 @@ inline setAside(v) {
   :: d_step { isOut[v] && !FINDS_NEW && !named && ON(HOLD_EXPIRES) -> \
        printf("expire %d\n", v); isOut[v] = false } \
   :: d_step { RUNS(v) && oldLeads && !hadLeader[v] -> printf("follow %d\n", v); hadLeader[v] = true } \
-  /* Lineage.giveWay() compares the log. Without KEEPS_LATER_WRITES, a write is lost. */ \
+  /* LineageDriver.giveWay() compares the log. Without KEEPS_LATER_WRITES, a write is lost. */ \
   :: d_step { RUNS(v) && !isLeaving[v] && IS_WANTED && MAY_COMPARE(v) && ONE_STALE_RECORD && \
               !(ON(KEEPS_LATER_WRITES) && hasLater[v]) -> printf("ask %d\n", v); isLeaving[v] = true } \
   /* It checks the log again once it has stopped. Without COMPARES_AGAIN, a write that was */ \
@@ -233,7 +233,7 @@ proctype succession() {
   VOTER_STEPS(1)
   VOTER_STEPS(2)
 
-  /* A starting voter looks for a successor before it votes: Lineage.isLooking. */
+  /* A starting voter looks for a successor before it votes: LineageDriver.isLooking. */
   :: d_step { !oldLeads && COUNT(VOTES) >= 2 && !(FINDS_NEW && MUST_WAIT) ->
        printf("elect\n"); oldLeads = true }
 

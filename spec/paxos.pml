@@ -92,7 +92,7 @@ byte historyLength;
 #define follows(f, l) \
   (s[f].accepted == s[l].promised && s[f].promised == s[l].promised && s[f].config == s[l].config)
 
-/* Rule STOP_SIGN_IS_LAST (Core.openStopSign): nothing follows a stop-sign until it is decided. */
+/* Rule STOP_SIGN_IS_LAST (PaxosState.openStopSign): nothing follows a stop-sign until it is decided. */
 #ifdef WITHOUT_STOP_SIGN_IS_LAST
 #define openStopSign(x) 0
 #else
@@ -117,7 +117,7 @@ inline stepDown(x) {
   s[x].leads = false; s[x].opening = 0; s[x].told = 0
 }
 
-/* Core.noteChosen. Property AGREEMENT: no two servers ever decide different entries for a slot, so
+/* PaxosState.noteChosen. Property AGREEMENT: no two servers ever decide different entries for a slot, so
    all apply writes in one order, and no acknowledged write is lost. */
 #define learn(x, slot) s[x].decided = max(s[x].decided, slot); noteDecided(x)
 inline noteDecided(x) {
@@ -131,7 +131,7 @@ inline noteDecided(x) {
   :: s[x].config == 0 && stopSignIn(prefix(s[x].log, s[x].decided)) > 0 ->
     s[x].config = 1;
     stepDown(x);
-    /* Rule RESET_BALLOT (Core.takeForce): nothing is accepted in the new configuration yet. */
+    /* Rule RESET_BALLOT (PaxosState.takeForce): nothing is accepted in the new configuration yet. */
 #ifndef WITHOUT_RESET_BALLOT
     s[x].accepted = 0;
 #endif
@@ -220,11 +220,11 @@ inline reconfigure(l) {
 #define hears(f, l) (s[l].leads && inContact(l, f) && mayFollow(f, l) && \
   s[f].promised <= s[l].promised && s[f].config <= s[l].config)
 
-/* Core.enter: a log that contradicts a decided entry comes from a deposed leader. */
+/* PaxosState.enter: a log that contradicts a decided entry comes from a deposed leader. */
 #define fits(f, other, length) \
   (s[f].unsynced == 0 && s[f].decided <= (length) && agree(s[f].log, other, s[f].decided))
 
-/* Core.adopt */
+/* PaxosState.adopt */
 inline adopt(f, ballot, other, length) {
   stepDown(f);
   s[f].promised = ballot; s[f].accepted = ballot; s[f].log = prefix(other, length); s[f].last = length

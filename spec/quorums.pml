@@ -9,7 +9,7 @@
  *   - The ballots are 1 to BALLOTS. Each is used once, by any voter and in any order.
  *   - Voter 0 is rolled back once, to before all these ballots, and is marked at once.
  *     rollback.pml checks the detection, and its assumptions apply here too.
- *   - Voter 0 recognizes every ballot that began after the mark. FreshBallots may miss one, and
+ *   - Voter 0 recognizes every ballot that began after the mark. PostRollbackBallots may miss one, and
  *     the voter then takes that leader's log without a vote, and stays marked.
  *
  * -DWITHOUT_X switches rule X off.
@@ -59,7 +59,7 @@ inline enter(n, next) {
   b[n].owner = (next == ended -> 0 : b[n].owner)
 }
 
-/* Core.promise. A voter gives up its own ballot when it promises a higher one. */
+/* PaxosState.promise. A voter gives up its own ballot when it promises a higher one. */
 inline raise(x, n) {
   if
   :: promised[x] > 0 && promised[x] != n && b[promised[x]].owner == x -> enter(promised[x], ended)
@@ -138,7 +138,7 @@ inline check(n) {
   }
 }
 
-/* Core.adopt and Leader.decide. A marked voter votes, and is repaired, only under a fresh ballot. */
+/* PaxosState.adopt and Leader.decide. A marked voter votes, and is repaired, only under a fresh ballot. */
 inline accept(n, x) {
   raise(x, n);
   accepted[x] = n;
@@ -191,7 +191,7 @@ inline confirm(n, x) {
   }
 }
 
-/* With -DREPLAYABLE a voter refuses a log that contradicts what it has decided, as Core.enter does. */
+/* With -DREPLAYABLE a voter refuses a log that contradicts what it has decided, as PaxosState.enter does. */
 #ifdef REPLAYABLE
 #define fits(n, x) (!has(deciders, x) || b[n].entry == decided)
 #else

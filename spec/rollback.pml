@@ -44,7 +44,7 @@ bool aPeerRemembers;      /* for the assumption only: no server knows this */
 #define ASSUMES true
 #endif
 
-/* Admission.judge: no message passes before the peer's welcome has been checked. A welcome that
+/* PeerAdmission.judge: no message passes before the peer's welcome has been checked. A welcome that
    claims nothing changes nothing, and so is no step. */
 #define isChecked(peer) (hasMet[peer] || !knowsMore[peer])
 #define reaches(peer) (volume != restored || (isChecked(peer) && (aPeerRemembers || !ASSUMES)))
@@ -63,7 +63,7 @@ bool aPeerRemembers;      /* for the assumption only: no server knows this */
 #define countsInElection(x) (x != V || (awaited == 0 && !isMarked))
 #endif
 
-/* Rule FRESH_BALLOT (Core.distrusts): a marked voter votes, and is repaired, only under a ballot
+/* Rule FRESH_BALLOT (PaxosState.distrusts): a marked voter votes, and is repaired, only under a ballot
    whose election began after the mark was set. */
 #ifdef WITHOUT_FRESH_BALLOT
 #define trusts(l) true
@@ -100,7 +100,7 @@ inline assign(to, from) {
   to.promised = from.promised; to.accepted = from.accepted; to.config = from.config
 }
 
-/* Rule STOP_SIGN_REPAIRS_NOTHING (Core.isRepairedBy): a log that ends its configuration does not
+/* Rule STOP_SIGN_REPAIRS_NOTHING (PaxosState.isRepairedBy): a log that ends its configuration does not
    clear the mark, because the lost votes may belong to the next one. */
 #ifdef WITHOUT_STOP_SIGN_REPAIRS_NOTHING
 #define isComplete(l) true
@@ -108,7 +108,7 @@ inline assign(to, from) {
 #define isComplete(l) (!openStopSign(l))
 #endif
 
-/* Server x has taken the log of leader l. StartState.end stops the comparison with the old state. */
+/* Server x has taken the log of leader l. StartupWatermarks.end stops the comparison with the old state. */
 inline noteLog(x, l) {
   if
   :: x == V ->
@@ -122,14 +122,14 @@ inline noteLog(x, l) {
   fi
 }
 
-/* FreshBallots.note: the voter must hear from the candidate before its election. The code infers
+/* PostRollbackBallots.note: the voter must hear from the candidate before its election. The code infers
    that from the rounds in messages, which only fresh-ballots.test.ts checks. */
 inline noteElection(l) {
   isFresh[l] = isMarked && isChecked(l);
   noteLog(l, l)
 }
 
-/* Rule MARK_OUTLASTS_STOP_SIGN (Core.setConfiguration) */
+/* Rule MARK_OUTLASTS_STOP_SIGN (PaxosState.setConfiguration) */
 inline noteStopSign(x) {
   if
 #ifdef WITHOUT_MARK_OUTLASTS_STOP_SIGN
@@ -162,7 +162,7 @@ inline copyVolume() {
   d_step { hasBegun && volume == original -> printf("copy %d\n", V); assign(old, s[V]); volume = copied }
 }
 
-/* Rollbacks.onReport. A report that is older than the copy reveals nothing, and is left out. */
+/* RollbackDetector.onReport. A report that is older than the copy reveals nothing, and is left out. */
 inline report(peer) {
   d_step {
     volume == copied && peer != V && !knowsMore[peer] && witnesses < WITNESSES &&
@@ -194,7 +194,7 @@ inline restoreVolume(reachable) {
   }
 }
 
-/* Rule START_STATE (StartState.stateFor): a peer's memory is compared with the state at startup,
+/* Rule START_STATE (StartupWatermarks.stateFor): a peer's memory is compared with the state at startup,
    because fetched entries would hide the difference. */
 #ifdef WITHOUT_START_STATE
 #define isClaim(peer) isBehind(s[V], remembered[peer])
@@ -202,7 +202,7 @@ inline restoreVolume(reachable) {
 #define isClaim(peer) (isUnconfirmed[peer] || isBehind(s[V], remembered[peer]))
 #endif
 
-/* Rule WATERMARK (Rollbacks.believe): a voter that has less than a peer remembers marks itself. */
+/* Rule WATERMARK (RollbackDetector.believe): a voter that has less than a peer remembers marks itself. */
 inline welcome(peer) {
   d_step {
     volume == restored && !isChecked(peer) ->
@@ -230,11 +230,11 @@ inline restart() {
     stepDown(V);
     setAll(hasMet, false);
     setAll(isFresh, false);
-    /* Rule SAVED_START_STATE (StartState.saveFor): the state before a fetch outlasts a restart. */
+    /* Rule SAVED_START_STATE (StartupWatermarks.saveFor): the state before a fetch outlasts a restart. */
 #ifdef WITHOUT_SAVED_START_STATE
     if :: s[V].last != old.last -> setAll(isUnconfirmed, false) :: else fi;
 #endif
-    /* Rule SAVED_MARK (Core.hardState): so does the mark. */
+    /* Rule SAVED_MARK (PaxosState.hardState): so does the mark. */
 #ifdef WITHOUT_SAVED_MARK
     rolledBackIn = 0
 #endif

@@ -70,7 +70,7 @@ async function open(): Promise<Storage> {
     checksums,
     clock: new NodeClock(),
     logger: silentLogger,
-    identityIfBlank: { clusterId: new Uint8Array(16), replicaId: new Uint8Array(16) },
+    identityIfEmpty: { clusterId: new Uint8Array(16), replicaId: new Uint8Array(16) },
   });
   const begun = performance.now();
   let bytes = 0;

@@ -6,9 +6,9 @@
  */
 import { Writer } from '../../src/base/writer.ts';
 import { SimClock } from '../../src/io/memory/clock.ts';
-import { UseRecord } from '../../src/server/policy/use-record.ts';
+import { SubtreeUseRecorder } from '../../src/server/policy/use-record.ts';
 import { Identities } from '../../src/state/identities.ts';
-import type { Asker } from '../../src/state/query.ts';
+import type { ReadCaller } from '../../src/state/query.ts';
 import { Harness } from '../../src/state/testing/harness.ts';
 
 const READS = 1_000;
@@ -32,7 +32,7 @@ for (const [name, pathOf] of Object.entries(LOADS)) {
     return input.at;
   });
   const out = new Writer();
-  const cpuNs = (asker: Asker): number => {
+  const cpuNs = (asker: ReadCaller): number => {
     const before = process.cpuUsage();
     for (let round = 0; round < ROUNDS; round++) {
       for (let i = 0; i < READS; i++) {
@@ -50,7 +50,7 @@ for (const [name, pathOf] of Object.entries(LOADS)) {
     const { user, system } = process.cpuUsage(before);
     return (1_000 * (user + system)) / (ROUNDS * READS);
   };
-  const askers = [null, new UseRecord(new SimClock()).of(Identities.none, '10.0.0.1')].map(
+  const askers = [null, new SubtreeUseRecorder(new SimClock()).of(Identities.none, '10.0.0.1')].map(
     (use) => ({ identities: Identities.none, tenant: null, flags: 0, refused() {}, use }),
   );
   const samples = Array.from({ length: SAMPLES }, () => askers.map(cpuNs));

@@ -1,11 +1,17 @@
 import { expect, it } from 'vitest';
-import { diagnose, type Facts } from './diagnosis.ts';
+import { type DiagnosisFacts, diagnose } from './diagnosis.ts';
 
 const voters = [1, 2, 3].map((id) => ({ id, weight: 1, group: 0 }));
 const quorums = { voters, electionSize: 0, writeSize: 0, hierarchical: false };
-const ALONE: Facts = { serverId: 1, quorums, reached: [], unresolved: [], isCorrupt: false };
+const ALONE: DiagnosisFacts = {
+  serverId: 1,
+  quorums,
+  reached: [],
+  unresolved: [],
+  isCorrupt: false,
+};
 
-it.each<[Partial<Facts>, string, number[]]>([
+it.each<[Partial<DiagnosisFacts>, string, number[]]>([
   [{}, 'no-quorum', [2, 3]],
   [{ reached: [4] }, 'no-quorum', [2, 3]],
   [{ serverId: 4, reached: [1] }, 'no-quorum', [2, 3]],

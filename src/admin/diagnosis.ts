@@ -3,7 +3,7 @@ import { type QuorumSpec, Quorums } from '../paxos/quorum.ts';
 import { REASONS } from '../server/service/reasons.ts';
 
 /** What a member knows after it has been without a leader for longer than an election takes. */
-export interface Facts {
+export interface DiagnosisFacts {
   readonly serverId: number;
   readonly quorums: QuorumSpec;
   /** The other servers to which it has a connection. */
@@ -64,7 +64,7 @@ export function mostUrgent({ conflict, leaderless, admission }: Observations): D
 }
 
 /** Finds the most specific cause that explains the facts. Pure. */
-export function diagnose(facts: Facts): Diagnosis {
+export function diagnose(facts: DiagnosisFacts): Diagnosis {
   const { serverId, quorums, reached, unresolved, isCorrupt, admission = {} } = facts;
   const { conflicts = [], unlisted = [], unlistedBy = [], awaited = [] } = admission;
   const voters = quorums.voters.map(({ id }) => id);

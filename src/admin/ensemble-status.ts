@@ -1,5 +1,5 @@
 import type { EnsembleConfig } from '../config/server-config.ts';
-import { isVoter } from '../paxos/configuration.ts';
+import { isVoterIn } from '../paxos/configuration.ts';
 import { printEnsemble } from '../protocol/ensemble-text.ts';
 import type { Replica } from '../replica/replica.ts';
 import { membershipText } from '../state/membership.ts';
@@ -20,7 +20,7 @@ export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
   const { paxos, stats, state, digests } = replica;
   return {
     conf: confOf(ensemble),
-    isObserver: () => !isVoter(paxos.configuration, ensemble.serverId),
+    isObserver: () => !isVoterIn(paxos.configuration, ensemble.serverId),
     membershipText: () => {
       const { membership } = state;
       return membership === null ? printEnsemble(ensemble, 0) : membershipText(membership);
@@ -36,7 +36,7 @@ export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
     },
     electionMs: stats.electionMs,
     ballotRound: () => paxos.ballot.round,
-    leaderId: () => paxos.leaderId ?? (isVoter(paxos.configuration, 0) ? -1 : 0),
+    leaderId: () => paxos.leaderId ?? (isVoterIn(paxos.configuration, 0) ? -1 : 0),
     decidedSlot: () => paxos.decidedSlot,
     lastSlot: () => paxos.lastSlot,
     hasMembershipMismatch: options.hasMembershipMismatch,
@@ -74,14 +74,14 @@ function followersOf({ replica, isConnected }: EnsembleStatusOptions): FollowerS
   const { configuration } = paxos;
   return [...paxos.progress].map(({ id, isSynced, match, isCounted, isRolledBack }) => ({
     id,
-    role: isVoter(configuration, id)
+    role: isVoterIn(configuration, id)
       ? 'voter'
       : configuration.observers.includes(id)
         ? 'observer'
         : 'learner',
     // A voter whose votes are ignored is no reason to restart the next one.
     isSynced:
-      isSynced && match > 0 && ((isCounted && !isRolledBack) || !isVoter(configuration, id)),
+      isSynced && match > 0 && ((isCounted && !isRolledBack) || !isVoterIn(configuration, id)),
     isConnected: isConnected(id),
     lagSlots: Math.max(0, paxos.lastSlot - match),
   }));

@@ -5,17 +5,21 @@ import { LIMITS } from '../server/service/limits.ts';
 import { HEALTHY, serviceState } from '../server/service/state.ts';
 import { TestServer } from '../server/test-server.test-helper.ts';
 import { oldestOfBusiestAddress } from './http/busiest-address.ts';
-import { Slots } from './http/slots.ts';
-import { clientPortUsage, LimitConditions, type LimitUsage } from './limit-usage.ts';
-import { ServiceLog } from './service-log.ts';
+import { ConcurrencyLimit } from './http/slots.ts';
+import { clientPortUsage, type LimitUsage, LimitUsageMonitor } from './limit-usage.ts';
+import { ServiceStateLogger } from './service-log.ts';
 
 it('a limit is reported and logged before it is reached, and for a minute after a refusal', () => {
   const clock = new SimClock();
   const logged: string[] = [];
   const record = (level: string) => (fields) => void logged.push(`${level} ${fields.reason}`);
-  const log = new ServiceLog({ ...silentLogger, warn: record('warn'), info: record('info') });
+  const log = new ServiceStateLogger({
+    ...silentLogger,
+    warn: record('warn'),
+    info: record('info'),
+  });
   let usage: LimitUsage;
-  const limits = new LimitConditions(clock, () => [usage]);
+  const limits = new LimitUsageMonitor(clock, () => [usage]);
   const after = (ms: number, used: number, refused: number): string => {
     usage = { name: 'watches', used, max: 100, refused };
     clock.advance(ms);
@@ -48,7 +52,7 @@ it('measures every limit of the client port', () => {
     refused: 2,
     setting: 'ulimit -n',
   });
-  expect(new LimitConditions(server.clock, () => usages).current()).toContainEqual({
+  expect(new LimitUsageMonitor(server.clock, () => usages).current()).toContainEqual({
     code: 'connections-full',
     detail: '100 % in use; ulimit -n allows 3',
   });
@@ -65,7 +69,7 @@ it('an address that takes all HTTP slots leaves some to the others', () => {
       measure = source;
     },
   };
-  const slots = new Slots<object>(status, 'http-requests', 64);
+  const slots = new ConcurrencyLimit<object>(status, 'http-requests', 64);
   const take = (address: string): object[] =>
     Array.from({ length: 70 }, () => ({})).filter((item) => slots.add(item, address));
   const [hog, other] = [take('10.0.0.1'), take('10.0.0.2')];

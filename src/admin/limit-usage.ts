@@ -99,7 +99,7 @@ function usage(name: LimitName, used: number, max: number, refused: number): Lim
 }
 
 /** Turns the usage of the limits into conditions of the service state. */
-export class LimitConditions {
+export class LimitUsageMonitor {
   private readonly refusals = new Map<LimitName, { count: number; lastMs: number }>();
   private readonly clock: Clock;
   private readonly measure: () => readonly LimitUsage[];

@@ -20,19 +20,19 @@ import {
   serviceState,
 } from '../server/service/state.ts';
 import type { Storage } from '../storage/storage.ts';
-import type { Activity } from './activity/activity.ts';
+import type { EnsembleActivity } from './activity/activity.ts';
 import { CorruptFiles } from './corrupt-files.ts';
 import { type Diagnosis, mostUrgent } from './diagnosis.ts';
 import { ensembleStatus } from './ensemble-status.ts';
 import { type GossipSource, gossipStatus } from './gossip-status.ts';
-import type { Survey } from './health/facts.ts';
-import { clientPortUsage, LimitConditions, type LimitUsage, tlsUsage } from './limit-usage.ts';
-import { Latencies } from './metrics/latencies.ts';
+import type { EnsemblePoll } from './health/facts.ts';
+import { clientPortUsage, type LimitUsage, LimitUsageMonitor, tlsUsage } from './limit-usage.ts';
+import { LatencyHistograms } from './metrics/latencies.ts';
 import type { OperatorActions } from './operator-actions.ts';
 import { type ReplicaFacts, replicaFacts } from './replica-facts.ts';
 import type { StopVerdict } from './safe-to-stop.ts';
-import type { SequenceCounters } from './sequence-counters.ts';
-import { ServiceLog } from './service-log.ts';
+import type { SequenceOverflowMonitor } from './sequence-counters.ts';
+import { ServiceStateLogger } from './service-log.ts';
 import {
   type Controls,
   type EnsembleStatus,
@@ -86,7 +86,7 @@ export interface InstanceSource {
   readonly storage: Storage;
   readonly snapshotter: Snapshotter;
   readonly recovered: Recovered;
-  readonly sequences: SequenceCounters;
+  readonly sequences: SequenceOverflowMonitor;
   readonly disk: {
     readonly fullDisk: 'own' | 'quorum' | null;
     readonly isExhausted: boolean;
@@ -112,13 +112,13 @@ export interface ClientAccess {
   readonly context: ServerContext;
   readonly storage: Storage;
   readonly controls: Controls;
-  readonly activity: Activity;
+  readonly activity: EnsembleActivity;
   /** Null for a standalone server. */
   readonly lookup: SessionLookup | null;
   /** Null for a standalone server. */
-  readonly peerSurvey: {
+  readonly peerStatusPoll: {
     verdict(): Promise<StopVerdict>;
-    survey(scope: 'members'): Promise<Survey>;
+    poll(scope: 'members'): Promise<EnsemblePoll>;
   } | null;
   accept(stream: Stream): Connection | null;
 }
@@ -132,7 +132,7 @@ export class ProcessStatus implements ServerStatus {
   readonly whitelist: readonly string[];
   readonly startedMs: number;
   readonly loopDelay: ReturnType<ProcessProbe['measureLoopDelay']>;
-  readonly latencies: Latencies = new Latencies();
+  readonly latencies: LatencyHistograms = new LatencyHistograms();
   readonly corruptFiles: CorruptFiles;
   phase: ServerPhase = 'starting';
   ensemble: EnsembleStatus | null = null;
@@ -158,7 +158,7 @@ export class ProcessStatus implements ServerStatus {
   private readonly stopSampling: () => void;
   private readonly sources = new Set<ConditionSource>();
   private readonly limitSources: (() => readonly LimitUsage[])[] = [];
-  private readonly log: ServiceLog;
+  private readonly log: ServiceStateLogger;
   private sampledPosition = '';
   /** The samples since the last write or snapshot. */
   private idleSamples = 0;
@@ -169,8 +169,8 @@ export class ProcessStatus implements ServerStatus {
     process: ProcessProbe = NO_PROBE,
     logger: Logger = silentLogger,
   ) {
-    this.log = new ServiceLog(logger);
-    const limits = new LimitConditions(clock, () => this.limitUsage());
+    this.log = new ServiceStateLogger(logger);
+    const limits = new LimitUsageMonitor(clock, () => this.limitUsage());
     this.report(() => limits.current());
     this.corruptFiles = new CorruptFiles(clock);
     this.report(() => this.corruptFiles.conditions);

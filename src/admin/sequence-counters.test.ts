@@ -3,7 +3,7 @@ import { utf8Encode } from '../base/utf8.ts';
 import { silentLogger } from '../io/logger.ts';
 import { Shrinker } from '../state/tree/shrinker.ts';
 import { Tree } from '../state/tree/tree.ts';
-import { SequenceCounters } from './sequence-counters.ts';
+import { SequenceOverflowMonitor } from './sequence-counters.ts';
 
 function watched() {
   const tree = new Tree({ seed: [1, 2] });
@@ -15,7 +15,12 @@ function watched() {
     if (counter > 0) tree.setCversion(row, counter);
     return row;
   };
-  return { tree, add, paths, counters: new SequenceCounters(tree, { ...silentLogger, warn }) };
+  return {
+    tree,
+    add,
+    paths,
+    counters: new SequenceOverflowMonitor(tree, { ...silentLogger, warn }),
+  };
 }
 
 it('follows the highest counter, and logs each parent near the end once', () => {

@@ -12,7 +12,7 @@ const LOGGED_MAX = 100;
  * Finds the parent whose sequence counter is closest to its end. A scan in small steps costs writes
  * nothing, and works the same after a restart or a snapshot transfer.
  */
-export class SequenceCounters {
+export class SequenceOverflowMonitor {
   private readonly tree: Tree;
   private readonly logger: Logger;
   /** These are paths, because shrinking moves znodes to other rows. */

@@ -3,7 +3,7 @@ import { REASONS } from '../server/service/reasons.ts';
 import type { Reason, ServiceState } from '../server/service/state.ts';
 
 /** Logs when a reason begins and ends, unless the part that causes it has its own log message. */
-export class ServiceLog {
+export class ServiceStateLogger {
   private readonly logger: Logger;
   private logged: readonly Reason[] = [];
 

@@ -7,10 +7,10 @@ import { StorageError } from '../storage/errors.ts';
 import { ArchivedLog } from './archived-log.ts';
 import { Catalog } from './catalog.ts';
 import { type Claim, listClaims } from './claim.ts';
-import { type History, hasId, historiesOf, replaces } from './history.ts';
-import type { ListingOptions } from './listing.ts';
+import { type ArchivedHistory, hasId, historiesOf, replaces } from './history.ts';
+import type { ArchiveListingOptions } from './listing.ts';
 import { listNames, listOrigins, NEXT_ROOT, ROOT } from './names.ts';
-import type { Objects } from './objects.ts';
+import type { ArchiveObjects } from './objects.ts';
 import type { Range } from './ranges.ts';
 import { listSightings } from './sighting.ts';
 import { objectCount } from './span.ts';
@@ -19,21 +19,21 @@ import { isUnused } from './unused.ts';
 
 /** What an archive held when it was listed. */
 export class Archive {
-  readonly objects: Objects;
+  readonly objects: ArchiveObjects;
   /** The one with the latest upload comes last. */
-  readonly histories: readonly History[];
+  readonly histories: readonly ArchivedHistory[];
   readonly claims: readonly Claim[];
   /** The reader's date when the listing began. It may lack every upload since then. */
   readonly listedMs: number;
   /** Histories that only an explicit id selects. */
-  readonly isWithdrawn: (history: History) => boolean;
+  readonly isWithdrawn: (history: ArchivedHistory) => boolean;
 
   private constructor(
-    objects: Objects,
-    histories: readonly History[],
+    objects: ArchiveObjects,
+    histories: readonly ArchivedHistory[],
     claims: readonly Claim[],
     listedMs: number,
-    isWithdrawn: (history: History) => boolean = () => false,
+    isWithdrawn: (history: ArchivedHistory) => boolean = () => false,
   ) {
     this.isWithdrawn = isWithdrawn;
     this.claims = claims;
@@ -44,9 +44,9 @@ export class Archive {
 
   /** Rejects with an `ObjectStoreError` if the store is unreachable. */
   static async read(
-    objects: Objects,
+    objects: ArchiveObjects,
     nowMs: number,
-    options: ListingOptions = {},
+    options: ArchiveListingOptions = {},
   ): Promise<Archive> {
     const { store } = objects;
     if ((await listNames(store, NEXT_ROOT)).some(isClusterId)) {
@@ -59,7 +59,7 @@ export class Archive {
       clusters.push(...page.names.filter(isClusterId));
       storeNowMs ??= page.nowMs;
     }
-    const histories: History[] = [];
+    const histories: ArchivedHistory[] = [];
     for (const cluster of clusters) {
       const catalog = await Catalog.read(objects, cluster, options);
       // Without any key, one history might be reported as several, with objects missing.
@@ -78,7 +78,7 @@ export class Archive {
   }
 
   /** The same archive, in which these histories are no candidates and replace no other. */
-  without(isWithdrawn: (history: History) => boolean): Archive {
+  without(isWithdrawn: (history: ArchivedHistory) => boolean): Archive {
     return new Archive(this.objects, this.histories, this.claims, this.listedMs, isWithdrawn);
   }
 
@@ -115,13 +115,13 @@ export class Archive {
   }
 
   /** The histories that no other has replaced. */
-  get candidates(): History[] {
+  get candidates(): ArchivedHistory[] {
     return this.histories.filter(
       (one) => !one.isAbandoned && !this.isWithdrawn(one) && this.successorOf(one) === undefined,
     );
   }
 
-  successorOf(history: History): History | undefined {
+  successorOf(history: ArchivedHistory): ArchivedHistory | undefined {
     // An origin names only a cluster id, so it does not say which of two clones was restored.
     if (this.histories.some((other) => other !== history && other.cluster === history.cluster))
       return undefined;
@@ -131,14 +131,14 @@ export class Archive {
   }
 
   /** Whether its ensemble seems to be running. This compares the clocks of two machines. */
-  isExtended(history: History, nowMs: number): boolean {
+  isExtended(history: ArchivedHistory, nowMs: number): boolean {
     return nowMs - history.writtenMs < SILENCE_MS;
   }
 
   /** The history with this id, or the only candidate. Throws if that is not exactly one. */
-  choose(id?: string): History {
+  choose(id?: string): ArchivedHistory {
     const found = id === undefined ? this.candidates : this.histories.filter((h) => hasId(h, id));
-    if (found.length === 1) return found[0] as History;
+    if (found.length === 1) return found[0] as ArchivedHistory;
     if (this.histories.length === 0)
       throw unusable(this.name, 'the archive is empty', 'Check the URL and the endpoint');
     const ids = (found.length > 0 ? found : this.histories).map((history) => history.id).join(', ');
@@ -152,7 +152,11 @@ export class Archive {
   }
 
   /** The `from` of `restore`, for the state at `until` or at the end of the history. */
-  source(history: History, until?: LogPosition, onProgress: OnProgress = () => {}): LogSource {
+  source(
+    history: ArchivedHistory,
+    until?: LogPosition,
+    onProgress: OnProgress = () => {},
+  ): LogSource {
     const ranges = this.requireRanges(history);
     const [first] = ranges[0]?.bases ?? [];
     // `restore` learns a snapshot's time by loading it. The names save those downloads.
@@ -166,7 +170,7 @@ export class Archive {
     return { log, name: this.name, until };
   }
 
-  requireRanges({ id, ranges, losses }: History): readonly Range[] {
+  requireRanges({ id, ranges, losses }: ArchivedHistory): readonly Range[] {
     if (ranges.length > 0) return ranges;
     const what = [`history ${id} has no complete snapshot`, ...losses].join('; ');
     throw unusable(this.name, what, 'If its ensemble is running, wait for the upload');

@@ -2,7 +2,7 @@ import type { Anchor } from '../base/anchor.ts';
 import { equalBytes } from '../base/bytes.ts';
 import { DecodeError } from '../base/reader.ts';
 import type { OnProgress } from '../datadir/progress.ts';
-import { seedOf } from '../datadir/recover.ts';
+import { randomSeedOf } from '../datadir/recover.ts';
 import { SnapshotLoader } from '../datadir/snapshot-loader.ts';
 import type { ReplayBase, ReplayLog } from '../datadir/stored-log.ts';
 import { zxidText } from '../datadir/zookeeper/format.ts';
@@ -12,12 +12,12 @@ import { GENESIS_HASH } from '../storage/record.ts';
 import { readSnapshotInfo } from '../storage/snapshot-file.ts';
 import { readSlices } from '../storage/snapshot-reader.ts';
 import type { LogEntry } from '../storage/types.ts';
-import type { History } from './history.ts';
-import type { Digest, LogContent } from './log-object.ts';
+import type { ArchivedHistory } from './history.ts';
+import type { ArchivedDigest, LogObjectContent } from './log-object.ts';
 import { selectLogs } from './log-selection.ts';
 import { streamLogs } from './log-stream.ts';
 import { type IndexObject, pointOf, samePoint } from './names.ts';
-import type { Objects } from './objects.ts';
+import type { ArchiveObjects } from './objects.ts';
 import { type Base, breakText, type Range, type RestorePoint } from './ranges.ts';
 import { ArchivedSnapshot } from './snapshot-parts.ts';
 
@@ -29,14 +29,14 @@ export class ArchivedLog implements ReplayLog {
   readonly warnings: string[] = [];
   /** The log ends with the first object for which this is true. */
   isLast: (object: IndexObject) => boolean = () => false;
-  private readonly objects: Objects;
-  private readonly history: History;
+  private readonly objects: ArchiveObjects;
+  private readonly history: ArchivedHistory;
   private readonly ranges: readonly Range[];
   private readonly onProgress: OnProgress;
 
   constructor(
-    objects: Objects,
-    history: History,
+    objects: ArchiveObjects,
+    history: ArchivedHistory,
     ranges: readonly Range[],
     onProgress: OnProgress,
   ) {
@@ -55,7 +55,7 @@ export class ArchivedLog implements ReplayLog {
     const { secrets } = this.objects.io;
     for (const candidate of candidates) {
       const snapshot = this.bases.find(({ file }) => file === candidate.file)?.snapshot ?? null;
-      const options = { seed: seedOf(secrets), verifyContent: false, keepsSlices: true };
+      const options = { seed: randomSeedOf(secrets), verifyContent: false, keepsSlices: true };
       if (snapshot === null) return { base: candidate, state: new State(options) };
       try {
         return await this.loadSnapshot(snapshot, new SnapshotLoader(options, secrets));
@@ -76,7 +76,7 @@ export class ArchivedLog implements ReplayLog {
   /** The log after `base`. Throws where a range ends before its history does. */
   async *contents(
     base: Anchor,
-  ): AsyncGenerator<{ entries: LogEntry[]; digest: Digest; path: string }> {
+  ): AsyncGenerator<{ entries: LogEntry[]; digest: ArchivedDigest; path: string }> {
     const range = this.ranges.find(({ end }) => end.slot >= base.slot) as Range;
     const logs = range.logs.filter(({ to }) => to.slot > base.slot);
     const total = logs.reduce((sum, { bytes }) => sum + bytes, 0);
@@ -104,7 +104,7 @@ export class ArchivedLog implements ReplayLog {
     }
   }
 
-  private entriesAfter(last: Anchor, object: IndexObject, content: LogContent): LogEntry[] {
+  private entriesAfter(last: Anchor, object: IndexObject, content: LogObjectContent): LogEntry[] {
     const skipped = last.slot - content.previous.slot;
     const { hash } = content.entries[skipped - 1] ?? content.previous;
     if (!equalBytes(hash, 0, last.hash, 0, hash.length))

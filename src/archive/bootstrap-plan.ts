@@ -1,5 +1,5 @@
 import { zxidText } from '../datadir/zookeeper/format.ts';
-import type { History } from './history.ts';
+import type { ArchivedHistory } from './history.ts';
 
 /** The clocks of two machines are assumed to differ by less. */
 const SKEW_MS_MAX = 300_000;
@@ -8,7 +8,7 @@ const RESTORE_BY_HAND = 'run "quoll restore URL --history ID --into DATADIR" on 
 const START_EMPTY =
   'To start empty, set quoll.archive.url to another prefix. "quoll archive remove" would delete what may be the only copy';
 
-type Candidate = Pick<History, 'id' | 'ranges' | 'writtenMs'>;
+type Candidate = Pick<ArchivedHistory, 'id' | 'ranges' | 'writtenMs'>;
 
 /** What an empty ensemble finds in its archive. */
 export interface BootstrapFacts<H extends Candidate> {

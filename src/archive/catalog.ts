@@ -1,9 +1,14 @@
 import { StorageError } from '../storage/errors.ts';
-import { type Listing, type ListingOptions, listCluster, OverBudget } from './listing.ts';
+import {
+  type ArchiveListing,
+  type ArchiveListingOptions,
+  ListingTooLargeError,
+  listCluster,
+} from './listing.ts';
 import { hasEntry } from './log-object.ts';
 import { selectLogs } from './log-selection.ts';
-import { type IndexObject, type Point, pointText, samePoint } from './names.ts';
-import type { Objects } from './objects.ts';
+import { type IndexObject, type LogPoint, pointText, samePoint } from './names.ts';
+import type { ArchiveObjects } from './objects.ts';
 import type { IndexEntry } from './span.ts';
 
 /** Each head has a list of its entries. The budget allows so many lists of the greatest length. */
@@ -12,7 +17,7 @@ const ENTRIES_PER_TURN = 2_048;
 
 /** A point that nothing continues, with every object that leads to it. */
 export interface Chain {
-  readonly head: Point;
+  readonly head: LogPoint;
   /** In the order of their last slots. Chains that have forked share the earlier ones. */
   readonly objects: readonly IndexEntry[];
 }
@@ -20,28 +25,28 @@ export interface Chain {
 /** The objects of one cluster id, as a graph of log positions. */
 export class Catalog {
   readonly cluster: string;
-  readonly listing: Listing;
+  readonly listing: ArchiveListing;
   readonly objects: IndexEntry[];
   /** Ancestry that only the content of an object has shown. */
-  readonly overlaps: { readonly from: Point; readonly to: Point }[] = [];
+  readonly overlaps: { readonly from: LogPoint; readonly to: LogPoint }[] = [];
   /** Why an object that might join two chains could not be decrypted. */
   keyError: StorageError | null = null;
   /** The points that are known to precede each point directly. */
-  private readonly parents = new Map<string, Point[]>();
-  private readonly ends = new Map<string, Point>();
+  private readonly parents = new Map<string, LogPoint[]>();
+  private readonly ends = new Map<string, LogPoint>();
   /** The results of `leadingTo` since the graph last changed. */
   private readonly traced = new Map<string, readonly IndexEntry[]>();
 
-  private constructor(cluster: string, listing: Listing) {
+  private constructor(cluster: string, listing: ArchiveListing) {
     this.cluster = cluster;
     this.listing = listing;
     this.objects = listing.entries;
   }
 
   static async read(
-    objects: Objects,
+    objects: ArchiveObjects,
     cluster: string,
-    options: ListingOptions = {},
+    options: ArchiveListingOptions = {},
   ): Promise<Catalog> {
     const listing = await listCluster(objects, cluster, options);
     const catalog = new Catalog(cluster, listing);
@@ -53,11 +58,11 @@ export class Catalog {
     await catalog.joinOverlaps(objects);
     const budget = LONGEST_CHAINS_MAX * (options.entriesMax ?? Infinity);
     if (catalog.ends.size * listing.entries.length > budget)
-      throw new OverBudget(listing.nameCount);
+      throw new ListingTooLargeError(listing.nameCount);
     return catalog;
   }
 
-  get heads(): Point[] {
+  get heads(): LogPoint[] {
     return [...this.ends.values()];
   }
 
@@ -73,7 +78,7 @@ export class Catalog {
   }
 
   /** Computes the result of `chains` ahead of time, one chain in each turn of the event loop. */
-  async traceChains({ io }: Objects): Promise<void> {
+  async traceChains({ io }: ArchiveObjects): Promise<void> {
     for (const head of this.heads) {
       this.leadingTo(head);
       await io.pause?.();
@@ -81,7 +86,7 @@ export class Catalog {
   }
 
   /** The objects that are proven to be on the way to `point`. */
-  leadingTo(point: Point): readonly IndexEntry[] {
+  leadingTo(point: LogPoint): readonly IndexEntry[] {
     const known = this.traced.get(pointText(point));
     if (known !== undefined) return known;
     const reached = this.ancestorsOf(point);
@@ -90,11 +95,11 @@ export class Catalog {
     return entries;
   }
 
-  leadsTo(from: Point, to: Point): boolean {
+  leadsTo(from: LogPoint, to: LogPoint): boolean {
     return this.ancestorsOf(to).has(pointText(from));
   }
 
-  private ancestorsOf(point: Point): Set<string> {
+  private ancestorsOf(point: LogPoint): Set<string> {
     const reached = new Set([pointText(point)]);
     // A set's iterator also visits what is added meanwhile.
     for (const text of reached) {
@@ -117,7 +122,7 @@ export class Catalog {
     }
   }
 
-  private link(from: Point, to: Point): void {
+  private link(from: LogPoint, to: LogPoint): void {
     if (this.traced.size > 0) this.traced.clear();
     if (from.slot === to.slot) return;
     this.ends.delete(pointText(from));
@@ -129,7 +134,7 @@ export class Catalog {
    * Two servers that upload at once cut the log at different slots. The last object of the one that
    * stopped looks like a fork, until the hash of its last slot is found inside another object.
    */
-  private async joinOverlaps(objects: Objects): Promise<void> {
+  private async joinOverlaps(objects: ArchiveObjects): Promise<void> {
     for (const head of this.heads) {
       await objects.io.pause?.();
       for (const object of this.objects) {
@@ -142,7 +147,11 @@ export class Catalog {
     }
   }
 
-  private async contains(objects: Objects, log: IndexEntry, point: Point): Promise<boolean> {
+  private async contains(
+    objects: ArchiveObjects,
+    log: IndexEntry,
+    point: LogPoint,
+  ): Promise<boolean> {
     try {
       for await (const object of selectLogs(objects, this.cluster, [log], point.slot - 1))
         return await hasEntry(objects, object, point);

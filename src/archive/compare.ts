@@ -5,7 +5,7 @@ import type { SurvivingLog } from '../cluster/lineage/position.ts';
 import { ObjectStoreError } from '../io/object-store.ts';
 import { StorageError } from '../storage/errors.ts';
 import type { Archive } from './archive.ts';
-import type { History } from './history.ts';
+import type { ArchivedHistory } from './history.ts';
 import type { RestorePoint } from './ranges.ts';
 
 /** The last restorable point of a history that has writes which the survivor lacks. */
@@ -62,7 +62,7 @@ export async function compareArchive(
 
 async function countLaterWrites(
   archive: Archive,
-  history: History,
+  history: ArchivedHistory,
   { storage, decided }: SurvivingLog,
   endSlot: number,
 ): Promise<number | 'conflicting' | null> {

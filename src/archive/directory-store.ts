@@ -1,8 +1,8 @@
 import { errorOf } from '../base/error-of.ts';
 import { type Disk, type DiskFile, isDiskError } from '../io/disk.ts';
 import { type NamePage, type ObjectStore, ObjectStoreError } from '../io/object-store.ts';
-import { createWhole, removeIfThere, withFile, writeAll } from '../storage/files.ts';
-import { LowestNames } from './lowest-names.ts';
+import { createAtomically, removeIfThere, withFile, writeAll } from '../storage/files.ts';
+import { LowestNamesSelector } from './lowest-names.ts';
 
 /** On a volume that the server uses too, the archive leaves this much free, or a quarter of it. */
 const SHARED_VOLUME_FREE_BYTES = 2_147_483_648;
@@ -21,7 +21,7 @@ export class DirectoryStore implements ObjectStore {
   /** Directories that existed. If one disappears, its volume has probably been unmounted. */
   private readonly known = new Set<string>();
   /** The scans in progress, with their directories. */
-  private readonly scans = new Map<LowestNames, string>();
+  private readonly scans = new Map<LowestNamesSelector, string>();
   private queue: Promise<unknown> = Promise.resolve();
   private isClosed = false;
 
@@ -38,7 +38,7 @@ export class DirectoryStore implements ObjectStore {
     return this.call('write', key, async () => {
       await this.requireSpace(bytes.length);
       const create = (): Promise<void> =>
-        createWhole(this.disk, [this.name, ...names].join('/'), name, (file) =>
+        createAtomically(this.disk, [this.name, ...names].join('/'), name, (file) =>
           writeAll(file, [bytes], 0),
         );
       if ((await this.unlessMissing(create)) === null) {
@@ -80,7 +80,7 @@ export class DirectoryStore implements ObjectStore {
 
   /** The first names after `after`. Uploads run between the batches that it reads. */
   private async scan(directory: string, after: string): Promise<string[]> {
-    const lowest = new LowestNames(after, SCAN_NAMES);
+    const lowest = new LowestNamesSelector(after, SCAN_NAMES);
     const batches = listInBatches(this.disk, `${this.name}/${directory}`);
     const next = (): Promise<IteratorResult<string[], void> | null> =>
       this.call('list', directory, () => this.unlessMissing(() => batches.next()));

@@ -1,16 +1,16 @@
 import { ObjectStoreError } from '../io/object-store.ts';
 import { Archive } from './archive.ts';
-import type { History } from './history.ts';
+import type { ArchivedHistory } from './history.ts';
 import type { IndexObject } from './names.ts';
 import { gapOf, type Range } from './ranges.ts';
 import { listRemovals, removalKey } from './removal.ts';
-import { RevealedStore } from './revealed-store.ts';
+import { UndeletedBucketView } from './revealed-store.ts';
 
 /** What the old versions in a bucket show about an archive that looks empty or incomplete. */
 export type Hidden =
   | { readonly kind: 'none' }
   /** Delete markers hide objects that these histories need. */
-  | { readonly kind: 'found'; readonly histories: readonly History[] }
+  | { readonly kind: 'found'; readonly histories: readonly ArchivedHistory[] }
   /** The store forbids listing versions, or has no such listing. Waiting changes neither. */
   | { readonly kind: 'forbidden' | 'unsupported'; readonly reason: string };
 
@@ -20,7 +20,7 @@ const NONE: Hidden = { kind: 'none' };
 
 /** The archive with the objects that delete markers hide. Null if the store cannot list them. */
 export async function reveal(visible: Archive, nowMs: number): Promise<Archive | null> {
-  const store = await RevealedStore.open(visible.objects.store);
+  const store = await UndeletedBucketView.open(visible.objects.store);
   return store === null ? null : readRevealed(visible, store, nowMs);
 }
 
@@ -31,7 +31,7 @@ export async function reveal(visible: Archive, nowMs: number): Promise<Archive |
 export async function findHidden(visible: Archive, nowMs: number): Promise<Hidden> {
   if (visible.objects.store.firstVersions === undefined || !looksIncomplete(visible)) return NONE;
   try {
-    const store = await RevealedStore.open(visible.objects.store);
+    const store = await UndeletedBucketView.open(visible.objects.store);
     if (store === null) return { kind: 'unsupported', reason: `${visible.name}: ${NO_VERSIONS}` };
     if (!store.mayHaveHidden) return NONE;
     // The listing proves that objects are hidden, even without the permission to read them.
@@ -52,14 +52,14 @@ export function overwrittenText({ objects, name }: Archive): string | null {
   return `${name} has corrupt objects. If they were overwritten and the bucket keeps versions, their earlier versions may be intact`;
 }
 
-export function hiddenText(histories: readonly History[]): string {
+export function hiddenText(histories: readonly ArchivedHistory[]): string {
   const ids = histories.map(({ id }) => id).join(', ');
   return `delete markers in the bucket hide objects of history ${ids}`;
 }
 
 async function readRevealed(
   { objects }: Archive,
-  store: RevealedStore,
+  store: UndeletedBucketView,
   nowMs: number,
 ): Promise<Archive> {
   // A record that was deleted with everything else no longer shows what the operator wanted.
@@ -77,7 +77,7 @@ function looksIncomplete({ histories }: Archive): boolean {
   );
 }
 
-function restoresMore(revealed: History, { histories }: Archive): boolean {
+function restoresMore(revealed: ArchivedHistory, { histories }: Archive): boolean {
   const keys = new Set(revealed.own.map(({ key }) => key));
   const spans = revealed.own.filter(({ span }) => span !== undefined);
   const isRevealed = ({ key, writer, to }: IndexObject): boolean =>

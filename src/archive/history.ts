@@ -1,8 +1,8 @@
 import type { Catalog, Chain } from './catalog.ts';
-import type { Host } from './hosts.ts';
-import type { IndexObject, Origin } from './names.ts';
+import type { UploaderHost } from './hosts.ts';
+import type { IndexObject, OriginRecord } from './names.ts';
 import { breakText, type Range, rangesOf, withExpiry } from './ranges.ts';
-import type { Sighting } from './sighting.ts';
+import type { ParentEndRecord } from './sighting.ts';
 import type { IndexEntry } from './span.ts';
 import { SILENCE_MS } from './tuning.ts';
 import { isInFuture, lastUploadMs, uploadedMs } from './upload-dates.ts';
@@ -10,7 +10,7 @@ import { isInFuture, lastUploadMs, uploadedMs } from './upload-dates.ts';
 const ID_DIGITS = 8;
 
 /** The writes of one ensemble. A restore or rescue begins another, and so does a clone. */
-export interface History extends Chain {
+export interface ArchivedHistory extends Chain {
   /** For `--history`: the start of the cluster id, and of a hash if clones share that. */
   readonly id: string;
   readonly cluster: string;
@@ -25,22 +25,22 @@ export interface History extends Chain {
   /** The last upload, by the clock of its server. A running ensemble uploads even when idle. */
   readonly writtenMs: number;
   /** The ensembles whose data it was restored or rescued from. */
-  readonly origins: readonly Origin[];
+  readonly origins: readonly OriginRecord[];
   /** Where their histories ended when this one began. Versions before 0.6.0 record none. */
-  readonly sightings: readonly Sighting[];
+  readonly sightings: readonly ParentEndRecord[];
   /** The machines that uploaded its own objects. Version 0.2.0 does not record them. */
-  readonly hosts: readonly Host[];
+  readonly hosts: readonly UploaderHost[];
   /** It has no transaction, and an ensemble has uploaded another history since. */
   readonly isAbandoned?: boolean;
 }
 
 export function historiesOf(
   catalog: Catalog,
-  origins: readonly Origin[],
+  origins: readonly OriginRecord[],
   nowMs: number,
   storeNowMs?: number,
-  sightings: readonly Sighting[] = [],
-): History[] {
+  sightings: readonly ParentEndRecord[] = [],
+): ArchivedHistory[] {
   const dates = { nowMs, storeNowMs };
   const { cluster } = catalog;
   const { parts, hosts } = catalog.listing;
@@ -93,7 +93,7 @@ function isExpired(snapshot: IndexObject, { objects }: Chain, nowMs: number): bo
 }
 
 /** Also matches an id that was printed earlier, while the object that gave it exists. */
-export function hasId({ cluster, own }: History, id: string): boolean {
+export function hasId({ cluster, own }: ArchivedHistory, id: string): boolean {
   const [start = '', hash = ''] = id.split('-');
   return start !== '' && cluster.startsWith(start) && own.some((o) => o.to.hash.startsWith(hash));
 }
@@ -102,12 +102,16 @@ export function hasId({ cluster, own }: History, id: string): boolean {
  * Whether `successor` was made from the data of `history` after that had stopped. A trial restore
  * beside a running ensemble does not replace it.
  */
-export function replaces(successor: History, history: History, nowMs: number): boolean {
+export function replaces(
+  successor: ArchivedHistory,
+  history: ArchivedHistory,
+  nowMs: number,
+): boolean {
   const sightings = successor.sightings.filter(({ parent }) => parent === history.cluster);
   if (sightings.some((one) => hasUploadedSince(history, one))) return false;
   // An origin in the future proves nothing alone, because its writer's clock may have been ahead.
   // If the reader's clock is behind instead, `writtenMs` may have ignored correct dates.
-  const isLater = ({ sinceMs }: Origin): boolean =>
+  const isLater = ({ sinceMs }: OriginRecord): boolean =>
     isInFuture(sinceMs, nowMs)
       ? sightings.length > 0 && history.own.every(({ writtenMs }) => sinceMs > writtenMs)
       : sinceMs > history.writtenMs;
@@ -116,7 +120,10 @@ export function replaces(successor: History, history: History, nowMs: number): b
   return successor.ranges.length > 0 && since.length > 0 && (hasStopped || since.every(isLater));
 }
 
-function hasUploadedSince({ head, own, writtenMs }: History, seen: Sighting): boolean {
+function hasUploadedSince(
+  { head, own, writtenMs }: ArchivedHistory,
+  seen: ParentEndRecord,
+): boolean {
   if (head.slot > seen.slot) return true;
   // Without a date, the objects may only have been hidden, or not yet copied to this store.
   if (seen.writtenMs === 0 || writtenMs <= seen.writtenMs) return false;
@@ -130,7 +137,7 @@ function hasUploadedSince({ head, own, writtenMs }: History, seen: Sighting): bo
  * Proves without any clock that a history has had no upload since the sighting. A mark with an
  * earlier date leaves that open, because its writer's clock may have been set back.
  */
-function endsAsSeen({ head, own }: History, seen: Sighting): boolean {
+function endsAsSeen({ head, own }: ArchivedHistory, seen: ParentEndRecord): boolean {
   const isSeen = ({ kind, writtenMs, span }: IndexEntry): boolean =>
     kind === 'mark'
       ? writtenMs === seen.writtenMs && span === undefined

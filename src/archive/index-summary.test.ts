@@ -4,12 +4,12 @@ import { Prng } from '../base/prng.ts';
 import { StorageError } from '../storage/errors.ts';
 import { Catalog } from './catalog.ts';
 import { historiesOf } from './history.ts';
-import { OverBudget } from './listing.ts';
+import { ListingTooLargeError } from './listing.ts';
 import { selectLogs } from './log-selection.ts';
-import { GENESIS, type IndexObject, indexObject, type Point, partKeys } from './names.ts';
-import type { Objects } from './objects.ts';
+import { GENESIS, type IndexObject, indexObject, type LogPoint, partKeys } from './names.ts';
+import type { ArchiveObjects } from './objects.ts';
 import { type IndexEntry, listSpan } from './span.ts';
-import { TUNING } from './tuning.ts';
+import { ARCHIVE_TUNING } from './tuning.ts';
 
 const CLUSTER = 'c0ffee';
 
@@ -20,20 +20,20 @@ class Uploader {
   constructor(
     readonly written: IndexObject[] = [],
     readonly id = 1,
-    readonly points: Point[] = [GENESIS],
+    readonly points: LogPoint[] = [GENESIS],
   ) {
     this.writer = 1_000 * id;
   }
 
   advance(kind: 'log' | 'gap' = 'log', slots = 1) {
-    const slot = (this.points.at(-1) as Point).slot + slots;
+    const slot = (this.points.at(-1) as LogPoint).slot + slots;
     this.points.push({ slot, hash: `${this.id}${slot.toString(16).padStart(15, '0')}` });
     this.put(kind, 1);
   }
 
   /** An object that begins so many points before the last one. */
   put(kind: IndexObject['kind'], back = 0) {
-    const to = this.points.at(-1) as Point;
+    const to = this.points.at(-1) as LogPoint;
     const object = indexObject(CLUSTER, {
       kind,
       from: this.points.at(-1 - back) ?? GENESIS,
@@ -64,8 +64,8 @@ function objectsOf(written: readonly IndexObject[], windowNames: number) {
   }
   const damage = (key: string, what: string) => new StorageError('damage', key, -1, -1, what);
   const get = (key: string) => Promise.reject(damage(key, 'no content'));
-  const io = { archiveTuning: { ...TUNING, windowNames } };
-  return { store: { list }, io, get, damage } as unknown as Objects;
+  const io = { archiveTuning: { ...ARCHIVE_TUNING, windowNames } };
+  return { store: { list }, io, get, damage } as unknown as ArchiveObjects;
 }
 
 async function collect<T>(items: AsyncIterable<T>) {
@@ -95,7 +95,7 @@ function randomArchive(prng: Prng) {
   return written.toSpliced(prng.below(written.length), 1);
 }
 
-async function describeHistories(objects: Objects) {
+async function describeHistories(objects: ArchiveObjects) {
   const catalog = await Catalog.read(objects, CLUSTER);
   const keysOf = async (entries: readonly IndexEntry[]) => {
     const spans = entries.map((entry) => collect(listSpan(objects.store, CLUSTER, entry)));
@@ -151,7 +151,7 @@ it('a listing that needs more entries than its budget ends early', async () => {
   const one = new Uploader();
   for (let step = 0; step < 200; step++, one.writer++) one.advance();
   const reading = Catalog.read(objectsOf(one.written, 4), CLUSTER, { entriesMax: 50 });
-  await expect(reading).rejects.toEqual(new OverBudget(60));
+  await expect(reading).rejects.toEqual(new ListingTooLargeError(60));
 });
 
 it('a reader continues in objects that were merged after its listing, and reports lost ones', async () => {

@@ -1,5 +1,5 @@
 import { ObjectStoreError } from '../io/object-store.ts';
-import { type IndexObject, type Point, pointText, samePoint } from './names.ts';
+import { type IndexObject, type LogPoint, pointText, samePoint } from './names.ts';
 import { extendSpan, type IndexEntry, isSameRun } from './span.ts';
 
 /** With more objects than this at one point, a writer's earlier marks there become a span. */
@@ -7,7 +7,7 @@ const OBJECTS_PER_POINT = 64;
 
 /** The entries that end at one point. A listing has their names next to each other. */
 interface Group {
-  readonly point: Point;
+  readonly point: LogPoint;
   readonly text: string;
   entries: IndexEntry[];
   /** The shortest log that ends here, or the span that ends with that log. */
@@ -32,7 +32,7 @@ export class IndexSummary {
   /** The number of entries in memory. */
   size = 0;
   /** Points that a name referred to when they may already have been inside a span. */
-  readonly lateReferences: Point[] = [];
+  readonly lateReferences: LogPoint[] = [];
   private readonly windowNames: number;
   private readonly keptPoints: ReadonlySet<string>;
   /** In the order of the listing. */
@@ -133,7 +133,7 @@ export class IndexSummary {
     return samePoint(first.log.from, from) || (isInSpan && !this.groups.has(pointText(from)));
   }
 
-  private refer(point: Point): Group | null {
+  private refer(point: LogPoint): Group | null {
     const newest = this.window.at(-1);
     const isNewest = newest !== undefined && samePoint(newest.point, point);
     const group = isNewest ? newest : this.groups.get(pointText(point));
@@ -157,7 +157,7 @@ export class IndexSummary {
   }
 }
 
-function newGroup(point: Point): Group {
+function newGroup(point: LogPoint): Group {
   return {
     point,
     text: pointText(point),

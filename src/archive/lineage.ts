@@ -2,10 +2,10 @@
 import type { LogPosition } from '../datadir/log/record.ts';
 import { unusable } from '../datadir/unusable.ts';
 import type { Archive } from './archive.ts';
-import type { History } from './history.ts';
+import type { ArchivedHistory } from './history.ts';
 
 /** The chosen history, after those that it has replaced. An explicit id stands alone. */
-export function lineageOf(archive: Archive, id: string | undefined): History[] {
+export function lineageOf(archive: Archive, id: string | undefined): ArchivedHistory[] {
   const lineage = [archive.choose(id)];
   while (id === undefined) {
     const earlier = archive.histories.findLast(
@@ -18,9 +18,9 @@ export function lineageOf(archive: Archive, id: string | undefined): History[] {
 }
 
 /** The index of the history that was in use at a position. Throws if a time is in two of them. */
-export function indexAt(lineage: readonly History[], position: LogPosition): number {
+export function indexAt(lineage: readonly ArchivedHistory[], position: LogPosition): number {
   // A first snapshot has the time of the data that was restored, so its origin gives the start.
-  const hasBegun = ({ ranges, origins }: History): boolean =>
+  const hasBegun = ({ ranges, origins }: ArchivedHistory): boolean =>
     'zxid' in position
       ? (ranges[0]?.start.zxid ?? 0) <= position.zxid
       : origins.some(({ sinceMs }) => sinceMs <= position.timeMs);

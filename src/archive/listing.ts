@@ -1,37 +1,37 @@
-import { type Host, parseHost } from './hosts.ts';
+import { parseHost, type UploaderHost } from './hosts.ts';
 import { IndexSummary } from './index-summary.ts';
 import {
   indexDirectory,
+  type LogPoint,
   listIndex,
-  type Point,
   parseIndexName,
   partsDirectory,
   pointText,
   samePoint,
   slotText,
 } from './names.ts';
-import type { Objects } from './objects.ts';
-import { PartList } from './part-list.ts';
+import type { ArchiveObjects } from './objects.ts';
+import { SnapshotPartList } from './part-list.ts';
 import type { IndexEntry } from './span.ts';
-import { TUNING } from './tuning.ts';
+import { ARCHIVE_TUNING } from './tuning.ts';
 
 const TEMPORARY = '.tmp';
 
-export interface ListingOptions {
+export interface ArchiveListingOptions {
   /** Leaves out the objects that end before this slot. */
   readonly fromSlot?: number;
   /** The last objects up to this slot stay out of spans, even if a clone's names follow them. */
   readonly tipSlot?: number;
-  /** The listing fails with an `OverBudget` if it needs more entries than this. */
+  /** The listing fails with a `ListingTooLargeError` if it needs more entries than this. */
   readonly entriesMax?: number;
 }
 
 /** What the directory of one cluster id holds. */
-export interface Listing {
+export interface ArchiveListing {
   /** In the order of their last slots. */
   readonly entries: IndexEntry[];
-  readonly parts: PartList;
-  readonly hosts: readonly Host[];
+  readonly parts: SnapshotPartList;
+  readonly hosts: readonly UploaderHost[];
   /** Files that an interrupted write has left in a directory. */
   readonly temporaries: readonly IndexEntry[];
   /** The number of names that were read. */
@@ -41,7 +41,7 @@ export interface Listing {
 }
 
 /** An archive has more snapshots, writers or heads than a running server may keep in memory. */
-export class OverBudget extends Error {
+export class ListingTooLargeError extends Error {
   /** The number of names that were read until then. */
   readonly nameCount: number;
 
@@ -53,11 +53,11 @@ export class OverBudget extends Error {
 
 /** Reads all names page by page, and keeps a summary of them. */
 export async function listCluster(
-  objects: Objects,
+  objects: ArchiveObjects,
   cluster: string,
-  options: ListingOptions,
-): Promise<Listing> {
-  const { windowNames } = objects.io.archiveTuning ?? TUNING;
+  options: ArchiveListingOptions,
+): Promise<ArchiveListing> {
+  const { windowNames } = objects.io.archiveTuning ?? ARCHIVE_TUNING;
   const keptPoints = new Set<string>();
   for (;;) {
     const summary = new IndexSummary(windowNames, keptPoints);
@@ -72,13 +72,13 @@ export async function listCluster(
 }
 
 async function listOnce(
-  { store, io }: Objects,
+  { store, io }: ArchiveObjects,
   cluster: string,
-  { fromSlot = 0, tipSlot = Infinity, entriesMax = Infinity }: ListingOptions,
+  { fromSlot = 0, tipSlot = Infinity, entriesMax = Infinity }: ArchiveListingOptions,
   summary: IndexSummary,
-): Promise<Listing> {
-  const parts = new PartList(cluster);
-  const hosts: Host[] = [];
+): Promise<ArchiveListing> {
+  const parts = new SnapshotPartList(cluster);
+  const hosts: UploaderHost[] = [];
   const temporaries: IndexEntry[] = [];
   let nameCount = 0;
   let storeNowMs: number | undefined;
@@ -105,7 +105,7 @@ async function listOnce(
       storeNowMs = nowMs;
       nameCount += names.length;
       if (summary.size + parts.size + hosts.length + temporaries.length > entriesMax)
-        throw new OverBudget(nameCount);
+        throw new ListingTooLargeError(nameCount);
       io.onListed?.(nameCount);
     }
   };
@@ -115,7 +115,11 @@ async function listOnce(
   return { entries: summary.finish(), parts, hosts, temporaries, nameCount, storeNowMs };
 }
 
-async function endsObject({ store }: Objects, cluster: string, point: Point): Promise<boolean> {
+async function endsObject(
+  { store }: ArchiveObjects,
+  cluster: string,
+  point: LogPoint,
+): Promise<boolean> {
   for await (const { to } of listIndex(store, cluster, point.slot)) {
     if (samePoint(to, point)) return true;
     if (to.slot > point.slot) break;

@@ -4,26 +4,26 @@ import { Writer } from '../base/writer.ts';
 import { takeBytes } from '../cluster/transport/fields.ts';
 import { chainHash } from '../storage/record.ts';
 import type { LogEntry } from '../storage/types.ts';
-import { type IndexObject, type Point, pointOf, samePoint } from './names.ts';
-import type { Objects } from './objects.ts';
+import { type IndexObject, type LogPoint, pointOf, samePoint } from './names.ts';
+import type { ArchiveObjects } from './objects.ts';
 
 const HASH_BYTES = 32;
 const HEADER_BYTES = HASH_BYTES + 16;
 const ENTRY_HEADER_BYTES = 20;
 
 /** The state's digest after a slot, as the uploading server had it. */
-export interface Digest {
+export interface ArchivedDigest {
   readonly slot: number;
   readonly digestHigh: number;
   readonly digestLow: number;
 }
 
-export const NO_DIGEST: Digest = { slot: 0, digestHigh: 0, digestLow: 0 };
+export const NO_DIGEST: ArchivedDigest = { slot: 0, digestHigh: 0, digestLow: 0 };
 
-export interface LogContent {
+export interface LogObjectContent {
   /** The position before the first entry. */
   readonly previous: Anchor;
-  readonly digest: Digest;
+  readonly digest: ArchivedDigest;
   readonly entries: readonly LogEntry[];
 }
 
@@ -35,7 +35,7 @@ export function entryBytes({ body }: LogEntry): number {
  * `previousHash:32 digestSlot:i64 digest:8`, then for each entry
  * `round:i64 replica:i32 kind:i32 length:i32 body`. The name gives the slots.
  */
-export function encodeLog({ previous, digest, entries }: LogContent): Uint8Array {
+export function encodeLog({ previous, digest, entries }: LogObjectContent): Uint8Array {
   const writer = new Writer(entries.reduce((sum, one) => sum + entryBytes(one), HEADER_BYTES));
   writer.raw(previous.hash);
   writer.i64(digest.slot);
@@ -51,7 +51,11 @@ export function encodeLog({ previous, digest, entries }: LogContent): Uint8Array
 }
 
 /** Recomputes the hash chain, and throws a `StorageError` unless it matches the object's name. */
-export function decodeLog(objects: Objects, object: IndexObject, bytes: Uint8Array): LogContent {
+export function decodeLog(
+  objects: ArchiveObjects,
+  object: IndexObject,
+  bytes: Uint8Array,
+): LogObjectContent {
   const hashOf = chainHash(objects.io.checksums);
   const reader = new Reader(bytes);
   try {
@@ -78,11 +82,18 @@ export function decodeLog(objects: Objects, object: IndexObject, bytes: Uint8Arr
 }
 
 /** Downloads a log object, and returns whether one of its entries is at `point`. */
-export async function hasEntry(objects: Objects, log: IndexObject, point: Point): Promise<boolean> {
+export async function hasEntry(
+  objects: ArchiveObjects,
+  log: IndexObject,
+  point: LogPoint,
+): Promise<boolean> {
   const entry = (await readLog(objects, log)).entries[point.slot - log.from.slot - 1];
   return entry !== undefined && samePoint(pointOf(entry), point);
 }
 
-export async function readLog(objects: Objects, object: IndexObject): Promise<LogContent> {
+export async function readLog(
+  objects: ArchiveObjects,
+  object: IndexObject,
+): Promise<LogObjectContent> {
   return decodeLog(objects, object, await objects.get(object.key));
 }

@@ -1,13 +1,15 @@
 import { type IndexObject, listIndex } from './names.ts';
-import type { Objects } from './objects.ts';
-import { type IndexEntry, listSpan, SpanChanged } from './span.ts';
+import type { ArchiveObjects } from './objects.ts';
+import { type IndexEntry, listSpan, StaleListingError } from './span.ts';
 
 /** More than one merge replaces, so that a merged object is listed before its sources are used. */
 const PENDING_MAX = 1_024;
 
-/** The objects to download for the slots of `logs` after `afterSlot`. Each has at least one more. */
+/**
+ * The objects to download for the slots of `logs` after `afterSlot`. Each has at least one more.
+ */
 export async function* selectLogs(
-  objects: Objects,
+  objects: ArchiveObjects,
   cluster: string,
   logs: readonly IndexEntry[],
   afterSlot: number,
@@ -36,7 +38,7 @@ export async function* selectLogs(
 
 /** Prefers a merged object to its sources, which a versioned bucket lists too. */
 async function* longestLogs(
-  { store }: Objects,
+  { store }: ArchiveObjects,
   cluster: string,
   entry: IndexEntry,
 ): AsyncGenerator<IndexObject> {
@@ -49,7 +51,7 @@ async function* longestLogs(
       if (pending.length > PENDING_MAX) yield pending.shift() as IndexObject;
     }
   } catch (error) {
-    if (!(error instanceof SpanChanged)) throw error;
+    if (!(error instanceof StaleListingError)) throw error;
   }
   yield* pending;
 }

@@ -1,7 +1,7 @@
 import { StorageError } from '../storage/errors.ts';
-import { decodeLog, type LogContent, readLog } from './log-object.ts';
+import { decodeLog, type LogObjectContent, readLog } from './log-object.ts';
 import { type IndexObject, listIndex, pointOf, samePoint } from './names.ts';
-import type { Objects } from './objects.ts';
+import type { ArchiveObjects } from './objects.ts';
 
 const OBJECTS_AHEAD = 16;
 const BYTES_AHEAD = 33_554_432;
@@ -10,13 +10,13 @@ const OBJECT_SLOTS_MAX = 262_144;
 
 /** Downloads log objects in order, a bounded amount ahead of the caller. */
 export async function* streamLogs(
-  objects: Objects,
+  objects: ArchiveObjects,
   cluster: string,
   logs: AsyncIterator<IndexObject>,
   onWarning: (warning: string) => void,
-): AsyncGenerator<{ object: IndexObject; content: LogContent }> {
+): AsyncGenerator<{ object: IndexObject; content: LogObjectContent }> {
   const downloads: { object: IndexObject; bytes: Promise<Uint8Array> }[] = [];
-  const substitutes = new Substitutes(objects, cluster);
+  const substitutes = new SubstituteLogFinder(objects, cluster);
   // Each failure is reported when its object is needed, because the caller may stop before that.
   let next = logs.next();
   let bytesAhead = 0;
@@ -35,7 +35,7 @@ export async function* streamLogs(
     if (download === undefined) return;
     const { object, bytes } = download;
     bytesAhead -= object.bytes;
-    let content: LogContent;
+    let content: LogObjectContent;
     try {
       content = decodeLog(objects, object, await bytes);
     } catch (error) {
@@ -49,17 +49,17 @@ export async function* streamLogs(
 }
 
 /** Finds an object's entries in another one. A server may have merged it since the listing. */
-class Substitutes {
-  private readonly objects: Objects;
+class SubstituteLogFinder {
+  private readonly objects: ArchiveObjects;
   private readonly cluster: string;
-  private last: LogContent | null = null;
+  private last: LogObjectContent | null = null;
 
-  constructor(objects: Objects, cluster: string) {
+  constructor(objects: ArchiveObjects, cluster: string) {
     this.objects = objects;
     this.cluster = cluster;
   }
 
-  async find(lost: IndexObject, cause: StorageError): Promise<LogContent> {
+  async find(lost: IndexObject, cause: StorageError): Promise<LogObjectContent> {
     const known = this.partOfLast(lost);
     if (known !== null) return known;
     for await (const object of listIndex(this.objects.store, this.cluster, lost.to.slot)) {
@@ -75,7 +75,7 @@ class Substitutes {
     throw cause;
   }
 
-  private partOfLast({ from, to }: IndexObject): LogContent | null {
+  private partOfLast({ from, to }: IndexObject): LogObjectContent | null {
     if (this.last === null) return null;
     const { previous, entries, digest } = this.last;
     const end = entries[to.slot - previous.slot - 1];

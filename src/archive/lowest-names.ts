@@ -2,7 +2,7 @@
 const UNSORTED_MAX = 2_048;
 
 /** Selects the first names in ascending order from an unordered stream, in short steps. */
-export class LowestNames {
+export class LowestNamesSelector {
   private readonly after: string;
   private readonly count: number;
   private sorted: string[] = [];

@@ -12,12 +12,12 @@ const INDEX_NAME = /^(\w{14})-(\w{16})-(\w{1,14})-(\w{16})((?:-\w{1,14}){10})\.(
 const KINDS = ['log', 'snapshot', 'gap', 'link', 'handover', 'mark'] as const;
 
 /** A log position as names give it: a slot, and the start of its hash in hexadecimal. */
-export interface Point {
+export interface LogPoint {
   readonly slot: number;
   readonly hash: string;
 }
 
-export const GENESIS: Point = { slot: 0, hash: '00'.repeat(POINT_HASH_BYTES) };
+export const GENESIS: LogPoint = { slot: 0, hash: '00'.repeat(POINT_HASH_BYTES) };
 
 /** What the name of an object in the index says. Each states that `from` is an ancestor of `to`. */
 export interface ObjectFields {
@@ -27,8 +27,8 @@ export interface ObjectFields {
    * the uploader changed. mark: a server was running, and the archive ended at `to`.
    */
   readonly kind: (typeof KINDS)[number];
-  readonly from: Point;
-  readonly to: Point;
+  readonly from: LogPoint;
+  readonly to: LogPoint;
   /** A point that the object can restore: at the snapshot, or at or shortly before `to`. */
   readonly zxid: number;
   readonly timeMs: number;
@@ -51,15 +51,15 @@ export interface IndexObject extends ObjectFields {
   readonly key: string;
 }
 
-export function pointOf({ slot, hash }: Anchor): Point {
+export function pointOf({ slot, hash }: Anchor): LogPoint {
   return { slot, hash: hexOf(hash.subarray(0, POINT_HASH_BYTES)) };
 }
 
-export function samePoint(a: Point, b: Point): boolean {
+export function samePoint(a: LogPoint, b: LogPoint): boolean {
   return a.slot === b.slot && a.hash === b.hash;
 }
 
-export function pointText({ slot, hash }: Point): string {
+export function pointText({ slot, hash }: LogPoint): string {
   return `${slotText(slot)}-${hash}`;
 }
 
@@ -142,7 +142,9 @@ export async function listNames(store: ObjectStore, directory: string): Promise<
   return names;
 }
 
-type Upload = Pick<ObjectFields, 'writtenMs' | 'writer'> & { readonly from: Pick<Point, 'slot'> };
+type Upload = Pick<ObjectFields, 'writtenMs' | 'writer'> & {
+  readonly from: Pick<LogPoint, 'slot'>;
+};
 
 export function partKey(cluster: string, upload: Upload, index: number): string {
   const name = [hex(upload.writtenMs), upload.writer, hex(upload.from.slot), hex(index)].join('-');
@@ -158,7 +160,7 @@ export function partKeys(cluster: string, snapshot: ObjectFields): string[] {
 }
 
 /** A cluster was made from the data of `parent`, and began to archive at `sinceMs`. */
-export interface Origin {
+export interface OriginRecord {
   readonly key: string;
   readonly parent: string;
   readonly sinceMs: number;
@@ -166,13 +168,13 @@ export interface Origin {
   readonly storedMs?: number | undefined;
 }
 
-export function originKey(cluster: string, { parent, sinceMs }: Omit<Origin, 'key'>): string {
+export function originKey(cluster: string, { parent, sinceMs }: Omit<OriginRecord, 'key'>): string {
   return `${originsDirectory(cluster)}/${parent}-${hex(sinceMs)}.origin`;
 }
 
-export async function listOrigins(store: ObjectStore, cluster: string): Promise<Origin[]> {
+export async function listOrigins(store: ObjectStore, cluster: string): Promise<OriginRecord[]> {
   const directory = originsDirectory(cluster);
-  const origins: Origin[] = [];
+  const origins: OriginRecord[] = [];
   for await (const { names, storedMs } of store.list(directory)) {
     for (const [index, name] of names.entries()) {
       const [, parent, time] = /^([0-9a-f]{32})-([0-9a-f]+)\.origin$/.exec(name) ?? [];

@@ -6,7 +6,7 @@ import { CIPHER_NONCE_BYTES, CIPHER_TAG_BYTES, type Ciphers } from '../io/cipher
 import { type ObjectStore, ObjectStoreError } from '../io/object-store.ts';
 import type { Secrets } from '../io/secrets.ts';
 import { StorageError } from '../storage/errors.ts';
-import type { Tuning } from './tuning.ts';
+import type { ArchiveTuning } from './tuning.ts';
 
 /** `magic:4 version:4 keyId:4 salt:16`, then the content, then a CRC-32 or the cipher's tag. */
 const HEADER_BYTES = 28;
@@ -25,7 +25,7 @@ export interface ArchiveIo {
   readonly secrets: Secrets;
   readonly pause?: Pause | undefined;
   readonly ciphers?: Ciphers | undefined;
-  readonly archiveTuning?: Tuning | undefined;
+  readonly archiveTuning?: ArchiveTuning | undefined;
   /** Called after each page of a cluster's listing, with the number of names so far. */
   readonly onListed?: ((nameCount: number) => void) | undefined;
 }
@@ -38,7 +38,7 @@ export interface ArchiveKeys {
 export const NO_ENCRYPTION: ArchiveKeys = { keys: [NO_KEY] };
 
 /** Reads and writes the objects of an archive, with their checksums or encryption. */
-export class Objects {
+export class ArchiveObjects {
   readonly store: ObjectStore;
   readonly io: ArchiveIo;
   /** Whether `get` has found an object corrupt. */
@@ -52,8 +52,8 @@ export class Objects {
   }
 
   /** The same keys for another view of the store. */
-  over(store: ObjectStore): Objects {
-    return new Objects(store, this.ring, this.io);
+  over(store: ObjectStore): ArchiveObjects {
+    return new ArchiveObjects(store, this.ring, this.io);
   }
 
   /** Identifies the key that encrypts now. */

@@ -19,7 +19,7 @@ export interface PartGroup {
 }
 
 /** Which snapshot parts a cluster's directory has, without keeping their names. */
-export class PartList {
+export class SnapshotPartList {
   private readonly cluster: string;
   private readonly groups = new Map<string, PartGroup>();
 

@@ -1,5 +1,5 @@
 import type { ObjectStore } from '../io/object-store.ts';
-import type { History } from './history.ts';
+import type { ArchivedHistory } from './history.ts';
 import { listNames, pointText, ROOT } from './names.ts';
 
 const DIRECTORY = `${ROOT}/removed`;
@@ -8,7 +8,7 @@ const DIRECTORY = `${ROOT}/removed`;
  * The object that records that an operator has removed a history from a bucket, where its versions
  * may remain. It names the head, so it applies neither to a clone nor to later uploads.
  */
-export function removalKey({ cluster, head }: History): string {
+export function removalKey({ cluster, head }: ArchivedHistory): string {
   return `${DIRECTORY}/${cluster}-${pointText(head)}.removed`;
 }
 

@@ -3,7 +3,7 @@ import { unusable } from '../datadir/unusable.ts';
 import { ObjectStoreError } from '../io/object-store.ts';
 import type { Archive } from './archive.ts';
 import { claimKey } from './claim.ts';
-import type { History } from './history.ts';
+import type { ArchivedHistory } from './history.ts';
 import { partKeys } from './names.ts';
 import { removalKey } from './removal.ts';
 import { keyCount, listSpan } from './span.ts';
@@ -15,7 +15,7 @@ import { SILENCE_MS } from './tuning.ts';
  */
 export async function removeHistory(
   archive: Archive,
-  history: History,
+  history: ArchivedHistory,
   nowMs: number,
   onProgress: OnProgress,
   onWarning: (text: string) => void,
@@ -57,7 +57,7 @@ export async function removeHistory(
 }
 
 /** Lets empty servers tell this removal from a delete that no operator has asked for. */
-async function recordRemoval({ objects }: Archive, history: History): Promise<void> {
+async function recordRemoval({ objects }: Archive, history: ArchivedHistory): Promise<void> {
   if (objects.store.firstVersions !== undefined)
     await objects.put(removalKey(history), new Uint8Array(0));
 }

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Clock } from '../io/clock.ts';
 import { S3Store } from '../io/node/s3-store.ts';
 import { listNames } from './names.ts';
-import { PATIENCE_MS, RetryingStore } from './retrying-store.ts';
+import { RETRY_TIMEOUT_MS, RetryingStore } from './retrying-store.ts';
 
 type Step = (request: IncomingMessage, response: ServerResponse) => void;
 
@@ -122,7 +122,7 @@ test('a store that has never answered fails soon, and one that has gets two minu
   const { store, time } = await storeWith(serve(), reset);
   await read(store);
   await expect(store.get('key')).rejects.toThrow('cannot read');
-  expect(time.nowMs).toBeGreaterThanOrEqual(PATIENCE_MS);
+  expect(time.nowMs).toBeGreaterThanOrEqual(RETRY_TIMEOUT_MS);
 });
 
 test.each([

@@ -9,7 +9,7 @@ import {
 const FIRST_PAUSE_MS = 200;
 const PAUSE_MS_MAX = 5_000;
 /** For how long one request is repeated once the store has answered any. */
-export const PATIENCE_MS = 120_000;
+export const RETRY_TIMEOUT_MS = 120_000;
 /** A store that has never answered probably has a wrong address, which should be reported soon. */
 const UNANSWERED_ATTEMPTS = 4;
 
@@ -84,7 +84,7 @@ export class RetryingStore implements ObjectStore {
         if (!(error instanceof ObjectStoreError && error.isTransient)) throw error;
         failingSinceMs ??= this.clock.monotonicMs();
         const failingMs = this.clock.monotonicMs() - failingSinceMs;
-        if (failingMs >= PATIENCE_MS || (!this.hasAnswered && attempt >= UNANSWERED_ATTEMPTS))
+        if (failingMs >= RETRY_TIMEOUT_MS || (!this.hasAnswered && attempt >= UNANSWERED_ATTEMPTS))
           throw error;
         if (this.hasAnswered && attempt === 1) this.onRetry(error);
         await sleep(this.clock, Math.min(PAUSE_MS_MAX, FIRST_PAUSE_MS * 2 ** (attempt - 1)));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { FirstVersions, ObjectStore } from '../io/object-store.ts';
 import { listNames } from './names.ts';
-import { RevealedStore } from './revealed-store.ts';
+import { UndeletedBucketView } from './revealed-store.ts';
 
 const NAMES = Array.from({ length: 100 }, (_, i) => `${100 + i}.log`);
 /** Each key was overwritten once, so pages of five versions often end inside a key. */
@@ -23,8 +23,8 @@ async function open() {
       return { versions, hasMarkers: true, next: versions[4] ?? null };
     },
   };
-  const store = await RevealedStore.open({ firstVersions } as ObjectStore);
-  return { store: store as RevealedStore, counts };
+  const store = await UndeletedBucketView.open({ firstVersions } as ObjectStore);
+  return { store: store as UndeletedBucketView, counts };
 }
 
 it('lists subdirectories without reading all their versions', async () => {

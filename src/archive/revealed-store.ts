@@ -19,7 +19,7 @@ type Version = VersionPage['versions'][number];
  * A versioned bucket as if nothing had been deleted or overwritten. No key of an archive is written
  * twice with different content, so the first version of each object is the right one.
  */
-export class RevealedStore implements ObjectStore {
+export class UndeletedBucketView implements ObjectStore {
   readonly name: string;
   readonly firstVersions: FirstVersions;
   /** Whether any listing so far has had a delete marker. */
@@ -41,10 +41,10 @@ export class RevealedStore implements ObjectStore {
   }
 
   /** Null if the store cannot list versions. Rejects with `isForbidden` if it forbids that. */
-  static async open(store: ObjectStore): Promise<RevealedStore | null> {
+  static async open(store: ObjectStore): Promise<UndeletedBucketView | null> {
     if (store.firstVersions === undefined) return null;
     const page = await store.firstVersions.list(ROOT, null);
-    return page === null ? null : new RevealedStore(store, store.firstVersions, page);
+    return page === null ? null : new UndeletedBucketView(store, store.firstVersions, page);
   }
 
   put(key: string, bytes: Uint8Array): Promise<void> {

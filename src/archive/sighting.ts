@@ -8,7 +8,7 @@ const NAME = /^([0-9a-f]{32})-([0-9a-f]{1,14})-([0-9a-f]{1,14})\.seen$/;
  * Anything beyond that shows that the parent ran later, without comparing two ensembles' clocks.
  * The restored slot would not show it: a restore of an earlier state leaves later slots behind too.
  */
-export interface Sighting {
+export interface ParentEndRecord {
   readonly key: string;
   readonly parent: string;
   readonly slot: number;
@@ -39,7 +39,10 @@ export async function currentSightingKey(
   return `${originsDirectory(cluster)}/${name}.seen`;
 }
 
-export async function listSightings(store: ObjectStore, cluster: string): Promise<Sighting[]> {
+export async function listSightings(
+  store: ObjectStore,
+  cluster: string,
+): Promise<ParentEndRecord[]> {
   const directory = originsDirectory(cluster);
   return (await listNames(store, directory)).flatMap((name) => {
     const [, parent, slot = '', time = ''] = NAME.exec(name) ?? [];

@@ -3,7 +3,7 @@ import { claimKey } from './claim.ts';
 import { pointText } from './names.ts';
 
 /** Measures for how long an archive has had no upload, from one listing to the next. */
-export class Silence {
+export class UploadIdleTimer {
   /** Changes with every upload of another writer. */
   version = '';
   /** Only time in which the store answered counts: nobody can upload during an outage. */

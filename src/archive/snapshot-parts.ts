@@ -1,6 +1,6 @@
 import type { ReadableFile } from '../io/disk.ts';
 import { type IndexObject, partCount, partKey } from './names.ts';
-import type { Objects } from './objects.ts';
+import type { ArchiveObjects } from './objects.ts';
 
 /** Parts that are downloaded while an earlier one is being read. */
 const PARTS_AHEAD = 4;
@@ -8,12 +8,12 @@ const PARTS_AHEAD = 4;
 /** An archived snapshot as a file. Read in order, it holds only a few parts in memory. */
 export class ArchivedSnapshot implements ReadableFile {
   readonly path: string;
-  private readonly objects: Objects;
+  private readonly objects: ArchiveObjects;
   private readonly cluster: string;
   private readonly snapshot: IndexObject;
   private readonly parts = new Map<number, Promise<Uint8Array>>();
 
-  constructor(objects: Objects, cluster: string, snapshot: IndexObject) {
+  constructor(objects: ArchiveObjects, cluster: string, snapshot: IndexObject) {
     this.objects = objects;
     this.cluster = cluster;
     this.snapshot = snapshot;

@@ -1,5 +1,5 @@
 import { type ObjectStore, ObjectStoreError } from '../io/object-store.ts';
-import { type IndexObject, listIndex, type Point, partCount, samePoint } from './names.ts';
+import { type IndexObject, type LogPoint, listIndex, partCount, samePoint } from './names.ts';
 
 /**
  * One object of the index, or a span: consecutive logs of one writer with the marks and merged
@@ -13,7 +13,7 @@ export interface IndexEntry extends IndexObject {
 }
 
 /** Objects of a span were merged or deleted after the listing that found the span. */
-export class SpanChanged extends ObjectStoreError {}
+export class StaleListingError extends ObjectStoreError {}
 
 export function objectCount({ span }: IndexEntry): number {
   return span?.count ?? 1;
@@ -68,7 +68,7 @@ export function extendSpan(
 
 /**
  * The objects of an entry, oldest first. A span is listed again, and its objects are told from a
- * clone's by their hashes. Throws a `SpanChanged` if its logs no longer lead to its end.
+ * clone's by their hashes. Throws a `StaleListingError` if its logs no longer lead to its end.
  */
 export async function* listSpan(
   store: ObjectStore,
@@ -77,7 +77,7 @@ export async function* listSpan(
 ): AsyncGenerator<IndexObject> {
   if (entry.span === undefined) return yield entry;
   const { first } = entry.span;
-  let reached: Point = first.to;
+  let reached: LogPoint = first.to;
   /** The logs that end at one point, until one of them shows that the point is in the span. */
   let unproven: IndexObject[] = [];
   for await (const object of listIndex(store, cluster, first.to.slot)) {
@@ -98,5 +98,7 @@ export async function* listSpan(
     }
   }
   if (entry.kind === 'mark') return;
-  throw new SpanChanged(`objects in ${store.name} have changed since it was listed; try again`);
+  throw new StaleListingError(
+    `objects in ${store.name} have changed since it was listed; try again`,
+  );
 }

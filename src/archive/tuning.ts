@@ -1,5 +1,5 @@
 /** Sizes and periods of the uploader. The simulator makes them small. */
-export interface Tuning {
+export interface ArchiveTuning {
   /** Of a log object or a snapshot's part. A single entry may be longer. */
   readonly objectBytes: number;
   /** The period of the marks that show that an ensemble is running. */
@@ -16,7 +16,7 @@ export interface Tuning {
   readonly entriesMax: number;
 }
 
-export const TUNING: Tuning = {
+export const ARCHIVE_TUNING: ArchiveTuning = {
   objectBytes: 4_194_304,
   markMs: 30_000,
   maintenanceMs: 300_000,
@@ -35,10 +35,10 @@ const REST_MS_PER_NAME = 20;
  * For how long a server does not repeat a listing of so many names. It is 0 for a listing that is
  * short enough for every period of maintenance.
  */
-export function restAfterListingMs(nameCount: number, tuning: Tuning): number {
-  const restMs = Math.min(nameCount * REST_MS_PER_NAME, TUNING.snapshotMs);
+export function restAfterListingMs(nameCount: number, tuning: ArchiveTuning): number {
+  const restMs = Math.min(nameCount * REST_MS_PER_NAME, ARCHIVE_TUNING.snapshotMs);
   return restMs > tuning.maintenanceMs ? restMs : 0;
 }
 
 /** A running ensemble uploads at least this often, even if its uploader fails while it is idle. */
-export const SILENCE_MS: number = 3 * TUNING.markMs;
+export const SILENCE_MS: number = 3 * ARCHIVE_TUNING.markMs;

@@ -2,14 +2,17 @@ import { hasTransaction } from '../cluster/lineage/later-writes.ts';
 import { ObjectStoreError } from '../io/object-store.ts';
 import { StorageError } from '../storage/errors.ts';
 import { ArchivedLog } from './archived-log.ts';
-import type { History } from './history.ts';
-import type { Objects } from './objects.ts';
+import type { ArchivedHistory } from './history.ts';
+import type { ArchiveObjects } from './objects.ts';
 
 /**
  * Whether the history is that of a standalone server which no client has used. Names alone do not
  * prove that, because a server with a backlog does not know the zxid at the end of every object.
  */
-export async function isUnused(objects: Objects, history: History): Promise<boolean> {
+export async function isUnused(
+  objects: ArchiveObjects,
+  history: ArchivedHistory,
+): Promise<boolean> {
   const { ranges, losses, highestEpoch } = history;
   const [range] = ranges;
   if (range === undefined || range.break !== null || losses.length > 0) return false;

@@ -3,8 +3,8 @@ import type { ObjectStore } from '../io/object-store.ts';
 import { Archive } from './archive.ts';
 import { indexAt, lineageOf } from './lineage.ts';
 import { GENESIS, indexObject, originKey } from './names.ts';
-import type { Objects } from './objects.ts';
-import { RevealedStore } from './revealed-store.ts';
+import type { ArchiveObjects } from './objects.ts';
+import { UndeletedBucketView } from './revealed-store.ts';
 import { currentSightingKey } from './sighting.ts';
 
 const ORIGINAL = 'a'.repeat(32);
@@ -56,11 +56,11 @@ function storeOf(kind: string, uploads: ReturnType<typeof upload>[], storeToday 
     nowMs: kind === 'bucket' ? dateOf(storeToday) : undefined,
     next: null,
   });
-  return RevealedStore.open({ firstVersions: { list } } as unknown as ObjectStore);
+  return UndeletedBucketView.open({ firstVersions: { list } } as unknown as ObjectStore);
 }
 
 function archiveOf(store: ObjectStore, today: number) {
-  return Archive.read({ store, io: {} } as unknown as Objects, dateOf(today));
+  return Archive.read({ store, io: {} } as unknown as ArchiveObjects, dateOf(today));
 }
 
 describe('in a bucket', () => {

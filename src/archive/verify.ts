@@ -6,8 +6,8 @@ import type { State } from '../state/state.ts';
 import { StorageError } from '../storage/errors.ts';
 import type { Archive } from './archive.ts';
 import { ArchivedLog } from './archived-log.ts';
-import type { History } from './history.ts';
-import type { Digest } from './log-object.ts';
+import type { ArchivedHistory } from './history.ts';
+import type { ArchivedDigest } from './log-object.ts';
 import { gapOf, type Range } from './ranges.ts';
 
 /** A stretch of a history that was replayed without a fault. */
@@ -29,7 +29,7 @@ export interface Verification {
 /** Reads every snapshot of a history and replays its log, continuing after each fault. */
 export async function verifyHistory(
   archive: Archive,
-  history: History,
+  history: ArchivedHistory,
   onProgress: OnProgress,
 ): Promise<Verification> {
   const result: Verification = { replayed: [], comparisons: 0, problems: new Set() };
@@ -58,7 +58,7 @@ async function verifyFrom(
   if (loaded === null) return;
   const { base, state } = loaded;
   const fromZxid = state.zxid;
-  const compare = (expected: Omit<Digest, 'slot'>, source: string): void => {
+  const compare = (expected: Omit<ArchivedDigest, 'slot'>, source: string): void => {
     result.comparisons++;
     const differences =
       (state.digestHigh ^ expected.digestHigh) | (state.digestLow ^ expected.digestLow);

@@ -2,7 +2,7 @@ import { visitQuollLog } from '../datadir/log/quoll-records.ts';
 import type { LogFilter, LogPosition, RecordVisitor } from '../datadir/log/record.ts';
 import type { Archive } from './archive.ts';
 import { ArchivedLog } from './archived-log.ts';
-import type { History } from './history.ts';
+import type { ArchivedHistory } from './history.ts';
 import { indexAt, lineageOf } from './lineage.ts';
 import type { IndexObject } from './names.ts';
 import { breakText, gapOf, type Range, type RestorePoint } from './ranges.ts';
@@ -29,7 +29,7 @@ export async function visitLineage(
 /** Visits a history's transactions, and downloads only what the filter's positions need. */
 export async function visitArchive(
   archive: Archive,
-  history: History,
+  history: ArchivedHistory,
   filter: Pick<LogFilter, 'since' | 'until' | 'zxid'>,
   visitor: RecordVisitor,
 ): Promise<void> {

@@ -198,7 +198,7 @@ export const SUPERBLOCK_STATE_BYTES_MAX = 65_536;
 export const FOUR_LETTER_ANSWER_CHARS_MAX = 33_554_432;
 
 /** Znodes below /zookeeper/quota that one metrics report visits. */
-export const QUOTA_NODES_TOLD_MAX = 10_000;
+export const QUOTA_NODES_REPORTED_MAX = 10_000;
 
 /** A frame between replicas: the longest record, plus its message header. */
 export const PEER_FRAME_BYTES_MAX = 68_157_440;
@@ -208,7 +208,7 @@ export const PEER_FRAME_BYTES_MAX = 68_157_440;
  * observers together get the same amount. The rest follows as these are applied. Resending
  * everything after a leader change would overflow the peer's queue, and delay the replica's votes.
  */
-export const COMMANDS_UNDER_WAY_BYTES_MAX = 8_388_608;
+export const COMMANDS_IN_FLIGHT_BYTES_MAX = 8_388_608;
 
 /**
  * More commands are sent to the leader (a megabyte, or one long command) only while less than this
@@ -222,7 +222,7 @@ export const COMMANDS_AHEAD_BYTES = 262_144;
  * if they disconnect. A submitted opening is always applied, so after hours without a quorum,
  * millions of abandoned sessions would otherwise open at once.
  */
-export const OPENINGS_UNDER_WAY_MAX = 1_024;
+export const OPENINGS_IN_FLIGHT_MAX = 1_024;
 
 /** Output queued for a peer that does not read. Above it the connection is closed and reopened. */
 export const PEER_OUTPUT_BYTES_MAX = 134_217_728;
@@ -240,7 +240,7 @@ export const GOSSIP_PACKET_BYTES_MAX = 1_400;
  * What encryption adds to a gossip packet: key number, nonce and tag, with space for a format
  * change.
  */
-export const GOSSIP_SEAL_BYTES = 40;
+export const GOSSIP_ENCRYPTION_BYTES = 40;
 
 /** A member's encoded metadata: two addresses and a version. Several must fit in a packet. */
 export const GOSSIP_META_BYTES_MAX = 512;

@@ -11,7 +11,7 @@ const NAME_BYTES_MAX = 255;
 export const IDLE_OPERATIONS = 10_000;
 const SLASH = 0x2f;
 
-class Namespace {
+class NamespaceCounters {
   readonly name: Uint8Array;
   readonly view: DataView;
   readonly bytes = new Summary();
@@ -26,9 +26,9 @@ class Namespace {
 /** Operations and their bytes by top-level znode. Recording a known namespace allocates nothing. */
 export class NamespaceTraffic {
   /** By the hash of the name. Of two names with one hash, the second counts as other. */
-  private readonly byHash = new Map<number, Namespace>();
+  private readonly byHash = new Map<number, NamespaceCounters>();
   private readonly other = new Summary();
-  private last: Namespace | null = null;
+  private last: NamespaceCounters | null = null;
   private operations = 0;
   private nextEviction = 0;
 
@@ -65,7 +65,7 @@ export class NamespaceTraffic {
     this.last = null;
   }
 
-  private find(path: DataView, from: number, to: number): Namespace | null {
+  private find(path: DataView, from: number, to: number): NamespaceCounters | null {
     let hash = 0;
     let end = from + 1;
     for (; end < to && path.getUint8(end) !== SLASH; end++) {
@@ -77,7 +77,7 @@ export class NamespaceTraffic {
     if (found === undefined) {
       if (this.byHash.size >= NAMESPACES_MAX && !this.evictIdle()) return null;
       const name = new Uint8Array(path.buffer, path.byteOffset + from + 1, end - from - 1);
-      found = new Namespace(name.slice());
+      found = new NamespaceCounters(name.slice());
       this.byHash.set(hash, found);
     } else if (!isIn(found, path, from, to)) return null;
     this.last = found;
@@ -95,7 +95,12 @@ export class NamespaceTraffic {
   }
 }
 
-function isIn({ name, view }: Namespace, path: DataView, from: number, to: number): boolean {
+function isIn(
+  { name, view }: NamespaceCounters,
+  path: DataView,
+  from: number,
+  to: number,
+): boolean {
   const end = from + 1 + name.length;
   const isWhole = end === to || (end < to && path.getUint8(end) === SLASH);
   return isWhole && equalWords(view, 0, path, from + 1, name.length);

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { Slab } from './slab.ts';
+import { SlabAllocator } from './slab.ts';
 
 it('returns pieces of any length that do not overlap', () => {
-  const slab = new Slab();
+  const slab = new SlabAllocator();
   const pieces = Array.from({ length: 400 }, (_, i) => slab.take((i * 37) % 1_500).fill(i % 251));
   pieces.forEach((piece, i) => {
     expect(piece.length).toBe((i * 37) % 1_500);
@@ -13,7 +13,7 @@ it('returns pieces of any length that do not overlap', () => {
 
 it('copies', () => {
   const bytes = Uint8Array.of(1, 2, 3);
-  const copy = new Slab().copy(bytes);
+  const copy = new SlabAllocator().copy(bytes);
   bytes.fill(0);
   expect([...copy]).toEqual([1, 2, 3]);
 });

@@ -6,7 +6,7 @@ const SMALL_BYTES_MAX = 1_024;
  * collection for a separate ArrayBuffer (Node.js 20 and 24). A piece pins its whole slab, so use
  * this only for short-lived data.
  */
-export class Slab {
+export class SlabAllocator {
   private buffer = new ArrayBuffer(0);
   private at = 0;
 

@@ -43,7 +43,7 @@ const TICKS_MAX = 2_147_483_647;
 export const LATENCY_RESOLUTION_MS = 0.001;
 
 /** All that a histogram has recorded, regardless of resets. */
-export interface Totals {
+export interface HistogramTotals {
   /** For each bound, the number of values that do not exceed it. */
   readonly atMost: readonly number[];
   readonly count: number;
@@ -85,7 +85,7 @@ export class Histogram extends Summary {
   }
 
   /** `bounds` ascend. A value up to 1/32 below a bound may count as above it, never vice versa. */
-  totals(bounds: readonly number[]): Totals {
+  totals(bounds: readonly number[]): HistogramTotals {
     let bucket = 0;
     let count = 0;
     const countBelow = (ticks: number): number => {

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { keepCompiled, readCompiled } from './compiled.ts';
+import { readCodeCache, saveCodeCache } from './compiled.ts';
 
 describe('the code cache', () => {
   let directory = '';
@@ -17,20 +17,20 @@ describe('the code cache', () => {
   afterEach(() => rmSync(directory, { recursive: true }));
 
   it('is found at the next start', () => {
-    expect(readCompiled(path)).toBeUndefined();
-    keepCompiled(path, () => data);
-    expect(readCompiled(path)).toEqual(data);
+    expect(readCodeCache(path)).toBeUndefined();
+    saveCodeCache(path, () => data);
+    expect(readCodeCache(path)).toEqual(data);
     expect(readdirSync(directory)).toHaveLength(1);
   });
 
   it('is ignored if it is corrupt or truncated, because V8 would crash', () => {
-    keepCompiled(path, () => data);
+    saveCodeCache(path, () => data);
     const whole = readFileSync(path);
     for (let length = 0; length < whole.length; length++) {
       writeFileSync(path, whole.subarray(0, length));
-      expect(readCompiled(path)).toBeUndefined();
+      expect(readCodeCache(path)).toBeUndefined();
       writeFileSync(path, whole.with(length, (whole[length] as number) ^ 4));
-      expect(readCompiled(path)).toBeUndefined();
+      expect(readCodeCache(path)).toBeUndefined();
     }
   });
 
@@ -38,12 +38,12 @@ describe('the code cache', () => {
     const fail = (): Buffer => {
       throw new Error('no memory');
     };
-    keepCompiled(path, fail);
-    keepCompiled(join(directory, 'missing', 'program.cache'), () => data);
+    saveCodeCache(path, fail);
+    saveCodeCache(join(directory, 'missing', 'program.cache'), () => data);
     expect(readdirSync(directory)).toEqual([]);
     // Here the clean-up fails too.
     mkdirSync(`${path}.${process.pid}`);
-    keepCompiled(path, () => data);
-    expect(readCompiled(path)).toBeUndefined();
+    saveCodeCache(path, () => data);
+    expect(readCodeCache(path)).toBeUndefined();
   });
 });

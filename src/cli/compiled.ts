@@ -7,7 +7,7 @@ const CHECKSUM_BYTES = 4;
 /**
  * V8's code cache for the program; undefined unless it is intact, because corruption crashes V8.
  */
-export function readCompiled(path: string): Buffer | undefined {
+export function readCodeCache(path: string): Buffer | undefined {
   try {
     const file = readFileSync(path);
     const data = file.subarray(0, -CHECKSUM_BYTES);
@@ -18,7 +18,7 @@ export function readCompiled(path: string): Buffer | undefined {
 }
 
 /** Atomically saves the result of `compile`, if the user may write there. It never throws. */
-export function keepCompiled(path: string, compile: () => Buffer): void {
+export function saveCodeCache(path: string, compile: () => Buffer): void {
   const unfinished = `${path}.${process.pid}`;
   try {
     accessSync(dirname(path), constants.W_OK);

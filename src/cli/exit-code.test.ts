@@ -4,7 +4,7 @@ import { ReplacedError } from '../cluster/bootstrap/ensemble-bootstrap.ts';
 import { DiskError } from '../io/disk.ts';
 import { NodeDisk } from '../io/node/disk.ts';
 import { QuorumPortError } from '../runtime/system-errors.ts';
-import { BehaviourLevelError } from '../state/ensemble.ts';
+import { FeatureLevelError } from '../state/ensemble.ts';
 import { StorageError } from '../storage/errors.ts';
 import { explain } from './exit-code.ts';
 
@@ -44,7 +44,7 @@ it('a server that its ensemble knows as another replica says what to do, without
 });
 
 it('a server that is too old for its ensemble says so, without a trace', () => {
-  const tooOld = new BehaviourLevelError('the ensemble uses feature level 3');
+  const tooOld = new FeatureLevelError('the ensemble uses feature level 3');
   expect(explain(tooOld)).toEqual({ code: 3, message: tooOld.message });
 });
 

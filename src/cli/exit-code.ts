@@ -3,13 +3,15 @@ import { adviceOn, QuorumPortError } from '../runtime/system-errors.ts';
 import { StorageError } from '../storage/errors.ts';
 import type { SubtreeErrorCode } from '../subtree/errors.ts';
 
-/** Those of ZooKeeper's server process, for scripts that tell them apart, and one of Quoll's own. */
+/**
+ * Those of ZooKeeper's server process, for scripts that tell them apart, and one of Quoll's own.
+ */
 export const ExitCode = {
   ok: 0,
   unexpected: 1,
   /** Wrong arguments or configuration. */
   invocation: 2,
-  /** The data directory can't be used, or holds damage. */
+  /** The data directory can't be used, or holds corruption. */
   dataDirectory: 3,
   /** The quorum port cannot be bound. */
   quorumPort: 14,
@@ -45,14 +47,14 @@ export class CommandError extends Error {
   }
 }
 
-export interface Failure {
+export interface CommandFailure {
   readonly code: number;
   /** What happened and what to do about it. */
   readonly message: string;
 }
 
 /** Explains the error that ended a command, with its exit code. */
-export function explain(error: unknown): Failure {
+export function explain(error: unknown): CommandFailure {
   if (!(error instanceof Error)) return { code: ExitCode.unexpected, message: String(error) };
   if (error instanceof CommandError) return { code: ExitCode.unexpected, message: error.message };
   if (error instanceof StorageError || isDiskError(error, 'ELOCKED')) {
@@ -62,7 +64,7 @@ export function explain(error: unknown): Failure {
     return { code: ExitCode.diverged, message: error.message };
   }
   // The ensemble knows another replica under this id, or the data needs a later version.
-  if (error.name === 'ReplacedError' || error.name === 'BehaviourLevelError') {
+  if (error.name === 'ReplacedError' || error.name === 'FeatureLevelError') {
     return { code: ExitCode.dataDirectory, message: error.message };
   }
   if (

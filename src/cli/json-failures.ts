@@ -8,14 +8,14 @@ import type { Terminal } from './terminal.ts';
 
 const NETWORK_CALLS: readonly string[] = ['connect', 'getaddrinfo'];
 
-export class JsonFailures {
+export class JsonErrorReporter {
   /** What the command writes to. */
   readonly terminal: Terminal;
   isEnabled: boolean;
   private readonly target: Terminal;
   /** The last failure, while it is not the last line. */
   private pending: { readonly code: FailureCode | undefined; readonly error: string } | null = null;
-  private last: JsonFailures['pending'] = null;
+  private last: JsonErrorReporter['pending'] = null;
 
   constructor(target: Terminal, isEnabled: boolean) {
     this.target = target;

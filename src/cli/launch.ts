@@ -4,7 +4,7 @@ import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { Script } from 'node:vm';
 import { setServerFlags, trySetV8Flag } from '../io/node/v8-flags.ts';
-import { keepCompiled, readCompiled } from './compiled.ts';
+import { readCodeCache, saveCodeCache } from './compiled.ts';
 
 // Runs the program with V8's code cache from an earlier run, because compiling it takes a third of
 // a start. Node.js has this built in from 22.1 (`module.enableCompileCache`), but Quoll supports
@@ -26,7 +26,7 @@ if (process.argv[2] === 'zkserver-status') createRequire(program)('./zkserver-st
 else runProgram();
 
 function runProgram(): void {
-  const cachedData = readCompiled(path);
+  const cachedData = readCodeCache(path);
   const script = new Script(readFileSync(program, 'latin1'), {
     filename: program,
     ...(cachedData === undefined ? {} : { cachedData }),
@@ -45,7 +45,7 @@ function runProgram(): void {
 
 function learn(script: Script): void {
   trySetV8Flag('--flush-bytecode');
-  keepCompiled(path, () => compile(script));
+  saveCodeCache(path, () => compile(script));
 }
 
 /** The next start loads the cache before `serve-host.ts` changes the flags. */

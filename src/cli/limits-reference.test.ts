@@ -3,17 +3,17 @@ import { expect, it } from 'vitest';
 import { ENTRIES_MAX } from '../admin/http/api/acl-schema.ts';
 import { ENVELOPE_BYTES, VALUES_MAX } from '../admin/http/api/route.ts';
 import { PAGE_ITEMS_MAX } from '../admin/http/api/schemas.ts';
-import { BYTES_MAX, JOBS_MAX, ZNODES_MAX } from '../admin/http/api/subtree-job.ts';
+import { JOB_BYTES_MAX, JOB_ZNODES_MAX, JOBS_MAX } from '../admin/http/api/subtree-job.ts';
 import {
   DESTINATION_CHARS_MAX,
   DUMP_VALUES_MAX,
-  DUMP_BYTES_MAX as IMPORT_BYTES_MAX,
+  HTTP_DUMP_BYTES_MAX,
 } from '../admin/http/api/subtrees.ts';
-import { BUFFERED_BYTES_MAX } from '../admin/http/api/watch.ts';
+import { UNSENT_BYTES_MAX } from '../admin/http/api/watch.ts';
 import { IN_FLIGHT_MAX, SMALL_BODY_BYTES } from '../admin/http/call.ts';
 import { CONNECTIONS_MAX } from '../admin/http/ports.ts';
 import { PIPELINED_MAX } from '../admin/http/service.ts';
-import { SESSIONS_MAX } from '../admin/http/session-pool.ts';
+import { POOLED_SESSIONS_MAX } from '../admin/http/session-pool.ts';
 import { FEW, RESERVE_SHARE } from '../admin/http/slots.ts';
 import { JSON_DEPTH_MAX } from '../base/json-size.ts';
 import * as limits from '../base/limits.ts';
@@ -80,7 +80,7 @@ const LINES = [
   `| TLS handshakes of clients | ${count(HANDSHAKES_DEFAULT)} at a time, each for at most ${seconds(HANDSHAKE_MS_MAX)} | The connection that has waited longest is closed | \`netty.server.outstandingHandshake.limit\` |`,
   '| Session timeout | 2 to 20 ticks | The requested timeout is raised or lowered into this range, as in ZooKeeper | `minSessionTimeout`, `maxSessionTimeout` |',
   "| Minimum session timeout in an ensemble | Four intervals between the leader's heartbeats | A lower setting is raised, with a warning | `minSessionTimeout`, `quoll.heartbeatIntervalMs` |",
-  `| Sessions being opened or resumed per server | ${count(limits.OPENINGS_UNDER_WAY_MAX)} | Further clients wait | – |`,
+  `| Sessions being opened or resumed per server | ${count(limits.OPENINGS_IN_FLIGHT_MAX)} | Further clients wait | – |`,
   '| Sessions opened or resumed per second | Unlimited | The connection is closed; counted in `connection_rejected` | `connection_throttle_tokens` and related keys |',
   `| Identities per connection | ${count(limits.IDENTITIES_PER_CONNECTION_MAX)} identities, or ${size(limits.IDENTITIES_BYTES_MAX)} in total | Authentication fails | – |`,
   '',
@@ -123,7 +123,7 @@ const LINES = [
   `| Size of one request's ACLs after the scheme \`auth\` is replaced by the client's identities | ${size(limits.AUTH_ENTRIES_BYTES_MAX)}; identical ACLs count once | \`InvalidACL\` | – |`,
   `| Distinct ACLs | ${size(limits.ACLS_BYTES_MAX)} of heap, or [less on a small server](#memory); each ACL takes about 512 bytes plus three times its length | A write fails if it would add a new distinct ACL. The error is \`InvalidACL\` at ${size(limits.ACLS_BYTES_MAX)}, and \`QuotaExceeded\` at a small server's lower limit. | – |`,
   `| Disk space | Free space, with a reserve of up to ${size(RESERVE_BYTES_MAX)} | See [Full disk](../operating/disk-faults.md#full-disk) | – |`,
-  `| Znodes below \`/zookeeper/quota\` that the quota metrics cover | ${count(limits.QUOTA_NODES_TOLD_MAX)} | Further quotas are missing from the metrics, but still apply | – |`,
+  `| Znodes below \`/zookeeper/quota\` that the quota metrics cover | ${count(limits.QUOTA_NODES_REPORTED_MAX)} | Further quotas are missing from the metrics, but still apply | – |`,
   '',
   'A tenant policy has [limits of its own](tenant-policy.md).',
   '',
@@ -156,7 +156,7 @@ const LINES = [
   `| Servers in the configuration (\`server.N\` lines) | ${count(SERVERS_MAX)} | Refused at startup, and by \`reconfig\` |`,
   `| Server id | 0 to ${SERVER_ID_MAX} | Refused at startup |`,
   `| Frame between servers | ${size(limits.PEER_FRAME_BYTES_MAX)}; ${size(GREETING_BYTES_MAX)} before the handshake | The connection is closed and reopened |`,
-  `| Writes in flight from one server to the leader | ${size(limits.COMMANDS_UNDER_WAY_BYTES_MAX)}, or one larger write | The rest is sent as earlier writes are applied |`,
+  `| Writes in flight from one server to the leader | ${size(limits.COMMANDS_IN_FLIGHT_BYTES_MAX)}, or one larger write | The rest is sent as earlier writes are applied |`,
   `| Output that a peer has not read | ${size(limits.PEER_OUTPUT_BYTES_MAX)} | The connection is closed and reopened |`,
   `| Log entries cached for followers | 16 MiB, or ${count(limits.SLOTS_RETAINED_MAX)} entries | A lagging follower fetches the log or a snapshot from any peer |`,
   '| Epochs (each new leader starts one) | About 2 million | New leaders stay in the last epoch, and its zxids keep counting up |',
@@ -182,19 +182,19 @@ const LINES = [
   '| Limit | Value | When exceeded |',
   '| --- | --- | --- |',
   '| URL and headers | 16 KiB | Status 431 |',
-  `| Body | Twice \`jute.maxbuffer\`, plus ${size(ENVELOPE_BYTES)}; ${size(IMPORT_BYTES_MAX)} for an import | Status 413 |`,
+  `| Body | Twice \`jute.maxbuffer\`, plus ${size(ENVELOPE_BYTES)}; ${size(HTTP_DUMP_BYTES_MAX)} for an import | Status 413 |`,
   `| JSON in a body | ${count(JSON_DEPTH_MAX)} levels; ${count(VALUES_MAX)} values, or ${count(DUMP_VALUES_MAX)} in an import | Status 400; 413 for an import |`,
   `| Bodies above ${size(SMALL_BODY_BYTES)} in flight | Heap / ${shareOf('bodyBytes')}, or one larger body | Status 429 |`,
-  `| Size of a subtree that one request works on, except in a delete | ${count(ZNODES_MAX)} znodes, ${size(BYTES_MAX)} of data | Status 413 |`,
+  `| Size of a subtree that one request works on, except in a delete | ${count(JOB_ZNODES_MAX)} znodes, ${size(JOB_BYTES_MAX)} of data | Status 413 |`,
   `| Destination of a copy, move or import | ${count(DESTINATION_CHARS_MAX)} characters | Status 400 |`,
   `| Subtree operations at a time | ${count(JOBS_MAX)} | Status 429 |`,
   `| Items per page | ${count(PAGE_ITEMS_MAX)} | Status 400 |`,
   `| Entries per ACL | ${count(ENTRIES_MAX)} | Status 400 |`,
   `| Requests in flight, except probes and metrics | ${count(IN_FLIGHT_MAX)} in total. An address that has fewer than ${FEW} requests in flight is admitted up to a total of ${withReserve(IN_FLIGHT_MAX)}. | Status 429 |`,
-  `| Sessions, including watches | ${count(SESSIONS_MAX)} in total. An address that has fewer than ${FEW} sessions is admitted up to a total of ${withReserve(SESSIONS_MAX)}. | Status 429 |`,
+  `| Sessions, including watches | ${count(POOLED_SESSIONS_MAX)} in total. An address that has fewer than ${FEW} sessions is admitted up to a total of ${withReserve(POOLED_SESSIONS_MAX)}. | Status 429 |`,
   `| Connections | ${count(CONNECTIONS_MAX)} | The server picks the address that has the most connections, and closes that address's connection with the oldest request |`,
   `| Pipelined requests per connection | ${count(PIPELINED_MAX)} | The connection is closed |`,
-  `| Unread events | ${size(BUFFERED_BYTES_MAX)} | The connection is closed |`,
+  `| Unread events | ${size(UNSENT_BYTES_MAX)} | The connection is closed |`,
   '| Time without a response | `admin.idleTimeout` | The connection is closed |',
   '',
   '## Commands and imports',
@@ -227,7 +227,7 @@ const NOT_LISTED = `
   OUTPUT_POOL_BYTES OUTPUT_POOL_BUFFER_MAX_BYTES TOKEN_BYTES BACKLOG_BYTES_MIN BACKLOG_BYTES_MAX
   UNCONFIRMED_BACKLOG_BYTES_MAX
   LOG_BODY_BYTES_MAX SNAPSHOT_CHUNK_BYTES_MAX SUPERBLOCK_STATE_BYTES_MAX COMMANDS_AHEAD_BYTES
-  GOSSIP_SEAL_BYTES GOSSIP_META_BYTES_MAX GOSSIP_SEEDS_MAX GOSSIP_RELAYS_MAX
+  GOSSIP_ENCRYPTION_BYTES GOSSIP_META_BYTES_MAX GOSSIP_SEEDS_MAX GOSSIP_RELAYS_MAX
   GOSSIP_EXCHANGE_REPLIES_MAX GOSSIP_CHUNK_BYTES GOSSIP_WINDOW_BYTES GOSSIP_WINDOW_SLOTS
   GOSSIP_AHEAD_BYTES GOSSIP_AHEAD_SLOTS GOSSIP_FLOW_BYTES CLIENT_FRAME_BYTES_MAX CLIENT_EVENTS_MAX
   CLIENT_LOSSES_MAX CLIENT_TREE_REQUESTS_MAX CLIENT_SET_WATCHES_BYTES

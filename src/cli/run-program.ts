@@ -2,9 +2,9 @@ import { setImmediate } from 'node:timers/promises';
 import { Command, CommanderError } from 'commander';
 import { withoutPasswords } from '../subtree/digest.ts';
 import { keepOwnership } from './data-files/ownership.ts';
-import { PrintedCommands } from './defaults/printed-commands.ts';
+import { SuggestedCommandRewriter } from './defaults/printed-commands.ts';
 import { CommandError, ExitCode, explain } from './exit-code.ts';
-import { JsonFailures } from './json-failures.ts';
+import { JsonErrorReporter } from './json-failures.ts';
 import { printFailure, type Terminal } from './terminal.ts';
 
 /** Their output is only a notice, and their exit code says how the servers ended. */
@@ -34,9 +34,9 @@ export async function runProgram(
   build: (terminal: Terminal, setExitCode: (code: number) => void) => Command,
   translate: (program: Command) => readonly string[] = () => args,
 ): Promise<number> {
-  const printed = new PrintedCommands(target);
+  const printed = new SuggestedCommandRewriter(target);
   // A guess, for arguments that cannot be parsed.
-  const failures = new JsonFailures(printed.terminal, args.includes('--json'));
+  const failures = new JsonErrorReporter(printed.terminal, args.includes('--json'));
   const { terminal } = failures;
   let code: number = ExitCode.ok;
   try {

@@ -28,7 +28,7 @@ function escapeInvalidUtf8(data: Uint8Array): string {
 }
 
 /** Standard output: unchanged in a pipe, escaped on a terminal. */
-export class Output {
+export class StandardOutput {
   readonly isTerminal: boolean;
   private readonly stream: Writable;
   private failure: NodeJS.ErrnoException | null = null;

@@ -1,6 +1,6 @@
 import { isatty } from 'node:tty';
 import { printable } from '../base/printable.ts';
-import { formatProblem, type Problem, type Severity } from '../config/problem.ts';
+import { type ConfigProblem, type ConfigSeverity, formatProblem } from '../config/problem.ts';
 
 /** Where a command writes; tests put their own in its place. */
 export interface Terminal {
@@ -60,7 +60,7 @@ export function paint(enabled: boolean, colour: Colour, text: string): string {
   return enabled ? `\u001b[${CODES[colour]}m${text}\u001b[0m` : text;
 }
 
-const SEVERITY_COLOURS: Readonly<Record<Severity, Colour>> = {
+const SEVERITY_COLOURS: Readonly<Record<ConfigSeverity, Colour>> = {
   error: 'red',
   warning: 'yellow',
   info: 'cyan',
@@ -69,7 +69,7 @@ const SEVERITY_COLOURS: Readonly<Record<Severity, Colour>> = {
 /**
  * Prints problems on standard error, one per line. The most severe come last, nearest the prompt.
  */
-export function printProblems(terminal: Terminal, problems: readonly Problem[]): void {
+export function printProblems(terminal: Terminal, problems: readonly ConfigProblem[]): void {
   for (const severity of ['info', 'warning', 'error'] as const) {
     for (const problem of problems) {
       if (problem.severity !== severity) continue;

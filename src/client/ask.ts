@@ -1,6 +1,6 @@
 import { utf8Encode } from '../base/utf8.ts';
 import type { Peer } from '../io/network.ts';
-import type { Engine } from './engine.ts';
+import type { SessionDriver } from './engine.ts';
 
 const ANSWER_MS_MAX = 2_000;
 /** Enough for `mbrs` with a thousand members. A longer reply is cut off. */
@@ -16,7 +16,7 @@ export interface Answer {
  * Sends a four-letter word on a separate connection, and returns the reply. Null if the server is
  * unreachable or sends nothing within two seconds.
  */
-export function ask(engine: Engine, server: Peer, word: string): Promise<Answer | null> {
+export function ask(engine: SessionDriver, server: Peer, word: string): Promise<Answer | null> {
   const { clock } = engine;
   return new Promise((resolve) => {
     const decoder = new TextDecoder();

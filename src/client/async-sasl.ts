@@ -2,7 +2,7 @@ import { errorOf } from '../base/error-of.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Network } from '../io/network.ts';
 import { LoginError } from './connection-error.ts';
-import type { Session } from './core/session.ts';
+import type { ClientSession } from './core/session.ts';
 import type { SaslResult, SessionExchange } from './core/sign-in.ts';
 import { warnOfRetry } from './warnings.ts';
 
@@ -29,7 +29,7 @@ export interface AsyncSaslExchange {
 }
 
 interface Driver {
-  readonly session: Session;
+  readonly session: ClientSession;
   readonly clock: Clock;
   perform(): void;
 }

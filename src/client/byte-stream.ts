@@ -3,7 +3,7 @@ import { Writer } from '../base/writer.ts';
 import { Err } from '../protocol/constants.ts';
 import { tooLong } from './call-errors.ts';
 import type { As, Encodable } from './data.ts';
-import type { CallOptions, Engine } from './engine.ts';
+import type { CallOptions, SessionDriver } from './engine.ts';
 import { errorOf } from './errors.ts';
 import { unlessAborted, within } from './within.ts';
 
@@ -35,7 +35,7 @@ export function isByteStream(data: unknown, as: As | undefined): data is ByteStr
  * stream fails, is too long or times out.
  */
 export async function readStream(
-  engine: Engine,
+  engine: SessionDriver,
   call: { readonly operation: string; readonly path: string | null },
   stream: ByteStream,
   { signal, timeoutMs = engine.timeoutMs }: CallOptions,

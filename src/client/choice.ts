@@ -2,7 +2,7 @@ import type { Prng } from '../base/prng.ts';
 import type { Peer } from '../io/network.ts';
 import { type Answer, ask } from './ask.ts';
 import { isAmong } from './core/hosts.ts';
-import type { Engine } from './engine.ts';
+import type { SessionDriver } from './engine.ts';
 
 /** How to choose among servers; see `FollowOptions`. */
 export type ServerChoice = 'any' | 'nearest' | 'leastLoaded';
@@ -29,7 +29,7 @@ interface Candidate {
  * working server for one that is down would return at once, and leave again.
  */
 export async function choose(
-  engine: Engine,
+  engine: SessionDriver,
   servers: readonly Peer[],
   choice: ServerChoice,
   prng: Prng,
@@ -48,7 +48,7 @@ export async function choose(
 }
 
 /** Probes a server. Null if it is not serving. */
-async function look(engine: Engine, server: Peer, times: number): Promise<Candidate | null> {
+async function look(engine: SessionDriver, server: Peer, times: number): Promise<Candidate | null> {
   let last: Answer | null = null;
   let tookMs = Number.POSITIVE_INFINITY;
   for (let i = 0; i < times; i++) {

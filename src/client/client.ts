@@ -12,7 +12,7 @@ import {
   FOLLOW_RULES,
   GET_DATA_RULES,
 } from './call-rules.ts';
-import { FEEDS, Feeds, probe } from './changes/feed.ts';
+import { ChangeFeeds, FEEDS, probe } from './changes/feed.ts';
 import { ChangeStream } from './changes/stream.ts';
 import type { ChangesOptions } from './changes/types.ts';
 import { formatAddress } from './connect-string.ts';
@@ -21,15 +21,15 @@ import { Call, ERR_CLOSING } from './core/call.ts';
 import type { SessionState } from './core/deliveries.ts';
 import { createIfAbsent } from './create-if-absent.ts';
 import type { As, Decoded } from './data.ts';
-import type { CallOptions, Engine } from './engine.ts';
+import type { CallOptions, SessionDriver } from './engine.ts';
 import { errorOf, type ZooKeeperError } from './errors.ts';
-import { Escape } from './escape.ts';
-import { Extensions } from './extensions.ts';
+import { WritableServerSearch } from './escape.ts';
+import { KeeperExtensions } from './extensions.ts';
 import { inspectAsJson } from './inspect.ts';
 import { Listeners, type ListenOptions } from './listeners.ts';
 import { type ChildrenWithData, getChildrenWithData, type Listing } from './listing.ts';
-import { Following, type FollowOptions } from './members.ts';
-import { OBSERVERS } from './observers.ts';
+import { type FollowOptions, ServerListUpdater } from './members.ts';
+import { INSTRUMENTATION } from './observers.ts';
 import { type CreateOptions, type GetDataOptions, Operations } from './operations.ts';
 import { CALL_RULES, checkOptions, limitsOf } from './options.ts';
 import { getQuota, type Quota, type QuotaLimits, removeQuota, setQuota } from './quota.ts';
@@ -56,12 +56,12 @@ export class Client extends Operations {
   private readonly closeListeners: Listeners<void> = new Listeners();
   private reason: ZooKeeperError | null = null;
   private closing: Promise<void> | null = null;
-  private readonly escape: Escape;
-  private readonly feeds: Feeds;
-  private readonly extensions: Extensions;
+  private readonly escape: WritableServerSearch;
+  private readonly feeds: ChangeFeeds;
+  private readonly extensions: KeeperExtensions;
 
   constructor(
-    engine: Engine,
+    engine: SessionDriver,
     chroot: string,
     prng: Prng,
     defaultAcl: readonly AclEntry[] = OPEN_ACL,
@@ -70,11 +70,11 @@ export class Client extends Operations {
     super(engine, chroot, defaultAcl);
     this.clock = clock;
     this.prng = prng;
-    this.escape = new Escape(engine);
-    this.feeds = new Feeds(engine);
+    this.escape = new WritableServerSearch(engine);
+    this.feeds = new ChangeFeeds(engine);
     FEEDS.set(this, this.feeds);
-    this.extensions = new Extensions(engine);
-    OBSERVERS.set(this, engine.observers);
+    this.extensions = new KeeperExtensions(engine);
+    INSTRUMENTATION.set(this, engine.observers);
     engine.onState = (change) => this.changed(change);
     engine.start();
   }
@@ -172,7 +172,7 @@ export class Client extends Operations {
    */
   async followMembers(options: FollowOptions = {}): Promise<() => void> {
     const checked = checkOptions('followMembers', options, FOLLOW_RULES);
-    const following = new Following(this, this.engine, this.prng.fork(), checked);
+    const following = new ServerListUpdater(this, this.engine, this.prng.fork(), checked);
     const late = (): Error => timeoutOf(this, { operation: 'followMembers', path: null });
     try {
       await within(this.engine, checked, late, (signal) =>
@@ -363,11 +363,11 @@ function closedError(): ZooKeeperError {
   return errorOf({ code: ERR_CLOSING, operation: 'connect', path: null });
 }
 
-function serversOf({ session }: Engine): string {
+function serversOf({ session }: SessionDriver): string {
   return session.options.hosts.map(formatAddress).join(',') + session.options.chroot;
 }
 
-function connectTimeout(engine: Engine, timeoutMs: number): ZooKeeperError {
+function connectTimeout(engine: SessionDriver, timeoutMs: number): ZooKeeperError {
   const problem = `no session with ${serversOf(engine)} after ${Math.round(timeoutMs)} ms`;
   const note = `${problem}; ${engine.describeConnection()}`;
   const cause = engine.connectionError?.cause;

@@ -3,7 +3,7 @@ import { isByteStream, type Sendable } from './byte-stream.ts';
 import { Call } from './core/call.ts';
 import { type As, encodeData } from './data.ts';
 import { errorOf, NodeExistsError } from './errors.ts';
-import type { Extensions } from './extensions.ts';
+import type { KeeperExtensions } from './extensions.ts';
 import { newCreate } from './node-options.ts';
 import type { CreateOptions, Operations } from './operations.ts';
 import { nothing } from './reply.ts';
@@ -14,7 +14,7 @@ import { nothing } from './reply.ts';
  */
 export async function createIfAbsent<A extends As>(
   zk: Operations,
-  extensions: Extensions,
+  extensions: KeeperExtensions,
   path: string,
   data: Sendable<A> | undefined,
   options: CreateOptions<A>,

@@ -16,20 +16,20 @@ import {
   kindOf,
 } from './connection-error.ts';
 import type { Call } from './core/call.ts';
-import type { SessionState, StateChange as Transition } from './core/deliveries.ts';
-import type { Session } from './core/session.ts';
+import type { SessionState, StateDelivery } from './core/deliveries.ts';
+import type { ClientSession } from './core/session.ts';
 import type { WatchEvent, WatchTarget } from './core/watch-table.ts';
 import { inspectAsJson } from './inspect.ts';
 import type { ClientLog } from './log.ts';
-import { OBSERVERS, type Observers } from './observers.ts';
+import { INSTRUMENTATION, type Instrumentation } from './observers.ts';
 import { CALL_RULES, type CallOptions, checkValue, Option } from './options.ts';
 import { loggable, type StateChange } from './state-change.ts';
 import { SuspendDetector } from './suspend.ts';
 
 export type { CallOptions };
 
-export interface EngineDeps {
-  readonly session: Session;
+export interface SessionDriverDeps {
+  readonly session: ClientSession;
   readonly network: Pick<Network, 'connect'>;
   readonly usesTls?: boolean;
   /** Dials the session's connections. Default: `network`. */
@@ -50,15 +50,15 @@ const HANDSHAKE_CLOSED =
  * Performs a session's actions. It is the only part of the client with a socket, a timer and
  * promises. A call allocates one promise, and all calls of one event loop turn share one write.
  */
-export class Engine {
-  readonly session: Session;
+export class SessionDriver {
+  readonly session: ClientSession;
   readonly clock: Clock;
   /** The default timeout of a call. */
   readonly timeoutMs: number;
   /** Called on each state change, before any code that awaits it resumes. */
   onState: (change: StateChange) => void = () => {};
   readonly usesTls: boolean;
-  readonly observers: Observers;
+  readonly observers: Instrumentation;
   private readonly network: Pick<Network, 'connect'>;
   private readonly sessionNetwork: Pick<Network, 'connect'>;
   private readonly diagnostics: Diagnostics | null;
@@ -66,7 +66,10 @@ export class Engine {
   private readonly suspend: SuspendDetector;
   private lastFailure: ConnectionError | null = null;
   /** The last state change that was delivered. */
-  private told: Pick<StateChange, 'state' | 'sessionId'> = { state: 'connecting', sessionId: 0n };
+  private reported: Pick<StateChange, 'state' | 'sessionId'> = {
+    state: 'connecting',
+    sessionId: 0n,
+  };
   /** The address of the current connection or attempt, until it fails. */
   private address: string | null = null;
   /** Counts dials, so that events of an abandoned connection are ignored. */
@@ -93,7 +96,7 @@ export class Engine {
   };
   private readonly flushLater = (): void => this.flush();
 
-  constructor(deps: EngineDeps) {
+  constructor(deps: SessionDriverDeps) {
     this.session = deps.session;
     this.network = deps.network;
     this.usesTls = deps.usesTls ?? false;
@@ -104,7 +107,7 @@ export class Engine {
     this.tracer = deps.diagnostics?.callTracer;
     this.timeoutMs = deps.timeoutMs;
     this.observers = { log: deps.log, waitTracer: deps.diagnostics?.waitTracer };
-    OBSERVERS.set(this, this.observers);
+    INSTRUMENTATION.set(this, this.observers);
   }
 
   get state(): SessionState {
@@ -129,7 +132,7 @@ export class Engine {
   }
 
   static {
-    inspectAsJson(Engine);
+    inspectAsJson(SessionDriver);
   }
 
   /** For error messages: the server in use, or why there is none. */
@@ -321,15 +324,15 @@ export class Engine {
     this.diagnostics?.call({ operation, path, durationMs, code: call.err });
   }
 
-  private tellState({ state, sessionId, code }: Transition): void {
+  private tellState({ state, sessionId, code }: StateDelivery): void {
     const { session } = this;
     if (session.hangsUp) this.recordDrop();
     if (state === 'connected') this.lastFailure = null;
     const cause = code === 0 ? null : this.lastFailure;
     const server = cause?.server ?? this.server;
     const change = loggable({ kind: 'state' as const, state, sessionId, code, server, cause });
-    const before = this.told;
-    this.told = change;
+    const before = this.reported;
+    this.reported = change;
     const peer = session.server === null ? null : `${session.server.host}:${session.server.port}`;
     const record = { state, sessionId, server: peer, code };
     this.diagnostics?.state(loggable(cause === null ? record : { ...record, cause }));
@@ -375,7 +378,7 @@ export class Engine {
     this.lastFailure = new ConnectionError(kind, this.address, cause);
     this.address = null;
     // The end of an established connection is logged with its state change.
-    if (this.told.state !== 'connected') this.observers.log?.attemptFailed(this.lastFailure);
+    if (this.reported.state !== 'connected') this.observers.log?.attemptFailed(this.lastFailure);
   }
 
   private recordDrop(): void {

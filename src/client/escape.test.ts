@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Engine } from './engine.ts';
-import { Escape } from './escape.ts';
+import type { SessionDriver } from './engine.ts';
+import { WritableServerSearch } from './escape.ts';
 
 it('the search for a writable server leaves no timer behind', () => {
   const timers = new Set<() => void>();
@@ -9,7 +9,10 @@ it('the search for a writable server leaves no timer behind', () => {
     timers.add(task);
     return () => timers.delete(task);
   };
-  const search = new Escape({ session, clock: { after } } as unknown as Engine);
+  const search = new WritableServerSearch({
+    session,
+    clock: { after },
+  } as unknown as SessionDriver);
   search.look();
   search.look();
   expect(timers.size).toBe(1);

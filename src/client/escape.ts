@@ -1,6 +1,6 @@
 import type { Peer } from '../io/network.ts';
 import { ask } from './ask.ts';
-import type { Engine } from './engine.ts';
+import type { SessionDriver } from './engine.ts';
 
 const EVERY_MIN_MS = 1_000;
 const EVERY_MAX_MS = 60_000;
@@ -11,13 +11,13 @@ const WRITABLE = 'rw';
  * While the client is on a read-only server, searches for a writable one. Like Apache's client, it
  * sends `isro` on separate connections, with exponential backoff.
  */
-export class Escape {
-  private readonly engine: Engine;
+export class WritableServerSearch {
+  private readonly engine: SessionDriver;
   private everyMs = EVERY_MIN_MS;
   /** Cancels the next probe. Null while no search is running. */
   private callOff: (() => void) | null = null;
 
-  constructor(engine: Engine) {
+  constructor(engine: SessionDriver) {
     this.engine = engine;
   }
 

@@ -4,7 +4,7 @@ import { startServer } from '../entry/testing.ts';
 import { Op } from '../protocol/constants.ts';
 import { KeeperPath } from '../protocol/keeper.ts';
 import { CuttingProxy } from './client.test-helper.ts';
-import { Session } from './core/session.ts';
+import { ClientSession } from './core/session.ts';
 
 const LIKE_ZOOKEEPER = { 'quoll.keeperExtensions': false };
 const KINDS = [
@@ -26,7 +26,7 @@ async function started(config = {}, options = {}) {
 
 /** Returns a function that takes the opcodes that were sent since its last call. */
 function recordRequests() {
-  const send = vi.spyOn(Session.prototype, 'submit');
+  const send = vi.spyOn(ClientSession.prototype, 'submit');
   onTestFinished(() => send.mockRestore());
   return () =>
     send.mock.calls
@@ -106,10 +106,10 @@ it('deletes znode by znode if the server refuses the whole', async () => {
   await zk.deleteRecursive('/p');
   expect(await zk.exists('/p')).toBeNull();
   await zk.createRecursive('/1/2/3/4/5/6/7/8/9');
-  const { submit } = Session.prototype;
+  const { submit } = ClientSession.prototype;
   const sent = recordRequests();
   // The server refuses a subtree above the request's limit as it does one above its own.
-  vi.mocked(Session.prototype.submit).mockImplementation(function (call, nowMs) {
+  vi.mocked(ClientSession.prototype.submit).mockImplementation(function (call, nowMs) {
     if (call.op === Op.removeRecursive) call.argument = 8;
     submit.call(this, call, nowMs);
   });

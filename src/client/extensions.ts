@@ -2,7 +2,7 @@ import { CLIENT_LOSSES_MAX } from '../base/limits.ts';
 import { Op } from '../protocol/constants.ts';
 import { hasKeeperFlag, KeeperFlag, KeeperPath } from '../protocol/keeper.ts';
 import { Call } from './core/call.ts';
-import type { CallOptions, Engine } from './engine.ts';
+import type { CallOptions, SessionDriver } from './engine.ts';
 import {
   ConnectionLossError,
   errorOf,
@@ -14,7 +14,7 @@ import { readStat } from './reply.ts';
 
 export type Feature = keyof typeof KeeperFlag;
 
-/** What `Extensions.run` returns if the caller must use ZooKeeper's requests instead. */
+/** What `KeeperExtensions.run` returns if the caller must use ZooKeeper's requests instead. */
 export const UNAVAILABLE: unique symbol = Symbol('unavailable');
 
 const NO_FLAGS = new Uint8Array(0);
@@ -23,14 +23,14 @@ const NO_FLAGS = new Uint8Array(0);
  * Knows which of ClickHouse Keeper's requests the current server accepts. ZooKeeper closes the
  * connection on an unknown request, so each connection is asked, but only when a call needs it.
  */
-export class Extensions {
-  readonly engine: Engine;
+export class KeeperExtensions {
+  readonly engine: SessionDriver;
   private flags: Uint8Array = NO_FLAGS;
   /** The connection that `flags` describes. */
   private connection = -1;
   private isPrefetching = false;
 
-  constructor(engine: Engine) {
+  constructor(engine: SessionDriver) {
     this.engine = engine;
   }
 

@@ -8,7 +8,7 @@ import { Call } from './core/call.ts';
 import type { WatchTarget } from './core/watch-table.ts';
 import type { As, Decoded } from './data.ts';
 import { MarshallingError, NoAuthError, NoNodeError } from './errors.ts';
-import { type Extensions, UNAVAILABLE } from './extensions.ts';
+import { type KeeperExtensions, UNAVAILABLE } from './extensions.ts';
 import type { GetDataOptions, Operations } from './operations.ts';
 import type { CallOptions } from './options.ts';
 import { type NodeData, readChildren, readData, readStat } from './reply.ts';
@@ -23,7 +23,7 @@ export interface ChildrenWithData<T> {
 /** What the requests of one method share. */
 export interface Listing<A extends As> {
   readonly zk: Operations;
-  readonly extensions: Extensions;
+  readonly extensions: KeeperExtensions;
   readonly format: { readonly as?: A };
   readonly limits: CallOptions;
 }

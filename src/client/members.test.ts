@@ -7,9 +7,9 @@ import { NodeClock } from '../io/node/clock.ts';
 import { Dialer } from '../io/node/dialer.ts';
 import { TestEnsemble as GossipingEnsemble } from '../runtime/ensemble.test-helper.ts';
 import type { Client } from './client.ts';
-import type { Engine } from './engine.ts';
+import type { SessionDriver } from './engine.ts';
 import { membersIn } from './member-list.ts';
-import { Following } from './members.ts';
+import { ServerListUpdater } from './members.ts';
 import { connectClient } from './open.ts';
 
 async function start(options: TestOptions = {}): Promise<TestEnsemble> {
@@ -182,7 +182,12 @@ it('dynamic observers stay known when a server does not answer mbrs', async () =
   const engine = { clock: new NodeClock(), session, dialBeside, perform: () => {} };
   const data = 'server.1=a:2:3:participant;1';
   const zk = { onState: () => () => {}, getConfig: async () => ({ data }) };
-  const following = new Following(zk as never, engine as unknown as Engine, new Prng(1), {});
+  const following = new ServerListUpdater(
+    zk as never,
+    engine as unknown as SessionDriver,
+    new Prng(1),
+    {},
+  );
   onTestFinished(() => following.stop());
   for (const next of [{ srvr: 'quoll' }, {}, { srvr: 'quoll', mbrs: '' }]) {
     await following.look();

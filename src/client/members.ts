@@ -3,7 +3,7 @@ import type { Peer } from '../io/network.ts';
 import { ask } from './ask.ts';
 import { choose, type ServerChoice } from './choice.ts';
 import { isAmong } from './core/hosts.ts';
-import type { CallOptions, Engine } from './engine.ts';
+import type { CallOptions, SessionDriver } from './engine.ts';
 import { joinedIn, type MemberServer, membersIn } from './member-list.ts';
 import type { Operations } from './operations.ts';
 import { warnOfRetry } from './warnings.ts';
@@ -34,9 +34,9 @@ type Followed = Operations & {
  * It polls after each connection and once a minute, because a watch cannot reach
  * `/zookeeper/config` from a chroot.
  */
-export class Following {
+export class ServerListUpdater {
   private readonly zk: Followed;
-  private readonly engine: Engine;
+  private readonly engine: SessionDriver;
   private readonly prng: Prng;
   private readonly options: FollowOptions;
   private readonly stopListening: () => void;
@@ -48,7 +48,7 @@ export class Following {
   /** Counts lookups. If they overlap, only the last one is applied. */
   private looks = 0;
 
-  constructor(zk: Followed, engine: Engine, prng: Prng, options: FollowOptions) {
+  constructor(zk: Followed, engine: SessionDriver, prng: Prng, options: FollowOptions) {
     this.zk = zk;
     this.engine = engine;
     this.prng = prng;

@@ -4,7 +4,7 @@ import { Err, Op } from '../protocol/constants.ts';
 import { DATA_RULES } from './call-rules.ts';
 import { Call } from './core/call.ts';
 import type { As, Decoded } from './data.ts';
-import type { CallOptions, Engine } from './engine.ts';
+import type { CallOptions, SessionDriver } from './engine.ts';
 import { errorOf, type ZooKeeperError } from './errors.ts';
 import { appendPart, bodyOf, nameOf, readHeader } from './multi.ts';
 import { checkOptions } from './options.ts';
@@ -21,12 +21,12 @@ export type ReadResult<T> =
  * `const [a, names] = await zk.multiRead().getData('/a').getChildren('/').run()`
  */
 export class MultiRead<R extends readonly unknown[] = []> {
-  private readonly engine: Engine;
+  private readonly engine: SessionDriver;
   private readonly chroot: string;
   private readonly writer: Writer = new Writer();
   private readonly parts: Call[] = [];
 
-  constructor(engine: Engine, chroot: string) {
+  constructor(engine: SessionDriver, chroot: string) {
     this.engine = engine;
     this.chroot = chroot;
   }

@@ -10,7 +10,7 @@ import { CREATE_RULES, SET_DATA_RULES, VERSION_RULES } from './call-rules.ts';
 import { Call, type Decode } from './core/call.ts';
 import { encodeBody } from './core/request.ts';
 import { type As, type Encodable, encodeData } from './data.ts';
-import type { CallOptions, Engine } from './engine.ts';
+import type { CallOptions, SessionDriver } from './engine.ts';
 import { errorOf } from './errors.ts';
 import { type NodeOptions, newCreate } from './node-options.ts';
 import { checkOptions } from './options.ts';
@@ -36,13 +36,13 @@ const END = { type: -1, done: true, err: -1 } as const;
  * `const [path, stat] = await zk.multi().create('/a').setData('/b', '1').commit()`
  */
 export class Multi<R extends readonly unknown[] = []> {
-  private readonly engine: Engine;
+  private readonly engine: SessionDriver;
   private readonly chroot: string;
   private readonly defaultAcl: readonly AclEntry[];
   private readonly writer: Writer = new Writer();
   private readonly parts: Call[] = [];
 
-  constructor(engine: Engine, chroot: string, defaultAcl: readonly AclEntry[]) {
+  constructor(engine: SessionDriver, chroot: string, defaultAcl: readonly AclEntry[]) {
     this.defaultAcl = defaultAcl;
     this.engine = engine;
     this.chroot = chroot;

@@ -2,13 +2,13 @@
 import type { Tracer } from '../io/diagnostics.ts';
 import type { ClientLog } from './log.ts';
 
-export interface Observers {
+export interface Instrumentation {
   readonly log: ClientLog | null;
   readonly waitTracer: Tracer | undefined;
 }
 
 /** By client, and by its engine. */
-export const OBSERVERS: WeakMap<object, Observers> = new WeakMap();
+export const INSTRUMENTATION: WeakMap<object, Instrumentation> = new WeakMap();
 
 /** Runs a recipe's wait for other clients, and publishes it if there is a subscriber. */
 export function tracedWait<T>(
@@ -17,7 +17,7 @@ export function tracedWait<T>(
   path: string,
   wait: () => Promise<T>,
 ): Promise<T> {
-  const tracer = OBSERVERS.get(zk)?.waitTracer;
+  const tracer = INSTRUMENTATION.get(zk)?.waitTracer;
   if (tracer?.hasSubscribers !== true) return wait();
   return tracer.tracePromise(wait, { operation, path, server: zk.server });
 }

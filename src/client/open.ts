@@ -7,9 +7,9 @@ import type { AclEntry } from '../protocol/acl.ts';
 import { AsyncLogin, type AsyncSaslMechanism } from './async-sasl.ts';
 import { Client } from './client.ts';
 import { parseConnectString } from './connect-string.ts';
-import { Session } from './core/session.ts';
+import { ClientSession } from './core/session.ts';
 import type { SaslMechanism } from './core/sign-in.ts';
-import { Engine } from './engine.ts';
+import { SessionDriver } from './engine.ts';
 import { ClientLog, LOGGER_RULE, type Logger } from './log.ts';
 import { credentialCall } from './operations.ts';
 import { checkOptions, type Given, Option, type Rules, satisfying } from './options.ts';
@@ -109,7 +109,7 @@ export function openClient(servers: string, given: GivenOptions, world: World): 
   const { network, sessionClock: clock = world.clock, diagnostics } = world;
   const login =
     sasl && typeof sasl === 'object' ? new AsyncLogin(sasl, network, () => engine) : undefined;
-  const session = new Session({
+  const session = new ClientSession({
     hosts,
     chroot,
     prng: prng.fork(),
@@ -125,7 +125,7 @@ export function openClient(servers: string, given: GivenOptions, world: World): 
     session.credentials.preset(credentialCall(scheme, auth));
   }
   const timeoutMs = options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
-  const engine: Engine = new Engine({
+  const engine: SessionDriver = new SessionDriver({
     session,
     network,
     sessionNetwork: login,

@@ -19,7 +19,7 @@ import {
 import { Call } from './core/call.ts';
 import type { WatchEvent, WatchKind, WatchTarget } from './core/watch-table.ts';
 import { type As, type Decoded, encodeData } from './data.ts';
-import type { Engine } from './engine.ts';
+import type { SessionDriver } from './engine.ts';
 import { errorOf, MarshallingError, NoWatcherError, OperationTimeoutError } from './errors.ts';
 import { Multi } from './multi.ts';
 import { MultiRead } from './multi-read.ts';
@@ -120,10 +120,10 @@ export class Operations {
   readonly chroot: string;
   /** The ACL of znodes that are created without one. */
   readonly defaultAcl: readonly AclEntry[];
-  protected readonly engine: Engine;
+  protected readonly engine: SessionDriver;
   private readonly watchers = new WeakMap<object, WatchTarget>();
 
-  constructor(engine: Engine, chroot: string, defaultAcl: readonly AclEntry[]) {
+  constructor(engine: SessionDriver, chroot: string, defaultAcl: readonly AclEntry[]) {
     this.defaultAcl = defaultAcl;
     this.engine = engine;
     this.chroot = chroot;

@@ -3,7 +3,7 @@ import { Op } from '../protocol/constants.ts';
 import { QUOTA_RULES } from './call-rules.ts';
 import { Call, type Decode } from './core/call.ts';
 import { absolutePath } from './core/request.ts';
-import type { CallOptions, Engine } from './engine.ts';
+import type { CallOptions, SessionDriver } from './engine.ts';
 import { NodeExistsError, NoNodeError, NotEmptyError } from './errors.ts';
 import { newCreate } from './node-options.ts';
 import { checkOptions } from './options.ts';
@@ -32,7 +32,7 @@ const NONE = -1;
 
 /** Null if the path has no quota. */
 export async function getQuota(
-  engine: Engine,
+  engine: SessionDriver,
   chroot: string,
   path: string,
   options: CallOptions | undefined,
@@ -57,7 +57,7 @@ export async function getQuota(
 
 /** Sets all four limits, and creates the usage znode if it is missing. */
 export async function setQuota(
-  engine: Engine,
+  engine: SessionDriver,
   chroot: string,
   path: string,
   limits: QuotaLimits,
@@ -79,7 +79,7 @@ export async function setQuota(
 
 /** Removes the limits and usage znodes, and their ancestors that are then empty. */
 export async function removeQuota(
-  engine: Engine,
+  engine: SessionDriver,
   chroot: string,
   path: string,
   options: CallOptions | undefined,
@@ -116,7 +116,7 @@ function nodesDownTo(node: string): string[] {
 
 /** Returns false if the znode already exists. */
 async function create(
-  engine: Engine,
+  engine: SessionDriver,
   path: string,
   data: string,
   options: CallOptions | undefined,

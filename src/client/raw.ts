@@ -5,10 +5,10 @@ import { decodeRecord, encodeRecord } from '../protocol/codec.ts';
 import { Err } from '../protocol/constants.ts';
 import type { Body } from '../protocol/frames.ts';
 import { decodeMultiReply, encodeMultiRequest, type MultiOp } from '../protocol/multi.ts';
-import { type Operation, operations } from '../protocol/operations.ts';
+import { type OperationRecords, operations } from '../protocol/operations.ts';
 import type { RecordName, RecordOf } from '../protocol/records.ts';
 import { onAbort } from './abort.ts';
-import { FEEDS, Feed, type Feeds } from './changes/feed.ts';
+import { ChangeFeed, type ChangeFeeds, FEEDS } from './changes/feed.ts';
 import type { Client } from './client.ts';
 import { Call, ERR_CLOSING } from './core/call.ts';
 import { relativePath } from './core/request.ts';
@@ -18,10 +18,10 @@ const BUFFER_BYTES = 1_048_576;
 
 /** Requests as protocol records with absolute paths, for the command's subtree operations. */
 export class RawSession {
-  private readonly feeds: Feeds;
+  private readonly feeds: ChangeFeeds;
 
   constructor(client: Client) {
-    this.feeds = FEEDS.get(client) as Feeds;
+    this.feeds = FEEDS.get(client) as ChangeFeeds;
   }
 
   get timeoutMs(): number {
@@ -29,7 +29,7 @@ export class RawSession {
   }
 
   newCall(type: number, body: Body): Call {
-    const { request, reply } = operations.get(type) as Operation;
+    const { request, reply } = operations.get(type) as OperationRecords;
     const writer = new Writer(128);
     if (request === 'multi') encodeMultiRequest(writer, body as readonly MultiOp[]);
     else if (request !== null) encodeRecord(writer, request, body as RecordOf<RecordName>);
@@ -82,7 +82,7 @@ export class RawSession {
         };
       };
       const options = { path, scope: Scope.subtree, withData: true, bufferBytes: BUFFER_BYTES };
-      const feed = new Feed(
+      const feed = new ChangeFeed(
         this.feeds,
         { ...options, from: 'listing', raw: { flags, start: reading } },
         {

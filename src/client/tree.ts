@@ -6,7 +6,7 @@ import { Call } from './core/call.ts';
 import { createIfAbsent } from './create-if-absent.ts';
 import type { As, Decoded } from './data.ts';
 import { NoAuthError, NoNodeError, NotEmptyError, ZooKeeperError } from './errors.ts';
-import { type Extensions, UNAVAILABLE } from './extensions.ts';
+import { type KeeperExtensions, UNAVAILABLE } from './extensions.ts';
 import { type Listing, listAtOnce, readEach } from './listing.ts';
 import type { CreateOptions, Operations } from './operations.ts';
 import type { CallOptions } from './options.ts';
@@ -33,7 +33,7 @@ export interface CreateRecursiveOptions<A extends As> extends CreateOptions<A> {
  */
 export async function createRecursive<A extends As>(
   zk: Operations,
-  extensions: Extensions,
+  extensions: KeeperExtensions,
   path: string,
   data: Sendable<A> | undefined,
   options: CreateRecursiveOptions<A>,
@@ -87,7 +87,7 @@ function ancestors(path: string): string[] {
 /** Deletes a subtree in one transaction if the server can, and otherwise znode by znode. */
 export async function deleteRecursive(
   zk: Operations,
-  extensions: Extensions,
+  extensions: KeeperExtensions,
   path: string,
   options: CallOptions,
 ): Promise<void> {

@@ -2,7 +2,7 @@
 import { Err } from '../protocol/constants.ts';
 import { ERR_CLOSING } from './core/call.ts';
 import { ZooKeeperError } from './errors.ts';
-import { OBSERVERS } from './observers.ts';
+import { INSTRUMENTATION } from './observers.ts';
 import { warnOnce } from './options.ts';
 
 const CONNECTION_CODES: readonly number[] = [
@@ -19,7 +19,7 @@ export function isConnectionError(error: unknown): boolean {
 
 /** Reports to the logger of `zk`, a client or its engine, and without one by a single warning. */
 export function warnOf(zk: object, code: string, problem: string, key: string = problem): void {
-  const log = OBSERVERS.get(zk)?.log ?? null;
+  const log = INSTRUMENTATION.get(zk)?.log ?? null;
   if (log === null) warnOnce(code, problem, key);
   else log.warn(code, problem, key);
 }

@@ -1,6 +1,6 @@
 import { AddWatchMode, Op } from '../protocol/constants.ts';
 import { Call } from './core/call.ts';
-import type { Engine } from './engine.ts';
+import type { SessionDriver } from './engine.ts';
 import { nothing } from './reply.ts';
 import { isConnectionError, warnOfRetry } from './warnings.ts';
 
@@ -11,12 +11,12 @@ const RETRY_MS = 1_000;
  * a watch also ends a persistent or recursive watch there. This sets the widest watch again right
  * after such a call; its events also serve the narrower ones. Newer servers ignore the repetition.
  */
-export function restoreWidestWatch(engine: Engine, call: Call): void {
+export function restoreWidestWatch(engine: SessionDriver, call: Call): void {
   if (!call.isSettled) setAgain(engine, call.path, call);
 }
 
 /** `call` is the request just before it, or null for a retry. */
-function setAgain(engine: Engine, path: string, call: Call | null): void {
+function setAgain(engine: SessionDriver, path: string, call: Call | null): void {
   const { watching } = engine.session;
   const { recursive, persistent } = watching.table.tables;
   if (!(recursive.has(path) || persistent.has(path))) return;

@@ -2,8 +2,8 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Peer } from '../io/network.ts';
-import type { Prober } from './reconciler/probe.ts';
-import { type Answer, Asker } from './transport/ask.ts';
+import type { ProbeSender } from './reconciler/probe.ts';
+import { PeerRpcClient, type RpcResult } from './transport/ask.ts';
 import { type FrameHandler, type FrameStream, FrameType } from './transport/frames.ts';
 import { type Greeting, Purpose } from './transport/hello.ts';
 
@@ -23,8 +23,8 @@ export interface AskableServers {
   observers(): string[];
 }
 
-export interface ClientQuestionsOptions {
-  readonly self: Prober;
+export interface ClientActivityRpcOptions {
+  readonly self: ProbeSender;
   readonly clock: Clock;
   readonly clusterId: Uint8Array;
   /** The ids of the other members. */
@@ -40,19 +40,19 @@ export interface ClientQuestionsOptions {
  * with one short connection per question. The answers name all clients, and one question ends a
  * session, so the cluster id is not enough: a clone has it too.
  */
-export class ClientQuestions {
+export class ClientActivityRpc {
   /** Answers a peer's question. The question and the answer travel as JSON. */
   onQuestion: (question: unknown, from: QuestionSender) => Promise<unknown> = async () => null;
   readonly members: () => number[];
   readonly askable: AskableServers | null;
-  private readonly options: ClientQuestionsOptions;
-  private readonly asker: Asker;
+  private readonly options: ClientActivityRpcOptions;
+  private readonly asker: PeerRpcClient;
 
-  constructor(options: ClientQuestionsOptions) {
+  constructor(options: ClientActivityRpcOptions) {
     this.options = options;
     this.members = options.members;
     this.askable = options.askable;
-    this.asker = new Asker(options.self.peerIo, options.clock);
+    this.asker = new PeerRpcClient(options.self.peerIo, options.clock);
   }
 
   start(): void {
@@ -68,7 +68,7 @@ export class ClientQuestions {
   }
 
   /** Versions before 0.3.0 refuse. Without an address, the server counts as silent. */
-  async ask(toServerId: number, at: Peer | null, question: unknown): Promise<Answer<unknown>> {
+  async ask(toServerId: number, at: Peer | null, question: unknown): Promise<RpcResult<unknown>> {
     if (at === null) return { kind: 'silent' };
     const { self, clusterId } = this.options;
     const { serverId, identity, process } = self;

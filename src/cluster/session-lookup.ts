@@ -4,7 +4,7 @@ import type { Writer } from '../base/writer.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Peer } from '../io/network.ts';
 import type { SessionId } from '../replica/sessions/session-ids.ts';
-import { Asker, type Question } from './transport/ask.ts';
+import { PeerRpcClient, type RpcRequest } from './transport/ask.ts';
 import { type FrameHandler, type FrameStream, FrameType } from './transport/frames.ts';
 import { Purpose, sameId } from './transport/hello.ts';
 import type { PeerIo, PeerListener } from './transport/listener.ts';
@@ -44,13 +44,13 @@ export interface SessionLookupOptions {
  */
 export class SessionLookup {
   private readonly options: SessionLookupOptions;
-  private readonly asker: Asker;
+  private readonly asker: PeerRpcClient;
   private readonly inFlight = new Set<{ readonly toServerId: number }>();
   private isStopped = false;
 
   constructor(options: SessionLookupOptions) {
     this.options = options;
-    this.asker = new Asker(options.self.peerIo, options.clock);
+    this.asker = new PeerRpcClient(options.self.peerIo, options.clock);
   }
 
   start(): void {
@@ -89,7 +89,7 @@ export class SessionLookup {
       toServerId,
       line: '',
     };
-    const question: Question<ConnectedSession[]> = {
+    const question: RpcRequest<ConnectedSession[]> = {
       hello,
       onWelcome: (frames) => sendList(frames, FrameType.findSessions, ids, putId),
       replyType: FrameType.foundSessions,

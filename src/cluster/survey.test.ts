@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { SimClock } from '../io/memory/clock.ts';
-import { Survey } from './survey.ts';
+import { PeerPoll } from './survey.ts';
 import { NamedNetwork } from './transport/named-network.test-helper.ts';
 import { peerTime } from './transport/peer-timeouts.test-helper.ts';
 
@@ -13,15 +13,18 @@ async function pollFor(seconds: number, kind: 'slow' | 'silent') {
   network.names.set('b', '10.0.0.2');
   network[kind].add('10.0.0.2');
   const peerIo = { network, ...peerTime(() => clock.monotonicMs()) };
-  const survey = new Survey({ serverId: 1, identity: new Uint8Array(16), peerIo } as never, clock);
+  const peerPoll = new PeerPoll(
+    { serverId: 1, identity: new Uint8Array(16), peerIo } as never,
+    clock,
+  );
   const dialled: number[] = [];
   for (let second = 0; second < seconds; second++) {
-    survey.poll('lineage', [PEER], 0, () => {});
+    peerPoll.poll('lineage', [PEER], 0, () => {});
     clock.advance(1_000);
     if (network.reached.length > dialled.length) dialled.push(second);
     await new Promise(setImmediate);
   }
-  expect(survey.read('lineage', [PEER])[0].state).toBe('silent');
+  expect(peerPoll.read('lineage', [PEER])[0].state).toBe('silent');
   return dialled;
 }
 

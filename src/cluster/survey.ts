@@ -6,7 +6,7 @@ import { type BootstrapNote, decodeNote } from './bootstrap/note.ts';
 import { type PeerHistory, requestEntries, takePeerHistory } from './catch-up/fetcher.ts';
 import { type LineageNote, takeNote } from './lineage/note.ts';
 import { decodeProbeReply, type ProbeReply } from './reconciler/probe.ts';
-import { Asker, type Question } from './transport/ask.ts';
+import { PeerRpcClient, type RpcRequest } from './transport/ask.ts';
 import { FrameType } from './transport/frames.ts';
 import { type Hello, Purpose } from './transport/hello.ts';
 import type { PeerIo } from './transport/listener.ts';
@@ -21,7 +21,7 @@ interface Replies {
 }
 type Topic = keyof Replies;
 
-const QUESTIONS: { readonly [T in Topic]: Omit<Question<Replies[T]>, 'hello'> } = {
+const QUESTIONS: { readonly [T in Topic]: Omit<RpcRequest<Replies[T]>, 'hello'> } = {
   bootstrap: {
     replyType: FrameType.bootstrap,
     decode: decodeNote,
@@ -36,7 +36,7 @@ const QUESTIONS: { readonly [T in Topic]: Omit<Question<Replies[T]>, 'hello'> } 
 const ROWS_MAX = 4_096;
 
 /** What is known of one address. */
-export interface Sighting<T> {
+export interface PollResult<T> {
   /** The id under which the address is listed. */
   readonly serverId: number;
   readonly address: Peer;
@@ -48,10 +48,10 @@ export interface Sighting<T> {
   readonly reply: T | null;
   readonly ageMs: number;
 }
-export type Heard<T> = Sighting<T> & { readonly reply: T };
+export type AnsweredPoll<T> = PollResult<T> & { readonly reply: T };
 
 interface Row<T> {
-  state: Sighting<T>['state'];
+  state: PollResult<T>['state'];
   refusal: string | null;
   reply: T | null;
   repliedMs: number;
@@ -65,7 +65,7 @@ interface Row<T> {
   lateReplies: number;
 }
 
-export interface Surveyor extends Pick<Hello, 'serverId' | 'identity'> {
+export interface PeerPoller extends Pick<Hello, 'serverId' | 'identity'> {
   readonly peerIo: PeerIo;
 }
 
@@ -73,21 +73,21 @@ export interface Surveyor extends Pick<Hello, 'serverId' | 'identity'> {
  * Polls other servers, and keeps the latest answer from each address, with its age. Every decision
  * about joining reads it.
  */
-export class Survey {
+export class PeerPoll {
   isStopped = false;
-  private readonly self: Surveyor;
+  private readonly self: PeerPoller;
   private readonly clock: Clock;
-  private readonly asker: Asker;
+  private readonly asker: PeerRpcClient;
   private readonly timers = new Set<() => void>();
   private readonly rows = new Map<string, Row<unknown>>();
 
-  constructor(self: Surveyor, clock: Clock) {
+  constructor(self: PeerPoller, clock: Clock) {
     this.self = self;
     this.clock = clock;
-    this.asker = new Asker(self.peerIo, clock);
+    this.asker = new PeerRpcClient(self.peerIo, clock);
   }
 
-  read<T extends Topic>(topic: T, peers: readonly PeerAddress[]): Sighting<Replies[T]>[] {
+  read<T extends Topic>(topic: T, peers: readonly PeerAddress[]): PollResult<Replies[T]>[] {
     const nowMs = this.self.peerIo.nowMs();
     return targetsOf(peers).map((target) => {
       const { state, refusal, reply, repliedMs } = this.row(topic, target);
@@ -123,7 +123,7 @@ export class Survey {
     topic: T,
     peers: readonly PeerAddress[],
     hello: Partial<Hello> = {},
-  ): Promise<Sighting<Replies[T]>[]> {
+  ): Promise<PollResult<Replies[T]>[]> {
     const askPeer = (peer: PeerAddress): Promise<unknown> =>
       new Promise((resolve) => {
         const asked = targetsOf([peer]).map(async (target) => {
@@ -164,7 +164,7 @@ export class Survey {
     return answer.kind === 'reply' ? answer.reply : null;
   }
 
-  /** Repeats a round of questions until the returned function is called, or the survey stops. */
+  /** Repeats a round of questions until the returned function is called, or the poll stops. */
   repeat(round: () => void): () => void {
     const cancel = startTask(this.clock, 'ensembleSearch', round);
     this.timers.add(cancel);
@@ -250,7 +250,7 @@ export class Survey {
   }
 }
 
-type Target = Pick<Sighting<unknown>, 'serverId' | 'address'>;
+type Target = Pick<PollResult<unknown>, 'serverId' | 'address'>;
 
 function targetsOf(peers: readonly PeerAddress[]): Target[] {
   return peers.flatMap(({ serverId, addresses }) =>
@@ -259,20 +259,20 @@ function targetsOf(peers: readonly PeerAddress[]): Target[] {
 }
 
 /** The addresses that have replied to their latest question. */
-export function answering<T>(sightings: readonly Sighting<T>[]): Heard<T>[] {
-  return sightings.filter((one): one is Heard<T> => one.state === 'reply');
+export function answering<T>(sightings: readonly PollResult<T>[]): AnsweredPoll<T>[] {
+  return sightings.filter((one): one is AnsweredPoll<T> => one.state === 'reply');
 }
 
 /** The latest reply of each server, however old. */
-export function latest<T>(sightings: readonly Sighting<T>[]): Heard<T>[] {
-  const newest = new Map<number, Heard<T>>();
+export function latest<T>(sightings: readonly PollResult<T>[]): AnsweredPoll<T>[] {
+  const newest = new Map<number, AnsweredPoll<T>>();
   for (const one of sightings) {
     if (one.ageMs < (newest.get(one.serverId)?.ageMs ?? Infinity))
-      newest.set(one.serverId, one as Heard<T>);
+      newest.set(one.serverId, one as AnsweredPoll<T>);
   }
   return [...newest.values()];
 }
 
-export function idsOf(sightings: readonly Pick<Target, 'serverId'>[]): number[] {
+export function serverIdsOf(sightings: readonly Pick<Target, 'serverId'>[]): number[] {
   return [...new Set(sightings.map(({ serverId }) => serverId))];
 }

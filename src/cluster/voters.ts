@@ -6,9 +6,9 @@ import { type Membership, membershipToQuorumSpec } from '../state/membership.ts'
 import type { PeerAddress } from './transport/peers.ts';
 
 /** The id of a server that no configuration names. */
-export const LONE_SERVER_ID = 1;
+export const STANDALONE_SERVER_ID = 1;
 
-export const LONE_CONFIGURATION: Configuration = soleVoter(LONE_SERVER_ID);
+export const STANDALONE_CONFIGURATION: Configuration = soleVoter(STANDALONE_SERVER_ID);
 
 /** The first configuration of a server that is alone. */
 export function soleVoter(id: number): Configuration {
@@ -34,7 +34,7 @@ export function configurationOf(ensemble: EnsembleConfig): Configuration {
 }
 
 /** The configuration that the log has made. */
-export function configurationIn(membership: Membership): Configuration {
+export function paxosConfigurationOf(membership: Membership): Configuration {
   return {
     id: membership.number,
     quorums: membershipToQuorumSpec(membership),

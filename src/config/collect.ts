@@ -2,7 +2,7 @@ import { parseServerLine, printServerLine } from '../protocol/server-line.ts';
 import { coerceValue } from './coerce.ts';
 import type { ConfigKey } from './key.ts';
 import { CONFIG_KEYS, isFamily, keyByName, keyByProperty } from './keys.ts';
-import { formatSource, type Problem, type Source } from './problem.ts';
+import { type ConfigProblem, formatSource, type SettingSource } from './problem.ts';
 import { weakensProtection } from './protections.ts';
 import { CHECK_REVOCATION, isSecurityKey } from './security-keys.ts';
 import { type Setting, Settings } from './settings.ts';
@@ -10,23 +10,23 @@ import { nearest } from './suggest.ts';
 import { parseValue } from './value.ts';
 
 /** A key and its unparsed text, from any source. */
-export interface Entry {
+export interface ConfigEntry {
   readonly name: string;
   readonly text: string;
-  readonly source: Source;
+  readonly source: SettingSource;
 }
 
 interface Candidate {
   readonly key: ConfigKey;
   readonly name: string;
-  readonly entry: Entry;
+  readonly entry: ConfigEntry;
 }
 
 /**
  * Parses entries in rising precedence. Only the last one for a key is validated, because an
  * overridden value has no effect.
  */
-export function collect(entries: readonly Entry[], problems: Problem[]): Settings {
+export function collect(entries: readonly ConfigEntry[], problems: ConfigProblem[]): Settings {
   const winners = new Map<string, Candidate>();
   const inFile = fileCandidates(entries);
   for (const entry of entries) {
@@ -52,7 +52,7 @@ export function collect(entries: readonly Entry[], problems: Problem[]): Setting
   return new Settings(settings);
 }
 
-function fileCandidates(entries: readonly Entry[]): Map<string, Candidate> {
+function fileCandidates(entries: readonly ConfigEntry[]): Map<string, Candidate> {
   const lines = entries.filter((entry) => entry.source.kind === 'file');
   return new Map(lines.flatMap((entry) => recognise(entry) ?? []).map((one) => [one.name, one]));
 }
@@ -62,7 +62,7 @@ function overridesFile(
   variable: Candidate,
   file: Candidate,
   winner: Candidate | undefined,
-  problems: Problem[],
+  problems: ConfigProblem[],
 ): boolean {
   const ranksHigher = winner !== undefined;
   const inFile = understand(file, [])?.value ?? file.entry.text;
@@ -86,7 +86,7 @@ function overridesFile(
 }
 
 /** A file and the JVM spell keys differently. Quoll's command line accepts both spellings. */
-function recognise(entry: Entry): Candidate | null {
+function recognise(entry: ConfigEntry): Candidate | null {
   const kind = entry.source.kind;
   if (kind !== 'file' && kind !== 'flag') {
     const key = keyByProperty(entry.name);
@@ -105,7 +105,7 @@ function nameOf(key: ConfigKey, property: string): string {
   return isFamily(key) ? property.replace(/^zookeeper\./, '') : key.name;
 }
 
-function unknownKey(entry: Entry): Problem {
+function unknownKey(entry: ConfigEntry): ConfigProblem {
   const { name, source } = entry;
   // JVM flags are full of properties that were never ZooKeeper's.
   const foreign =
@@ -122,7 +122,7 @@ function unknownKey(entry: Entry): Problem {
   return { ...problem(entry, 'warning', message), mayWeakenSecurity: true };
 }
 
-function nearestSpelling(name: string, source: Source): string | null {
+function nearestSpelling(name: string, source: SettingSource): string | null {
   const exact = CONFIG_KEYS.filter((key) => !isFamily(key));
   if (source.kind !== 'environment') {
     const plain = name.replace(/^zookeeper\./, '');
@@ -141,7 +141,7 @@ function nearestSpelling(name: string, source: Source): string | null {
 }
 
 /** A key repeated in one file is a mistake; in two sources, it is an override. */
-function noteRepetition(earlier: Entry, later: Entry, problems: Problem[]): void {
+function noteRepetition(earlier: ConfigEntry, later: ConfigEntry, problems: ConfigProblem[]): void {
   if (earlier.source.kind !== 'file' || later.source.kind !== 'file') return;
   // A member that vanishes from the configuration may leave two majorities behind.
   if (/^(server|group|weight)\./.test(later.name) && canonical(earlier) !== canonical(later)) {
@@ -158,12 +158,12 @@ function noteRepetition(earlier: Entry, later: Entry, problems: Problem[]): void
 }
 
 /** A reconfig writes the full form of a line that a script may then append in a short form. */
-function canonical({ text }: Entry): string {
+function canonical({ text }: ConfigEntry): string {
   const line = parseServerLine(text);
   return typeof line === 'string' ? text : printServerLine(line);
 }
 
-function understand(candidate: Candidate, problems: Problem[]): Setting | null {
+function understand(candidate: Candidate, problems: ConfigProblem[]): Setting | null {
   const { key, name, entry } = candidate;
   const parsed = parseValue(key, entry.text);
   if (!parsed.ok) return understandIrregular(candidate, parsed.message, problems);
@@ -176,7 +176,7 @@ function understand(candidate: Candidate, problems: Problem[]): Setting | null {
 function understandIrregular(
   candidate: Candidate,
   complaint: string,
-  problems: Problem[],
+  problems: ConfigProblem[],
 ): Setting | null {
   const { key, entry } = candidate;
   const coerced = coerceValue(key, entry.text);
@@ -198,7 +198,7 @@ function understandIrregular(
 }
 
 /** Reports the effect of a key that is set. A key at its default needs no report. */
-function judge(setting: Setting, entry: Entry, problems: Problem[]): void {
+function judge(setting: Setting, entry: ConfigEntry, problems: ConfigProblem[]): void {
   const { key, text } = setting;
   if (asksForNothing(setting)) return;
   if (key.status === 'accepted') {
@@ -218,7 +218,7 @@ function asksForNothing(setting: Setting): boolean {
   return parsed.ok && String(parsed.value) === String(value);
 }
 
-function noteUnknownWords(setting: Setting, entry: Entry, problems: Problem[]): void {
+function noteUnknownWords(setting: Setting, entry: ConfigEntry, problems: ConfigProblem[]): void {
   const { key, value } = setting;
   if (key.type.kind !== 'list' || key.type.words === null || !Array.isArray(value)) return;
   for (const word of value) {
@@ -231,6 +231,10 @@ function noteUnknownWords(setting: Setting, entry: Entry, problems: Problem[]): 
   }
 }
 
-function problem(entry: Entry, severity: Problem['severity'], message: string): Problem {
+function problem(
+  entry: ConfigEntry,
+  severity: ConfigProblem['severity'],
+  message: string,
+): ConfigProblem {
   return { severity, source: entry.source, key: entry.name, message };
 }

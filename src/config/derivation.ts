@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts';
-import type { Problem, Severity, Source } from './problem.ts';
+import type { ConfigProblem, ConfigSeverity, SettingSource } from './problem.ts';
 import type { Settings } from './settings.ts';
 
 /** The inputs of the derivation, and the results and problems that it collects. */
@@ -10,7 +10,7 @@ export interface Derivation {
   readonly readFile: (path: string) => string;
   /** Java system properties, which a JAAS file may refer to. */
   readonly properties: ReadonlyMap<string, string>;
-  readonly problems: Problem[];
+  readonly problems: ConfigProblem[];
   /** The effective values of keys with a computed default, or whose value was adjusted. */
   readonly derived: Map<string, DerivedText>;
 }
@@ -18,20 +18,25 @@ export interface Derivation {
 export interface DerivedText {
   readonly text: string;
   /** Null: wherever the key itself is set. */
-  readonly source: Source | null;
+  readonly source: SettingSource | null;
 }
 
 export function noteDerived(
   d: Derivation,
   key: string,
   text: string,
-  source: Source | null = null,
+  source: SettingSource | null = null,
 ): void {
   d.derived.set(key, { text, source });
 }
 
 /** Reports something about a key at the place where it is set. */
-export function report(d: Derivation, severity: Severity, key: string, message: string): void {
+export function report(
+  d: Derivation,
+  severity: ConfigSeverity,
+  key: string,
+  message: string,
+): void {
   d.problems.push({ severity, source: d.settings.sourceOf(key), key, message });
 }
 

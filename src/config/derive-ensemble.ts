@@ -11,8 +11,8 @@ import { type Derivation, noteDerived, report } from './derivation.ts';
 import { refuseOpenGossip } from './derive-gossip.ts';
 import { checkServers } from './ensemble-checks.ts';
 import type { OwnServer } from './own-server.ts';
-import type { Source } from './problem.ts';
-import type { EnsembleConfig, EnsembleManners } from './server-config.ts';
+import type { SettingSource } from './problem.ts';
+import type { EnsembleConfig, EnsembleSettings } from './server-config.ts';
 import { deriveTimeouts } from './timeouts.ts';
 
 interface EnsembleDerived {
@@ -34,13 +34,13 @@ const HEARTBEAT = 'quoll.heartbeatIntervalMs';
 const HEARTBEATS_PER_TIMEOUT_MIN = 3;
 
 /** ZooKeeper's rule: fewer than two voters means standalone, unless standaloneEnabled=false. */
-export function deriveEnsemble(d: Derivation, manners: EnsembleManners): EnsembleDerived {
+export function deriveEnsemble(d: Derivation, shared: EnsembleSettings): EnsembleDerived {
   const text = readServers(d);
   if (text === null) return NONE;
   refuseSecurePortsIfHeld(d, text);
-  if (d.settings.text(JOINABLE) !== undefined) return joinable(d, text, manners);
+  if (d.settings.text(JOINABLE) !== undefined) return joinable(d, text, shared);
   const voters = text.servers.filter(isVoter).length;
-  const { standaloneEnabled } = manners;
+  const { standaloneEnabled } = shared;
   if (standaloneEnabled ? voters < 2 : voters < 1) return alone(d, text, standaloneEnabled);
   const own = ownServer(d, text);
   checkServers(d, text, own?.id);
@@ -59,13 +59,13 @@ export function deriveEnsemble(d: Derivation, manners: EnsembleManners): Ensembl
       mayHaveGrown: d.settings.boolean('reconfigEnabled'),
       majorityBootstrap: d.settings.text('quoll.bootstrap') === 'majority',
       ...(source.kind === 'file' ? { file: source.path } : {}),
-      ...manners,
+      ...shared,
     },
   };
 }
 
 /** A server without server lines that observers may join runs as an ensemble of one. */
-function joinable(d: Derivation, text: EnsembleText, manners: EnsembleManners): EnsembleDerived {
+function joinable(d: Derivation, text: EnsembleText, shared: EnsembleSettings): EnsembleDerived {
   const address = parseJoinAddress(d.settings.text(JOINABLE) ?? '');
   if (typeof address === 'string') {
     report(d, 'error', JOINABLE, address);
@@ -89,10 +89,10 @@ function joinable(d: Derivation, text: EnsembleText, manners: EnsembleManners): 
     return NONE;
   }
   const sizes = { electionQuorumSize: 0, writeQuorumSize: 0 };
-  return { own: null, ensemble: { serverId: 1, ...parsed, ...sizes, ...manners } };
+  return { own: null, ensemble: { serverId: 1, ...parsed, ...sizes, ...shared } };
 }
 
-export function deriveManners(d: Derivation): EnsembleManners {
+export function deriveEnsembleSettings(d: Derivation): EnsembleSettings {
   const times = {
     ...timing(d),
     initLimitTicks: ticks(d, 'initLimit'),
@@ -114,7 +114,7 @@ export function deriveManners(d: Derivation): EnsembleManners {
   };
 }
 
-function applyServerLines({ settings }: Derivation): EnsembleManners['applyServerLines'] {
+function applyServerLines({ settings }: Derivation): EnsembleSettings['applyServerLines'] {
   if (settings.boolean('reconfigEnabled')) return 'never';
   const mode = settings.text('quoll.applyServerLines');
   return mode === 'always' || mode === 'never' ? mode : 'edited';
@@ -198,7 +198,7 @@ function ownServer(d: Derivation, { servers }: EnsembleText): NamedServer | null
   const line = (text.split('\n')[0] ?? '').trim();
   const own = servers.find((server) => /^\d{1,15}$/.test(line) && server.id === Number(line));
   if (own === undefined) {
-    const source: Source = { kind: 'file', path, line: 1 };
+    const source: SettingSource = { kind: 'file', path, line: 1 };
     const message = `${JSON.stringify(line)} is not a configured server id; use one of ${ids}`;
     d.problems.push({ severity: 'error', source, key: null, message });
     return null;

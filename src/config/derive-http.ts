@@ -4,7 +4,7 @@ import { withoutBrackets } from './derive-network.ts';
 import { deriveMetricsTls, deriveTls } from './derive-tls.ts';
 import type { AdminConfig, HttpConfig, HttpsConfig, JmxExporterConfig } from './http-config.ts';
 import { DEFAULT_METRICS, PROMETHEUS_METRICS } from './keys/http.ts';
-import type { Problem } from './problem.ts';
+import type { ConfigProblem } from './problem.ts';
 
 const ENABLE = 'admin.enableServer';
 const ADDRESS = 'admin.serverAddress';
@@ -74,7 +74,7 @@ function usesDefaultPort({ settings }: Derivation): boolean {
 function deriveHttps(d: Derivation, enabledBy: string): HttpsConfig | string {
   const { settings } = d;
   const prefix = settings.text('ssl.quorum.keyStore.location') === undefined ? 'ssl' : 'ssl.quorum';
-  const problems: Problem[] = [];
+  const problems: ConfigProblem[] = [];
   const derived = deriveTls({ ...d, problems }, prefix, enabledBy);
   if (derived === null) return 'set ssl.quorum.keyStore.location or ssl.keyStore.location';
   // Like ZooKeeper's, it ignores the trust store that is meant for peers alone.

@@ -1,12 +1,12 @@
 import { type JoinAddress, parseJoinAddress } from '../protocol/join-address.ts';
 import { type Derivation, report } from './derivation.ts';
 import { refuseOpenGossip } from './derive-gossip.ts';
-import type { EnsembleManners, JoinConfig } from './server-config.ts';
+import type { EnsembleSettings, JoinConfig } from './server-config.ts';
 
 const KEY = 'gossip.join';
 
 /** A dynamic observer has join addresses and no server line. */
-export function deriveJoin(d: Derivation, manners: EnsembleManners): JoinConfig {
+export function deriveJoin(d: Derivation, shared: EnsembleSettings): JoinConfig {
   const addresses: JoinAddress[] = [];
   for (const text of d.settings.words(KEY)) {
     const address = parseJoinAddress(text);
@@ -23,5 +23,5 @@ export function deriveJoin(d: Derivation, manners: EnsembleManners): JoinConfig 
       'cannot be combined with server lines; remove them to run a dynamic observer, or remove this key to run a configured member';
     report(d, 'error', KEY, message);
   }
-  return { ...manners, addresses };
+  return { ...shared, addresses };
 }

@@ -3,7 +3,7 @@ import type { ClientTlsConfig, StoreConfig, TlsConfig } from '../security/tls/co
 import { type Derivation, noteDerived, report, wordOf } from './derivation.ts';
 import { withoutBrackets } from './derive-network.ts';
 import type { OwnServer } from './own-server.ts';
-import { formatSource, type Problem } from './problem.ts';
+import { type ConfigProblem, formatSource } from './problem.ts';
 
 const PORT = 'secureClientPort';
 const ADDRESS = 'secureClientPortAddress';
@@ -149,7 +149,7 @@ export function deriveMetricsTls(d: Derivation): TlsConfig | string {
   if (needs && trustStore === null) {
     return `set ${prefix}.trustStore.location, or ${prefix}.need.client.auth=false`;
   }
-  const problems: Problem[] = [];
+  const problems: ConfigProblem[] = [];
   const protocols = protocolsOf({ ...d, problems }, prefix);
   if (protocols.length === 0) return `${prefix}.enabledProtocols lists no supported version`;
   d.problems.push(...problems);

@@ -1,7 +1,7 @@
 import type { Derivation, DerivedText } from './derivation.ts';
 import { wordOf } from './derivation.ts';
 import { deriveArchive } from './derive-archive.ts';
-import { deriveEnsemble, deriveManners } from './derive-ensemble.ts';
+import { deriveEnsemble, deriveEnsembleSettings } from './derive-ensemble.ts';
 import { deriveGossip, deriveKeyFile, derivePeersOnLoopback } from './derive-gossip.ts';
 import { deriveHttp } from './derive-http.ts';
 import { deriveJoin } from './derive-join.ts';
@@ -11,7 +11,7 @@ import { deriveSecurity } from './derive-security.ts';
 import { deriveStorage } from './derive-storage.ts';
 import { deriveClientTls, keepsSecurePortClosed } from './derive-tls.ts';
 import type { HttpConfig } from './http-config.ts';
-import type { Problem } from './problem.ts';
+import type { ConfigProblem } from './problem.ts';
 import { ignoredSecurityKeys } from './security-keys.ts';
 import type { LogFormat, LogLevel, ServerConfig } from './server-config.ts';
 import type { Settings } from './settings.ts';
@@ -30,7 +30,7 @@ export function deriveConfig(
   machine: Pick<Derivation, 'memoryBytes' | 'readFile' | 'properties'> &
     Pick<HttpConfig, 'jmxExporter'> &
     Pick<ServerConfig, 'zkEnvAccessKeys'>,
-  problems: Problem[],
+  problems: ConfigProblem[],
 ): Derived {
   const { memoryBytes, readFile, properties } = machine;
   const d: Derivation = {
@@ -41,8 +41,8 @@ export function deriveConfig(
     problems,
     derived: new Map(),
   };
-  const manners = deriveManners(d);
-  const { ensemble, own, standaloneLine } = deriveEnsemble(d, manners);
+  const shared = deriveEnsembleSettings(d);
+  const { ensemble, own, standaloneLine } = deriveEnsemble(d, shared);
   const clientTls = deriveClientTls(d, own);
   const config: ServerConfig = {
     ensemble,
@@ -52,13 +52,13 @@ export function deriveConfig(
     quorumTls: deriveQuorumTls(d, ensemble),
     authenticatesPeers: authenticatesPeers(d),
     peersOnLoopback: derivePeersOnLoopback(d, ensemble),
-    join: deriveJoin(d, manners),
+    join: deriveJoin(d, shared),
     ...deriveClientPort(d, own),
     clientTls,
     isSecurePortClosed: keepsSecurePortClosed(d, own),
     http: deriveHttp(d, machine.jmxExporter),
     ...deriveSessions(d, ensemble?.heartbeatIntervalMs ?? 0),
-    timeouts: manners.timeouts,
+    timeouts: shared.timeouts,
     ...deriveLimits(d),
     ...deriveStorage(d),
     archive: deriveArchive(d),

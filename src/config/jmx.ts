@@ -1,10 +1,10 @@
 import type { JmxExporterConfig } from './http-config.ts';
-import type { Problem, Source } from './problem.ts';
+import type { ConfigProblem, SettingSource } from './problem.ts';
 
 /** A variable of the environment or of a start script. */
 export interface JvmVariable {
   readonly name: string;
-  readonly source: Source;
+  readonly source: SettingSource;
   /** Its value, split as on a command line. */
   readonly words: readonly string[];
 }
@@ -28,7 +28,7 @@ export function isExporterOption(word: string): boolean {
 /** The first JMX exporter in the variables. Reports the JMX settings that have no effect. */
 export function findJmxExporter(
   variables: readonly JvmVariable[],
-  problems: Problem[],
+  problems: ConfigProblem[],
 ): JmxExporterConfig | null {
   let found: JmxExporterConfig | null = null;
   for (const { name, source, words } of variables) {

@@ -1,8 +1,8 @@
 import { errorOf } from '../base/error-of.ts';
-import type { Entry } from './collect.ts';
+import type { ConfigEntry } from './collect.ts';
 import { isExporterOption, JMX_PORT_VARIABLES, type JvmVariable } from './jmx.ts';
 import { parseJvmFlags, splitWords } from './jvm-flags.ts';
-import type { Problem, Source } from './problem.ts';
+import type { ConfigProblem, SettingSource } from './problem.ts';
 import { type Environment, readShellVariables, UNKNOWN } from './shell-variables.ts';
 
 interface JvmSources {
@@ -26,7 +26,7 @@ const ABOVE_FILE = ['SERVER_JVMFLAGS', 'JVMFLAGS'];
 const SCRIPTS = ['environment', 'zookeeper-env.sh', 'java.env'];
 
 /** System properties that zoo.cfg overrides, in rising precedence. */
-export function entriesBelowFile(sources: JvmSources, problems: Problem[]): Entry[] {
+export function entriesBelowFile(sources: JvmSources, problems: ConfigProblem[]): ConfigEntry[] {
   const scripted = scriptVariables(sources, problems);
   return [
     ...BELOW_FILE.flatMap((name) => entriesOf(name, sources.environment[name], problems)),
@@ -38,7 +38,7 @@ export function entriesBelowFile(sources: JvmSources, problems: Problem[]): Entr
 }
 
 /** System properties that override zoo.cfg, in rising precedence. */
-export function entriesAboveFile(sources: JvmSources, problems: Problem[]): Entry[] {
+export function entriesAboveFile(sources: JvmSources, problems: ConfigProblem[]): ConfigEntry[] {
   return ABOVE_FILE.flatMap((name) => entriesOf(name, sources.environment[name], problems));
 }
 
@@ -74,7 +74,10 @@ interface ScriptVariable {
   readonly value: string;
 }
 
-function scriptVariables(sources: JvmSources, problems: Problem[]): Map<string, ScriptVariable> {
+function scriptVariables(
+  sources: JvmSources,
+  problems: ConfigProblem[],
+): Map<string, ScriptVariable> {
   const found = new Map<string, ScriptVariable>();
   if (sources.file === null) return found;
   const { ZOOCFGDIR } = sources.environment;
@@ -100,7 +103,7 @@ function scriptVariables(sources: JvmSources, problems: Problem[]): Map<string, 
   return found;
 }
 
-function readOptional(sources: JvmSources, path: string, problems: Problem[]): string {
+function readOptional(sources: JvmSources, path: string, problems: ConfigProblem[]): string {
   try {
     return sources.readFile(path);
   } catch (thrown) {
@@ -112,9 +115,13 @@ function readOptional(sources: JvmSources, path: string, problems: Problem[]): s
   }
 }
 
-function entriesOf(variable: string, text: string | undefined, problems: Problem[]): Entry[] {
+function entriesOf(
+  variable: string,
+  text: string | undefined,
+  problems: ConfigProblem[],
+): ConfigEntry[] {
   if (text === undefined) return [];
-  const source: Source = { kind: 'environment', variable };
+  const source: SettingSource = { kind: 'environment', variable };
   const flags = parseJvmFlags(text);
   if (flags.error !== null) problems.push(warning(source, flags.error));
   if (text.includes(UNKNOWN)) {
@@ -134,6 +141,6 @@ function entriesOf(variable: string, text: string | undefined, problems: Problem
     .map(({ name, value }) => ({ name, text: value, source }));
 }
 
-function warning(source: Source, message: string): Problem {
+function warning(source: SettingSource, message: string): ConfigProblem {
   return { severity: 'warning', source, key: null, message };
 }

@@ -1,5 +1,5 @@
 import { type ConfigSources, type FlagSetting, type LoadedConfig, loadConfig } from './load.ts';
-import { formatProblem, type Severity } from './problem.ts';
+import { type ConfigSeverity, formatProblem } from './problem.ts';
 import type { ServerConfig } from './server-config.ts';
 
 export const GIB: number = 1024 ** 3;
@@ -38,7 +38,7 @@ export function configOf(...lines: string[]): ServerConfig {
   return loaded.config;
 }
 
-export function messages(loaded: LoadedConfig, severity?: Severity): string[] {
+export function messages(loaded: LoadedConfig, severity?: ConfigSeverity): string[] {
   return loaded.problems
     .filter((problem) => severity === undefined || problem.severity === severity)
     .map(formatProblem);

@@ -1,11 +1,11 @@
 import { parseProperties } from '../base/properties.ts';
-import { collect, type Entry } from './collect.ts';
+import { type ConfigEntry, collect } from './collect.ts';
 import type { DerivedText } from './derivation.ts';
 import { type Derived, deriveConfig } from './derive.ts';
 import { findJmxExporter } from './jmx.ts';
 import { splitDefine } from './jvm-flags.ts';
 import { entriesAboveFile, entriesBelowFile, jvmVariables } from './jvm-sources.ts';
-import type { Problem, Source } from './problem.ts';
+import type { ConfigProblem, SettingSource } from './problem.ts';
 import type { ServerConfig } from './server-config.ts';
 import type { Settings } from './settings.ts';
 import { reviewZkEnv } from './zkenv.ts';
@@ -41,7 +41,7 @@ export interface LoadedConfig {
   readonly settings: Settings;
   /** The effective values of keys with a computed default, or whose value was adjusted. */
   readonly derived: ReadonlyMap<string, DerivedText>;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ConfigProblem[];
 }
 
 const DYNAMIC_KEYS = /^(server\.|group|weight)/;
@@ -49,7 +49,7 @@ const PATH_KEYS = /(Dir|File|Path|\.location|\.login\.config|\.krb5\.conf|\.url)
 
 /** Flags win over -D, then come JVMFLAGS, the file, other JVM variables and the defaults. */
 export function loadConfig(sources: ConfigSources): LoadedConfig {
-  const problems: Problem[] = [];
+  const problems: ConfigProblem[] = [];
   const entries = [
     ...entriesBelowFile(sources, problems),
     ...(sources.file === null ? withoutFile() : fileEntries(sources, sources.file, problems)),
@@ -76,7 +76,10 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
 }
 
 /** ZooKeeper turns the lines of zoo.cfg into properties with the prefix `zookeeper.`. */
-function systemProperties(sources: ConfigSources, entries: readonly Entry[]): Map<string, string> {
+function systemProperties(
+  sources: ConfigSources,
+  entries: readonly ConfigEntry[],
+): Map<string, string> {
   const { HOME, USER, PWD } = sources.environment;
   const builtIn = { 'user.home': HOME, 'user.name': USER, 'user.dir': PWD, 'file.separator': '/' };
   const properties = new Map<string, string>();
@@ -89,15 +92,19 @@ function systemProperties(sources: ConfigSources, entries: readonly Entry[]): Ma
 }
 
 /** Without a file, the server listens on loopback and keeps its data in the working directory. */
-function withoutFile(): Entry[] {
-  const source: Source = { kind: 'default' };
+function withoutFile(): ConfigEntry[] {
+  const source: SettingSource = { kind: 'default' };
   return [
     { name: 'clientPortAddress', text: '127.0.0.1', source },
     { name: 'dataDir', text: './quoll-data', source },
   ];
 }
 
-function fileEntries(sources: ConfigSources, path: string, problems: Problem[]): Entry[] {
+function fileEntries(
+  sources: ConfigSources,
+  path: string,
+  problems: ConfigProblem[],
+): ConfigEntry[] {
   const entries = readEntries(sources, path, null, problems);
   if (entries === null) return withoutFile();
   const dynamic = entries.findLast((entry) => entry.name === 'dynamicConfigFile');
@@ -126,22 +133,22 @@ function fileEntries(sources: ConfigSources, path: string, problems: Problem[]):
 function readEntries(
   sources: ConfigSources,
   path: string,
-  namedBy: Entry | null,
-  problems: Problem[],
-): Entry[] | null {
+  namedBy: ConfigEntry | null,
+  problems: ConfigProblem[],
+): ConfigEntry[] | null {
   let text: string;
   try {
     text = sources.readFile(path);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    const source: Source = namedBy?.source ?? { kind: 'default' };
+    const source: SettingSource = namedBy?.source ?? { kind: 'default' };
     const message = `cannot read the configuration file ${path}: ${reason}`;
     problems.push({ severity: 'error', source, key: namedBy?.name ?? null, message });
     return null;
   }
   const { lines, errors } = parseProperties(text);
   for (const { line, message } of errors) {
-    const source: Source = { kind: 'file', path, line };
+    const source: SettingSource = { kind: 'file', path, line };
     problems.push({ severity: 'error', source, key: null, message });
   }
   for (const { line, key, value, hasLostBackslash } of lines) {
@@ -158,11 +165,11 @@ function readEntries(
   }));
 }
 
-function definitionEntry(definition: string): Entry {
+function definitionEntry(definition: string): ConfigEntry {
   const { name, value } = splitDefine(definition);
   return { name, text: value, source: { kind: 'property' } };
 }
 
-function flagEntry({ flag, key, text }: FlagSetting): Entry {
+function flagEntry({ flag, key, text }: FlagSetting): ConfigEntry {
   return { name: key, text, source: { kind: 'flag', flag } };
 }

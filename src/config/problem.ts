@@ -1,17 +1,17 @@
 /** Where a setting comes from, so that the user can find it. */
-export type Source =
+export type SettingSource =
   | { readonly kind: 'default' }
   | { readonly kind: 'file'; readonly path: string; readonly line: number }
   | { readonly kind: 'environment'; readonly variable: string }
   | { readonly kind: 'property' }
   | { readonly kind: 'flag'; readonly flag: string };
 
-export type Severity = 'error' | 'warning' | 'info';
+export type ConfigSeverity = 'error' | 'warning' | 'info';
 
 /** A problem with a configuration. An error prevents the start. */
-export interface Problem {
-  readonly severity: Severity;
-  readonly source: Source;
+export interface ConfigProblem {
+  readonly severity: ConfigSeverity;
+  readonly source: SettingSource;
   /** The key as it was written; null where the text has none. */
   readonly key: string | null;
   /** A sentence: what is wrong, what is allowed, what to do. */
@@ -20,7 +20,7 @@ export interface Problem {
   readonly mayWeakenSecurity?: true;
 }
 
-export function formatSource(source: Source): string {
+export function formatSource(source: SettingSource): string {
   switch (source.kind) {
     case 'default':
       return 'default';
@@ -36,7 +36,7 @@ export function formatSource(source: Source): string {
 }
 
 /** One line without its severity: `zoo.cfg:3: tickTime: must be …`. */
-export function formatProblem(problem: Problem): string {
+export function formatProblem(problem: ConfigProblem): string {
   const where = problem.source.kind === 'default' ? '' : `${formatSource(problem.source)}: `;
   return `${where}${problem.key === null ? '' : `${problem.key}: `}${problem.message}`;
 }

@@ -1,7 +1,7 @@
-import type { Value } from './value.ts';
+import type { ConfigValue } from './value.ts';
 
 /** The value at which each key protects the data. */
-const PROTECTIVE_VALUES: ReadonlyMap<string, Value> = new Map<string, Value>([
+const PROTECTIVE_VALUES: ReadonlyMap<string, ConfigValue> = new Map<string, ConfigValue>([
   ['skipACL', 'no'],
   ['forceSync', 'yes'],
   ['enforce.auth.enabled', true],
@@ -17,7 +17,7 @@ const PROTECTIVE_VALUES: ReadonlyMap<string, Value> = new Map<string, Value>([
   ['fips-mode', false],
   ['audit.enable', true],
   ['gossip.insecure', false],
-  ...['ssl', 'ssl.quorum'].flatMap((side): [string, Value][] => [
+  ...['ssl', 'ssl.quorum'].flatMap((side): [string, ConfigValue][] => [
     [`${side}.clientAuth`, 'need'],
     [`${side}.hostnameVerification`, true],
     [`${side}.clientHostnameVerification`, true],
@@ -29,7 +29,7 @@ export function protectsWhenTrue(name: string): boolean {
 }
 
 /** Whether replacing the file's value of a key by a different one would weaken a protection. */
-export function weakensProtection(name: string, inFile: Value, other: Value): boolean {
+export function weakensProtection(name: string, inFile: ConfigValue, other: ConfigValue): boolean {
   // Any listed scheme admits a client, and every connection has an `ip` identity.
   if (name === 'enforce.auth.schemes' && Array.isArray(inFile) && Array.isArray(other)) {
     return inFile.length > 0 && other.some((scheme) => !inFile.includes(scheme));

@@ -1,4 +1,4 @@
-import type { Problem } from './problem.ts';
+import type { ConfigProblem } from './problem.ts';
 
 /** The families of keys that protect something, in any case and with or without their prefix. */
 const SECURITY_KEY = new RegExp(
@@ -40,6 +40,6 @@ export function controlsAccess(name: string): boolean {
   return !ADMIN_TUNING.test(name) && (isSecurityKey(name) || ACCESS.test(name));
 }
 
-export function ignoredSecurityKeys(problems: readonly Problem[]): string[] {
+export function ignoredSecurityKeys(problems: readonly ConfigProblem[]): string[] {
   return problems.flatMap(({ mayWeakenSecurity, key }) => (mayWeakenSecurity ? (key ?? []) : []));
 }

@@ -137,13 +137,13 @@ export interface ServerConfig {
 }
 
 /** The settings of a dynamic observer. It gets the rest from its ensemble. */
-export interface JoinConfig extends EnsembleManners {
+export interface JoinConfig extends EnsembleSettings {
   /** The members to contact; empty if the server is not a dynamic observer. */
   readonly addresses: readonly JoinAddress[];
 }
 
 /** A member's configuration of its ensemble, before it has read the log. */
-export interface EnsembleConfig extends EnsembleManners {
+export interface EnsembleConfig extends EnsembleSettings {
   /** Which of `servers` this one is. */
   readonly serverId: number;
   /** As the files have them, by id; the log overrules them once there is one. */
@@ -166,7 +166,7 @@ export interface EnsembleConfig extends EnsembleManners {
 }
 
 /** The settings that members and dynamic observers share. */
-export interface EnsembleManners {
+export interface EnsembleSettings {
   /** Listens for other servers on every address, not on those of its line only. */
   readonly quorumListenOnAllIPs: boolean;
   /** A server without a leader serves reads to clients that ask for that. */

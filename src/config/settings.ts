@@ -1,8 +1,8 @@
 import { assert } from '../base/assert.ts';
 import type { ConfigKey } from './key.ts';
 import { keyByName } from './keys.ts';
-import type { Source } from './problem.ts';
-import { parseValue, type Value } from './value.ts';
+import type { SettingSource } from './problem.ts';
+import { type ConfigValue, parseValue } from './value.ts';
 
 /** A key that is set, with its parsed value. */
 export interface Setting {
@@ -10,11 +10,11 @@ export interface Setting {
   /** In zoo.cfg's spelling: the key's name, or the member of its family. */
   readonly name: string;
   readonly text: string;
-  readonly value: Value;
-  readonly source: Source;
+  readonly value: ConfigValue;
+  readonly source: SettingSource;
 }
 
-const DEFAULT: Source = { kind: 'default' };
+const DEFAULT: SettingSource = { kind: 'default' };
 
 /** The effective value of every key, set or default. */
 export class Settings {
@@ -33,7 +33,7 @@ export class Settings {
     return this.byName.values();
   }
 
-  sourceOf(name: string): Source {
+  sourceOf(name: string): SettingSource {
     return this.byName.get(name)?.source ?? DEFAULT;
   }
 
@@ -62,13 +62,13 @@ export class Settings {
     return value === '' ? undefined : value;
   }
 
-  private value(name: string): Value | undefined {
+  private value(name: string): ConfigValue | undefined {
     const setting = this.byName.get(name);
     return setting === undefined ? defaultValue(name) : setting.value;
   }
 }
 
-function defaultValue(name: string): Value | undefined {
+function defaultValue(name: string): ConfigValue | undefined {
   const key = keyByName(name);
   assert(key !== undefined, `${name} is in the table`);
   if (key.default === null) return undefined;

@@ -126,7 +126,7 @@ export const DEFAULT_TIMING: TimingSettings = {
 };
 
 /** A raised limit is normal again after this long without a timeout or a slow success. */
-export const CALM_MS = 30_000;
+export const RESET_INTERVAL_MS = 30_000;
 /** As in ZooKeeper's sample configuration. */
 const SYNC_LIMIT_TICKS = 5;
 const INIT_LIMIT_MS_MIN = 20_000;

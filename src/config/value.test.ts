@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { keyByName } from './keys.ts';
-import { parseValue, sizeText, type Value } from './value.ts';
+import { type ConfigValue, parseValue, sizeText } from './value.ts';
 
-function readAs(name: string, text: string): Value | undefined {
+function readAs(name: string, text: string): ConfigValue | undefined {
   const key = keyByName(name);
   if (key === undefined) throw new Error(`no key ${name}`);
   const parsed = parseValue(key, text);

@@ -1,9 +1,9 @@
 import type { ConfigKey, IntegerType, ValueType } from './key.ts';
 
-export type Value = string | number | boolean | readonly string[];
+export type ConfigValue = string | number | boolean | readonly string[];
 
 export type ParsedValue =
-  | { readonly ok: true; readonly value: Value }
+  | { readonly ok: true; readonly value: ConfigValue }
   /** `message` completes "<key>: …" and says what is allowed. */
   | { readonly ok: false; readonly message: string };
 
@@ -64,7 +64,7 @@ const SIZE_UNITS: readonly (readonly [string, number])[] = [
   ['k', 1024],
 ];
 
-function good(value: Value): ParsedValue {
+function good(value: ConfigValue): ParsedValue {
   return { ok: true, value };
 }
 

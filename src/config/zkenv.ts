@@ -5,12 +5,12 @@
  */
 import { collect } from './collect.ts';
 import { parseJvmFlags } from './jvm-flags.ts';
-import type { Problem, Source } from './problem.ts';
+import type { ConfigProblem, SettingSource } from './problem.ts';
 import { controlsAccess } from './security-keys.ts';
 import type { Settings } from './settings.ts';
 import type { Environment } from './shell-variables.ts';
 
-const SOURCE: Source = { kind: 'environment', variable: 'zkEnv.sh' };
+const SOURCE: SettingSource = { kind: 'environment', variable: 'zkEnv.sh' };
 
 /**
  * Warns of each option whose key no other source sets, and returns the keys among them that control
@@ -19,7 +19,7 @@ const SOURCE: Source = { kind: 'environment', variable: 'zkEnv.sh' };
 export function reviewZkEnv(
   { ZKENV_JVMFLAGS = '' }: Environment,
   settings: Settings,
-  problems: Problem[],
+  problems: ConfigProblem[],
 ): string[] {
   const { properties } = parseJvmFlags(ZKENV_JVMFLAGS);
   const entries = properties.map(({ name, value }) => ({ name, text: value, source: SOURCE }));

@@ -8,7 +8,7 @@ import {
   withDetails,
 } from '../cluster/lineage/ancestor.ts';
 import { isDiskError } from '../io/disk.ts';
-import { createWhole, pathsOf, removeIfThere, withFile, writeAll } from '../storage/files.ts';
+import { createAtomically, pathsOf, removeIfThere, withFile, writeAll } from '../storage/files.ts';
 import type { OfflineIo } from './offline.ts';
 
 /** `crc32:i32 version:u8 ancestors [details]`; the checksum covers the rest. */
@@ -52,5 +52,5 @@ export async function writeAncestors(
   putAncestors(writer, ancestors);
   putAncestorDetails(writer, ancestors);
   writer.patchI32(0, checksums.crc32(writer.bytes, CHECKSUM_BYTES, writer.at, 0) | 0);
-  await createWhole(disk, own, NAME, (file) => writeAll(file, [writer.written()], 0));
+  await createAtomically(disk, own, NAME, (file) => writeAll(file, [writer.written()], 0));
 }

@@ -11,7 +11,7 @@ import type { Anchor } from '../base/anchor.ts';
 import { equalBytes } from '../base/bytes.ts';
 import { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
-import type { History } from '../history/history.ts';
+import type { ChangeBuffer } from '../history/history.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { type Disk, DiskError, isDiskError } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
@@ -33,7 +33,7 @@ export interface SavedHistory {
   /** The last slot that it covers. */
   readonly slot: number;
   /** Call it when the state is at `slot`. It loads nothing if the file is from another log. */
-  loadInto(history: History, applied: Anchor): void;
+  loadInto(history: ChangeBuffer, applied: Anchor): void;
 }
 
 /**
@@ -42,7 +42,7 @@ export interface SavedHistory {
  */
 export async function saveHistory(
   place: HistoryPlace,
-  history: History,
+  history: ChangeBuffer,
   applied: Anchor,
   bytesMax: number,
 ): Promise<void> {
@@ -101,7 +101,7 @@ export async function readHistory(place: HistoryPlace): Promise<SavedHistory | n
   const slot = reader.i64();
   const identity = reader.buffer() ?? bytes;
   const oldest = { zxid: reader.i64(), check: reader.i32() };
-  const loadInto = (history: History, applied: Anchor): void => {
+  const loadInto = (history: ChangeBuffer, applied: Anchor): void => {
     const own = identityOf(place, history, applied);
     if (own.length === identity.length && equalBytes(own, 0, identity, 0, own.length)) {
       history.load(oldest, bytes.subarray(reader.at));
@@ -111,7 +111,11 @@ export async function readHistory(place: HistoryPlace): Promise<SavedHistory | n
 }
 
 /** A rescue keeps the slot and its hash, but changes the cluster id and the zxid. */
-function identityOf({ clusterId }: HistoryPlace, history: History, { hash }: Anchor): Uint8Array {
+function identityOf(
+  { clusterId }: HistoryPlace,
+  history: ChangeBuffer,
+  { hash }: Anchor,
+): Uint8Array {
   const writer = new Writer();
   writer.raw(clusterId);
   writer.raw(hash);

@@ -1,7 +1,7 @@
 import { offlineIo } from '../cli/data-files/offline.ts';
 import { State } from '../state/state.ts';
 import { openLog, withStorage } from './offline.ts';
-import { seedOf } from './recover.ts';
+import { randomSeedOf } from './recover.ts';
 
 /** Makes the data directory of a standalone server whose log continues after `slot`. */
 export function formatAtSlot(dataDir: string, slot: number): Promise<void> {
@@ -10,9 +10,9 @@ export function formatAtSlot(dataDir: string, slot: number): Promise<void> {
   const identity = { clusterId: secrets.randomBytes(16), replicaId: secrets.randomBytes(16) };
   return withStorage(io, { dataDir }, identity, async (storage) => {
     await openLog(storage);
-    const state = new State({ seed: seedOf(secrets) });
+    const state = new State({ seed: randomSeedOf(secrets) });
     state.applied(slot);
-    const image = state.beginImage();
+    const image = state.beginSnapshot();
     const header = { slot, hash: secrets.randomBytes(32), zxid: state.zxid };
     await storage.beginWith(header, image).finally(() => image.end());
   });

@@ -1,6 +1,6 @@
 import type { Anchor } from '../base/anchor.ts';
 import type { ProcessMemory } from '../base/memory-budget.ts';
-import { LONE_CONFIGURATION, LONE_SERVER_ID } from '../cluster/voters.ts';
+import { STANDALONE_CONFIGURATION, STANDALONE_SERVER_ID } from '../cluster/voters.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Disk } from '../io/disk.ts';
@@ -14,7 +14,7 @@ import { findQuollData, type InventoryIo } from '../storage/inventory.ts';
 import { readMarker, writeMarker } from '../storage/marker.ts';
 import { openStorage, type Storage } from '../storage/storage.ts';
 import { isFormatted } from '../storage/superblock.ts';
-import type { Identity, StorageOptions } from '../storage/types.ts';
+import type { ReplicaIdentity, StorageOptions } from '../storage/types.ts';
 import { misplacedQuollError } from '../storage/unloaded-data.ts';
 import { recover } from './recover.ts';
 import type { Pause } from './snapshot-loader.ts';
@@ -61,10 +61,10 @@ export async function copyMyid(disk: Disk, dataDir: string, into: string): Promi
 export async function withStorage<T>(
   { disk, checksums, clock, storageSizes }: OfflineIo,
   { dataDir, dataLogDir = dataDir }: Directories,
-  identityIfBlank: Identity | null,
+  identityIfEmpty: ReplicaIdentity | null,
   use: (storage: Storage) => Promise<T>,
 ): Promise<T> {
-  const options = { ...storageSizes, dataDir, dataLogDir, checksums, clock, identityIfBlank };
+  const options = { ...storageSizes, dataDir, dataLogDir, checksums, clock, identityIfEmpty };
   const storage = await openStorage(disk, { ...options, logger: silentLogger });
   try {
     return await use(storage);
@@ -91,10 +91,10 @@ export async function replayAll(
     storage,
     clock,
     secrets,
-    serverId: LONE_SERVER_ID,
+    serverId: STANDALONE_SERVER_ID,
     // The limit is enforced by the server that later loads the data.
     maxTreeBytes: Number.MAX_SAFE_INTEGER,
-    firstConfiguration: LONE_CONFIGURATION,
+    firstConfiguration: STANDALONE_CONFIGURATION,
   });
   replay(state, undecided);
   const { slot, hash } = undecided.at(-1) ?? applied;

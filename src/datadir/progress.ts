@@ -1,5 +1,5 @@
 /** How far one step of a long operation is. */
-export interface Progress {
+export interface TaskProgress {
   /** For example "reading /data/version-2/log.1". */
   readonly step: string;
   readonly done: number;
@@ -8,4 +8,4 @@ export interface Progress {
 }
 
 /** Called once per block of work. An error that it throws cancels the operation. */
-export type OnProgress = (progress: Progress) => void;
+export type OnProgress = (progress: TaskProgress) => void;

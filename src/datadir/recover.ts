@@ -1,6 +1,6 @@
 import type { Anchor } from '../base/anchor.ts';
-import { configurationIn } from '../cluster/voters.ts';
-import { History } from '../history/history.ts';
+import { paxosConfigurationOf } from '../cluster/voters.ts';
+import { ChangeBuffer } from '../history/history.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Secrets } from '../io/secrets.ts';
@@ -21,7 +21,7 @@ import { SnapshotLoader } from './snapshot-loader.ts';
 export interface Recovered {
   readonly state: State;
   /** Null if none is kept. */
-  readonly history: History | null;
+  readonly history: ChangeBuffer | null;
   readonly hardState: HardState;
   /** Everything up to here has been applied. */
   readonly applied: Anchor;
@@ -65,7 +65,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
   const startedMs = clock.monotonicMs();
   // Storage checks every slice, those of snapshots that peers have sent included.
   const treeOptions = {
-    seed: seedOf(secrets),
+    seed: randomSeedOf(secrets),
     maxBytes: maxTreeBytes,
     verifyContent: false,
     keepsSlices: true,
@@ -95,7 +95,8 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
   const loadedMs = clock.monotonicMs();
   const start = { slot: base?.slot ?? 0, hash: base?.hash ?? GENESIS_HASH };
   options.hooks?.onRecovering(start.slot, start.hash);
-  const history = options.history === undefined ? null : new History(state, options.history.bytes);
+  const history =
+    options.history === undefined ? null : new ChangeBuffer(state, options.history.bytes);
   state.observe(history);
   const saved = options.history?.saved;
   const reached = (anchor: Anchor): void => {
@@ -161,7 +162,7 @@ async function replayDecided(
 /** What the log has made of the configuration since the acceptor's state was saved. */
 function withLatest(hardState: HardState, state: State): HardState {
   const { membership } = state;
-  return membership === null ? hardState : stateIn(configurationIn(membership), hardState);
+  return membership === null ? hardState : stateIn(paxosConfigurationOf(membership), hardState);
 }
 
 /** Before the first promise there is nothing but the configuration to begin with. */
@@ -173,7 +174,7 @@ function hardStateOf({ storage, firstConfiguration }: RecoverOptions): HardState
 /**
  * Keys of the path index. They are unpredictable, so that clients cannot choose colliding paths.
  */
-export function seedOf(secrets: Secrets): readonly [number, number] {
+export function randomSeedOf(secrets: Secrets): readonly [number, number] {
   const bytes = secrets.randomBytes(8);
   const view = new DataView(bytes.buffer, bytes.byteOffset, 8);
   return [view.getInt32(0), view.getInt32(4)];

@@ -160,7 +160,7 @@ describe('the survivor of an ensemble that has lost its majority', () => {
     await expect(rescued(from, `${from}/new`)).rejects.toThrow('--accept-loss');
     await ensemble.startServer(1);
     await ensemble.stopServer(1);
-    expect((await rescued(from, `${from}/new`)).isDamaged).toBe(true);
+    expect((await rescued(from, `${from}/new`)).isCorrupt).toBe(true);
   });
 
   it('can be rescued again after an interrupted attempt, and is not served before that', async () => {

@@ -1,6 +1,10 @@
 import { loadPeerNotes } from '../cluster/admission/peer-notes.ts';
 import { type Ancestor, descend } from '../cluster/lineage/ancestor.ts';
-import { type Position, positionOf, type SurvivingLog } from '../cluster/lineage/position.ts';
+import {
+  positionOf,
+  type ReplicaPosition,
+  type SurvivingLog,
+} from '../cluster/lineage/position.ts';
 import type { State } from '../state/state.ts';
 import { refuseUnfinished } from '../storage/unfinished.ts';
 import { readAncestors } from './ancestors.ts';
@@ -24,9 +28,9 @@ export interface RescueOptions extends OfflineIo {
   readonly verify?: ((log: SurvivingLog) => Promise<void>) | undefined;
 }
 
-export interface Rescued extends Position {
+export interface Rescued extends ReplicaPosition {
   /** It may lack entries that it had acknowledged, and that its peers were to restore. */
-  readonly isDamaged: boolean;
+  readonly isCorrupt: boolean;
   readonly znodes: number;
   /** Of its last transaction. */
   readonly zxid: number;
@@ -49,8 +53,8 @@ export async function rescue(options: RescueOptions): Promise<Rescued> {
     return loaded;
   };
   const seeded = await seedDirectory(options, { dataDir: into }, 'rescue', load);
-  const { configurationId, ballot, slot, isDamaged, znodes, zxid, timeMs } = seeded;
-  return { configurationId, ballot, slot, isDamaged, znodes, zxid, timeMs };
+  const { configurationId, ballot, slot, isCorrupt, znodes, zxid, timeMs } = seeded;
+  return { configurationId, ballot, slot, isCorrupt, znodes, zxid, timeMs };
 }
 
 /** The first state of an ensemble that succeeds the one in `from`. */
@@ -79,15 +83,15 @@ export function loadStopped(
 ): Promise<Rescued & { state: State; parent: Omit<Ancestor, 'hasFormed'> }> {
   return withStorage(io, from, null, async (source) => {
     const { state, end, decided, hardState } = await replayAll(source, io);
-    const { isDamaged, identity } = source;
+    const { isCorrupt, identity } = source;
     const configurationId = hardState.configuration.id;
     const position = await positionOf(
       source,
       configurationId,
-      isDamaged ? null : hardState.accepted,
+      isCorrupt ? null : hardState.accepted,
     );
     // A member that is still catching up knows a configuration that its log has not reached.
-    const isComplete = !isDamaged && (state.membership?.number ?? 1) >= configurationId;
+    const isComplete = !isCorrupt && (state.membership?.number ?? 1) >= configurationId;
     const { clusterId } = identity;
     const parent = {
       clusterId,
@@ -97,6 +101,6 @@ export function loadStopped(
     };
     const { zxid, timeMs } = state;
     await beforeUnlock?.(state, { clusterId, storage: source, decided });
-    return { ...position, state, isDamaged, znodes: state.tree.count, zxid, timeMs, parent };
+    return { ...position, state, isCorrupt, znodes: state.tree.count, zxid, timeMs, parent };
   });
 }

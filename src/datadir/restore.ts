@@ -8,7 +8,7 @@ import { Identities } from '../state/identities.ts';
 import type { State } from '../state/state.ts';
 import { StorageError } from '../storage/errors.ts';
 import { withFile } from '../storage/files.ts';
-import { readSnapshotInfo, snapshotDamage } from '../storage/snapshot-file.ts';
+import { readSnapshotInfo, snapshotCorruption } from '../storage/snapshot-file.ts';
 import { readSlices } from '../storage/snapshot-reader.ts';
 import type { LogEntry } from '../storage/types.ts';
 import { refuseUnfinished } from '../storage/unfinished.ts';
@@ -17,13 +17,13 @@ import { raiseAbove } from './epochs.ts';
 import type { LogPosition } from './log/record.ts';
 import { copyMyid, type Directories, type OfflineIo, requireData } from './offline.ts';
 import type { OnProgress } from './progress.ts';
-import { seedOf } from './recover.ts';
+import { randomSeedOf } from './recover.ts';
 import { type SeedContent, seedDirectory } from './seed.ts';
 import { SnapshotLoader } from './snapshot-loader.ts';
-import { type ReplayBase, type ReplayLog, StoredLog } from './stored-log.ts';
+import { type ReplayBase, type ReplayLog, StoredLogReader } from './stored-log.ts';
 import { unusable } from './unusable.ts';
 import { epochOf, zxidText } from './zookeeper/format.ts';
-import type { ZooKeeperPast } from './zookeeper/past.ts';
+import type { ZooKeeperRestoreSource } from './zookeeper/past.ts';
 
 /** `until` is inclusive; without it the whole log counts. */
 type DirectorySource = Directories & { readonly until?: LogPosition | undefined };
@@ -37,7 +37,7 @@ export interface LogSource {
 
 interface ZooKeeperSource {
   readonly dataDir: string;
-  readonly past: ZooKeeperPast;
+  readonly past: ZooKeeperRestoreSource;
   readonly until: LogPosition;
 }
 
@@ -145,7 +145,7 @@ function loadBackup(
   path: string,
 ): Promise<Loaded> {
   return withFile(disk, path, async (file) => {
-    const loader = new SnapshotLoader({ seed: seedOf(secrets), keepsSlices: true }, secrets);
+    const loader = new SnapshotLoader({ seed: randomSeedOf(secrets), keepsSlices: true }, secrets);
     let done = 0;
     try {
       const { bytes, footer, clusterId, slot, hash } = await readSnapshotInfo(
@@ -162,7 +162,7 @@ function loadBackup(
       const state = await loader.finishInSteps(pause);
       return { state, ancestors: descend(parent, [], state.membership?.members) };
     } catch (error) {
-      if (error instanceof DecodeError) throw snapshotDamage(path, -1, error.message);
+      if (error instanceof DecodeError) throw snapshotCorruption(path, -1, error.message);
       if (!(error instanceof StorageError) || error.kind !== 'damage') throw error;
       const advice = 'The source must be a complete, uncompressed file from "quoll backup"';
       throw new StorageError('damage', path, error.offset, -1, error.what, advice);
@@ -174,7 +174,7 @@ async function loadDirectory(
   options: RestoreOptions,
   { dataDir, dataLogDir, until }: DirectorySource,
 ): Promise<Loaded> {
-  const log = await StoredLog.open(options, dataDir, dataLogDir);
+  const log = await StoredLogReader.open(options, dataDir, dataLogDir);
   const { base, state, end, endsEarly } = await replayUntil(
     { log, name: dataDir, until },
     'Use another server or a backup',

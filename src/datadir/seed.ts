@@ -10,7 +10,7 @@ import { readMarker, writeMarker } from '../storage/marker.ts';
 import { SNAPSHOT_EXTENSION, snapshotName } from '../storage/snapshot-file.ts';
 import type { StagedSnapshot } from '../storage/staged-snapshot.ts';
 import type { Storage } from '../storage/storage.ts';
-import type { Identity } from '../storage/types.ts';
+import type { ReplicaIdentity } from '../storage/types.ts';
 import { markFinished, markUnfinished, unfinishedCommand } from '../storage/unfinished.ts';
 import { removeAncestors, writeAncestors } from './ancestors.ts';
 import { type Directories, type OfflineIo, openLog, withStorage } from './offline.ts';
@@ -90,11 +90,14 @@ export async function refuseZooKeeperTarget(
   );
 }
 
-/** The same as `seedDirectory` for a starting server, which discards a partial result at its next start. */
+/**
+ * The same as `seedDirectory` for a starting server, which discards a partial result at its next
+ * start.
+ */
 export async function seedOwnDirectory(
   io: OfflineIo,
   target: Directories,
-  identity: Identity,
+  identity: ReplicaIdentity,
   content: State | StagedState,
   ancestors: readonly Ancestor[] = [],
 ): Promise<void> {
@@ -107,7 +110,7 @@ export async function seedOwnDirectory(
 function formatWith(
   io: OfflineIo,
   target: Directories,
-  identity: Identity,
+  identity: ReplicaIdentity,
   content: State | StagedState,
 ): Promise<void> {
   return withStorage(io, target, identity, async (storage) => {
@@ -127,9 +130,9 @@ export async function beginHistory(
   const { zxid } = state;
   state.applied(slot);
   if ('file' in content) return storage.beginWith({ slot, hash: content.hash, zxid }, content.file);
-  const image = state.beginImage();
+  const snapshot = state.beginSnapshot();
   const header = { slot, hash: secrets.randomBytes(32), zxid };
-  await storage.beginWith(header, image).finally(() => image.end());
+  await storage.beginWith(header, snapshot).finally(() => snapshot.end());
 }
 
 export function writeSeed(

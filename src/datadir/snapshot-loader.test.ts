@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { NodeSecrets } from '../io/node/secrets.ts';
 import { SnapshotLoader } from './snapshot-loader.ts';
-import { Operation } from './zookeeper/transaction.ts';
+import { LoggedOperation } from './zookeeper/transaction.ts';
 import { TreeBuilder } from './zookeeper/tree-builder.ts';
 
 it('pauses between the steps of verifying a large snapshot', async () => {
   const builder = new TreeBuilder({ seed: [1, 2] });
   const { state, tree, context } = builder;
-  const node = new Operation();
+  const node = new LoggedOperation();
   for (let i = 0; i < 70_000; i++) {
     const path = Buffer.from(`/n${i}`);
     node.pathTo = path.length;
@@ -15,7 +15,7 @@ it('pauses between the steps of verifying a large snapshot', async () => {
   }
   tree.settle();
   const loader = new SnapshotLoader({ seed: [3, 4], verifyContent: false }, new NodeSecrets());
-  const image = state.beginImage();
+  const image = state.beginSnapshot();
   for (let slice = image.next(65_536); slice !== null; slice = image.next(65_536))
     loader.accept(slice);
   image.end();

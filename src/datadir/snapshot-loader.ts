@@ -1,7 +1,7 @@
 import type { Secrets } from '../io/secrets.ts';
 import { StateLoader } from '../state/loader.ts';
 import type { State, StateOptions } from '../state/state.ts';
-import { isTrailerMarker, TrailerLoader } from './zookeeper/trailer.ts';
+import { isTrailerMarker, SnapshotTrailerLoader } from './zookeeper/trailer.ts';
 
 /** Lets the event loop run. A command passes it, so that its sessions' heartbeats go on. */
 export type Pause = () => Promise<void>;
@@ -10,7 +10,7 @@ export type Pause = () => Promise<void>;
 export class SnapshotLoader extends StateLoader {
   private readonly stateOptions: StateOptions;
   private readonly secrets: Secrets;
-  private trailer: TrailerLoader | null = null;
+  private trailer: SnapshotTrailerLoader | null = null;
 
   constructor(options: StateOptions, secrets: Secrets) {
     super(options);
@@ -25,7 +25,7 @@ export class SnapshotLoader extends StateLoader {
   override accept(slice: Uint8Array): void {
     if (this.trailer !== null) this.trailer.accept(slice);
     else if (isTrailerMarker(slice))
-      this.trailer = new TrailerLoader(super.finish(), this.stateOptions, this.secrets);
+      this.trailer = new SnapshotTrailerLoader(super.finish(), this.stateOptions, this.secrets);
     else super.accept(slice);
   }
 

@@ -16,7 +16,7 @@ import { readSnapshotInfo, SNAPSHOT_EXTENSION } from '../storage/snapshot-file.t
 import { readSlices } from '../storage/snapshot-reader.ts';
 import { readSuperblocks } from '../storage/superblock.ts';
 import type { LogEntry } from '../storage/types.ts';
-import { seedOf } from './recover.ts';
+import { randomSeedOf } from './recover.ts';
 import { logDirOf } from './set-aside.ts';
 import { type Pause, SnapshotLoader } from './snapshot-loader.ts';
 
@@ -47,7 +47,7 @@ export interface ReplayLog {
 }
 
 /** Reads Quoll's snapshots and log without locking or writing, so the server may be running. */
-export class StoredLog implements ReplayLog {
+export class StoredLogReader implements ReplayLog {
   /** Oldest first. */
   readonly bases: ReplayBase[] = [];
   readonly warnings: string[] = [];
@@ -70,7 +70,11 @@ export class StoredLog implements ReplayLog {
     return this.place.clusterId;
   }
 
-  static async open(io: StoredLogIo, dataDir: string, dataLogDir?: string): Promise<StoredLog> {
+  static async open(
+    io: StoredLogIo,
+    dataDir: string,
+    dataLogDir?: string,
+  ): Promise<StoredLogReader> {
     const configured = pathsOf(dataDir, await logDirOf(io.disk, { dataDir, dataLogDir }));
     const paths = (await isMovePending(io.disk, configured)) ? pathsOf(dataDir) : configured;
     const { newest } = await readSuperblocks(io.disk, io.checksums, paths.own);
@@ -88,7 +92,7 @@ export class StoredLog implements ReplayLog {
         'Specify the dataLogDir',
       );
     }
-    const log = new StoredLog(
+    const log = new StoredLogReader(
       place,
       segments,
       newest.adoption?.fromSlot ?? Number.POSITIVE_INFINITY,
@@ -140,7 +144,7 @@ export class StoredLog implements ReplayLog {
 
   private async stateOf({ file: path, slot }: ReplayBase): Promise<State> {
     const { disk, checksums, clusterId, secrets } = this.place;
-    const options = { seed: seedOf(secrets), verifyContent: false, keepsSlices: true };
+    const options = { seed: randomSeedOf(secrets), verifyContent: false, keepsSlices: true };
     if (path === null) return new State(options);
     const loader = new SnapshotLoader(options, secrets);
     await withFile(disk, path, async (file) => {

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { TreeView } from '../admin/http/tree-view.ts';
+import { AuthorizedTreeView } from '../admin/http/tree-view.ts';
 import { TestEnsemble } from '../runtime/ensemble.test-helper.ts';
 import { State } from '../state/state.ts';
 import type { Shrinker } from '../state/tree/shrinker.ts';
@@ -55,11 +55,11 @@ it('refuses a cursor once znodes have moved to other rows, instead of skipping t
 it('fails a scan that the tree aborts during its pause, and answers the next one', async () => {
   const { run, http } = await startHttp();
   await (await superClient(run)).create('/p');
-  const { pauseWithoutRows } = TreeView.prototype;
+  const { pauseWithoutRows } = AuthorizedTreeView.prototype;
   const trees: Tree[] = [];
-  const due = vi.spyOn(TreeView.prototype, 'shouldPause').mockReturnValue(true);
-  const paused = vi.spyOn(TreeView.prototype, 'pauseWithoutRows');
-  paused.mockImplementation(function (this: TreeView) {
+  const due = vi.spyOn(AuthorizedTreeView.prototype, 'shouldPause').mockReturnValue(true);
+  const paused = vi.spyOn(AuthorizedTreeView.prototype, 'pauseWithoutRows');
+  paused.mockImplementation(function (this: AuthorizedTreeView) {
     if (trees.push(this.tree) === 1) this.tree.abortScans();
     return pauseWithoutRows.call(this);
   });

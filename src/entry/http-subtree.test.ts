@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { text as readText } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
-import { ZNODES_MAX } from '../admin/http/api/subtree-job.ts';
+import { JOB_ZNODES_MAX } from '../admin/http/api/subtree-job.ts';
 import { digestOf } from '../runtime/running-server.test-helper.ts';
 import { startHttp, superClient } from './http.test-helper.ts';
 
@@ -117,14 +117,14 @@ it.each([
   'deletes a subtree beyond the size limit %s, and refuses other operations',
   async (_, isAtomic) => {
     const { http, zk, post } = await start(`quoll.keeperExtensions=${isAtomic}`);
-    for (let from = 0; from <= ZNODES_MAX; from += 1_000)
+    for (let from = 0; from <= JOB_ZNODES_MAX; from += 1_000)
       await Promise.all(Array.from({ length: 1_000 }, (_, i) => zk.create(`/app/a/${from + i}`)));
     expect(await post('copy?path=/app', { to: '/copy' })).toMatchObject({ status: 413 });
     expect(await post('acl?path=/app', { mode: 'add', acl: [] })).toMatchObject({ status: 413 });
     const hidden = await zk.create('/app/a/7/hidden', '', { acl: ANN_ONLY });
     expect(await post('delete?path=/app', { znodes: 10 ** 6 })).toMatchObject({ status: 403 });
     await zk.delete(hidden);
-    const result = { znodes: ZNODES_MAX + 1_004, ephemerals: 1, bytes: 4 };
+    const result = { znodes: JOB_ZNODES_MAX + 1_004, ephemerals: 1, bytes: 4 };
     expect(await post('delete?path=/app', { dryRun: true })).toMatchObject(result);
     expect(await post('delete?path=/app', { znodes: result.znodes - 1 })).toMatchObject({
       status: 409,
@@ -148,7 +148,7 @@ it('refuses a long destination, and a dump with too many values', async () => {
   const to = `/${'x'.repeat(1_024)}`;
   expect(await post('copy?path=/app', { to, dryRun: true })).toMatchObject({ status: 400 });
   const dump = { format: 'quoll-subtree', version: 1, root: to, znodes: [] };
-  const many = { ...dump, root: '/many', znodes: Array(30 * ZNODES_MAX).fill(0) };
+  const many = { ...dump, root: '/many', znodes: Array(30 * JOB_ZNODES_MAX).fill(0) };
   expect(await post('import', many)).toMatchObject({ status: 413 });
 });
 

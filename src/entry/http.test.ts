@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';
 import { assert, expect, it, onTestFinished, vi } from 'vitest';
-import type { Member } from '../admin/http/api-types.ts';
+import type { ApiMember } from '../admin/http/api-types.ts';
 import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { load } from '../config/load.test-helper.ts';
 import { silentLogger } from '../io/logger.ts';
@@ -127,7 +127,7 @@ it('follows an ensemble through failover and quorum loss', async () => {
   const http = new HttpClient(ensemble.run(survivor).server.httpUrl);
   for (const client of [http, new HttpClient(observer.server.httpUrl)]) {
     const roles = async () =>
-      (await client.get('ensemble')).json.members.map(({ role }: Member) => role).sort();
+      (await client.get('ensemble')).json.members.map(({ role }: ApiMember) => role).sort();
     await expect.poll(roles, SLOW).toEqual(['dynamic-observer', 'follower', 'follower', 'leader']);
   }
   await ensemble.stopServer(leader);

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { DiskPolicy } from '../runtime/disk/policy.ts';
+import { DiskFaultPolicy } from '../runtime/disk/policy.ts';
 import { startHttp } from './http.test-helper.ts';
 
 it('health checks fail while the disk has no room to open a session', async () => {
@@ -14,7 +14,7 @@ it('health checks fail while the disk has no room to open a session', async () =
     return [(await text(socket)).includes('Mode: '), (await http.get('/readyz')).status];
   };
   expect(await checks()).toEqual([true, 200]);
-  const exhausted = vi.spyOn(DiskPolicy.prototype, 'isExhausted', 'get').mockReturnValue(true);
+  const exhausted = vi.spyOn(DiskFaultPolicy.prototype, 'isExhausted', 'get').mockReturnValue(true);
   onTestFinished(() => exhausted.mockRestore());
   expect(await checks()).toEqual([false, 503]);
   expect((await http.get('/livez')).status).toBe(200);

@@ -4,7 +4,7 @@ import type { ServerConfig } from '../config/server-config.ts';
 import { serverLinesIn } from '../config/server-lines.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
-import { AddressFile } from '../io/node/address-file.ts';
+import { DnsCacheFile } from '../io/node/address-file.ts';
 import { AuditFile } from '../io/node/audit-file.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { NodeCiphers } from '../io/node/ciphers.ts';
@@ -112,7 +112,7 @@ async function startWith(
     // The build leaves this import external.
     loadBundle: () => import('./http.ts'),
   });
-  const addresses = new AddressFile(`${config.dataDir}/quoll/addresses`, resolver, logger);
+  const addresses = new DnsCacheFile(`${config.dataDir}/quoll/addresses`, resolver, logger);
   await addresses.load();
   const starting = startReplica(config, {
     logger,

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../base/prng.ts';
-import { Cluster, type ClusterOptions } from './testing/cluster.ts';
+import { GossipCluster, type GossipClusterOptions } from './testing/cluster.ts';
 import { measureFalseAlarms } from './testing/false-alarms.ts';
 import { measure } from './testing/measure.ts';
 import { LAN } from './testing/network.ts';
 
-function clusterOf(observers: number, options: Partial<ClusterOptions> = {}): Cluster {
-  return new Cluster(new Prng(7).fork(), {
+function clusterOf(observers: number, options: Partial<GossipClusterOptions> = {}): GossipCluster {
+  return new GossipCluster(new Prng(7).fork(), {
     voters: 3,
     observers,
     faults: LAN,

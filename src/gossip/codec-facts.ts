@@ -3,13 +3,13 @@ import { DecodeError, type Reader } from '../base/reader.ts';
 import type { Writer } from '../base/writer.ts';
 import {
   countBytes,
-  ID_BYTES,
   isPlainText,
+  MEMBER_ID_BYTES,
   putCount,
-  putId,
+  putMemberId,
   putText,
   takeCount,
-  takeId,
+  takeMemberId,
   takeText,
   textBytes,
 } from './codec-parts.ts';
@@ -24,7 +24,7 @@ const FLAGS = 15;
 const ZXID_LIMIT = 2 ** 53;
 
 /** Flags, id, incarnation, life, counter and age, at their shortest. */
-const FACT_BYTES_MIN = 1 + ID_BYTES + 4;
+const FACT_BYTES_MIN = 1 + MEMBER_ID_BYTES + 4;
 
 /**
  * ```
@@ -63,7 +63,7 @@ export function metaBytes(meta: Meta): number {
 }
 
 /** Whether other members would accept this metadata. */
-export function isSoundMeta(meta: Meta): boolean {
+export function isValidMeta(meta: Meta): boolean {
   const texts = [meta.address, meta.bulkAddress, meta.version];
   return (
     meta.address !== '' && texts.every(isPlainText) && metaBytes(meta) <= GOSSIP_META_BYTES_MAX
@@ -106,12 +106,12 @@ export function putFact(writer: Writer, fact: Fact): void {
   const meta = fact.meta === null ? 0 : HAS_META;
   const accuser = fact.accuser === null ? 0 : HAS_ACCUSER;
   writer.u8(STATUSES.indexOf(fact.status) | meta | accuser);
-  putId(writer, fact.id);
+  putMemberId(writer, fact.id);
   putCount(writer, fact.incarnation);
   putCount(writer, fact.life);
   putCount(writer, fact.counter);
   putCount(writer, fact.ageTicks);
-  if (fact.accuser !== null) putId(writer, fact.accuser);
+  if (fact.accuser !== null) putMemberId(writer, fact.accuser);
   if (fact.meta !== null) putMeta(writer, fact.meta);
 }
 
@@ -119,12 +119,12 @@ export function putFact(writer: Writer, fact: Fact): void {
 export function factBytes(fact: Fact): number {
   return (
     1 +
-    ID_BYTES +
+    MEMBER_ID_BYTES +
     countBytes(fact.incarnation) +
     countBytes(fact.life) +
     countBytes(fact.counter) +
     countBytes(fact.ageTicks) +
-    (fact.accuser === null ? 0 : ID_BYTES) +
+    (fact.accuser === null ? 0 : MEMBER_ID_BYTES) +
     (fact.meta === null ? 0 : metaBytes(fact.meta))
   );
 }
@@ -133,12 +133,12 @@ function takeFact(reader: Reader): Fact {
   const flags = reader.u8();
   if (flags > FLAGS) throw new DecodeError('a fact with unknown flags');
   const status = STATUSES[flags & 3] as Fact['status'];
-  const id = takeId(reader);
+  const id = takeMemberId(reader);
   const incarnation = takeCount(reader);
   const life = takeCount(reader);
   const counter = takeCount(reader);
   const ageTicks = takeCount(reader);
-  const accuser = (flags & HAS_ACCUSER) === 0 ? null : takeId(reader);
+  const accuser = (flags & HAS_ACCUSER) === 0 ? null : takeMemberId(reader);
   const meta = (flags & HAS_META) === 0 ? null : takeMeta(reader);
   if (status === 'alive' && meta === null) throw new DecodeError('an alive member has no address');
   if ((status === 'suspect') !== (accuser !== null)) throw new DecodeError('an odd accusation');

@@ -2,7 +2,7 @@ import { DecodeError, type Reader } from '../base/reader.ts';
 import type { Writer } from '../base/writer.ts';
 import type { MemberId } from './member.ts';
 
-export const ID_BYTES = 16;
+export const MEMBER_ID_BYTES = 16;
 export const HASH_BYTES = 32;
 
 /** Below 2^53, so that counts are exact. */
@@ -41,15 +41,16 @@ export function takeCount(reader: Reader, below: number = COUNT_MAX): number {
   }
 }
 
-export function putId(writer: Writer, id: MemberId): void {
-  for (let i = 0; i < ID_BYTES; i++) writer.u8(Number.parseInt(id.slice(2 * i, 2 * i + 2), 16));
+export function putMemberId(writer: Writer, id: MemberId): void {
+  for (let i = 0; i < MEMBER_ID_BYTES; i++)
+    writer.u8(Number.parseInt(id.slice(2 * i, 2 * i + 2), 16));
 }
 
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 
-export function takeId(reader: Reader): MemberId {
+export function takeMemberId(reader: Reader): MemberId {
   let id = '';
-  for (let i = 0; i < ID_BYTES; i++) id += HEX[reader.u8()] as string;
+  for (let i = 0; i < MEMBER_ID_BYTES; i++) id += HEX[reader.u8()] as string;
   return id;
 }
 

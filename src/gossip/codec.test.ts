@@ -7,7 +7,7 @@ import { Writer } from '../base/writer.ts';
 import { decodeFrame, encodeFrame, frameBytes } from './codec.ts';
 import { countBytes, putCount, takeCount } from './codec-parts.ts';
 import type { Fact, Meta } from './member.ts';
-import type { Message } from './messages.ts';
+import type { GossipMessage } from './messages.ts';
 import * as arbitrary from './testing/arbitraries.ts';
 
 const CLUSTER = 0x51554f4c;
@@ -42,13 +42,13 @@ const ALIVE: Fact = {
 const SUSPECT: Fact = { ...ALIVE, status: 'suspect', meta: null, accuser: A };
 const DEAD: Fact = { ...ALIVE, status: 'dead', meta: null, ageTicks: 200 };
 
-function encoded(message: Message, cluster = CLUSTER): Uint8Array {
+function encoded(message: GossipMessage, cluster = CLUSTER): Uint8Array {
   const writer = new Writer();
   encodeFrame(writer, cluster, A, message);
   return writer.written().slice();
 }
 
-function decoded(bytes: Uint8Array): Message {
+function decoded(bytes: Uint8Array): GossipMessage {
   return decodeFrame(new Reader(bytes), CLUSTER).message;
 }
 
@@ -63,7 +63,7 @@ const HASH = new Uint8Array(32).fill(0xaa);
 const PREVIOUS = new Uint8Array(32).fill(0xbb);
 
 /** If one of these changes, members of two versions no longer understand each other. */
-const GOLDEN: readonly (readonly [Message, string])[] = [
+const GOLDEN: readonly (readonly [GossipMessage, string])[] = [
   [
     { type: 'ping', number: 5, target: B, facts: [ALIVE] },
     `${HEAD('00')}05${B}0104${B}02010500${META_BYTES}8180808010`,
@@ -129,7 +129,7 @@ describe('the codec', () => {
   });
 
   it('refuses another cluster and another format', () => {
-    const message: Message = { type: 'unlink' };
+    const message: GossipMessage = { type: 'unlink' };
     expect(() => decoded(encoded(message, CLUSTER + 1))).toThrow('another cluster');
     const bytes = encoded(message);
     bytes[0] = 2;
@@ -148,7 +148,7 @@ describe('the codec', () => {
 
   it('refuses a count that exceeds the remaining bytes', () => {
     const facts = encoded({ type: 'rumours', facts: [] }).slice(0, -1);
-    const entries = encoded(GOLDEN[9]?.[0] as Message).slice(0, 22 + 3);
+    const entries = encoded(GOLDEN[9]?.[0] as GossipMessage).slice(0, 22 + 3);
     for (const [head, error] of [
       [facts, '100 facts'],
       [entries, '100 entries'],

@@ -4,20 +4,20 @@ import { factsBytes, putFacts, takeFacts } from './codec-facts.ts';
 import {
   countBytes,
   HASH_BYTES,
-  ID_BYTES,
+  MEMBER_ID_BYTES,
   putCount,
-  putId,
+  putMemberId,
   putText,
   takeBool,
   takeCount,
-  takeId,
+  takeMemberId,
   takeText,
   takeView,
   textBytes,
 } from './codec-parts.ts';
-import type { Entry } from './entry.ts';
+import type { BroadcastEntry } from './entry.ts';
 import type { MemberId } from './member.ts';
-import type { LogMessage, Message, Push } from './messages.ts';
+import type { GossipMessage, LogMessage, Push } from './messages.ts';
 
 /** The format version. Frames of another version are rejected. */
 const FORMAT = 1;
@@ -37,10 +37,10 @@ const TYPES = [
   'have',
   'want',
   'prune',
-] as const satisfies readonly Message['type'][];
+] as const satisfies readonly GossipMessage['type'][];
 
 /** Format, cluster, type, sender. */
-const HEADER_BYTES = 1 + 4 + 1 + ID_BYTES;
+const HEADER_BYTES = 1 + 4 + 1 + MEMBER_ID_BYTES;
 
 /** A pushed entry without its body: its hash, and the body's length at its shortest. */
 const ENTRY_BYTES_MIN = HASH_BYTES + 1;
@@ -48,7 +48,7 @@ const ENTRY_BYTES_MIN = HASH_BYTES + 1;
 /** A decoded message and its claimed sender. */
 export interface Frame {
   readonly from: MemberId;
-  readonly message: Message;
+  readonly message: GossipMessage;
 }
 
 /**
@@ -61,20 +61,20 @@ export function encodeFrame(
   writer: Writer,
   cluster: number,
   from: MemberId,
-  message: Message,
+  message: GossipMessage,
 ): void {
   writer.u8(FORMAT);
   writer.i32(cluster);
   writer.u8(TYPES.indexOf(message.type));
-  putId(writer, from);
+  putMemberId(writer, from);
   putFields(writer, message);
 }
 
-function putFields(writer: Writer, message: Message): void {
+function putFields(writer: Writer, message: GossipMessage): void {
   switch (message.type) {
     case 'ping':
       putCount(writer, message.number);
-      putId(writer, message.target);
+      putMemberId(writer, message.target);
       break;
     case 'ack':
     case 'nack':
@@ -82,7 +82,7 @@ function putFields(writer: Writer, message: Message): void {
       break;
     case 'pingRequest':
       putCount(writer, message.number);
-      putId(writer, message.target);
+      putMemberId(writer, message.target);
       putText(writer, message.address);
       break;
     case 'rumours':
@@ -128,7 +128,7 @@ function putLogFields(writer: Writer, message: LogMessage): void {
 
 /** `push := round isFeed:bool first:count count previous:hash (hash length:count body)*` */
 function putPush(writer: Writer, { round, isFeed, entries }: Push): void {
-  const first = entries[0] as Entry;
+  const first = entries[0] as BroadcastEntry;
   putCount(writer, round);
   writer.bool(isFeed);
   putCount(writer, first.slot);
@@ -142,20 +142,20 @@ function putPush(writer: Writer, { round, isFeed, entries }: Push): void {
 }
 
 /** Exactly what `encodeFrame` writes. */
-export function frameBytes(message: Message): number {
+export function frameBytes(message: GossipMessage): number {
   return HEADER_BYTES + fieldBytes(message);
 }
 
-function fieldBytes(message: Message): number {
+function fieldBytes(message: GossipMessage): number {
   switch (message.type) {
     case 'ping':
-      return countBytes(message.number) + ID_BYTES + factsBytes(message.facts);
+      return countBytes(message.number) + MEMBER_ID_BYTES + factsBytes(message.facts);
     case 'ack':
     case 'nack':
       return countBytes(message.number) + factsBytes(message.facts);
     case 'pingRequest': {
       const { number, address, facts } = message;
-      return countBytes(number) + ID_BYTES + textBytes(address) + factsBytes(facts);
+      return countBytes(number) + MEMBER_ID_BYTES + textBytes(address) + factsBytes(facts);
     }
     case 'rumours':
       return factsBytes(message.facts);
@@ -178,7 +178,7 @@ function fieldBytes(message: Message): number {
 }
 
 function pushBytes({ round, entries }: Push): number {
-  const head = countBytes(round) + 1 + countBytes((entries[0] as Entry).slot);
+  const head = countBytes(round) + 1 + countBytes((entries[0] as BroadcastEntry).slot);
   const bodies = entries.reduce(
     (sum, { body }) => sum + HASH_BYTES + countBytes(body.length) + body.length,
     0,
@@ -195,17 +195,17 @@ export function decodeFrame(reader: Reader, cluster: number): Frame {
   if (reader.i32() !== (cluster | 0)) throw new DecodeError('a message of another cluster');
   const type = TYPES[reader.u8()];
   if (type === undefined) throw new DecodeError('a message of unknown type');
-  const from = takeId(reader);
+  const from = takeMemberId(reader);
   const message = takeFields(reader, type);
   if (reader.remaining > 0) throw new DecodeError('a message longer than its content');
   return { from, message };
 }
 
-function takeFields(reader: Reader, type: Message['type']): Message {
+function takeFields(reader: Reader, type: GossipMessage['type']): GossipMessage {
   switch (type) {
     case 'ping': {
       const number = takeCount(reader);
-      const target = takeId(reader);
+      const target = takeMemberId(reader);
       return { type, number, target, facts: takeFacts(reader) };
     }
     case 'ack':
@@ -213,7 +213,7 @@ function takeFields(reader: Reader, type: Message['type']): Message {
       return { type, number: takeCount(reader), facts: takeFacts(reader) };
     case 'pingRequest': {
       const number = takeCount(reader);
-      const target = takeId(reader);
+      const target = takeMemberId(reader);
       const address = takeText(reader);
       return { type, number, target, address, facts: takeFacts(reader) };
     }
@@ -226,7 +226,7 @@ function takeFields(reader: Reader, type: Message['type']): Message {
   }
 }
 
-function takeLogFields(reader: Reader, type: LogMessage['type']): Message {
+function takeLogFields(reader: Reader, type: LogMessage['type']): GossipMessage {
   switch (type) {
     case 'link': {
       const isUrgent = takeBool(reader);
@@ -263,7 +263,7 @@ function takePush(reader: Reader): Push {
     throw new DecodeError(`${count} entries`);
   }
   let previous = takeView(reader, HASH_BYTES);
-  const entries: Entry[] = [];
+  const entries: BroadcastEntry[] = [];
   for (let slot = first; slot < first + count; slot++) {
     const hash = takeView(reader, HASH_BYTES);
     const length = takeCount(reader);

@@ -1,22 +1,22 @@
 import { assert } from '../base/assert.ts';
-import { GOSSIP_PACKET_BYTES_MAX, GOSSIP_SEAL_BYTES } from '../base/limits.ts';
+import { GOSSIP_ENCRYPTION_BYTES, GOSSIP_PACKET_BYTES_MAX } from '../base/limits.ts';
 import { frameBytes } from './codec.ts';
-import { factBytes, isSoundMeta } from './codec-facts.ts';
-import { Health } from './health.ts';
+import { factBytes, isValidMeta } from './codec-facts.ts';
+import { LocalHealthMultiplier } from './health.ts';
 import {
   type Fact,
+  type GossipMember,
   isNewerMeta,
   isPassingChange,
   isRoot,
-  type Member,
   type MemberId,
   type Meta,
 } from './member.ts';
 import type { CarrierMessage, LogMessage } from './messages.ts';
-import { type GossipOptions, TUNING, type Tuning } from './options.ts';
-import { type ChangeKind, emptyOutput, type Output } from './output.ts';
-import { Roster } from './roster.ts';
-import { Rumours } from './rumours.ts';
+import { GOSSIP_TUNING, type GossipOptions, type GossipTuning } from './options.ts';
+import { emptyGossipOutput, type GossipOutput, type MemberChangeKind } from './output.ts';
+import { MemberTable } from './roster.ts';
+import { RumourQueue } from './rumours.ts';
 import type { Suspicion } from './suspicion.ts';
 
 /** Above this many members, load and progress are gossiped less often. */
@@ -26,8 +26,8 @@ const CHATTY_MEMBERS = 50;
 const BLOCKED_PROBES = 3;
 
 /** Counters for operators. */
-export interface Counters {
-  /** Members ignored because the roster is full. */
+export interface GossipCounters {
+  /** Members ignored because the member table is full. */
   refusedMembers: number;
   /** Facts with an implausibly high incarnation. */
   refusedFacts: number;
@@ -39,27 +39,27 @@ export interface Counters {
   refutations: number;
 }
 
-/** The state that all parts share: this member, the roster and the pending output. */
-export class Core {
+/** The state that all parts share: this member, the member table and the pending output. */
+export class GossipState {
   readonly id: MemberId;
   readonly options: GossipOptions;
-  readonly tuning: Tuning;
+  readonly tuning: GossipTuning;
   readonly random: () => number;
-  readonly roster: Roster;
+  readonly memberTable: MemberTable;
   /** Pending facts about status and addresses. */
-  readonly rumours: Rumours = new Rumours();
+  readonly rumours: RumourQueue = new RumourQueue();
   /** Pending facts about load and progress, which only fill the remaining space of a packet. */
-  readonly passing: Rumours = new Rumours();
+  readonly passing: RumourQueue = new RumourQueue();
   readonly suspicions: Map<MemberId, Suspicion> = new Map();
-  readonly health: Health;
-  readonly counters: Counters = {
+  readonly health: LocalHealthMultiplier;
+  readonly counters: GossipCounters = {
     refusedMembers: 0,
     refusedFacts: 0,
     foreignEntries: 0,
     refusedExchanges: 0,
     refutations: 0,
   };
-  output: Output = emptyOutput();
+  output: GossipOutput = emptyGossipOutput();
   now = 0;
   /** The value of `now` when the previous tick ended. */
   tickedAt = 0;
@@ -74,17 +74,17 @@ export class Core {
   isLeaving = false;
   /** Probes in a row that were answered over a stream only. */
   packetsLost = 0;
-  private metaToldAt = 0;
+  private metaAnnouncedAt = 0;
   private owesMeta = false;
 
   constructor(options: GossipOptions) {
-    assert(isSoundMeta(options.meta), 'a member says of itself what others can read');
+    assert(isValidMeta(options.meta), 'a member says of itself what others can read');
     this.options = options;
-    this.tuning = { ...TUNING, ...options.tuning };
+    this.tuning = { ...GOSSIP_TUNING, ...options.tuning };
     this.id = options.id;
     this.random = options.random;
-    this.roster = new Roster(options.random);
-    this.health = new Health(this.tuning.lifeguard ? this.tuning.healthMax : 0);
+    this.memberTable = new MemberTable(options.random);
+    this.health = new LocalHealthMultiplier(this.tuning.lifeguard ? this.tuning.healthMax : 0);
     this.incarnation = options.incarnation;
     this.life = options.incarnation;
     this.meta = options.meta;
@@ -93,7 +93,7 @@ export class Core {
 
   /** The number of live members, including this one. */
   get size(): number {
-    return this.roster.size + 1;
+    return this.memberTable.size + 1;
   }
 
   /**
@@ -142,11 +142,11 @@ export class Core {
   }
 
   setMeta(meta: Meta): void {
-    assert(isSoundMeta(meta), 'a member says of itself what others can read');
+    assert(isValidMeta(meta), 'a member says of itself what others can read');
     const passes = isPassingChange(this.meta, meta);
     this.meta = meta;
     if (passes) this.owesMeta = true;
-    else this.tellMeta(this.rumours);
+    else this.announceMeta(this.rumours);
   }
 
   /**
@@ -156,24 +156,24 @@ export class Core {
   tickMeta(): void {
     if (!this.owesMeta) return;
     const pauseTicks = this.tuning.metaTicks * Math.max(1, this.size / CHATTY_MEMBERS);
-    if (this.now - this.metaToldAt >= pauseTicks) this.tellMeta(this.passing);
+    if (this.now - this.metaAnnouncedAt >= pauseTicks) this.announceMeta(this.passing);
   }
 
-  private tellMeta(rumours: Rumours): void {
+  private announceMeta(rumours: RumourQueue): void {
     this.owesMeta = false;
-    this.metaToldAt = this.now;
+    this.metaAnnouncedAt = this.now;
     this.counter += 1;
     rumours.put(this.ownFact());
   }
 
-  change(kind: ChangeKind, id: MemberId, incarnation: number): void {
-    const member = this.roster.find(id) ?? null;
+  change(kind: MemberChangeKind, id: MemberId, incarnation: number): void {
+    const member = this.memberTable.find(id) ?? null;
     this.output.changes.push({ kind, id, incarnation, member });
   }
 
   /** Sends a failure detector message, with as many rumours piggybacked as fit. */
   carry(to: MemberId | null, address: string, message: CarrierMessage, stream = false): void {
-    const room = GOSSIP_PACKET_BYTES_MAX - GOSSIP_SEAL_BYTES - frameBytes(message);
+    const room = GOSSIP_PACKET_BYTES_MAX - GOSSIP_ENCRYPTION_BYTES - frameBytes(message);
     const facts = [...message.facts, ...this.newsFor(to, room)];
     this.output.sends.push({ to, address, message: { ...message, facts }, stream });
   }
@@ -212,13 +212,13 @@ export class Core {
 
   /** The suspicion or tombstone of a member as a fact, or null. */
   private accusationOf(id: MemberId): Fact | null {
-    const { roster } = this;
+    const { memberTable } = this;
     const suspicion = this.suspicions.get(id);
-    const member = roster.find(id);
+    const member = memberTable.find(id);
     if (suspicion !== undefined && member !== undefined) {
       return { ...member, meta: null, accuser: suspicion.accuser, ageTicks: 0 };
     }
-    const tombstone = roster.tombstone(id);
+    const tombstone = memberTable.tombstone(id);
     if (tombstone === undefined) return null;
     const ageTicks = this.now - tombstone.since;
     const { status, incarnation, life, counter } = tombstone;
@@ -226,12 +226,12 @@ export class Core {
   }
 
   /** Copies field by field: an exchange converts thousands, and a spread is six times slower. */
-  factOf({ id, status, incarnation, life, counter, meta }: Member): Fact {
+  factOf({ id, status, incarnation, life, counter, meta }: GossipMember): Fact {
     const accuser = this.suspicions.get(id)?.accuser ?? null;
     return { id, status, incarnation, life, counter, meta, accuser, ageTicks: 0 };
   }
 
-  pick(count: number, fits: (member: Member) => boolean): Member[] {
-    return this.roster.pick(count, fits);
+  pick(count: number, fits: (member: GossipMember) => boolean): GossipMember[] {
+    return this.memberTable.pick(count, fits);
   }
 }

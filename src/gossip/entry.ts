@@ -1,5 +1,5 @@
 /** One committed slot of the log; the body is opaque here. */
-export interface Entry {
+export interface BroadcastEntry {
   readonly slot: number;
   /** Hash of the entry before it. */
   readonly previous: Uint8Array;

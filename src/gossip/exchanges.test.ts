@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { GOSSIP_CHUNK_BYTES, GOSSIP_EXCHANGE_REPLIES_MAX } from '../base/limits.ts';
 import { frameBytes } from './codec.ts';
-import { TUNING } from './options.ts';
-import { aliveFact, Lone, statusFact } from './testing/lone.ts';
+import { GOSSIP_TUNING } from './options.ts';
+import { aliveFact, SingleNodeHarness, statusFact } from './testing/lone.ts';
 import { idOf, metaOf } from './testing/world.ts';
 
 /** No probes are sent meanwhile. */
@@ -11,19 +11,19 @@ const SEED = 'seed:2881';
 
 describe('a joiner', () => {
   it('retries until a seed replies, even if it has heard of other members', () => {
-    const lone = new Lone(QUIET).acts((gossip) => gossip.join([SEED]));
+    const lone = new SingleNodeHarness(QUIET).acts((gossip) => gossip.join([SEED]));
     expect(lone.said('exchange')).toMatchObject([{ to: null, address: SEED, stream: true }]);
-    lone.hears({ type: 'rumours', facts: [aliveFact(2)] }).ticks(3 * TUNING.joinTicks);
+    lone.hears({ type: 'rumours', facts: [aliveFact(2)] }).ticks(3 * GOSSIP_TUNING.joinTicks);
     expect(lone.said('exchange').length).toBe(3);
     const seed = { ...aliveFact(3), meta: { ...metaOf(3, 'voter'), address: SEED } };
     lone.hears({ type: 'exchange', wantsReply: false, facts: [seed] });
-    lone.ticks(2 * TUNING.joinTicks);
+    lone.ticks(2 * GOSSIP_TUNING.joinTicks);
     expect(lone.said('exchange').length).toBeLessThan(2);
-    expect(lone.ticks(5 * TUNING.joinTicks).said('exchange')).toEqual([]);
+    expect(lone.ticks(5 * GOSSIP_TUNING.joinTicks).said('exchange')).toEqual([]);
   });
 
   it('asks a seed that the first reply did not list five more times, at growing intervals', () => {
-    const lone = new Lone({ ...QUIET, exchangeTicks: 640 });
+    const lone = new SingleNodeHarness({ ...QUIET, exchangeTicks: 640 });
     lone
       .acts((gossip) => gossip.join([SEED]))
       .knows(1)
@@ -38,14 +38,16 @@ describe('a joiner', () => {
   });
 
   it('does not ask itself', () => {
-    const lone = new Lone(QUIET).acts((gossip) => gossip.join([metaOf(0, 'observer').address]));
+    const lone = new SingleNodeHarness(QUIET).acts((gossip) =>
+      gossip.join([metaOf(0, 'observer').address]),
+    );
     expect(lone.ticks(100).said('exchange')).toEqual([]);
   });
 });
 
 describe('an exchange', () => {
   it('is answered with all known members, the responder last', () => {
-    const lone = new Lone(QUIET).knows(2, 3).hears({
+    const lone = new SingleNodeHarness(QUIET).knows(2, 3).hears({
       type: 'rumours',
       facts: [statusFact(2, 'suspect'), statusFact(3, 'left')],
     });
@@ -57,7 +59,7 @@ describe('an exchange', () => {
   });
 
   it('from a member considered dead is answered at its stated address, with its tombstone', () => {
-    const lone = new Lone(QUIET).knows(1, 2).hears(
+    const lone = new SingleNodeHarness(QUIET).knows(1, 2).hears(
       {
         type: 'rumours',
         facts: [statusFact(1, 'dead')],
@@ -73,7 +75,9 @@ describe('an exchange', () => {
   });
 
   it('comes in chunks, of which only the last asks for a reply', () => {
-    const lone = new Lone(QUIET).knows(...Array.from({ length: 4500 }, (_, i) => i + 1));
+    const lone = new SingleNodeHarness(QUIET).knows(
+      ...Array.from({ length: 4500 }, (_, i) => i + 1),
+    );
     lone.acts((gossip) => gossip.join([SEED]));
     const chunks = lone.said('exchange').map(({ message }) => message);
     expect(chunks.map(({ wantsReply }) => wantsReply)).toEqual([false, true]);
@@ -81,7 +85,7 @@ describe('an exchange', () => {
   });
 
   it('is answered at a limited rate, so that it does not delay the log', () => {
-    const lone = new Lone(QUIET).knows(1);
+    const lone = new SingleNodeHarness(QUIET).knows(1);
     for (let i = 0; i < GOSSIP_EXCHANGE_REPLIES_MAX + 3; i++) {
       lone.hears({ type: 'exchange', wantsReply: true, facts: [] }, 1, null);
     }
@@ -90,7 +94,7 @@ describe('an exchange', () => {
   });
 
   it('is also started with dead members, in case a partition has healed', () => {
-    const lone = new Lone({ ...QUIET, exchangeTicks: 10 }).knows(1, 2);
+    const lone = new SingleNodeHarness({ ...QUIET, exchangeTicks: 10 }).knows(1, 2);
     lone.hears({ type: 'rumours', facts: [statusFact(2, 'dead')] }).said();
     const asked = lone
       .ticks(300)
@@ -101,7 +105,7 @@ describe('an exchange', () => {
 });
 
 describe('the addresses of the configuration', () => {
-  const askedOf = (lone: Lone) =>
+  const askedOf = (lone: SingleNodeHarness) =>
     new Set(
       lone
         .ticks(300)
@@ -112,7 +116,7 @@ describe('the addresses of the configuration', () => {
 
   /** Members that left are not contacted, and no rumour announces that they have restarted. */
   it('are tried even after their member has left, because it may have restarted', () => {
-    const lone = new Lone({ ...QUIET, exchangeTicks: 10 }).knows(1, 2);
+    const lone = new SingleNodeHarness({ ...QUIET, exchangeTicks: 10 }).knows(1, 2);
     lone.hears({ type: 'rumours', facts: [statusFact(2, 'left')] });
     expect(askedOf(lone)).toEqual(new Set([metaOf(1, 'observer').address]));
     lone.acts((gossip) => gossip.keepAsking([voter]));
@@ -123,7 +127,7 @@ describe('the addresses of the configuration', () => {
   });
 
   it('are not asked before a seed has answered', () => {
-    const lone = new Lone({ ...QUIET, exchangeTicks: 10 });
+    const lone = new SingleNodeHarness({ ...QUIET, exchangeTicks: 10 });
     lone.acts((gossip) => {
       gossip.keepAsking([voter]);
       gossip.join([SEED]);
@@ -132,7 +136,7 @@ describe('the addresses of the configuration', () => {
   });
 
   it('are tried immediately if they change before a seed has answered', () => {
-    const lone = new Lone({ ...QUIET, exchangeTicks: 10 });
+    const lone = new SingleNodeHarness({ ...QUIET, exchangeTicks: 10 });
     lone.acts((gossip) => gossip.join([SEED]));
     lone.acts((gossip) => gossip.keepAsking([voter]));
     expect(askedOf(lone)).toEqual(new Set([SEED, voter]));
@@ -141,7 +145,7 @@ describe('the addresses of the configuration', () => {
 
 describe("a member's metadata", () => {
   it('is gossiped immediately, except for load and progress', () => {
-    const lone = new Lone({ ...QUIET, exchangeTicks: 1e9 }).knows(1, 2).ticks(100);
+    const lone = new SingleNodeHarness({ ...QUIET, exchangeTicks: 1e9 }).knows(1, 2).ticks(100);
     lone.said();
     const told = () =>
       lone.said('rumours').flatMap(({ message }) => message.facts.map(({ meta }) => meta));
@@ -149,14 +153,16 @@ describe("a member's metadata", () => {
     expect(told()).toContainEqual(expect.objectContaining({ leader: 2 }));
     lone.ticks(50);
     lone.said();
-    lone.acts((gossip) => gossip.setMeta({ ...gossip.meta, load: 9 })).ticks(TUNING.metaTicks - 60);
+    lone
+      .acts((gossip) => gossip.setMeta({ ...gossip.meta, load: 9 }))
+      .ticks(GOSSIP_TUNING.metaTicks - 60);
     expect(told()).toEqual([]);
     lone.ticks(20);
     expect(told()).toContainEqual(expect.objectContaining({ load: 9 }));
   });
 
   it('must be decodable by other members', () => {
-    const lone = new Lone();
+    const lone = new SingleNodeHarness();
     const { meta } = lone.gossip;
     expect(() => lone.gossip.setMeta({ ...meta, version: 'v'.repeat(600) })).toThrow();
     expect(() => lone.gossip.setMeta({ ...meta, version: 'ü' })).toThrow();

@@ -4,9 +4,9 @@ import {
   GOSSIP_SEEDS_MAX,
 } from '../base/limits.ts';
 import { factBytes } from './codec-facts.ts';
-import type { Core } from './core.ts';
+import type { GossipState } from './core.ts';
 import type { Fact, MemberId } from './member.ts';
-import type { Exchange } from './messages.ts';
+import type { ExchangeMessage } from './messages.ts';
 
 /** Up to this many members exchange at the full rate; each doubling beyond adds one interval. */
 const SMALL_CLUSTER = 32;
@@ -18,8 +18,8 @@ const REVIVAL_CHANCE = 0.5;
  * State exchanges (anti-entropy): two members send each other their whole view. That is how a new
  * member joins, how missed rumours are repaired, and how the sides of a partition find each other.
  */
-export class Exchanges {
-  private readonly core: Core;
+export class AntiEntropy {
+  private readonly core: GossipState;
   private readonly seeds: string[] = [];
   /** The configured addresses, which are tried whenever no live member is known there. */
   private lasting: readonly string[] = [];
@@ -32,7 +32,7 @@ export class Exchanges {
   private repliesLeft = GOSSIP_EXCHANGE_REPLIES_MAX;
   private wasBlocked = false;
 
-  constructor(core: Core) {
+  constructor(core: GossipState) {
     this.core = core;
     this.nextAt = Math.ceil(core.random() * core.tuning.exchangeTicks);
   }
@@ -53,7 +53,7 @@ export class Exchanges {
     if (this.isWaiting) this.join(this.lasting);
   }
 
-  /** The addresses of some live members, for rejoining after the roster is cleared. */
+  /** The addresses of some live members, for rejoining after the member table is cleared. */
   pickSeeds(): string[] {
     const living = this.core.pick(GOSSIP_SEEDS_MAX / 2, () => true);
     return living.map(({ meta }) => meta.address);
@@ -92,7 +92,7 @@ export class Exchanges {
   /** The addresses at which no live member is known. */
   private vacant(addresses: readonly string[]): Set<string> {
     const vacant = new Set(addresses);
-    for (const { meta } of this.core.roster.members) vacant.delete(meta.address);
+    for (const { meta } of this.core.memberTable.members) vacant.delete(meta.address);
     return vacant;
   }
 
@@ -100,7 +100,7 @@ export class Exchanges {
     const { core } = this;
     const { tuning } = core;
     const doublings = Math.max(0, Math.ceil(Math.log2(core.size / SMALL_CLUSTER)));
-    const isAlone = core.roster.size === 0;
+    const isAlone = core.memberTable.size === 0;
     // Keep retrying until a seed replies, even if rumours have introduced some members.
     const isHasty = isAlone || this.isWaiting;
     this.nextAt = core.now + (isHasty ? tuning.joinTicks : tuning.exchangeTicks * (1 + doublings));
@@ -117,7 +117,7 @@ export class Exchanges {
   private pickGone(): { readonly id: MemberId | null; readonly address: string } | null {
     const { core } = this;
     const gone: { readonly id: MemberId | null; readonly address: string }[] = [];
-    for (const { id, status, meta } of core.roster.tombstones) {
+    for (const { id, status, meta } of core.memberTable.tombstones) {
       if (status === 'dead' && meta !== null) gone.push({ id, address: meta.address });
     }
     // While joining, use only the seeds. Members that start together would all report an empty
@@ -127,15 +127,16 @@ export class Exchanges {
     return gone[Math.floor(core.random() * gone.length)] ?? null;
   }
 
-  onExchange(from: MemberId, { wantsReply, facts }: Exchange): void {
+  onExchange(from: MemberId, { wantsReply, facts }: ExchangeMessage): void {
     const { core } = this;
     if (!wantsReply) {
       if (this.isWaiting) this.retryAfter(core.tuning.joinTicks);
       this.isWaiting = false;
       return;
     }
-    // Prefer the address in the request: the sender may be dead in our view, or not in the roster.
-    const own = facts.find(({ id }) => id === from)?.meta ?? core.roster.find(from)?.meta;
+    // Prefer the address in the request: the sender may be dead in our view, or not in the member
+    // table.
+    const own = facts.find(({ id }) => id === from)?.meta ?? core.memberTable.find(from)?.meta;
     if (own === undefined || own === null) return;
     if (this.repliesLeft === 0) {
       core.counters.refusedExchanges += 1;
@@ -151,7 +152,7 @@ export class Exchanges {
     let facts: Fact[] = [];
     let bytes = 0;
     const flush = (wants: boolean) => {
-      const message: Exchange = { type: 'exchange', wantsReply: wants, facts };
+      const message: ExchangeMessage = { type: 'exchange', wantsReply: wants, facts };
       core.output.sends.push({ to, address, message, stream: true });
       facts = [];
       bytes = 0;
@@ -167,8 +168,8 @@ export class Exchanges {
 
   private *allFacts(): Iterable<Fact> {
     const { core } = this;
-    for (const member of core.roster.members) yield core.factOf(member);
-    for (const { since, ...tombstone } of core.roster.tombstones) {
+    for (const member of core.memberTable.members) yield core.factOf(member);
+    for (const { since, ...tombstone } of core.memberTable.tombstones) {
       yield { ...tombstone, accuser: null, ageTicks: Math.max(0, core.now - since) };
     }
   }

@@ -1,5 +1,5 @@
 import { GOSSIP_CHUNK_BYTES, GOSSIP_FLOW_BYTES } from '../base/limits.ts';
-import type { Core } from './core.ts';
+import type { GossipState } from './core.ts';
 import type { LogTail } from './log-tail.ts';
 import type { MemberId } from './member.ts';
 import type { Have, Push, Want } from './messages.ts';
@@ -9,14 +9,14 @@ import type { Neighbour, Neighbours } from './neighbours.ts';
  * The sending side of the tree: pushes entries to the neighbours that it feeds, announces them to
  * the others, and answers requests.
  */
-export class Feeding {
-  private readonly core: Core;
+export class BroadcastSender {
+  private readonly core: GossipState;
   private readonly tail: LogTail;
   private readonly neighbours: Neighbours;
   /** The most neighbours to feed. A leader reserves its bandwidth for its voters. */
   fanoutMax: number;
 
-  constructor(core: Core, tail: LogTail, neighbours: Neighbours) {
+  constructor(core: GossipState, tail: LogTail, neighbours: Neighbours) {
     this.core = core;
     this.tail = tail;
     this.neighbours = neighbours;
@@ -48,7 +48,7 @@ export class Feeding {
       return false;
     }
     neighbour.feeds = true;
-    neighbour.told = slot;
+    neighbour.sentSlot = slot;
     neighbour.last = Math.max(neighbour.last, slot);
     this.feed(neighbour);
     return true;
@@ -58,30 +58,30 @@ export class Feeding {
   spread(): void {
     for (const neighbour of this.neighbours.all) {
       if (neighbour.feeds) this.feed(neighbour);
-      else this.sayInTime(neighbour);
+      else this.announceInTime(neighbour);
     }
   }
 
   /** Pushes the entries that the neighbour lacks, within the flow control window. */
   feed(neighbour: Neighbour): void {
     const { tail } = this;
-    while (neighbour.feeds && neighbour.told < tail.last) {
-      if (neighbour.told + 1 < tail.first) {
+    while (neighbour.feeds && neighbour.sentSlot < tail.last) {
+      if (neighbour.sentSlot + 1 < tail.first) {
         // Its next entry is no longer retained. Tell it, so that it asks another member.
         neighbour.feeds = false;
         this.say(neighbour);
         return;
       }
-      const { told, last } = neighbour;
-      if (told > last && tail.bytesFrom(last + 1, told) >= GOSSIP_FLOW_BYTES) return;
-      neighbour.told = this.push(neighbour.id, told + 1, true);
+      const { sentSlot, last } = neighbour;
+      if (sentSlot > last && tail.bytesFrom(last + 1, sentSlot) >= GOSSIP_FLOW_BYTES) return;
+      neighbour.sentSlot = this.push(neighbour.id, sentSlot + 1, true);
     }
   }
 
   /** Returns the last slot pushed. */
   private push(to: MemberId, slot: number, isFeed: boolean): number {
     const { core, tail } = this;
-    const member = core.roster.find(to);
+    const member = core.memberTable.find(to);
     const { entries, round } = tail.from(slot, GOSSIP_CHUNK_BYTES);
     if (member === undefined || entries.length === 0) return tail.last;
     const message: Push = { type: 'push', round, isFeed, entries };
@@ -112,9 +112,9 @@ export class Feeding {
   get dueAt(): number {
     const { digestTicks, haveTicks } = this.core.tuning;
     let dueAt = Number.POSITIVE_INFINITY;
-    for (const { saidAt, saidLast, feeds } of this.neighbours.all) {
-      const hasNews = !feeds && saidLast < this.tail.last;
-      dueAt = Math.min(dueAt, saidAt + (hasNews ? haveTicks : digestTicks));
+    for (const { announcedAt, announcedLast, feeds } of this.neighbours.all) {
+      const hasNews = !feeds && announcedLast < this.tail.last;
+      dueAt = Math.min(dueAt, announcedAt + (hasNews ? haveTicks : digestTicks));
     }
     return dueAt;
   }
@@ -122,26 +122,26 @@ export class Feeding {
   tick(): void {
     const { core } = this;
     for (const neighbour of this.neighbours.all) {
-      if (core.now - neighbour.saidAt >= core.tuning.digestTicks) this.say(neighbour);
-      else if (!neighbour.feeds) this.sayInTime(neighbour);
+      if (core.now - neighbour.announcedAt >= core.tuning.digestTicks) this.say(neighbour);
+      else if (!neighbour.feeds) this.announceInTime(neighbour);
     }
   }
 
-  private sayInTime(neighbour: Neighbour): void {
+  private announceInTime(neighbour: Neighbour): void {
     const { core, tail } = this;
-    if (neighbour.saidLast >= tail.last) return;
-    if (core.now - neighbour.saidAt >= core.tuning.haveTicks) this.say(neighbour);
+    if (neighbour.announcedLast >= tail.last) return;
+    if (core.now - neighbour.announcedAt >= core.tuning.haveTicks) this.say(neighbour);
   }
 
   say(neighbour: Neighbour): void {
-    neighbour.saidAt = this.core.now;
-    neighbour.saidLast = this.tail.last;
+    neighbour.announcedAt = this.core.now;
+    neighbour.announcedLast = this.tail.last;
     this.tell(neighbour.id, neighbour);
   }
 
   private tell(to: MemberId, neighbour: Neighbour | undefined): void {
     const { core, tail } = this;
-    const member = core.roster.find(to);
+    const member = core.memberTable.find(to);
     if (member === undefined) return;
     const message: Have = {
       type: 'have',

@@ -1,16 +1,21 @@
 import type { Anchor } from '../base/anchor.ts';
-import { Core, type Counters } from './core.ts';
-import type { Entry } from './entry.ts';
-import { Exchanges } from './exchanges.ts';
-import type { Member, MemberId, Meta } from './member.ts';
-import { Membership } from './membership.ts';
-import type { CarrierMessage, Message } from './messages.ts';
+import { type GossipCounters, GossipState } from './core.ts';
+import type { BroadcastEntry } from './entry.ts';
+import { AntiEntropy } from './exchanges.ts';
+import type { GossipMember, MemberId, Meta } from './member.ts';
+import { MembershipUpdater } from './membership.ts';
+import type { CarrierMessage, GossipMessage } from './messages.ts';
 import type { GossipOptions } from './options.ts';
-import { emptyOutput, type MemberRow, NOTHING, type Output } from './output.ts';
-import { Prober } from './prober.ts';
-import { Tree } from './tree.ts';
+import {
+  emptyGossipOutput,
+  type GossipOutput,
+  type MemberRow,
+  NO_GOSSIP_OUTPUT,
+} from './output.ts';
+import { FailureDetector } from './prober.ts';
+import { BroadcastTree } from './tree.ts';
 
-export type { GossipOptions, Tuning } from './options.ts';
+export type { GossipOptions, GossipTuning } from './options.ts';
 
 /**
  * One member's gossip state machine: membership, and log broadcast to dynamic observers. It takes
@@ -18,18 +23,18 @@ export type { GossipOptions, Tuning } from './options.ts';
  * randomness of its own. Its view is advisory. `README.md` has the messages and invariants.
  */
 export class Gossip {
-  private readonly core: Core;
-  private readonly membership: Membership;
-  private readonly prober: Prober;
-  private readonly exchanges: Exchanges;
-  private readonly tree: Tree;
+  private readonly core: GossipState;
+  private readonly membership: MembershipUpdater;
+  private readonly prober: FailureDetector;
+  private readonly exchanges: AntiEntropy;
+  private readonly tree: BroadcastTree;
 
   constructor(options: GossipOptions) {
-    this.core = new Core(options);
-    this.membership = new Membership(this.core);
-    this.prober = new Prober(this.core, this.membership, options.probeBase ?? 0);
-    this.exchanges = new Exchanges(this.core);
-    this.tree = new Tree(this.core);
+    this.core = new GossipState(options);
+    this.membership = new MembershipUpdater(this.core);
+    this.prober = new FailureDetector(this.core, this.membership, options.probeBase ?? 0);
+    this.exchanges = new AntiEntropy(this.core);
+    this.tree = new BroadcastTree(this.core);
     this.membership.onArrival = (member) => this.prober.arrived(member);
     this.membership.onDeparture = (id) => this.tree.departed(id);
   }
@@ -52,8 +57,8 @@ export class Gossip {
   }
 
   /** The other live members, including suspected ones. */
-  get members(): Iterable<Member> {
-    return this.core.roster.members;
+  get members(): Iterable<GossipMember> {
+    return this.core.memberTable.members;
   }
 
   /** All known members, including dead and departed ones, with this one first. */
@@ -62,7 +67,7 @@ export class Gossip {
     const { id, status, incarnation, meta } = core.ownFact();
     return [
       { id, status, incarnation, meta },
-      ...[...core.roster.members, ...core.roster.tombstones].map((each) => ({
+      ...[...core.memberTable.members, ...core.memberTable.tombstones].map((each) => ({
         id: each.id,
         status: each.status,
         incarnation: each.incarnation,
@@ -71,8 +76,8 @@ export class Gossip {
     ];
   }
 
-  find(id: MemberId): Member | undefined {
-    return this.core.roster.find(id);
+  find(id: MemberId): GossipMember | undefined {
+    return this.core.memberTable.find(id);
   }
 
   /** 0 is healthy. A higher score makes this member wait longer before it suspects others. */
@@ -80,7 +85,7 @@ export class Gossip {
     return this.core.health.value;
   }
 
-  get counters(): Readonly<Counters> {
+  get counters(): Readonly<GossipCounters> {
     return this.core.counters;
   }
 
@@ -129,7 +134,7 @@ export class Gossip {
     core.isLeaving = true;
     core.rumours.put(core.ownFact());
     this.tree.neighbours.leave();
-    this.tellRumours();
+    this.sendRumours();
   }
 
   setMeta(meta: Meta): void {
@@ -154,7 +159,7 @@ export class Gossip {
   }
 
   /** Publishes decided entries that this member already has. */
-  announce(entries: readonly Entry[]): void {
+  announce(entries: readonly BroadcastEntry[]): void {
     this.tree.announce(entries);
   }
 
@@ -169,7 +174,7 @@ export class Gossip {
   }
 
   /** `address` is a packet's source, or null for a message from a stream. */
-  receive(from: MemberId, message: Message, address: string | null): void {
+  receive(from: MemberId, message: GossipMessage, address: string | null): void {
     // Ignore our own messages, which return if an address is shared or reflects packets.
     if (from === this.core.id) return;
     this.core.heardAt = this.core.now;
@@ -181,7 +186,7 @@ export class Gossip {
     const { core } = this;
     core.now += 1;
     this.membership.tick();
-    if (core.isDue(core.tuning.rumourTicks)) this.tellRumours();
+    if (core.isDue(core.tuning.rumourTicks)) this.sendRumours();
     if (!core.isLeaving) {
       core.tickMeta();
       this.prober.tick();
@@ -225,12 +230,12 @@ export class Gossip {
     this.exchanges.join(seeds);
   }
 
-  drain(): Output {
+  drain(): GossipOutput {
     const { output } = this.core;
     const { sends, changes, deliveries, fetchFrom } = output;
     const isEmpty = sends.length === 0 && changes.length === 0 && deliveries.length === 0;
-    if (isEmpty && fetchFrom === null) return NOTHING;
-    this.core.output = emptyOutput();
+    if (isEmpty && fetchFrom === null) return NO_GOSSIP_OUTPUT;
+    this.core.output = emptyGossipOutput();
     return output;
   }
 
@@ -261,7 +266,7 @@ export class Gossip {
   /**
    * Sends pending rumours without waiting for a probe. Load and progress alone go to one member.
    */
-  private tellRumours(): void {
+  private sendRumours(): void {
     const { core } = this;
     const fanout = core.rumours.size > 0 ? core.tuning.rumourFanout : 1;
     if (core.rumours.size + core.passing.size === 0) return;

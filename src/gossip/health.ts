@@ -2,7 +2,7 @@
  * Lifeguard's local health multiplier (section IV-A); 0 is healthy. A member that misses expected
  * replies is more likely slow itself, so it waits longer before it suspects others.
  */
-export class Health {
+export class LocalHealthMultiplier {
   private readonly max: number;
   private score = 0;
 

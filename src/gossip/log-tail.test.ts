@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { NO_HASH } from '../paxos/testing/chain.ts';
-import type { Entry } from './entry.ts';
+import type { BroadcastEntry } from './entry.ts';
 import { LogTail, TAIL_LIMITS } from './log-tail.ts';
 import { someLog } from './testing/lone.ts';
 
 const log = someLog(20, 100);
-const at = (slot: number): Entry => log[slot - 1] as Entry;
+const at = (slot: number): BroadcastEntry => log[slot - 1] as BroadcastEntry;
 
-function tail(limits = {}, isGenuine: (entry: Entry) => boolean = () => true): LogTail {
-  return new LogTail({ slot: 0, hash: NO_HASH }, isGenuine, { ...TAIL_LIMITS, ...limits });
+function tail(limits = {}, hasValidHash: (entry: BroadcastEntry) => boolean = () => true): LogTail {
+  return new LogTail({ slot: 0, hash: NO_HASH }, hasValidHash, { ...TAIL_LIMITS, ...limits });
 }
 
 describe('the tail of the log', () => {

@@ -6,7 +6,7 @@ import {
   GOSSIP_WINDOW_BYTES,
   GOSSIP_WINDOW_SLOTS,
 } from '../base/limits.ts';
-import type { Entry } from './entry.ts';
+import type { BroadcastEntry } from './entry.ts';
 
 export interface TailLimits {
   readonly windowBytes: number;
@@ -23,10 +23,10 @@ export const TAIL_LIMITS: TailLimits = {
 };
 
 /** The result of offering an entry. `foreign` means that its hash or predecessor does not match. */
-export type Verdict = 'next' | 'ahead' | 'old' | 'foreign' | 'full';
+export type TailVerdict = 'next' | 'ahead' | 'old' | 'foreign' | 'full';
 
 interface Held {
-  readonly entry: Entry;
+  readonly entry: BroadcastEntry;
   /** The hops from a root to this member. */
   readonly round: number;
   /** The cumulative size of the bodies, up to and including this one. */
@@ -39,10 +39,10 @@ interface Held {
  * decided one.
  */
 export class LogTail {
-  private readonly isGenuine: (entry: Entry) => boolean;
+  private readonly hasValidHash: (entry: BroadcastEntry) => boolean;
   private readonly limits: TailLimits;
   private readonly held = new Map<number, Held>();
-  private readonly early = new Map<number, Entry>();
+  private readonly early = new Map<number, BroadcastEntry>();
   private earlyBytes = 0;
   private end: Anchor;
   private firstSlot: number;
@@ -50,10 +50,10 @@ export class LogTail {
 
   constructor(
     anchor: Anchor,
-    isGenuine: (entry: Entry) => boolean,
+    hasValidHash: (entry: BroadcastEntry) => boolean,
     limits: TailLimits = TAIL_LIMITS,
   ) {
-    this.isGenuine = isGenuine;
+    this.hasValidHash = hasValidHash;
     this.limits = limits;
     this.end = anchor;
     this.firstSlot = anchor.slot + 1;
@@ -96,7 +96,7 @@ export class LogTail {
     for (const slot of this.early.keys()) if (slot <= anchor.slot) this.dropEarly(slot);
   }
 
-  offer(entry: Entry, round: number): Verdict {
+  offer(entry: BroadcastEntry, round: number): TailVerdict {
     if (entry.slot <= this.end.slot) return 'old';
     if (entry.slot > this.end.slot + 1) return this.keepEarly(entry);
     if (!this.follows(entry)) return 'foreign';
@@ -105,8 +105,8 @@ export class LogTail {
   }
 
   /** Appends the out-of-order entries that are now next. Drops one that does not match. */
-  absorb(round: number): Entry[] {
-    const taken: Entry[] = [];
+  absorb(round: number): BroadcastEntry[] {
+    const taken: BroadcastEntry[] = [];
     for (;;) {
       const entry = this.early.get(this.end.slot + 1);
       if (entry === undefined) return taken;
@@ -118,7 +118,7 @@ export class LogTail {
   }
 
   /** Appends without verification, for entries known to be decided. */
-  append(entry: Entry, round: number): void {
+  append(entry: BroadcastEntry, round: number): void {
     const { windowBytes, windowSlots } = this.limits;
     this.dropEarly(entry.slot);
     this.bytes += entry.body.length;
@@ -133,7 +133,7 @@ export class LogTail {
     }
   }
 
-  isNext(entry: Entry): boolean {
+  isNext(entry: BroadcastEntry): boolean {
     const { slot, hash } = this.end;
     return entry.slot === slot + 1 && equalBytes(entry.previous, 0, hash, 0, hash.length);
   }
@@ -147,8 +147,11 @@ export class LogTail {
   }
 
   /** Entries from `slot` on: about `bytesMax`, and at least one. */
-  from(slot: number, bytesMax: number): { readonly entries: Entry[]; readonly round: number } {
-    const entries: Entry[] = [];
+  from(
+    slot: number,
+    bytesMax: number,
+  ): { readonly entries: BroadcastEntry[]; readonly round: number } {
+    const entries: BroadcastEntry[] = [];
     let bytes = 0;
     let round = 0;
     for (let at = slot; at <= this.end.slot && bytes < bytesMax; at++) {
@@ -161,11 +164,11 @@ export class LogTail {
     return { entries, round };
   }
 
-  private follows(entry: Entry): boolean {
-    return this.isNext(entry) && this.isGenuine(entry);
+  private follows(entry: BroadcastEntry): boolean {
+    return this.isNext(entry) && this.hasValidHash(entry);
   }
 
-  private keepEarly(entry: Entry): Verdict {
+  private keepEarly(entry: BroadcastEntry): TailVerdict {
     const { aheadBytes, aheadSlots } = this.limits;
     if (this.early.has(entry.slot)) return 'old';
     if (this.early.size >= aheadSlots) return 'full';
@@ -182,6 +185,6 @@ export class LogTail {
 }
 
 /** Copies an entry, whose fields are views that would pin a much larger frame. */
-function copyOf({ slot, previous, hash, body }: Entry): Entry {
+function copyOf({ slot, previous, hash, body }: BroadcastEntry): BroadcastEntry {
   return { slot, previous: previous.slice(), hash: hash.slice(), body: body.slice() };
 }

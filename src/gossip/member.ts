@@ -4,15 +4,15 @@ export type MemberId = string;
 /** Within one incarnation, a later status in this list overrides an earlier one. */
 export const STATUSES = ['alive', 'suspect', 'dead', 'left'] as const;
 
-export type Status = (typeof STATUSES)[number];
+export type MemberStatus = (typeof STATUSES)[number];
 
 export const ROLES = ['voter', 'observer'] as const;
 
-export type Role = (typeof ROLES)[number];
+export type GossipMemberRole = (typeof ROLES)[number];
 
 /** A member's self-reported metadata. It is advisory: no replicated state may depend on it. */
 export interface Meta {
-  readonly role: Role;
+  readonly role: GossipMemberRole;
   /** The id in zoo.cfg; 0 for those that have none, and 2^31 for server 0. */
   readonly serverId: number;
   /** Its gossip address for packets and streams: `host:port`. */
@@ -47,7 +47,7 @@ export interface MetaVersion {
 /** A statement about one member, as it is sent. */
 export interface Fact extends MetaVersion {
   readonly id: MemberId;
-  readonly status: Status;
+  readonly status: MemberStatus;
   readonly incarnation: number;
   /** Null if only the status is news. Never null for `alive`, which can introduce the member. */
   readonly meta: Meta | null;
@@ -58,9 +58,9 @@ export interface Fact extends MetaVersion {
 }
 
 /** A member that is alive, or suspected. */
-export interface Member extends MetaVersion {
+export interface GossipMember extends MetaVersion {
   readonly id: MemberId;
-  readonly status: Status;
+  readonly status: MemberStatus;
   readonly incarnation: number;
   readonly meta: Meta;
 }
@@ -71,8 +71,8 @@ export function isNewerMeta(a: MetaVersion, b: MetaVersion): boolean {
 
 /** Whether `a` overrides `b`. This is a total order, so all views converge. */
 export function overrules(
-  a: { readonly incarnation: number; readonly status: Status },
-  b: { readonly incarnation: number; readonly status: Status },
+  a: { readonly incarnation: number; readonly status: MemberStatus },
+  b: { readonly incarnation: number; readonly status: MemberStatus },
 ): boolean {
   if (a.incarnation !== b.incarnation) return a.incarnation > b.incarnation;
   return STATUSES.indexOf(a.status) > STATUSES.indexOf(b.status);

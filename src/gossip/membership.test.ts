@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { GOSSIP_MEMBERS_MAX, GOSSIP_TOMBSTONES_MAX } from '../base/limits.ts';
 import { type Fact, STATUSES } from './member.ts';
-import { TUNING } from './options.ts';
-import { aliveFact, Lone, statusFact } from './testing/lone.ts';
+import { GOSSIP_TUNING } from './options.ts';
+import { aliveFact, SingleNodeHarness, statusFact } from './testing/lone.ts';
 import { idOf, metaOf } from './testing/world.ts';
 
 const rumours = (...facts: Fact[]) => ({ type: 'rumours', facts }) as const;
@@ -11,13 +11,13 @@ const rumours = (...facts: Fact[]) => ({ type: 'rumours', facts }) as const;
 /** SWIM 4.2: the precedence of facts. */
 describe('a member', () => {
   it('joins when it is heard of, alive', () => {
-    const lone = new Lone().hears(rumours(aliveFact(2)));
+    const lone = new SingleNodeHarness().hears(rumours(aliveFact(2)));
     expect(lone.statusOf(2)).toBe('alive 1');
     expect(lone.changes).toMatchObject([{ kind: 'joined', id: idOf(2) }]);
   });
 
   it('that is suspected is cleared by a higher incarnation, not by the same', () => {
-    const lone = new Lone().knows(1, 2, 3).hears(rumours(statusFact(2, 'suspect')));
+    const lone = new SingleNodeHarness().knows(1, 2, 3).hears(rumours(statusFact(2, 'suspect')));
     expect(lone.statusOf(2)).toBe('suspect 1');
     expect(lone.hears(rumours(aliveFact(2, 1))).statusOf(2)).toBe('suspect 1');
     expect(lone.hears(rumours(aliveFact(2, 2))).statusOf(2)).toBe('alive 2');
@@ -25,23 +25,23 @@ describe('a member', () => {
   });
 
   it('is not suspected again by news of an earlier incarnation', () => {
-    const lone = new Lone().knows(1).hears(rumours(aliveFact(2, 5)));
+    const lone = new SingleNodeHarness().knows(1).hears(rumours(aliveFact(2, 5)));
     expect(lone.hears(rumours(statusFact(2, 'suspect', 4))).statusOf(2)).toBe('alive 5');
     expect(lone.hears(rumours(statusFact(2, 'dead', 4))).statusOf(2)).toBe('alive 5');
   });
 
   it('that is dead returns only with a higher incarnation', () => {
-    const lone = new Lone().knows(1, 2).hears(rumours(statusFact(2, 'dead', 3)));
+    const lone = new SingleNodeHarness().knows(1, 2).hears(rumours(statusFact(2, 'dead', 3)));
     expect(lone.statusOf(2)).toBe('dead 3');
     expect(lone.hears(rumours(aliveFact(2, 3))).statusOf(2)).toBe('dead 3');
     expect(lone.hears(rumours(aliveFact(2, 4))).statusOf(2)).toBe('alive 4');
   });
 
   it('that left is distinguished from one that died, in either order of facts', () => {
-    const died = new Lone()
+    const died = new SingleNodeHarness()
       .knows(1, 2)
       .hears(rumours(statusFact(2, 'dead'), statusFact(2, 'left')));
-    const left = new Lone()
+    const left = new SingleNodeHarness()
       .knows(1, 2)
       .hears(rumours(statusFact(2, 'left'), statusFact(2, 'dead')));
     expect([died.statusOf(2), left.statusOf(2)]).toEqual(['left 1', 'left 1']);
@@ -49,7 +49,7 @@ describe('a member', () => {
 
   it('keeps its latest metadata, whatever its status', () => {
     const newer = { ...aliveFact(2, 1, 7), meta: { ...metaOf(2, 'observer'), load: 500 } };
-    const lone = new Lone().knows(1).hears(rumours(newer));
+    const lone = new SingleNodeHarness().knows(1).hears(rumours(newer));
     lone.hears(rumours(aliveFact(2, 1, 6), statusFact(2, 'suspect')));
     expect(lone.gossip.find(idOf(2))).toMatchObject({ status: 'suspect', meta: { load: 500 } });
     const again = { ...aliveFact(2, 1, 8), meta: { ...metaOf(2, 'observer'), load: 600 } };
@@ -79,7 +79,7 @@ describe('a member', () => {
     fc.assert(
       fc.property(orders, ([first, second]) => {
         const heard = (some: Fact[]) =>
-          new Lone().hears(rumours(aliveFact(2), ...some)).statusOf(2);
+          new SingleNodeHarness().hears(rumours(aliveFact(2), ...some)).statusOf(2);
         expect(heard(second)).toBe(heard(first));
       }),
     );
@@ -88,7 +88,7 @@ describe('a member', () => {
 
 describe('a member that is accused itself', () => {
   it('raises its incarnation above the accusation and announces that', () => {
-    const lone = new Lone().knows(1, 2);
+    const lone = new SingleNodeHarness().knows(1, 2);
     lone.said();
     lone.hears(rumours(statusFact(0, 'suspect', 1)));
     expect(lone.gossip.incarnation).toBe(2);
@@ -101,12 +101,12 @@ describe('a member that is accused itself', () => {
   });
 
   it('worsens its own health score', () => {
-    const lone = new Lone().knows(1).hears(rumours(statusFact(0, 'suspect', 1)));
+    const lone = new SingleNodeHarness().knows(1).hears(rumours(statusFact(0, 'suspect', 1)));
     expect(lone.gossip.healthScore).toBe(1);
   });
 
   it('answers an accusation that it has refuted, without raising its incarnation', () => {
-    const lone = new Lone().knows(1, 2).hears(rumours(statusFact(0, 'dead', 4)));
+    const lone = new SingleNodeHarness().knows(1, 2).hears(rumours(statusFact(0, 'dead', 4)));
     expect(lone.gossip.incarnation).toBe(5);
     lone.said();
     lone.hears(rumours(statusFact(0, 'suspect', 4)), 2);
@@ -116,7 +116,7 @@ describe('a member that is accused itself', () => {
 
   it('overrides the incarnation and metadata of an earlier run', () => {
     const earlier = { ...aliveFact(0, 9, 30), life: 7 };
-    const lone = new Lone().knows(1).hears(rumours(earlier));
+    const lone = new SingleNodeHarness().knows(1).hears(rumours(earlier));
     expect(lone.gossip.incarnation).toBe(10);
     const own = lone.said().flatMap(({ message }) => ('facts' in message ? message.facts : []));
     lone.ticks(4);
@@ -125,7 +125,7 @@ describe('a member that is accused itself', () => {
   });
 
   it('does not answer when it is leaving', () => {
-    const lone = new Lone().knows(1).acts((gossip) => gossip.leave());
+    const lone = new SingleNodeHarness().knows(1).acts((gossip) => gossip.leave());
     lone.hears(rumours(statusFact(0, 'left', 1)));
     expect(lone.gossip.incarnation).toBe(1);
   });
@@ -133,12 +133,12 @@ describe('a member that is accused itself', () => {
 
 /** Lifeguard, section IV-B: LHA-Suspicion. */
 describe('a suspicion', () => {
-  const shortest = TUNING.suspicionFactor * TUNING.probeTicks;
+  const shortest = GOSSIP_TUNING.suspicionFactor * GOSSIP_TUNING.probeTicks;
   const others = [1, 2, 3, 4, 5, 6, 7, 8];
 
   it('lasts long without confirmations, and shrinks with independent accusers', () => {
     const at = (accusers: number[]) => {
-      const lone = new Lone({ probeTimeoutTicks: 1_000_000 }).knows(...others);
+      const lone = new SingleNodeHarness({ probeTimeoutTicks: 1_000_000 }).knows(...others);
       for (const accuser of accusers) lone.hears(rumours(statusFact(8, 'suspect', 1, accuser)));
       let ticks = 0;
       while (!lone.statusOf(8).startsWith('dead') && ticks < 10_000) {
@@ -155,7 +155,7 @@ describe('a suspicion', () => {
   });
 
   it('is gossiped again for each new accuser that counts', () => {
-    const lone = new Lone().knows(...others).ticks(4);
+    const lone = new SingleNodeHarness().knows(...others).ticks(4);
     lone.said();
     for (const accuser of [1, 2, 3, 4, 5, 6]) {
       lone.hears(rumours(statusFact(8, 'suspect', 1, accuser))).ticks(4);
@@ -171,7 +171,7 @@ describe('a suspicion', () => {
 
 describe('the dead', () => {
   it('are forgotten after a while', () => {
-    const lone = new Lone({ tombstoneTicks: 300 })
+    const lone = new SingleNodeHarness({ tombstoneTicks: 300 })
       .knows(1, 2)
       .hears(rumours(statusFact(2, 'dead')));
     lone.ticks(250);
@@ -182,7 +182,7 @@ describe('the dead', () => {
   });
 
   it('keep the age that the sender reports, so that no tombstone circulates forever', () => {
-    const lone = new Lone({ tombstoneTicks: 300 }).knows(1);
+    const lone = new SingleNodeHarness({ tombstoneTicks: 300 }).knows(1);
     lone.hears(rumours({ ...statusFact(2, 'dead'), ageTicks: 299 }));
     expect(lone.statusOf(2)).toBe('dead 1');
     expect(lone.ticks(100).statusOf(2)).toBe('unknown');
@@ -192,13 +192,13 @@ describe('the dead', () => {
   });
 
   it('of the other side of a partition are only suspected at first', () => {
-    const lone = new Lone().knows(1, 2);
+    const lone = new SingleNodeHarness().knows(1, 2);
     lone.hears({ type: 'exchange', wantsReply: false, facts: [statusFact(2, 'dead')] });
     expect(lone.statusOf(2)).toBe('suspect 1');
   });
 
   it('are bounded in number', () => {
-    const lone = new Lone();
+    const lone = new SingleNodeHarness();
     for (let i = 1; i <= GOSSIP_TOMBSTONES_MAX + 10; i++)
       lone.hears(rumours(statusFact(i, 'dead')));
     expect(lone.gossip.rows.length).toBe(GOSSIP_TOMBSTONES_MAX + 1);
@@ -210,8 +210,8 @@ describe('the dead', () => {
 describe('an implausibly high incarnation', () => {
   const highest = 2 ** 52 - 1;
 
-  function timely(max = () => 1_000): Lone {
-    return new Lone().knows(1, 2).acts((gossip) => gossip.limitIncarnations(max));
+  function timely(max = () => 1_000): SingleNodeHarness {
+    return new SingleNodeHarness().knows(1, 2).acts((gossip) => gossip.limitIncarnations(max));
   }
 
   it('is ignored and counted, for any member', () => {
@@ -237,13 +237,15 @@ describe('an implausibly high incarnation', () => {
 
 describe('members', () => {
   it('are bounded in number, and the rejected ones are counted', () => {
-    const lone = new Lone().knows(...Array.from({ length: GOSSIP_MEMBERS_MAX }, (_, i) => i + 1));
+    const lone = new SingleNodeHarness().knows(
+      ...Array.from({ length: GOSSIP_MEMBERS_MAX }, (_, i) => i + 1),
+    );
     expect(lone.gossip.size).toBe(GOSSIP_MEMBERS_MAX);
     expect(lone.gossip.counters.refusedMembers).toBe(1);
   });
 
   it('are all forgotten after a stall longer than tombstones last', () => {
-    const lone = new Lone({ tombstoneTicks: 300 }).knows(1, 2);
+    const lone = new SingleNodeHarness({ tombstoneTicks: 300 }).knows(1, 2);
     lone.acts((gossip) => gossip.stalled(299));
     expect(lone.gossip.size).toBe(3);
     lone.said();

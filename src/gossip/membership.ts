@@ -1,9 +1,9 @@
-import type { Core } from './core.ts';
+import type { GossipState } from './core.ts';
 import {
   type Fact,
+  type GossipMember,
   isNewerMeta,
   isPassingChange,
-  type Member,
   type MemberId,
   type MetaVersion,
   overrules,
@@ -15,22 +15,22 @@ type Said = Pick<Fact, 'life' | 'counter' | 'meta'>;
 const REAP_EVERY_TICKS = 100;
 
 /**
- * Merges facts into the roster. A member's facts are ordered by incarnation, then by alive <
+ * Merges facts into the member table. A member's facts are ordered by incarnation, then by alive <
  * suspect < dead < left, and the highest wins. Members that received the same facts therefore have
  * the same view, whatever the order.
  */
-export class Membership {
-  private readonly core: Core;
+export class MembershipUpdater {
+  private readonly core: GossipState;
   /**
    * No suspicion ends before this tick. Checking hundreds on every tick would dominate the cost.
    */
   private nextEnd = 0;
   /** Called for each member that becomes live. */
-  onArrival: (member: Member) => void = () => {};
+  onArrival: (member: GossipMember) => void = () => {};
   /** Called for each member that dies, leaves or is forgotten. */
   onDeparture: (id: MemberId) => void = () => {};
 
-  constructor(core: Core) {
+  constructor(core: GossipState) {
     this.core = core;
   }
 
@@ -43,19 +43,19 @@ export class Membership {
     }
     // The sender's fact about itself is treated as news, even in an exchange.
     const inBulk = bulk && fact.id !== from;
-    if (fact.id === core.id) this.hearOfMyself(fact, from);
-    else if (fact.status === 'alive') this.hearAlive(fact, inBulk);
-    else if (fact.status === 'suspect') this.hearSuspect(fact, inBulk);
-    else this.hearDead(fact, from, inBulk);
+    if (fact.id === core.id) this.receiveAboutSelf(fact, from);
+    else if (fact.status === 'alive') this.receiveAlive(fact, inBulk);
+    else if (fact.status === 'suspect') this.receiveSuspect(fact, inBulk);
+    else this.receiveDead(fact, from, inBulk);
   }
 
   /** Suspects a member after our own probe has failed. */
-  accuse(member: Member): void {
+  accuse(member: GossipMember): void {
     const { core } = this;
     const { id, incarnation, life, counter } = member;
     const status = 'suspect';
     const accuser = core.id;
-    this.hearSuspect(
+    this.receiveSuspect(
       { id, status, incarnation, life, counter, meta: null, accuser, ageTicks: 0 },
       false,
     );
@@ -69,7 +69,9 @@ export class Membership {
     const { core } = this;
     if (core.now >= this.nextEnd) this.endSuspicions();
     if (core.isDue(REAP_EVERY_TICKS)) {
-      for (const { id, incarnation } of core.roster.reap(core.now - core.tuning.tombstoneTicks)) {
+      for (const { id, incarnation } of core.memberTable.reap(
+        core.now - core.tuning.tombstoneTicks,
+      )) {
         core.rumours.drop(id);
         core.passing.drop(id);
         core.change('forgotten', id, incarnation);
@@ -93,8 +95,8 @@ export class Membership {
   /** Forgets all members, because the view is too old to be passed on. */
   forgetAll(): void {
     const { core } = this;
-    const known = [...core.roster.members];
-    core.roster.clear();
+    const known = [...core.memberTable.members];
+    core.memberTable.clear();
     core.suspicions.clear();
     core.rumours.clear();
     core.passing.clear();
@@ -106,7 +108,7 @@ export class Membership {
   }
 
   /** Only a member itself refutes an accusation and raises its incarnation. */
-  private hearOfMyself(fact: Fact, from: MemberId | null): void {
+  private receiveAboutSelf(fact: Fact, from: MemberId | null): void {
     const { core } = this;
     if (core.isLeaving) return;
     if (fact.status === 'alive') {
@@ -119,37 +121,37 @@ export class Membership {
       core.refute(fact);
     }
     // Answer the sender directly: it has missed the refutation, and may be the last to have.
-    const accuser = from === null ? undefined : core.roster.find(from);
+    const accuser = from === null ? undefined : core.memberTable.find(from);
     if (accuser === undefined) return;
     core.carry(accuser.id, accuser.meta.address, { type: 'rumours', facts: [core.ownFact()] });
   }
 
-  private hearAlive(fact: Fact, inBulk: boolean): void {
+  private receiveAlive(fact: Fact, inBulk: boolean): void {
     const { core } = this;
     const { id } = fact;
-    const tombstone = core.roster.tombstone(id);
+    const tombstone = core.memberTable.tombstone(id);
     if (tombstone !== undefined && fact.incarnation <= tombstone.incarnation) return;
-    const known = core.roster.find(id);
+    const known = core.memberTable.find(id);
     if (known === undefined) {
       this.arrive(fact, inBulk);
       return;
     }
     if (isNewerMeta(fact, known)) this.takeMeta(known, fact);
     if (fact.incarnation <= known.incarnation) return;
-    const member = core.roster.find(id) as Member;
-    core.roster.put({ ...member, status: 'alive', incarnation: fact.incarnation });
+    const member = core.memberTable.find(id) as GossipMember;
+    core.memberTable.put({ ...member, status: 'alive', incarnation: fact.incarnation });
     core.suspicions.delete(id);
-    core.rumours.put(core.factOf(core.roster.find(id) as Member));
+    core.rumours.put(core.factOf(core.memberTable.find(id) as GossipMember));
     if (known.status === 'suspect') core.change('cleared', id, fact.incarnation);
   }
 
   /** Metadata is merged independently of status. */
-  private takeMeta(known: Member, fact: Fact): void {
+  private takeMeta(known: GossipMember, fact: Fact): void {
     const { core } = this;
     const { meta, life, counter } = fact;
     if (meta === null) return;
-    core.roster.put({ ...known, meta, life, counter });
-    const member = core.roster.find(known.id) as Member;
+    core.memberTable.put({ ...known, meta, life, counter });
+    const member = core.memberTable.find(known.id) as GossipMember;
     // A suspicion carries no metadata, so a suspect's update waits for the next exchange.
     const rumours = isPassingChange(known.meta, meta) ? core.passing : core.rumours;
     if (known.status === 'alive') rumours.put(core.factOf(member));
@@ -160,12 +162,12 @@ export class Membership {
     const { core } = this;
     const { id, incarnation, life, counter, meta } = fact;
     if (meta === null) return;
-    if (core.roster.isFull) {
+    if (core.memberTable.isFull) {
       core.counters.refusedMembers += 1;
       return;
     }
-    const member: Member = { id, status: 'alive', incarnation, life, counter, meta };
-    core.roster.put(member);
+    const member: GossipMember = { id, status: 'alive', incarnation, life, counter, meta };
+    core.memberTable.put(member);
     // A newcomer does not gossip the members from its first exchange, which the others know.
     if (!inBulk || !this.isNewcomer) core.rumours.put(core.factOf(member));
     core.change('joined', id, incarnation);
@@ -176,15 +178,15 @@ export class Membership {
     return this.core.now < 5 * this.core.tuning.joinTicks;
   }
 
-  private hearSuspect(fact: Fact, inBulk: boolean): void {
+  private receiveSuspect(fact: Fact, inBulk: boolean): void {
     const { core } = this;
     const { id, incarnation } = fact;
-    const tombstone = core.roster.tombstone(id);
+    const tombstone = core.memberTable.tombstone(id);
     if (tombstone !== undefined && incarnation <= tombstone.incarnation) return;
     // A suspicion above the tombstone's incarnation means that the member has come back.
     const life = fact.meta === null && tombstone !== undefined ? tombstone : fact;
-    if (core.roster.find(id) === undefined) this.arrive({ ...fact, ...partOf(life) }, inBulk);
-    const known = core.roster.find(id);
+    if (core.memberTable.find(id) === undefined) this.arrive({ ...fact, ...partOf(life) }, inBulk);
+    const known = core.memberTable.find(id);
     if (known === undefined || incarnation < known.incarnation) return;
     const accuser = fact.accuser ?? core.id;
     const suspicion = core.suspicions.get(id);
@@ -192,18 +194,18 @@ export class Membership {
       // Lifeguard gossips confirmations too, so that every member's timeout shrinks.
       if (!suspicion.confirm(accuser)) return;
       this.nextEnd = Math.min(this.nextEnd, suspicion.deadline);
-      this.tellSuspicion(known, accuser);
+      this.announceSuspicion(known, accuser);
       return;
     }
-    core.roster.put({ ...known, status: 'suspect', incarnation });
+    core.memberTable.put({ ...known, status: 'suspect', incarnation });
     const begun = this.suspicionOf(accuser);
     core.suspicions.set(id, begun);
     this.nextEnd = Math.min(this.nextEnd, begun.deadline);
-    this.tellSuspicion(core.roster.find(id) as Member, accuser);
+    this.announceSuspicion(core.memberTable.find(id) as GossipMember, accuser);
     if (suspicion === undefined) core.change('suspected', id, incarnation);
   }
 
-  private tellSuspicion(member: Member, accuser: MemberId): void {
+  private announceSuspicion(member: GossipMember, accuser: MemberId): void {
     this.core.rumours.put({ ...member, status: 'suspect', meta: null, accuser, ageTicks: 0 });
   }
 
@@ -214,11 +216,11 @@ export class Membership {
     return new Suspicion(accuser, now, minTicks, minTicks * tuning.suspicionMaxFactor, wanted);
   }
 
-  private hearDead(fact: Fact, from: MemberId | null, inBulk: boolean): void {
+  private receiveDead(fact: Fact, from: MemberId | null, inBulk: boolean): void {
     const { core } = this;
     if (fact.ageTicks >= core.tuning.tombstoneTicks) return;
-    const known = core.roster.find(fact.id);
-    const tombstone = core.roster.tombstone(fact.id);
+    const known = core.memberTable.find(fact.id);
+    const tombstone = core.memberTable.tombstone(fact.id);
     if (known === undefined) {
       if (tombstone === undefined || overrules(fact, tombstone)) this.bury(fact, fact);
       return;
@@ -227,7 +229,7 @@ export class Membership {
     if (fact.status === 'dead' && inBulk && from !== null) {
       // The sides of a healed partition consider each other dead. Only suspect the member, so that
       // it has time to refute. Otherwise the first exchange would mark all members dead.
-      this.hearSuspect({ ...fact, status: 'suspect', meta: null, accuser: from }, inBulk);
+      this.receiveSuspect({ ...fact, status: 'suspect', meta: null, accuser: from }, inBulk);
       return;
     }
     this.depart(known, fact);
@@ -235,13 +237,13 @@ export class Membership {
 
   private declareDead(id: MemberId): void {
     const { core } = this;
-    const known = core.roster.find(id);
+    const known = core.memberTable.find(id);
     core.suspicions.delete(id);
     if (known === undefined) return;
     this.depart(known, { ...core.factOf(known), status: 'dead', accuser: null });
   }
 
-  private depart(known: Member, fact: Fact): void {
+  private depart(known: GossipMember, fact: Fact): void {
     const { core } = this;
     core.suspicions.delete(known.id);
     core.passing.drop(known.id);
@@ -265,13 +267,13 @@ export class Membership {
     const { core } = this;
     const { id, incarnation, meta } = fact;
     const status = fact.status === 'left' ? 'left' : 'dead';
-    core.roster.bury({
+    core.memberTable.bury({
       id,
       status,
       incarnation,
       life,
       counter,
-      meta: meta ?? core.roster.tombstone(id)?.meta ?? null,
+      meta: meta ?? core.memberTable.tombstone(id)?.meta ?? null,
       since: core.now - fact.ageTicks,
     });
   }

@@ -1,4 +1,4 @@
-import type { Entry } from './entry.ts';
+import type { BroadcastEntry } from './entry.ts';
 import type { Fact, MemberId } from './member.ts';
 
 /** The facts that are piggybacked on every membership message. */
@@ -19,7 +19,7 @@ export interface Ack extends Carrier {
 }
 
 /** The indirect probe got no answer. It shows the requester that the helper is reachable. */
-export interface Nack extends Carrier {
+export interface PingNack extends Carrier {
   readonly type: 'nack';
   readonly number: number;
 }
@@ -31,19 +31,19 @@ export interface PingRequest extends Carrier {
   readonly address: string;
 }
 
-export interface Rumours extends Carrier {
+export interface RumoursMessage extends Carrier {
   readonly type: 'rumours';
 }
 
 /** One chunk of the sender's whole view. Each chunk is merged on arrival. */
-export interface Exchange extends Carrier {
+export interface ExchangeMessage extends Carrier {
   readonly type: 'exchange';
   /** Set on the initiator's last chunk. */
   readonly wantsReply: boolean;
 }
 
 /** A request to become neighbours. */
-export interface Link {
+export interface LinkRequest {
   readonly type: 'link';
   /** The sender has almost no neighbours, so evict one if necessary. */
   readonly isUrgent: boolean;
@@ -68,7 +68,7 @@ export interface Push {
   readonly round: number;
   /** More pushes will follow unrequested. Otherwise this answers one `want`. */
   readonly isFeed: boolean;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly BroadcastEntry[];
 }
 
 /** The sender holds `first` to `last`. Serves as announcement, acknowledgement and keepalive. */
@@ -96,18 +96,18 @@ export interface Prune {
   readonly type: 'prune';
 }
 
-export type CarrierMessage = Ping | Ack | Nack | PingRequest | Rumours | Exchange;
+export type CarrierMessage = Ping | Ack | PingNack | PingRequest | RumoursMessage | ExchangeMessage;
 
-export type LogMessage = Link | Linked | Unlink | Push | Have | Want | Prune;
+export type LogMessage = LinkRequest | Linked | Unlink | Push | Have | Want | Prune;
 
-export type Message = CarrierMessage | LogMessage;
+export type GossipMessage = CarrierMessage | LogMessage;
 
 /** An outgoing message. */
-export interface Envelope {
+export interface GossipEnvelope {
   /** Null for a seed address whose member is not known. */
   readonly to: MemberId | null;
   readonly address: string;
-  readonly message: Message;
+  readonly message: GossipMessage;
   /** Send over the ordered stream: for bulk data, or when packets are blocked. */
   readonly stream: boolean;
 }

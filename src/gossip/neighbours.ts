@@ -1,6 +1,6 @@
-import type { Core } from './core.ts';
-import { isRoot, type Member, type MemberId } from './member.ts';
-import type { Link } from './messages.ts';
+import type { GossipState } from './core.ts';
+import { type GossipMember, isRoot, type MemberId } from './member.ts';
+import type { LinkRequest } from './messages.ts';
 
 /** The timeout of a link request. */
 const LINK_TICKS = 10;
@@ -17,7 +17,7 @@ export interface Neighbour {
   /** We push new entries to it. */
   feeds: boolean;
   /** The last slot that was pushed to it. */
-  told: number;
+  sentSlot: number;
   /** The slots that it last reported holding. `last` is also its acknowledgement. */
   first: number;
   last: number;
@@ -26,8 +26,8 @@ export interface Neighbour {
   /** It has refused to feed us, so prefer others until this tick. */
   refusesUntil: number;
   heardAt: number;
-  saidAt: number;
-  saidLast: number;
+  announcedAt: number;
+  announcedLast: number;
   /** When its last `want` was answered. */
   servedAt: number;
 }
@@ -38,7 +38,7 @@ export interface LinkHooks {
   wantsFeed(): boolean;
   isFeeder(id: MemberId): boolean;
   slot(): number;
-  added(neighbour: Neighbour, link: Link | null): void;
+  added(neighbour: Neighbour, link: LinkRequest | null): void;
   removed(id: MemberId): void;
 }
 
@@ -48,7 +48,7 @@ export interface LinkHooks {
  * Links are symmetric, and a one-sided link is answered with `unlink`.
  */
 export class Neighbours {
-  private readonly core: Core;
+  private readonly core: GossipState;
   private readonly hooks: LinkHooks;
   private readonly links = new Map<MemberId, Neighbour>();
   private readonly refused = new Map<MemberId, number>();
@@ -57,7 +57,7 @@ export class Neighbours {
   private linksAtTick = 0;
   private wasAsking = false;
 
-  constructor(core: Core, hooks: LinkHooks) {
+  constructor(core: GossipState, hooks: LinkHooks) {
     this.core = core;
     this.hooks = hooks;
     this.refreshAt = this.nextRefresh();
@@ -119,7 +119,7 @@ export class Neighbours {
   }
 
   /** Roots do not link to each other, since they get the log from Paxos. */
-  private suits({ id, status, meta }: Member): boolean {
+  private suits({ id, status, meta }: GossipMember): boolean {
     if (status !== 'alive' || this.links.has(id) || this.refused.has(id)) return false;
     return !(this.core.isRoot && isRoot(meta));
   }
@@ -141,13 +141,13 @@ export class Neighbours {
     this.refused.set(id, this.core.now + REFUSED_TICKS);
   }
 
-  onLink(from: MemberId, link: Link): void {
+  onLink(from: MemberId, link: LinkRequest): void {
     const { core } = this;
-    const member = core.roster.find(from);
+    const member = core.memberTable.find(from);
     if (member === undefined) return;
     const known = this.links.get(from);
-    const hasRoom = known !== undefined || this.links.size < core.tuning.degreeMax;
-    const isAccepted = !core.isLeaving && (hasRoom || (link.isUrgent && this.makeRoom()));
+    const hasCapacity = known !== undefined || this.links.size < core.tuning.degreeMax;
+    const isAccepted = !core.isLeaving && (hasCapacity || (link.isUrgent && this.makeRoom()));
     core.send(from, member.meta.address, { type: 'linked', isAccepted });
     if (isAccepted) this.hooks.added(known ?? this.add(from), link);
   }
@@ -175,7 +175,7 @@ export class Neighbours {
       return;
     }
     this.asked = null;
-    if (this.core.roster.find(from) === undefined) return;
+    if (this.core.memberTable.find(from) === undefined) return;
     this.hooks.added(this.links.get(from) ?? this.add(from), null);
     if (asked.feed) this.onFeeder(from);
     // A refresh adds a link, so drop another.
@@ -195,14 +195,14 @@ export class Neighbours {
     const neighbour: Neighbour = {
       id,
       feeds: false,
-      told: 0,
+      sentSlot: 0,
       first: 1,
       last: 0,
       round: 0,
       refusesUntil: 0,
       heardAt: now,
-      saidAt: -1_000_000,
-      saidLast: -1,
+      announcedAt: -1_000_000,
+      announcedLast: -1,
       servedAt: -1_000_000,
     };
     this.links.set(id, neighbour);
@@ -211,7 +211,7 @@ export class Neighbours {
 
   remove(id: MemberId, tells: boolean): void {
     if (!this.links.delete(id)) return;
-    const member = this.core.roster.find(id);
+    const member = this.core.memberTable.find(id);
     if (tells && member !== undefined) {
       this.core.send(id, member.meta.address, { type: 'unlink' });
     }

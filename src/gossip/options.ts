@@ -1,12 +1,12 @@
 import type { Anchor } from '../base/anchor.ts';
-import type { Entry } from './entry.ts';
+import type { BroadcastEntry } from './entry.ts';
 import type { MemberId, Meta } from './member.ts';
 
 /**
  * Timing and fanout, in ticks. All members must use the same values and tick length, because
  * tombstone ages are sent in ticks. The defaults assume ticks of 50 ms.
  */
-export interface Tuning {
+export interface GossipTuning {
   /** The probe period. A shorter one detects failures sooner and costs more messages. */
   readonly probeTicks: number;
   /** The wait for an ack before indirect probes are requested; well above a round trip. */
@@ -55,7 +55,7 @@ export interface Tuning {
   readonly lifeguard: boolean;
 }
 
-export const TUNING: Tuning = {
+export const GOSSIP_TUNING: GossipTuning = {
   probeTicks: 20,
   probeTimeoutTicks: 10,
   indirectProbes: 3,
@@ -90,10 +90,10 @@ export interface GossipOptions {
   /** The last entry of the replica's log. */
   readonly anchor: Anchor;
   /** Recomputes an entry's hash over its predecessor's, its slot and its body. */
-  readonly isGenuine: (entry: Entry) => boolean;
+  readonly hasValidHash: (entry: BroadcastEntry) => boolean;
   /** From 0 up to, but not including, 1. */
   readonly random: () => number;
   /** Probes count from here. Default: 0. */
   readonly probeBase?: number | undefined;
-  readonly tuning?: Partial<Tuning>;
+  readonly tuning?: Partial<GossipTuning>;
 }

@@ -1,8 +1,8 @@
 import { GOSSIP_RELAYS_MAX } from '../base/limits.ts';
-import type { Core } from './core.ts';
-import type { Member, MemberId } from './member.ts';
-import type { Membership } from './membership.ts';
-import type { Ack, Nack, Ping, PingRequest } from './messages.ts';
+import type { GossipState } from './core.ts';
+import type { GossipMember, MemberId } from './member.ts';
+import type { MembershipUpdater } from './membership.ts';
+import type { Ack, Ping, PingNack, PingRequest } from './messages.ts';
 
 /** This period's probe. */
 interface Probe {
@@ -35,9 +35,9 @@ const NACK_SHARE = 0.8;
  * SWIM's failure detector. It probes one member per period, in a shuffled round-robin order, so
  * every member is probed at least once in two rounds.
  */
-export class Prober {
-  private readonly core: Core;
-  private readonly membership: Membership;
+export class FailureDetector {
+  private readonly core: GossipState;
+  private readonly membership: MembershipUpdater;
   private readonly order: MemberId[] = [];
   private probe: Probe | null = null;
   private nextAt: number;
@@ -45,7 +45,7 @@ export class Prober {
   private answeredAt = 0;
   private readonly relays = new Map<number, Relay>();
 
-  constructor(core: Core, membership: Membership, numberBase: number) {
+  constructor(core: GossipState, membership: MembershipUpdater, numberBase: number) {
     this.numbers = numberBase;
     this.core = core;
     this.membership = membership;
@@ -54,7 +54,7 @@ export class Prober {
   }
 
   /** Inserts a new member at a random position in the current round. */
-  arrived({ id }: Member): void {
+  arrived({ id }: GossipMember): void {
     const at = Math.floor(this.core.random() * (this.order.length + 1));
     this.order.splice(at, 0, id);
   }
@@ -108,13 +108,13 @@ export class Prober {
     return this.numbers;
   }
 
-  private nextTarget(): Member | null {
-    const { roster } = this.core;
-    if (this.order.length === 0) this.order.push(...roster.shuffledIds());
+  private nextTarget(): GossipMember | null {
+    const { memberTable } = this.core;
+    if (this.order.length === 0) this.order.push(...memberTable.shuffledIds());
     for (;;) {
       const id = this.order.pop();
       if (id === undefined) return null;
-      const member = roster.find(id);
+      const member = memberTable.find(id);
       if (member !== undefined) return member;
     }
   }
@@ -130,7 +130,7 @@ export class Prober {
   private askOthers(probe: Probe): void {
     const { core } = this;
     probe.isAsked = true;
-    const target = core.roster.find(probe.target);
+    const target = core.memberTable.find(probe.target);
     if (target === undefined) return;
     const { number } = probe;
     const { address } = target.meta;
@@ -159,7 +159,7 @@ export class Prober {
     if (probe.isAnswered) return;
     // Missing nacks suggest that the fault is our own (Lifeguard).
     core.health.worsen(probe.nacksOwed);
-    const target = core.roster.find(probe.target);
+    const target = core.memberTable.find(probe.target);
     if (target !== undefined && !this.isDeaf) this.membership.accuse(target);
   }
 
@@ -169,18 +169,18 @@ export class Prober {
    * answered for a whole round, or for the longest suspicion timeout.
    */
   private get isDeaf(): boolean {
-    const { now, heardAt, roster, suspicionTicks, tuning } = this.core;
+    const { now, heardAt, memberTable, suspicionTicks, tuning } = this.core;
     if (!tuning.lifeguard || now - heardAt < tuning.probeTicks) return false;
-    const roundTicks = roster.size * tuning.probeTicks;
-    const patience = Math.min(roundTicks, suspicionTicks * tuning.suspicionMaxFactor);
-    return now - this.answeredAt < patience;
+    const roundTicks = memberTable.size * tuning.probeTicks;
+    const limitTicks = Math.min(roundTicks, suspicionTicks * tuning.suspicionMaxFactor);
+    return now - this.answeredAt < limitTicks;
   }
 
   onPing(from: MemberId, { number, target }: Ping, address: string | null): void {
     const { core } = this;
     // The ping is for a previous owner of this address.
     if (target !== core.id) return;
-    const to = address ?? core.roster.find(from)?.meta.address;
+    const to = address ?? core.memberTable.find(from)?.meta.address;
     if (to === undefined) return;
     core.carry(from, to, { type: 'ack', number, facts: [] }, address === null);
   }
@@ -200,14 +200,14 @@ export class Prober {
     core.health.improve();
   }
 
-  onNack(_from: MemberId, { number }: Nack): void {
+  onNack(_from: MemberId, { number }: PingNack): void {
     const { probe } = this;
     if (probe !== null && probe.number === number && probe.nacksOwed > 0) probe.nacksOwed -= 1;
   }
 
   onPingRequest(from: MemberId, request: PingRequest, address: string | null): void {
     const { core } = this;
-    const to = address ?? core.roster.find(from)?.meta.address;
+    const to = address ?? core.memberTable.find(from)?.meta.address;
     if (to === undefined || this.relays.size >= GOSSIP_RELAYS_MAX) return;
     const number = this.nextNumber();
     const waitTicks = core.tuning.probeTimeoutTicks;

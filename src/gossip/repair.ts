@@ -1,4 +1,4 @@
-import type { Core } from './core.ts';
+import type { GossipState } from './core.ts';
 import type { LogTail } from './log-tail.ts';
 import type { MemberId } from './member.ts';
 import type { Neighbour, Neighbours } from './neighbours.ts';
@@ -7,7 +7,7 @@ import type { Neighbour, Neighbours } from './neighbours.ts';
 const MARKS_MAX = 64;
 
 /** How many non-neighbours are asked before falling back to a snapshot. */
-const STRANGERS_MAX = 3;
+const NON_NEIGHBOURS_MAX = 3;
 
 /** A neighbour that refused to feed us, such as a leader, is asked last for this long. */
 const REFUSED_TICKS = 600;
@@ -23,8 +23,8 @@ const LAGGING = 10;
  * requested from a neighbour that has it, which then becomes the feeder. That repairs the tree
  * (Plumtree, section 3.4.2).
  */
-export class Repair {
-  private readonly core: Core;
+export class LogGapRepair {
+  private readonly core: GossipState;
   private readonly tail: LogTail;
   private readonly neighbours: Neighbours;
   /** The neighbour that feeds us, as far as we know. */
@@ -32,12 +32,12 @@ export class Repair {
   private marks: { slot: number; at: number }[] = [];
   private wanted: { readonly to: MemberId; readonly feed: boolean; at: number } | null = null;
   private readonly tried = new Set<MemberId>();
-  private strangers = 0;
+  private nonNeighbours = 0;
   private movedAt = 0;
   private changedAt = 0;
   private quietUntil = 0;
 
-  constructor(core: Core, tail: LogTail, neighbours: Neighbours) {
+  constructor(core: GossipState, tail: LogTail, neighbours: Neighbours) {
     this.core = core;
     this.tail = tail;
     this.neighbours = neighbours;
@@ -64,7 +64,7 @@ export class Repair {
   moved(from: MemberId | null): void {
     this.movedAt = this.core.now;
     this.quietUntil = 0;
-    this.strangers = 0;
+    this.nonNeighbours = 0;
     this.tried.clear();
     this.marks = this.marks.filter(({ slot }) => slot > this.tail.last);
     if (this.wanted === null || this.wanted.to !== from) return;
@@ -148,12 +148,12 @@ export class Repair {
     }
     const { graftTicks } = core.tuning;
     const isMoving = core.now - this.movedAt < graftTicks;
-    const patience = isMoving ? LAGGING * graftTicks : graftTicks;
-    if (core.now - mark.at < patience) return;
-    if (isMoving && core.now - this.changedAt < patience) return;
+    const limitTicks = isMoving ? LAGGING * graftTicks : graftTicks;
+    if (core.now - mark.at < limitTicks) return;
+    if (isMoving && core.now - this.changedAt < limitTicks) return;
     const source = this.bestSource();
     if (source !== null) this.ask(source.id, true);
-    else if (!this.askStranger()) this.giveUp(tail.last);
+    else if (!this.askNonNeighbour()) this.giveUp(tail.last);
   }
 
   private bestSource(): Neighbour | null {
@@ -173,18 +173,18 @@ export class Repair {
   }
 
   /** Asks a non-neighbour, which may retain more of the log. Voters retain the most. */
-  private askStranger(): boolean {
+  private askNonNeighbour(): boolean {
     const { core, tail } = this;
-    if (this.strangers >= STRANGERS_MAX) return false;
+    if (this.nonNeighbours >= NON_NEIGHBOURS_MAX) return false;
     const suits = (id: MemberId) => !this.tried.has(id) && this.neighbours.find(id) === undefined;
     const [voter] = core.pick(1, ({ id, meta }) => suits(id) && meta.role === 'voter');
-    const [stranger] =
+    const [nonNeighbour] =
       voter === undefined
         ? core.pick(1, ({ id, meta }) => suits(id) && meta.appliedSlot > tail.last)
         : [voter];
-    if (stranger === undefined) return false;
-    this.strangers += 1;
-    this.ask(stranger.id, false);
+    if (nonNeighbour === undefined) return false;
+    this.nonNeighbours += 1;
+    this.ask(nonNeighbour.id, false);
     return true;
   }
 
@@ -193,7 +193,7 @@ export class Repair {
     const ahead = [...this.neighbours.all].filter((each) => each.last > last);
     const lost = ahead.filter(({ first }) => first > last + 1);
     this.tried.clear();
-    this.strangers = 0;
+    this.nonNeighbours = 0;
     // If a neighbour has the entry and only timed out, ask it again instead of fetching.
     if (lost.length === 0 || lost.length < ahead.length) return;
     const best = lost.reduce((a, b) => (b.last > a.last ? b : a));
@@ -203,7 +203,7 @@ export class Repair {
 
   private ask(to: MemberId, feed: boolean): void {
     const { core, tail } = this;
-    const member = core.roster.find(to);
+    const member = core.memberTable.find(to);
     if (member === undefined) return;
     this.wanted = { to, feed, at: core.now };
     this.changedAt = core.now;

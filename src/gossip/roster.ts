@@ -1,5 +1,5 @@
 import { GOSSIP_MEMBERS_MAX, GOSSIP_TOMBSTONES_MAX } from '../base/limits.ts';
-import type { Member, MemberId, Meta, MetaVersion } from './member.ts';
+import type { GossipMember, MemberId, Meta, MetaVersion } from './member.ts';
 
 /** A member that died or left, remembered so that old facts cannot resurrect it. */
 export interface Tombstone extends MetaVersion {
@@ -12,8 +12,8 @@ export interface Tombstone extends MetaVersion {
 }
 
 /** All other members: the live ones, indexed for random selection, and the tombstones. */
-export class Roster {
-  private readonly living = new Map<MemberId, Member>();
+export class MemberTable {
+  private readonly living = new Map<MemberId, GossipMember>();
   private readonly ids: MemberId[] = [];
   private readonly places = new Map<MemberId, number>();
   private readonly buried = new Map<MemberId, Tombstone>();
@@ -32,7 +32,7 @@ export class Roster {
     return this.ids.length >= GOSSIP_MEMBERS_MAX - 1;
   }
 
-  get members(): Iterable<Member> {
+  get members(): Iterable<GossipMember> {
     return this.living.values();
   }
 
@@ -40,7 +40,7 @@ export class Roster {
     return this.buried.values();
   }
 
-  find(id: MemberId): Member | undefined {
+  find(id: MemberId): GossipMember | undefined {
     return this.living.get(id);
   }
 
@@ -49,7 +49,7 @@ export class Roster {
   }
 
   /** Adds or replaces a live member, and removes its tombstone. */
-  put(member: Member): void {
+  put(member: GossipMember): void {
     if (!this.living.has(member.id)) {
       this.places.set(member.id, this.ids.length);
       this.ids.push(member.id);
@@ -97,14 +97,14 @@ export class Roster {
   }
 
   /** Up to `count` members that satisfy `fits`, chosen uniformly. */
-  pick(count: number, fits: (member: Member) => boolean): Member[] {
+  pick(count: number, fits: (member: GossipMember) => boolean): GossipMember[] {
     const { ids } = this;
-    const found: Member[] = [];
+    const found: GossipMember[] = [];
     // A partial Fisher-Yates shuffle in place. The order of `ids` does not matter.
     for (let at = 0; at < ids.length && found.length < count; at++) {
       const other = at + Math.floor(this.random() * (ids.length - at));
       this.swap(at, other);
-      const member = this.living.get(ids[at] as MemberId) as Member;
+      const member = this.living.get(ids[at] as MemberId) as GossipMember;
       if (fits(member)) found.push(member);
     }
     return found;

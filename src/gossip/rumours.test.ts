@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { factBytes } from './codec-facts.ts';
 import type { Fact } from './member.ts';
-import { Rumours } from './rumours.ts';
+import { RumourQueue } from './rumours.ts';
 import { Suspicion, suspicionTicks } from './suspicion.ts';
 import { statusFact } from './testing/lone.ts';
 import { idOf } from './testing/world.ts';
@@ -10,7 +10,7 @@ const ROOM = 10_000;
 
 describe('rumours', () => {
   it('are sent up to the limit, then dropped', () => {
-    const rumours = new Rumours();
+    const rumours = new RumourQueue();
     rumours.put(statusFact(1, 'dead'));
     for (let i = 0; i < 3; i++) expect(rumours.take(ROOM, 3, null).length).toBe(1);
     expect(rumours.take(ROOM, 3, null)).toEqual([]);
@@ -18,7 +18,7 @@ describe('rumours', () => {
   });
 
   it('replace older ones about the same member, and restart the count', () => {
-    const rumours = new Rumours();
+    const rumours = new RumourQueue();
     rumours.put(statusFact(1, 'suspect'));
     rumours.take(ROOM, 2, null);
     rumours.put(statusFact(1, 'dead'));
@@ -28,7 +28,7 @@ describe('rumours', () => {
   });
 
   it('that were sent least go first, within the available space', () => {
-    const rumours = new Rumours();
+    const rumours = new RumourQueue();
     const room = 2 * factBytes(statusFact(1, 'dead'));
     rumours.put(statusFact(1, 'dead'));
     rumours.take(ROOM, 9, null);
@@ -41,7 +41,7 @@ describe('rumours', () => {
   });
 
   it('are searched only briefly when thousands wait and a packet is nearly full', () => {
-    const rumours = new Rumours();
+    const rumours = new RumourQueue();
     let looks = 0;
     for (let index = 0; index < 2000; index++) {
       const { incarnation, ...fact } = statusFact(index, 'suspect');
@@ -59,7 +59,7 @@ describe('rumours', () => {
   });
 
   it('are not sent to the member that they describe', () => {
-    const rumours = new Rumours();
+    const rumours = new RumourQueue();
     rumours.put(statusFact(1, 'dead'));
     expect(rumours.take(ROOM, 2, idOf(1))).toEqual([]);
     expect(rumours.take(ROOM, 2, idOf(2)).length).toBe(1);

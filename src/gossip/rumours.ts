@@ -5,9 +5,9 @@ import type { Fact, MemberId } from './member.ts';
  * The facts that still have to be spread, one per member; a newer fact replaces an older one. The
  * least sent go first, so that news never waits for another fact's retransmissions.
  */
-export class Rumours {
+export class RumourQueue {
   /** Indexed by how often each fact has been sent. */
-  private readonly told: Map<MemberId, Fact>[] = [];
+  private readonly bySendCount: Map<MemberId, Fact>[] = [];
   private readonly times = new Map<MemberId, number>();
 
   get size(): number {
@@ -22,12 +22,12 @@ export class Rumours {
   drop(id: MemberId): void {
     const times = this.times.get(id);
     if (times === undefined) return;
-    this.told[times]?.delete(id);
+    this.bySendCount[times]?.delete(id);
     this.times.delete(id);
   }
 
   clear(): void {
-    this.told.length = 0;
+    this.bySendCount.length = 0;
     this.times.clear();
   }
 
@@ -40,7 +40,7 @@ export class Rumours {
     if (this.times.size === 0) return taken;
     let left = room;
     let misfits = 0;
-    for (const fact of this.leastToldFirst()) {
+    for (const fact of this.leastSentFirst()) {
       if (left < FACT_BYTES_LOWEST || misfits === MISFITS_MAX) break;
       const bytes = factBytes(fact);
       if (bytes > left) misfits += 1;
@@ -53,8 +53,8 @@ export class Rumours {
     return taken;
   }
 
-  private *leastToldFirst(): Iterable<Fact> {
-    for (const facts of this.told) yield* facts.values();
+  private *leastSentFirst(): Iterable<Fact> {
+    for (const facts of this.bySendCount) yield* facts.values();
   }
 
   private count(fact: Fact, limit: number): void {
@@ -64,8 +64,8 @@ export class Rumours {
   }
 
   private place(fact: Fact, times: number): void {
-    while (this.told.length <= times) this.told.push(new Map());
-    (this.told[times] as Map<MemberId, Fact>).set(fact.id, fact);
+    while (this.bySendCount.length <= times) this.bySendCount.push(new Map());
+    (this.bySendCount[times] as Map<MemberId, Fact>).set(fact.id, fact);
     this.times.set(fact.id, times);
   }
 }

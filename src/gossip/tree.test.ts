@@ -1,23 +1,23 @@
 import { describe, expect, it } from 'vitest';
 import { GOSSIP_CHUNK_BYTES, GOSSIP_FLOW_BYTES } from '../base/limits.ts';
-import type { Entry } from './entry.ts';
-import type { Message } from './messages.ts';
-import { TUNING } from './options.ts';
-import { aliveFact, Lone, someLog } from './testing/lone.ts';
+import type { BroadcastEntry } from './entry.ts';
+import type { GossipMessage } from './messages.ts';
+import { GOSSIP_TUNING } from './options.ts';
+import { aliveFact, SingleNodeHarness, someLog } from './testing/lone.ts';
 import { idOf, metaOf } from './testing/world.ts';
 
 /** Nothing but the log: no probe, no exchange, no new link in between. */
 const QUIET = { probeTicks: 1e9, exchangeTicks: 1e9, refreshTicks: 1e9 };
 const log = someLog(10);
 
-const push = (entries: readonly Entry[], isFeed = true, round = 1): Message => ({
+const push = (entries: readonly BroadcastEntry[], isFeed = true, round = 1): GossipMessage => ({
   type: 'push',
   round,
   isFeed,
   entries,
 });
 
-const have = (last: number, first = 1, round = 1): Message => ({
+const have = (last: number, first = 1, round = 1): GossipMessage => ({
   type: 'have',
   first,
   last,
@@ -27,9 +27,9 @@ const have = (last: number, first = 1, round = 1): Message => ({
 });
 
 /** With neighbours 1 to `count`, of which those in `fed` have asked to be fed. */
-function linked(count: number, fed: readonly number[] = [], tuning = {}): Lone {
+function linked(count: number, fed: readonly number[] = [], tuning = {}): SingleNodeHarness {
   const indices = Array.from({ length: count }, (_, i) => i + 1);
-  const lone = new Lone({ ...QUIET, degree: 0, ...tuning }).knows(...indices);
+  const lone = new SingleNodeHarness({ ...QUIET, degree: 0, ...tuning }).knows(...indices);
   for (const index of indices) {
     lone.hears({ type: 'link', isUrgent: false, wantsFeed: fed.includes(index), slot: 0 }, index);
   }
@@ -37,20 +37,20 @@ function linked(count: number, fed: readonly number[] = [], tuning = {}): Lone {
   return lone;
 }
 
-const slotsOf = (message: Message) =>
+const slotsOf = (message: GossipMessage) =>
   message.type === 'push' ? message.entries.map(({ slot }) => slot) : [];
 
 /** Plumtree (Leitão, Pereira, Rodrigues, 2007), section 3.4. */
 describe('the tree', () => {
   it('delivers in order, pushes to those it feeds and announces to the others', () => {
     const lone = linked(3, [2])
-      .ticks(TUNING.haveTicks)
+      .ticks(GOSSIP_TUNING.haveTicks)
       .hears(push(log.slice(0, 2)), 1);
     expect(lone.deliveries.map(({ slot }) => slot)).toEqual([1, 2]);
     const sent = lone.said();
     const pushed = sent.filter(({ message }) => message.type === 'push');
     expect(pushed).toMatchObject([{ to: idOf(2), stream: true, message: { round: 2 } }]);
-    expect(slotsOf(pushed[0]?.message as Message)).toEqual([1, 2]);
+    expect(slotsOf(pushed[0]?.message as GossipMessage)).toEqual([1, 2]);
     const told = sent.filter(({ message }) => message.type === 'have');
     expect(told.map(({ to }) => to)).toEqual([idOf(1), idOf(3)]);
     expect(told[0]).toMatchObject({ stream: false, message: { first: 1, last: 2, round: 2 } });
@@ -66,7 +66,7 @@ describe('the tree', () => {
   });
 
   it('ignores pushes at a root, which gets the log only from Paxos', () => {
-    const lone = new Lone({ ...QUIET, degree: 0 }, metaOf(0, 'voter')).knows(1);
+    const lone = new SingleNodeHarness({ ...QUIET, degree: 0 }, metaOf(0, 'voter')).knows(1);
     lone.hears({ type: 'link', isUrgent: false, wantsFeed: false, slot: 0 }, 1).said();
     lone.hears(push(log.slice(0, 1)), 1);
     expect([lone.deliveries, lone.gossip.anchor.slot]).toEqual([[], 0]);
@@ -87,11 +87,11 @@ describe('the tree', () => {
       .hears(have(1, 1, 5), 1)
       .hears(have(1, 1, 2), 2)
       .hears(have(1, 1, 4), 3);
-    lone.ticks(TUNING.graftTicks - 1);
+    lone.ticks(GOSSIP_TUNING.graftTicks - 1);
     expect(lone.said('want')).toEqual([]);
     lone.ticks(1);
     expect(lone.said('want')).toMatchObject([{ to: idOf(2), message: { slot: 1, feed: true } }]);
-    lone.ticks(TUNING.wantTicks);
+    lone.ticks(GOSSIP_TUNING.wantTicks);
     expect(lone.said('want')).toMatchObject([{ to: idOf(3) }]);
     lone.hears(push(log.slice(0, 1)), 3).ticks(50);
     expect(lone.said('want')).toEqual([]);
@@ -117,7 +117,7 @@ describe('the tree', () => {
   it('prefers a neighbour that is nearer to a root', () => {
     const lone = linked(2)
       .hears(push(log.slice(0, 1), true, 6), 1)
-      .ticks(TUNING.digestTicks);
+      .ticks(GOSSIP_TUNING.digestTicks);
     lone.said();
     lone.hears(have(1, 1, 5), 2);
     expect(lone.said('want')).toEqual([]);
@@ -153,13 +153,13 @@ describe('the tree', () => {
     const lone = linked(2)
       .hears(have(1, 1, 0), 1)
       .hears(have(1, 1, 4), 2);
-    lone.ticks(TUNING.graftTicks);
+    lone.ticks(GOSSIP_TUNING.graftTicks);
     expect(lone.said('want')).toMatchObject([{ to: idOf(1) }]);
     lone.hears(push(log.slice(0, 1), false, 0), 1);
     lone
       .hears(have(2, 1, 0), 1)
       .hears(have(2, 1, 4), 2)
-      .ticks(TUNING.graftTicks);
+      .ticks(GOSSIP_TUNING.graftTicks);
     expect(lone.said('want')).toMatchObject([{ to: idOf(2) }]);
   });
 
@@ -184,7 +184,7 @@ describe('the tree', () => {
     const lone = linked(1);
     const voter = { ...aliveFact(5), meta: metaOf(5, 'voter') };
     lone.hears({ type: 'rumours', facts: [voter] }).hears(have(50, 20), 1);
-    lone.ticks(TUNING.graftTicks);
+    lone.ticks(GOSSIP_TUNING.graftTicks);
     expect(lone.said('want')).toMatchObject([{ to: idOf(5), message: { feed: false } }]);
     expect(lone.fetchFrom).toBe(null);
   });
@@ -192,8 +192,8 @@ describe('the tree', () => {
 
 describe('a push', () => {
   it('that belongs to another history ends the link, and none of it is delivered', () => {
-    const foreign = { ...(log[1] as Entry), previous: (log[7] as Entry).hash };
-    const lone = linked(2).hears(push([log[0] as Entry, foreign]), 1);
+    const foreign = { ...(log[1] as BroadcastEntry), previous: (log[7] as BroadcastEntry).hash };
+    const lone = linked(2).hears(push([log[0] as BroadcastEntry, foreign]), 1);
     expect(lone.deliveries.map(({ slot }) => slot)).toEqual([1]);
     expect(lone.gossip.counters.foreignEntries).toBe(1);
     expect(lone.said('unlink')).toMatchObject([{ to: idOf(1) }]);
@@ -238,26 +238,29 @@ describe('an announced log', () => {
 /** HyParView's active view. */
 describe('links', () => {
   it('are requested until the target number is reached', () => {
-    const lone = new Lone(QUIET).knows(1, 2, 3, 4, 5, 6, 7, 8);
+    const lone = new SingleNodeHarness(QUIET).knows(1, 2, 3, 4, 5, 6, 7, 8);
     for (let i = 0; i < 20; i++) {
       for (const { to } of lone.ticks(1).said('link')) {
         lone.hears({ type: 'linked', isAccepted: true }, Number(`0x${to}`) - 1);
       }
     }
-    expect(lone.gossip.neighbours.length).toBe(TUNING.degree);
+    expect(lone.gossip.neighbours.length).toBe(GOSSIP_TUNING.degree);
   });
 
   it('beyond the maximum are refused, unless the request is urgent', () => {
-    const lone = linked(TUNING.degreeMax + 2);
-    expect(lone.gossip.neighbours.length).toBe(TUNING.degreeMax);
-    lone.hears({ type: 'link', isUrgent: true, wantsFeed: false, slot: 0 }, TUNING.degreeMax + 2);
-    expect(lone.gossip.neighbours.length).toBe(TUNING.degreeMax);
-    expect(lone.gossip.neighbours).toContain(idOf(TUNING.degreeMax + 2));
+    const lone = linked(GOSSIP_TUNING.degreeMax + 2);
+    expect(lone.gossip.neighbours.length).toBe(GOSSIP_TUNING.degreeMax);
+    lone.hears(
+      { type: 'link', isUrgent: true, wantsFeed: false, slot: 0 },
+      GOSSIP_TUNING.degreeMax + 2,
+    );
+    expect(lone.gossip.neighbours.length).toBe(GOSSIP_TUNING.degreeMax);
+    expect(lone.gossip.neighbours).toContain(idOf(GOSSIP_TUNING.degreeMax + 2));
     expect(lone.said('unlink').length).toBe(1);
   });
 
   it('end on silence, on death, and when they are one-sided', () => {
-    const lone = linked(3).ticks(TUNING.silentTicks);
+    const lone = linked(3).ticks(GOSSIP_TUNING.silentTicks);
     lone.hears(have(0), 1).hears(have(0), 2).ticks(1);
     expect(lone.gossip.neighbours).toEqual([idOf(1), idOf(2)]);
     lone.hears({ type: 'unlink' }, 2);
@@ -268,7 +271,7 @@ describe('links', () => {
   });
 
   it('are not made between voters, which get the log from Paxos', () => {
-    const lone = new Lone(QUIET, metaOf(0, 'voter'));
+    const lone = new SingleNodeHarness(QUIET, metaOf(0, 'voter'));
     const voter = { ...aliveFact(1), meta: metaOf(1, 'voter') };
     lone.hears({ type: 'rumours', facts: [voter] }).ticks(20);
     expect(lone.said('link')).toEqual([]);

@@ -1,32 +1,32 @@
 import type { Anchor } from '../base/anchor.ts';
 import { assert } from '../base/assert.ts';
-import type { Core } from './core.ts';
-import type { Entry } from './entry.ts';
-import { Feeding } from './feeding.ts';
+import type { GossipState } from './core.ts';
+import type { BroadcastEntry } from './entry.ts';
+import { BroadcastSender } from './feeding.ts';
 import { LogTail } from './log-tail.ts';
 import type { MemberId } from './member.ts';
-import type { Have, Link, LogMessage, Push } from './messages.ts';
+import type { Have, LinkRequest, LogMessage, Push } from './messages.ts';
 import { type LinkHooks, type Neighbour, Neighbours } from './neighbours.ts';
-import { Repair } from './repair.ts';
+import { LogGapRepair } from './repair.ts';
 
 /**
  * The epidemic broadcast tree (Plumtree) over random links. Decided entries are pushed along the
  * fastest links and announced on the others. A link leaves the tree when its receiver prunes it,
  * and joins when an announced entry is missing.
  */
-export class Tree implements LinkHooks {
-  private readonly core: Core;
+export class BroadcastTree implements LinkHooks {
+  private readonly core: GossipState;
   private readonly tail: LogTail;
   readonly neighbours: Neighbours;
-  private readonly feeding: Feeding;
-  private readonly repair: Repair;
+  private readonly sender: BroadcastSender;
+  private readonly repair: LogGapRepair;
 
-  constructor(core: Core) {
+  constructor(core: GossipState) {
     this.core = core;
-    this.tail = new LogTail(core.options.anchor, core.options.isGenuine);
+    this.tail = new LogTail(core.options.anchor, core.options.hasValidHash);
     this.neighbours = new Neighbours(core, this);
-    this.feeding = new Feeding(core, this.tail, this.neighbours);
-    this.repair = new Repair(core, this.tail, this.neighbours);
+    this.sender = new BroadcastSender(core, this.tail, this.neighbours);
+    this.repair = new LogGapRepair(core, this.tail, this.neighbours);
     this.neighbours.onFeeder = (id) => {
       this.repair.feeder = id;
     };
@@ -46,15 +46,15 @@ export class Tree implements LinkHooks {
   }
 
   get fanout(): number {
-    return this.feeding.fanout;
+    return this.sender.fanout;
   }
 
   limitFanout(max: number): void {
-    this.feeding.limit(max);
+    this.sender.limit(max);
   }
 
   /** Adds decided entries that this member already has, without delivering them. */
-  announce(entries: readonly Entry[]): void {
+  announce(entries: readonly BroadcastEntry[]): void {
     const { tail } = this;
     const before = tail.last;
     for (const entry of entries) {
@@ -78,12 +78,12 @@ export class Tree implements LinkHooks {
 
   /** The first tick that has anything to do. */
   get dueAt(): number {
-    return this.neighbours.isLinking || this.repair.isBehind ? 0 : this.feeding.dueAt;
+    return this.neighbours.isLinking || this.repair.isBehind ? 0 : this.sender.dueAt;
   }
 
   tick(): void {
     this.neighbours.tick();
-    this.feeding.tick();
+    this.sender.tick();
     this.repair.tick();
   }
 
@@ -114,7 +114,7 @@ export class Tree implements LinkHooks {
         this.onHave(from, message);
         return;
       case 'want':
-        this.feeding.onWant(from, message);
+        this.sender.onWant(from, message);
         return;
       case 'prune':
         this.onPrune(from);
@@ -135,33 +135,33 @@ export class Tree implements LinkHooks {
     return this.tail.last;
   }
 
-  added(neighbour: Neighbour, link: Link | null): void {
+  added(neighbour: Neighbour, link: LinkRequest | null): void {
     if (link !== null) neighbour.last = Math.max(neighbour.last, link.slot);
-    if (link?.wantsFeed === true) this.feeding.begin(neighbour, link.slot);
-    this.feeding.say(neighbour);
+    if (link?.wantsFeed === true) this.sender.begin(neighbour, link.slot);
+    this.sender.say(neighbour);
   }
 
   removed(id: MemberId): void {
     this.repair.departed(id);
   }
 
-  private grew(from: MemberId | null, delivered: readonly Entry[]): void {
+  private grew(from: MemberId | null, delivered: readonly BroadcastEntry[]): void {
     for (const entry of delivered) this.core.output.deliveries.push(entry);
     this.repair.moved(from);
-    this.feeding.spread();
+    this.sender.spread();
   }
 
   private onPush(from: MemberId, { round, isFeed, entries }: Push): void {
     const { core, tail } = this;
     const neighbour = this.neighbours.find(from);
-    if (core.roster.find(from) === undefined) return;
+    if (core.memberTable.find(from) === undefined) return;
     if (core.isRoot) {
       // A root gets its log only from Paxos. A valid hash does not prove that an entry is decided,
       // so accepting one could make the tail diverge from the entries that are announced next.
       if (isFeed) this.refuse(from);
       return;
     }
-    const fresh: Entry[] = [];
+    const fresh: BroadcastEntry[] = [];
     let isEarly = false;
     for (const entry of entries) {
       const verdict = tail.offer(entry, round + 1);
@@ -182,16 +182,16 @@ export class Tree implements LinkHooks {
   }
 
   /** Records what a neighbour has pushed, so that it is not pushed back. */
-  private heardUpTo(neighbour: Neighbour, entries: readonly Entry[]): void {
+  private heardUpTo(neighbour: Neighbour, entries: readonly BroadcastEntry[]): void {
     const slot = entries[entries.length - 1]?.slot ?? 0;
     neighbour.heardAt = this.core.now;
     neighbour.last = Math.max(neighbour.last, slot);
-    neighbour.told = Math.max(neighbour.told, slot);
+    neighbour.sentSlot = Math.max(neighbour.sentSlot, slot);
   }
 
   /** Prunes a slower sender. The feeder is exempt, because a request can cause duplicates. */
   private refuse(from: MemberId): void {
-    const member = this.core.roster.find(from);
+    const member = this.core.memberTable.find(from);
     if (from === this.repair.feeder || member === undefined) return;
     this.core.send(from, member.meta.address, { type: 'prune' });
   }
@@ -206,7 +206,7 @@ export class Tree implements LinkHooks {
     const neighbour = this.neighbours.find(from);
     if (have.first > tail.last + 1 || have.last <= tail.last) repair.lacks(from);
     if (neighbour === undefined) {
-      const member = core.roster.find(from);
+      const member = core.memberTable.find(from);
       // The link is one-sided.
       if (have.isNeighbour && member !== undefined) {
         core.send(from, member.meta.address, { type: 'unlink' });
@@ -218,7 +218,7 @@ export class Tree implements LinkHooks {
     if (!have.isFeed && repair.feeder === from) repair.refusedBy(from);
     if (last > tail.last) repair.mark(last);
     else repair.considers(neighbour);
-    if (neighbour.feeds) this.feeding.feed(neighbour);
+    if (neighbour.feeds) this.sender.feed(neighbour);
   }
 
   private onPrune(from: MemberId): void {

@@ -1,20 +1,20 @@
 import { utf8Decode } from '../base/utf8.ts';
-import type { History } from './history.ts';
+import type { ChangeBuffer } from './history.ts';
 import { NO_EFFECT, type RecordView } from './record.ts';
-import type { Selection } from './selection.ts';
+import type { SubscriptionScope } from './selection.ts';
 import type { Subscription } from './subscription.ts';
 
 const SLASH = 0x2f;
 
 /** The subscriptions with one selection, and the new records in it. */
 export interface Audience {
-  readonly selection: Selection;
+  readonly selection: SubscriptionScope;
   readonly members: Set<Subscription>;
   readonly addresses: number[];
 }
 
 /** Indexes subscriptions by path, so that a write costs nothing for those on other paths. */
-export class Audiences {
+export class SubscriptionIndex {
   private readonly byPath = new Map<string, Audience[]>();
   /** Counts the paths by their length in bytes. Most prefixes of a path then need no lookup. */
   private readonly lengths = new Map<number, number>();
@@ -38,7 +38,7 @@ export class Audiences {
   }
 
   /** The audiences of the records from an address on. The caller empties their `addresses`. */
-  match(history: History, from: number, record: RecordView): Audience[] {
+  match(history: ChangeBuffer, from: number, record: RecordView): Audience[] {
     const matched: Audience[] = [];
     for (let at = from; at < history.end; at = record.next) {
       if (history.read(at, record).code === NO_EFFECT) continue;
@@ -62,7 +62,7 @@ export class Audiences {
     }
   }
 
-  private countLength({ bytes }: Selection, difference: number): void {
+  private countLength({ bytes }: SubscriptionScope, difference: number): void {
     const count = (this.lengths.get(bytes.length) ?? 0) + difference;
     if (count > 0) this.lengths.set(bytes.length, count);
     else this.lengths.delete(bytes.length);

@@ -9,23 +9,27 @@ import { Scope } from '../protocol/changes.ts';
 import { Op } from '../protocol/constants.ts';
 import type { Acl } from '../state/acl.ts';
 import { Harness } from '../state/testing/harness.ts';
-import { History } from './history.ts';
-import { Selection } from './selection.ts';
+import { ChangeBuffer } from './history.ts';
+import { SubscriptionScope } from './selection.ts';
 import { Subscriptions } from './subscriptions.ts';
-import { Walk } from './walk.ts';
+import { ResumableTreeWalk } from './walk.ts';
 
 function start() {
   const harness = new Harness();
   const { tree } = harness.state;
-  const history = new History(harness.state, 65_536);
+  const history = new ChangeBuffer(harness.state, 65_536);
   harness.state.observe(history);
   const pausedAt = (path: string) => {
-    const walk = new Walk(tree, history.bookmarks, tree.find(utf8Encode(path), 0, path.length));
+    const walk = new ResumableTreeWalk(
+      tree,
+      history.bookmarks,
+      tree.find(utf8Encode(path), 0, path.length),
+    );
     walk.pause();
     return walk;
   };
   /** Visits one znode and pauses again. Null at the end. */
-  const step = (walk: Walk) => {
+  const step = (walk: ResumableTreeWalk) => {
     walk.resume();
     if (walk.next === 0) return null;
     const path = new Writer();
@@ -116,7 +120,7 @@ it("checking long ACLs counts towards a turn's budget", () => {
       return open;
     },
   };
-  const selection = new Selection('/', Scope.children);
+  const selection = new SubscriptionScope('/', Scope.children);
   hub.subscribe({ id: 1, subscriber, selection, withData: true, credit: 1e9 }, null);
   hub.flush();
   expect(checkedBytes).toBeGreaterThan(BULK_BYTES_PER_TURN / 2);

@@ -3,12 +3,12 @@ import type { Writer } from '../base/writer.ts';
 import { Op, Perm } from '../protocol/constants.ts';
 import type { Acl } from '../state/acl.ts';
 import { Harness } from '../state/testing/harness.ts';
-import { History } from './history.ts';
+import { ChangeBuffer } from './history.ts';
 import type { RecordView } from './record.ts';
 
 const MIB = 1024 * 1024;
 
-function start(capacity: number, Kind = History) {
+function start(capacity: number, Kind = ChangeBuffer) {
   const harness = new Harness();
   const zk = harness.open();
   const history = new Kind(harness.state, capacity);
@@ -16,7 +16,7 @@ function start(capacity: number, Kind = History) {
   return { zk, history };
 }
 
-function pathsIn(history: History, record: RecordView): string[] {
+function pathsIn(history: ChangeBuffer, record: RecordView): string[] {
   const paths: string[] = [];
   for (let at = history.start; at < history.end; at = record.next) {
     paths.push(history.read(at, record).path);
@@ -47,7 +47,7 @@ it.each([4 * MIB + 8, 6 * MIB])(
   },
 );
 
-class EncodingFromTree extends History {
+class EncodingFromTree extends ChangeBuffer {
   override dataSet(request: DataView, from: number, _to: number, _reply: Writer, acl: Acl): void {
     const path = new Uint8Array(request.buffer, request.byteOffset + from + 4);
     const length = request.getInt32(from);
@@ -56,7 +56,7 @@ class EncodingFromTree extends History {
 }
 
 it('a record copied from a setData equals the one encoded from the tree', () => {
-  const [copied, encoded] = [History, EncodingFromTree].map((Kind) => {
+  const [copied, encoded] = [ChangeBuffer, EncodingFromTree].map((Kind) => {
     const { zk, history } = start(MIB, Kind);
     zk.create('/open');
     zk.create('/unreadable', '', 0, [{ perms: Perm.write, scheme: 'world', id: 'anyone' }]);

@@ -1,6 +1,6 @@
 import { copyWords, setI64, viewOf } from '../base/bytes.ts';
 import { Writer } from '../base/writer.ts';
-import { ChangeCode, NO_CHECK, type Position, PositionErr } from '../protocol/changes.ts';
+import { ChangeCode, NO_CHECK, PositionErr, type StreamPosition } from '../protocol/changes.ts';
 import { Perm } from '../protocol/constants.ts';
 import type { Acl } from '../state/acl.ts';
 import type { Effects } from '../state/effects.ts';
@@ -21,7 +21,7 @@ import {
   writeZnode,
   ZXID_AT,
 } from './record.ts';
-import { Bookmarks } from './walk.ts';
+import { TreeWalkBookmarks } from './walk.ts';
 
 /** Records are indexed, and evicted, in this many parts. */
 const PARTS = 256;
@@ -39,7 +39,7 @@ const FIRST_BYTES = 4 * 1024 * 1024;
 const PREFETCH_BYTES = 16_384;
 
 /** The address of the first record after a position. */
-export interface Mark extends Position {
+export interface Mark extends StreamPosition {
   readonly at: number;
 }
 
@@ -47,10 +47,10 @@ export interface Mark extends Position {
  * The recent effects of a state, in a ring buffer of fixed size. A record's address counts the
  * bytes of all laps, so it never repeats, and it is valid while `start <= address < end`.
  */
-export class History implements Effects, Position {
+export class ChangeBuffer implements Effects, StreamPosition {
   readonly state: State;
   readonly capacity: number;
-  readonly bookmarks: Bookmarks;
+  readonly bookmarks: TreeWalkBookmarks;
   /** The address after the last transaction, and that transaction's position. */
   end = 0;
   zxid: number;
@@ -77,7 +77,7 @@ export class History implements Effects, Position {
     this.state = state;
     this.capacity = capacityBytes & ~3;
     this.ring = new Writer(Math.min(this.capacity, FIRST_BYTES));
-    this.bookmarks = new Bookmarks(state.tree);
+    this.bookmarks = new TreeWalkBookmarks(state.tree);
     this.zxid = state.zxid;
     this.marks = [{ at: 0, zxid: this.zxid, check: NO_CHECK }];
     this.nextMarkAt = this.capacity / PARTS;
@@ -92,7 +92,7 @@ export class History implements Effects, Position {
   }
 
   /** Every transaction after this position is kept. */
-  get oldest(): Position {
+  get oldest(): StreamPosition {
     return this.marks[0] as Mark;
   }
 
@@ -130,7 +130,7 @@ export class History implements Effects, Position {
   }
 
   /** The address of the first record after a position, or a `PositionErr`. */
-  locate({ zxid, check }: Position): number {
+  locate({ zxid, check }: StreamPosition): number {
     const mark = this.marks.findLast((one) => one.zxid <= zxid);
     if (mark === undefined) return PositionErr.tooOld;
     let { at, zxid: foundZxid, check: foundCheck } = mark;
@@ -218,7 +218,7 @@ export class History implements Effects, Position {
   }
 
   /** Replaces the content with the records that follow `oldest`, or the newest that fit. */
-  load(oldest: Position, records: Uint8Array): void {
+  load(oldest: StreamPosition, records: Uint8Array): void {
     const view = viewOf(records);
     const record = new RecordView(records);
     this.restart(oldest.zxid, oldest.check);

@@ -1,16 +1,16 @@
 import { Writer } from '../base/writer.ts';
-import { ChangeCode, NO_CHECK, NOT_AT_END, type Position } from '../protocol/changes.ts';
+import { ChangeCode, NO_CHECK, NOT_AT_END, type StreamPosition } from '../protocol/changes.ts';
 import { encodeRecord } from '../protocol/codec.ts';
 import { Err } from '../protocol/constants.ts';
 import type { Row } from '../state/tree/layout.ts';
-import type { Znodes } from '../state/tree/znodes.ts';
+import type { ZnodeReader } from '../state/tree/znodes.ts';
 import { CODE_AT, PATH_AT, type RecordView, STAT_AT, writeZnode, ZXID_AT } from './record.ts';
 
 /** A page ends with the change that passes this size. */
 const PAGE_BYTES = 131_072;
 const POSITION_BYTES = 12;
 const NO_STAT = new Uint8Array(PATH_AT - 4 - STAT_AT);
-const MORE_FOLLOWS: Position = { zxid: NOT_AT_END, check: NO_CHECK };
+const MORE_FOLLOWS: StreamPosition = { zxid: NOT_AT_END, check: NO_CHECK };
 
 /** The output of a subscriber's connection. */
 export interface PageOutput {
@@ -24,7 +24,7 @@ export interface PageOutput {
 export type DetailsWriter = (row: Row, out: Writer) => void;
 
 /** Encodes the pages of one subscription at a time. */
-export class PageWriter {
+export class ChangePageWriter {
   /** The size of the bodies since `open`. The client returns it as credit. */
   bytes = 0;
   private output: PageOutput | null = null;
@@ -70,23 +70,23 @@ export class PageWriter {
     this.bytes += writer.at - at;
   }
 
-  existing(tree: Znodes, row: Row): void {
+  existing(tree: ZnodeReader, row: Row): void {
     this.znode(ChangeCode.existing, tree, row, this.withData);
   }
 
   /** Without the data, or a large parent with busy children could keep a listing from ending. */
-  newStat(tree: Znodes, row: Row): void {
+  newStat(tree: ZnodeReader, row: Row): void {
     this.znode(ChangeCode.newStat, tree, row, false);
   }
 
   /** Sends the last page. With a position, everything up to it has been sent. */
-  close(end: Position | null): void {
+  close(end: StreamPosition | null): void {
     if (end !== null && this.writer === null) this.begin();
     this.endPage(end ?? MORE_FOLLOWS);
     this.output = null;
   }
 
-  private znode(code: number, tree: Znodes, row: Row, withData: boolean): void {
+  private znode(code: number, tree: ZnodeReader, row: Row, withData: boolean): void {
     const { path } = this;
     const writer = this.begin();
     const { at } = writer;
@@ -112,7 +112,7 @@ export class PageWriter {
     return writer;
   }
 
-  private endPage({ zxid, check }: Position): void {
+  private endPage({ zxid, check }: StreamPosition): void {
     const { writer } = this;
     if (writer === null) return;
     const end = writer.at;

@@ -3,10 +3,10 @@ import { type ChangeType, changeTypeOf } from '../protocol/change-pages.ts';
 import { Scope } from '../protocol/changes.ts';
 import { decodeRecord } from '../protocol/codec.ts';
 import type { Stat } from '../protocol/records.ts';
-import type { History } from './history.ts';
+import type { ChangeBuffer } from './history.ts';
 import { NO_EFFECT, type RecordView, STAT_AT } from './record.ts';
-import { Selection } from './selection.ts';
-import type { AclReader, Visibility } from './visibility.ts';
+import { SubscriptionScope } from './selection.ts';
+import type { AclReader, ChangeAclFilter } from './visibility.ts';
 
 export interface RecentChange {
   readonly type: ChangeType;
@@ -39,13 +39,13 @@ export interface RecentOptions {
  * It scans the history from its end, all of it for a path with few changes.
  */
 export async function recentChanges(
-  { history, visibility }: { readonly history: History; readonly visibility: Visibility },
+  { history, visibility }: { readonly history: ChangeBuffer; readonly visibility: ChangeAclFilter },
   path: string,
   reader: AclReader,
   { limit, bytesMax, pause }: RecentOptions,
 ): Promise<RecentChanges> {
   const changes: RecentChange[] = [];
-  const selection = new Selection(path, Scope.node);
+  const selection = new SubscriptionScope(path, Scope.node);
   const record = history.newView();
   let bytes = 0;
   let to = history.end;
@@ -67,7 +67,12 @@ export async function recentChanges(
   return { changes, isTruncated: false, oldestZxid: history.oldest.zxid };
 }
 
-function addressesIn(history: History, from: number, to: number, selection: Selection): number[] {
+function addressesIn(
+  history: ChangeBuffer,
+  from: number,
+  to: number,
+  selection: SubscriptionScope,
+): number[] {
   const record = history.newView();
   const addresses: number[] = [];
   for (let at = from; at < to; at = record.next) {

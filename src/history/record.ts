@@ -13,7 +13,7 @@ import { viewOf } from '../base/bytes.ts';
 import { utf8Decode } from '../base/utf8.ts';
 import type { Writer } from '../base/writer.ts';
 import type { Row } from '../state/tree/layout.ts';
-import type { Znodes } from '../state/tree/znodes.ts';
+import type { ZnodeReader } from '../state/tree/znodes.ts';
 
 export const NO_EFFECT = 0;
 export const ACL_BYTES_AT = 4;
@@ -38,7 +38,7 @@ export class RecordView {
   view: DataView;
   /** The record's place in `bytes`. */
   offset = 0;
-  /** The record's address, and that of the next. See `History`. */
+  /** The record's address, and that of the next. See `ChangeBuffer`. */
   at = 0;
   next = 0;
 
@@ -113,7 +113,7 @@ export class RecordView {
 /** Writes a znode's stat, path and data, as they end a change. */
 export function writeZnode(
   writer: Writer,
-  tree: Znodes,
+  tree: ZnodeReader,
   row: Row,
   path: Uint8Array,
   from: number,

@@ -7,7 +7,7 @@ import type { Tree } from '../state/tree/tree.ts';
 const SLASH = 0x2f;
 
 /** The znodes that a subscription covers. */
-export class Selection {
+export class SubscriptionScope {
   readonly path: string;
   readonly bytes: Uint8Array;
   readonly scope: number;

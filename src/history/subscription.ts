@@ -5,12 +5,12 @@ import type { Acl } from '../state/acl.ts';
 import { SEE } from '../state/policy/place.ts';
 import type { Tenant } from '../state/policy/policy.ts';
 import type { Row } from '../state/tree/layout.ts';
-import type { History } from './history.ts';
-import type { DetailsWriter, PageOutput, PageWriter } from './page-writer.ts';
+import type { ChangeBuffer } from './history.ts';
+import type { ChangePageWriter, DetailsWriter, PageOutput } from './page-writer.ts';
 import { NO_EFFECT, type RecordView } from './record.ts';
-import type { Selection } from './selection.ts';
-import type { AclReader, Visibility } from './visibility.ts';
-import type { Walk } from './walk.ts';
+import type { SubscriptionScope } from './selection.ts';
+import type { AclReader, ChangeAclFilter } from './visibility.ts';
+import type { ResumableTreeWalk } from './walk.ts';
 
 /** Looking at a record or a znode takes about as long as sending this many bytes. */
 const VISIT_COST_BYTES = 32;
@@ -24,16 +24,16 @@ export interface Subscriber extends AclReader {
 
 /** What the subscriptions of a server share. They send one after the other. */
 export interface Shared {
-  readonly history: History;
-  readonly visibility: Visibility;
+  readonly history: ChangeBuffer;
+  readonly visibility: ChangeAclFilter;
   readonly record: RecordView;
-  readonly pages: PageWriter;
+  readonly pages: ChangePageWriter;
 }
 
 export interface SubscriptionOptions {
   readonly id: number;
   readonly subscriber: Subscriber;
-  readonly selection: Selection;
+  readonly selection: SubscriptionScope;
   readonly withData: boolean;
   readonly writeDetails?: DetailsWriter | undefined;
   readonly credit: number;
@@ -46,11 +46,11 @@ export interface SubscriptionOptions {
 export class Subscription implements AclReader {
   readonly id: number;
   readonly subscriber: Subscriber;
-  readonly selection: Selection;
+  readonly selection: SubscriptionScope;
   credit: number;
   cursor: number;
   /** The rest of the initial listing. */
-  walk: Walk | null;
+  walk: ResumableTreeWalk | null;
   /** The zxid up to which the client knows that it has everything. */
   reportedZxid = -1;
   private readonly shared: Shared;
@@ -59,7 +59,12 @@ export class Subscription implements AclReader {
   private roomBytes = 0;
   private budgetBytes = 0;
 
-  constructor(shared: Shared, options: SubscriptionOptions, cursor: number, walk: Walk | null) {
+  constructor(
+    shared: Shared,
+    options: SubscriptionOptions,
+    cursor: number,
+    walk: ResumableTreeWalk | null,
+  ) {
     this.shared = shared;
     this.id = options.id;
     this.subscriber = options.subscriber;
@@ -89,7 +94,7 @@ export class Subscription implements AclReader {
     const { history, record, pages } = this.shared;
     this.open(budgetBytes);
     for (const at of addresses) {
-      if (!this.hasRoom) {
+      if (!this.hasCapacity) {
         this.cursor = at;
         break;
       }
@@ -103,7 +108,7 @@ export class Subscription implements AclReader {
   catchUp(budgetBytes: number): number {
     const { history, record } = this.shared;
     this.open(budgetBytes);
-    while (this.cursor < history.end && this.hasRoom) {
+    while (this.cursor < history.end && this.hasCapacity) {
       this.cursor = history.read(this.cursor, record).next;
       this.budgetBytes -= VISIT_COST_BYTES;
       if (record.code === NO_EFFECT) continue;
@@ -130,7 +135,7 @@ export class Subscription implements AclReader {
     return this.subscriber.aclAllowsRead(acl);
   }
 
-  private get hasRoom(): boolean {
+  private get hasCapacity(): boolean {
     return this.shared.pages.bytes < Math.min(this.roomBytes, this.budgetBytes);
   }
 
@@ -200,12 +205,12 @@ export class Subscription implements AclReader {
   }
 
   /** Like getChildren, it does not show the names below a znode that may not be read. */
-  private list(walk: Walk): void {
+  private list(walk: ResumableTreeWalk): void {
     const { history, pages } = this.shared;
     const { tree } = history.state;
     const { scope } = this.selection;
     walk.resume();
-    while (walk.next !== 0 && this.hasRoom) {
+    while (walk.next !== 0 && this.hasCapacity) {
       const { next: row, isAtTop } = walk;
       const isVisible = this.isReadable(row) && (isAtTop || this.isAclReadable(tree.parent(row)));
       if (isVisible) {

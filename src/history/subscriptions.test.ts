@@ -4,15 +4,15 @@ import { Reader } from '../base/reader.ts';
 import { sampleOf } from '../base/testing/runs.test-helper.ts';
 import { Writer } from '../base/writer.ts';
 import { SimClock } from '../io/memory/clock.ts';
-import { PageAssembler, type WireBatch } from '../protocol/change-pages.ts';
-import { type Position, PositionErr, Scope } from '../protocol/changes.ts';
+import { ChangePageAssembler, type WireBatch } from '../protocol/change-pages.ts';
+import { PositionErr, Scope, type StreamPosition } from '../protocol/changes.ts';
 import { decodeRecord } from '../protocol/codec.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import type { Acl } from '../state/acl.ts';
-import { copyByImage, Harness } from '../state/testing/harness.ts';
-import { History } from './history.ts';
+import { copyBySnapshot, Harness } from '../state/testing/harness.ts';
+import { ChangeBuffer } from './history.ts';
 import { recentChanges } from './recent.ts';
-import { Selection } from './selection.ts';
+import { SubscriptionScope } from './selection.ts';
 import { Subscriptions } from './subscriptions.ts';
 
 const OPEN = [{ perms: 31, scheme: 'world', id: 'anyone' }];
@@ -35,10 +35,10 @@ class Tap {
   wire = '';
   error = 0;
   private readonly writer = new Writer();
-  private readonly assembler: PageAssembler;
+  private readonly assembler: ChangePageAssembler;
 
   constructor(listedPath: string | null) {
-    this.assembler = new PageAssembler((reader) => decodeRecord(reader, 'Stat'), listedPath);
+    this.assembler = new ChangePageAssembler((reader) => decodeRecord(reader, 'Stat'), listedPath);
   }
 
   get changes() {
@@ -69,17 +69,17 @@ class Tap {
 }
 
 function setUp(capacity = 1_048_576, harness = new Harness()) {
-  const history = new History(harness.state, capacity);
+  const history = new ChangeBuffer(harness.state, capacity);
   harness.state.observe(history);
   harness.state.beginEntry(Uint8Array.of(1, 2, 3, 4));
   const clock = new SimClock();
   const hub = new Subscriptions(history, clock, {
     add: (task) => clock.afterTurn(() => task.flush()),
   });
-  const now = (): Position => ({ zxid: history.zxid, check: history.check });
-  const subscribe = (path: string, from: Position | null, credit = 1e9, scope = 2) => {
+  const now = (): StreamPosition => ({ zxid: history.zxid, check: history.check });
+  const subscribe = (path: string, from: StreamPosition | null, credit = 1e9, scope = 2) => {
     const tap = new Tap(from === null ? path : null);
-    const selection = new Selection(path, scope);
+    const selection = new SubscriptionScope(path, scope);
     hub.subscribe({ id: 1, subscriber: tap, selection, withData: true, credit }, from);
     clock.settle();
     return tap;
@@ -136,7 +136,7 @@ describe('the edge of the history', () => {
         zk.multi(set, { opcode: Op.check, path: fails ? '/none' : '/a' });
         lines.push(fails ? null : `dataChanged /a ${data}`);
         positions.push(now());
-        const saved = new History(harness.state, history.capacity * 2);
+        const saved = new ChangeBuffer(harness.state, history.capacity * 2);
         saved.load(history.oldest, Buffer.concat(history.save()));
         for (const [index, position] of positions.entries()) {
           const isKept = position.zxid >= history.oldest.zxid;
@@ -192,7 +192,7 @@ describe('the edge of the history', () => {
     const { zxid } = position;
     expect(subscribe('/', { zxid, check: 7 }).error).toBe(PositionErr.foreign);
     expect(subscribe('/', { zxid: zxid + 1, check: 0 }).error).toBe(PositionErr.foreign);
-    const next = setUp(4_096, new Harness(copyByImage(harness.state)));
+    const next = setUp(4_096, new Harness(copyBySnapshot(harness.state)));
     expect(next.subscribe('/', { zxid: zxid - 1, check: 0 }).error).toBe(PositionErr.tooOld);
     expect(next.subscribe('/', position).error).toBe(PositionErr.tooOld);
     expect(next.subscribe('/', { zxid, check: 0 }).error).toBe(0);
@@ -369,7 +369,7 @@ describe('a listing in many pages', () => {
       }
       const { tree, acls } = harness.state;
       const below = (path: string, levels: number): string[] => {
-        const row = new Selection(path, Scope.node).topIn(tree);
+        const row = new SubscriptionScope(path, Scope.node).topIn(tree);
         if (row === 0 || levels < 0 || !tap.aclAllowsRead(acls.get(tree.acl(row)))) return [];
         const names = harness.children(path);
         return [path, ...names.flatMap((name) => below(`${path}/${name}`, levels - 1))];

@@ -1,11 +1,11 @@
 import { BULK_BYTES_PER_TURN } from '../base/limits.ts';
 import type { Clock } from '../io/clock.ts';
 import { startTask } from '../io/scheduler.ts';
-import { type Position, PositionErr } from '../protocol/changes.ts';
+import { PositionErr, type StreamPosition } from '../protocol/changes.ts';
 import { Err } from '../protocol/constants.ts';
-import { Audiences } from './audiences.ts';
-import type { History } from './history.ts';
-import { PageWriter } from './page-writer.ts';
+import { SubscriptionIndex } from './audiences.ts';
+import type { ChangeBuffer } from './history.ts';
+import { ChangePageWriter } from './page-writer.ts';
 import {
   LIVE,
   type Shared,
@@ -13,8 +13,8 @@ import {
   Subscription,
   type SubscriptionOptions,
 } from './subscription.ts';
-import { Visibility } from './visibility.ts';
-import { Walk } from './walk.ts';
+import { ChangeAclFilter } from './visibility.ts';
+import { ResumableTreeWalk } from './walk.ts';
 
 const PROGRESS_EVERY_CHECKS = 25;
 /** Progress is also reported when this share of the history has been overwritten. */
@@ -33,8 +33,8 @@ export interface TurnEnd {
 
 /** A server's subscriptions. It sends their pages at the end of each turn, within a budget. */
 export class Subscriptions {
-  readonly history: History;
-  readonly visibility: Visibility;
+  readonly history: ChangeBuffer;
+  readonly visibility: ChangeAclFilter;
   count = 0;
   heapBytes = 0;
   /** Subscriptions that ended because the history no longer had their next change. */
@@ -42,7 +42,7 @@ export class Subscriptions {
   private readonly shared: Shared;
   private readonly clock: Clock;
   private readonly turn: TurnEnd;
-  private readonly audiences = new Audiences();
+  private readonly audiences = new SubscriptionIndex();
   private readonly bySubscriber = new Map<Subscriber, Map<number, Subscription>>();
   /** Those with something to send, in the order of their turns. */
   private readonly ready = new Set<Subscription>();
@@ -55,13 +55,13 @@ export class Subscriptions {
   private isScheduled = false;
   private stopTimer: () => void = () => {};
 
-  constructor(history: History, clock: Clock, turn: TurnEnd) {
+  constructor(history: ChangeBuffer, clock: Clock, turn: TurnEnd) {
     this.history = history;
     this.clock = clock;
     this.turn = turn;
-    this.visibility = new Visibility(history);
+    this.visibility = new ChangeAclFilter(history);
     const record = history.newView();
-    this.shared = { history, visibility: this.visibility, record, pages: new PageWriter() };
+    this.shared = { history, visibility: this.visibility, record, pages: new ChangePageWriter() };
   }
 
   countOf(subscriber: Subscriber): number {
@@ -78,12 +78,13 @@ export class Subscriptions {
   }
 
   /** Starts after a position, or with a listing if that is null. A page reports any refusal. */
-  subscribe(options: SubscriptionOptions, from: Position | null): void {
+  subscribe(options: SubscriptionOptions, from: StreamPosition | null): void {
     const { history } = this;
     const { tree } = history.state;
     const { subscriber, id, selection } = options;
     this.cancel(subscriber, id);
-    const walk = from === null ? new Walk(tree, history.bookmarks, selection.topIn(tree)) : null;
+    const walk =
+      from === null ? new ResumableTreeWalk(tree, history.bookmarks, selection.topIn(tree)) : null;
     const at = from === null ? history.end : history.locate(from);
     const subscription = new Subscription(this.shared, options, at, walk);
     if (at < 0) subscription.fail(at);

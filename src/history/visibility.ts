@@ -2,7 +2,7 @@ import { ChangeCode } from '../protocol/changes.ts';
 import { Perm } from '../protocol/constants.ts';
 import { type Acl, decodeStoredAcl } from '../state/acl.ts';
 import type { Tenant } from '../state/policy/policy.ts';
-import type { History } from './history.ts';
+import type { ChangeBuffer } from './history.ts';
 import type { RecordView } from './record.ts';
 
 const DECODED_ACLS_MAX = 32;
@@ -18,15 +18,15 @@ export interface AclReader {
 export type Sight = 'whole' | 'revoked' | 'none';
 
 /** Applies ACLs to records: a change needs READ both when it happened and now. */
-export class Visibility {
-  private readonly history: History;
+export class ChangeAclFilter {
+  private readonly history: ChangeBuffer;
   private readonly other: RecordView;
   private readonly decoded: Acl[] = [];
   /** The delete records of znodes that had a setACL, by `keyOf`, oldest first. Built on demand. */
   private readonly deletions = new Map<string, number>();
   private indexedTo = 0;
 
-  constructor(history: History) {
+  constructor(history: ChangeBuffer) {
     this.history = history;
     this.other = history.newView();
   }

@@ -1,5 +1,5 @@
 import type { Row } from '../state/tree/layout.ts';
-import type { Znodes } from '../state/tree/znodes.ts';
+import type { ZnodeReader } from '../state/tree/znodes.ts';
 
 /** The key of a bookmark is `row * KINDS + kind`. */
 const Kind = { before: 0, after: 1, top: 2 } as const;
@@ -19,13 +19,13 @@ interface Bookmark {
  * The bookmarks of a tree's paused walks. A delete moves at most three, so it takes the same time
  * however many listings wait for their readers.
  */
-export class Bookmarks {
-  private readonly tree: Znodes;
+export class TreeWalkBookmarks {
+  private readonly tree: ZnodeReader;
   private readonly byKey = new Map<number, Bookmark>();
   /** The moves of the current command, with the keys before them. */
   private readonly moves: { bookmark: Bookmark; key: number }[] = [];
 
-  constructor(tree: Znodes) {
+  constructor(tree: ZnodeReader) {
     this.tree = tree;
   }
 
@@ -100,16 +100,16 @@ export class Bookmarks {
  * A pre-order traversal that may pause while the tree changes. It visits every znode that exists
  * throughout, once. A new znode is its parent's first child, so the walk may miss it.
  */
-export class Walk {
+export class ResumableTreeWalk {
   /** The znode to visit; 0 at the end. Not valid while the walk is paused. */
   next: Row;
-  private readonly tree: Znodes;
-  private readonly bookmarks: Bookmarks;
+  private readonly tree: ZnodeReader;
+  private readonly bookmarks: TreeWalkBookmarks;
   private top: Row;
   private paused: { readonly next: Bookmark; readonly top: Bookmark } | null = null;
   private isAbandoned = false;
 
-  constructor(tree: Znodes, bookmarks: Bookmarks, top: Row) {
+  constructor(tree: ZnodeReader, bookmarks: TreeWalkBookmarks, top: Row) {
     this.tree = tree;
     this.bookmarks = bookmarks;
     this.top = top;

@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ProgramClock } from '../testing/clock.ts';
-import { Program } from '../testing/program.ts';
+import { PausableClock } from '../testing/clock.ts';
+import { VirtualProcess } from '../testing/program.ts';
 import type { Clock } from './clock.ts';
 import { SimClock } from './memory/clock.ts';
 import { NodeClock } from './node/clock.ts';
@@ -28,7 +28,7 @@ function simClock(): Moved {
 
 describe.each([
   ['the clock of Node.js', () => inRealTime(new NodeClock())],
-  ['the clock of servers for tests', () => inRealTime(new ProgramClock(new Program()))],
+  ['the clock of servers for tests', () => inRealTime(new PausableClock(new VirtualProcess()))],
   ['the simulated clock', simClock],
 ])('%s', (_name, newClock) => {
   test('runs a task once, not before its delay, unless it is cancelled', async () => {

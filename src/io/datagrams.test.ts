@@ -3,7 +3,7 @@ import type { DatagramSocket, Datagrams } from './datagrams.ts';
 import { SimDatagrams } from './memory/datagrams.ts';
 import { NetworkWorld } from './memory/network.ts';
 import { SimProcess } from './memory/process.ts';
-import { World } from './memory/world.ts';
+import { SimWorld } from './memory/world.ts';
 import type { Peer } from './network.ts';
 import { NodeDatagrams } from './node/datagrams.ts';
 
@@ -42,11 +42,11 @@ class Box {
   }
 }
 
-let world: World | null = null;
+let world: SimWorld | null = null;
 
 /** A simulated host whose time goes on as long as the test does. */
 function newSimDatagrams(): Datagrams {
-  const born = new World(1);
+  const born = new SimWorld(1);
   world = born;
   const network = new NetworkWorld(born);
   network.duplication = 0;

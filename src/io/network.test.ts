@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { encryptedWith } from '../cluster/transport/encrypted-network.test-helper.ts';
 import { NetworkWorld, SimNetwork } from './memory/network.ts';
 import { SimProcess } from './memory/process.ts';
-import { World } from './memory/world.ts';
+import { SimWorld } from './memory/world.ts';
 import type { Listener, Network } from './network.ts';
 import { End } from './network-end.test-helper.ts';
 import { NodeNetwork } from './node/network.ts';
@@ -35,11 +35,11 @@ function dial(network: Network, port: number): Promise<End> {
   });
 }
 
-let world: World | null = null;
+let world: SimWorld | null = null;
 
 /** A simulated host whose time goes on as long as the test does. */
 function newSimNetwork(): Network {
-  const born = new World(1);
+  const born = new SimWorld(1);
   world = born;
   const network = new NetworkWorld(born);
   const host = network.addHost('127.0.0.1');

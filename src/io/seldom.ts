@@ -1,11 +1,11 @@
 import type { Clock } from './clock.ts';
 
 /** Rate-limits a warning that others can trigger at will. */
-export class Seldom {
+export class LogRateLimiter {
   private readonly clock: Clock;
   private readonly everyMs: number;
-  private saidMs = Number.NEGATIVE_INFINITY;
-  private unsaid = 0;
+  private loggedMs = Number.NEGATIVE_INFINITY;
+  private suppressed = 0;
 
   constructor(clock: Clock, everyMs: number) {
     this.clock = clock;
@@ -15,13 +15,13 @@ export class Seldom {
   /** The number of suppressed warnings since the last one; null if this one is suppressed too. */
   ask(): number | null {
     const nowMs = this.clock.monotonicMs();
-    if (nowMs - this.saidMs < this.everyMs) {
-      this.unsaid++;
+    if (nowMs - this.loggedMs < this.everyMs) {
+      this.suppressed++;
       return null;
     }
-    this.saidMs = nowMs;
-    const { unsaid } = this;
-    this.unsaid = 0;
-    return unsaid;
+    this.loggedMs = nowMs;
+    const { suppressed } = this;
+    this.suppressed = 0;
+    return suppressed;
   }
 }

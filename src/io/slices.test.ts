@@ -4,11 +4,11 @@ import {
   each,
   finish,
   SLICE_COST,
+  SlicedWorkQueue,
   START_COST,
   slicesOf,
   TURN_COST,
   type Work,
-  WorkQueue,
 } from './slices.ts';
 
 function setUp() {
@@ -52,7 +52,7 @@ describe('work in slices', () => {
 
   it('gives a queue of many pieces the share of one job, and keeps their order', () => {
     const { clock, slices } = setUp();
-    const queue = new WorkQueue(slices);
+    const queue = new SlicedWorkQueue(slices);
     const order: number[] = [];
     for (let i = 0; i < 2_000; i++) queue.add(each([i], 49, () => order.push(i)));
     const other = { done: 0 };
@@ -67,7 +67,7 @@ describe('work in slices', () => {
   });
 
   it('runs a piece that another piece adds to their queue', () => {
-    const queue = new WorkQueue(setUp().slices);
+    const queue = new SlicedWorkQueue(setUp().slices);
     const order: string[] = [];
     queue.add(
       each(['outer'], 1, (name) => {

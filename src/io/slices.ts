@@ -14,14 +14,14 @@ export const START_COST = 2_000;
 /** What a job may spend before the next one runs. A job that costs less is small. */
 export const SLICE_COST = 500;
 
-export interface Job {
+export interface SlicedJob {
   /** True once it has finished, failed or been cancelled. */
   readonly isDone: boolean;
   /** Drops the remaining work and runs its `finally` blocks. The work must not cancel itself. */
   cancel(): void;
 }
 
-class RunningJob implements Job {
+class RunningSlicedJob implements SlicedJob {
   isDone = false;
   private readonly work: Work;
 
@@ -50,9 +50,9 @@ class RunningJob implements Job {
  * Runs work that grows with the clients or the tree, so that no turn of the event loop gets long.
  * A job starts at once. What remains of it waits, and the waiting jobs take slices round-robin.
  */
-export class Slices {
+export class TimeSliceScheduler {
   private readonly clock: Pick<Clock, 'afterTurn'>;
-  private readonly waiting: RunningJob[] = [];
+  private readonly waiting: RunningSlicedJob[] = [];
   private startBudget = START_COST;
   private isScheduled = false;
   /** The cost of all work so far. */
@@ -67,8 +67,8 @@ export class Slices {
   }
 
   /** A small job is done when this returns, unless many others have started in this turn. */
-  run(work: Work): Job {
-    const job = new RunningJob(work);
+  run(work: Work): SlicedJob {
+    const job = new RunningSlicedJob(work);
     const spent = job.advance(Math.min(SLICE_COST, this.startBudget));
     this.spent += spent;
     this.startBudget -= spent;
@@ -93,7 +93,7 @@ export class Slices {
     const { waiting } = this;
     try {
       for (let budget = TURN_COST; budget > 0 && waiting.length > 0; ) {
-        const job = waiting.shift() as RunningJob;
+        const job = waiting.shift() as RunningSlicedJob;
         const spent = job.advance(Math.min(SLICE_COST, budget));
         this.spent += spent;
         budget -= Math.max(spent, 1);
@@ -111,13 +111,13 @@ export class Slices {
  * Runs pieces of work one after the other, as one job. Use it for work that thousands of clients
  * can cause at once: as separate jobs, they would leave every other job a tiny share.
  */
-export class WorkQueue {
-  private readonly slices: Slices;
+export class SlicedWorkQueue {
+  private readonly slices: TimeSliceScheduler;
   private added: Work[] = [];
   /** Pieces that have not finished. */
   size = 0;
 
-  constructor(slices: Slices) {
+  constructor(slices: TimeSliceScheduler) {
     this.slices = slices;
   }
 
@@ -139,13 +139,13 @@ export class WorkQueue {
   }
 }
 
-const slicesByClock = new WeakMap<object, Slices>();
+const slicesByClock = new WeakMap<object, TimeSliceScheduler>();
 
 /** A clock stands for one server's event loop, so all its users share one budget. */
-export function slicesOf(clock: Pick<Clock, 'afterTurn'>): Slices {
+export function slicesOf(clock: Pick<Clock, 'afterTurn'>): TimeSliceScheduler {
   let slices = slicesByClock.get(clock);
   if (slices === undefined) {
-    slices = new Slices(clock);
+    slices = new TimeSliceScheduler(clock);
     slicesByClock.set(clock, slices);
   }
   return slices;

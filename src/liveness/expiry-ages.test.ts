@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { ageOf, Expiry } from './expiry.ts';
+import { ageOf, SessionExpiryQueue } from './expiry.ts';
 
 /** One session with a timeout of 4,000 ms, last active at 1,000, in buckets of 100 ms. */
 function started(logsAges = true) {
-  const expiry = new Expiry(100, logsAges);
+  const expiry = new SessionExpiryQueue(100, logsAges);
   const timer = expiry.start(0, 1, 4_000, 1_000);
   /** What each sweep that visits the timer finds. */
   const visits = (untilMs = 20_000): string[] => {

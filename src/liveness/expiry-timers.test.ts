@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { activeMsOf, Expiry } from './expiry.ts';
+import { activeMsOf, SessionExpiryQueue } from './expiry.ts';
 
 /** One session with a timeout of 1,000 ms, last active at 1,000, in buckets of 100 ms. */
 function started() {
-  const expiry = new Expiry(100);
+  const expiry = new SessionExpiryQueue(100);
   const timer = expiry.start(0, 1, 1_000, 1_000);
   const touch = (generation: number, serial: number, windowMs: number, nowMs: number): void =>
     expiry.touch({ high: 0, low: 1, grant: { generation, serial, windowMs } }, nowMs);

@@ -47,7 +47,7 @@ export function ageOf(timer: Timer, nowMs: number): number {
  * its deadline. Activity only stores a time. The timer moves to its correct bucket when the sweep
  * finds it in an earlier one.
  */
-export class Expiry {
+export class SessionExpiryQueue {
   readonly intervalMs: number;
   private readonly logsAges: boolean;
   private readonly timers = new PairMap<Timer>();

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { Grants } from './grants.ts';
+import { LeaseGrantPlanner } from './grants.ts';
 import { leaseOf } from './lease.test-helper.ts';
-import type { Lease } from './lease.ts';
+import type { SessionLease } from './lease.ts';
 
 /** The slack and the shortest window are 200 ms. */
-const grantsOf = (): Grants => new Grants(400, 10);
+const grantsOf = (): LeaseGrantPlanner => new LeaseGrantPlanner(400, 10);
 
-function windowAt(nowMs: number, fields: Partial<Lease>, isWaiting = false): number | null {
+function windowAt(nowMs: number, fields: Partial<SessionLease>, isWaiting = false): number | null {
   return grantsOf().next(leaseOf(fields), isWaiting, 1, nowMs)?.windowMs ?? null;
 }
 

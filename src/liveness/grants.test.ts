@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../base/prng.ts';
-import { Expiry } from './expiry.ts';
-import { Lease } from './lease.ts';
-import { Leases } from './leases.ts';
+import { SessionExpiryQueue } from './expiry.ts';
+import { SessionLease } from './lease.ts';
+import { SessionLeases } from './leases.ts';
 import type { SentReport } from './report-log.ts';
 
 const TIMEOUT_MS = 8_000;
@@ -11,19 +11,19 @@ const STEP_MS = 10;
 
 /** One session on a replica, and the leader's timer for it. */
 class Pair {
-  readonly expiry = new Expiry(1);
-  readonly leases: Leases<Lease>;
-  readonly lease: Lease;
+  readonly expiry = new SessionExpiryQueue(1);
+  readonly leases: SessionLeases<SessionLease>;
+  readonly lease: SessionLease;
 
   constructor(isLeader = false, heartbeatMs = 100) {
     const timer = this.expiry.start(0, 0, TIMEOUT_MS, 0);
     this.touch(1, 0, TIMEOUT_MS / 4, 0);
-    this.leases = new Leases(TICK_MS, heartbeatMs);
-    this.lease = new Lease(timer, isLeader ? timer : { ...timer }, 0);
+    this.leases = new SessionLeases(TICK_MS, heartbeatMs);
+    this.lease = new SessionLease(timer, isLeader ? timer : { ...timer }, 0);
     this.leases.add(this.lease);
   }
 
-  report(nowMs: number): SentReport<Lease> | null {
+  report(nowMs: number): SentReport<SessionLease> | null {
     this.leases.heartbeat(nowMs);
     return this.leases.report(nowMs);
   }
@@ -47,7 +47,7 @@ class Pair {
     this.expiry.touch({ high: 0, low: 0, grant: { generation, serial, windowMs } }, nowMs);
   }
 
-  receive(report: SentReport<Lease>, nowMs: number): void {
+  receive(report: SentReport<SessionLease>, nowMs: number): void {
     for (const touch of report.touches) this.expiry.touch(touch, nowMs);
   }
 }

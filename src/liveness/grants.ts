@@ -1,6 +1,6 @@
 import { EXPIRY_SLACK } from './expiry.ts';
-import type { Lease } from './lease.ts';
-import type { Grant } from './messages.ts';
+import type { SessionLease } from './lease.ts';
+import type { LeaseGrant } from './messages.ts';
 
 /** Clients ping after this fraction of the timeout, and disconnect after the rest of it. */
 export const PING_SHARE: number = 1 / 3;
@@ -16,7 +16,7 @@ const DECAY = 0.75;
  * session, and the leader keeps the session for its timeout beyond that. Any choice up to
  * `EXPIRY_SLACK` is safe, so servers need not agree on their ticks. See the README.
  */
-export class Grants {
+export class LeaseGrantPlanner {
   private readonly slackMs: number;
   private readonly heartbeatMs: number;
   private roundTripMs = 0;
@@ -37,7 +37,7 @@ export class Grants {
   }
 
   /** A lease in use needs no new grant until `leadMs` before this time. */
-  deadlineOf({ grantedMs, usedMs, timeoutMs }: Lease): number {
+  deadlineOf({ grantedMs, usedMs, timeoutMs }: SessionLease): number {
     return Math.min(grantedMs, usedMs + timeoutMs * RENEWAL_SHARE + this.slackMs / 2);
   }
 
@@ -47,13 +47,13 @@ export class Grants {
   }
 
   /** Call it before the ping counts as activity. A ping after a shorter silence has a grant. */
-  notePing(lease: Lease, nowMs: number): void {
+  notePing(lease: SessionLease, nowMs: number): void {
     const silentMs = nowMs - lease.heardMs;
     if (silentMs > this.slackOf(lease.timeoutMs)) lease.pingAfterMs = silentMs;
   }
 
   /** Like `deadlineOf`, for the start or the end of the grant for a ping. Null if none follows. */
-  pingDeadlineOf(lease: Lease, nowMs: number): number | null {
+  pingDeadlineOf(lease: SessionLease, nowMs: number): number | null {
     const endMs = this.pingGrantEndOf(lease, nowMs);
     if (endMs === null) return null;
     const startMs = endMs - this.slackOf(lease.timeoutMs);
@@ -71,7 +71,7 @@ export class Grants {
   }
 
   /** The grant that report `serial` should carry for this session, or null if none is due. */
-  next(lease: Lease, isWaiting: boolean, serial: number, nowMs: number): Grant | null {
+  next(lease: SessionLease, isWaiting: boolean, serial: number, nowMs: number): LeaseGrant | null {
     const untilMs =
       isWaiting || isInUse(lease, nowMs)
         ? this.renewal(lease, isWaiting, nowMs)
@@ -84,7 +84,7 @@ export class Grants {
     return { generation: lease.generation, serial, windowMs: untilMs - nowMs };
   }
 
-  private renewal(lease: Lease, isWaiting: boolean, nowMs: number): number | null {
+  private renewal(lease: SessionLease, isWaiting: boolean, nowMs: number): number | null {
     const { timeoutMs, grantedMs, reportedMs } = lease;
     const { delaysMs } = this;
     const windowMs = Math.min(Math.max(this.slackMs, delaysMs), timeoutMs * EXPIRY_SLACK);
@@ -100,7 +100,7 @@ export class Grants {
    * A grant around the time of the next ping saves that ping a round trip to the leader. It must
    * end so early that `ending` can take all of it back if the client has died.
    */
-  private pingGrantEndOf(lease: Lease, nowMs: number): number | null {
+  private pingGrantEndOf(lease: SessionLease, nowMs: number): number | null {
     const { heardMs, pingAfterMs, timeoutMs } = lease;
     const slackMs = this.slackOf(timeoutMs);
     const latestMs = timeoutMs * PING_SHARE;
@@ -110,7 +110,7 @@ export class Grants {
     return nowMs < endMs ? endMs : null;
   }
 
-  private ending(lease: Lease, nowMs: number): number | null {
+  private ending(lease: SessionLease, nowMs: number): number | null {
     const { timeoutMs, grantedMs, confirmedUntilMs } = lease;
     const pingEndMs = this.pingGrantEndOf(lease, nowMs);
     if (pingEndMs !== null && pingEndMs - nowMs <= this.slackOf(timeoutMs))
@@ -123,10 +123,10 @@ export class Grants {
 }
 
 /** The client has been active since the last report, and may still be connected. */
-export function hasNews({ heardMs, reportedMs, timeoutMs }: Lease, nowMs: number): boolean {
+export function hasNews({ heardMs, reportedMs, timeoutMs }: SessionLease, nowMs: number): boolean {
   return heardMs > reportedMs && nowMs - heardMs <= timeoutMs * PING_SHARE;
 }
 
-export function isInUse({ usedMs, timeoutMs }: Lease, nowMs: number): boolean {
+export function isInUse({ usedMs, timeoutMs }: SessionLease, nowMs: number): boolean {
   return nowMs - usedMs < timeoutMs * RENEWAL_SHARE;
 }

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { LagLimit } from './lag-limit.ts';
+import { ConfirmationLagLimit } from './lag-limit.ts';
 
 const LIMIT_MS = 1_000;
 
 /** The replica has applied slot 10. */
 function setUp() {
   const confirmed: number[] = [];
-  const limit = new LagLimit(LIMIT_MS, ({ number }) => confirmed.push(number));
+  const limit = new ConfirmationLagLimit(LIMIT_MS, ({ number }) => confirmed.push(number));
   const add = (number: number, decidedSlot: number, nowMs: number, endedSlot = 0): void =>
     limit.add({ number, decidedSlot, endedSlot, withheld: [] }, 10, nowMs);
   return { limit, confirmed, add };

@@ -9,7 +9,7 @@ interface Arrival extends Confirmation {
  * applied its `endedSlot`, and the `decidedSlot` of a confirmation that arrived at most `limitMs`
  * before it. They keep their order, because a confirmation discards the earlier reports.
  */
-export class LagLimit {
+export class ConfirmationLagLimit {
   private readonly limitMs: number;
   private readonly onConfirmed: (confirmation: Confirmation) => void;
   private readonly held: Arrival[] = [];

@@ -32,19 +32,19 @@ export interface LeasedSession {
 }
 
 /** The part of a session's expiry timer that local activity restarts. */
-export interface Activity {
+export interface SessionActivity {
   heardMs: number;
 }
 
 /** A replica's permission to answer a session on one connection. Only this folder writes to it. */
-export class Lease implements LeasedSession {
+export class SessionLease implements LeasedSession {
   readonly high: number;
   readonly low: number;
   readonly generation: number;
   readonly timeoutMs: number;
   state: LeaseState = 'idle';
   /** This replica's timer for the session, which counts while the replica leads. */
-  timer: Activity;
+  timer: SessionActivity;
   /** When the client was last known, or taken, to be alive. No answer is later than this. */
   heardMs: number;
   /** When the last request other than a ping arrived. */
@@ -72,7 +72,7 @@ export class Lease implements LeasedSession {
    * The leader started its timer when it applied the attachment, which can be long ago if the local
    * disk hung. `askedMs`, the time at which that command was sent, is a safe lower bound.
    */
-  constructor(session: LeasedSession, timer: Activity, askedMs: number) {
+  constructor(session: LeasedSession, timer: SessionActivity, askedMs: number) {
     this.high = session.high;
     this.low = session.low;
     this.generation = session.generation;
@@ -106,7 +106,7 @@ export class Lease implements LeasedSession {
   }
 
   /** Switches to the timer of a new leadership, keeping the last local activity. */
-  follow(timer: Activity): void {
+  follow(timer: SessionActivity): void {
     timer.heardMs = Math.max(timer.heardMs, this.heardMs);
     this.timer = timer;
   }

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { leaseOf } from './lease.test-helper.ts';
-import { FOREVER, type Lease, NEVER } from './lease.ts';
-import { Leases } from './leases.ts';
+import { FOREVER, NEVER, type SessionLease } from './lease.ts';
+import { SessionLeases } from './leases.ts';
 
 /** The timeout is 1,200 ms. The slack and the shortest window are 200 ms. */
-class Follower extends Leases<Lease> {
+class Follower extends SessionLeases<SessionLease> {
   private count = 0;
 
   constructor(hasGrants = true) {
@@ -13,7 +13,7 @@ class Follower extends Leases<Lease> {
   }
 
   /** Its first grant has ended at 1,000. */
-  open(fields: Partial<Lease> = {}, timeoutMs?: number): Lease {
+  open(fields: Partial<SessionLease> = {}, timeoutMs?: number): SessionLease {
     const lease = leaseOf({ low: ++this.count, ...fields }, timeoutMs);
     this.add(lease);
     return lease;
@@ -33,11 +33,11 @@ class Follower extends Leases<Lease> {
   }
 
   /** Confirms the latest report. */
-  confirm(nowMs: number, withheld: Lease[] = []) {
+  confirm(nowMs: number, withheld: SessionLease[] = []) {
     return this.confirmed(this.reports.lastNumber, withheld, nowMs);
   }
 
-  exchange(nowMs: number, withheld: Lease[] = []) {
+  exchange(nowMs: number, withheld: SessionLease[] = []) {
     this.heartbeat(nowMs);
     this.report(nowMs, true);
     return this.confirm(nowMs, withheld);

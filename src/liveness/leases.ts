@@ -1,9 +1,14 @@
 import { BucketQueue } from './bucket-queue.ts';
 import { EXPIRY_SLACK } from './expiry.ts';
-import { Grants, hasNews, isInUse, PING_SHARE } from './grants.ts';
-import { FOREVER, type Lease, NEVER } from './lease.ts';
+import { hasNews, isInUse, LeaseGrantPlanner, PING_SHARE } from './grants.ts';
+import { FOREVER, NEVER, type SessionLease } from './lease.ts';
 import type { SessionKey } from './messages.ts';
-import { type LeaseTouch, REPORT_SHARE, ReportLog, type SentReport } from './report-log.ts';
+import {
+  type LeaseTouch,
+  REPORT_SHARE,
+  type SentReport,
+  SentSessionReports,
+} from './report-log.ts';
 
 /** What a confirmation means for the connections. */
 export interface Confirmed<L> {
@@ -20,11 +25,11 @@ const BUCKET_MS = 10;
  * The follower's side: keeps a replica from answering a session that may have expired, and chooses
  * what it reports. The leader has one too, for its own clients. The README derives the rules.
  */
-export class Leases<L extends Lease> {
+export class SessionLeases<L extends SessionLease> {
   /** False below the feature level with grants. Each window is then a quarter of the timeout. */
   hasGrants = false;
-  readonly reports: ReportLog<L>;
-  private readonly grants: Grants;
+  readonly reports: SentSessionReports<L>;
+  private readonly grants: LeaseGrantPlanner;
   private isStandalone = false;
   private readonly all = new Set<L>();
   /** The leases that the next report examines. */
@@ -39,8 +44,8 @@ export class Leases<L extends Lease> {
   private isReportRequested = false;
 
   constructor(tickTimeMs: number, heartbeatMs: number, numberBase = 0) {
-    this.reports = new ReportLog(numberBase);
-    this.grants = new Grants(tickTimeMs, heartbeatMs);
+    this.reports = new SentSessionReports(numberBase);
+    this.grants = new LeaseGrantPlanner(tickTimeMs, heartbeatMs);
   }
 
   /** A heartbeat before this time has nothing to do. */
@@ -339,7 +344,7 @@ export class Leases<L extends Lease> {
   }
 }
 
-function makeStandalone(lease: Lease): void {
+function makeStandalone(lease: SessionLease): void {
   lease.state = 'standalone';
   lease.confirmedUntilMs = lease.grantedMs = FOREVER;
   lease.isWithheld = false;

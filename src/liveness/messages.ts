@@ -10,7 +10,7 @@ export const RESUMING_GENERATION = -1;
 export const RESETS_DECIDED = -2;
 
 /** How long a replica may answer a session. It replaces the attachment's earlier grants. */
-export interface Grant {
+export interface LeaseGrant {
   readonly generation: number;
   /** Orders the grants of one generation, which may arrive through different voters. */
   readonly serial: number;
@@ -21,7 +21,7 @@ export interface Grant {
 /** A session that a replica reports as alive to the leader. */
 export interface Touch extends SessionKey {
   /** Absent: the replica may answer for a quarter of the timeout, and cannot take that back. */
-  readonly grant?: Grant;
+  readonly grant?: LeaseGrant;
 }
 
 /** Tells the leader which sessions are alive. */

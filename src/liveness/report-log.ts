@@ -16,7 +16,7 @@ export interface SentReport<L> {
 export const REPORT_SHARE: number = 1 / 8;
 
 /** The reports that a replica has sent, and what they show about its contact with the leader. */
-export class ReportLog<L> {
+export class SentSessionReports<L> {
   lastNumber: number;
   /** When the latest confirmed report was sent. */
   confirmedMs: number = NEVER;

@@ -1,4 +1,4 @@
-import { ageOf, EXPIRY_SLACK, Expiry, QUARTERS, type Timer } from './expiry.ts';
+import { ageOf, EXPIRY_SLACK, QUARTERS, SessionExpiryQueue, type Timer } from './expiry.ts';
 import type { LeasedSession } from './lease.ts';
 import { RESUMING_GENERATION, type SessionKey, type Touch } from './messages.ts';
 
@@ -33,7 +33,9 @@ export interface ReportReceipt {
 }
 
 export interface Swept {
-  /** They have timed out. `Expiry.confirmExpired` checks each again before it is ended. */
+  /**
+   * They have timed out. `SessionExpiryQueue.confirmExpired` checks each again before it is ended.
+   */
   readonly silent: readonly Timer[];
   readonly ages: readonly AgeChange[];
 }
@@ -43,7 +45,7 @@ const STUCK_SHARE = 1 / 8;
 
 /** The leader's side: times all sessions, and decides what the log records about their silence. */
 export class SessionTracker {
-  expiry: Expiry;
+  expiry: SessionExpiryQueue;
   /** The mark that follows the latest age resets, and the latest mark that is decided. */
   lastMark: number;
   passedMark: number;
@@ -57,7 +59,7 @@ export class SessionTracker {
 
   constructor(sessions: LoggedSessions, intervalMs: number, firstMark: number, slot: number) {
     this.sessions = sessions;
-    this.expiry = new Expiry(intervalMs);
+    this.expiry = new SessionExpiryQueue(intervalMs);
     this.lastMark = this.passedMark = firstMark;
     this.endedSlot = slot;
   }
@@ -70,7 +72,7 @@ export class SessionTracker {
   start(nowMs: number, { hasPeers, logsAges }: { hasPeers: boolean; logsAges: boolean }): void {
     this.sweptMs = nowMs;
     this.awaitedSlot = 0;
-    this.expiry = new Expiry(this.expiry.intervalMs, logsAges);
+    this.expiry = new SessionExpiryQueue(this.expiry.intervalMs, logsAges);
     for (const { high, low, timeoutMs, age } of this.sessions.values()) {
       const timer = this.expiry.start(high, low, timeoutMs, nowMs - (timeoutMs * age) / QUARTERS);
       timer.age = age;

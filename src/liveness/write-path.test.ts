@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { WritePath } from './write-path.ts';
+import { WritePathMonitor } from './write-path.ts';
 
 /** The leader has received nothing for so long, and has confirmed a report every 100 ms. */
 function silentFor(ms: number, heardMs: number | null = 7) {
-  const path = new WritePath(10_000);
+  const path = new WritePathMonitor(10_000);
   path.connected(1, -5_000);
   for (let nowMs = 0; nowMs <= ms; nowMs += 100) path.confirmed(heardMs ?? undefined, nowMs);
   return path;
@@ -25,9 +25,9 @@ it('does not count a time without confirmations in full', () => {
 });
 
 it.each([
-  ['any byte arrives', (path: WritePath) => path.confirmed(8, 9_100)],
-  ['a write is applied', (path: WritePath) => path.heartbeat(true, 1)],
-  ['another server leads', (path: WritePath) => path.connected(2, 9_100)],
+  ['any byte arrives', (path: WritePathMonitor) => path.confirmed(8, 9_100)],
+  ['a write is applied', (path: WritePathMonitor) => path.heartbeat(true, 1)],
+  ['another server leads', (path: WritePathMonitor) => path.connected(2, 9_100)],
 ])('works again as soon as %s', (_, event) => {
   const path = silentFor(9_000);
   event(path);

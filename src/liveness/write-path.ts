@@ -9,7 +9,7 @@ const SILENCE_MS = 1_000;
  * last received a byte on the connection for writes. A slow link or a stalled disk keeps those
  * bytes arriving, and so does not count.
  */
-export class WritePath {
+export class WritePathMonitor {
   /** For how long the leader has confirmed reports while it received nothing else. */
   private silentMs = 0;
   private readonly limitMs: number;

@@ -14,16 +14,21 @@ describe('a prepare', () => {
   it.each([
     ['a nack if the candidate lacks released entries', 1, false, { type: 'nack', behind: true }],
     ['the log after the decided slot', 2, false, { type: 'promise', ...part('ab', 'c') }],
-    ['a void promise from a damaged log', 1, true, { type: 'promise', damaged: true, entries: [] }],
-  ])('gets %s', (_, decided, damaged, message) => {
-    const solo = new Solo({ snapshot: 'ab', log: 'c', damaged });
+    [
+      'a void promise from a damaged log',
+      1,
+      true,
+      { type: 'promise', isCorrupt: true, entries: [] },
+    ],
+  ])('gets %s', (_, decided, isCorrupt, message) => {
+    const solo = new Solo({ snapshot: 'ab', log: 'c', isCorrupt });
     solo.receive(3, 'prepare', { ...RIVAL, decided });
     expect(solo.output.sends).toMatchObject([{ to: 3, message }]);
   });
 
   it('gets a void promise, not a marked one, from a replica rolled back from a later configuration', () => {
     const [promise] = new Solo({ rolledBackIn: 2 }).receive(3, 'prepare').sent('promise');
-    expect(promise).toHaveProperty('damaged', true);
+    expect(promise).toHaveProperty('isCorrupt', true);
     expect(promise).not.toHaveProperty('isRolledBack');
   });
 
@@ -74,8 +79,8 @@ describe("a leader's whole log", () => {
   });
 
   it('does not repair damage under the same ballot, even after a fetch has changed the log', () => {
-    const solo = following({ log: 'a', damaged: true }).learn('', 'x');
-    expect(solo.receive(2, 'acceptSync', part('', 'xy')).paxos.isDamaged).toBe(true);
+    const solo = following({ log: 'a', isCorrupt: true }).learn('', 'x');
+    expect(solo.receive(2, 'acceptSync', part('', 'xy')).paxos.isCorrupt).toBe(true);
   });
 
   it.each([
@@ -190,12 +195,12 @@ describe('a rolled-back replica', () => {
 
   it('marks its replies to a leader that may be deposed, and reports damage', () => {
     const solo = following({ rolledBackIn: 1 });
-    expect(solo.sent('heartbeatReply')).toMatchObject([{ isRolledBack: true, damaged: true }]);
+    expect(solo.sent('heartbeatReply')).toMatchObject([{ isRolledBack: true, isCorrupt: true }]);
   });
 
   it('awaits repair under a fresh ballot until it has the log, and an intact one never does', () => {
     const solo = new Solo({ rolledBackIn: 2 }).receive(2, 'preVote').receive(2, 'heartbeat');
-    expect(solo.sent('heartbeatReply')).toMatchObject([{ awaitsRepair: true, damaged: false }]);
+    expect(solo.sent('heartbeatReply')).toMatchObject([{ awaitsRepair: true, isCorrupt: false }]);
     expect(marksOf(solo.receive(2, 'acceptSync').receive(2, 'heartbeat'))).toEqual([]);
     expect(marksOf(new Solo().receive(2, 'heartbeat'))).toEqual([]);
   });

@@ -2,7 +2,7 @@ import type { Anchor } from '../base/anchor.ts';
 import { assert } from '../base/assert.ts';
 import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from './ballot.ts';
 import { segmentsOf } from './configuration.ts';
-import type { Core } from './core.ts';
+import type { PaxosState } from './core.ts';
 import { chainEntries, type Entry } from './entry.ts';
 import type {
   Accept,
@@ -47,9 +47,9 @@ export class Acceptor {
   private leaderVote = 0;
   /** The ballot of the long promise that was sent on the present connection. */
   private longPromise: Ballot | null = null;
-  private readonly core: Core;
+  private readonly core: PaxosState;
 
-  constructor(core: Core) {
+  constructor(core: PaxosState) {
     this.core = core;
   }
 
@@ -133,9 +133,9 @@ export class Acceptor {
 
   private sendPromise(to: number, message: Prepare, isAhead: boolean): void {
     const { core } = this;
-    const { slots, isLogVoid: damaged, isRolledBack } = core;
+    const { slots, isLogVoid: isCorrupt, isRolledBack } = core;
     const { ballot } = message;
-    const withEntries = isAhead && !damaged;
+    const withEntries = isAhead && !isCorrupt;
     const isKnown = message.configurationId === core.configurationId;
     if (withEntries && slots.bytesBehind(message.decided) > LONG_PROMISE_BYTES) {
       // A copy for each repeated prepare would fill a slow link.
@@ -157,8 +157,8 @@ export class Acceptor {
         accepted: isKnown ? core.accepted : NO_BALLOT,
         last: isKnown ? slots.lastSlot : 0,
         decided: core.decided,
-        damaged,
-        ...(isRolledBack && !damaged ? { isRolledBack } : {}),
+        isCorrupt,
+        ...(isRolledBack && !isCorrupt ? { isRolledBack } : {}),
         after,
         entries,
         hash: end.hash,
@@ -191,9 +191,9 @@ export class Acceptor {
   onAcceptSync(from: number, message: AcceptSync): void {
     const { core } = this;
     this.noteLeader(from, message.ballot);
-    // Only a ballot that it has never accepted repairs a damaged log. This sync may predate entries
+    // Only a ballot that it has never accepted repairs a corrupt log. This sync may predate entries
     // that were accepted from the same leader and then lost.
-    if ((core.inSync || core.damaged) && sameBallot(core.accepted, message.ballot)) {
+    if ((core.inSync || core.isCorrupt) && sameBallot(core.accepted, message.ballot)) {
       this.report(true);
       return;
     }
@@ -270,9 +270,9 @@ export class Acceptor {
   private answer(to: number, ballot: Ballot, probe: number, synced: boolean): void {
     const { configurationId, slots, decided } = this.core;
     const isRolledBack = this.core.distrusts(ballot);
-    const damaged = this.core.damaged || isRolledBack;
+    const isCorrupt = this.core.isCorrupt || isRolledBack;
     const { lastSlot: last } = slots;
-    const reply = { ballot, configurationId, probe, synced, last, decided, damaged };
+    const reply = { ballot, configurationId, probe, synced, last, decided, isCorrupt };
     const awaitsRepair = this.core.isRolledBack && !synced;
     const mark = isRolledBack ? { isRolledBack } : awaitsRepair && { awaitsRepair };
     this.core.send(to, { type: 'heartbeatReply', ...reply, ...mark });

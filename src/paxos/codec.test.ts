@@ -40,7 +40,7 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     ...base,
     ...standing,
     ...log,
-    damaged: fc.boolean(),
+    isCorrupt: fc.boolean(),
     isLast: fc.boolean(),
   }),
   fc.record({
@@ -67,7 +67,7 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     synced: fc.boolean(),
     last: count,
     decided: count,
-    damaged: fc.boolean(),
+    isCorrupt: fc.boolean(),
   }),
   fc.record({
     type: fc.constant('heartbeatReply' as const),
@@ -76,7 +76,7 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     synced: fc.boolean(),
     last: count,
     decided: count,
-    damaged: fc.constant(true),
+    isCorrupt: fc.constant(true),
     isRolledBack: fc.constant(true),
   }),
   fc.record({
@@ -86,7 +86,7 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     synced: fc.boolean(),
     last: count,
     decided: count,
-    damaged: fc.boolean(),
+    isCorrupt: fc.boolean(),
     awaitsRepair: fc.constant(true),
   }),
   fc.record({ type: fc.constant('behind' as const), ...base, decided: count }),

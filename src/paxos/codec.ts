@@ -25,9 +25,9 @@ const TYPES = [
 const HASH_BYTES = 32;
 /**
  * The last byte of a promise or a heartbeat reply. A version that reads a boolean there takes
- * any of these values for damage.
+ * any of these values for corruption.
  */
-const DAMAGED = 1;
+const CORRUPT = 1;
 const ROLLED_BACK = 2;
 /** Added to that byte in a heartbeat reply. */
 const AWAITS_REPAIR = 4;
@@ -78,7 +78,8 @@ export function encodeMessage(writer: Writer, message: Message): void {
       writer.f64(message.last);
       writer.f64(message.decided);
       if (message.isRolledBack === true) writer.u8(ROLLED_BACK);
-      else writer.u8(Number(message.damaged) + (message.awaitsRepair === true ? AWAITS_REPAIR : 0));
+      else
+        writer.u8(Number(message.isCorrupt) + (message.awaitsRepair === true ? AWAITS_REPAIR : 0));
       return;
     case 'decide':
     case 'behind':
@@ -104,7 +105,7 @@ function putLog(
   }
   putBallot(writer, message.accepted);
   writer.f64(message.last);
-  if (message.damaged) writer.u8(DAMAGED);
+  if (message.isCorrupt) writer.u8(CORRUPT);
   else writer.u8(message.isRolledBack === true ? ROLLED_BACK : 0);
 }
 
@@ -192,8 +193,8 @@ function takeFields(
       const last = takeCount(reader);
       const decided = takeCount(reader);
       const loss = reader.u8();
-      const damaged = (loss & ~AWAITS_REPAIR) !== 0;
-      const reply = { type, ballot, configurationId, probe, synced, last, decided, damaged };
+      const isCorrupt = (loss & ~AWAITS_REPAIR) !== 0;
+      const reply = { type, ballot, configurationId, probe, synced, last, decided, isCorrupt };
       if ((loss & AWAITS_REPAIR) !== 0) return { ...reply, awaitsRepair: true };
       return loss === ROLLED_BACK ? { ...reply, isRolledBack: true } : reply;
     }
@@ -223,8 +224,8 @@ function takeLog(
   const accepted = takeBallot(reader);
   const last = takeCount(reader);
   const loss = reader.u8();
-  if (loss !== ROLLED_BACK) return { type, ...log, accepted, last, damaged: loss !== 0 };
-  return { type, ...log, accepted, last, damaged: false, isRolledBack: true };
+  if (loss !== ROLLED_BACK) return { type, ...log, accepted, last, isCorrupt: loss !== 0 };
+  return { type, ...log, accepted, last, isCorrupt: false, isRolledBack: true };
 }
 
 export function takeEntries(reader: Reader): Unchained[] {

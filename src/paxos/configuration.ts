@@ -17,7 +17,7 @@ export interface Configuration {
 /** More servers than an ensemble may have. */
 const MEMBERS_MAX = 256;
 
-export function isVoter(configuration: Configuration, id: number): boolean {
+export function isVoterIn(configuration: Configuration, id: number): boolean {
   return configuration.quorums.voters.some((voter) => voter.id === id);
 }
 

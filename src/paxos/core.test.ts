@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SLOTS_RETAINED_MAX } from '../base/limits.ts';
 import { NO_BALLOT } from './ballot.ts';
-import { Core } from './core.ts';
+import { PaxosState } from './core.ts';
 import type { Message } from './messages.ts';
 import {
   ballot,
@@ -13,11 +13,11 @@ import {
   type Setup,
 } from './solo.test-helper.ts';
 
-const coreOf = (setup: Setup = {}): Core => new Core(optionsOf(setup));
+const coreOf = (setup: Setup = {}): PaxosState => new PaxosState(optionsOf(setup));
 const OWN = ballot(2, 1);
 
 /** Server 3 sends its whole log in round 2. */
-function enter(core: Core, letters: string, chosen: number, configurationId = 1): boolean {
+function enter(core: PaxosState, letters: string, chosen: number, configurationId = 1): boolean {
   return core.enter({ ballot: ballot(2, 3), configurationId }, endOf(''), logOf(letters), chosen);
 }
 
@@ -100,10 +100,10 @@ describe('a write', () => {
 
   it.each([
     ['the same log', 'ab', false, { kind: 'state' }],
-    ['the same log after a loss', 'ab', true, { kind: 'adopt', clearsDamage: true }],
+    ['the same log after a loss', 'ab', true, { kind: 'adopt', clearsCorruption: true }],
     ['a shorter log', 'a', false, { kind: 'adopt', fromSlot: 2, entries: [] }],
-  ])('that adopts %s changes what it must', (_, letters, damaged, write) => {
-    const core = coreOf({ log: 'ab', damaged });
+  ])('that adopts %s changes what it must', (_, letters, isCorrupt, write) => {
+    const core = coreOf({ log: 'ab', isCorrupt });
     enter(core, letters, 0);
     expect(core.output.writes).toMatchObject([write]);
   });
@@ -172,13 +172,13 @@ describe('a stop-sign', () => {
 });
 
 it.each([
-  ['this configuration keeps', 1, { accepted: ballot(1, 2), damaged: true }],
-  ['a later configuration resets', 2, { accepted: NO_BALLOT, damaged: false }],
+  ['this configuration keeps', 1, { accepted: ballot(1, 2), isCorrupt: true }],
+  ['a later configuration resets', 2, { accepted: NO_BALLOT, isCorrupt: false }],
 ])('a snapshot of %s the accepted ballot and the damage', (_, id, expected) => {
-  const core = coreOf({ log: 'a', damaged: true });
+  const core = coreOf({ log: 'a', isCorrupt: true });
   core.restart(endOf('abc'), configuration(id));
-  const { accepted, damaged, decided, configurationId } = core;
-  expect([{ accepted, damaged }, decided, configurationId]).toEqual([expected, 3, id]);
+  const { accepted, isCorrupt, decided, configurationId } = core;
+  expect([{ accepted, isCorrupt }, decided, configurationId]).toEqual([expected, 3, id]);
 });
 
 describe('memory', () => {
@@ -215,7 +215,7 @@ describe('the mark of a rollback', () => {
       const core = coreOf(setup);
       return core.recall(remembered, 1, core.extent);
     };
-    const setups = [{ log: 'ab' }, { log: 'a', damaged: true }, { log: 'a' }];
+    const setups = [{ log: 'ab' }, { log: 'a', isCorrupt: true }, { log: 'a' }];
     expect(setups.map(isMarked)).toEqual([false, false, true]);
   });
 

@@ -5,19 +5,19 @@ import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from './ballot.ts'
 import {
   type Configuration,
   configurationIn,
-  isVoter,
+  isVoterIn,
   peersOf,
   quorumsOf,
   segmentsOf,
 } from './configuration.ts';
 import { type ChainHash, type Entry, EntryKind } from './entry.ts';
-import { FreshBallots } from './fresh-ballots.ts';
+import { PostRollbackBallots } from './fresh-ballots.ts';
 import { type HardState, stateIn } from './hard-state.ts';
 import type { Message } from './messages.ts';
-import { emptyOutput, type Output } from './output.ts';
-import { Patience, type PatienceOptions } from './patience.ts';
+import { emptyOutput, type PaxosOutput } from './output.ts';
+import { AdaptiveTimeouts, type AdaptiveTimeoutsOptions } from './patience.ts';
 import type { Quorums } from './quorum.ts';
-import { Slots } from './slots.ts';
+import { InMemoryLog } from './slots.ts';
 import { unwrittenShare } from './unwritten.ts';
 import { hasGoneBack, type Watermark } from './watermark.ts';
 
@@ -34,7 +34,7 @@ export interface PaxosOptions {
    * The bounds within which the timeouts adapt. Absent: the timeouts are fixed, and arriving bytes
    * count without a limit.
    */
-  readonly patience?: PatienceOptions;
+  readonly adaptiveTimeouts?: AdaptiveTimeoutsOptions;
   /** Decided entries stay in memory for others up to this many bytes. */
   readonly retainBytes: number;
   /** Bytes of entries in one message; a larger entry goes alone. */
@@ -44,10 +44,12 @@ export interface PaxosOptions {
   readonly applied: Anchor;
   readonly entries: readonly Entry[];
   /** The log lost entries that may have been acknowledged. */
-  readonly damaged: boolean;
+  readonly isCorrupt: boolean;
   /** The log, applied or not, does not reach the stop-sign of the configuration in force. */
   readonly lacksStopSign: boolean;
-  /** A non-member that sends no messages. It only learns entries; `Paxos.told` sets its leader. */
+  /**
+   * A non-member that sends no messages. It only learns entries; `Paxos.setLeader` sets its leader.
+   */
   readonly isOutside?: boolean;
   /** It starts outside elections; see `Paxos.hold`. */
   readonly isHeld?: boolean;
@@ -81,11 +83,11 @@ interface PendingAppend {
  * and which of those writes are durable. A message that reports state waits for the write that
  * persists it, so memory may be ahead of the disk, but a message never is.
  */
-export class Core {
+export class PaxosState {
   readonly options: PaxosOptions;
   readonly id: number;
-  readonly slots: Slots;
-  readonly patience: Patience;
+  readonly slots: InMemoryLog;
+  readonly adaptiveTimeouts: AdaptiveTimeouts;
   /** The highest ballot that this replica has promised. */
   promised: Ballot;
   /**
@@ -106,7 +108,7 @@ export class Core {
    * The log lost entries that may have been accepted in the configuration in force, so elections
    * must ignore it. Entries of earlier configurations do not matter: they are chosen and learned.
    */
-  damaged: boolean;
+  isCorrupt: boolean;
   /** The log lost entries, and with them perhaps the stop-sign of the configuration in force. */
   lacksStopSign: boolean;
   /**
@@ -114,7 +116,7 @@ export class Core {
    * no rollback is known.
    */
   rolledBackIn: number;
-  readonly freshBallots: FreshBallots = new FreshBallots();
+  readonly freshBallots: PostRollbackBallots = new PostRollbackBallots();
   /** It neither promises nor campaigns, but still follows a leader. */
   isHeld: boolean;
   /** Peers that follow without a vote, whatever the configuration says. */
@@ -138,7 +140,7 @@ export class Core {
   durable: number;
   /** Whether chosen entries may be delivered before they are durable here; see `Paxos.runAhead`. */
   private mayRunAhead = false;
-  output: Output = emptyOutput();
+  output: PaxosOutput = emptyOutput();
   /** Called when a configuration has come into force. */
   onConfiguration: () => void = () => {};
   /** The highest slot that is known to be chosen. */
@@ -167,19 +169,23 @@ export class Core {
   constructor(options: PaxosOptions) {
     this.options = options;
     this.id = options.id;
-    this.patience = new Patience(options.electionTicks, options.heartbeatTicks, options.patience);
+    this.adaptiveTimeouts = new AdaptiveTimeouts(
+      options.electionTicks,
+      options.heartbeatTicks,
+      options.adaptiveTimeouts,
+    );
     this.promised = options.state.promised;
     this.accepted = options.state.accepted;
     this.configuration = options.state.configuration;
     this.quorums = quorumsOf(options.state.configuration);
     this.isAlone = peersOf(options.state.configuration, options.id).length === 0;
-    this.isLossOnDisk = options.damaged;
+    this.isLossOnDisk = options.isCorrupt;
     this.lacksStopSign = options.lacksStopSign;
     this.rolledBackIn = options.state.rolledBackIn ?? 0;
     this.isHeld = options.isHeld === true;
-    this.damaged = options.damaged && !sameBallot(this.accepted, NO_BALLOT);
+    this.isCorrupt = options.isCorrupt && !sameBallot(this.accepted, NO_BALLOT);
     this.roundSeen = options.state.promised.round;
-    this.slots = new Slots(options.applied, options.entries);
+    this.slots = new InMemoryLog(options.applied, options.entries);
     this.delivered = this.chosen = options.applied.slot;
     this.durable = this.slots.lastSlot;
     for (const entry of options.entries) this.noteStopSign(entry);
@@ -214,7 +220,7 @@ export class Core {
   }
 
   get isVoter(): boolean {
-    return !this.isReplaced && isVoter(this.configuration, this.id);
+    return !this.isReplaced && isVoterIn(this.configuration, this.id);
   }
 
   get configurationId(): number {
@@ -233,7 +239,7 @@ export class Core {
 
   /** The log may lack entries of this or a later configuration in a way that no election covers. */
   get isLogVoid(): boolean {
-    return this.damaged || this.rolledBackIn > this.configurationId;
+    return this.isCorrupt || this.rolledBackIn > this.configurationId;
   }
 
   /** Null while a change of the hard state is not durable. */
@@ -328,10 +334,10 @@ export class Core {
     this.promised = this.accepted = ballot;
     this.noteRound(ballot);
     this.inSync = true;
-    const clearsDamage = this.isLossOnDisk;
-    this.isLossOnDisk = this.lacksStopSign = this.damaged = false;
+    const clearsCorruption = this.isLossOnDisk;
+    this.isLossOnDisk = this.lacksStopSign = this.isCorrupt = false;
     if (this.isRepairedBy(ballot, fromSlot, entries)) this.rolledBackIn = 0;
-    this.acceptedWrite = this.replaceTail(fromSlot, entries, chosen, clearsDamage);
+    this.acceptedWrite = this.replaceTail(fromSlot, entries, chosen, clearsCorruption);
     this.noteChosen(chosen);
   }
 
@@ -437,7 +443,7 @@ export class Core {
     if (configuration.id <= this.configurationId) return;
     const state = stateIn(configuration, this.hardState());
     this.accepted = state.accepted;
-    this.damaged = false;
+    this.isCorrupt = false;
     this.setConfiguration(configuration);
     this.saveState();
   }
@@ -497,17 +503,24 @@ export class Core {
     fromSlot: number,
     entries: readonly Entry[],
     chosen: number,
-    clearsDamage: boolean,
+    clearsCorruption: boolean,
   ): number {
     assert(fromSlot > this.decided, 'a decided entry was about to change');
     const { slots } = this;
     const unchanged = fromSlot === slots.lastSlot + 1 && entries.length === 0;
-    if (unchanged && !clearsDamage) return this.saveState();
+    if (unchanged && !clearsCorruption) return this.saveState();
     if (fromSlot <= slots.lastSlot) this.truncate(fromSlot);
     this.push(entries);
     const decided = this.hint(chosen);
     const state = this.hardState();
-    const write = this.write({ kind: 'adopt', fromSlot, entries, state, decided, clearsDamage });
+    const write = this.write({
+      kind: 'adopt',
+      fromSlot,
+      entries,
+      state,
+      decided,
+      clearsCorruption,
+    });
     this.appends.push({ write, last: slots.lastSlot });
     this.settleStopSigns();
     return write;
@@ -538,7 +551,7 @@ export class Core {
     this.stopSigns = this.stopSigns.filter((slot) => slot < fromSlot);
   }
 
-  private write(write: Output['writes'][number]): number {
+  private write(write: PaxosOutput['writes'][number]): number {
     this.output.writes.push(write);
     if (write.kind !== 'append') this.stateWrite = this.writesHandedOut + 1;
     return ++this.writesHandedOut;
@@ -580,7 +593,7 @@ export class Core {
   /** Switches to the next configuration, which has no leader and no accepted ballot yet. */
   private takeForce(stopSign: Entry, next: Configuration): void {
     this.accepted = NO_BALLOT;
-    this.damaged = false;
+    this.isCorrupt = false;
     this.setConfiguration(next);
     this.switches.push({ slot: stopSign.slot, write: this.saveState() });
     this.onConfiguration();

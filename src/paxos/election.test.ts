@@ -135,7 +135,7 @@ describe('when a silent leader asks for votes, its follower', () => {
 describe('a replica that stands back', () => {
   it('asks everyone again when that ends during a pre-vote, and no earlier', () => {
     const solo = new Solo(LATEST);
-    solo.election.standBack();
+    solo.election.delayCampaign();
     solo.tick(110).receive(2, 'preVoteReply');
     expect([solo.paxos.role, solo.tick(9).sent('preVote', 2)]).toEqual(['candidate', []]);
     expect(solo.tick().sent('preVote', 2)).toHaveLength(1);
@@ -143,7 +143,7 @@ describe('a replica that stands back', () => {
 
   it('does not ask when that ends between two pre-votes', () => {
     const solo = following(LATEST);
-    solo.election.standBack();
+    solo.election.delayCampaign();
     expect(solo.tick(119).tick().sent('preVote')).toEqual([]);
   });
 });
@@ -171,7 +171,7 @@ describe('bytes', () => {
 describe('the timeouts learn', () => {
   it('of a leader that has been silent for the configured timeout, and of no other silence', () => {
     const solo = following(LATEST);
-    const silences = callsOf(solo.core.patience, 'noteSilence');
+    const silences = callsOf(solo.core.adaptiveTimeouts, 'noteSilence');
     solo.tick(39);
     expect(silences).toEqual([]);
     solo.tick();
@@ -200,7 +200,7 @@ describe('the timeouts learn', () => {
     ],
   ])('%s', (_, setup, event, count) => {
     const solo = new Solo(setup);
-    const failures = callsOf(solo.core.patience, 'electionFailed');
+    const failures = callsOf(solo.core.adaptiveTimeouts, 'electionFailed');
     event(solo).tick(200);
     expect(failures).toHaveLength(count);
   });
@@ -210,7 +210,7 @@ describe('the timeouts learn', () => {
     ['one failure from a grant after the pre-vote has timed out', 40, 1],
   ])('%s', (_, ticks, count) => {
     const solo = asking();
-    const failures = callsOf(solo.core.patience, 'electionFailed');
+    const failures = callsOf(solo.core.adaptiveTimeouts, 'electionFailed');
     solo.tick(ticks).receive(2, 'preVoteReply');
     expect(failures).toHaveLength(count);
   });
@@ -297,7 +297,7 @@ describe('a candidate', () => {
 
   it.each([
     ['is for another ballot', [{ ballot: ballot(1, 1) }]],
-    ['comes from a damaged log', [{ damaged: true }]],
+    ['comes from a damaged log', [{ isCorrupt: true }]],
     ['lacks its first chunk', [REST]],
     ['is corrupt', [START, { ...REST, hash: NO_HASH }]],
     ['mixes logs of two lengths', [START, { ...REST, last: 3 }]],
@@ -351,8 +351,8 @@ describe('a candidate', () => {
 it('a leader that has lost its quorum stands back only within four timeouts of a late message', () => {
   const standsBackAfter = (ticks: number): boolean => {
     const { core, election } = following().tick(30).receive(2, 'heartbeat');
-    const calls = callsOf(election, 'standBack');
-    for (let i = 0; i < ticks; i++) core.patience.tick();
+    const calls = callsOf(election, 'delayCampaign');
+    for (let i = 0; i < ticks; i++) core.adaptiveTimeouts.tick();
     election.lostQuorum();
     return calls.length > 0;
   };

@@ -1,13 +1,13 @@
 import { assert } from '../base/assert.ts';
 import type { Acceptor } from './acceptor.ts';
 import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from './ballot.ts';
-import type { Core } from './core.ts';
+import type { PaxosState } from './core.ts';
 import { chainEntries, type Entry } from './entry.ts';
 import type { Nack, PreVote, PreVoteReply, Promise1b } from './messages.ts';
-import { isCheck, needsCheck, PromiseChecks } from './promise-checks.ts';
+import { isCheck, needsCheck, PromiseRevalidation } from './promise-checks.ts';
 
 /** For this many election timeouts, a leader that has failed leaves the election to the others. */
-const STAND_BACK_TIMEOUTS = 3;
+const CAMPAIGN_DELAY_TIMEOUTS = 3;
 
 /** One replica's promise, with the chunks received so far. */
 export interface Promised {
@@ -16,13 +16,13 @@ export interface Promised {
   readonly decided: number;
   readonly entries: Entry[];
   readonly isRolledBack: boolean;
-  isWhole: boolean;
+  isComplete: boolean;
   /** A chunk has arrived since the last retry of the prepare. */
   isMoving: boolean;
 }
 
 /** The winning ballot and the promises that elected it. */
-export interface Victory {
+export interface ElectionResult {
   readonly ballot: Ballot;
   readonly promises: ReadonlyMap<number, Promised>;
 }
@@ -35,8 +35,8 @@ export interface Victory {
 export class Election {
   phase: 'idle' | 'preVoting' | 'preparing' = 'idle';
   /** Called once a quorum has promised. */
-  onWon: (victory: Victory) => void = () => {};
-  private readonly core: Core;
+  onWon: (victory: ElectionResult) => void = () => {};
+  private readonly core: PaxosState;
   private readonly acceptor: Acceptor;
   private ballot: Ballot = NO_BALLOT;
   private ticks = 0;
@@ -45,12 +45,12 @@ export class Election {
   private hadLeader = false;
   /** Added to each timeout, so that other voters campaign first. */
   private extraTicks = 0;
-  /** The ticks that remain of `standBack`. */
-  private standBackTicks = 0;
+  /** The ticks that remain of `delayCampaign`. */
+  private campaignDelayTicks = 0;
   /** The voters that have granted the current pre-vote. */
   private readonly grants = new Set<number>();
   private readonly promises = new Map<number, Promised>();
-  private readonly checks = new PromiseChecks();
+  private readonly checks = new PromiseRevalidation();
   /** The decided slot when the campaign began. Promises carry the log after it. */
   private decidedBefore = 0;
   /** Voters from which a message, perhaps a promise, has been arriving since the last prepare. */
@@ -67,7 +67,7 @@ export class Election {
   /** The ballot of the leader that has timed out, until that leader is heard again. */
   private silentBallot: Ballot | null = null;
 
-  constructor(core: Core, acceptor: Acceptor) {
+  constructor(core: PaxosState, acceptor: Acceptor) {
     this.core = core;
     this.acceptor = acceptor;
     this.judgedRound = core.promised.round;
@@ -87,8 +87,8 @@ export class Election {
    * late prepare would depose the leader that the two then elect. It still sends pre-votes, which
    * show that it no longer leads.
    */
-  standBack(): void {
-    this.standBackTicks = STAND_BACK_TIMEOUTS * this.core.options.electionTicks;
+  delayCampaign(): void {
+    this.campaignDelayTicks = CAMPAIGN_DELAY_TIMEOUTS * this.core.options.electionTicks;
   }
 
   /**
@@ -96,10 +96,11 @@ export class Election {
    * sudden outage it campaigns like any voter, because it may be the only one that can win.
    */
   lostQuorum(): void {
-    const { patience, options } = this.core;
-    const recentTicks = patience.electionTicks + STAND_BACK_TIMEOUTS * options.electionTicks;
+    const { adaptiveTimeouts, options } = this.core;
+    const recentTicks =
+      adaptiveTimeouts.electionTicks + CAMPAIGN_DELAY_TIMEOUTS * options.electionTicks;
     this.noteTimeout();
-    if (patience.ticksSinceDelay < recentTicks) this.standBack();
+    if (adaptiveTimeouts.ticksSinceDelay < recentTicks) this.delayCampaign();
   }
 
   private get mayLead(): boolean {
@@ -117,7 +118,11 @@ export class Election {
    */
   tick(): void {
     if (this.core.options.isOutside === true) return;
-    if (this.standBackTicks > 0 && --this.standBackTicks === 0 && this.phase === 'preVoting')
+    if (
+      this.campaignDelayTicks > 0 &&
+      --this.campaignDelayTicks === 0 &&
+      this.phase === 'preVoting'
+    )
       this.start();
     // The timeout is short after a start or a disconnect. Restore it once a leader is known.
     const { hasLeader } = this.acceptor;
@@ -130,14 +135,14 @@ export class Election {
     if (this.phase === 'idle') {
       const silentTicks = ++this.acceptor.ticksSinceLeader;
       if (hasLeader && silentTicks >= this.core.options.electionTicks)
-        this.core.patience.noteSilence(this.acceptor.leaderBallot.round);
+        this.core.adaptiveTimeouts.noteSilence(this.acceptor.leaderBallot.round);
       if (silentTicks < this.dueTicks || this.waitsLonger) return;
       if (hasLeader) this.silentBallot = this.acceptor.leaderBallot;
       this.noteTimeout();
       this.start();
       return;
     }
-    if (this.phase === 'preVoting' && this.ticks >= this.core.patience.electionTicks) {
+    if (this.phase === 'preVoting' && this.ticks >= this.core.adaptiveTimeouts.electionTicks) {
       this.abandon();
       this.isUnanswered = true;
     } else if (this.ticks % this.core.options.heartbeatTicks === 0) {
@@ -153,7 +158,7 @@ export class Election {
     const { heartbeatTicks, electionTicks, isOutside } = this.core.options;
     const { hasLeader, ticksSinceLeader } = this.acceptor;
     if (isOutside === true) return heartbeatTicks;
-    if (this.phase !== 'idle' || !hasLeader || this.standBackTicks > 0) return 0;
+    if (this.phase !== 'idle' || !hasLeader || this.campaignDelayTicks > 0) return 0;
     return ticksSinceLeader + heartbeatTicks <= electionTicks / 2 ? heartbeatTicks : 0;
   }
 
@@ -167,7 +172,7 @@ export class Election {
   /** A raised timeout applies only to a leader or a candidate that may still be at work. */
   private get waitsLonger(): boolean {
     const { acceptor, core } = this;
-    const extraTicks = core.patience.extraTicksFor(acceptor.awaited);
+    const extraTicks = core.adaptiveTimeouts.extraTicksFor(acceptor.awaited);
     const ticks = acceptor.hasLeader ? acceptor.ticksSinceLeader : acceptor.ticksSincePromise;
     return extraTicks > 0 && ticks < this.dueTicks + extraTicks;
   }
@@ -181,10 +186,10 @@ export class Election {
 
   /** The wait for a leader, or a leader's wait for its quorum, has timed out. */
   private noteTimeout(): void {
-    const { promised, patience } = this.core;
+    const { promised, adaptiveTimeouts } = this.core;
     if (promised.round <= this.judgedRound) return;
     this.judgedRound = promised.round;
-    patience.electionFailed();
+    adaptiveTimeouts.electionFailed();
   }
 
   /**
@@ -198,13 +203,16 @@ export class Election {
   }
 
   onLeaderMessage(): void {
-    this.standBackTicks = 0;
+    this.campaignDelayTicks = 0;
     this.hasStalled = false;
     this.silentBallot = null;
     this.isUnanswered = false;
   }
 
-  /** A part of a message has arrived, `ticks` after the peer's last whole one; see `Patience`. */
+  /**
+   * A part of a message has arrived, `ticks` after the peer's last whole one; see
+   * `AdaptiveTimeouts`.
+   */
   onBytes(from: number, ticks: number | null): void {
     const { acceptor } = this;
     if (this.phase === 'preparing') this.arriving.add(from);
@@ -251,7 +259,7 @@ export class Election {
     const { acceptor, core } = this;
     // A running pre-vote could time out before this peer answers, and the pause would follow.
     if (this.phase === 'preVoting') this.start();
-    const awaitsCandidate = acceptor.ticksSincePromise < core.patience.electionTicks;
+    const awaitsCandidate = acceptor.ticksSincePromise < core.adaptiveTimeouts.electionTicks;
     if (this.phase !== 'idle' || !this.isUnanswered || acceptor.hasLeader) return;
     if (!awaitsCandidate && !core.isWriting) this.start();
   }
@@ -339,7 +347,7 @@ export class Election {
     const { core } = this;
     for (const { id } of core.configuration.quorums.voters) {
       const promised = this.promises.get(id);
-      if (promised?.isWhole === true) continue;
+      if (promised?.isComplete === true) continue;
       // Do not restart a transfer that is progressing, or it would never finish on a slow link.
       const isMoving = this.arriving.delete(id) || promised?.isMoving === true;
       if (promised !== undefined) promised.isMoving = false;
@@ -354,7 +362,7 @@ export class Election {
     const lacks = acceptor.isAheadOf(message) && message.decided < core.slots.baseSlot;
     const behind = lacks || message.configurationId < core.configurationId;
     const electionTicks =
-      core.options.electionTicks + core.patience.extraTicksFor(acceptor.awaited);
+      core.options.electionTicks + core.adaptiveTimeouts.extraTicksFor(acceptor.awaited);
     const hearsLeader = acceptor.hasLeader && acceptor.ticksSinceLeader < electionTicks;
     const awaitsOther =
       from !== core.promised.replica && acceptor.ticksSincePromise < electionTicks;
@@ -394,7 +402,7 @@ export class Election {
     }
     if (message.behind) this.core.output.fetchFrom = from;
     if (!message.granted || !sameBallot(message.ballot, this.ballot)) return;
-    if (this.isUnanswered) this.core.patience.electionFailed();
+    if (this.isUnanswered) this.core.adaptiveTimeouts.electionFailed();
     this.isUnanswered = false;
     if (this.phase !== 'preVoting') return;
     this.grants.add(from);
@@ -402,7 +410,7 @@ export class Election {
   }
 
   private countGrants(): void {
-    if (this.standBackTicks === 0 && this.elects(this.grants, this.grants)) this.campaign();
+    if (this.campaignDelayTicks === 0 && this.elects(this.grants, this.grants)) this.campaign();
   }
 
   /**
@@ -437,14 +445,14 @@ export class Election {
 
   onPromise(from: number, message: Promise1b): void {
     if (this.phase !== 'preparing' || !sameBallot(message.ballot, this.ballot)) return;
-    if (message.damaged || !this.collect(from, message)) return;
+    if (message.isCorrupt || !this.collect(from, message)) return;
     this.countPromises();
   }
 
   /** Once the promises suffice, it wins or asks their senders whether they still hold. */
   private countPromises(): void {
     const { core } = this;
-    const whole = [...this.promises].filter(([, { isWhole }]) => isWhole).map(([id]) => id);
+    const whole = [...this.promises].filter(([, { isComplete }]) => isComplete).map(([id]) => id);
     if (!this.isElectedBy(whole)) return;
     if (!needsCheck(core.quorums, core.id, whole)) {
       this.win();
@@ -472,10 +480,10 @@ export class Election {
     const { accepted, last, decided, isRolledBack = false } = message;
     const isFirst = message.after.slot === anchor.slot;
     const known = this.promises.get(from);
-    if (known?.isWhole === true) return false;
+    if (known?.isComplete === true) return false;
     const promised =
       known === undefined || isFirst
-        ? { accepted, last, decided, isRolledBack, entries: [], isWhole: false, isMoving: true }
+        ? { accepted, last, decided, isRolledBack, entries: [], isComplete: false, isMoving: true }
         : known;
     // Do not mix chunks of two replies: the sender may have learned chosen entries in between.
     if (last !== promised.last || !sameBallot(accepted, promised.accepted)) return false;
@@ -486,11 +494,11 @@ export class Election {
       if (chained === null) return false;
       promised.entries.push(...chained);
     }
-    promised.isWhole = message.isLast;
+    promised.isComplete = message.isLast;
     promised.isMoving = true;
     this.ticks = 0;
     this.promises.set(from, promised);
-    return promised.isWhole;
+    return promised.isComplete;
   }
 
   /**
@@ -504,7 +512,7 @@ export class Election {
    */
   private win(): void {
     const { core, ballot } = this;
-    const promises = new Map([...this.promises].filter(([, { isWhole }]) => isWhole));
+    const promises = new Map([...this.promises].filter(([, { isComplete }]) => isComplete));
     const own = { accepted: core.accepted, last: core.slots.lastSlot };
     let best: Promised | null = null;
     for (const promised of promises.values()) if (isAhead(promised, best ?? own)) best = promised;

@@ -6,7 +6,7 @@ import { beginStopSign, type Configuration } from './configuration.ts';
 import { type Entry, EntryKind } from './entry.ts';
 import { Paxos } from './paxos.ts';
 import { NO_HASH, testChain } from './testing/chain.ts';
-import { loneOptions } from './testing/lone.ts';
+import { singleNodeOptions } from './testing/lone.ts';
 
 const voters = [1, 2, 3].map((id) => ({ id, weight: 1, group: 0 }));
 const quorums = { voters, electionSize: 0, writeSize: 0, hierarchical: false };
@@ -32,9 +32,9 @@ function log(): Entry[] {
 it('a log that reaches into the configuration in force is adopted in one write, with its stop-signs', () => {
   // If slots 1 to 3 were written under ballot 3 first and this replica then crashed, they would
   // beat server 2's five slots under ballot 1, which were acknowledged to clients.
-  const lone = loneOptions(testChain);
+  const lone = singleNodeOptions(testChain);
   const state = { promised: NO_BALLOT, accepted: NO_BALLOT, configuration: present };
-  const paxos = new Paxos({ ...lone, id: 3, state, damaged: true });
+  const paxos = new Paxos({ ...lone, id: 3, state, isCorrupt: true });
   paxos.drain();
   const entries = log();
   const { hash } = entries[4] as Entry;
@@ -50,13 +50,13 @@ it('a log that reaches into the configuration in force is adopted in one write, 
 
 it('a sole voter leads, though its disk still says that entries were lost in an earlier configuration', () => {
   // Only the first adoption clears the flag, and that needs a leader.
-  const paxos = new Paxos({ ...loneOptions(testChain), damaged: true });
+  const paxos = new Paxos({ ...singleNodeOptions(testChain), isCorrupt: true });
   paxos.written(paxos.drain().writes.length);
   expect(paxos.role).toBe('leader');
 });
 
 it('a follower replies to each chunk of a long log, so that the leader does not time it out', () => {
-  const lone = loneOptions(testChain);
+  const lone = singleNodeOptions(testChain);
   const state = { promised: NO_BALLOT, accepted: NO_BALLOT, configuration: present };
   const paxos = new Paxos({ ...lone, id: 3, state });
   paxos.drain();
@@ -71,7 +71,7 @@ it('a follower replies to each chunk of a long log, so that the leader does not 
 });
 
 it('a long log is adopted even if each chunk takes longer than the election timeout', () => {
-  const lone = loneOptions(testChain);
+  const lone = singleNodeOptions(testChain);
   const state = { promised: NO_BALLOT, accepted: NO_BALLOT, configuration: present };
   const paxos = new Paxos({ ...lone, id: 3, state });
   const entries = log();

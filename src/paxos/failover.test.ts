@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { Role } from './paxos.ts';
+import type { PaxosRole } from './paxos.ts';
 import { testChain } from './testing/chain.ts';
-import { loneOptions } from './testing/lone.ts';
+import { singleNodeOptions } from './testing/lone.ts';
 import { IDS, running, Trio } from './trio.test-helper.ts';
 
-const ELECTION_TICKS = loneOptions(testChain).electionTicks;
+const ELECTION_TICKS = singleNodeOptions(testChain).electionTicks;
 
 /** An ensemble with a leader; `first` is the follower with the higher id. */
 function start() {
@@ -117,7 +117,7 @@ describe('a leader that has lost its quorum after late messages', () => {
     const { trio, leader, first, second } = deposed();
     trio.down.add(second);
     trio.passes = () => false;
-    const tickUntil = (id: number, role: Role): void => {
+    const tickUntil = (id: number, role: PaxosRole): void => {
       while (trio.core(id).role !== role) {
         trio.exchange(4);
         trio.core(id).tick();

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { NO_BALLOT } from './ballot.ts';
 import { EntryKind } from './entry.ts';
-import { FreshBallots } from './fresh-ballots.ts';
+import { PostRollbackBallots } from './fresh-ballots.ts';
 import type { Message } from './messages.ts';
 import { ballot } from './solo.test-helper.ts';
 import { IDS, running } from './trio.test-helper.ts';
@@ -30,7 +30,7 @@ function messageAt(step: string, round: number): Message | undefined {
 it('in every schedule, the fresh ballots are those whose campaign began after the peer was heard', () => {
   const wrong: string[] = [];
   for (const steps of schedules(4)) {
-    const fresh = new FreshBallots();
+    const fresh = new PostRollbackBallots();
     const beganAfter: boolean[] = [false, false, false, false];
     let isHeard = false;
     for (const step of steps) {
@@ -46,7 +46,7 @@ it('in every schedule, the fresh ballots are those whose campaign began after th
 });
 
 it('a round that was promised before the rollback was known is not fresh', () => {
-  const fresh = new FreshBallots();
+  const fresh = new PostRollbackBallots();
   fresh.note(PEER, messageAt('asks', 2) as Message, ballot(5, PEER));
   expect([5, 6].map((round) => fresh.has(ballot(round, PEER)))).toEqual([false, true]);
 });

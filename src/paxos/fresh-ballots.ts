@@ -10,7 +10,7 @@ import { isCheck } from './promise-checks.ts';
  *
  * A message does not outlive its connection, so whatever arrives was sent after the rollback.
  */
-export class FreshBallots {
+export class PostRollbackBallots {
   /** For each peer, the lowest round in which it had not campaigned when it was first heard. */
   private readonly firstRounds = new Map<number, number>();
 

@@ -140,12 +140,12 @@ describe('a damaged follower gets a new ballot', () => {
 
   it('only if the other follower has been heard within a timeout', () => {
     const isRenewedAfter = (ticks: number) =>
-      isRenewed(leading().tick(ticks).reply(2, { damaged: true }));
+      isRenewed(leading().tick(ticks).reply(2, { isCorrupt: true }));
     expect([38, 39].map(isRenewedAfter)).toEqual([true, false]);
   });
 
   it('only if it still reports damage after it was sent the log', () => {
-    const unsynced = { damaged: true, synced: false };
+    const unsynced = { isCorrupt: true, synced: false };
     const solo = leading().tick(5).reply(2, { synced: false });
     expect(isRenewed(solo.reply(2, unsynced))).toBe(false);
     expect(isRenewed(solo.tick(4).reply(2, unsynced))).toBe(true);

@@ -4,11 +4,11 @@ import { SLOTS_RETAINED_MAX } from '../base/limits.ts';
 import { NO_PROBE } from './acceptor.ts';
 import { type Ballot, sameBallot } from './ballot.ts';
 import { peersOf } from './configuration.ts';
-import type { Core } from './core.ts';
-import type { Victory } from './election.ts';
+import type { PaxosState } from './core.ts';
+import type { ElectionResult } from './election.ts';
 import { type Entry, EntryKind } from './entry.ts';
 import type { Accepted, HeartbeatReply } from './messages.ts';
-import { Progress } from './progress.ts';
+import { FollowerProgress } from './progress.ts';
 import { unwrittenShare } from './unwritten.ts';
 
 /** Phase 2: the state of a leader under one ballot. */
@@ -18,9 +18,9 @@ export class Leader {
   private readonly configurationId: number;
   /** The slot of its own first entry; 0 before it was proposed. */
   private openingSlot = 0;
-  private readonly core: Core;
+  private readonly core: PaxosState;
   /** The replication progress of each peer. */
-  private readonly progress = new Map<number, Progress>();
+  private readonly progress = new Map<number, FollowerProgress>();
   /** Non-members that are joining. They receive the log and count toward no quorum. */
   private readonly learners = new Set<number>();
   /** The number of the latest heartbeat. */
@@ -38,9 +38,9 @@ export class Leader {
   private decidedAtTick = 0;
   private stuckTicks = 0;
   /** The highest slot for which this replica has sent its own vote to a follower. */
-  private toldVote = 0;
+  private sentVote = 0;
 
-  constructor(core: Core, victory: Victory, learners: Iterable<number>) {
+  constructor(core: PaxosState, victory: ElectionResult, learners: Iterable<number>) {
     this.core = core;
     this.ballot = victory.ballot;
     this.probe = core.options.probeBase ?? 0;
@@ -74,7 +74,7 @@ export class Leader {
    * our vote can learn a decision, and reply to its client, before we do.
    */
   get readIndex(): number {
-    return Math.max(this.core.decided, this.toldVote);
+    return Math.max(this.core.decided, this.sentVote);
   }
 
   /** The highest slot that this replica has accepted durably. */
@@ -85,15 +85,15 @@ export class Leader {
   private readonly acceptedBy = (id: number): number =>
     id === this.core.id ? this.ownMatch : (this.counted(id)?.match ?? 0);
 
-  private readonly probeHeardBy = (id: number): number =>
-    id === this.core.id ? this.probe : (this.counted(id)?.heardProbe ?? 0);
+  private readonly probeAnsweredBy = (id: number): number =>
+    id === this.core.id ? this.probe : (this.counted(id)?.answeredProbe ?? 0);
 
-  private counted(id: number): Progress | undefined {
+  private counted(id: number): FollowerProgress | undefined {
     const progress = this.progress.get(id);
     return progress?.isCounted === true ? progress : undefined;
   }
 
-  get peers(): IterableIterator<Progress> {
+  get peers(): IterableIterator<FollowerProgress> {
     return this.progress.values();
   }
 
@@ -136,7 +136,7 @@ export class Leader {
 
   /** False if the leader has lost its quorum, so that another replica may already lead. */
   tick(): boolean {
-    const { options, patience, slots, decided } = this.core;
+    const { options, adaptiveTimeouts, slots, decided } = this.core;
     if (++this.ticksSinceHeartbeat >= options.heartbeatTicks) {
       this.ticksSinceHeartbeat = 0;
       this.confirm();
@@ -149,8 +149,8 @@ export class Leader {
     this.stuckTicks = hasAdvanced ? 0 : this.stuckTicks + 1;
     if (hasAdvanced) this.awaitedProbe = this.probe;
     this.decidedAtTick = decided;
-    patience.noteWait(this.stuckTicks);
-    return this.hasHeardQuorum(patience.electionTicks);
+    adaptiveTimeouts.noteWait(this.stuckTicks);
+    return this.hasHeardQuorum(adaptiveTimeouts.electionTicks);
   }
 
   /** The ticks until the next heartbeat, or 0 while it waits for a quorum or a live follower. */
@@ -181,8 +181,8 @@ export class Leader {
 
   /** The quorum is silent, and only a raised timeout keeps this replica in its role. */
   get isOverdue(): boolean {
-    const { options, patience } = this.core;
-    const isRaised = patience.electionTicks > options.electionTicks;
+    const { options, adaptiveTimeouts } = this.core;
+    const isRaised = adaptiveTimeouts.electionTicks > options.electionTicks;
     return isRaised && !this.hasHeardQuorum(options.electionTicks);
   }
 
@@ -199,7 +199,7 @@ export class Leader {
    * reach a quorum and return. Heartbeats need no disk, so stalled or full disks do not count.
    */
   get isStuck(): boolean {
-    return this.stuckTicks >= this.core.patience.syncTicks;
+    return this.stuckTicks >= this.core.adaptiveTimeouts.syncTicks;
   }
 
   /** Bytes from the peer show that it is alive, but confirm no probe. */
@@ -209,15 +209,15 @@ export class Leader {
   }
 
   /**
-   * True if a follower is damaged and the others can elect this replica without it. A follower that
+   * True if a follower is corrupt and the others can elect this replica without it. A follower that
    * lost entries accepted under this ballot, or was rolled back, cannot vote until it gets the log
    * under a higher one.
    */
   get shouldRenew(): boolean {
     const { electionTicks } = this.core.options;
     const peers = [...this.progress.values()].filter(({ isCounted }) => isCounted);
-    if (!peers.some(({ isDamaged }) => isDamaged)) return false;
-    const whole = peers.filter((peer) => !peer.isDamaged && peer.silentTicks < electionTicks);
+    if (!peers.some(({ isCorrupt }) => isCorrupt)) return false;
+    const whole = peers.filter((peer) => !peer.isCorrupt && peer.silentTicks < electionTicks);
     return this.core.quorums.isElectionQuorum(
       new Set([this.core.id, ...whole.map(({ id }) => id)]),
     );
@@ -232,7 +232,7 @@ export class Leader {
     const { quorums } = this.core;
     if (quorums.electionsOverlap) return true;
     const voters = quorums.spec.voters.map(({ id }) => id);
-    const unconfirmed = voters.filter((id) => this.probeHeardBy(id) === NO_PROBE);
+    const unconfirmed = voters.filter((id) => this.probeAnsweredBy(id) === NO_PROBE);
     if (!quorums.isElectionQuorum(new Set(unconfirmed))) return true;
     return unconfirmed.every((id) => (this.counted(id)?.deferredProbe ?? NO_PROBE) !== NO_PROBE);
   }
@@ -260,7 +260,10 @@ export class Leader {
     for (const id of peers) {
       if (this.progress.has(id)) continue;
       const decidesWithLeader = this.core.quorums.isWriteQuorum(new Set([this.core.id, id]));
-      this.progress.set(id, new Progress(id, decidesWithLeader, !this.core.uncounted.has(id)));
+      this.progress.set(
+        id,
+        new FollowerProgress(id, decidesWithLeader, !this.core.uncounted.has(id)),
+      );
     }
     this.confirm();
   }
@@ -285,9 +288,10 @@ export class Leader {
     progress.deferredProbe = null;
     progress.silentTicks = 0;
     progress.isRolledBack = message.isRolledBack === true;
-    if (!progress.isRolledBack) progress.heardProbe = Math.max(progress.heardProbe, message.probe);
+    if (!progress.isRolledBack)
+      progress.answeredProbe = Math.max(progress.answeredProbe, message.probe);
     const hadItsChance = progress.isSynced && message.probe > progress.syncedAtProbe;
-    progress.isDamaged = message.damaged && (message.synced || hadItsChance);
+    progress.isCorrupt = message.isCorrupt && (message.synced || hadItsChance);
     this.countProbes();
     if (!message.synced) {
       if (!progress.isSynced || message.probe > progress.syncedAtProbe) {
@@ -305,7 +309,7 @@ export class Leader {
   }
 
   /** Moves the window past entries that the peer holds in memory, so that it can run ahead. */
-  private noteReceived(progress: Progress, last: number): void {
+  private noteReceived(progress: FollowerProgress, last: number): void {
     const { slots, options } = this.core;
     const from = Math.max(progress.match, progress.received);
     if (last <= from || last >= progress.next) return;
@@ -359,10 +363,10 @@ export class Leader {
     const vote = this.ownVote();
     for (const progress of this.progress.values()) {
       this.sendEntries(progress);
-      if (progress.decidesWithLeader) this.tellVote(progress, vote);
+      if (progress.decidesWithLeader) this.sendVote(progress, vote);
       // This replica's vote tells a peer of the decision only once that peer's own write is done.
-      const known = progress.isSlow ? progress.match : progress.toldVote;
-      if (Math.min(known, progress.toldVote) < this.core.decided) this.tellDecided(progress);
+      const known = progress.isSlow ? progress.match : progress.sentVote;
+      if (Math.min(known, progress.sentVote) < this.core.decided) this.sendDecided(progress);
     }
     this.retain();
   }
@@ -371,7 +375,7 @@ export class Leader {
   announce(): void {
     for (const progress of this.progress.values()) {
       this.sendEntries(progress);
-      this.tellDecided(progress);
+      this.sendDecided(progress);
     }
   }
 
@@ -403,18 +407,18 @@ export class Leader {
       this.confirmed = this.probe;
       return;
     }
-    const confirmed = this.core.quorums.highestWritten(this.probeHeardBy);
+    const confirmed = this.core.quorums.highestWritten(this.probeAnsweredBy);
     this.confirmed = Math.max(this.confirmed, confirmed);
   }
 
   /** Sends the whole log after the peer's decided slot. New entries follow without waiting. */
-  private sync(progress: Progress, decided: number): void {
+  private sync(progress: FollowerProgress, decided: number): void {
     const { core } = this;
     const { slots } = core;
     const from = Math.min(decided, core.decided);
     const start = slots.hashAt(from);
     if (start === null) {
-      this.tellBehind(progress);
+      this.sendBehind(progress);
       return;
     }
     let after = { slot: from, hash: start };
@@ -432,12 +436,12 @@ export class Leader {
     progress.next = slots.lastSlot + 1;
     progress.syncedTo = slots.lastSlot;
     progress.syncedAtProbe = this.probe;
-    progress.toldDecided = core.decided;
-    progress.toldVote = 0;
+    progress.sentDecided = core.decided;
+    progress.sentVote = 0;
   }
 
   /** Tells the peer to fetch, because the entries that it lacks are no longer in memory. */
-  private tellBehind(progress: Progress): void {
+  private sendBehind(progress: FollowerProgress): void {
     const { core } = this;
     progress.isSynced = false;
     core.send(progress.id, { type: 'behind', ...this.head(), decided: core.decided });
@@ -456,34 +460,34 @@ export class Leader {
    * Sends the leader's vote to a follower that forms a quorum with it. The follower then learns the
    * decision as soon as it has accepted the entry itself, which saves two hops.
    */
-  private tellVote(progress: Progress, slot: number): void {
+  private sendVote(progress: FollowerProgress, slot: number): void {
     const { core } = this;
-    if (!progress.isSynced || slot <= Math.max(progress.toldVote, progress.toldDecided)) return;
+    if (!progress.isSynced || slot <= Math.max(progress.sentVote, progress.sentDecided)) return;
     // The follower ignores a vote for an entry that it has not been sent, and votes are sent once.
     if (slot >= progress.next) return;
     const hash = core.slots.hashAt(slot);
     if (hash === null) return;
-    progress.toldVote = slot;
-    this.toldVote = Math.max(this.toldVote, slot);
+    progress.sentVote = slot;
+    this.sentVote = Math.max(this.sentVote, slot);
     const { ballot, configurationId } = this;
     core.send(progress.id, { type: 'accepted', ballot, configurationId, slot, hash });
   }
 
-  private tellDecided(progress: Progress): void {
+  private sendDecided(progress: FollowerProgress): void {
     const { core } = this;
-    if (!progress.isSynced || progress.toldDecided >= core.decided) return;
-    progress.toldDecided = core.decided;
+    if (!progress.isSynced || progress.sentDecided >= core.decided) return;
+    progress.sentDecided = core.decided;
     const { ballot, configurationId } = this;
     core.send(progress.id, { type: 'decide', ballot, configurationId, decided: core.decided });
   }
 
-  private sendEntries(progress: Progress): void {
+  private sendEntries(progress: FollowerProgress): void {
     const { core } = this;
     const { slots } = core;
     while (progress.isSynced && progress.next <= slots.lastSlot && !this.isFlooded(progress)) {
       const hash = slots.hashAt(progress.next - 1);
       if (hash === null) {
-        this.tellBehind(progress);
+        this.sendBehind(progress);
         break;
       }
       const entries = slots.slice(progress.next, core.options.chunkBytes);
@@ -499,7 +503,7 @@ export class Leader {
         decided: core.decided,
       });
       progress.next = end.slot + 1;
-      progress.toldDecided = core.decided;
+      progress.sentDecided = core.decided;
     }
   }
 
@@ -511,7 +515,7 @@ export class Leader {
    * The window must be smaller than the retained log, or it would never close. It starts after the
    * released slots, whose acknowledgements are ignored, or it would never reopen.
    */
-  private isFlooded({ match, received, syncedTo, next }: Progress): boolean {
+  private isFlooded({ match, received, syncedTo, next }: FollowerProgress): boolean {
     const { slots, options } = this.core;
     const from = Math.max(match, received, syncedTo, slots.baseSlot);
     if (next - 1 - from > SLOTS_RETAINED_MAX / 4) return true;

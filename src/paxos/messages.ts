@@ -9,7 +9,8 @@ interface Base {
 }
 
 /**
- * Asks whether the receiver would promise this ballot. Changes no state. See also `PromiseChecks`.
+ * Asks whether the receiver would promise this ballot. Changes no state. See also
+ * `PromiseRevalidation`.
  */
 export interface PreVote extends Base {
   readonly type: 'preVote';
@@ -46,7 +47,7 @@ export interface Promise1b extends Base {
   readonly last: number;
   readonly decided: number;
   /** The sender lost entries that it may have acknowledged, so the promise does not count. */
-  readonly damaged: boolean;
+  readonly isCorrupt: boolean;
   /** The sender's log is intact but outdated: the promise counts only if all voters promise. */
   readonly isRolledBack?: boolean;
   /** What the entries of this chunk follow. */
@@ -113,7 +114,7 @@ export interface HeartbeatReply extends Base {
   readonly last: number;
   readonly decided: number;
   /** The sender needs the log under a new ballot. */
-  readonly damaged: boolean;
+  readonly isCorrupt: boolean;
   /** The reason is a rollback, which may have lost a promise, so the reply confirms nothing. */
   readonly isRolledBack?: boolean;
   /** The sender was rolled back, and will vote as soon as it has the log of this fresh ballot. */

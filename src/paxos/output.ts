@@ -3,7 +3,7 @@ import type { HardState } from './hard-state.ts';
 import type { Envelope } from './messages.ts';
 
 /** A write to make durable. Writes must be performed in the order in which they are output. */
-export type Write =
+export type DiskWrite =
   /** Appends entries to the log. */
   | { readonly kind: 'append'; readonly entries: readonly Entry[]; readonly decided: number }
   /** The acceptor's state alone: a promise. */
@@ -16,19 +16,19 @@ export type Write =
       readonly state: HardState;
       readonly decided: number;
       /** Clears the record of lost entries, because this write repairs the log. */
-      readonly clearsDamage: boolean;
+      readonly clearsCorruption: boolean;
     };
 
 /**
  * The work that the caller must do after a step. A message that depends on a write is output only
  * by the `written` call for that write, so `sends` may be sent at once.
  */
-export interface Output {
+export interface PaxosOutput {
   /**
    * The disk writes to perform, numbered consecutively across outputs. `written` takes the last
    * durable number.
    */
-  writes: Write[];
+  writes: DiskWrite[];
   sends: Envelope[];
   /**
    * The entries to apply, in order. They are chosen, and durable here unless `Paxos.runAhead` is
@@ -41,12 +41,12 @@ export interface Output {
   fetchFrom: number | null;
 }
 
-export function emptyOutput(): Output {
+export function emptyOutput(): PaxosOutput {
   return { writes: [], sends: [], decided: [], fetchFrom: null };
 }
 
 /** The shared empty output. Most turns of an idle or standalone replica have no work. */
-export const NOTHING: Output = Object.freeze({
+export const NO_OUTPUT: PaxosOutput = Object.freeze({
   writes: [],
   sends: [],
   decided: [],

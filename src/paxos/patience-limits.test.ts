@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { Message } from './messages.ts';
-import { Patience } from './patience.ts';
+import { AdaptiveTimeouts } from './patience.ts';
 
 const CALM_TICKS = 1_500;
 
 /** The timeouts of a replica that has run for a while, and has just heard server 2 in round 1. */
-class Timeouts extends Patience {
+class Timeouts extends AdaptiveTimeouts {
   constructor(heartbeatTicks = 5) {
-    super(40, heartbeatTicks, { syncTicks: 500, calmTicks: CALM_TICKS });
+    super(40, heartbeatTicks, { syncTicks: 500, resetTicks: CALM_TICKS });
     this.wait(CALM_TICKS).hear();
   }
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { EntryKind } from './entry.ts';
-import { Patience } from './patience.ts';
+import { AdaptiveTimeouts } from './patience.ts';
 import { IDS, running } from './trio.test-helper.ts';
 
 function roles() {
@@ -100,19 +100,19 @@ it('a long promise is sent once on each connection, however often the prepare is
   expect(repliesToPrepare()).toContain('promise');
 });
 
-/** A follower's `Patience`, with an election timeout of 40 ticks. */
+/** A follower's `AdaptiveTimeouts`, with an election timeout of 40 ticks. */
 function following() {
-  const patience = new Patience(40, 5, { syncTicks: 500, calmTicks: 1_500 });
+  const adaptiveTimeouts = new AdaptiveTimeouts(40, 5, { syncTicks: 500, resetTicks: 1_500 });
   let round = 1;
   const receiveAfter = (ticks: number, times = 1): void => {
     const head = { ballot: { round, replica: 1 }, configurationId: 1 };
     for (let tick = 1; tick <= ticks * times; tick++) {
-      patience.tick();
+      adaptiveTimeouts.tick();
       if (tick % ticks > 0) continue;
-      patience.onMessage(1, { type: 'heartbeat', ...head, probe: 1, decided: 0 }, true);
+      adaptiveTimeouts.onMessage(1, { type: 'heartbeat', ...head, probe: 1, decided: 0 }, true);
     }
   };
-  const fallSilent = (): void => patience.noteSilence(round);
+  const fallSilent = (): void => adaptiveTimeouts.noteSilence(round);
   /** The same leader returns under a new ballot. */
   const nextTerm = (): void => {
     round++;
@@ -123,52 +123,52 @@ function following() {
     nextTerm();
   };
   receiveAfter(5);
-  return { patience, receiveAfter, fallSilent, nextTerm, endTerm };
+  return { adaptiveTimeouts, receiveAfter, fallSilent, nextTerm, endTerm };
 }
 
 it('late messages raise the timeout only after two terms have ended by silence', () => {
-  const { patience, receiveAfter, endTerm } = following();
+  const { adaptiveTimeouts, receiveAfter, endTerm } = following();
   receiveAfter(30, 10);
   endTerm();
   receiveAfter(30, 10);
-  expect(patience.electionTicks).toBe(40);
+  expect(adaptiveTimeouts.electionTicks).toBe(40);
   endTerm();
-  expect(patience.electionTicks).toBe(80);
+  expect(adaptiveTimeouts.electionTicks).toBe(80);
   receiveAfter(30, 200);
-  expect(patience.electionTicks).toBe(90);
+  expect(adaptiveTimeouts.electionTicks).toBe(90);
   receiveAfter(5, 300);
-  expect(patience.electionTicks).toBe(40);
+  expect(adaptiveTimeouts.electionTicks).toBe(40);
 });
 
 it('silent terms raise nothing without a late message, or if they are far apart', () => {
-  const { patience, receiveAfter, endTerm } = following();
+  const { adaptiveTimeouts, receiveAfter, endTerm } = following();
   for (let term = 0; term < 3; term++) endTerm();
-  expect(patience.electionTicks).toBe(40);
+  expect(adaptiveTimeouts.electionTicks).toBe(40);
   receiveAfter(5, 300);
   endTerm();
   receiveAfter(30, 10);
-  expect(patience.electionTicks).toBe(40);
+  expect(adaptiveTimeouts.electionTicks).toBe(40);
 });
 
 it('a silence after which the leader goes on ends no term', () => {
-  const { patience, receiveAfter, fallSilent, endTerm } = following();
+  const { adaptiveTimeouts, receiveAfter, fallSilent, endTerm } = following();
   for (let silence = 0; silence < 10; silence++) {
     fallSilent();
     receiveAfter(50);
   }
   endTerm();
-  expect(patience.electionTicks).toBe(40);
+  expect(adaptiveTimeouts.electionTicks).toBe(40);
 });
 
 it('messages that waited in a socket do not show that a silent leader goes on', () => {
-  const { patience, receiveAfter, fallSilent, nextTerm } = following();
+  const { adaptiveTimeouts, receiveAfter, fallSilent, nextTerm } = following();
   receiveAfter(30);
   for (let term = 0; term < 2; term++) {
     fallSilent();
     receiveAfter(1, 5);
     nextTerm();
   }
-  expect(patience.electionTicks).toBe(80);
+  expect(adaptiveTimeouts.electionTicks).toBe(80);
 });
 
 it('a replica whose pre-vote went unanswered asks again as soon as a peer connects', () => {
@@ -180,14 +180,14 @@ it('a replica whose pre-vote went unanswered asks again as soon as a peer connec
 });
 
 it('short delays do not keep a timeout that long ones have raised', () => {
-  const { patience, receiveAfter, endTerm } = following();
+  const { adaptiveTimeouts, receiveAfter, endTerm } = following();
   endTerm();
   endTerm();
   receiveAfter(200, 8);
-  expect(patience.electionTicks).toBe(500);
+  expect(adaptiveTimeouts.electionTicks).toBe(500);
   for (let round = 0; round < 4; round++) {
     receiveAfter(5, 200);
     receiveAfter(25, 1);
   }
-  expect(patience.electionTicks).toBe(125);
+  expect(adaptiveTimeouts.electionTicks).toBe(125);
 });

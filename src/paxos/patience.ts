@@ -2,11 +2,11 @@ import type { Message } from './messages.ts';
 import { isCheck } from './promise-checks.ts';
 
 /** How far the timeouts may grow on a slow network. */
-export interface PatienceOptions {
+export interface AdaptiveTimeoutsOptions {
   /** ZooKeeper's `syncLimit`: the longest election timeout, and the time allowed for progress. */
   readonly syncTicks: number;
   /** The timeouts are normal again after this long without a sign of slowness. */
-  readonly calmTicks: number;
+  readonly resetTicks: number;
 }
 
 /** One silent leader may be sick. If the next one falls silent too, all servers may be slow. */
@@ -34,16 +34,16 @@ interface Contact {
  * Adapts the timeouts of elections to what this replica has measured. They grow only on evidence
  * that live peers are slow and that replacing the leader has not helped. So a failure on a healthy
  * network is detected in the normal time, and a single slow leader is replaced.
- * Without `PatienceOptions` they never change.
+ * Without `AdaptiveTimeoutsOptions` they never change.
  */
-export class Patience {
+export class AdaptiveTimeouts {
   /** The current election timeout. */
   electionTicks: number;
   /** The current time for which arriving bytes stand in for progress. */
   syncTicks: number;
   private readonly normalTicks: number;
   private readonly lateTicks: number;
-  private readonly limits: PatienceOptions;
+  private readonly limits: AdaptiveTimeoutsOptions;
   /** What has been measured of each peer, by server id. */
   private readonly contacts = new Map<number, Contact>();
   /** The current tick. The fields that end in `At` are ticks too. */
@@ -63,10 +63,10 @@ export class Patience {
   /** When silence last ended a term soon after another. */
   private unsettledAt = NEVER;
 
-  constructor(electionTicks: number, heartbeatTicks: number, limits?: PatienceOptions) {
+  constructor(electionTicks: number, heartbeatTicks: number, limits?: AdaptiveTimeoutsOptions) {
     this.electionTicks = this.normalTicks = electionTicks;
     this.lateTicks = Math.max(electionTicks / 2, 2 * heartbeatTicks);
-    this.limits = limits ?? { syncTicks: Number.POSITIVE_INFINITY, calmTicks: 0 };
+    this.limits = limits ?? { syncTicks: Number.POSITIVE_INFINITY, resetTicks: 0 };
     this.syncTicks = this.limits.syncTicks;
   }
 
@@ -177,7 +177,7 @@ export class Patience {
     if (round < silentRound || (round === silentRound && !hasResumed)) return;
     this.silentRound = null;
     if (round === silentRound) return;
-    if (!this.recurs(this.silentTermsAt, SILENT_TERMS_MIN, this.limits.calmTicks)) return;
+    if (!this.recurs(this.silentTermsAt, SILENT_TERMS_MIN, this.limits.resetTicks)) return;
     this.unsettledAt = this.now;
     // Without late messages, the leaders have failed on a healthy network.
     if (this.isRecent(this.lateAt)) this.raise(2 * this.electionTicks);
@@ -187,7 +187,7 @@ export class Patience {
     const delayTicks = this.now - bytesAt;
     if (delayTicks <= this.lateTicks || round === NEVER) return;
     if (isCurrent) this.lateAt = this.now;
-    const isPattern = this.recurs(delayedAt, OUTAGES_MIN, this.limits.calmTicks);
+    const isPattern = this.recurs(delayedAt, OUTAGES_MIN, this.limits.resetTicks);
     const mayGrow = this.isRecent(this.unsettledAt) || this.electionTicks > this.normalTicks;
     if (!mayGrow || !(isCurrent || isPattern)) return;
     // It at most doubles, so that one long outage does not delay the next failover much.
@@ -207,7 +207,7 @@ export class Patience {
   }
 
   private isRecent(at: number): boolean {
-    return this.now - at < this.limits.calmTicks;
+    return this.now - at < this.limits.resetTicks;
   }
 
   private contactWith(peer: number): Contact {

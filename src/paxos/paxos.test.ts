@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { EntryKind } from './entry.ts';
-import { NOTHING } from './output.ts';
+import { NO_OUTPUT } from './output.ts';
 import {
   ballot,
   callsOf,
@@ -23,7 +23,7 @@ const RIVAL = { ballot: ballot(2, 3), decided: 1 };
 it('a leader names itself as the leader, and has no output while it is idle', () => {
   const { paxos } = leading();
   expect(paxos.leaderId).toBe(1);
-  expect(paxos.drain()).toBe(NOTHING);
+  expect(paxos.drain()).toBe(NO_OUTPUT);
 });
 
 it('a follower cannot propose, and a leader cannot install a snapshot', () => {
@@ -212,7 +212,7 @@ describe('with adaptive timeouts', () => {
 
   it('a local stall counts as silence only while there is a leader', () => {
     const silences = [following(), new Solo()].map(({ core, paxos }) => {
-      const calls = callsOf(core.patience, 'noteSilence');
+      const calls = callsOf(core.adaptiveTimeouts, 'noteSilence');
       paxos.stalled();
       return calls;
     });
@@ -231,14 +231,14 @@ describe('with adaptive timeouts', () => {
     ],
   ])('a message counts as current only while its ballot leads: %s', (_, create, of, isCurrent) => {
     const solo = create();
-    const calls = callsOf(solo.core.patience, 'onMessage');
+    const calls = callsOf(solo.core.adaptiveTimeouts, 'onMessage');
     solo.receive(2, 'heartbeatReply', { ballot: of });
     expect(calls[0]?.[2]).toBe(isCurrent);
   });
 
   it('bytes are measured between a leader and a follower, but not between two followers', () => {
     const measured = [leading(), following()].map((solo) => {
-      const calls = callsOf(solo.core.patience, 'onBytes');
+      const calls = callsOf(solo.core.adaptiveTimeouts, 'onBytes');
       solo.bytes(2).bytes(3);
       return calls.flat();
     });

@@ -3,19 +3,19 @@ import { unreachable } from '../base/assert.ts';
 import { Acceptor, NO_PROBE } from './acceptor.ts';
 import { type Ballot, compareBallots, sameBallot } from './ballot.ts';
 import type { Configuration } from './configuration.ts';
-import { Core, type PaxosOptions } from './core.ts';
-import { Election, type Victory } from './election.ts';
+import { type PaxosOptions, PaxosState } from './core.ts';
+import { Election, type ElectionResult } from './election.ts';
 import { chainEntries, type Unchained } from './entry.ts';
 import { Leader } from './leader.ts';
 import type { Envelope, FromLeader, Message, Nack } from './messages.ts';
-import { emptyOutput, NOTHING, type Output } from './output.ts';
-import type { Progress } from './progress.ts';
+import { emptyOutput, NO_OUTPUT, type PaxosOutput } from './output.ts';
+import type { FollowerProgress } from './progress.ts';
 import { type Successor, successorsAmong } from './succession.ts';
 import type { Watermark } from './watermark.ts';
 
 export type { PaxosOptions } from './core.ts';
 
-export type Role = 'leader' | 'candidate' | 'follower';
+export type PaxosRole = 'leader' | 'candidate' | 'follower';
 
 /**
  * Multi-Paxos for one replica. It takes events (`receive`, `tick`, `written`, `propose`…) and
@@ -23,7 +23,7 @@ export type Role = 'leader' | 'candidate' | 'follower';
  * messages, what is persisted, and the invariants.
  */
 export class Paxos {
-  private readonly core: Core;
+  private readonly core: PaxosState;
   private readonly acceptor: Acceptor;
   private readonly election: Election;
   /** The leader's state, or null while this replica does not lead. */
@@ -43,7 +43,7 @@ export class Paxos {
   onStuck: () => void = () => {};
 
   constructor(options: PaxosOptions) {
-    this.core = new Core(options);
+    this.core = new PaxosState(options);
     this.core.onConfiguration = () => this.configurationChanged();
     this.acceptor = new Acceptor(this.core);
     this.election = new Election(this.core, this.acceptor);
@@ -56,7 +56,7 @@ export class Paxos {
     return this.core.quorums.isElectionQuorum(new Set([this.core.id]));
   }
 
-  get role(): Role {
+  get role(): PaxosRole {
     if (this.leading !== null) return 'leader';
     return this.election.phase === 'idle' ? 'follower' : 'candidate';
   }
@@ -138,8 +138,8 @@ export class Paxos {
     return this.core.slots.hashAt(slot);
   }
 
-  get isDamaged(): boolean {
-    return this.core.damaged;
+  get isCorrupt(): boolean {
+    return this.core.isCorrupt;
   }
 
   /** A peer remembers more of this replica than it has, and no leader has repaired it yet. */
@@ -173,12 +173,12 @@ export class Paxos {
   }
 
   /** On the leader: the replication progress of each peer. */
-  get progress(): Iterable<Progress> {
+  get progress(): Iterable<FollowerProgress> {
     return this.leading?.peers ?? [];
   }
 
   /** On the leader: true if the peer has disconnected or timed out, however current its log is. */
-  isSilent({ id, silentTicks }: Progress): boolean {
+  isSilent({ id, silentTicks }: FollowerProgress): boolean {
     return this.lost.has(id) || silentTicks >= this.core.options.electionTicks;
   }
 
@@ -228,10 +228,10 @@ export class Paxos {
     const { uncounted } = this.core;
     if (uncounted.size > 0 && uncounted.has(from) && !this.isFollowerReply(message)) return;
     if (this.lost.size > 0) this.lost.delete(from);
-    const { patience, promised, id } = this.core;
+    const { adaptiveTimeouts, promised, id } = this.core;
     const { round, replica } = message.ballot;
     const isCurrent = round >= promised.round && (replica !== id || this.leading !== null);
-    patience.onMessage(from, message, isCurrent);
+    adaptiveTimeouts.onMessage(from, message, isCurrent);
     if (this.core.isRolledBack) this.core.freshBallots.note(from, message, this.core.promised);
     this.dispatch(from, message);
     this.settle();
@@ -242,23 +242,23 @@ export class Paxos {
    * probe and acknowledges nothing.
    */
   receiveBytes(from: number): void {
-    const { uncounted, patience } = this.core;
+    const { uncounted, adaptiveTimeouts } = this.core;
     if (this.leading === null && uncounted.has(from)) return;
     // Two followers exchange only keepalives, whose intervals would look like late messages.
     const isExpected = this.leading !== null || from === this.acceptor.awaited;
-    const ticks = isExpected ? patience.onBytes(from) : null;
+    const ticks = isExpected ? adaptiveTimeouts.onBytes(from) : null;
     if (this.leading === null) this.election.onBytes(from, ticks);
     else this.leading.onBytes(from);
   }
 
   /** True while a timeout is longer than configured. */
   get isBackedOff(): boolean {
-    return this.core.patience.isBackedOff;
+    return this.core.adaptiveTimeouts.isBackedOff;
   }
 
   /** By how much the election timeout is longer than configured. */
   get extraTicks(): number {
-    return this.core.patience.electionTicks - this.core.options.electionTicks;
+    return this.core.adaptiveTimeouts.electionTicks - this.core.options.electionTicks;
   }
 
   /** The leader, or the leader's quorum, is silent, and only a raised timeout keeps it in place. */
@@ -338,16 +338,16 @@ export class Paxos {
   }
 
   tick(): void {
-    this.core.patience.tick();
+    this.core.adaptiveTimeouts.tick();
     this.election.noteDecisions();
     if (this.leading === null) this.election.tick();
     else if (!this.leading.tick()) {
-      this.core.patience.noteSilence(this.leading.ballot.round);
+      this.core.adaptiveTimeouts.noteSilence(this.leading.ballot.round);
       this.election.lostQuorum();
       this.stepDown();
     } else if (this.leading.isStuck) {
-      this.core.patience.leaderWasStuck();
-      this.election.standBack();
+      this.core.adaptiveTimeouts.leaderWasStuck();
+      this.election.delayCampaign();
       this.stepDown();
       this.onStuck();
     } else if (this.leading.shouldRenew) {
@@ -364,7 +364,7 @@ export class Paxos {
 
   /** Counts ticks that the caller has left out, because `idleTicks` allowed it. */
   skip(ticks: number): void {
-    this.core.patience.skip(ticks);
+    this.core.adaptiveTimeouts.skip(ticks);
     if (this.leading === null) this.election.skip(ticks);
     else this.leading.skip(ticks);
   }
@@ -381,7 +381,7 @@ export class Paxos {
 
   /** Resets the election timer after a local stall, during which silence proves nothing. */
   stalled(): void {
-    if (this.leaderId !== null) this.core.patience.noteSilence(this.ballot.round);
+    if (this.leaderId !== null) this.core.adaptiveTimeouts.noteSilence(this.ballot.round);
     this.election.stalled();
   }
 
@@ -401,7 +401,7 @@ export class Paxos {
   }
 
   /** For a non-member (`isOutside`): sets the leader that a member has reported. */
-  told(leader: number | null, ballot: Ballot): void {
+  setLeader(leader: number | null, ballot: Ballot): void {
     this.acceptor.leader = leader;
     this.acceptor.leaderBallot = ballot;
   }
@@ -410,14 +410,14 @@ export class Paxos {
    * Sets whether another replica now votes under this one's id. If so, this one must not lead:
    * peers unaware of the replacement could elect it as a second leader.
    */
-  replaced(isSo: boolean): void {
-    if (isSo && !this.core.isReplaced) this.stepDown();
-    this.core.isReplaced = isSo;
+  replaced(isReplaced: boolean): void {
+    if (isReplaced && !this.core.isReplaced) this.stepDown();
+    this.core.isReplaced = isReplaced;
   }
 
   disconnected(peer: number): void {
     this.lost.add(peer);
-    this.core.patience.quit(peer);
+    this.core.adaptiveTimeouts.quit(peer);
     this.acceptor.reconnected(peer);
     // It may return on an older volume, and no longer be bound by its promise.
     this.election.forget(peer);
@@ -503,14 +503,14 @@ export class Paxos {
     return true;
   }
 
-  drain(): Output {
+  drain(): PaxosOutput {
     if (this.leading === null) this.core.retain(0);
     else this.leading.flush();
     this.settle();
     const { output } = this.core;
     const { writes, sends, decided, fetchFrom } = output;
     const isEmpty = writes.length === 0 && sends.length === 0 && decided.length === 0;
-    if (isEmpty && fetchFrom === null) return NOTHING;
+    if (isEmpty && fetchFrom === null) return NO_OUTPUT;
     this.core.output = emptyOutput();
     return output;
   }
@@ -602,7 +602,7 @@ export class Paxos {
     if (compareBallots(message.promised, leading.ballot) > 0) this.stepDown();
   }
 
-  private lead(victory: Victory): void {
+  private lead(victory: ElectionResult): void {
     this.leading = new Leader(this.core, victory, this.learners);
     this.acceptor.leader = null;
   }

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { Progress } from './progress.ts';
+import { FollowerProgress } from './progress.ts';
 
 it('a follower lags only while it has not acknowledged what the log had when the wait began', () => {
-  const progress = new Progress(2, true);
+  const progress = new FollowerProgress(2, true);
   for (const lastSlot of [5, 6, 7]) progress.tick(lastSlot);
   expect(progress.lagTicks).toBe(2);
   progress.match = 5;
@@ -11,7 +11,7 @@ it('a follower lags only while it has not acknowledged what the log had when the
 });
 
 it('entries that are sent again no longer count as received', () => {
-  const progress = Object.assign(new Progress(2, true), { received: 5 });
+  const progress = Object.assign(new FollowerProgress(2, true), { received: 5 });
   progress.sendFrom(9);
   expect(progress.received).toBe(5);
   progress.sendFrom(4);

@@ -1,7 +1,7 @@
 const SLOW_TICKS = 2;
 
 /** How far one peer has followed the leader, under the leader's ballot. */
-export class Progress {
+export class FollowerProgress {
   readonly id: number;
   /** Whether the peer's vote counts. False while it follows without a vote (`Paxos.count`). */
   readonly isCounted: boolean;
@@ -23,11 +23,11 @@ export class Progress {
   /** Where the leader's log ended when it was last sent whole. */
   syncedTo = 0;
   /** The decided slot last sent to the peer. */
-  toldDecided = 0;
+  sentDecided = 0;
   /** The slot of the leader's own vote, as last sent to the peer. */
-  toldVote = 0;
+  sentVote = 0;
   /** The latest heartbeat that it answered. */
-  heardProbe = 0;
+  answeredProbe = 0;
   /** The latest request for endorsement that it answered. */
   endorsedRequest = 0;
   /** The latest probe when the whole log was last sent. Older replies predate that sync. */
@@ -37,7 +37,7 @@ export class Progress {
   checkedProbe = 0;
   silentTicks = 0;
   /** It lost entries that it may have accepted under the leader's own ballot. */
-  isDamaged = false;
+  isCorrupt = false;
   /** It was rolled back, and has no vote under this ballot. */
   isRolledBack = false;
   /** While its repair must wait (`Leader.mayRepair`): the latest heartbeat that it answered. */
@@ -64,6 +64,6 @@ export class Progress {
   sendFrom(slot: number): void {
     this.next = slot;
     this.received = Math.min(this.received, slot - 1);
-    this.toldVote = 0;
+    this.sentVote = 0;
   }
 }

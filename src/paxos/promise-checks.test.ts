@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { quorumsOf } from './configuration.ts';
-import { needsCheck, PromiseChecks } from './promise-checks.ts';
+import { needsCheck, PromiseRevalidation } from './promise-checks.ts';
 import { configuration, FIVE } from './solo.test-helper.ts';
 
 it.each([
@@ -12,7 +12,7 @@ it.each([
 });
 
 it('a check covers the promises that preceded it and have been confirmed since', () => {
-  const checks = new PromiseChecks();
+  const checks = new PromiseRevalidation();
   const first = checks.begin([2, 3]);
   const second = checks.begin([2, 3, 4]);
   expect(checks.answer(4, second)).toEqual([4]);
@@ -22,7 +22,7 @@ it('a check covers the promises that preceded it and have been confirmed since',
 });
 
 it('the answer of a voter whose promise was discarded counts for nothing', () => {
-  const checks = new PromiseChecks();
+  const checks = new PromiseRevalidation();
   const check = checks.begin([2]);
   checks.forget(2);
   expect(checks.answer(2, check)).toEqual([]);

@@ -26,7 +26,7 @@ export function needsCheck(quorums: Quorums, candidate: number, promisers: numbe
  *
  * A check is a pre-vote with a serial number in place of the replica, which every version echoes.
  */
-export class PromiseChecks {
+export class PromiseRevalidation {
   /** The number of the latest check. */
   private serial = 0;
   /** For each promise, the first check after it, and the latest one that its sender answered. */

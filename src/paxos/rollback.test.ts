@@ -3,7 +3,7 @@ import { NO_BALLOT } from './ballot.ts';
 import { EntryKind } from './entry.ts';
 import { Paxos } from './paxos.ts';
 import { testChain } from './testing/chain.ts';
-import { loneOptions } from './testing/lone.ts';
+import { singleNodeOptions } from './testing/lone.ts';
 import { IDS, running, Trio } from './trio.test-helper.ts';
 import { hasGoneBack } from './watermark.ts';
 
@@ -117,7 +117,7 @@ describe('a rolled-back voter', () => {
   });
 
   it('does not lead alone while it lacks a configuration that a peer has', () => {
-    const core = new Paxos({ ...loneOptions(testChain), isHeld: true });
+    const core = new Paxos({ ...singleNodeOptions(testChain), isHeld: true });
     core.recall(watermark(2, 3, 9), 2);
     core.hold(false);
     for (let i = 0; i < 200; i++) core.tick();
@@ -311,7 +311,7 @@ it('a held voter promises nothing until it is released', () => {
 });
 
 it('refuses fetched entries that contradict a slot decided since the fetch began', () => {
-  const options = loneOptions(testChain);
+  const options = singleNodeOptions(testChain);
   const paxos = new Paxos(options);
   const learn = (...values: number[]): boolean => {
     const entries = values.map((value, i) => {

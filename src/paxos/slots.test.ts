@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { Slots } from './slots.ts';
+import { InMemoryLog } from './slots.ts';
 import { endOf, logOf, part } from './solo.test-helper.ts';
 
-const slotsOf = (): Slots => new Slots(endOf('ab'), part('ab', 'cde').entries);
+const slotsOf = (): InMemoryLog => new InMemoryLog(endOf('ab'), part('ab', 'cde').entries);
 
 it('counts the bytes between two slots, as far as they are in memory', () => {
   const slots = slotsOf();
@@ -21,6 +21,6 @@ it('releases no more than it has', () => {
 });
 
 it('fills a slice up to its limit, and gives a larger entry one of its own', () => {
-  const slots = new Slots(endOf(''), logOf('abL'));
+  const slots = new InMemoryLog(endOf(''), logOf('abL'));
   expect([slots.slice(1, 2).length, slots.slice(3, 2).length]).toEqual([2, 1]);
 });

@@ -7,7 +7,7 @@ import type { Entry } from './entry.ts';
  * The in-memory tail of the log: all undecided entries, and the decided ones that peers may still
  * need. It has no gaps, because entries can only be appended.
  */
-export class Slots {
+export class InMemoryLog {
   /** The entry before the first in memory. */
   private base: Anchor;
   private readonly entries: Entry[] = [];

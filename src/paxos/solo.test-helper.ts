@@ -2,20 +2,20 @@ import type { Anchor } from '../base/anchor.ts';
 import { Writer } from '../base/writer.ts';
 import { type Ballot, NO_BALLOT } from './ballot.ts';
 import { beginStopSign, type Configuration } from './configuration.ts';
-import type { Core, PaxosOptions } from './core.ts';
+import type { PaxosOptions, PaxosState } from './core.ts';
 import type { Election } from './election.ts';
 import { type Entry, EntryKind } from './entry.ts';
 import type { Message } from './messages.ts';
-import { emptyOutput, NOTHING, type Output } from './output.ts';
+import { emptyOutput, NO_OUTPUT, type PaxosOutput } from './output.ts';
 import { Paxos } from './paxos.ts';
-import type { Progress } from './progress.ts';
+import type { FollowerProgress } from './progress.ts';
 import type { QuorumSpec } from './quorum.ts';
 import { NO_HASH, testChain } from './testing/chain.ts';
-import { loneOptions } from './testing/lone.ts';
+import { singleNodeOptions } from './testing/lone.ts';
 
 export const FIVE: readonly number[] = [1, 2, 3, 4, 5];
 /** With it the timeouts adapt. */
-export const PATIENT = { patience: { syncTicks: 100, calmTicks: 1_000 } };
+export const PATIENT = { adaptiveTimeouts: { syncTicks: 100, resetTicks: 1_000 } };
 /** With it the first timeout is 10 ticks and each later one 59, instead of 1 and 40. */
 export const LATEST = { random: (below: number): number => below - 1 };
 
@@ -89,7 +89,14 @@ export function optionsOf(setup: Setup = {}): PaxosOptions {
     rolledBackIn,
   };
   const { after: applied, entries } = part(snapshot, log);
-  return { ...loneOptions(testChain), retainBytes: 1_000_000, state, applied, entries, ...setup };
+  return {
+    ...singleNodeOptions(testChain),
+    retainBytes: 1_000_000,
+    state,
+    applied,
+    entries,
+    ...setup,
+  };
 }
 
 const REPLIES = new Set(['promise', 'nack', 'heartbeatReply']);
@@ -105,15 +112,15 @@ const DEFAULTS = {
   isFirst: true,
   isLast: true,
   behind: false,
-  damaged: false,
+  isCorrupt: false,
 };
 
 /** One core, whose peers and disk the test plays. Each event replaces `output`. */
 export class Solo {
   readonly paxos: Paxos;
-  readonly core: Core;
+  readonly core: PaxosState;
   readonly election: Election;
-  output: Output = emptyOutput();
+  output: PaxosOutput = emptyOutput();
   /** While true, no write completes before `resumeDisk`. */
   isDiskStalled = false;
   /** The latest heartbeat that it has sent. */
@@ -124,7 +131,7 @@ export class Solo {
 
   constructor(setup: Setup = {}) {
     this.paxos = new Paxos(optionsOf(setup));
-    const insides = this.paxos as unknown as { core: Core; election: Election };
+    const insides = this.paxos as unknown as { core: PaxosState; election: Election };
     this.core = insides.core;
     this.election = insides.election;
     this.step(() => {});
@@ -195,8 +202,8 @@ export class Solo {
 
   /** Doubles the election timeout to 80 ticks. It needs `PATIENT`. */
   raiseTimeout(): this {
-    this.core.patience.electionFailed();
-    this.core.patience.electionFailed();
+    this.core.adaptiveTimeouts.electionFailed();
+    this.core.adaptiveTimeouts.electionFailed();
     return this;
   }
 
@@ -217,8 +224,8 @@ export class Solo {
     return Number.POSITIVE_INFINITY;
   }
 
-  progressOf(peer: number): Progress {
-    return [...this.paxos.progress].find(({ id }) => id === peer) as Progress;
+  progressOf(peer: number): FollowerProgress {
+    return [...this.paxos.progress].find(({ id }) => id === peer) as FollowerProgress;
   }
 
   get peers(): number[] {
@@ -229,14 +236,14 @@ export class Solo {
   private settle(): void {
     for (;;) {
       const output = this.paxos.drain();
-      if (output !== NOTHING) this.collect(output);
+      if (output !== NO_OUTPUT) this.collect(output);
       if (this.isDiskStalled || this.writesDone === this.writes) return;
       this.writesDone = this.writes;
       this.paxos.written(this.writes);
     }
   }
 
-  private collect({ writes, sends, decided, fetchFrom }: Output): void {
+  private collect({ writes, sends, decided, fetchFrom }: PaxosOutput): void {
     this.writes += writes.length;
     this.output.writes.push(...writes);
     this.output.sends.push(...sends);

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
-import { Core } from './core.ts';
-import { Progress } from './progress.ts';
+import { PaxosState } from './core.ts';
+import { FollowerProgress } from './progress.ts';
 import { optionsOf } from './solo.test-helper.ts';
 import { successorsAmong } from './succession.ts';
 
-const peer = (id: number, fields: object = {}): Progress =>
-  Object.assign(new Progress(id, true), { isSynced: true, match: 5, ...fields });
+const peer = (id: number, fields: object = {}): FollowerProgress =>
+  Object.assign(new FollowerProgress(id, true), { isSynced: true, match: 5, ...fields });
 
-function order(peers: Progress[], ranks: [number, number][] = []): number[] {
-  return successorsAmong(peers, new Core(optionsOf()), new Map(ranks)).map(({ id }) => id);
+function order(peers: FollowerProgress[], ranks: [number, number][] = []): number[] {
+  return successorsAmong(peers, new PaxosState(optionsOf()), new Map(ranks)).map(({ id }) => id);
 }
 
 it('only counted voters that have the log are successors', () => {
@@ -17,7 +17,7 @@ it('only counted voters that have the log are successors', () => {
 
 it.each([
   ['lags by half a timeout, despite its rank', { lagTicks: 20 }, 9],
-  ['is damaged, despite its rank', { isDamaged: true }, 9],
+  ['is damaged, despite its rank', { isCorrupt: true }, 9],
   ['has a lower rank, despite its log', { match: 9 }, 1],
   ['has a shorter log', { match: 4 }, 2],
 ])('a successor comes last if it %s', (_, fields, rank) => {

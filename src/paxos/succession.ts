@@ -1,6 +1,6 @@
-import { isVoter } from './configuration.ts';
-import type { Core } from './core.ts';
-import type { Progress } from './progress.ts';
+import { isVoterIn } from './configuration.ts';
+import type { PaxosState } from './core.ts';
+import type { FollowerProgress } from './progress.ts';
 
 /** A voter that could take over from the leader. */
 export interface Successor {
@@ -14,16 +14,16 @@ export interface Successor {
  * then by the length of their log.
  */
 export function successorsAmong(
-  peers: readonly Progress[],
-  core: Core,
+  peers: readonly FollowerProgress[],
+  core: PaxosState,
   ranks: ReadonlyMap<number, number>,
 ): Successor[] {
   const rankOf = (id: number): number => ranks.get(id) ?? 0;
-  const keepsUp = ({ lagTicks, isDamaged }: Progress): boolean =>
-    !isDamaged && lagTicks < core.options.electionTicks / 2;
+  const keepsUp = ({ lagTicks, isCorrupt }: FollowerProgress): boolean =>
+    !isCorrupt && lagTicks < core.options.electionTicks / 2;
   return peers
     .filter(
-      ({ id, isCounted, isSynced }) => isCounted && isSynced && isVoter(core.configuration, id),
+      ({ id, isCounted, isSynced }) => isCounted && isSynced && isVoterIn(core.configuration, id),
     )
     .sort(
       (a, b) =>

@@ -5,11 +5,11 @@ import { decodeMessage, encodeMessage } from './codec.ts';
 import { type Entry, EntryKind } from './entry.ts';
 import { decodeHardState, encodeHardState, type HardState } from './hard-state.ts';
 import type { Envelope } from './messages.ts';
-import { NOTHING } from './output.ts';
+import { NO_OUTPUT } from './output.ts';
 import { Paxos } from './paxos.ts';
 import type { QuorumSpec } from './quorum.ts';
 import { testChain } from './testing/chain.ts';
-import { loneOptions } from './testing/lone.ts';
+import { singleNodeOptions } from './testing/lone.ts';
 import type { Watermark } from './watermark.ts';
 
 export const IDS: readonly number[] = [1, 2, 3];
@@ -35,7 +35,7 @@ export class Trio {
 
   /** With an empty log, as in a new ensemble. */
   start(id: number, saved?: HardState): Paxos {
-    const lone = loneOptions(testChain);
+    const lone = singleNodeOptions(testChain);
     const { configuration } = lone.state;
     const voters = this.ids.map((one) => ({ id: one, weight: 1, group: 0 }));
     const quorums = { ...configuration.quorums, ...this.sizes, voters };
@@ -77,7 +77,7 @@ export class Trio {
     const core = this.core(id);
     if (core.wantsOpening) core.propose(EntryKind.opening, new Uint8Array(1));
     const output = core.drain();
-    if (output === NOTHING) return false;
+    if (output === NO_OUTPUT) return false;
     const { writes, sends, decided, fetchFrom } = output;
     this.decided.get(id)?.push(...decided);
     if (fetchFrom !== null && !this.down.has(fetchFrom)) this.fetch(core, fetchFrom);

@@ -9,9 +9,15 @@ import { MONITORING } from './entries/monitoring.ts';
 import { SECURITY } from './entries/security.ts';
 import { MIGRATION, STARTUP } from './entries/startup.ts';
 import { FINDINGS } from './findings.ts';
-import { type Details, type Entries, type Problem, type Severity, UNAFFECTED } from './problem.ts';
+import {
+  type Entries,
+  type Problem,
+  type ProblemDetails,
+  type Severity,
+  UNAFFECTED,
+} from './problem.ts';
 
-export interface Section {
+export interface CatalogueSection {
   readonly title: string;
   readonly problems: readonly Problem[];
 }
@@ -43,7 +49,7 @@ const reasons = new Map<string, ReasonRow>(Object.entries(REASONS));
 const findings = new Map<string, readonly [Severity, string]>(Object.entries(FINDINGS));
 
 /** Joins an entry with the row that the server or `quoll status` has for the same code. */
-function problemOf([code, details]: [string, Details]): Problem {
+function problemOf([code, details]: [string, ProblemDetails]): Problem {
   const reason = reasons.get(code);
   const [findingSeverity, findingAdvice] = findings.get(code) ?? [];
   const advice = reason?.advice ?? findingAdvice;
@@ -66,10 +72,12 @@ function problemOf([code, details]: [string, Details]): Problem {
   };
 }
 
-export const SECTIONS: readonly Section[] = Object.entries(ENTRIES).map(([title, entries]) => ({
-  title,
-  problems: Object.entries(entries).map(problemOf),
-}));
+export const SECTIONS: readonly CatalogueSection[] = Object.entries(ENTRIES).map(
+  ([title, entries]) => ({
+    title,
+    problems: Object.entries(entries).map(problemOf),
+  }),
+);
 
 export const PROBLEMS: readonly Problem[] = SECTIONS.flatMap(({ problems }) => problems);
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PROBLEMS, SECTIONS, type Section } from './catalogue.ts';
+import { type CatalogueSection, PROBLEMS, SECTIONS } from './catalogue.ts';
 import { type Problem, UNAFFECTED } from './problem.ts';
 
 const INTRODUCTION = [
@@ -46,7 +46,7 @@ function entryOf(problem: Problem): string {
   ].join('\n');
 }
 
-function sectionOf({ title, problems }: Section): string {
+function sectionOf({ title, problems }: CatalogueSection): string {
   return [`## ${title}\n`, ...problems.map(entryOf)].join('\n');
 }
 

@@ -20,7 +20,7 @@ export interface Problem {
  * What the catalogue adds to a row of `REASONS` or `FINDINGS`. The row has the severity, and its
  * advice is the first step.
  */
-export interface Details extends Partial<Omit<Problem, 'code'>> {
+export interface ProblemDetails extends Partial<Omit<Problem, 'code'>> {
   readonly causes: string;
   /** Other names, for a problem whose code no server or alert reports. */
   readonly keywords?: readonly string[];
@@ -29,14 +29,14 @@ export interface Details extends Partial<Omit<Problem, 'code'>> {
 }
 
 /** A problem without such a row, which only the log or an alert reports. */
-export interface OwnEntry extends Details {
+export interface OwnEntry extends ProblemDetails {
   readonly severity: Severity;
   readonly title: string;
   readonly steps: readonly string[];
   readonly clients: string;
 }
 
-export type Entries = Readonly<Record<string, Details>>;
+export type Entries = Readonly<Record<string, ProblemDetails>>;
 
 export const UNAFFECTED = 'No change.';
 export const CANNOT_CONNECT = 'They cannot use this server.';

@@ -1,6 +1,6 @@
 import { parentPath } from '../base/path.ts';
 import { DecodeError, type Reader } from '../base/reader.ts';
-import { ChangeCode, NOT_AT_END, type Position } from './changes.ts';
+import { ChangeCode, NOT_AT_END, type StreamPosition } from './changes.ts';
 import type { Stat } from './records.ts';
 
 export type ChangeType = keyof typeof ChangeCode;
@@ -8,7 +8,7 @@ export type ChangeType = keyof typeof ChangeCode;
 const STAT_BYTES = 68;
 const TYPES = new Map(Object.entries(ChangeCode).map(([type, code]) => [code as number, type]));
 
-export interface WireChange extends Position {
+export interface WireChange extends StreamPosition {
   readonly type: ChangeType;
   readonly timeMs: number;
   readonly stat: Stat | null;
@@ -17,7 +17,7 @@ export interface WireChange extends Position {
 }
 
 /** A unit that a consumer gets whole. Its position is where a subscription resumes after it. */
-export interface WireBatch extends Position {
+export interface WireBatch extends StreamPosition {
   readonly type: 'listing' | 'transaction' | 'progress';
   readonly changes: readonly WireChange[];
 }
@@ -32,7 +32,7 @@ export function changeTypeOf(code: number): ChangeType {
 export function readPage(
   reader: Reader,
   readStat: (reader: Reader) => Stat,
-): { changes: WireChange[]; end: Position | null } {
+): { changes: WireChange[]; end: StreamPosition | null } {
   const end = { zxid: reader.i64(), check: reader.i32() };
   const changes: WireChange[] = [];
   while (reader.remaining > 0) {
@@ -49,17 +49,17 @@ export function readPage(
 }
 
 /** Turns the pages of one subscription into whole transactions. */
-export class PageAssembler {
+export class ChangePageAssembler {
   /** The last page reached the end of the server's history. */
   isAtEnd = false;
   private readonly readStat: (reader: Reader) => Stat;
   private open: WireChange[] = [];
-  private listing: Listing | null;
+  private listing: ListingAssembler | null;
 
   /** `listedPath` is the absolute path of a subscription that starts with a listing. */
   constructor(readStat: (reader: Reader) => Stat, listedPath: string | null) {
     this.readStat = readStat;
-    this.listing = listedPath === null ? null : new Listing(listedPath);
+    this.listing = listedPath === null ? null : new ListingAssembler(listedPath);
   }
 
   /** Returns the batches that this page completes. */
@@ -98,7 +98,7 @@ export class PageAssembler {
  * The server walks the tree while it changes, and sends those changes too. The last item for each
  * path is therefore its state at the end of the listing.
  */
-class Listing {
+class ListingAssembler {
   private readonly top: string;
   private readonly znodes = new Map<string, WireChange>();
 

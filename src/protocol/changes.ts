@@ -36,13 +36,13 @@ const TWO_32 = 4_294_967_296;
 const POSITION = /^(?:(0x[0-9a-f]{1,14})(?:-([0-9a-f]{8}))?|(\d{1,16}))$/i;
 
 /** The point in an ensemble's history right after a transaction. */
-export interface Position {
+export interface StreamPosition {
   readonly zxid: number;
   /** From the hash of the transaction's log entry. It tells apart histories with equal zxids. */
   readonly check: number;
 }
 
-export function formatPosition({ zxid, check }: Position): string {
+export function formatPosition({ zxid, check }: StreamPosition): string {
   // Two halves, because a number above 2^32 converts several times more slowly.
   const high = Math.floor(zxid / TWO_32);
   const text = high === 0 ? zxid.toString(16) : high.toString(16) + hex8(zxid);
@@ -50,7 +50,7 @@ export function formatPosition({ zxid, check }: Position): string {
 }
 
 /** Also reads a bare zxid, decimal or with 0x. Null if the text is neither. */
-export function parsePosition(text: string): Position | null {
+export function parsePosition(text: string): StreamPosition | null {
   const match = POSITION.exec(text.trim());
   const zxid = Number(match?.[1] ?? match?.[3]);
   if (!Number.isSafeInteger(zxid)) return null;
@@ -73,7 +73,7 @@ export interface SubscribeRequest {
   readonly scope: number;
   readonly flags: number;
   /** Ignored with a listing. */
-  readonly from: Position;
+  readonly from: StreamPosition;
   /** The bytes that the server may send before it waits for more credit. */
   readonly credit: number;
 }

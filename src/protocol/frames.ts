@@ -10,7 +10,7 @@ import {
   type MultiOp,
   type MultiResult,
 } from './multi.ts';
-import { type Operation, operations, type Shape } from './operations.ts';
+import { type OperationRecords, operations, type Shape } from './operations.ts';
 import type { RecordName, RecordOf } from './records.ts';
 
 /**
@@ -107,7 +107,7 @@ function decodeShape(reader: Reader, shape: RecordName | null): RecordOf<RecordN
   return shape === null ? null : decodeRecord(reader, shape);
 }
 
-function operationOf(type: number): Operation {
+function operationOf(type: number): OperationRecords {
   const operation = operations.get(type);
   if (operation === undefined) throw new DecodeError(`unknown operation ${type}`);
   return operation;

@@ -5,7 +5,7 @@ import type { RequestName } from './traits.ts';
 /** `multi` stands for the framing of multi.ts; null for no body. */
 export type Shape = RecordName | 'multi' | null;
 
-export interface Operation {
+export interface OperationRecords {
   readonly name: string;
   readonly request: Shape;
   readonly reply: Shape;
@@ -58,7 +58,7 @@ const SHAPES: Readonly<Record<SentName, readonly [request: Shape, reply: Shape]>
 };
 
 /** Every opcode that a client may send outside a multi, with the shapes of both directions. */
-export const operations: ReadonlyMap<number, Operation> = new Map(
+export const operations: ReadonlyMap<number, OperationRecords> = new Map(
   Object.entries(SHAPES).map(([name, [request, reply]]) => [
     Op[name as SentName],
     { name, request, reply },

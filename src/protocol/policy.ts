@@ -54,7 +54,7 @@ export const POLICY_DEPTH_MAX = 32;
  *
  * ```
  * get    request := detail:ustring?  reply := json:ustring    a `PolicyStatus`
- * check  request := policy:buffer    reply := json:ustring    a `PolicySurvey`
+ * check  request := policy:buffer    reply := json:ustring    a `PolicyPoll`
  * ```
  * With a `UseDetail`, the status has the ensemble's record of use. Version 0.3.0 ignores it.
  */
@@ -179,7 +179,7 @@ export interface PolicyImpact {
   readonly exceeded: readonly ExceededLimit[];
 }
 
-export interface PolicySurvey {
+export interface PolicyPoll {
   /** Of the servers that answered, beginning with the one that was asked. */
   readonly impacts: readonly (PolicyImpact & { readonly server: string })[];
   /** The servers that did not. */

@@ -6,7 +6,7 @@ export type RequestName = Exclude<keyof typeof Op, 'notification' | 'error'>;
 export type OperationKind = 'auth' | 'write' | 'read' | 'sync' | 'local' | 'internal';
 
 interface Common {
-  /** Who may send it; see `Access` in `security/access.ts`. */
+  /** Who may send it; see `AccessRequirement` in `security/access.ts`. */
   readonly access: 'open' | 'session' | 'acl' | 'admin' | 'denied';
   /** Its name in the output of `cons`. */
   readonly tag: string;

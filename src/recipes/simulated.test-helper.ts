@@ -8,7 +8,7 @@ import { assert } from '../base/assert.ts';
 import type { Client } from '../client/client.ts';
 import { type ClientOptions, connectClient } from '../client/open.ts';
 import type { SimProcess } from '../io/memory/process.ts';
-import { Cluster, type ClusterOptions } from '../sim/cluster.ts';
+import { SimCluster, type SimClusterOptions } from '../sim/cluster.ts';
 import { CLIENT_PORT } from '../sim/config.ts';
 import { PLATFORM } from '../sim/testbed.test-helper.ts';
 import { Testbed } from '../sim/testbed.ts';
@@ -70,21 +70,21 @@ export interface CuttableClient {
 
 /** The ensemble and clients of one test. */
 export class SimulatedScene {
-  readonly cluster: Cluster;
+  readonly cluster: SimCluster;
   /** By default all clients use this follower, so each reads the others' writes without a sync. */
   host = '';
   private machines = 0;
 
-  private constructor(cluster: Cluster) {
+  private constructor(cluster: SimCluster) {
     this.cluster = cluster;
   }
 
   static async start(
     lines: readonly string[] = [],
-    options: Partial<ClusterOptions> = {},
+    options: Partial<SimClusterOptions> = {},
   ): Promise<SimulatedScene> {
     const settings = { lines: [...USUAL_LINES, ...lines], level: LEVEL_SUPPORTED, ...options };
-    const cluster = new Cluster(testbed(), settings);
+    const cluster = new SimCluster(testbed(), settings);
     const scene = new SimulatedScene(cluster);
     cluster.start();
     await soon(() => cluster.servers.every((server) => server.running !== null)).toBe(true);

@@ -3,17 +3,17 @@ import { SimClock } from '../io/memory/clock.ts';
 import { EntryKind } from '../paxos/entry.ts';
 import { Paxos } from '../paxos/paxos.ts';
 import { testChain } from '../paxos/testing/chain.ts';
-import { loneOptions } from '../paxos/testing/lone.ts';
+import { singleNodeOptions } from '../paxos/testing/lone.ts';
 import { State } from '../state/state.ts';
 import { TestStore } from './group.test-helper.ts';
 import { NO_PEERS } from './peer-port.ts';
 import { Replica } from './replica.ts';
-import { SessionIds } from './sessions/session-ids.ts';
+import { SessionIdGenerator } from './sessions/session-ids.ts';
 
 // As after a crash that lost the decided slot, but not the configuration that proves it.
 it('a replica applies the entries that Paxos has already decided only after its construction', () => {
   const clock = new SimClock();
-  const options = { ...loneOptions(testChain), id: 2 };
+  const options = { ...singleNodeOptions(testChain), id: 2 };
   const paxos = new Paxos(options);
   const entry = { slot: 1, round: 1, replica: 1, kind: EntryKind.batch, body: new Uint8Array(0) };
   const hash = testChain(options.applied.hash, 1, 1, entry.kind, 1, entry.body);
@@ -29,7 +29,7 @@ it('a replica applies the entries that Paxos has already decided only after its 
     flags: 0,
     state: new State({ seed: [1, 2] }),
     store: new TestStore(clock),
-    sessionIds: new SessionIds(2, clock.wallMs()),
+    sessionIds: new SessionIdGenerator(2, clock.wallMs()),
     identityOf: () => undefined,
     onFatal: (error) => expect.unreachable(error.message),
     onApplied: ({ slot }) => applied.push(slot),

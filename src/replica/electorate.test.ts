@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { LONE_CONFIGURATION } from '../cluster/voters.ts';
+import { STANDALONE_CONFIGURATION } from '../cluster/voters.ts';
 import type { Membership } from '../state/membership.ts';
 import { isFromVoter } from './electorate.ts';
 
 it('promises count once the stop-sign that named the voters has been applied, however long it has been in force', () => {
   const counts = (id: number, applied: number | null, type = 'promise') => {
     const membership = applied === null ? null : ({ number: applied } as Membership);
-    const configuration = { ...LONE_CONFIGURATION, id };
+    const configuration = { ...STANDALONE_CONFIGURATION, id };
     return isFromVoter({ type: type as 'promise' }, { configuration }, { membership });
   };
   expect([counts(2, 1), counts(2, 2)]).toEqual([false, true]);

@@ -4,17 +4,17 @@ import type { Entry } from '../paxos/entry.ts';
 import type { Message } from '../paxos/messages.ts';
 import { Paxos } from '../paxos/paxos.ts';
 import { testChain } from '../paxos/testing/chain.ts';
-import { loneOptions } from '../paxos/testing/lone.ts';
+import { singleNodeOptions } from '../paxos/testing/lone.ts';
 import { Op } from '../protocol/constants.ts';
 import { Identities } from '../state/identities.ts';
-import type { Outcome } from '../state/outcome.ts';
+import type { ApplyOutcome } from '../state/outcome.ts';
 import { State } from '../state/state.ts';
 import { encodeWrite } from '../state/testing/commands.ts';
 import type { PeerPort } from './peer-port.ts';
 import { Replica } from './replica.ts';
-import type { Attachment, Client } from './sessions/attachment.ts';
-import { SessionIds } from './sessions/session-ids.ts';
-import { Watched } from './watches/watcher.ts';
+import type { AttachedClient, SessionAttachment } from './sessions/attachment.ts';
+import { SessionIdGenerator } from './sessions/session-ids.ts';
+import { WatcherState } from './watches/watcher.ts';
 
 type Done = (error: Error | null) => void;
 
@@ -56,18 +56,18 @@ export class TestStore {
 }
 
 /** A connection that records its notifications. */
-export class TestClient implements Client {
-  readonly watched: Watched = new Watched();
+export class TestClient implements AttachedClient {
+  readonly watched: WatcherState = new WatcherState();
   opening = 0;
-  attachment: Attachment | null = null;
+  attachment: SessionAttachment | null = null;
   readonly told: string[] = [];
 
-  onAttached(attachment: Attachment | null): void {
+  onAttached(attachment: SessionAttachment | null): void {
     this.attachment = attachment;
     this.told.push(attachment === null ? 'refused' : 'attached');
   }
 
-  onOutcome(outcome: Outcome): void {
+  onOutcome(outcome: ApplyOutcome): void {
     this.told.push(`reply ${outcome.sequence}`);
   }
 
@@ -193,7 +193,7 @@ export class TestGroup {
 
   create(id: number, client: TestClient, path: string, data = ''): void {
     const body = encodeWrite({ opcode: Op.create, path, data, flags: 0 });
-    const attachment = client.attachment as Attachment;
+    const attachment = client.attachment as SessionAttachment;
     const { none } = Identities;
     this.replica(id).commands.write(attachment, Op.create, 1, none, viewOf(body), 0, body.length);
   }
@@ -221,7 +221,7 @@ export class TestGroup {
 
   private member(id: number, ids: readonly number[]): Member {
     const { clock } = this;
-    const lone = loneOptions(testChain);
+    const lone = singleNodeOptions(testChain);
     const voters = ids.map((voter) => ({ id: voter, weight: 1, group: 0 }));
     const quorums = { ...lone.state.configuration.quorums, voters };
     const configuration = { ...lone.state.configuration, quorums };
@@ -241,10 +241,10 @@ export class TestGroup {
         state: { ...lone.state, configuration },
       }),
       store,
-      hasRoom: () => !store.isFull,
+      hasDiskSpace: () => !store.isFull,
       peers: this.port(id),
       clock,
-      sessionIds: new SessionIds(id, clock.wallMs()),
+      sessionIds: new SessionIdGenerator(id, clock.wallMs()),
       firstNumber: id * 2 ** 32,
       tickTimeMs: 1_000,
       flags: 0,

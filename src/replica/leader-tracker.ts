@@ -3,34 +3,34 @@ import { schedulerOf } from '../io/scheduler.ts';
 import { type Ballot, sameBallot } from '../paxos/ballot.ts';
 import type { Paxos } from '../paxos/paxos.ts';
 import type { DigestCheck } from './digests/digest-check.ts';
-import type { Leadership } from './leadership.ts';
+import type { LeaderDuties } from './leadership.ts';
 import type { Forwarder } from './pipeline/forwarder.ts';
 import type { Outbox } from './pipeline/outbox.ts';
 import type { ProposalQueue } from './pipeline/proposal-queue.ts';
 import type { Proposer } from './pipeline/proposer.ts';
 import type { ReadIndexQueue } from './pipeline/read-index-queue.ts';
 import type { ReceivedBuffers } from './pipeline/received-buffers.ts';
-import type { Relay } from './pipeline/relay.ts';
+import type { ObserverRelay } from './pipeline/relay.ts';
 import type { LeaseDriver } from './sessions/lease-driver.ts';
-import type { LocalSessions } from './sessions/local-sessions.ts';
+import type { ConnectedSessions } from './sessions/local-sessions.ts';
 import type { ReplicaStats } from './stats.ts';
-import type { Turn } from './turn.ts';
+import type { EventLoopTurn } from './turn.ts';
 
 export interface LeaderTrackerOptions {
   readonly serverId: number;
   readonly paxos: Paxos;
   readonly clock: Clock;
-  readonly turn: Turn;
+  readonly turn: EventLoopTurn;
   readonly stats: ReplicaStats;
-  readonly leadership: Leadership;
+  readonly leadership: LeaderDuties;
   readonly proposals: ProposalQueue;
   readonly proposer: Proposer;
   readonly forwarder: Forwarder;
   readonly outbox: Outbox;
   readonly readIndexes: ReadIndexQueue;
   readonly received: ReceivedBuffers;
-  readonly relay: Relay;
-  readonly sessions: LocalSessions;
+  readonly relay: ObserverRelay;
+  readonly sessions: ConnectedSessions;
   readonly liveness: LeaseDriver;
   readonly digests: DigestCheck;
 }
@@ -76,7 +76,7 @@ export class LeaderTracker {
   follow(leaderId: number | null, ballot: Ballot): void {
     const { forwarder, paxos, turn } = this.options;
     const isSame = leaderId === forwarder.leaderId && sameBallot(ballot, forwarder.leaderBallot);
-    paxos.told(leaderId, ballot);
+    paxos.setLeader(leaderId, ballot);
     if (isSame) this.resendPending();
     else this.noteLeader();
     turn.wake();

@@ -7,7 +7,7 @@ import { RESETS_DECIDED, type Touch } from '../liveness/messages.ts';
 import { CommandKind } from '../state/command.ts';
 import { State } from '../state/state.ts';
 import { agesBody, encodeCommand, openingBody } from '../state/testing/commands.ts';
-import { AGES_MARK, Leadership } from './leadership.ts';
+import { AGES_MARK, LeaderDuties } from './leadership.ts';
 import { NO_PEERS } from './peer-port.ts';
 import { ProposalQueue } from './pipeline/proposal-queue.ts';
 
@@ -46,13 +46,13 @@ class Bench {
       observers: [],
     },
   };
-  readonly leadership: Leadership;
+  readonly leadership: LeaderDuties;
 
   constructor(isAlone = false, levelSupported = 1, isReachable = !isAlone) {
     this.state = new State({ seed: [1, 2], levelSupported });
     this.paxos.isAlone = isAlone;
     this.paxos.confirm = () => ++this.paxos.probes;
-    this.leadership = new Leadership({
+    this.leadership = new LeaderDuties({
       state: this.state,
       paxos: this.paxos,
       proposals: this.proposals,

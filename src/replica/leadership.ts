@@ -1,16 +1,20 @@
 import type { Clock } from '../io/clock.ts';
-import { each, slicesOf, WorkQueue } from '../io/slices.ts';
-import { EXPIRY_SLACK, type Expiry, type Timer } from '../liveness/expiry.ts';
+import { each, SlicedWorkQueue, slicesOf } from '../io/slices.ts';
+import { EXPIRY_SLACK, type SessionExpiryQueue, type Timer } from '../liveness/expiry.ts';
 import type { SessionReport } from '../liveness/messages.ts';
 import { type AgeChange, SessionTracker } from '../liveness/session-tracker.ts';
 import type { Paxos } from '../paxos/paxos.ts';
 import { Op } from '../protocol/constants.ts';
 import { CommandKind } from '../state/command.ts';
-import type { Outcome } from '../state/outcome.ts';
+import type { ApplyOutcome } from '../state/outcome.ts';
 import type { State } from '../state/state.ts';
 import { NO_PEERS, type PeerPort } from './peer-port.ts';
 import type { ProposalQueue } from './pipeline/proposal-queue.ts';
-import { Confirmations, type Confirming, type OwnConfirmations } from './sessions/confirmations.ts';
+import {
+  type Confirming,
+  LeaseConfirmationQueue,
+  type OwnConfirmations,
+} from './sessions/confirmations.ts';
 
 /** A read index request that awaits confirmation. */
 interface Question {
@@ -20,7 +24,7 @@ interface Question {
   readonly slot: number;
 }
 
-/** The part of `Paxos` that `Leadership` uses. */
+/** The part of `Paxos` that `LeaderDuties` uses. */
 export type Leading = Confirming & Pick<Paxos, 'lastSlot' | 'readIndex' | 'isAlone'>;
 
 /** Receives the answers to this replica's own requests. */
@@ -40,7 +44,7 @@ const EXPIRE_COST = 40;
 const PENDING_BYTES_MAX = 262_144;
 
 /** The leader's duties: session expiry, read indexes and feature level upgrades. */
-export class Leadership {
+export class LeaderDuties {
   private readonly tracker: SessionTracker;
   private readonly state: State;
   private readonly paxos: Leading;
@@ -50,12 +54,12 @@ export class Leadership {
   private readonly serverId: number;
   private readonly levelMax: number;
   private readonly conversionCommand: Uint8Array | null;
-  private readonly reports: Confirmations;
+  private readonly reports: LeaseConfirmationQueue;
   /** The read index requests that wait for a quorum to confirm the leadership. */
   private readonly questions: Question[] = [];
   /** Requests that came before the opening was decided, when the decided slot was not yet known. */
   readonly earlyIndexRequests: Pick<Question, 'peer' | 'number'>[] = [];
-  private readonly expiries: WorkQueue;
+  private readonly expiries: SlicedWorkQueue;
   /** Counts the calls of `cancelExpiries`. */
   private cancellations = 0;
   /** True while this replica leads with a state that is no older than its leadership. */
@@ -90,14 +94,14 @@ export class Leadership {
     this.serverId = options.serverId;
     this.levelMax = options.levelMax ?? options.state.levelSupported;
     this.conversionCommand = options.conversionCommand ?? null;
-    this.reports = new Confirmations(options.paxos, options.peers, options.serverId);
-    this.expiries = new WorkQueue(slicesOf(options.clock));
+    this.reports = new LeaseConfirmationQueue(options.paxos, options.peers, options.serverId);
+    this.expiries = new SlicedWorkQueue(slicesOf(options.clock));
     const { sessions, slot } = options.state;
     this.tracker = new SessionTracker(sessions, options.sweepEveryMs, options.firstNumber, slot);
     this.startSessionTimers();
   }
 
-  get expiry(): Expiry {
+  get expiry(): SessionExpiryQueue {
     return this.tracker.expiry;
   }
 
@@ -120,7 +124,7 @@ export class Leadership {
   }
 
   /** Starts all session timers, at this leader's first commit. */
-  startSessionTimers(): Expiry {
+  startSessionTimers(): SessionExpiryQueue {
     this.hasBegun = this.startsAt !== null;
     this.startsAt = null;
     const ensemble = { hasPeers: this.peers !== NO_PEERS, logsAges: !this.paxos.isAlone };
@@ -177,7 +181,7 @@ export class Leadership {
    * A replica may answer a session that it has just attached, as if it had sent a report with the
    * longest grant. A leader that is alone sends no reports, and sees its own sessions' activity.
    */
-  allowForAttachment(outcome: Outcome, isLocal: boolean, nowMs: number): void {
+  allowForAttachment(outcome: ApplyOutcome, isLocal: boolean, nowMs: number): void {
     if (this.peers === NO_PEERS || (isLocal && this.paxos.isAlone)) return;
     const { sessionHigh: high, sessionLow: low, generation, timeoutMs } = outcome;
     const grant = { generation, serial: 0, windowMs: timeoutMs * EXPIRY_SLACK };

@@ -1,14 +1,14 @@
 import type { Clock } from '../io/clock.ts';
 import type { Entry } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
-import type { ExceededQuota, Outcome } from '../state/outcome.ts';
+import type { ApplyOutcome, ExceededQuota } from '../state/outcome.ts';
 import type { State } from '../state/state.ts';
 import type { PeerPort } from './peer-port.ts';
 import type { DurableStore } from './pipeline/writes.ts';
 import type { IdentityOf } from './reconfiguration.ts';
-import type { SessionIds } from './sessions/session-ids.ts';
+import type { SessionIdGenerator } from './sessions/session-ids.ts';
 import type { SlowAppends } from './stats.ts';
-import type { Turn } from './turn.ts';
+import type { EventLoopTurn } from './turn.ts';
 
 export interface ReplicaOptions {
   readonly serverId: number;
@@ -20,12 +20,12 @@ export interface ReplicaOptions {
   readonly paxos: Paxos;
   readonly store: DurableStore;
   /** False while the disk is full. Absent: it never is. */
-  readonly hasRoom?: () => boolean;
+  readonly hasDiskSpace?: () => boolean;
   readonly peers: PeerPort;
   readonly clock: Clock;
   /** Shared with the peer connections, so that a turn's output is sent at its end. */
-  readonly turn?: Turn;
-  readonly sessionIds: SessionIds;
+  readonly turn?: EventLoopTurn;
+  readonly sessionIds: SessionIdGenerator;
   /**
    * The number from which this instance counts its chunks. Differs between instances by more than
    * one instance can count up; see `Outbox`.
@@ -38,7 +38,9 @@ export interface ReplicaOptions {
   readonly heartbeatMs?: number;
   /** How long a new leader lets a reconfig wait for followers. Absent: not at all. */
   readonly reconfigSyncMs?: number;
-  /** ZooKeeper's `syncLimit`, for `LagLimit` and `WritePath`. Absent: no limit. */
+  /**
+   * ZooKeeper's `syncLimit`, for `ConfirmationLagLimit` and `WritePathMonitor`. Absent: no limit.
+   */
   readonly syncLimitMs?: number;
   /** CommandFlag bits of this server's configuration, stamped into every command it leads. */
   readonly flags: number;
@@ -46,7 +48,7 @@ export interface ReplicaOptions {
   readonly slowAppends?: SlowAppends;
   /** Looks up the identity of a non-member that follows this replica. */
   readonly identityOf: IdentityOf;
-  /** See `Leadership`. */
+  /** See `LeaderDuties`. */
   readonly conversionCommand?: Uint8Array | null;
   /** The log can no longer be trusted: the process has to stop and recover from disk. */
   readonly onFatal: (error: Error) => void;
@@ -54,7 +56,7 @@ export interface ReplicaOptions {
   readonly onDispute?: (slot: number | null) => void;
   readonly onSoftQuota?: (exceeded: ExceededQuota) => void;
   /** Sees the outcome of every command; valid during the call. */
-  readonly audit?: { applied(outcome: Outcome): void } | undefined;
+  readonly audit?: { applied(outcome: ApplyOutcome): void } | undefined;
   /** Entries are decided, and about to be applied; their bytes may change then. */
   readonly onDecided?: (entries: readonly Entry[]) => void;
   /** Called between two slots, never in the middle of one: the place to begin a snapshot. */

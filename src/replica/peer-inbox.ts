@@ -10,29 +10,29 @@ import type { DigestCheck } from './digests/digest-check.ts';
 import type { StateDigest } from './digests/digest-votes.ts';
 import { isFromVoter } from './electorate.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
-import type { Leadership } from './leadership.ts';
+import type { LeaderDuties } from './leadership.ts';
 import type { PeerPort } from './peer-port.ts';
 import type { Forwarder } from './pipeline/forwarder.ts';
 import type { ProposalQueue } from './pipeline/proposal-queue.ts';
 import type { ReadIndexQueue } from './pipeline/read-index-queue.ts';
 import type { ReceivedBuffers } from './pipeline/received-buffers.ts';
-import type { Relay } from './pipeline/relay.ts';
+import type { ObserverRelay } from './pipeline/relay.ts';
 import type { LeaseDriver } from './sessions/lease-driver.ts';
-import type { Turn } from './turn.ts';
+import type { EventLoopTurn } from './turn.ts';
 
 export interface PeerInboxOptions {
   readonly state: State;
   readonly paxos: Paxos;
   readonly peers: PeerPort;
-  readonly turn: Turn;
+  readonly turn: EventLoopTurn;
   readonly timer: ConsensusTimer;
   readonly leader: LeaderTracker;
-  readonly leadership: Leadership;
+  readonly leadership: LeaderDuties;
   readonly proposals: ProposalQueue;
   readonly forwarder: Forwarder;
   readonly readIndexes: ReadIndexQueue;
   readonly received: ReceivedBuffers;
-  readonly relay: Relay;
+  readonly relay: ObserverRelay;
   readonly liveness: LeaseDriver;
   readonly digests: DigestCheck;
 }

@@ -3,14 +3,14 @@ import { utf8Encode } from '../base/utf8.ts';
 import { Op } from '../protocol/constants.ts';
 import { createBody, pathBody, request } from '../server/server.test-helper.ts';
 import { TestServer } from '../server/test-server.test-helper.ts';
-import { Reaper, type ReaperOptions } from './reaper.ts';
+import { ContainerAndTtlReaper, type ContainerAndTtlReaperOptions } from './reaper.ts';
 
 const CONTAINER = 4;
 
 /** A server with the given number of empty containers. */
 function serverWith(
   containers: number,
-  options: Partial<ReaperOptions>,
+  options: Partial<ContainerAndTtlReaperOptions>,
   hadChild = true,
 ): TestServer {
   const server = new TestServer();
@@ -27,7 +27,7 @@ function serverWith(
     server.exchange(client, request(++xid, Op.create, createBody(child, '')), gone);
   }
   const all = { checkIntervalMs: 1_000, maxPerMinute: 60_000, maxNeverUsedIntervalMs: 0 };
-  new Reaper(server.replica, { ...all, ...options }).start();
+  new ContainerAndTtlReaper(server.replica, { ...all, ...options }).start();
   return server;
 }
 

@@ -1,7 +1,7 @@
 import { startTask } from '../io/scheduler.ts';
 import type { Replica } from './replica.ts';
 
-export interface ReaperOptions {
+export interface ContainerAndTtlReaperOptions {
   readonly checkIntervalMs: number;
   readonly maxPerMinute: number;
   readonly maxNeverUsedIntervalMs: number;
@@ -13,14 +13,14 @@ const PENDING_BYTES_MAX = 1_048_576;
  * Proposes to remove empty containers and expired TTL nodes, at a limited rate. Apply checks the
  * condition again, so a container that gains a child in the meantime is kept.
  */
-export class Reaper {
+export class ContainerAndTtlReaper {
   private readonly replica: Replica;
-  private readonly options: ReaperOptions;
+  private readonly options: ContainerAndTtlReaperOptions;
   private stopTimer: () => void = () => {};
   /** The remaining budget of removals. A fraction carries over to the next check. */
   private allowed = 0;
 
-  constructor(replica: Replica, options: ReaperOptions) {
+  constructor(replica: Replica, options: ContainerAndTtlReaperOptions) {
     this.replica = replica;
     this.options = options;
   }

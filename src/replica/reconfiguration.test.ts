@@ -3,13 +3,13 @@ import { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import { type Configuration, configurationIn } from '../paxos/configuration.ts';
 import { EntryKind } from '../paxos/entry.ts';
-import { Progress } from '../paxos/progress.ts';
+import { FollowerProgress } from '../paxos/progress.ts';
 import { encodeRecord } from '../protocol/codec.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { CommandFlag, CommandHeader, CommandKind } from '../state/command.ts';
 import { LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import { Identities } from '../state/identities.ts';
-import { Verdict } from '../state/outcome.ts';
+import { ApplyVerdict } from '../state/outcome.ts';
 import {
   encodeCommand,
   genesisBody,
@@ -17,7 +17,7 @@ import {
   identityOf,
   openEpochBody,
 } from '../state/testing/commands.ts';
-import { type Client, Harness } from '../state/testing/harness.ts';
+import { Harness, type HarnessClient } from '../state/testing/harness.ts';
 import { openEntry } from './pipeline/applier.ts';
 import { type Proposal, proposalFor } from './reconfiguration.ts';
 
@@ -36,9 +36,9 @@ interface Asked {
 /** A leader, server 1, of three voters and an observer. */
 class Bench {
   readonly h: Harness = new Harness();
-  readonly client: Client;
+  readonly client: HarnessClient;
   readonly configuration: Configuration;
-  readonly progress: Progress[] = [];
+  readonly progress: FollowerProgress[] = [];
   readonly nonMembers: Map<number, Uint8Array> = new Map();
   private readonly silent = new Set<number>();
 
@@ -55,7 +55,7 @@ class Bench {
   }
 
   follows(id: number, match = 9): void {
-    const progress = new Progress(id, true);
+    const progress = new FollowerProgress(id, true);
     progress.isSynced = true;
     progress.match = match;
     this.progress.push(progress);
@@ -66,7 +66,7 @@ class Bench {
     this.silent.add(id);
   }
 
-  isSilent({ id }: Progress): boolean {
+  isSilent({ id }: FollowerProgress): boolean {
     return this.silent.has(id);
   }
 
@@ -105,7 +105,7 @@ class Bench {
     const length = reader.i32();
     const command = reader.bytes.slice(reader.at, reader.at + length);
     const { error, verdict } = this.h.apply(command);
-    if (verdict === Verdict.applied) this.client.sequence++;
+    if (verdict === ApplyVerdict.applied) this.client.sequence++;
     return [error, verdict];
   }
 }
@@ -124,7 +124,7 @@ describe('a reconfig becomes', () => {
     const proposal = bench.propose({ leaving: '3' });
     expect([proposal.kind, configurationOf(proposal).id]).toEqual([EntryKind.configuration, 2]);
     expect([votersOf(proposal), configurationOf(proposal).observers]).toEqual([[1, 2], [4]]);
-    expect(bench.apply(proposal)).toEqual([Err.ok, Verdict.applied]);
+    expect(bench.apply(proposal)).toEqual([Err.ok, ApplyVerdict.applied]);
     const { membership } = bench.h.state;
     expect([membership?.number, membership?.members.map(({ id }) => id)]).toEqual([2, [1, 2, 4]]);
   });
@@ -148,7 +148,7 @@ describe('a reconfig becomes', () => {
     const header = new CommandHeader();
     header.decode(new Reader(proposal.body.subarray(4)));
     expect([header.kind, header.opcode]).toEqual([CommandKind.reject, Op.reconfig]);
-    expect(bench.apply(proposal)).toEqual([Err.newConfigNoQuorum, Verdict.applied]);
+    expect(bench.apply(proposal)).toEqual([Err.newConfigNoQuorum, ApplyVerdict.applied]);
   });
 
   it('a rejection if too few new voters are connected and in sync', () => {
@@ -205,10 +205,10 @@ describe('a reconfig becomes', () => {
     expect(bench.apply(back)[0]).toBe(Err.ok);
     const repeat = bench.propose({ leaving: '3', sequence: 1 });
     expect(repeat.kind).toBe(EntryKind.batch);
-    expect(bench.apply(repeat)[1]).toBe(Verdict.repeat);
+    expect(bench.apply(repeat)[1]).toBe(ApplyVerdict.repeat);
     // Nor when something ahead of it was lost.
     const early = bench.propose({ leaving: '3', sequence: 9 });
-    expect([early.kind, bench.apply(early)[1]]).toEqual([EntryKind.batch, Verdict.refused]);
+    expect([early.kind, bench.apply(early)[1]]).toEqual([EntryKind.batch, ApplyVerdict.refused]);
   });
 
   it('another identity under the same id, when a member is replaced', () => {
@@ -238,7 +238,7 @@ describe.each([1, LEVEL_SUPPORTED])('an unauthorized reconfig at feature level %
     const before = bench.h.state.membership;
     const proposal = bench.propose({ ...request, identities: Identities.none });
     expect(proposal.kind).toBe(EntryKind.batch);
-    expect(bench.apply(proposal)).toEqual([error, Verdict.applied]);
+    expect(bench.apply(proposal)).toEqual([error, ApplyVerdict.applied]);
     expect(bench.h.state.membership).toBe(before);
   });
 });

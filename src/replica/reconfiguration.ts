@@ -3,7 +3,7 @@ import { Writer } from '../base/writer.ts';
 import { beginStopSign, type Configuration } from '../paxos/configuration.ts';
 import { EntryKind } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
-import type { Progress } from '../paxos/progress.ts';
+import type { FollowerProgress } from '../paxos/progress.ts';
 import { Quorums } from '../paxos/quorum.ts';
 import { Err } from '../protocol/constants.ts';
 import { COMMAND_HEADER_BYTES, CommandHeader, CommandKind } from '../state/command.ts';
@@ -65,7 +65,7 @@ export function proposalFor(
     if (identity !== undefined) identities.set(id, identity);
   }
   // A follower at an unlisted address will vote only if this change gives it another address.
-  const follows = ({ id, isSynced, match, isCounted }: Progress): boolean =>
+  const follows = ({ id, isSynced, match, isCounted }: FollowerProgress): boolean =>
     isSynced &&
     match > 0 &&
     identities.get(id) !== UNBOUND &&
@@ -124,7 +124,7 @@ export function awaitsFollowers(
     !plan.isReplacement
   )
     return true;
-  const isSynced = (peer: Progress): boolean => peer.isSynced && peer.match > 0;
+  const isSynced = (peer: FollowerProgress): boolean => peer.isSynced && peer.match > 0;
   return (
     !hasQuorum(plan, paxos, serverId, isSynced) && hasQuorum(plan, paxos, serverId, () => true)
   );
@@ -182,7 +182,7 @@ function hasQuorum(
   plan: ReconfigPlan,
   paxos: Reconfigured,
   serverId: number,
-  follows: (peer: Progress) => boolean,
+  follows: (peer: FollowerProgress) => boolean,
 ): boolean {
   const here = new Set([serverId]);
   for (const peer of paxos.progress) {

@@ -1,8 +1,8 @@
 import type { Anchor } from '../base/anchor.ts';
 import type { Clock } from '../io/clock.ts';
-import { type Slices, slicesOf } from '../io/slices.ts';
-import { type Expiry, SWEEPS_PER_TICK } from '../liveness/expiry.ts';
-import { Leases } from '../liveness/leases.ts';
+import { slicesOf, type TimeSliceScheduler } from '../io/slices.ts';
+import { type SessionExpiryQueue, SWEEPS_PER_TICK } from '../liveness/expiry.ts';
+import { SessionLeases } from '../liveness/leases.ts';
 import type { Ballot } from '../paxos/ballot.ts';
 import { EntryKind, type Unchained } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
@@ -11,33 +11,33 @@ import type { Membership } from '../state/membership.ts';
 import type { State } from '../state/state.ts';
 import { ConsensusTimer } from './consensus-timer.ts';
 import { DigestCheck } from './digests/digest-check.ts';
-import { DigestPoints } from './digests/digest-points.ts';
+import { DigestHistory } from './digests/digest-points.ts';
 import { LeaderTracker } from './leader-tracker.ts';
-import { type Expiring, Leadership } from './leadership.ts';
+import { type Expiring, LeaderDuties } from './leadership.ts';
 import type { ReplicaOptions } from './options.ts';
 import { PeerInbox } from './peer-inbox.ts';
 import { Applier } from './pipeline/applier.ts';
-import { Delivery } from './pipeline/delivery.ts';
+import { OutcomeDispatcher } from './pipeline/delivery.ts';
 import { Forwarder } from './pipeline/forwarder.ts';
 import { GroupCommit } from './pipeline/group-commit.ts';
 import { Outbox } from './pipeline/outbox.ts';
-import { OwnCommands } from './pipeline/own-commands.ts';
+import { CommandEncoder } from './pipeline/own-commands.ts';
 import { ProposalQueue } from './pipeline/proposal-queue.ts';
 import { Proposer } from './pipeline/proposer.ts';
 import { ReadDelay } from './pipeline/read-delay.ts';
 import { ReadIndexQueue } from './pipeline/read-index-queue.ts';
 import { ReceivedBuffers } from './pipeline/received-buffers.ts';
-import { Relay } from './pipeline/relay.ts';
-import { RunAhead } from './pipeline/run-ahead.ts';
-import { type AppendReport, Writes } from './pipeline/writes.ts';
+import { ObserverRelay } from './pipeline/relay.ts';
+import { StalledDiskRunAhead } from './pipeline/run-ahead.ts';
+import { type AppendReport, DiskWriteQueue } from './pipeline/writes.ts';
 import { stopSignFor } from './reconfiguration.ts';
-import type { Attachment, Client } from './sessions/attachment.ts';
+import type { AttachedClient, SessionAttachment } from './sessions/attachment.ts';
 import { LeaseDriver } from './sessions/lease-driver.ts';
-import { LocalSessions } from './sessions/local-sessions.ts';
+import { ConnectedSessions } from './sessions/local-sessions.ts';
 import type { SessionId } from './sessions/session-ids.ts';
 import { ReplicaStats } from './stats.ts';
-import { Turn } from './turn.ts';
-import { Watches } from './watches/watches.ts';
+import { EventLoopTurn } from './turn.ts';
+import { WatchManager } from './watches/watches.ts';
 
 export type { ReplicaOptions };
 
@@ -53,32 +53,32 @@ export class Replica {
   /** The highest feature level that this replica would raise the log to. */
   readonly levelMax: number;
   readonly paxos: Paxos;
-  readonly watches: Watches;
-  readonly turn: Turn;
+  readonly watches: WatchManager;
+  readonly turn: EventLoopTurn;
   readonly clock: Clock;
-  readonly slices: Slices;
+  readonly slices: TimeSliceScheduler;
   readonly stats: ReplicaStats = new ReplicaStats();
-  readonly digestPoints: DigestPoints = new DigestPoints();
+  readonly digestPoints: DigestHistory = new DigestHistory();
   /** Takes the connections' events that cause no action. `liveness` takes the others. */
-  readonly leases: Leases<Attachment>;
+  readonly leases: SessionLeases<SessionAttachment>;
   readonly liveness: LeaseDriver;
   /** Set by the client port. Called after each write of the tenant policy. */
   onPolicy: () => void = () => {};
   private readonly options: ReplicaOptions;
   private readonly outbox: Outbox;
   private readonly proposals: ProposalQueue;
-  private readonly sessions: LocalSessions;
-  private readonly leadership: Leadership;
+  private readonly sessions: ConnectedSessions;
+  private readonly leadership: LeaderDuties;
   private readonly readIndexes: ReadIndexQueue;
   private readonly readDelay = new ReadDelay();
   private readonly received = new ReceivedBuffers();
-  readonly writes: Writes;
-  readonly runAhead: RunAhead;
+  readonly writes: DiskWriteQueue;
+  readonly runAhead: StalledDiskRunAhead;
   private readonly groupCommit: GroupCommit;
-  readonly commands: OwnCommands;
+  readonly commands: CommandEncoder;
   private readonly proposer: Proposer;
   readonly digests: DigestCheck;
-  readonly relay: Relay = new Relay();
+  readonly relay: ObserverRelay = new ObserverRelay();
   private readonly forwarder: Forwarder;
   private readonly applier: Applier;
   private readonly leader: LeaderTracker;
@@ -95,10 +95,10 @@ export class Replica {
     this.clock = clock;
     this.slices = slicesOf(clock);
     this.timer = new ConsensusTimer(clock, paxos, () => this.needsTicks);
-    this.turn = options.turn ?? new Turn(clock);
+    this.turn = options.turn ?? new EventLoopTurn(clock);
     this.turn.before(() => this.advance());
-    this.watches = new Watches({ clock, turn: this.turn, hashKey: state.tree.seed });
-    this.leases = new Leases(
+    this.watches = new WatchManager({ clock, turn: this.turn, hashKey: state.tree.seed });
+    this.leases = new SessionLeases(
       options.tickTimeMs,
       options.heartbeatMs ?? 0,
       options.messageNumberBase,
@@ -115,7 +115,7 @@ export class Replica {
       onDispute: options.onDispute ?? (() => {}),
     });
     this.levelMax = options.levelMax ?? state.levelSupported;
-    this.leadership = new Leadership({
+    this.leadership = new LeaderDuties({
       serverId,
       levelMax: this.levelMax,
       state,
@@ -130,8 +130,8 @@ export class Replica {
     const onDue = (): void => this.turn.wake();
     this.groupCommit = new GroupCommit({ clock, proposals: this.proposals, onDue });
     this.proposer = this.createProposer();
-    this.commands = new OwnCommands(this.outbox, () => this.turn.wake());
-    this.sessions = new LocalSessions(
+    this.commands = new CommandEncoder(this.outbox, () => this.turn.wake());
+    this.sessions = new ConnectedSessions(
       state,
       options.sessionIds,
       this.commands,
@@ -144,8 +144,8 @@ export class Replica {
     this.inbox = this.createInbox();
     this.applier = this.createApplier(this.createDelivery());
     this.writes = this.createWrites();
-    const { hasRoom = () => true } = options;
-    this.runAhead = new RunAhead({ paxos, writes: this.writes, hasRoom });
+    const { hasDiskSpace = () => true } = options;
+    this.runAhead = new StalledDiskRunAhead({ paxos, writes: this.writes, hasDiskSpace });
     this.carryOut();
     // Paxos may already know of decided entries. Applying them now would call back into an owner
     // that is still being constructed.
@@ -166,8 +166,8 @@ export class Replica {
     });
   }
 
-  private createWrites(): Writes {
-    return new Writes({
+  private createWrites(): DiskWriteQueue {
+    return new DiskWriteQueue({
       store: this.options.store,
       nowMs: () => this.clock.monotonicMs(),
       onDurable: (write, append) => this.written(write, append),
@@ -252,8 +252,8 @@ export class Replica {
     return this.options.serverId;
   }
 
-  private createDelivery(): Delivery {
-    return new Delivery({
+  private createDelivery(): OutcomeDispatcher {
+    return new OutcomeDispatcher({
       serverId: this.options.serverId,
       state: this.state,
       stats: this.stats,
@@ -271,7 +271,7 @@ export class Replica {
     });
   }
 
-  private createApplier(delivery: Delivery): Applier {
+  private createApplier(delivery: OutcomeDispatcher): Applier {
     return new Applier({
       state: this.state,
       clock: this.clock,
@@ -297,7 +297,7 @@ export class Replica {
     return this.options.flags;
   }
 
-  get expiry(): Expiry {
+  get expiry(): SessionExpiryQueue {
     return this.leadership.expiry;
   }
 
@@ -371,14 +371,14 @@ export class Replica {
   }
 
   /** Opens a new session and calls `client.onAttached`. */
-  openSession(client: Client, timeoutMs: number, passwordHash: Uint8Array): void {
+  openSession(client: AttachedClient, timeoutMs: number, passwordHash: Uint8Array): void {
     const askedMs = this.clock.monotonicMs();
     this.sessions.open(client, { timeoutMs, passwordHash, askedMs });
   }
 
   /** Attaches a known session to `client`; an older local connection of it is closed at apply. */
   attachSession(
-    client: Client,
+    client: AttachedClient,
     high: number,
     low: number,
     timeoutMs: number,
@@ -389,7 +389,7 @@ export class Replica {
   }
 
   /** Drops the watches of a closed connection. Its session remains until it expires. */
-  detach(client: Client, attachment: Attachment | null): void {
+  detach(client: AttachedClient, attachment: SessionAttachment | null): void {
     this.watches.drop(client);
     this.sessions.detach(client, attachment);
   }
@@ -400,13 +400,13 @@ export class Replica {
   }
 
   /** Calls `client.onBarrier` once everything decided before this call is applied here. */
-  requestBarrier(client: Client): void {
+  requestBarrier(client: AttachedClient): void {
     this.readIndexes.request(client);
     this.turn.wake();
   }
 
   /** True if a read should wait for writes in flight; `onBarrier` then ends the wait. */
-  delayRead(client: Client, nowMs: number): boolean {
+  delayRead(client: AttachedClient, nowMs: number): boolean {
     const { paxos, state } = this;
     if (paxos.isAlone || paxos.lastSlot <= state.slot || paxos.leaderId === null) return false;
     return this.readDelay.begin(client, paxos.lastSlot, nowMs);
@@ -443,7 +443,7 @@ export class Replica {
     return this.leadership.expire(high, low) ? 'proposed' : 'noSession';
   }
 
-  /** See `Leadership.upgradeLog`. */
+  /** See `LeaderDuties.upgradeLog`. */
   upgradeLog(absent: readonly number[]): void {
     if (!this.leader.tracksSessions || this.digests.isDisputed) return;
     this.leadership.upgradeLog(absent);

@@ -12,7 +12,7 @@ const hash = new Uint8Array(32);
 function setUp({ stateMb = 2000, msPerMb = 4, logMb = 100, verifyMs = 0 } = {}) {
   const clock = new SimClock();
   const seen = { begun: 0, ended: 0, backlogs: 0, slots: [] as number[] };
-  const beginImage = () => {
+  const beginSnapshot = () => {
     let left = stateMb * 0.9;
     seen.begun++;
     return { next: () => (left-- > 0 ? SLICE : null), end: () => seen.ended++ };
@@ -36,7 +36,7 @@ function setUp({ stateMb = 2000, msPerMb = 4, logMb = 100, verifyMs = 0 } = {}) 
     state: {
       bytesUsed: stateMb * MB,
       tree: { count: stateMb * 5_000 },
-      beginImage,
+      beginSnapshot,
     } as unknown as State,
     storage,
     clock,

@@ -89,8 +89,8 @@ describe('snapshots', () => {
     'of 100 MB in $znodes znodes follow $mebibytes MiB of $writeBytes-byte writes',
     async (one) => {
       const storage = new Store();
-      const beginImage = () => new State({ seed: [1, 2] }).beginImage();
-      const state = { zxid: 0, bytesUsed: 100e6, tree: { count: one.znodes }, beginImage };
+      const beginSnapshot = () => new State({ seed: [1, 2] }).beginSnapshot();
+      const state = { zxid: 0, bytesUsed: 100e6, tree: { count: one.znodes }, beginSnapshot };
       const snapshotter = new Snapshotter({
         state: state as unknown as State,
         storage,

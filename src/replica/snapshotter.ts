@@ -3,7 +3,7 @@ import { Summary } from '../base/summary.ts';
 import type { Clock } from '../io/clock.ts';
 import { isDiskError } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
-import type { StateImage } from '../state/image.ts';
+import type { StateSnapshot } from '../state/image.ts';
 import type { State } from '../state/state.ts';
 import { SnapshotDeadline } from './snapshot-deadline.ts';
 
@@ -51,7 +51,7 @@ const WRITTEN_SHARE = 0.85;
 const SHRUNK_BYTES_MIN = 8_388_608;
 
 /** Ends the writing of a snapshot that has been cancelled. */
-class CancelledError extends Error {}
+class SnapshotCancelledError extends Error {}
 
 /**
  * Decides when to write a snapshot: after enough log bytes, and at shutdown. One is written at a
@@ -102,7 +102,7 @@ export class Snapshotter {
     onFatal: (error: Error) => void;
     /** So much was logged during a snapshot that the next may be due, even if no slot follows. */
     onBacklog?: () => void;
-    /** See `RunAhead.whenStored`. Absent: the state is never ahead of the log. */
+    /** See `StalledDiskRunAhead.whenStored`. Absent: the state is never ahead of the log. */
     whenStored?: (slot: number) => Promise<void> | null;
     /** Saves what must outlast the log, which is trimmed after the snapshot. */
     beforeWrite?: () => Promise<void> | null;
@@ -227,21 +227,21 @@ export class Snapshotter {
     );
   }
 
-  private sourceOf(image: StateImage): SnapshotSource {
+  private sourceOf(snapshot: StateSnapshot): SnapshotSource {
     const expectedBytes = this.state.bytesUsed * WRITTEN_SHARE;
     let bytesLeft = expectedBytes;
     let deadline: SnapshotDeadline | undefined;
     return {
       expectedBytes,
       next: (maxBytes) => {
-        const slice = image.next(maxBytes);
+        const slice = snapshot.next(maxBytes);
         bytesLeft = slice === null ? 0 : Math.max(0, bytesLeft - slice.length);
         return slice;
       },
       throwIfCancelled: () => {
         if (this.shutdownMs === null || !this.isOptional) return;
         deadline ??= new SnapshotDeadline(this.clock, this.shutdownMs);
-        if (deadline.isMissed(bytesLeft)) throw new CancelledError();
+        if (deadline.isMissed(bytesLeft)) throw new SnapshotCancelledError();
       },
     };
   }
@@ -252,14 +252,14 @@ export class Snapshotter {
     const { zxid } = this.state;
     this.snapshotZxid = zxid;
     this.snapshotStateBytes = this.state.bytesUsed;
-    const image = this.state.beginImage();
+    const snapshot = this.state.beginSnapshot();
     try {
       // Recovery, adoption and trimming all need a log that reaches the newest snapshot.
       const stored = this.whenStored(slot);
       if (stored !== null) await stored;
       const saved = this.beforeWrite();
       if (saved !== null) await saved;
-      await this.storage.writeSnapshot({ slot, hash, zxid }, this.sourceOf(image));
+      await this.storage.writeSnapshot({ slot, hash, zxid }, this.sourceOf(snapshot));
       this.repaired = repairs;
       this.snapshotSlot = slot;
       this.failedAtBytes = 0;
@@ -268,7 +268,7 @@ export class Snapshotter {
       this.tookMs.record(tookMs);
       this.logger.info({ slot, ms: Math.round(tookMs) }, 'snapshot written');
     } catch (error) {
-      if (error instanceof CancelledError) {
+      if (error instanceof SnapshotCancelledError) {
         this.isCancelled = true;
         const logBytes = this.storage.bytesSinceSnapshot;
         this.logger.info(
@@ -291,7 +291,7 @@ export class Snapshotter {
         this.onFatal(errorOf(error));
       }
     } finally {
-      image.end();
+      snapshot.end();
     }
   }
 }

@@ -2,7 +2,7 @@ import { NamespaceTraffic } from '../base/namespace-traffic.ts';
 import { Histogram, LATENCY_RESOLUTION_MS, Summary } from '../base/summary.ts';
 import type { Writer } from '../base/writer.ts';
 import { CommandKind } from '../state/command.ts';
-import { ChangeKind, type Changes } from '../state/outcome.ts';
+import { ChangeKind, type ChangeList } from '../state/outcome.ts';
 
 /** Whether ZooKeeper would log such a command, and so count it in its metrics. */
 export function isTransaction(kind: number): boolean {
@@ -66,7 +66,7 @@ export class ReplicaStats {
     }
   }
 
-  noteChanges(changes: Changes): void {
+  noteChanges(changes: ChangeList): void {
     for (let i = 0; i < changes.count; i++) {
       const from = changes.pathFrom(i);
       const to = changes.pathTo(i);

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { Clock } from '../io/clock.ts';
-import { Turn } from './turn.ts';
+import { EventLoopTurn } from './turn.ts';
 
 /** A loop that counts its turns. */
 class Loop {
   turns = 0;
   readonly events: string[] = [];
   private tasks: (() => void)[] = [];
-  readonly turn: Turn = new Turn({
+  readonly turn: EventLoopTurn = new EventLoopTurn({
     monotonicMs: () => this.turns,
     afterTurn: (task: () => void) => void this.tasks.push(task),
   } as unknown as Clock);

@@ -9,7 +9,7 @@ export interface Flushable {
  * Work that is done once per turn of the loop, after all input of that turn has been handled: the
  * gathered commands go to the log first, so that the disk works while the replies are written.
  */
-export class Turn {
+export class EventLoopTurn {
   private readonly clock: Clock;
   /** What has output to flush at the end of this turn. */
   private dirty: Flushable[] = [];

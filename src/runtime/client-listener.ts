@@ -4,7 +4,7 @@ import type { ServerConfig } from '../config/server-config.ts';
 import { ListenerSet } from '../io/listener-set.ts';
 import type { AcceptStream, Stream, StreamHandler } from '../io/network.ts';
 import type { ClientAddress, ServerLine } from '../protocol/server-line.ts';
-import { EarlyConnection } from '../server/early-connection.ts';
+import { StartupConnection } from '../server/early-connection.ts';
 import type { OperatorHandler } from '../server/operator-request.ts';
 import type { Platform, StartupResults } from './io.ts';
 import { writeLocalAccess } from './local-access.ts';
@@ -32,7 +32,7 @@ export class ClientListener {
   private readonly io: ClientListenerIo;
   private readonly sockets: ListenerSet;
   private readonly secureSockets: ListenerSet;
-  private readonly early = new Set<EarlyConnection>();
+  private readonly early = new Set<StartupConnection>();
   private wanted: readonly ClientAddress[];
   private wantedSecure: readonly ClientAddress[];
   private target: AcceptStream | null = null;
@@ -166,7 +166,7 @@ export class ClientListener {
       oldest.close();
     }
     const cancelTimeout = io.clock.after(config.sessionlessTimeoutMs, () => connection.close());
-    const connection: EarlyConnection = new EarlyConnection(stream, {
+    const connection: StartupConnection = new StartupConnection(stream, {
       answerWord: (word, mask) => this.fourLetterWord(word, null, mask),
       answerOperator: this.answerOperator,
       holdsClients: this.holdsClients,

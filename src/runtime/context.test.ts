@@ -18,7 +18,7 @@ function options(maxCnxns = 0) {
     secrets: new NodeSecrets(),
     logger: silentLogger,
     replica: new TestServer().replica,
-    hasRoom: () => true,
+    hasDiskSpace: () => true,
     isExhausted: () => false,
     availability: { isolation: null },
     service: () => serviceState(HEALTHY),

@@ -1,33 +1,33 @@
 import { DESCRIPTORS_RESERVED } from '../base/limits.ts';
 import { memoryBudget, type ProcessMemory } from '../base/memory-budget.ts';
 import type { ServerConfig } from '../config/server-config.ts';
-import type { History } from '../history/history.ts';
+import type { ChangeBuffer } from '../history/history.ts';
 import { Subscriptions } from '../history/subscriptions.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
-import { WorkQueue } from '../io/slices.ts';
+import { SlicedWorkQueue } from '../io/slices.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { AuditLog } from '../server/audit/audit-log.ts';
 import { Authenticator, type AuthOptions } from '../server/auth.ts';
-import { ChildLists } from '../server/child-lists.ts';
+import { ChildListCache } from '../server/child-lists.ts';
 import { ConnectionThrottle } from '../server/connection-throttle.ts';
 import type { ServerContext } from '../server/context.ts';
-import { LargeReads } from '../server/keeper/large-reads.ts';
+import { LargeReadScheduler } from '../server/keeper/large-reads.ts';
 import { OutputPool } from '../server/output-pool.ts';
-import { InFlight } from '../server/pending.ts';
-import { Accounts } from '../server/policy/accounts.ts';
+import { InFlightRequests } from '../server/pending.ts';
+import { TenantAccounts } from '../server/policy/accounts.ts';
 import { PolicyMonitor } from '../server/policy/monitor.ts';
-import { Refusals } from '../server/refusals.ts';
+import { RejectedClientLogger } from '../server/refusals.ts';
 import { SendQueue } from '../server/send-queue.ts';
 import { oncePerTurn } from '../server/service/once-per-turn.ts';
-import { Counters, Traffic } from '../server/stats.ts';
+import { ServerCounters, TrafficStats } from '../server/stats.ts';
 import type { Availability } from './roles/availability.ts';
 
 interface ContextOptions {
   config: ServerConfig;
   replica: Replica;
-  history?: History | null;
+  history?: ChangeBuffer | null;
   secrets: Secrets;
   logger: Logger;
   audit?: AuditLog | undefined;
@@ -38,7 +38,7 @@ interface ContextOptions {
   descriptorsMax: number;
   memory?: ProcessMemory | undefined;
   /** False while the disk of the leader or of this server has no space for a write. */
-  hasRoom: () => boolean;
+  hasDiskSpace: () => boolean;
   /** True while the log's reserve is used up too. */
   isExhausted: () => boolean;
   openBackup: ServerContext['openBackup'];
@@ -50,14 +50,15 @@ interface ContextOptions {
 
 /** What the connections of one server share, from its configuration. */
 export function createContext(options: ContextOptions): ServerContext {
-  const { config, replica, secrets, localToken, hasRoom, isExhausted, fourLetterWord } = options;
+  const { config, replica, secrets, localToken, hasDiskSpace, isExhausted, fourLetterWord } =
+    options;
   const { history } = options;
   const { state } = replica;
   const { enforceAuthSchemes } = config;
   const { thresholdBytes } = config.largeRequest;
   const memory = memoryBudget(options.memory);
   refuseMissingHash(config.digestAlg, secrets);
-  const refusals = new Refusals(replica.clock, options.logger);
+  const refusals = new RejectedClientLogger(replica.clock, options.logger);
   return {
     replica,
     state,
@@ -82,28 +83,28 @@ export function createContext(options: ContextOptions): ServerContext {
     secrets,
     sasl: options.sasl ?? null,
     sendQueue: new SendQueue(replica.turn),
-    childLists: new ChildLists(state.tree, memory.childListBytes),
-    restores: new WorkQueue(replica.slices),
-    largeReads: new LargeReads(replica, memory),
+    childLists: new ChildListCache(state.tree, memory.childListBytes),
+    restores: new SlicedWorkQueue(replica.slices),
+    largeReads: new LargeReadScheduler(replica, memory),
     pool: new OutputPool(memory.unreadBytes),
     audit: options.audit ?? null,
     subscriptions: history ? new Subscriptions(history, replica.clock, replica.turn) : null,
     onRequest: null,
-    surveyPolicy: null,
-    surveyUse: null,
-    traffic: new Traffic(),
-    counters: new Counters(),
+    pollPolicy: null,
+    pollUse: null,
+    traffic: new TrafficStats(),
+    counters: new ServerCounters(),
     connections: new Set(),
-    inFlight: new InFlight(),
+    inFlight: new InFlightRequests(),
     throttle: new ConnectionThrottle(config.connectionThrottle, replica.clock.monotonicMs(), () =>
       randomFraction(secrets),
     ),
     refusals,
     policyMonitor: new PolicyMonitor(refusals, replica.clock),
-    accounts: new Accounts(replica, config.minSessionTimeoutMs),
+    accounts: new TenantAccounts(replica, config.minSessionTimeoutMs),
     openBackup: options.openBackup,
     answerOperator: options.answerOperator,
-    writable: hasRoom,
+    writable: hasDiskSpace,
     attachable: () => !isExhausted(),
     service: oncePerTurn(replica.clock, options.service),
     isolation: () => options.availability.isolation,

@@ -1,7 +1,7 @@
 import type { HttpControl } from '../admin/http/host.ts';
 import type { ProcessProbe } from '../admin/process-status.ts';
 import type { ServerStatus } from '../admin/status.ts';
-import type { Tuning } from '../archive/tuning.ts';
+import type { ArchiveTuning } from '../archive/tuning.ts';
 import type { ProcessMemory } from '../base/memory-budget.ts';
 import type { PeerSecurity } from '../cluster/security/peer-security.ts';
 import type { KeyFile } from '../cluster/transport/key-file.ts';
@@ -25,7 +25,7 @@ import type { SaslService } from '../security/sasl/service.ts';
 import type { AuditLog } from '../server/audit/audit-log.ts';
 import type { State } from '../state/state.ts';
 import type { ShrinkTuning } from '../state/tree/shrinker.ts';
-import type { GuardedDisk } from '../storage/guarded-disk.ts';
+import type { DataDirGuardedDisk } from '../storage/guarded-disk.ts';
 import type { StorageOptions } from '../storage/types.ts';
 
 /** A server's access to its machine and process. The simulator replaces that of Node.js. */
@@ -92,7 +92,7 @@ export interface StartupResults {
 /** Hooks and overrides for the simulator and the tests. A production server sets none. */
 export interface TestSettings {
   /** Absent: the usual sizes and periods. */
-  readonly archiveTuning?: Tuning;
+  readonly archiveTuning?: ArchiveTuning;
   /** Receives the live status of the process before bootstrap and recovery start. */
   readonly onStatus?: (status: ServerStatus) => void;
   readonly hooks?: ReplicaHooks;
@@ -117,7 +117,7 @@ export interface Io extends Platform, StartupResults, TestSettings {}
 
 /** The interface of one role, whose files belong to the data directory that it has opened. */
 export interface RoleIo extends Io {
-  readonly disk: GuardedDisk;
+  readonly disk: DataDirGuardedDisk;
 }
 
 export interface MessageSizes {

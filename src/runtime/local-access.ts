@@ -2,7 +2,7 @@ import { utf8Encode } from '../base/utf8.ts';
 import type { Disk } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
-import { createWhole, writeAll } from '../storage/files.ts';
+import { createAtomically, writeAll } from '../storage/files.ts';
 
 const NAME = 'local-access';
 const TOKEN_BYTES = 32;
@@ -46,7 +46,7 @@ export async function writeLocalAccess(
   const directory = path.slice(0, -NAME.length - 1);
   const bytes = utf8Encode(`${reachable(server.address)}:${server.port}\n${server.token}\n`);
   try {
-    await createWhole(disk, directory, NAME, (file) => writeAll(file, [bytes], 0));
+    await createAtomically(disk, directory, NAME, (file) => writeAll(file, [bytes], 0));
   } catch (error) {
     const message =
       'cannot write the local-access token; local commands need superuser credentials';

@@ -7,7 +7,7 @@ import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { Writer } from '../base/writer.ts';
-import { MessageChannel } from '../cluster/security/message-channel.ts';
+import { AuthMessageChannel } from '../cluster/security/message-channel.ts';
 import { FrameType } from '../cluster/transport/frames.ts';
 import { encodeHello, Purpose } from '../cluster/transport/hello.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
@@ -214,12 +214,14 @@ it('is not recovered while its handshakes time out, but beside a proxy and a hun
   const ensemble = await ensembleOf([SUPER, ...(await credentials()).lines, ...SASL]);
   await ensemble.stopServer(3);
   // New logins stall after the key exchange, as they do if the KDC hangs.
-  const { send } = MessageChannel.prototype;
+  const { send } = AuthMessageChannel.prototype;
   const begun = new WeakSet();
-  const stall = vi.spyOn(MessageChannel.prototype, 'send').mockImplementation(function (message) {
-    if (!begun.has(this)) send.call(this, message);
-    begun.add(this);
-  });
+  const stall = vi
+    .spyOn(AuthMessageChannel.prototype, 'send')
+    .mockImplementation(function (message) {
+      if (!begun.has(this)) send.call(this, message);
+      begun.add(this);
+    });
   onTestFinished(() => stall.mockRestore());
   await ensemble.startServer(3);
   const odd = ensemble.run(3);

@@ -9,12 +9,12 @@ import type { Storage } from '../storage/storage.ts';
 import type { ClientListener } from './client-listener.ts';
 import { DataDirectory } from './disk/data-directory.ts';
 import { DISK_FULL_RETRY_MS } from './disk/policy.ts';
-import { HeldState } from './instance/held-state.ts';
+import { CurrentStateHolder } from './instance/held-state.ts';
 import { ReplicaInstance, type ReplicaInstanceOptions } from './instance/replica-instance.ts';
 import type { RoleIo } from './io.ts';
 import { genesisOf } from './roles/bootstrap.ts';
 import type { ServerRole } from './roles/role.ts';
-import type { LateWrites } from './seed/late-writes.ts';
+import type { LateZooKeeperWriteDetector } from './seed/late-writes.ts';
 
 /** What the process gives to each of its roles. */
 export interface RoleHost extends Pick<ReplicaInstanceOptions, 'onFatal' | 'onStartOver'> {
@@ -33,8 +33,8 @@ export class RoleRunner {
   private readonly host: RoleHost;
   private readonly directory: DataDirectory;
   private storage: Storage | null = null;
-  private lateWrites: LateWrites | null = null;
-  private readonly state = new HeldState();
+  private lateWrites: LateZooKeeperWriteDetector | null = null;
+  private readonly state = new CurrentStateHolder();
   private pendingRestart: Promise<void> = Promise.resolve();
 
   constructor(config: ServerConfig, io: RoleIo, role: ServerRole, host: RoleHost) {
@@ -71,7 +71,7 @@ export class RoleRunner {
   }
 
   /** Reports writes to ZooKeeper after a take-over, for as long as the role runs. */
-  watch(lateWrites: LateWrites): void {
+  watch(lateWrites: LateZooKeeperWriteDetector): void {
     this.lateWrites = lateWrites;
     this.host.status.lateWrites = lateWrites;
     lateWrites.start();
@@ -128,7 +128,7 @@ export class RoleRunner {
       role,
       status,
       listener,
-      hasRoom: () => directory.hasRoom,
+      hasDiskSpace: () => directory.hasDiskSpace,
       onFatal,
       onStartOver,
       onRestart: () => {

@@ -17,7 +17,7 @@ import { LineageCommands } from './lineage/lineage-commands.ts';
 import { beginArchiveCommand } from './operator/begin-archive.ts';
 import { clientCommands } from './operator/clients.ts';
 import { OperatorDispatcher } from './operator/dispatcher.ts';
-import { Shedding } from './operator/shedding.ts';
+import { ConnectionShedder } from './operator/shedding.ts';
 import { transferCommand } from './operator/transfer-leadership.ts';
 import { reloadFailures } from './reload-failures.ts';
 import type { RoleRunner } from './role-runner.ts';
@@ -40,7 +40,9 @@ export interface RunningServer {
   /** Ends a session as if it had timed out. */
   expireSession(high: number, low: number): Expiring;
   readonly startOver: StartOver;
-  /** Resolves when the server has ended: with null after `close`, or with the error that stopped it. */
+  /**
+   * Resolves when the server has ended: with null after `close`, or with the error that stopped it.
+   */
   readonly done: Promise<Error | null>;
 }
 
@@ -86,7 +88,7 @@ export class ServerProcess implements RunningServer {
     this.status.report(() => this.lineage.conditions);
     const dispatcher = new OperatorDispatcher(config, io, {
       ...this.lineage.table,
-      ...new Shedding(io, this.status).table,
+      ...new ConnectionShedder(io, this.status).table,
       ...clientCommands(this.status),
       ...transferCommand(() => this.runner?.instance?.member?.leaderTransfer ?? null),
       ...beginArchiveCommand(() => this.runner?.instance?.archiver ?? null),

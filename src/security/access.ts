@@ -1,7 +1,7 @@
 import { type RequestName, TRAITS } from '../protocol/traits.ts';
 
 /** Who may use an entry point of the server. */
-export type Access =
+export type AccessRequirement =
   /** Anyone who can connect. */
   | 'open'
   /** Anyone who can connect, if `4lw.commands.whitelist` lists it. */
@@ -15,14 +15,14 @@ export type Access =
   | 'denied';
 
 interface AccessTable {
-  readonly opcode: Readonly<Record<RequestName, Access>>;
+  readonly opcode: Readonly<Record<RequestName, AccessRequirement>>;
   /** Requests that ZooKeeper does not have. */
-  readonly extension: Readonly<Record<string, Access>>;
+  readonly extension: Readonly<Record<string, AccessRequirement>>;
   /** HTTP. */
-  readonly route: Readonly<Record<string, Access>>;
+  readonly route: Readonly<Record<string, AccessRequirement>>;
   /** AdminServer commands. The whitelist applies unless the AdminServer is configured. */
-  readonly command: Readonly<Record<string, Access>>;
-  readonly word: Readonly<Record<string, Access>>;
+  readonly command: Readonly<Record<string, AccessRequirement>>;
+  readonly word: Readonly<Record<string, AccessRequirement>>;
 }
 
 /** Every entry point. One without a row is denied, even if it has a handler. */
@@ -139,7 +139,7 @@ export const ACCESS: AccessTable = {
 /** They list the paths or sessions of every tenant, so they need read access to every path. */
 export const WORDS_OF_ALL_TENANTS: ReadonlySet<string> = new Set(['cons', 'dump', 'wchc', 'wchp']);
 
-export function accessOf(surface: keyof AccessTable, name: string): Access {
-  const rows: Readonly<Record<string, Access>> = ACCESS[surface];
-  return Object.hasOwn(rows, name) ? (rows[name] as Access) : 'denied';
+export function accessOf(surface: keyof AccessTable, name: string): AccessRequirement {
+  const rows: Readonly<Record<string, AccessRequirement>> = ACCESS[surface];
+  return Object.hasOwn(rows, name) ? (rows[name] as AccessRequirement) : 'denied';
 }

@@ -61,7 +61,7 @@ export function parseJaas(
   if (text.length > CHARACTERS_MAX) {
     throw new JaasError(1, `the file exceeds ${CHARACTERS_MAX} characters`);
   }
-  const tokens = new Tokens(text.replace(/\r\n?/g, '\n'));
+  const tokens = new JaasTokenizer(text.replace(/\r\n?/g, '\n'));
   const isUsed = (name: string): boolean => used?.includes(name) ?? true;
   try {
     const sections = parseSections(tokens, (name) => (isUsed(name) ? properties : null));
@@ -74,7 +74,10 @@ export function parseJaas(
 /** Null leaves values as they are. */
 type Properties = ReadonlyMap<string, string> | null;
 
-function parseSections(tokens: Tokens, propertiesOf: (section: string) => Properties): JaasFile {
+function parseSections(
+  tokens: JaasTokenizer,
+  propertiesOf: (section: string) => Properties,
+): JaasFile {
   const sections = new Map<string, JaasEntry[]>();
   while (!tokens.isAt('end')) {
     const name = tokens.take('text', 'a section name, such as Server');
@@ -89,7 +92,7 @@ function parseSections(tokens: Tokens, propertiesOf: (section: string) => Proper
   return sections;
 }
 
-function parseEntry(tokens: Tokens, properties: Properties): JaasEntry {
+function parseEntry(tokens: JaasTokenizer, properties: Properties): JaasEntry {
   const { text: module, line } = tokens.take('text', 'a login module class, or "};"');
   const flags = '"required" after the login module class; only the last option ends with ";"';
   const flag = tokens.take('text', flags);
@@ -113,7 +116,7 @@ function expand({ text, line }: Token, properties: Properties): string {
   });
 }
 
-class Tokens {
+class JaasTokenizer {
   /** Something that Java accepts, but that best explains a later error. */
   likelyCause: JaasError | null = null;
   private readonly text: string;

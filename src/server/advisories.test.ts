@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { utf8Encode } from '../base/utf8.ts';
 import { Err, Event, Op } from '../protocol/constants.ts';
-import { copyByImage } from '../state/testing/harness.ts';
+import { copyBySnapshot } from '../state/testing/harness.ts';
 import { createRequest, encoded, Session } from './keeper/keeper.test-helper.ts';
 import { request } from './server.test-helper.ts';
 import { TestServer } from './test-server.test-helper.ts';
@@ -97,7 +97,7 @@ it.each([null, '', '=', 'count', 'count=x,bytes=', 'count=99999999999999999999',
     expect(create(session, '/a/b').err).toBe(Err.ok);
     expect(session.call(Op.delete, { path: '/a/b', version: -1 }).err).toBe(Err.ok);
     expect(server.fatal).toEqual([]);
-    expect(copyByImage(server.state).digestLow).toBe(server.state.digestLow);
+    expect(copyBySnapshot(server.state).digestLow).toBe(server.state.digestLow);
   },
 );
 

@@ -1,13 +1,13 @@
 import { Err } from '../protocol/constants.ts';
 import { reportAuthFailure } from './auth-requests.ts';
 import type { Caller } from './caller.ts';
-import type { Operation } from './opcodes.ts';
+import type { OpcodeEntry } from './opcodes.ts';
 
 /**
  * The authorize stage, run once for every request when it arrives. Returns `Err.ok`, or the error
  * with which the connection is closed. ACLs are checked later, against the state the request sees.
  */
-export function authorize(caller: Caller, operation: Operation): number {
+export function authorize(caller: Caller, operation: OpcodeEntry): number {
   if (operation.access === 'admin' && !caller.identities.isSuper && !caller.identities.isLocal) {
     reportAuthFailure(caller, 'none', 'the request requires a super user');
     return Err.noAuth;

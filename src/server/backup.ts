@@ -10,9 +10,11 @@ const CHECK_EVERY_MS = SCHEDULE.backupDownload.periodMs;
 /** An open snapshot keeps the log from being trimmed. */
 const IDLE_MS_MAX = 300_000;
 
-const downloads = new WeakMap<Caller, Download>();
+const downloads = new WeakMap<Caller, SnapshotDownload>();
 
-/** Serves `OP_BACKUP`. The reply follows a disk read, so those to later requests may overtake it. */
+/**
+ * Serves `OP_BACKUP`. The reply follows a disk read, so those to later requests may overtake it.
+ */
 export function serveBackup(caller: Caller, reader: Reader, xid: number): void {
   const code = startRead(caller, reader, xid);
   if (code !== Err.ok) caller.replies.header(xid, 0, code);
@@ -25,7 +27,7 @@ function startRead(caller: Caller, reader: Reader, xid: number): number {
   const known = downloads.get(caller);
   // After a reconnect, a read must not continue in a different snapshot.
   if ((known === undefined) !== (length === 0) || known?.isBusy) return Err.badArguments;
-  const download = known ?? new Download(caller);
+  const download = known ?? new SnapshotDownload(caller);
   downloads.set(caller, download);
   void download.read(xid, offset, length);
   return Err.ok;
@@ -45,7 +47,7 @@ function decodeRequest(reader: Reader): { offset: number; length: number } | nul
 }
 
 /** The snapshot that one connection reads. It is released when the connection closes or idles. */
-class Download {
+class SnapshotDownload {
   isBusy = false;
   private idleMs = 0;
   private readonly caller: Caller;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { Op } from '../protocol/constants.ts';
-import type { Client } from '../replica/sessions/attachment.ts';
+import type { AttachedClient } from '../replica/sessions/attachment.ts';
 import {
   connectRequest,
   createBody,
@@ -17,7 +17,7 @@ function serverWithBarriers() {
   const server = new TestServer();
   const peer = server.client();
   const { readIndexes } = server.replica;
-  const barriers: Client[] = readIndexes.gathering;
+  const barriers: AttachedClient[] = readIndexes.gathering;
   // Set only now, because a standalone server becomes leader without an election.
   Object.defineProperty(server.replica.paxos, 'isAlone', { value: false });
   readIndexes.takeIndexRequest = () => null;
@@ -68,7 +68,7 @@ describe('a delayed read', () => {
     const peer = server.client();
     peer.send(request(1, Op.create, createBody('/a', data)));
     server.clock.settle();
-    const delayed: Client[] = [];
+    const delayed: AttachedClient[] = [];
     server.replica.delayRead = (client) =>
       delayed.push(client) === 1 && server.replica.readDelay.begin(client, Infinity, Infinity);
     return { server, peer, delayed };

@@ -1,14 +1,14 @@
 import type { Reader } from '../base/reader.ts';
 import type { WriteRules } from '../protocol/policy.ts';
-import type { Attachment, Client } from '../replica/sessions/attachment.ts';
+import type { AttachedClient, SessionAttachment } from '../replica/sessions/attachment.ts';
 import type { Identities } from '../state/identities.ts';
-import type { Asker } from '../state/query.ts';
-import type { Failure } from '../state/trial.ts';
+import type { ReadCaller } from '../state/query.ts';
+import type { TrialFailure } from '../state/trial.ts';
 import type { Certificate } from './auth.ts';
-import type { Pending } from './pending.ts';
-import type { Account } from './policy/accounts.ts';
-import type { ClientRecord } from './policy/use-record.ts';
-import type { Replies } from './replies.ts';
+import type { PendingRequests } from './pending.ts';
+import type { TenantAccount } from './policy/accounts.ts';
+import type { ClientUseRecord } from './policy/use-record.ts';
+import type { ReplyWriter } from './replies.ts';
 import type { Services } from './services.ts';
 
 /** Closing a connection's socket, in the units of `Work`. */
@@ -47,7 +47,7 @@ export interface Meter {
 /** Keeps the data of refused writes out of the log. */
 export interface Screen {
   /** How the write that is being handled fails, if it is large and certain to; otherwise null. */
-  check(opcode: number, body: Reader): Failure | null;
+  check(opcode: number, body: Reader): TrialFailure | null;
 }
 
 /** Follows a connection's pings through the pipeline, so that none is answered twice. */
@@ -66,25 +66,25 @@ export interface ServerView extends Services {
 }
 
 /** The sender of a request, as the stages of the request pipeline see it. */
-export interface Caller extends Client, Asker {
+export interface Caller extends AttachedClient, ReadCaller {
   readonly context: ServerView;
   readonly remoteAddress: string;
   readonly usesTls?: boolean;
   /** The names in the client's verified TLS certificate. */
   readonly certificate?: Certificate | undefined;
-  readonly pending: Pending;
-  readonly replies: Replies;
+  readonly pending: PendingRequests;
+  readonly replies: ReplyWriter;
   readonly pings: PingCounts;
   /** For each deferred request, oldest first: the caller's identities when it arrived. */
   readonly deferredIdentities: Identities[];
-  readonly attachment: Attachment | null;
+  readonly attachment: SessionAttachment | null;
   /** Both are null without a tenant policy. */
-  account: Account | null;
+  account: TenantAccount | null;
   readonly meter: Meter | null;
   /** Null until the first large request. */
   readonly screen: Screen | null;
   /** Finds or creates its entry in the record of use; null for an operator. */
-  openUse(): ClientRecord | null;
+  openUse(): ClientUseRecord | null;
   /** A read-only session is local to this server and never logged; null for other sessions. */
   readOnlySession: SessionInfo | null;
   identities: Identities;

@@ -3,7 +3,7 @@ import type { Reader } from '../base/reader.ts';
 import { DecodeError } from '../base/reader.ts';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import type { DetailsWriter } from '../history/page-writer.ts';
-import { Selection } from '../history/selection.ts';
+import { SubscriptionScope } from '../history/selection.ts';
 import {
   AdjustFlag,
   CHANGES_PATH,
@@ -69,7 +69,7 @@ function startSubscription(caller: Caller, reader: Reader): number {
   if (!isKnown || id < 0 || credit < 0) return Err.badArguments;
   if (!isValidPath(reader.bytes, from, to)) return Err.badArguments;
   if (exceedsStreamLimit(caller, subscriptions, to - from)) return Err.throttledOp;
-  const selection = new Selection(utf8Decode(reader.bytes, from, to), scope);
+  const selection = new SubscriptionScope(utf8Decode(reader.bytes, from, to), scope);
   recordWatch(caller, reader.bytes, from, to, true);
   const withData = (flags & SubscribeFlag.withoutData) === 0;
   const writeDetails: DetailsWriter | undefined =

@@ -17,7 +17,7 @@ interface ChildList {
  * znode's children gives it a new pzxid, and so does the reuse of its row for another znode. The
  * cache holds no stat and no ACL decision.
  */
-export class ChildLists {
+export class ChildListCache {
   /** Size of the cached lists. */
   bytes = 0;
   private readonly tree: Tree;

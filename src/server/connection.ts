@@ -1,15 +1,15 @@
 import { CHECKS, check } from '../base/check.ts';
 import type { NamespaceTraffic } from '../base/namespace-traffic.ts';
 import type { Stream, StreamHandler } from '../io/network.ts';
-import type { Work, WorkQueue } from '../io/slices.ts';
+import type { SlicedWorkQueue, Work } from '../io/slices.ts';
 import { Perm } from '../protocol/constants.ts';
-import type { Attachment } from '../replica/sessions/attachment.ts';
-import { Watched } from '../replica/watches/watcher.ts';
+import type { SessionAttachment } from '../replica/sessions/attachment.ts';
+import { WatcherState } from '../replica/watches/watcher.ts';
 import type { Acl } from '../state/acl.ts';
 import { Identities } from '../state/identities.ts';
-import type { Outcome } from '../state/outcome.ts';
+import type { ApplyOutcome } from '../state/outcome.ts';
 import type { Policy, Tenant } from '../state/policy/policy.ts';
-import type { Refusal } from '../state/policy/refusal.ts';
+import type { PolicyRefusal } from '../state/policy/refusal.ts';
 import type { Certificate } from './auth.ts';
 import { isMute, recordReadProgress } from './back-pressure.ts';
 import {
@@ -22,19 +22,19 @@ import {
 } from './caller.ts';
 import { drainPending } from './dispatch.ts';
 import { FrameReader } from './frames.ts';
-import { Handshake } from './handshake.ts';
-import { Output } from './output.ts';
-import { Pending, PendingKind } from './pending.ts';
-import type { Account } from './policy/accounts.ts';
+import { ConnectHandshake } from './handshake.ts';
+import { OutputQueue } from './output.ts';
+import { PendingKind, PendingRequests } from './pending.ts';
+import type { TenantAccount } from './policy/accounts.ts';
 import { TenantGate } from './policy/gate.ts';
 import { recordOutcome } from './policy/record-use.ts';
-import type { WriteScreen } from './policy/screen.ts';
-import type { ClientRecord } from './policy/use-record.ts';
-import { Replies, type ReplyOwner } from './replies.ts';
+import type { WritePrecheck } from './policy/screen.ts';
+import type { ClientUseRecord } from './policy/use-record.ts';
+import { type ReplyOwner, ReplyWriter } from './replies.ts';
 import type { PortServices } from './services.ts';
-import type { Traffic } from './stats.ts';
+import type { TrafficStats } from './stats.ts';
 import { checkWaits } from './waits.checks.ts';
-import type { Wait } from './waits.ts';
+import type { ConnectionWait } from './waits.ts';
 
 /** A client pings after a third of its session timeout, and gives up after two thirds. */
 const EVENT_WAIT_TIMEOUT_SHARE = 1 / 4;
@@ -46,11 +46,11 @@ const EVENT_WAIT_TIMEOUT_SHARE = 1 / 4;
 export class Connection implements StreamHandler, Caller, ReplyOwner {
   readonly context: PortServices<Connection>;
   readonly stream: Stream;
-  readonly pending: Pending;
-  readonly replies: Replies;
+  readonly pending: PendingRequests;
+  readonly replies: ReplyWriter;
   readonly pings: PingCounts;
   readonly deferredIdentities: Identities[] = [];
-  readonly watched: Watched = new Watched();
+  readonly watched: WatcherState = new WatcherState();
   readonly establishedMs: number;
   readonly acceptedMs: number;
   /** When the phase became `leaving`, or the client last read some of its remaining output. */
@@ -58,10 +58,10 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   sentBytes = 0;
   opening = 0;
   identities: Identities;
-  attachment: Attachment | null = null;
+  attachment: SessionAttachment | null = null;
   readOnlySession: SessionInfo | null = null;
   sasl: SaslProgress | null = null;
-  account: Account | null = null;
+  account: TenantAccount | null = null;
   phase: Phase = 'greeting';
   nowMs = 0;
   lastOpcode = 0;
@@ -83,31 +83,33 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   private knownTenant: Tenant | null = null;
   private knownTenantOf: Identities | null = null;
   /** What `use` has returned last. */
-  knownUse: ClientRecord | null = null;
+  knownUse: ClientUseRecord | null = null;
   private knownUseAt = 0;
   private knownUseOf: Identities | null = null;
-  private readonly handshake: Handshake;
+  private readonly handshake: ConnectHandshake;
   private readonly frames: FrameReader;
-  private readonly output: Output;
+  private readonly output: OutputQueue;
   private readonly onClosed: () => void;
-  private readonly endings: WorkQueue;
+  private readonly endings: SlicedWorkQueue;
 
   constructor(
     context: PortServices<Connection>,
     stream: Stream,
-    endings: WorkQueue,
+    endings: SlicedWorkQueue,
     onClosed: () => void,
   ) {
     this.endings = endings;
     this.context = context;
     this.onClosed = onClosed;
     this.stream = stream;
-    this.pending = new Pending(context.inFlight);
-    this.handshake = new Handshake(this, (word, mask) => context.fourLetterWord(word, this, mask));
+    this.pending = new PendingRequests(context.inFlight);
+    this.handshake = new ConnectHandshake(this, (word, mask) =>
+      context.fourLetterWord(word, this, mask),
+    );
     this.frames = new FrameReader(this, stream, this.handshake);
     this.pings = this.frames.pings;
-    this.output = new Output(context.pool, stream);
-    this.replies = new Replies(this, this.output);
+    this.output = new OutputQueue(context.pool, stream);
+    this.replies = new ReplyWriter(this, this.output);
     this.identities = new Identities([{ scheme: 'ip', id: stream.remoteAddress }]);
     this.establishedMs = context.replica.clock.wallMs();
     this.nowMs = context.replica.clock.monotonicMs();
@@ -121,7 +123,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   }
 
   /** Why its next request waits. A connection that is closing has no next request. */
-  get wait(): Wait | null {
+  get wait(): ConnectionWait | null {
     if (this.phase !== 'opening' && this.phase !== 'ready') return null;
     const { wait, isHeld } = this.frames;
     // The flush that would wake it is skipped, so the reason that it last found is out of date.
@@ -156,18 +158,18 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     return this.frames.gate;
   }
 
-  get screen(): WriteScreen | null {
+  get screen(): WritePrecheck | null {
     return this.frames.screen;
   }
 
-  openUse(): ClientRecord | null {
+  openUse(): ClientUseRecord | null {
     const { knownUse } = this;
     const isValid = knownUse !== null && !knownUse.isDropped && this.knownUseOf === this.identities;
     return isValid ? knownUse : this.findUse();
   }
 
   /** A full record is asked again only in the next second. */
-  private findUse(): ClientRecord | null {
+  private findUse(): ClientUseRecord | null {
     const { record } = this.context.policyMonitor;
     const isAsked = this.knownUseOf === this.identities && this.knownUseAt === record.second;
     if (isAsked && this.knownUse === null) return null;
@@ -193,11 +195,11 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     else frames.gate.follow(tenant);
   }
 
-  refused(refusal: Refusal): void {
+  refused(refusal: PolicyRefusal): void {
     this.context.policyMonitor.refused(refusal, this);
   }
 
-  get traffic(): Traffic {
+  get traffic(): TrafficStats {
     return this.replies.traffic;
   }
 
@@ -267,7 +269,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.onClosed();
   }
 
-  onAttached(attachment: Attachment | null): void {
+  onAttached(attachment: SessionAttachment | null): void {
     // An abandoned connection still has to detach it.
     if (this.phase === 'closed') this.attachment = attachment;
     if (this.phase !== 'opening') return;
@@ -290,7 +292,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     else this.phase = 'ready';
   }
 
-  onOutcome(outcome: Outcome): void {
+  onOutcome(outcome: ApplyOutcome): void {
     this.sendEvents();
     // A connection that is closing has had its last reply, and has nothing pending.
     if (this.phase === 'closed' || this.phase === 'leaving') return;

@@ -4,7 +4,7 @@ import type { Reader } from '../base/reader.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { authorize } from './authorize.ts';
 import type { Caller } from './caller.ts';
-import { needsLeader, type Operation, operationOf } from './opcodes.ts';
+import { needsLeader, type OpcodeEntry, operationOf } from './opcodes.ts';
 import { elapsedMs, PendingKind } from './pending.ts';
 import { isWideListing } from './reads.ts';
 
@@ -119,7 +119,7 @@ function delaysRead(caller: Caller): boolean {
 }
 
 /** True if everything that was decided before the request arrived must be applied first. */
-function needsBarrier({ context, readOnlySession }: Caller, { kind }: Operation): boolean {
+function needsBarrier({ context, readOnlySession }: Caller, { kind }: OpcodeEntry): boolean {
   const waits = kind === 'sync' || (kind === 'read' && context.limits.linearizableReads);
   return waits && readOnlySession === null && !context.replica.paxos.isAlone;
 }

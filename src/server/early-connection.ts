@@ -1,9 +1,9 @@
 import type { AcceptStream, Stream, StreamHandler } from '../io/network.ts';
 import { readWord, type WordHandler } from './handshake.ts';
-import { Input } from './input.ts';
+import { InputBuffer } from './input.ts';
 import { type OperatorHandler, readOperatorRequest } from './operator-request.ts';
 
-export interface EarlyConnectionOptions {
+export interface StartupConnectionOptions {
   readonly answerWord: WordHandler;
   readonly answerOperator?: OperatorHandler | undefined;
   /** Clients wait for the replica instead of being disconnected. */
@@ -13,14 +13,14 @@ export interface EarlyConnectionOptions {
 }
 
 /** A connection accepted while no replica is running. It answers words and operator requests. */
-export class EarlyConnection implements StreamHandler {
+export class StartupConnection implements StreamHandler {
   private readonly stream: Stream;
-  private readonly options: EarlyConnectionOptions;
-  private readonly input = new Input();
+  private readonly options: StartupConnectionOptions;
+  private readonly input = new InputBuffer();
   private successor: StreamHandler | null = null;
   private isFinished = false;
 
-  constructor(stream: Stream, options: EarlyConnectionOptions) {
+  constructor(stream: Stream, options: StartupConnectionOptions) {
     this.stream = stream;
     this.options = options;
   }

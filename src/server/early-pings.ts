@@ -1,6 +1,6 @@
 import { Op } from '../protocol/constants.ts';
 import type { Caller, PingCounts } from './caller.ts';
-import type { Input } from './input.ts';
+import type { InputBuffer } from './input.ts';
 import type { KeeperFraming } from './keeper/framing.ts';
 import { elapsedMs } from './pending.ts';
 
@@ -9,10 +9,10 @@ const OVERTAKE_TIMEOUT_SHARE = 1 / 16;
 const LENGTH_BYTES = 4;
 const REQUEST_HEADER_BYTES = 8;
 
-/** What `EarlyPings` needs of the frame stage. */
+/** What `OutOfOrderPingResponder` needs of the frame stage. */
 export interface WaitingInput {
   /** The unhandled requests, if the first of them waits and the stream may still be read. */
-  readonly backlog: Input | null;
+  readonly backlog: InputBuffer | null;
   /** A tenant's limit holds the first of them. */
   readonly isHeld: boolean;
   readonly framing: KeeperFraming | null;
@@ -23,7 +23,7 @@ export interface WaitingInput {
  * connected. Each ping gets exactly one reply, because some clients pair replies with requests by
  * position. Pings are all alike, so counting them is enough: the oldest are the answered ones.
  */
-export class EarlyPings implements PingCounts {
+export class OutOfOrderPingResponder implements PingCounts {
   private readonly caller: Caller;
   private readonly frames: WaitingInput;
   /** The pings among the pending requests. */
@@ -120,7 +120,7 @@ export class EarlyPings implements PingCounts {
 }
 
 /** Counts the pings among the complete frames that no earlier call has seen. */
-function findPings(input: Input, framing: KeeperFraming | null): number {
+function findPings(input: InputBuffer, framing: KeeperFraming | null): number {
   const { bytes, view, from, to } = input;
   const headerBytes = (framing?.xidHighBytes ?? 0) + REQUEST_HEADER_BYTES;
   let at = from + input.searchedBytes;

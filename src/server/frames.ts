@@ -12,14 +12,14 @@ import { Op } from '../protocol/constants.ts';
 import { exceedsLimits, stallOf, stallOfUnconfirmed, waitsForBarrier } from './back-pressure.ts';
 import type { Caller } from './caller.ts';
 import { handleRequest } from './dispatch.ts';
-import { EarlyPings, type WaitingInput } from './early-pings.ts';
-import type { Handshake } from './handshake.ts';
-import { Input } from './input.ts';
+import { OutOfOrderPingResponder, type WaitingInput } from './early-pings.ts';
+import type { ConnectHandshake } from './handshake.ts';
+import { InputBuffer } from './input.ts';
 import type { KeeperFraming } from './keeper/framing.ts';
 import { LargeFrame } from './keeper/large-frame.ts';
 import type { HeldInput, TenantGate } from './policy/gate.ts';
-import { SCREENED_BYTES_MIN, WriteScreen } from './policy/screen.ts';
-import { readsAhead, type Stall, type Wait } from './waits.ts';
+import { SCREENED_BYTES_MIN, WritePrecheck } from './policy/screen.ts';
+import { type ConnectionWait, readsAhead, type Stall } from './waits.ts';
 
 /** What a request counts towards its connection's share of a turn, in addition to its size. */
 const REQUEST_COST_BYTES = 256;
@@ -31,14 +31,14 @@ const RESTORE_BYTES_PER_UNIT = 24;
 
 /** The frame stage: splits a stream into frames in place, and decides when each may run. */
 export class FrameReader implements HeldInput, WaitingInput {
-  readonly pings: EarlyPings;
+  readonly pings: OutOfOrderPingResponder;
   readonly reader: Reader = new Reader();
   /** Null without a tenant policy. */
   gate: TenantGate | null = null;
   /** Null until the first large request. */
-  screen: WriteScreen | null = null;
+  screen: WritePrecheck | null = null;
   /** Why the next request waits, as of the last time that it was examined. */
-  wait: Wait | null = null;
+  wait: ConnectionWait | null = null;
   /** The stream is not read. That implies a `wait`. */
   isPaused = false;
   receivedMs = 0;
@@ -46,8 +46,8 @@ export class FrameReader implements HeldInput, WaitingInput {
   private hasTenantBacklog = false;
   private readonly caller: Caller;
   private readonly stream: Stream;
-  private readonly handshake: Handshake;
-  private readonly input = new Input();
+  private readonly handshake: ConnectHandshake;
+  private readonly input = new InputBuffer();
   /** A frame above the size limit whose body is arriving. */
   private large: LargeFrame | null = null;
   /** Whether the next request is a setWatches that has asked for a slice, and has got it. */
@@ -56,18 +56,18 @@ export class FrameReader implements HeldInput, WaitingInput {
   private turnNumber = 0;
   private requestBytes = 0;
 
-  constructor(caller: Caller, stream: Stream, handshake: Handshake) {
+  constructor(caller: Caller, stream: Stream, handshake: ConnectHandshake) {
     this.caller = caller;
     this.stream = stream;
     this.handshake = handshake;
-    this.pings = new EarlyPings(caller, this);
+    this.pings = new OutOfOrderPingResponder(caller, this);
   }
 
   get framing(): KeeperFraming | null {
     return this.handshake.framing;
   }
 
-  get backlog(): Input | null {
+  get backlog(): InputBuffer | null {
     const { wait } = this;
     if (wait === null || this.large !== null || this.caller.phase !== 'ready') return null;
     return this.isHeld || readsAhead(wait) ? this.input : null;
@@ -231,7 +231,7 @@ export class FrameReader implements HeldInput, WaitingInput {
     at: number,
     to: number,
     length: number,
-  ): Wait | null {
+  ): ConnectionWait | null {
     const { caller, gate } = this;
     // The handshake has no opcode, and a request without one is refused when it is handled.
     const opcode = caller.phase === 'ready' && at + 4 <= to ? view.getInt32(at) : null;
@@ -241,7 +241,7 @@ export class FrameReader implements HeldInput, WaitingInput {
     if (opcode === null) return null;
     if (length > RESTORE_BYTES_MIN && this.waitsToRestore(opcode, length)) return 'watch-restore';
     if (length > SCREENED_BYTES_MIN) {
-      this.screen ??= new WriteScreen(caller);
+      this.screen ??= new WritePrecheck(caller);
       const wait = this.screen.waitOf(bytes, view, at, to);
       if (wait !== null) return wait;
     }
@@ -256,7 +256,7 @@ export class FrameReader implements HeldInput, WaitingInput {
     return stallOfUnconfirmed(this.caller, view.getInt32(end - 4));
   }
 
-  private beginWait(wait: Wait): void {
+  private beginWait(wait: ConnectionWait): void {
     if (this.wait !== 'shutdown') this.wait = wait;
     if (wait === 'turn') this.caller.markDirty();
   }
@@ -315,7 +315,7 @@ export class FrameReader implements HeldInput, WaitingInput {
     }
   }
 
-  private mayReadAhead(wait: Wait): boolean {
+  private mayReadAhead(wait: ConnectionWait): boolean {
     const { length } = this.input;
     if (this.gate?.isHolding === true)
       return this.gate.mayReadAhead(length, this.heldBytes) && wait !== 'shutdown';

@@ -39,7 +39,7 @@ const allowances = new WeakMap<State, Map<Remedy, { sinceMs: number; usedBytes: 
 export function exceedsMemory(caller: Caller, opcode: number, body: Reader): boolean {
   if (!takesMemory(opcode, body)) return false;
   const { state, limits, counters, refusals } = caller.context;
-  const growth = new Growth(caller, body);
+  const growth = new MemoryGrowthEstimate(caller, body);
   growth.measure(opcode);
   const isAclLimit = !state.isFull && state.acls.bytesUsed >= limits.memory.aclBytes;
   const bytes = isAclLimit ? growth.aclBytes : growth.aclBytes + growth.znodeBytes;
@@ -68,7 +68,7 @@ function takeAllowance(
 }
 
 /** The most memory that one write adds if it succeeds. */
-class Growth {
+class MemoryGrowthEstimate {
   /** Negative if a multi deletes more than it adds. */
   znodeBytes = 0;
   aclBytes = 0;

@@ -7,10 +7,10 @@ import { setWatches } from './watch-restore.ts';
 export type Handler = (caller: Caller, reader: Reader, xid: number, opcode: number) => void;
 
 /** Writes the body of a reply to `caller.replies.writer` and returns the reply's error code. */
-export type Query = (caller: Caller, reader: Reader, opcode: number) => number;
+export type ReadHandler = (caller: Caller, reader: Reader, opcode: number) => number;
 
 /** The handler that frames the result of `query` as a reply. */
-export function replyWith(query: Query): Handler {
+export function replyWith(query: ReadHandler): Handler {
   return (caller, reader, xid, opcode) => {
     caller.replies.begin();
     const code = runQuery(query, caller, reader, opcode);
@@ -38,7 +38,7 @@ export function unimplemented(caller: Caller, _reader: Reader, xid: number): voi
   caller.leave();
 }
 
-function runQuery(query: Query, caller: Caller, reader: Reader, opcode: number): number {
+function runQuery(query: ReadHandler, caller: Caller, reader: Reader, opcode: number): number {
   try {
     return query(caller, reader, opcode);
   } catch (error) {

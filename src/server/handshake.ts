@@ -4,7 +4,7 @@ import type { Work } from '../io/slices.ts';
 import { shouldFailOver } from '../liveness/leaderless.ts';
 import { Op } from '../protocol/constants.ts';
 import { isLoopbackHost } from '../protocol/server-line.ts';
-import type { Attachment } from '../replica/sessions/attachment.ts';
+import type { SessionAttachment } from '../replica/sessions/attachment.ts';
 import { mayBeRestored } from '../state/ensemble-commands.ts';
 import type { Caller, SessionInfo } from './caller.ts';
 import { KeeperFraming, uncountedHandshakeBytes } from './keeper/framing.ts';
@@ -23,7 +23,7 @@ const AHEAD =
 const LISTED_CHARS_PER_UNIT = 16;
 
 /** A reply that grows with the clients, in short pieces. Anything may change between two pieces. */
-export type Listing = Generator<string, void, void>;
+export type WordResponse = Generator<string, void, void>;
 
 /** `PortServices.fourLetterWord`, bound to one connection. */
 export type WordHandler<T = string> = (word: string, traceMask?: bigint) => T | null | undefined;
@@ -42,11 +42,11 @@ export function readWord<T>(
 }
 
 /** ConnectRequest and ConnectResponse of one connection (see ZooKeeper's zookeeper.jute). */
-export class Handshake {
+export class ConnectHandshake {
   /** Null unless the client has used one of Keeper's handshakes. */
   framing: KeeperFraming | null = null;
   private readonly caller: Caller;
-  private readonly answerWord: WordHandler<string | Listing>;
+  private readonly answerWord: WordHandler<string | WordResponse>;
   private password: Uint8Array = NO_PASSWORD;
   /** Clients before 3.4 leave the read-only byte out, and get a response without it. */
   private readOnlyByte = false;
@@ -54,12 +54,12 @@ export class Handshake {
   private askedMs = 0;
   /** An operator request is being answered; further input is ignored. */
   isOperator = false;
-  /** The same for a `Listing`. */
+  /** The same for a `WordResponse`. */
   isListing = false;
   /** Null unless the client has asked for a session that needs a leader. */
   private timeoutMs: number | null = null;
 
-  constructor(caller: Caller, answerWord: WordHandler<string | Listing>) {
+  constructor(caller: Caller, answerWord: WordHandler<string | WordResponse>) {
     this.answerWord = answerWord;
     this.caller = caller;
   }
@@ -103,7 +103,7 @@ export class Handshake {
   }
 
   /** After a close the replica may have stopped, so the listing must not read its state again. */
-  private *sendListing(listing: Listing): Work {
+  private *sendListing(listing: WordResponse): Work {
     const { caller } = this;
     while (caller.phase === 'greeting') {
       const { done, value: text } = listing.next();
@@ -213,7 +213,7 @@ export class Handshake {
   }
 
   /** Sends the client its session, or reports that it has expired. */
-  answer(attachment: Attachment | null): void {
+  answer(attachment: SessionAttachment | null): void {
     const { caller } = this;
     if (attachment?.generation === 1) {
       caller.lastOpcode = Op.createSession;

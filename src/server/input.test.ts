@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Input } from './input.ts';
+import { InputBuffer } from './input.ts';
 
 describe('unhandled input', () => {
   it('stays in order across appends and reads', () => {
@@ -10,7 +10,7 @@ describe('unhandled input', () => {
     );
     fc.assert(
       fc.property(fc.array(step, { maxLength: 50 }), (steps) => {
-        const input = new Input();
+        const input = new InputBuffer();
         let model: number[] = [];
         for (const [bytes, share] of steps) {
           input.append(bytes, 0, bytes.length, 0);
@@ -25,7 +25,7 @@ describe('unhandled input', () => {
   });
 
   it('allocates the whole frame at once when its length is known', () => {
-    const input = new Input();
+    const input = new InputBuffer();
     input.append(new Uint8Array(10), 0, 10, 1_000_004);
     const buffer = input.bytes;
     for (let i = 0; i < 999; i++) input.append(new Uint8Array(1000), 0, 1000, 1_000_004);
@@ -33,7 +33,7 @@ describe('unhandled input', () => {
   });
 
   it('reuses a small buffer, but never one that is in use', () => {
-    const [first, second, third] = [new Input(), new Input(), new Input()];
+    const [first, second, third] = [new InputBuffer(), new InputBuffer(), new InputBuffer()];
     first.append(new Uint8Array(500), 0, 500, 0);
     const { bytes } = first;
     first.consume(first.to);
@@ -43,7 +43,7 @@ describe('unhandled input', () => {
   });
 
   it('holds no memory when it is empty', () => {
-    const input = new Input();
+    const input = new InputBuffer();
     input.append(new Uint8Array(5000), 0, 5000, 0);
     input.consume(input.to);
     expect(input.bytes.length).toBe(0);

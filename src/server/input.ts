@@ -2,7 +2,7 @@ import { POOLED_BYTES_MIN, writeBuffers } from '../base/buffer-pool.ts';
 import { Writer } from '../base/writer.ts';
 
 /** A connection's unhandled input: a partial frame, or frames that are paused. */
-export class Input {
+export class InputBuffer {
   private buffer = EMPTY;
   from = 0;
   to = 0;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
 import { Err, Op, Perm } from '../protocol/constants.ts';
-import { ChildLists } from './child-lists.ts';
+import { ChildListCache } from './child-lists.ts';
 import {
   create,
   family,
@@ -96,7 +96,7 @@ it('the list cache forgets a row that another znode has moved into', () => {
   const before = ['/a', '/a/x', '/gap', '/b'].map((path) => create(path));
   const server = serverAfter(...before, remove('/gap'), create('/b/y'));
   const { tree } = server.state;
-  const lists = new ChildLists(tree);
+  const lists = new ChildListCache(tree);
   const row = rowOf(server, '/a');
   // As if one multi had created both children.
   tree.setPzxid(row, tree.pzxid(rowOf(server, '/b')));
@@ -113,7 +113,7 @@ it('the list cache stays within its size, and keeps the lists in use', () => {
     ...paths.flatMap((path) => family(path, 10, path === '/huge' ? 500 : 96)),
   );
   const rows = paths.map((path) => rowOf(server, path));
-  const lists = new ChildLists(server.state.tree, 2_500);
+  const lists = new ChildListCache(server.state.tree, 2_500);
   for (const row of rows) {
     lists.encode(row);
     lists.find(rowOf(server, '/a'));

@@ -8,22 +8,22 @@ import {
   TRAITS,
   type WriteName,
 } from '../protocol/traits.ts';
-import { type Access, accessOf } from '../security/access.ts';
+import { type AccessRequirement, accessOf } from '../security/access.ts';
 import { authenticate, whoAmI } from './auth-requests.ts';
 import { serveBackup } from './backup.ts';
 import { adjustSubscription, subscribe } from './change-requests.ts';
 import { readExact } from './exact-requests.ts';
 import { type Handler, ping, replyWith, restoreWatches, unimplemented } from './handlers.ts';
 import { keeperRead } from './keeper/reads.ts';
-import { checkPolicy, getPolicy } from './policy/requests.ts';
+import { serveCheckPolicy, serveGetPolicy } from './policy/requests.ts';
 import { multiRead, readPath, readWatchable } from './reads.ts';
 import { receiveSaslToken } from './sasl-exchange.ts';
 import { addWatch, checkWatches, removeWatches } from './watch-requests.ts';
 import { submitExtension, submitWrite } from './writes.ts';
 
-export interface Operation {
+export interface OpcodeEntry {
   readonly kind: OperationKind;
-  readonly access: Access;
+  readonly access: AccessRequirement;
   readonly handler: Handler;
 }
 
@@ -71,25 +71,25 @@ function handlerOf(name: RequestName): Handler {
   };
 }
 
-function own(name: string, handler: Handler): Operation {
+function own(name: string, handler: Handler): OpcodeEntry {
   return { kind: 'local', access: accessOf('extension', name), handler };
 }
 
 /** Quoll's own requests that have no row in `TRAITS`. */
-const OWN: ReadonlyMap<number, Operation> = new Map([
+const OWN: ReadonlyMap<number, OpcodeEntry> = new Map([
   [OP_BACKUP, own('backup', serveBackup)],
-  [OP_GET_POLICY, own('policy', getPolicy)],
-  [OP_CHECK_POLICY, own('policy', checkPolicy)],
+  [OP_GET_POLICY, own('policy', serveGetPolicy)],
+  [OP_CHECK_POLICY, own('policy', serveCheckPolicy)],
   [OP_SUBSCRIBE, own('changes', subscribe)],
   [OP_ADJUST_SUBSCRIPTION, own('changes', replyWith(adjustSubscription))],
 ]);
-const UNKNOWN: Operation = { kind: 'local', access: 'denied', handler: unimplemented };
+const UNKNOWN: OpcodeEntry = { kind: 'local', access: 'denied', handler: unimplemented };
 
 const OPCODE_MIN = Math.min(...Object.values(Op));
 const OPCODE_MAX = Math.max(...Object.values(Op));
 
 /** A dense array, because every request looks its opcode up. */
-const BY_OPCODE: Operation[] = Array.from({ length: OPCODE_MAX - OPCODE_MIN + 1 }, () => UNKNOWN);
+const BY_OPCODE: OpcodeEntry[] = Array.from({ length: OPCODE_MAX - OPCODE_MIN + 1 }, () => UNKNOWN);
 for (const name of Object.keys(TRAITS) as RequestName[]) {
   const { kind, access } = TRAITS[name];
   BY_OPCODE[Op[name] - OPCODE_MIN] = { kind, access, handler: handlerOf(name) };
@@ -98,12 +98,12 @@ for (const [opcode, operation] of OWN) {
   if (opcode <= OPCODE_MAX) BY_OPCODE[opcode - OPCODE_MIN] = operation;
 }
 
-export function operationOf(opcode: number): Operation {
+export function operationOf(opcode: number): OpcodeEntry {
   if (opcode < OPCODE_MIN || opcode > OPCODE_MAX) return OWN.get(opcode) ?? UNKNOWN;
-  return BY_OPCODE[opcode - OPCODE_MIN] as Operation;
+  return BY_OPCODE[opcode - OPCODE_MIN] as OpcodeEntry;
 }
 
 /** True for the operations that a read-only server rejects, as ZooKeeper's does. */
-export function needsLeader({ kind }: Operation): boolean {
+export function needsLeader({ kind }: OpcodeEntry): boolean {
   return kind === 'write' || kind === 'sync' || kind === 'internal';
 }

@@ -3,17 +3,17 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OUTPUT_PART_BYTES } from '../base/limits.ts';
 import { InstantPeer } from '../io/memory/instant-network.ts';
-import { Output } from './output.ts';
+import { OutputQueue } from './output.ts';
 import { OutputPool } from './output-pool.ts';
 
 const MIB = 1_048_576;
 
-function outputOf(pool: OutputPool): { output: Output; peer: InstantPeer } {
+function outputOf(pool: OutputPool): { output: OutputQueue; peer: InstantPeer } {
   const peer = new InstantPeer('127.0.0.1');
-  return { output: new Output(pool, peer.stream), peer };
+  return { output: new OutputQueue(pool, peer.stream), peer };
 }
 
-function say({ output }: { output: Output }, bytes: number): void {
+function say({ output }: { output: OutputQueue }, bytes: number): void {
   output.writer.raw(new Uint8Array(bytes));
   output.flush();
 }

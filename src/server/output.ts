@@ -8,7 +8,7 @@ import type { OutputPool } from './output-pool.ts';
  * The unsent replies of one connection. They collect in one batch while the previous batch is sent,
  * in one write or, if it is long, in several parts.
  */
-export class Output {
+export class OutputQueue {
   private readonly pool: OutputPool;
   private readonly stream: Stream;
   private gathering = new OutputBatch();
@@ -62,7 +62,9 @@ export class Output {
     this.gathering.share(this.writer.at, bytes, this.pool);
   }
 
-  /** Like `share`, for a body that has its own memory budget. No limit on unread output counts it. */
+  /**
+   * Like `share`, for a body that has its own memory budget. No limit on unread output counts it.
+   */
   shareReserved(chunks: readonly Uint8Array[], onFreed: () => void): void {
     this.gathering.shareReserved(this.writer.at, chunks, onFreed);
   }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { elapsedMs, InFlight, Pending, PendingKind } from './pending.ts';
+import { elapsedMs, InFlightRequests, PendingKind, PendingRequests } from './pending.ts';
 
 interface Model {
   kind: number;
@@ -8,7 +8,7 @@ interface Model {
   bytes: number[];
 }
 
-function headOf(pending: Pending): Model {
+function headOf(pending: PendingRequests): Model {
   const { kind, xid, detail, extra } = pending;
   const isRequest = kind === PendingKind.request;
   return { kind, xid, bytes: isRequest ? [...pending.bytes.subarray(detail, extra)] : [] };
@@ -23,7 +23,7 @@ describe('pending requests', () => {
     );
     fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
-        const pending = new Pending(new InFlight());
+        const pending = new PendingRequests(new InFlightRequests());
         const model: Model[] = [];
         steps.forEach(({ push, bytes }, i) => {
           if (push === 'write') {
@@ -50,7 +50,7 @@ describe('pending requests', () => {
   });
 
   it('reuses its buffer once it is empty, so that a long connection does not grow', () => {
-    const pending = new Pending(new InFlight());
+    const pending = new PendingRequests(new InFlightRequests());
     for (let i = 0; i < 10_000; i++) {
       pending.pushRequest(new Uint8Array(100), 0, 100, 0);
       pending.pop();
@@ -68,8 +68,11 @@ describe('the in-flight total', () => {
     });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 100 }), (steps) => {
-        const inFlight = new InFlight();
-        const held = [0, 1, 2].map(() => ({ pending: new Pending(inFlight), bytes: [0].slice(1) }));
+        const inFlight = new InFlightRequests();
+        const held = [0, 1, 2].map(() => ({
+          pending: new PendingRequests(inFlight),
+          bytes: [0].slice(1),
+        }));
         for (const { of, what, bytes } of steps) {
           const { pending, bytes: model } = held[of] as (typeof held)[0];
           if (what === 'clear') {
@@ -95,7 +98,7 @@ describe('the in-flight total', () => {
 
 describe('the time since an arrival', () => {
   it('is exact to a microsecond, also where the microseconds no longer fit 32 bits', () => {
-    const pending = new Pending(new InFlight());
+    const pending = new PendingRequests(new InFlightRequests());
     const arrivals = fc.double({ min: 0, max: 1e12, noNaN: true });
     fc.assert(
       fc.property(arrivals, fc.double({ min: 0, max: 2e6, noNaN: true }), (arrivedMs, waitMs) => {

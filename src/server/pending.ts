@@ -1,6 +1,6 @@
 import { copyBytes, viewOf } from '../base/bytes.ts';
 import { CHECKS, check } from '../base/check.ts';
-import type { Account } from './policy/accounts.ts';
+import type { TenantAccount } from './policy/accounts.ts';
 
 export const PendingKind = {
   /** Submitted; its reply comes with its outcome. */
@@ -29,7 +29,7 @@ export function elapsedMs(nowMs: number, arrivedUs: number): number {
 }
 
 /** The unanswered requests of all connections. Only numbers, so that counting is cheap. */
-export class InFlight {
+export class InFlightRequests {
   requests = 0;
   /** Bytes of the large requests among them. */
   largeBytes = 0;
@@ -39,7 +39,7 @@ export class InFlight {
  * Requests of one connection that have no reply yet, in the order they came: a ring of integers,
  * and the bytes of those that are executed later.
  */
-export class Pending {
+export class PendingRequests {
   /** At first within the 64 bytes that V8 keeps on its heap, where allocation is cheap. */
   private ring = new Int32Array(FIELDS * 2);
   private head = 0;
@@ -53,7 +53,7 @@ export class Pending {
   /** Deferred requests all run in one turn, so none is read after a costly one until it has run. */
   hasCostlyRead = false;
   /** The tenant's account, which counts these requests too; null without a policy. */
-  account: Account | null = null;
+  account: TenantAccount | null = null;
   bytes: Uint8Array = NO_BYTES;
   view: DataView = NO_VIEW;
   private bytesFrom = 0;
@@ -61,10 +61,10 @@ export class Pending {
   private popped = 0;
   /** For each large request: its sequence number on this connection, and its size. */
   private readonly large: number[] = [];
-  private readonly inFlight: InFlight;
+  private readonly inFlight: InFlightRequests;
 
   /** Everything here is counted in `inFlight`, too. */
-  constructor(inFlight: InFlight) {
+  constructor(inFlight: InFlightRequests) {
     this.inFlight = inFlight;
   }
 

@@ -1,5 +1,5 @@
 import { check } from '../base/check.ts';
-import { checkWatches } from '../replica/watches/watches.checks.ts';
+import { checkWatchInvariants } from '../replica/watches/watches.checks.ts';
 import type { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
 import { FIELDS, PendingKind } from './pending.ts';
@@ -17,7 +17,7 @@ export function checkPort(context: ServerContext, hasDropped: boolean): void {
     checkPending(connection);
     checkWaits(connection, connection['frames']);
   }
-  checkWatches(context.replica.watches);
+  checkWatchInvariants(context.replica.watches);
   if (hasDropped) return;
   const requests = connections.reduce((sum, { pending }) => sum + pending.count, 0);
   check(context.inFlight.requests === requests, 'the server counts all pending requests');

@@ -4,7 +4,7 @@ import { type LogFields, silentLogger } from '../io/logger.ts';
 import { Op } from '../protocol/constants.ts';
 import type { ServerLimits } from './context.ts';
 import { OutputPool } from './output-pool.ts';
-import { Refusals } from './refusals.ts';
+import { RejectedClientLogger } from './refusals.ts';
 import { connectRequest, createBody, pathBody, request } from './server.test-helper.ts';
 import { TestServer } from './test-server.test-helper.ts';
 
@@ -13,7 +13,7 @@ function talkative(limits: Partial<ServerLimits> = {}): { server: TestServer; sa
   const server = new TestServer(limits);
   const said: LogFields[] = [];
   const warn = (fields: LogFields, message: string): void => void said.push({ message, ...fields });
-  const refusals = new Refusals(server.clock, { ...silentLogger, warn });
+  const refusals = new RejectedClientLogger(server.clock, { ...silentLogger, warn });
   Object.assign(server.context, { refusals });
   return { server, said };
 }

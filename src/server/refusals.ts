@@ -1,6 +1,6 @@
 import type { Clock } from '../io/clock.ts';
 import type { LogFields, Logger } from '../io/logger.ts';
-import { Seldom } from '../io/seldom.ts';
+import { LogRateLimiter } from '../io/seldom.ts';
 
 /** Clients that keep reconnecting must not fill the disk with log lines. */
 const LOG_EVERY_MS = 60_000;
@@ -32,11 +32,11 @@ interface FrameLimits {
 }
 
 /** Logs rejected clients, rate-limited for each reason. */
-export class Refusals {
+export class RejectedClientLogger {
   private readonly clock: Clock;
   private readonly logger: Logger;
-  private readonly reasons = new Map<string, Seldom>();
-  private readonly clients = new Map<string, Seldom>();
+  private readonly reasons = new Map<string, LogRateLimiter>();
+  private readonly clients = new Map<string, LogRateLimiter>();
   private clientsSinceMs = 0;
 
   constructor(clock: Clock, logger: Logger) {
@@ -50,7 +50,7 @@ export class Refusals {
     const key = this.reasons.size < REASONS_MAX || this.reasons.has(own) ? own : message;
     let reason = this.reasons.get(key);
     if (reason === undefined) {
-      reason = new Seldom(this.clock, LOG_EVERY_MS);
+      reason = new LogRateLimiter(this.clock, LOG_EVERY_MS);
       this.reasons.set(key, reason);
     }
     const unsaid = reason.ask();
@@ -68,7 +68,7 @@ export class Refusals {
       if (clients.size >= CLIENTS_MAX && clock.monotonicMs() - this.clientsSinceMs >= LOG_EVERY_MS)
         clients.clear();
       if (clients.size === 0) this.clientsSinceMs = clock.monotonicMs();
-      if (clients.size < CLIENTS_MAX) clients.set(key, new Seldom(clock, LOG_EVERY_MS));
+      if (clients.size < CLIENTS_MAX) clients.set(key, new LogRateLimiter(clock, LOG_EVERY_MS));
     }
     const unsaid = clients.get(key)?.ask();
     if (unsaid === undefined) this.log(message, from, fields, subject);

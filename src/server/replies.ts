@@ -4,15 +4,15 @@ import type { Histogram } from '../base/summary.ts';
 import type { Writer } from '../base/writer.ts';
 import { XID_CHANGES } from '../protocol/changes.ts';
 import { Err, Op, STATE_SYNC_CONNECTED, Xid } from '../protocol/constants.ts';
-import type { Outcome } from '../state/outcome.ts';
+import type { ApplyOutcome } from '../state/outcome.ts';
 import type { BodyWriter } from '../state/query.ts';
 import type { Row } from '../state/tree/layout.ts';
 import type { KeeperFraming } from './keeper/framing.ts';
-import type { Output } from './output.ts';
+import type { OutputQueue } from './output.ts';
 import { elapsedUs } from './pending.ts';
 import type { Sender } from './send-queue.ts';
 import type { Services } from './services.ts';
-import { Traffic } from './stats.ts';
+import { TrafficStats } from './stats.ts';
 
 /** Bytes of length, xid, zxid and err ahead of a reply's body. */
 const GUARD_REFUSED = 'guard refused: too many guards; "quoll status" lists them';
@@ -28,9 +28,9 @@ const SHARED_BYTES_MIN = 16_384;
 /** What change streams may buffer for a connection when the server has much unread output. */
 const SCARCE_PAGE_BYTES = 16_384;
 
-export type WriteReply = Pick<Outcome, 'opcode' | 'zxid' | 'error' | 'body'>;
+export type WriteReply = Pick<ApplyOutcome, 'opcode' | 'zxid' | 'error' | 'body'>;
 
-/** What `Replies` needs of its connection. */
+/** What `ReplyWriter` needs of its connection. */
 export interface ReplyOwner extends Sender {
   readonly context: Services;
   readonly remoteAddress: string;
@@ -51,9 +51,9 @@ export interface ReplyOwner extends Sender {
 }
 
 /** The reply stage: encodes a connection's replies and watch events and keeps their statistics. */
-export class Replies implements BodyWriter {
-  readonly output: Output;
-  readonly traffic: Traffic = new Traffic();
+export class ReplyWriter implements BodyWriter {
+  readonly output: OutputQueue;
+  readonly traffic: TrafficStats = new TrafficStats();
   lastXid = -1;
   lastZxid = -1;
   lastReplyMs = 0;
@@ -74,7 +74,7 @@ export class Replies implements BodyWriter {
   private equalWrites = 0;
   private equalWritesUs = 0;
 
-  constructor(owner: ReplyOwner, output: Output) {
+  constructor(owner: ReplyOwner, output: OutputQueue) {
     this.owner = owner;
     this.output = output;
   }

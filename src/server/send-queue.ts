@@ -1,5 +1,5 @@
 import { BULK_BYTES_PER_TURN, PROMPT_REPLY_BYTES_MAX } from '../base/limits.ts';
-import type { Flushable, Turn } from '../replica/turn.ts';
+import type { EventLoopTurn, Flushable } from '../replica/turn.ts';
 
 /** A socket write takes about as long as sending this many bytes more. */
 export const WRITE_COST_BYTES = 16_384;
@@ -21,7 +21,7 @@ export interface Sender {
  * that requests are read in between. The order within a connection never changes.
  */
 export class SendQueue implements Flushable {
-  private readonly turn: Turn;
+  private readonly turn: EventLoopTurn;
   private prompt: Sender[] = [];
   private spare: Sender[] = [];
   private readonly bulk: Sender[] = [];
@@ -29,7 +29,7 @@ export class SendQueue implements Flushable {
   private creditBytes = 0;
   private isScheduled = false;
 
-  constructor(turn: Turn) {
+  constructor(turn: EventLoopTurn) {
     this.turn = turn;
   }
 

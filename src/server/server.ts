@@ -3,7 +3,7 @@ import { ChurnMap } from '../base/churn-map.ts';
 import type { Stream } from '../io/network.ts';
 import { SCHEDULE } from '../io/schedule.ts';
 import { startTask } from '../io/scheduler.ts';
-import { WorkQueue } from '../io/slices.ts';
+import { SlicedWorkQueue } from '../io/slices.ts';
 import { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
 import { followPolicy } from './policy/revocation.ts';
@@ -34,9 +34,9 @@ export class ClientPort {
   private readonly context: ServerContext;
   private readonly perAddress = new ChurnMap<number>();
   /** Dropped connections. They count against `maxCnxns` until they are closed. */
-  private readonly closing: WorkQueue;
+  private readonly closing: SlicedWorkQueue;
   /** The connections whose clients have closed their output. */
-  private readonly endings: WorkQueue;
+  private readonly endings: SlicedWorkQueue;
   /** The last address to overtake the others, which one that holds most connections has done. */
   private busiest = '';
   private stopSweep: () => void = () => {};
@@ -44,8 +44,8 @@ export class ClientPort {
 
   constructor(context: ServerContext) {
     this.context = context;
-    this.closing = new WorkQueue(context.replica.slices);
-    this.endings = new WorkQueue(context.replica.slices);
+    this.closing = new SlicedWorkQueue(context.replica.slices);
+    this.endings = new SlicedWorkQueue(context.replica.slices);
     context.replica.watches.limitBacklog(context.limits.memory.waitingEventBytes);
     followPolicy(context);
   }
@@ -55,7 +55,7 @@ export class ClientPort {
     this.stopSweep = startTask(clock, 'clientTimeouts', (stalledMs) => {
       if (CHECKS) checkPort(this.context, this.closing.size > 0);
       this.context.policyMonitor.record.tick(this.context.connections);
-      this.context.accounts.brakes.measure();
+      this.context.accounts.throttles.measure();
       // After a local stall, the clients' requests are still in the sockets.
       if (stalledMs > 0) return;
       this.sweepHandshakes();

@@ -3,9 +3,9 @@ import type { MemoryBudget } from '../base/memory-budget.ts';
 import type { Reader } from '../base/reader.ts';
 import type { Subscriptions } from '../history/subscriptions.ts';
 import type { Secrets } from '../io/secrets.ts';
-import type { WorkQueue } from '../io/slices.ts';
+import type { SlicedWorkQueue } from '../io/slices.ts';
 import type { Isolation } from '../liveness/leaderless.ts';
-import type { PolicySurvey } from '../protocol/policy.ts';
+import type { PolicyPoll } from '../protocol/policy.ts';
 import type { EnsembleUse, UseDetail } from '../protocol/use.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
@@ -13,18 +13,18 @@ import type { Policy } from '../state/policy/policy.ts';
 import type { State } from '../state/state.ts';
 import type { AuditLog } from './audit/audit-log.ts';
 import type { Authenticator } from './auth.ts';
-import type { ChildLists } from './child-lists.ts';
+import type { ChildListCache } from './child-lists.ts';
 import type { ConnectionThrottle } from './connection-throttle.ts';
-import type { LargeReads } from './keeper/large-reads.ts';
+import type { LargeReadScheduler } from './keeper/large-reads.ts';
 import type { OperatorHandler } from './operator-request.ts';
 import type { OutputPool } from './output-pool.ts';
-import type { InFlight } from './pending.ts';
-import type { Accounts } from './policy/accounts.ts';
+import type { InFlightRequests } from './pending.ts';
+import type { TenantAccounts } from './policy/accounts.ts';
 import type { PolicyMonitor } from './policy/monitor.ts';
-import type { Refusals } from './refusals.ts';
+import type { RejectedClientLogger } from './refusals.ts';
 import type { SendQueue } from './send-queue.ts';
 import type { ServiceState } from './service/state.ts';
-import type { Counters, Traffic } from './stats.ts';
+import type { ServerCounters, TrafficStats } from './stats.ts';
 
 /** What a server is configured to allow. */
 export interface ServerLimits {
@@ -78,23 +78,23 @@ export interface Services {
   readonly secrets: Secrets;
   readonly pool: OutputPool;
   readonly sendQueue: SendQueue;
-  readonly childLists: ChildLists;
-  readonly largeReads: LargeReads;
+  readonly childLists: ChildListCache;
+  readonly largeReads: LargeReadScheduler;
   /** The large setWatches requests that wait for a slice. */
-  readonly restores: WorkQueue;
-  readonly traffic: Traffic;
-  readonly counters: Counters;
-  readonly inFlight: InFlight;
+  readonly restores: SlicedWorkQueue;
+  readonly traffic: TrafficStats;
+  readonly counters: ServerCounters;
+  readonly inFlight: InFlightRequests;
   readonly throttle: ConnectionThrottle;
-  readonly refusals: Refusals;
+  readonly refusals: RejectedClientLogger;
   readonly policyMonitor: PolicyMonitor;
-  readonly accounts: Accounts;
+  readonly accounts: TenantAccounts;
   /** Set while requests are sampled. It must not move the reader, which is at the body. */
   onRequest?: ((opcode: number, reader: Reader, caller: object) => void) | null;
   /** What a policy would do to the clients of all servers. Set when the client port opens. */
-  surveyPolicy?: ((policy: Policy) => Promise<PolicySurvey>) | null;
-  /** The record of use of all servers. Set with `surveyPolicy`. */
-  surveyUse?: ((detail: UseDetail) => Promise<EnsembleUse>) | null;
+  pollPolicy?: ((policy: Policy) => Promise<PolicyPoll>) | null;
+  /** The record of use of all servers. Set with `pollPolicy`. */
+  pollUse?: ((detail: UseDetail) => Promise<EnsembleUse>) | null;
   /** False while writes can't be made durable (disk full): they are refused, reads go on. */
   writable(): boolean;
   /** False once even the disk reserve is exhausted, so new connections get no session. */

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Activity } from '../admin/activity/activity.ts';
+import { EnsembleActivity } from '../admin/activity/activity.ts';
 import { ascii, received, wordServer } from '../admin/four-letter/words.test-helper.ts';
 import { memoryBudget } from '../base/memory-budget.ts';
 import { silentLogger } from '../io/logger.ts';
@@ -10,7 +10,7 @@ import { encodePolicy } from '../protocol/policy.ts';
 import { WatchMode } from '../replica/watches/watcher.ts';
 import { Policy, type Tenant } from '../state/policy/policy.ts';
 import type { Connection } from './connection.ts';
-import type { Listing } from './handshake.ts';
+import type { WordResponse } from './handshake.ts';
 import { encoded } from './keeper/keeper.test-helper.ts';
 import { create, get, set, times } from './large-replies.test-helper.ts';
 import { A, auth, B, READ, Shared, TIMEOUT_MS, watch } from './policy/shared.test-helper.ts';
@@ -450,7 +450,7 @@ it('the preview of a policy looks for lost watches in slices', async () => {
   const options = { context, questions: null, gossip: () => null, logger: silentLogger };
   const tenants = [{ name: 'b', members: [`ip:${B}`] }];
   const document = encodePolicy({ tenants, paths: { '/b': { access: { b: 'cdrwa' } } } });
-  const survey = new Activity(options).check(new Policy(0, document));
+  const survey = new EnsembleActivity(options).check(new Policy(0, document));
   expect(replica.slices.isIdle).toBe(false);
   expect(finishInSlices(server)).toBeGreaterThan(2);
   expect((await survey).impacts).toMatchObject([{ clients: [{ uses: '/b/x' }] }]);
@@ -459,7 +459,7 @@ it('the preview of a policy looks for lost watches in slices', async () => {
 it('a listing reads nothing more once its connection is closed', () => {
   const server = new TestServer();
   let pieces = 0;
-  function* fourLetterWord(): Listing {
+  function* fourLetterWord(): WordResponse {
     for (;;) yield `${++pieces}\n`;
   }
   Object.assign(server.context, { fourLetterWord });

@@ -3,7 +3,7 @@ import { Histogram, LATENCY_RESOLUTION_MS, Summary } from '../base/summary.ts';
 import { OperationCounts } from './operation-counts.ts';
 
 /** The traffic of one connection or the whole server. Only numbers, so that counting is cheap. */
-export class Traffic {
+export class TrafficStats {
   packetsReceived = 0;
   packetsSent = 0;
   latencyMsMin = 0;
@@ -37,7 +37,7 @@ export class Traffic {
 }
 
 /** What the whole server counts beyond its traffic; `metrics/series.ts` has the names. */
-export class Counters {
+export class ServerCounters {
   connectionsAccepted = 0;
   connectionsRejected = 0;
   /** Ended by the client or the network, not by the server. */

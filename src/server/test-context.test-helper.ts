@@ -1,24 +1,24 @@
 import type { ConnectionThrottleLimits } from '../base/limits.ts';
 import { memoryBudget } from '../base/memory-budget.ts';
-import { History } from '../history/history.ts';
+import { ChangeBuffer } from '../history/history.ts';
 import { Subscriptions } from '../history/subscriptions.ts';
 import { silentLogger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
-import { WorkQueue } from '../io/slices.ts';
+import { SlicedWorkQueue } from '../io/slices.ts';
 import type { Replica } from '../replica/replica.ts';
 import { Authenticator } from './auth.ts';
-import { ChildLists } from './child-lists.ts';
+import { ChildListCache } from './child-lists.ts';
 import { ConnectionThrottle } from './connection-throttle.ts';
 import type { ServerContext, ServerLimits } from './context.ts';
-import { LargeReads } from './keeper/large-reads.ts';
+import { LargeReadScheduler } from './keeper/large-reads.ts';
 import { OutputPool } from './output-pool.ts';
-import { InFlight } from './pending.ts';
-import { Accounts } from './policy/accounts.ts';
+import { InFlightRequests } from './pending.ts';
+import { TenantAccounts } from './policy/accounts.ts';
 import { PolicyMonitor } from './policy/monitor.ts';
-import { Refusals } from './refusals.ts';
+import { RejectedClientLogger } from './refusals.ts';
 import { SendQueue } from './send-queue.ts';
 import { HEALTHY, serviceState } from './service/state.ts';
-import { Counters, Traffic } from './stats.ts';
+import { ServerCounters, TrafficStats } from './stats.ts';
 
 export const THROTTLE_OFF: ConnectionThrottleLimits = {
   tokens: 0,
@@ -34,7 +34,7 @@ export const THROTTLE_OFF: ConnectionThrottleLimits = {
 };
 
 function observed({ state, clock, turn }: Replica): Subscriptions {
-  const history = new History(state, 65_536);
+  const history = new ChangeBuffer(state, 65_536);
   state.observe(history);
   return new Subscriptions(history, clock, turn);
 }
@@ -48,7 +48,7 @@ export function createServerContext(
   const superDigest = 'super:xQJmxLMiHGwaqBvst5y6rkB6HQs=';
   const localToken = 'a token';
   const auth = { digestEnabled: true, digestAlgorithm: 'SHA1', superDigest, localToken };
-  const refusals = new Refusals(replica.clock, silentLogger);
+  const refusals = new RejectedClientLogger(replica.clock, silentLogger);
   return {
     replica,
     state: replica.state,
@@ -77,18 +77,18 @@ export function createServerContext(
     audit: null,
     subscriptions: observed(replica),
     sendQueue: new SendQueue(replica.turn),
-    childLists: new ChildLists(replica.state.tree),
-    restores: new WorkQueue(replica.slices),
-    largeReads: new LargeReads(replica, limits.memory ?? memoryBudget()),
+    childLists: new ChildListCache(replica.state.tree),
+    restores: new SlicedWorkQueue(replica.slices),
+    largeReads: new LargeReadScheduler(replica, limits.memory ?? memoryBudget()),
     pool: new OutputPool(),
-    traffic: new Traffic(),
-    counters: new Counters(),
+    traffic: new TrafficStats(),
+    counters: new ServerCounters(),
     connections: new Set(),
-    inFlight: new InFlight(),
+    inFlight: new InFlightRequests(),
     throttle: new ConnectionThrottle(THROTTLE_OFF, 0, () => 1),
     refusals,
     policyMonitor: new PolicyMonitor(refusals, replica.clock),
-    accounts: new Accounts(replica, 2_000),
+    accounts: new TenantAccounts(replica, 2_000),
     writable: () => true,
     attachable: () => true,
     service: () => serviceState(HEALTHY),

@@ -5,10 +5,10 @@ import { NodeSecrets } from '../io/node/secrets.ts';
 import type { Isolation } from '../liveness/leaderless.ts';
 import type { Entry } from '../paxos/entry.ts';
 import { Paxos } from '../paxos/paxos.ts';
-import { loneOptions } from '../paxos/testing/lone.ts';
+import { singleNodeOptions } from '../paxos/testing/lone.ts';
 import { NO_PEERS } from '../replica/peer-port.ts';
 import { Replica, type ReplicaOptions } from '../replica/replica.ts';
-import { SessionIds } from '../replica/sessions/session-ids.ts';
+import { SessionIdGenerator } from '../replica/sessions/session-ids.ts';
 import { CommandFlag } from '../state/command.ts';
 import { State } from '../state/state.ts';
 import type { AuditLog } from './audit/audit-log.ts';
@@ -86,13 +86,13 @@ export class TestServer {
     this.replica = new Replica({
       state: this.state,
       serverId: 1,
-      paxos: new Paxos(loneOptions(chain)),
+      paxos: new Paxos(singleNodeOptions(chain)),
       store: this.log,
       peers: NO_PEERS,
       firstNumber: 0,
       identityOf: () => undefined,
       clock: this.clock,
-      sessionIds: new SessionIds(1, this.clock.wallMs()),
+      sessionIds: new SessionIdGenerator(1, this.clock.wallMs()),
       tickTimeMs: 1_000,
       flags: CommandFlag.extendedTypes,
       ...(slowAppends === undefined ? {} : { slowAppends }),

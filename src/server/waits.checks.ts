@@ -4,12 +4,12 @@ import type { FrameReader } from './frames.ts';
 import { PendingKind } from './pending.ts';
 import { willRelease } from './policy/gate.checks.ts';
 import type { Sender } from './send-queue.ts';
-import { readsAhead, type Wait } from './waits.ts';
+import { type ConnectionWait, readsAhead } from './waits.ts';
 
 type Waiting = Caller & Sender;
 
 /** For each state, whether the event that ends it is still to come. */
-const WILL_END: Record<Wait, (caller: Waiting, frames: FrameReader) => boolean> = {
+const WILL_END: Record<ConnectionWait, (caller: Waiting, frames: FrameReader) => boolean> = {
   shutdown: () => true,
   handshake: ({ phase }) => phase === 'opening',
   authentication: ({ sasl }) => sasl?.isBusy === true,

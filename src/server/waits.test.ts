@@ -9,7 +9,7 @@ import { createRequest, encoded } from './keeper/keeper.test-helper.ts';
 import { create, get, set } from './large-replies.test-helper.ts';
 import { A, B, READ, Shared, times, WRITE, watch } from './policy/shared.test-helper.ts';
 import { connectRequest, replies, request } from './server.test-helper.ts';
-import type { Wait } from './waits.ts';
+import type { ConnectionWait } from './waits.ts';
 
 const newest = ({ context }: Shared) => [...context.connections].at(-1) as Connection;
 
@@ -34,7 +34,7 @@ function sending(server: Shared, ...frames: Uint8Array[]): Shared {
 }
 
 /** Each leaves the newest connection in that state. */
-const CAUSES: Record<Wait, () => Shared> = {
+const CAUSES: Record<ConnectionWait, () => Shared> = {
   shutdown() {
     const server = sending(new Shared({}));
     server.port.quiesce();

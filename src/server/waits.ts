@@ -5,7 +5,7 @@
  *
  * `quoll sessions` shows these names.
  */
-export type Wait =
+export type ConnectionWait =
   | Stall
   | RequestWait
   | TenantWait
@@ -35,7 +35,9 @@ export type Stall =
 
 /** Begins only when the request, or the header of one above the size limit, has arrived. */
 type RequestWait =
-  /** A read above the size limit waits for memory. `LargeReads` wakes it when some is freed. */
+  /**
+   * A read above the size limit waits for memory. `LargeReadScheduler` wakes it when some is freed.
+   */
   | 'read-memory'
   /** Earlier watch events must be sent first. The last of them wakes it, or a timer does. */
   | 'watch-events'
@@ -48,21 +50,31 @@ type RequestWait =
 
 /** The `TenantGate` holds the request, and only the gate wakes the connection. */
 export type TenantWait =
-  /** The tenant has all its sessions. The sweep of `Accounts` admits or ends this one. */
+  /** The tenant has all its sessions. The sweep of `TenantAccounts` admits or ends this one. */
   | 'tenant-sessions'
-  /** The tenant's reads or writes per second are used up. The timer of the `RateQueue` wakes it. */
+  /**
+   * The tenant's reads or writes per second are used up. The timer of the `RateLimitQueue` wakes
+   * it.
+   */
   | 'tenant-rate'
-  /** The tenant has had its share of this turn. Its `TurnQueue` wakes it in a later one. */
+  /** The tenant has had its share of this turn. Its `FairShareQueue` wakes it in a later one. */
   | 'tenant-turn'
-  /** The write would grow a subtree beyond `slowFrom`. The timer of the `Brake` wakes it. */
+  /**
+   * The write would grow a subtree beyond `slowFrom`. The timer of the `GrowthThrottle` wakes it.
+   */
   | 'tenant-growth';
 
 /**
  * Whether the wait depends on other servers or on a disk, and so may be long. As in a `TenantWait`,
  * the stream is then read up to a bound, so that the client's pings and its close are seen.
  */
-export function readsAhead(wait: Wait): boolean {
+export function readsAhead(wait: ConnectionWait): boolean {
   return LONG_WAITS.has(wait);
 }
 
-const LONG_WAITS = new Set<Wait>(['handshake', 'leader', 'earlier-requests', 'server-limit']);
+const LONG_WAITS = new Set<ConnectionWait>([
+  'handshake',
+  'leader',
+  'earlier-requests',
+  'server-limit',
+]);

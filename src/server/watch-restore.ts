@@ -69,8 +69,8 @@ function restore(
   relativeZxid: number,
 ): void {
   const { state, replica } = caller.context;
-  const isLasting = list === 'persistent' || list === 'recursive';
-  if (!isLasting && caller.tenant?.may(SEE, bytes, from, to) !== false) {
+  const isPersistent = list === 'persistent' || list === 'recursive';
+  if (!isPersistent && caller.tenant?.may(SEE, bytes, from, to) !== false) {
     const row = state.find(bytes, from, to);
     const type = missedEvent(caller, list, row, relativeZxid);
     if (type !== NO_EVENT) {

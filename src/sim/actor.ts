@@ -11,7 +11,7 @@ const OPEN_ACL = [{ perms: Perm.all, id: { scheme: 'world', id: 'anyone' } }];
 const READABLE = { perms: Perm.read | Perm.admin, id: { scheme: 'world', id: 'anyone' } };
 
 /** A client with one method for each operation that workloads use. */
-export class Actor {
+export class WorkloadClient {
   readonly client: SimClient;
   readonly prng: Prng;
   private values = 0;

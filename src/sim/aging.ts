@@ -1,7 +1,7 @@
 /** Starts a run as an ensemble that has served for years. */
 import { replayAll, withStorage } from '../datadir/offline.ts';
 import { encodeHardState } from '../paxos/hard-state.ts';
-import type { Cluster } from './cluster.ts';
+import type { SimCluster } from './cluster.ts';
 import { lateValues, moveNearWraps } from './near-wraps.ts';
 import type { ServerSetup, SimServer } from './server.ts';
 import type { Testbed } from './testbed.ts';
@@ -21,7 +21,7 @@ export function agedSetup(bits: number): Pick<ServerSetup, 'messageNumberBase' |
  * Forms the ensemble, stops it, and moves the slots and ballots on its disks to just below
  * `2 ** bits`. A log always begins at slot 1, so an ensemble cannot be formed at a later slot.
  */
-export async function ageDisks(testbed: Testbed, cluster: Cluster, bits: number): Promise<void> {
+export async function ageDisks(testbed: Testbed, cluster: SimCluster, bits: number): Promise<void> {
   const { servers, decided } = cluster;
   const isCurrent = ({ id, isServing }: SimServer): boolean =>
     isServing && decided.reachedBy(id) === decided.lastSlot;
@@ -41,7 +41,7 @@ export async function ageDisks(testbed: Testbed, cluster: Cluster, bits: number)
       if (end.slot !== decided.lastSlot) throw new Error('the ensemble was not idle when it aged');
       moveNearWraps(state, lateValues(bits));
       state.applied(slot);
-      await storage.beginWith({ slot, hash: end.hash, zxid: state.zxid }, state.beginImage());
+      await storage.beginWith({ slot, hash: end.hash, zxid: state.zxid }, state.beginSnapshot());
       const aged = encodeHardState({ ...hardState, promised: { ...hardState.promised, round } });
       const error = await new Promise((resolve) => storage.saveState(aged, resolve));
       if (error !== null) throw error;

@@ -1,4 +1,4 @@
-import { type Configuration, isVoter } from '../paxos/configuration.ts';
+import { type Configuration, isVoterIn } from '../paxos/configuration.ts';
 import { EntryKind } from '../paxos/entry.ts';
 import { Quorums } from '../paxos/quorum.ts';
 import { isBound } from '../state/membership.ts';
@@ -10,7 +10,10 @@ import type { DecidedLog } from './decided.ts';
  * and decide without them. They then have every decided entry, because each write quorum intersects
  * their election quorum.
  */
-export function bears(configuration: Configuration, unsound: ReadonlySet<number>): boolean {
+export function toleratesDiskLoss(
+  configuration: Configuration,
+  unsound: ReadonlySet<number>,
+): boolean {
   const { voters } = configuration.quorums;
   const sound = new Set(voters.map(({ id }) => id).filter((id) => !unsound.has(id)));
   const quorums = new Quorums(configuration.quorums);
@@ -18,7 +21,7 @@ export function bears(configuration: Configuration, unsound: ReadonlySet<number>
 }
 
 export function isMember(configuration: Configuration, id: number): boolean {
-  return isVoter(configuration, id) || configuration.observers.includes(id);
+  return isVoterIn(configuration, id) || configuration.observers.includes(id);
 }
 
 /** True while a voter that reconfig added before it started cannot vote yet. */

@@ -11,13 +11,13 @@ import { checkLocks } from './checkers/locks.ts';
 import { checkGhosts, checkPings } from './checkers/pings.ts';
 import { checkRealTime, checkSync } from './checkers/real-time.ts';
 import { checkRegisters } from './checkers/registers.ts';
-import { checkWriteReplies, ReadReplies } from './checkers/replies.ts';
+import { checkWriteReplies, ReadReplyChecker } from './checkers/replies.ts';
 import { checkSessionOrder, checkZxids } from './checkers/session-order.ts';
 import { checkSilence } from './checkers/silence.ts';
 import { checkWatches } from './checkers/watches.ts';
 import type { DecidedLog } from './decided.ts';
 import { replayed } from './evidence.ts';
-import type { History } from './history.ts';
+import type { ClientHistory } from './history.ts';
 
 /** How far a connected server may lag behind the decided log. */
 const LAG_US = 400_000;
@@ -39,9 +39,9 @@ export interface Terms {
 }
 
 /** Checks the clients' history against the decided log, and returns all violations. */
-export function check(history: History, decided: DecidedLog, terms: Terms): string[] {
+export function check(history: ClientHistory, decided: DecidedLog, terms: Terms): string[] {
   const { endUs, quietUs } = terms;
-  const reads = new ReadReplies(history);
+  const reads = new ReadReplyChecker(history);
   let last: Model | null = null;
   const visit = (model: Model): void => {
     reads.visit(model);

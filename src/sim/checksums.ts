@@ -1,10 +1,10 @@
-import { Slab } from '../base/slab.ts';
+import { SlabAllocator } from '../base/slab.ts';
 import type { Checksums } from '../io/checksums.ts';
 
 const LANES = 8;
 
 /** Allocating a buffer for each digest would cost more than computing it. */
-const digests = new Slab();
+const digests = new SlabAllocator();
 
 /**
  * The platform's CRC-32, and a cheap substitute for SHA-256. Without an attacker, the hash only has

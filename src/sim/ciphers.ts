@@ -1,12 +1,12 @@
 import { viewOf } from '../base/bytes.ts';
-import { Slab } from '../base/slab.ts';
+import { SlabAllocator } from '../base/slab.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { CIPHER_TAG_BYTES, type Ciphers } from '../io/ciphers.ts';
 
 const VEIL = 0xa5;
 
 /** Callers copy the ciphers' output soon, so it can come from a slab. */
-const passing = new Slab();
+const passing = new SlabAllocator();
 
 /**
  * A substitute for AES that is twenty times faster and not secure. Its ciphertext differs from the

@@ -1,6 +1,6 @@
 import { AddWatchMode, Err, Event, Op } from '../protocol/constants.ts';
 import type { RecordOf } from '../protocol/records.ts';
-import type { Call, History, Watch, WatchKind } from './history.ts';
+import type { Call, ClientHistory, Watch, WatchKind } from './history.ts';
 
 /** The kinds of watch that each event type triggers, as in the Java client. */
 const TOLD_BY: Readonly<Record<number, readonly WatchKind[]>> = {
@@ -12,13 +12,13 @@ const TOLD_BY: Readonly<Record<number, readonly WatchKind[]>> = {
 
 /** The watches of a client, which it sets again on each new connection. */
 export class ClientWatches {
-  private readonly history: History;
+  private readonly history: ClientHistory;
   private readonly client: string;
   private watches: Watch[] = [];
   /** Persistent watches from closed connections, to be set again. */
   private lasting: Watch[] = [];
 
-  constructor(history: History, client: string) {
+  constructor(history: ClientHistory, client: string) {
     this.history = history;
     this.client = client;
   }

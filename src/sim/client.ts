@@ -11,9 +11,9 @@ import type { RecordOf } from '../protocol/records.ts';
 import { traitsOf } from '../protocol/traits.ts';
 import { ClientWatches, watchKindOf } from './client-watches.ts';
 import { FrameBuffer } from './frame-buffer.ts';
-import { Ghost } from './ghost.ts';
-import type { Call, History } from './history.ts';
-import { ReplyOrder } from './reply-order.ts';
+import { AbandonedConnection } from './ghost.ts';
+import type { Call, ClientHistory } from './history.ts';
+import { ReplyOrderChecker } from './reply-order.ts';
 
 export interface ClientOptions {
   readonly name: string;
@@ -22,7 +22,7 @@ export interface ClientOptions {
   readonly prng: Prng;
   readonly servers: readonly Peer[];
   readonly timeoutMs: number;
-  readonly history: History;
+  readonly history: ClientHistory;
   /** Its clock is too slow, so the lock checker ignores what it holds. */
   readonly isCareless: boolean;
   /** The id of an existing session with an all-zero password, or 0 for a new session. */
@@ -53,7 +53,7 @@ interface Waiting {
 export class SimClient implements StreamHandler {
   readonly name: string;
   readonly clock: Clock;
-  readonly history: History;
+  readonly history: ClientHistory;
   session = 0n;
   private readonly options: ClientOptions;
   private readonly watches: ClientWatches;
@@ -68,7 +68,7 @@ export class SimClient implements StreamHandler {
   private isReady = false;
   private hasLeft = false;
   private input = new FrameBuffer();
-  private order = new ReplyOrder();
+  private order = new ReplyOrderChecker();
   private connection = 0;
   private waiting: Waiting[] = [];
   private pingsSentMs: number[] = [];
@@ -78,7 +78,7 @@ export class SimClient implements StreamHandler {
   private heardMs = 0;
   /** When the newest answered request was sent. The server saw the session alive after that. */
   private provenMs = Number.NEGATIVE_INFINITY;
-  private readonly ghosts = new Map<Stream, Ghost>();
+  private readonly ghosts = new Map<Stream, AbandonedConnection>();
   private wakers: (() => void)[] = [];
   private readonly eventWakers = new Map<string, () => void>();
 
@@ -183,7 +183,7 @@ export class SimClient implements StreamHandler {
     if (stream === null) return;
     const { nowUs, appliedSlotOf } = this.options;
     const slot = (): number => appliedSlotOf(host);
-    const ghost = new Ghost(stream, input, session, this.order, history, nowUs, slot);
+    const ghost = new AbandonedConnection(stream, input, session, this.order, history, nowUs, slot);
     this.ghosts.set(stream, ghost);
     // Half of the moves stay on the server, which must then close the old connection.
     this.serverIndex -= this.options.prng.pick([0, 1]);
@@ -371,7 +371,7 @@ export class SimClient implements StreamHandler {
     this.stream?.destroy();
     this.stream = null;
     this.input = new FrameBuffer();
-    this.order = new ReplyOrder();
+    this.order = new ReplyOrderChecker();
     this.pingsSentMs = [];
     this.pingsSentUs = [];
     for (const { call, done } of this.waiting.splice(0)) {

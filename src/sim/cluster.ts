@@ -1,13 +1,13 @@
 import type { Checksums } from '../io/checksums.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
-import { BehaviourLevelError, LEVEL_SUPPORTED } from '../state/ensemble.ts';
-import { ServingHistories } from './checkers/histories.ts';
+import { FeatureLevelError, LEVEL_SUPPORTED } from '../state/ensemble.ts';
+import { SplitBrainChecker } from './checkers/histories.ts';
 import { CLIENT_PORT, KEY_FILE, serverLine, serverLinesFor, simulatedConfig } from './config.ts';
 import { DecidedLog } from './decided.ts';
 import type { ServerOptions, ServerSetup, SimServer } from './server.ts';
 import type { MachineOptions, Testbed } from './testbed.ts';
 
-export interface ClusterOptions {
+export interface SimClusterOptions {
   /** The number of initial members. The last ones are the observers. */
   readonly size: number;
   readonly observers: number;
@@ -32,7 +32,7 @@ export interface ClusterOptions {
 }
 
 /** Three voters with exact clocks and honest disks. */
-const DEFAULTS: ClusterOptions = {
+const DEFAULTS: SimClusterOptions = {
   size: 3,
   observers: 0,
   spares: 0,
@@ -49,7 +49,7 @@ export interface Failure {
   readonly server: SimServer;
   readonly error: unknown;
   /** The server had never served from this disk. */
-  readonly wasBlank: boolean;
+  readonly wasEmpty: boolean;
 }
 
 /** A server that runs beside the ensemble, with the same settings but its own server lines. */
@@ -71,14 +71,14 @@ const RESTART_US = 100_000;
 const JOINED_ABOVE = 300;
 
 /** The servers of one ensemble, the supervisor that restarts them, and what they agree on. */
-export class Cluster {
+export class SimCluster {
   /** The initial members, and the spares that were started. */
   readonly servers: SimServer[];
   /** Dynamic observers. */
   readonly joined: SimServer[];
   readonly spares: SimServer[];
   readonly decided: DecidedLog = new DecidedLog();
-  readonly histories: ServingHistories = new ServingHistories();
+  readonly histories: SplitBrainChecker = new SplitBrainChecker();
   /** Processes that ended with an error that no injected fault explains. */
   readonly failures: Failure[] = [];
   /** The ids of the servers that have logged that they were rolled back. */
@@ -93,7 +93,7 @@ export class Cluster {
   leader: SimServer | null = null;
   private readonly awaiting = new Set<() => void>();
   private formed = false;
-  private readonly options: ClusterOptions;
+  private readonly options: SimClusterOptions;
   /** The lines that all servers' files share. */
   private readonly lines: readonly string[];
   private impostor: SimServer | null = null;
@@ -102,7 +102,7 @@ export class Cluster {
   private readonly serverLines = new Map<number, readonly string[]>();
   private readonly keptDown = new Set<SimServer>();
 
-  constructor(testbed: Testbed, given: Partial<ClusterOptions> = {}) {
+  constructor(testbed: Testbed, given: Partial<SimClusterOptions> = {}) {
     this.testbed = testbed;
     const options = { ...DEFAULTS, ...given };
     const { size, observers, spares, gossip } = options;
@@ -244,7 +244,7 @@ export class Cluster {
       name,
       serverLines: lines,
       hooks: { onRecovering, onDecided: ignore, onApplied: ignore, onLeader: ignore },
-      onExit: (server, error) => this.failures.push({ server, error, wasBlank: true }),
+      onExit: (server, error) => this.failures.push({ server, error, wasEmpty: true }),
     });
     this.impostor.start();
   }
@@ -285,16 +285,16 @@ export class Cluster {
 
   private exited(server: SimServer, error: unknown): void {
     if (error !== null) {
-      const failure = { server, error, wasBlank: !server.hasServed };
+      const failure = { server, error, wasEmpty: !server.hasServed };
       if (!this.mayEnd(failure)) this.failures.push(failure);
       // The error asks for an upgrade, so install the newest version.
-      if (error instanceof BehaviourLevelError) server.level = this.newestLevel;
+      if (error instanceof FeatureLevelError) server.level = this.newestLevel;
     }
     this.startLater(server);
   }
 
   /** Calls `task` once, at the next election. The result cancels that. */
-  whenSomebodyLeads(task: () => void): () => void {
+  whenLeaderExists(task: () => void): () => void {
     this.awaiting.add(task);
     return () => this.awaiting.delete(task);
   }
@@ -312,7 +312,7 @@ export class Cluster {
     return {
       onGossipFailed: (error) => {
         const server = this.servers.find((other) => other.id === id);
-        if (server !== undefined) this.failures.push({ server, error, wasBlank: false });
+        if (server !== undefined) this.failures.push({ server, error, wasEmpty: false });
       },
       onDecided: (entry) => {
         world.trace.mixBytes(entry.hash);

@@ -1,5 +1,5 @@
 import { equalBytes } from '../base/bytes.ts';
-import { type Configuration, configurationIn, isVoter } from '../paxos/configuration.ts';
+import { type Configuration, configurationIn, isVoterIn } from '../paxos/configuration.ts';
 import { type Entry, EntryKind } from '../paxos/entry.ts';
 
 /** An entry of the decided log, and the time at which the first replica learned it. */
@@ -36,7 +36,9 @@ export class DecidedLog {
     return this.entries.length + this.skippedSlots;
   }
 
-  /** The servers' disks have been aged: what was the last slot is now `slot`, with the same hash. */
+  /**
+   * The servers' disks have been aged: what was the last slot is now `slot`, with the same hash.
+   */
   skipTo(slot: number): void {
     this.skippedSlots = slot - this.entries.length;
   }
@@ -57,12 +59,12 @@ export class DecidedLog {
   /** True if the server is a voter of the latest configuration. */
   votes(server: number): boolean {
     const last = this.configurations.at(-1);
-    return last === undefined || isVoter(last, server);
+    return last === undefined || isVoterIn(last, server);
   }
 
   /** True if the server was a voter in every configuration. */
   hasAlwaysVoted(server: number): boolean {
-    return this.configurations.every((each) => isVoter(each, server));
+    return this.configurations.every((each) => isVoterIn(each, server));
   }
 
   /** The last slot that the server has applied since its last recovery. */

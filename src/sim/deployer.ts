@@ -1,9 +1,9 @@
 import type { Prng } from '../base/prng.ts';
 import { hasTransaction } from '../cluster/lineage/later-writes.ts';
-import type { World } from '../io/memory/world.ts';
+import type { SimWorld } from '../io/memory/world.ts';
 import { EntryKind } from '../paxos/entry.ts';
 import { CommandKind } from '../state/command.ts';
-import type { Cluster } from './cluster.ts';
+import type { SimCluster } from './cluster.ts';
 import { commandsOf } from './commands.ts';
 import { CLIENT_PORT } from './config.ts';
 import type { SimServer } from './server.ts';
@@ -25,8 +25,8 @@ interface Layout {
  */
 export class Deployer {
   readonly breaches: string[] = [];
-  private readonly world: World;
-  private readonly cluster: Cluster;
+  private readonly world: SimWorld;
+  private readonly cluster: SimCluster;
   private readonly prng: Prng;
   private readonly machines: readonly SimServer[];
   private target: Layout;
@@ -39,7 +39,7 @@ export class Deployer {
   private checkedSlot = 0;
   private changedSlot = 0;
 
-  constructor(world: World, cluster: Cluster) {
+  constructor(world: SimWorld, cluster: SimCluster) {
     this.world = world;
     this.cluster = cluster;
     this.prng = world.prng.fork();

@@ -1,9 +1,9 @@
 import type { Prng } from '../base/prng.ts';
-import type { Operation, Schedule } from '../io/memory/disk.ts';
+import type { DiskOperation, Schedule } from '../io/memory/disk.ts';
 import type { SimProcess } from '../io/memory/process.ts';
 
 /** The fixed cost of each operation on a healthy disk, in microseconds. */
-const BASE_US: Readonly<Record<Operation, number>> = {
+const BASE_US: Readonly<Record<DiskOperation, number>> = {
   open: 20,
   list: 20,
   makeDirectory: 20,

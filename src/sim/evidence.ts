@@ -5,7 +5,7 @@ import type { ModelOutcome } from '../state/testing/model-parts.ts';
 import { commandsOf, type LoggedCommand } from './commands.ts';
 import type { DecidedEntry } from './decided.ts';
 import { EnsembleModel } from './ensemble-model.ts';
-import type { Call, History } from './history.ts';
+import type { Call, ClientHistory } from './history.ts';
 import { lateValues, moveModelNearWraps } from './near-wraps.ts';
 
 /** A decided command, and its outcome in the reference model. */
@@ -19,7 +19,7 @@ export interface AppliedCommand extends LoggedCommand {
 
 /** The checkers' input: the clients' history and the decided log. */
 export interface Evidence {
-  readonly history: History;
+  readonly history: ClientHistory;
   readonly log: readonly AppliedCommand[];
 }
 

@@ -2,14 +2,14 @@ import { GUARD_CLIENT_SHARE, GUARDS_MAX } from '../base/limits.ts';
 import { CreateMode, Op } from '../protocol/constants.ts';
 import { GuardAction, NOW } from '../protocol/exact.ts';
 import type { MultiOp } from '../protocol/multi.ts';
-import { type Actor, createRequest, setRequest } from './actor.ts';
+import { createRequest, setRequest, type WorkloadClient } from './actor.ts';
 
 /** Below /t, so that the watches and the quota of other steps apply. */
 const TOP = '/t/x';
 const PATHS = [TOP, `${TOP}/a`, `${TOP}/a/b`, `${TOP}/c`];
 
 /** A guarded restore, which may be abandoned, or another client's use of the same subtree. */
-export async function exactStep(actor: Actor): Promise<unknown> {
+export async function exactStep(actor: WorkloadClient): Promise<unknown> {
   const { prng, client } = actor;
   const guard = (action: number): Promise<unknown> =>
     client.call(Op.guard, { path: TOP, label: prng.pick(['undo', 'undo', 'cp']), action });
@@ -37,7 +37,7 @@ export async function exactStep(actor: Actor): Promise<unknown> {
 }
 
 /** Asks for more guards than one client may hold, so that all replicas must refuse the same. */
-async function hoardGuards({ prng, client }: Actor): Promise<unknown> {
+async function hoardGuards({ prng, client }: WorkloadClient): Promise<unknown> {
   const top = `/t/hoard-${prng.below(4)}`;
   const guard = (path: string, action: number): Promise<unknown> =>
     client.call(Op.guard, { path, label: 'cp', action });
@@ -49,7 +49,7 @@ async function hoardGuards({ prng, client }: Actor): Promise<unknown> {
   return guard(top, GuardAction.release);
 }
 
-function exactWrite(actor: Actor, path: string): MultiOp {
+function exactWrite(actor: WorkloadClient, path: string): MultiOp {
   const { prng } = actor;
   const newVersion = prng.below(9);
   const aversion = prng.below(3);

@@ -1,7 +1,7 @@
-import { Slab } from '../base/slab.ts';
+import { SlabAllocator } from '../base/slab.ts';
 
 const NOTHING = new Uint8Array(0);
-const frames = new Slab();
+const frames = new SlabAllocator();
 
 /** Cuts a stream of bytes into frames. */
 export class FrameBuffer {

@@ -1,7 +1,7 @@
-import type { World } from '../io/memory/world.ts';
+import type { SimWorld } from '../io/memory/world.ts';
 import { Err } from '../protocol/constants.ts';
-import type { Actor } from './actor.ts';
-import type { Cluster } from './cluster.ts';
+import type { WorkloadClient } from './actor.ts';
+import type { SimCluster } from './cluster.ts';
 
 /** Within the smallest `jute.maxbuffer` that is drawn. */
 const VALUE = 'x'.repeat(1_500);
@@ -16,9 +16,9 @@ const FULL_MS_MAX = 40_000;
  * leader keeps changing meanwhile: each server may take over once, when it has become the best.
  */
 export async function fillAllDisks(
-  world: World,
-  cluster: Cluster,
-  filler: Actor,
+  world: SimWorld,
+  cluster: SimCluster,
+  filler: WorkloadClient,
 ): Promise<string | null> {
   const { prng } = filler;
   for (const { disk } of cluster.everyone)
@@ -39,7 +39,7 @@ export async function fillAllDisks(
   let elections = 0;
   let stopCounting = (): void => {};
   const count = (): void => {
-    stopCounting = cluster.whenSomebodyLeads(() => {
+    stopCounting = cluster.whenLeaderExists(() => {
       elections++;
       count();
     });

@@ -6,8 +6,8 @@ import { decodeRecord } from '../protocol/codec.ts';
 import { Op, Xid } from '../protocol/constants.ts';
 import { encodeRequest } from '../protocol/frames.ts';
 import type { FrameBuffer } from './frame-buffer.ts';
-import type { History } from './history.ts';
-import type { ReplyOrder } from './reply-order.ts';
+import type { ClientHistory } from './history.ts';
+import type { ReplyOrderChecker } from './reply-order.ts';
 
 /** Later than the last moment at which a server may still answer. */
 const PING_AGAIN_MS = 500;
@@ -17,12 +17,12 @@ const LEAVE_MS = 1_000;
  * A connection that a client has left without closing it, as happens behind a proxy. It keeps
  * sending pings, and records which are still answered.
  */
-export class Ghost {
+export class AbandonedConnection {
   private readonly stream: Stream;
   private readonly input: FrameBuffer;
   private readonly session: bigint;
-  private readonly order: ReplyOrder;
-  private readonly history: History;
+  private readonly order: ReplyOrderChecker;
+  private readonly history: ClientHistory;
   private readonly nowUs: () => number;
   private readonly appliedSlot: () => number;
   /** For each unanswered ping, the slot that the server had applied when it was sent. */
@@ -36,8 +36,8 @@ export class Ghost {
     stream: Stream,
     input: FrameBuffer,
     session: bigint,
-    order: ReplyOrder,
-    history: History,
+    order: ReplyOrderChecker,
+    history: ClientHistory,
     nowUs: () => number,
     appliedSlot: () => number,
   ) {

@@ -50,7 +50,7 @@ export interface Watch {
   isOver: boolean;
 }
 
-/** A reply or event. `History.arrivals` has them in the order of arrival. */
+/** A reply or event. `ClientHistory.arrivals` has them in the order of arrival. */
 export interface Arrival {
   readonly client: string;
   readonly session: bigint;
@@ -84,7 +84,7 @@ export interface Hold {
 }
 
 /** All that clients called and saw. */
-export class History {
+export class ClientHistory {
   /** Each client's address, by name. */
   readonly addresses: Map<string, string> = new Map();
   readonly calls: Call[] = [];

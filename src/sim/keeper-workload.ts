@@ -1,14 +1,14 @@
 import { CreateMode, Op } from '../protocol/constants.ts';
 import type { MultiOp } from '../protocol/multi.ts';
 import { ANY_STAT } from '../state/testing/commands.ts';
-import { type Actor, createRequest } from './actor.ts';
+import { createRequest, type WorkloadClient } from './actor.ts';
 
 /** Below /t, so that the watches and the quota of other steps apply. */
 const PARENTS = ['/t/k', '/t/k/a'];
 const PATHS = [...PARENTS, '/t/k/b', '/t/k/a/c', '/t/k/a/d'];
 
 /** One of ClickHouse Keeper's writes, a multi of them, or one of its listings. */
-export function keeperStep(actor: Actor): Promise<unknown> {
+export function keeperStep(actor: WorkloadClient): Promise<unknown> {
   const { prng, client } = actor;
   const path = prng.pick(PARENTS);
   switch (prng.below(6)) {
@@ -29,7 +29,7 @@ export function keeperStep(actor: Actor): Promise<unknown> {
   }
 }
 
-function anyWrite(actor: Actor): MultiOp {
+function anyWrite(actor: WorkloadClient): MultiOp {
   const { prng } = actor;
   const path = prng.pick(PATHS);
   const version = prng.pick([-1, -1, 0, 1]);

@@ -1,6 +1,6 @@
 import { CreateMode, Err } from '../protocol/constants.ts';
 import type { RecordOf } from '../protocol/records.ts';
-import type { Actor } from './actor.ts';
+import type { WorkloadClient } from './actor.ts';
 
 export const LOCKS = '/locks';
 const TURNS_MAX = 20;
@@ -10,7 +10,7 @@ const HOLDING_STEPS = 4;
  * ZooKeeper's lock recipe: the lowest ephemeral sequential znode holds the lock, and each waiter
  * watches its predecessor. The holder records that repeatedly, as long as it trusts its session.
  */
-export async function lockOnce(actor: Actor): Promise<void> {
+export async function lockOnce(actor: WorkloadClient): Promise<void> {
   const { client, prng } = actor;
   const created = await actor.create(`${LOCKS}/n-`, '', CreateMode.ephemeralSequential);
   if (created.outcome === 'unknown') {
@@ -40,7 +40,7 @@ export async function lockOnce(actor: Actor): Promise<void> {
 
 /** The znode to wait for, null if `node` holds the lock, or 'gone' if `node` was deleted. */
 async function predecessorOf(
-  actor: Actor,
+  actor: WorkloadClient,
   node: string,
 ): Promise<string | null | 'gone' | 'unknown'> {
   const listed = await actor.children(LOCKS);

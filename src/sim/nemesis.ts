@@ -1,6 +1,6 @@
 import type { Prng } from '../base/prng.ts';
-import type { World } from '../io/memory/world.ts';
-import { bears, hasUnboundVoter, isMember } from './budget.ts';
+import type { SimWorld } from '../io/memory/world.ts';
+import { hasUnboundVoter, isMember, toleratesDiskLoss } from './budget.ts';
 import { DEPLOYMENT_FAULTS, ENSEMBLE_FAULTS, FAULTS, LIES, WIPE } from './faults.ts';
 import type { SimServer } from './server.ts';
 import type { Victims } from './victims.ts';
@@ -26,7 +26,7 @@ export interface NemesisOptions {
 
 /** Begins and ends faults at random times. */
 export class Nemesis {
-  private readonly world: World;
+  private readonly world: SimWorld;
   private readonly victims: Victims;
   private readonly options: NemesisOptions;
   private readonly prng: Prng;
@@ -47,7 +47,7 @@ export class Nemesis {
   readonly wiped: Set<SimServer> = new Set<SimServer>();
 
   constructor(
-    world: World,
+    world: SimWorld,
     victims: Omit<Victims, 'faults' | 'wipe' | 'needsSeveralVoters'>,
     options: NemesisOptions,
   ) {
@@ -163,7 +163,7 @@ export class Nemesis {
     return cluster.servers.filter(
       (server) =>
         isMember(configuration, server.id) &&
-        bears(configuration, new Set([...unsound, server].map(({ id }) => id))),
+        toleratesDiskLoss(configuration, new Set([...unsound, server].map(({ id }) => id))),
     );
   }
 

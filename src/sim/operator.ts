@@ -2,8 +2,8 @@ import type { TraceFields } from '../io/memory/trace.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import type { RecordOf } from '../protocol/records.ts';
 import type { Role } from '../protocol/server-line.ts';
-import type { Actor } from './actor.ts';
-import type { Cluster } from './cluster.ts';
+import type { WorkloadClient } from './actor.ts';
+import type { SimCluster } from './cluster.ts';
 import { textOf } from './commands.ts';
 import { serverLine } from './config.ts';
 import type { Call } from './history.ts';
@@ -28,15 +28,19 @@ interface Members {
  * Changes the membership as the super user, through the client protocol. Its calls are checked like
  * those of any other client.
  */
-export class Operator {
-  private readonly actor: Actor;
-  private readonly cluster: Cluster;
+export class ReconfigOperator {
+  private readonly actor: WorkloadClient;
+  private readonly cluster: SimCluster;
   private readonly note: (what: string, fields: TraceFields) => void;
   private isBusy = false;
   /** An unanswered change may still take effect. */
   private mayHaveChanged = false;
 
-  constructor(actor: Actor, cluster: Cluster, note: (what: string, fields: TraceFields) => void) {
+  constructor(
+    actor: WorkloadClient,
+    cluster: SimCluster,
+    note: (what: string, fields: TraceFields) => void,
+  ) {
     this.note = note;
     this.actor = actor;
     this.cluster = cluster;

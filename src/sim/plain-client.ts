@@ -4,7 +4,7 @@ import type { SimProcess } from '../io/memory/process.ts';
 import { ProcessClock } from '../io/memory/process-clock.ts';
 import type { Peer } from '../io/network.ts';
 import { SimClient } from './client.ts';
-import { History } from './history.ts';
+import { ClientHistory } from './history.ts';
 
 export interface PlainClientOptions {
   readonly servers: readonly Peer[];
@@ -29,7 +29,7 @@ export function plainClient(
     prng: prng ?? world.prng.fork(),
     servers,
     timeoutMs,
-    history: new History(),
+    history: new ClientHistory(),
     isCareless: false,
     auth,
     nowUs: () => world.nowUs,

@@ -4,12 +4,12 @@ import { SimProcess } from '../io/memory/process.ts';
 import type { Peer, Stream, StreamHandler } from '../io/network.ts';
 import { Op } from '../protocol/constants.ts';
 import { encodeRecordFrame, encodeRequest } from '../protocol/frames.ts';
-import { Actor } from './actor.ts';
-import { Cluster } from './cluster.ts';
+import { WorkloadClient } from './actor.ts';
+import { SimCluster } from './cluster.ts';
 import { CLIENT_PORT } from './config.ts';
 import { FrameBuffer } from './frame-buffer.ts';
 import { plainClient } from './plain-client.ts';
-import type { Platform } from './server.ts';
+import type { SimPlatform } from './server.ts';
 import { Testbed } from './testbed.ts';
 
 const VOTERS = 3;
@@ -35,12 +35,12 @@ export interface ReadRate {
 export async function measureReads(
   observers: number,
   eventCostUs: number,
-  platform: Platform,
+  platform: SimPlatform,
 ): Promise<ReadRate> {
   const testbed = new Testbed(platform);
   const { world, network } = testbed;
   const setup = { messageSizes: { retainBytes: 16_777_216, chunkBytes: 262_144 } };
-  const cluster = new Cluster(testbed, { size: VOTERS, joined: observers, gossip: true, setup });
+  const cluster = new SimCluster(testbed, { size: VOTERS, joined: observers, gossip: true, setup });
   cluster.start();
   const clients = new SimProcess(world, 'clients');
   const writer = writerIn(clients, network, cluster.peers);
@@ -74,10 +74,14 @@ export async function measureReads(
   };
 }
 
-function writerIn(process: SimProcess, network: NetworkWorld, servers: readonly Peer[]): Actor {
+function writerIn(
+  process: SimProcess,
+  network: NetworkWorld,
+  servers: readonly Peer[],
+): WorkloadClient {
   const { world } = network;
   const client = plainClient(process, network, { servers, timeoutMs: 10_000 });
-  return new Actor(client, world.prng.fork());
+  return new WorkloadClient(client, world.prng.fork());
 }
 
 /** Sends sixteen reads at once, and the next sixteen when all of them are answered. */

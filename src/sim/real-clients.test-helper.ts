@@ -2,8 +2,8 @@ import type { Client } from '../client/client.ts';
 import type { ClientOptions } from '../client/open.ts';
 import type { NetworkWorld } from '../io/memory/network.ts';
 import type { SimProcess } from '../io/memory/process.ts';
-import type { World } from '../io/memory/world.ts';
-import { Cluster } from './cluster.ts';
+import type { SimWorld } from '../io/memory/world.ts';
+import { SimCluster } from './cluster.ts';
 import { drawOptions, type Options } from './options.ts';
 import { PLATFORM, realClient } from './testbed.test-helper.ts';
 import { Testbed } from './testbed.ts';
@@ -16,8 +16,8 @@ const PATIENCE_MS = 120_000;
  * seed determines the whole run.
  */
 export class SimulatedEnsemble {
-  readonly world: World;
-  readonly cluster: Cluster;
+  readonly world: SimWorld;
+  readonly cluster: SimCluster;
   readonly network: NetworkWorld;
   /** The clients' processes, in order of creation. */
   readonly processes: SimProcess[] = [];
@@ -31,7 +31,7 @@ export class SimulatedEnsemble {
     const options = drawOptions(seed, { ...alone, ...said });
     const { retainBytes, chunkBytes } = options;
     const setup = { messageSizes: { retainBytes, chunkBytes } };
-    this.cluster = new Cluster(this.testbed, { ...options, size: options.servers, setup });
+    this.cluster = new SimCluster(this.testbed, { ...options, size: options.servers, setup });
     this.cluster.start();
   }
 

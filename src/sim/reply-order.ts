@@ -5,7 +5,7 @@ import { Xid } from '../protocol/constants.ts';
  * Checks that each request of one connection gets one reply, in order. Only the reply to an auth
  * packet may overtake, and that to a ping if it has no positive zxid.
  */
-export class ReplyOrder {
+export class ReplyOrderChecker {
   /** The xids of the unanswered requests, oldest first. */
   private readonly xids: number[] = [];
 

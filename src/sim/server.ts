@@ -9,17 +9,17 @@ import type { ProbeWriters } from '../io/file-writers.ts';
 import type { LogFields, Logger } from '../io/logger.ts';
 import { SimDatagrams } from '../io/memory/datagrams.ts';
 import { SimDisk } from '../io/memory/disk.ts';
-import { type Host, type NetworkWorld, SimNetwork } from '../io/memory/network.ts';
+import { type NetworkWorld, type SimHost, SimNetwork } from '../io/memory/network.ts';
 import { SimProcess } from '../io/memory/process.ts';
 import { type MachineClock, ProcessClock } from '../io/memory/process-clock.ts';
 import { SimSecrets } from '../io/memory/secrets.ts';
-import type { World } from '../io/memory/world.ts';
+import type { SimWorld } from '../io/memory/world.ts';
 import type { Peer } from '../io/network.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
 import type { Io, MessageSizes, StorageSizes } from '../runtime/io.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
-import { BehaviourLevelError } from '../state/ensemble.ts';
+import { FeatureLevelError } from '../state/ensemble.ts';
 import type { State } from '../state/state.ts';
 import type { Bucket } from './archive/bucket.ts';
 import { KEY_FILE, KEY_LINES } from './config.ts';
@@ -27,14 +27,14 @@ import { reportingContacts } from './contacts.ts';
 import { type DiskSpeed, timedBy } from './disk-timing.ts';
 
 /** Deterministic functions that the simulator takes from Node.js. */
-export interface Platform {
+export interface SimPlatform {
   readonly checksums: Checksums;
   readonly hashes: Secrets;
 }
 
 /** What all machines of a simulation share. */
-interface Surroundings extends Platform {
-  readonly world: World;
+interface Surroundings extends SimPlatform {
+  readonly world: SimWorld;
   readonly network: NetworkWorld;
 }
 
@@ -66,7 +66,7 @@ export interface ServerOptions {
   /** Called when the process exits by itself, with its error or null. */
   readonly onExit: (server: SimServer, error: unknown) => void;
   /** The machine of another server, which must be stopped. Default: a new machine. */
-  readonly host?: Host;
+  readonly host?: SimHost;
   /** Called with the destination of every connection attempt and packet. */
   readonly onContact?: (destination: Peer) => void;
   readonly onLog?: (level: string, message: string) => void;
@@ -90,7 +90,7 @@ export const STORAGE_SIZES: StorageSizes = {
 export class SimServer {
   readonly id: number;
   readonly name: string;
-  readonly host: Host;
+  readonly host: SimHost;
   readonly clock: MachineClock;
   readonly speed: DiskSpeed = { slowness: 1 };
   /** Read at each start. */
@@ -138,7 +138,7 @@ export class SimServer {
     this.process = process;
     // Any other error that is thrown into the loop is a finding.
     process.onError = (error) => {
-      if (!(error instanceof BehaviourLevelError)) throw error;
+      if (!(error instanceof FeatureLevelError)) throw error;
       this.exited(process, error);
     };
     this.host.isUp = true;

@@ -6,15 +6,15 @@ import { type NetworkWorld, SimNetwork } from '../io/memory/network.ts';
 import { SimProcess } from '../io/memory/process.ts';
 import { ProcessClock } from '../io/memory/process-clock.ts';
 import { Trace } from '../io/memory/trace.ts';
-import { World } from '../io/memory/world.ts';
+import { SimWorld } from '../io/memory/world.ts';
 import type { Peer } from '../io/network.ts';
 import { Err } from '../protocol/constants.ts';
-import { BehaviourLevelError, LEVEL_SUPPORTED } from '../state/ensemble.ts';
+import { FeatureLevelError, LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import { StorageError } from '../storage/errors.ts';
-import { Accidents, isAccident } from './accidents/accidents.ts';
-import { Actor } from './actor.ts';
+import { isAccident, OperatorAccidents } from './accidents/accidents.ts';
+import { WorkloadClient } from './actor.ts';
 import { ageDisks, agedSetup } from './aging.ts';
-import { SwarmArchive } from './archive/swarm.ts';
+import { SimArchive } from './archive/swarm.ts';
 import { SMALL_TUNING } from './archive/tuning.ts';
 import { check } from './check.ts';
 import {
@@ -26,17 +26,17 @@ import {
 } from './checkers/back-to-normal.ts';
 import { SimCiphers } from './ciphers.ts';
 import { SimClient } from './client.ts';
-import { Cluster, type Failure } from './cluster.ts';
+import { type Failure, SimCluster } from './cluster.ts';
 import { commandsOf } from './commands.ts';
 import { SUPER_AUTH } from './config.ts';
 import { Deployer } from './deployer.ts';
 import { fillAllDisks } from './full-disks.ts';
-import { History } from './history.ts';
+import { ClientHistory } from './history.ts';
 import { moveNearWraps, WORN_SESSIONS } from './near-wraps.ts';
 import { Nemesis } from './nemesis.ts';
-import { Operator } from './operator.ts';
+import { ReconfigOperator } from './operator.ts';
 import type { Options } from './options.ts';
-import type { Platform, SimServer } from './server.ts';
+import type { SimPlatform, SimServer } from './server.ts';
 import { changePolicies } from './tenant-workload.ts';
 import { Testbed } from './testbed.ts';
 import { act, cleanUp, visit } from './workload.ts';
@@ -58,7 +58,7 @@ export interface Result {
 interface ClientSetup {
   readonly auth?: string;
   readonly servers?: readonly Peer[];
-  readonly history?: History;
+  readonly history?: ClientHistory;
 }
 
 /** A clock this slow makes a client ping long after its session has expired. */
@@ -72,33 +72,37 @@ const OPERATOR_TIMEOUT_MS = 2_000;
 /** One run: faults and safety first, then no faults and liveness, then the checkers. */
 export class Simulation {
   private readonly options: Options;
-  private readonly world: World;
+  private readonly world: SimWorld;
   private readonly testbed: Testbed;
   private readonly network: NetworkWorld;
-  private readonly cluster: Cluster;
-  private readonly history = new History();
+  private readonly cluster: SimCluster;
+  private readonly history = new ClientHistory();
   private readonly clients: SimProcess[] = [];
   private nemesis: Nemesis | null = null;
   private readonly deployer: Deployer | undefined;
-  private readonly archive: SwarmArchive | null;
+  private readonly archive: SimArchive | null;
   private archiveBreaches: string[] = [];
-  private accidents: Accidents | null = null;
+  private accidents: OperatorAccidents | null = null;
   private visitors = 0;
   /** Clients make no more calls, but keep their sessions. */
   private isQuiet = false;
   /** The settling phase has ended without a violation. */
   private isSettled = false;
 
-  constructor(options: Options, platform: Platform, print: ((line: string) => void) | null = null) {
+  constructor(
+    options: Options,
+    platform: SimPlatform,
+    print: ((line: string) => void) | null = null,
+  ) {
     this.options = options;
-    this.world = new World(options.seed, new Trace(print));
+    this.world = new SimWorld(options.seed, new Trace(print));
     const testbed = new Testbed(platform, { world: this.world });
     this.testbed = testbed;
     this.network = testbed.network;
     this.network.fragmentation = options.fragmentation;
     const { servers: size, retainBytes, chunkBytes, nearWraps, ageBits } = options;
     const io = { checksums: platform.checksums, secrets: platform.hashes };
-    const archive = options.archive ? new SwarmArchive(this.world, io) : null;
+    const archive = options.archive ? new SimArchive(this.world, io) : null;
     this.archive = archive;
     const setup = {
       messageSizes: { retainBytes, chunkBytes },
@@ -110,7 +114,7 @@ export class Simulation {
         bucketOf: (machine: string) => archive.bucketOf(machine),
       }),
     };
-    this.cluster = new Cluster(testbed, { ...options, size, setup });
+    this.cluster = new SimCluster(testbed, { ...options, size, setup });
     this.deployer = options.deploys ? new Deployer(this.world, this.cluster) : undefined;
     this.cluster.mayEnd = (failure) => this.mayEnd(failure);
   }
@@ -273,10 +277,10 @@ export class Simulation {
     return changePolicies(actor, addresses, () => this.isQuiet);
   }
 
-  private addOperator(): Operator {
+  private addOperator(): ReconfigOperator {
     const { world, cluster } = this;
     const actor = this.addClient('operator', OPERATOR_TIMEOUT_MS, { auth: SUPER_AUTH });
-    return new Operator(actor, cluster, (what, fields) =>
+    return new ReconfigOperator(actor, cluster, (what, fields) =>
       world.trace.note(world.nowUs, 'operator', what, fields),
     );
   }
@@ -285,9 +289,9 @@ export class Simulation {
     for (let i = 0; i < count; i++) this.runs(visit(this.addClient(`v${++this.visitors}`, 2_000)));
   }
 
-  private addAccidents(nemesis: Nemesis): Accidents {
+  private addAccidents(nemesis: Nemesis): OperatorAccidents {
     const { world, network, cluster, deployer, options } = this;
-    return new Accidents({
+    return new OperatorAccidents({
       world,
       network,
       cluster,
@@ -300,7 +304,7 @@ export class Simulation {
     });
   }
 
-  private addClient(name: string, timeoutMs: number, special: ClientSetup = {}): Actor {
+  private addClient(name: string, timeoutMs: number, special: ClientSetup = {}): WorkloadClient {
     const { world, network, cluster } = this;
     const { auth = null, servers = cluster.peers, history = this.history } = special;
     const process = new SimProcess(world, name);
@@ -325,7 +329,7 @@ export class Simulation {
       nowUs: () => world.nowUs,
       appliedSlotOf: (host) => cluster.appliedSlotOf(host),
     });
-    return new Actor(client, world.prng.fork());
+    return new WorkloadClient(client, world.prng.fork());
   }
 
   /** Violations that are detected during the run. */
@@ -351,16 +355,16 @@ export class Simulation {
       this.cluster.failures.length >
     0;
 
-  private mayEnd({ server, error, wasBlank }: Failure): boolean {
+  private mayEnd({ server, error, wasEmpty }: Failure): boolean {
     const { nemesis } = this;
     if (isDiskError(error, 'EIO')) return true;
     // An empty disk without free space cannot be initialized.
-    if (isDiskError(error, 'ENOSPC') && wasBlank) return true;
+    if (isDiskError(error, 'ENOSPC') && wasEmpty) return true;
     // The server's id belongs to the lost replica until the operator replaces it.
     if (error instanceof ReplacedError && nemesis?.wiped.has(server) === true) return true;
     // Raising the feature level does not wait for an absent non-voter, which may have become a
     // voter since.
-    if (error instanceof BehaviourLevelError) {
+    if (error instanceof FeatureLevelError) {
       return !this.cluster.decided.hasAlwaysVoted(server.id);
     }
     // A server with a corrupt disk may refuse to serve.

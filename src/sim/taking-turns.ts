@@ -9,7 +9,7 @@ const SLOWNESS_MAX = 1_000;
 const OPERATIONS_MAX = 20;
 const RESTART_US_MAX = 20_000;
 /** The turn ends after this time if no new leader is elected. */
-const PATIENCE_US = 2_000_000;
+const TIMEOUT_US = 2_000_000;
 
 /**
  * Alternates between quorums that overlap as little as possible. One server is partitioned from its
@@ -18,12 +18,12 @@ const PATIENCE_US = 2_000_000;
  * the leader, often right after its election, when few servers have its entries.
  */
 export function takingTurns(victims: Victims): () => void {
-  const turns = new Turns(victims);
+  const turns = new AlternatingLeaderFault(victims);
   turns.next();
   return () => turns.end();
 }
 
-class Turns {
+class AlternatingLeaderFault {
   private readonly victims: Victims;
   private readonly latencyUs: number;
   private out: SimServer | null = null;
@@ -138,12 +138,12 @@ class Turns {
       isDue = false;
       network.world.schedule(delay, this.next);
     };
-    const giveUp = cluster.whenSomebodyLeads(() => {
+    const giveUp = cluster.whenLeaderExists(() => {
       this.breakDisk();
       due(delayUs)();
     });
     this.callOff = giveUp;
-    network.world.schedule(PATIENCE_US, () => {
+    network.world.schedule(TIMEOUT_US, () => {
       giveUp();
       due(0)();
     });

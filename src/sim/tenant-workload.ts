@@ -6,7 +6,7 @@ import {
   type PolicyDocument,
   type TenantEntry,
 } from '../protocol/policy.ts';
-import { type Actor, createRequest } from './actor.ts';
+import { createRequest, type WorkloadClient } from './actor.ts';
 
 /** Policies name only this subtree, so that the other steps and their checkers are unaffected. */
 export const TENANTS_TOP = '/p';
@@ -18,7 +18,7 @@ const RATES_SHARE = 0.3;
 const RATES = [1, 1, 5, 50];
 
 /** One request of a tenant, which the policy of the moment may refuse. */
-export function tenantStep(actor: Actor): Promise<unknown> {
+export function tenantStep(actor: WorkloadClient): Promise<unknown> {
   const { prng, client } = actor;
   const path = prng.pick(PATHS);
   switch (prng.below(10)) {
@@ -50,7 +50,7 @@ export function tenantStep(actor: Actor): Promise<unknown> {
 
 /** Replaces or removes the policy again and again. `addresses` are those of the clients. */
 export async function changePolicies(
-  operator: Actor,
+  operator: WorkloadClient,
   addresses: readonly string[],
   isOver: () => boolean,
 ): Promise<void> {

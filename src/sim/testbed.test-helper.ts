@@ -2,10 +2,10 @@ import type { Client } from '../client/client.ts';
 import { type ClientOptions, openClient } from '../client/open.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
-import type { Platform } from './server.ts';
+import type { SimPlatform } from './server.ts';
 import type { ClientMachine } from './testbed.ts';
 
-export const PLATFORM: Platform = { checksums: new NodeChecksums(), hashes: new NodeSecrets() };
+export const PLATFORM: SimPlatform = { checksums: new NodeChecksums(), hashes: new NodeSecrets() };
 
 /** An instance of the real client on a simulated machine. */
 export function realClient(

@@ -1,18 +1,18 @@
 import type { OfflineIo } from '../datadir/offline.ts';
 import { SimClock } from '../io/memory/clock.ts';
 import type { SimDisk } from '../io/memory/disk.ts';
-import { type Host, NetworkWorld, SimNetwork } from '../io/memory/network.ts';
+import { NetworkWorld, type SimHost, SimNetwork } from '../io/memory/network.ts';
 import { SimProcess } from '../io/memory/process.ts';
 import { ProcessClock } from '../io/memory/process-clock.ts';
 import { SimSecrets } from '../io/memory/secrets.ts';
 import { Trace } from '../io/memory/trace.ts';
-import { World } from '../io/memory/world.ts';
+import { SimWorld } from '../io/memory/world.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
 import { type Membership, serverLinesFor, simulatedConfig } from './config.ts';
 import {
-  type Platform,
   type ServerOptions,
   type ServerSetup,
+  type SimPlatform,
   SimServer,
   STORAGE_SIZES,
 } from './server.ts';
@@ -21,7 +21,7 @@ export interface TestbedOptions {
   /** Default: 1. */
   readonly seed?: number;
   /** An existing world instead of a seed. Its trace does not reach `said`. */
-  readonly world?: World;
+  readonly world?: SimWorld;
   /** The virtual time after which `until` and `settle` give up. Default: 60. */
   readonly patienceSeconds?: number;
 }
@@ -53,21 +53,24 @@ const NO_HOOKS: ReplicaHooks = {
 };
 
 /**
- * A simulated network with its machines. Every simulated server is created here. `Cluster` adds a
- * supervisor and the record that the checkers need, and scenarios add their own steps.
+ * A simulated network with its machines. Every simulated server is created here. `SimCluster` adds
+ * a supervisor and the record that the checkers need, and scenarios add their own steps.
  */
 export class Testbed {
-  readonly world: World;
+  readonly world: SimWorld;
   readonly network: NetworkWorld;
-  readonly platform: Platform;
+  readonly platform: SimPlatform;
   /** The lines of the trace. */
   readonly said: string[] = [];
   /** Receives each line of the trace. */
   print: ((line: string) => void) | null = null;
   private readonly patienceSeconds: number;
 
-  constructor(platform: Platform, { seed = 1, world, patienceSeconds = 60 }: TestbedOptions = {}) {
-    this.world = world ?? new World(seed, new Trace((line) => this.note(line)));
+  constructor(
+    platform: SimPlatform,
+    { seed = 1, world, patienceSeconds = 60 }: TestbedOptions = {},
+  ) {
+    this.world = world ?? new SimWorld(seed, new Trace((line) => this.note(line)));
     this.network = new NetworkWorld(this.world);
     this.platform = platform;
     this.patienceSeconds = patienceSeconds;
@@ -111,7 +114,7 @@ export class Testbed {
   }
 
   /** A new process, by default on a new host of the same name. Its clock runs at `rate`. */
-  addProcess(name: string, host: Host = this.network.addHost(name), rate = 1): ClientMachine {
+  addProcess(name: string, host: SimHost = this.network.addHost(name), rate = 1): ClientMachine {
     const process = new SimProcess(this.world, name);
     return {
       process,

@@ -1,18 +1,18 @@
 import type { Prng } from '../base/prng.ts';
 import type { NetworkWorld } from '../io/memory/network.ts';
 import type { SimProcess } from '../io/memory/process.ts';
-import type { Cluster } from './cluster.ts';
+import type { SimCluster } from './cluster.ts';
 import type { Deployer } from './deployer.ts';
-import type { Operator } from './operator.ts';
+import type { ReconfigOperator } from './operator.ts';
 import type { SimServer } from './server.ts';
 
 /** What faults may touch. */
 export interface Victims {
-  readonly cluster: Cluster;
+  readonly cluster: SimCluster;
   readonly network: NetworkWorld;
   /** Processes of clients. */
   readonly clients: readonly SimProcess[];
-  readonly operator: Operator;
+  readonly operator: ReconfigOperator;
   /** Present if files control the membership; the operator then sends no requests. */
   readonly deployer?: Deployer | undefined;
   /** Adds clients that connect, make a few calls and leave. */

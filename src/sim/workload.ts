@@ -2,7 +2,7 @@ import type { Prng } from '../base/prng.ts';
 import { AddWatchMode, CreateMode, Err, Op } from '../protocol/constants.ts';
 import { GuardAction } from '../protocol/exact.ts';
 import type { RecordOf } from '../protocol/records.ts';
-import { type Actor, createRequest, setRequest } from './actor.ts';
+import { createRequest, setRequest, type WorkloadClient } from './actor.ts';
 import { textOf } from './commands.ts';
 import { exactStep } from './exact-workload.ts';
 import { keeperStep } from './keeper-workload.ts';
@@ -17,7 +17,7 @@ const DIRECTORIES = ['/r', '/t', LOCKS, ...REGISTERS];
 const STAMPEDE_CALLS = 25;
 const STREAM_CALLS = 20;
 
-type Step = (actor: Actor) => Promise<unknown>;
+type Step = (actor: WorkloadClient) => Promise<unknown>;
 
 /** The steps of a workload, by name. Each run uses a random subset. */
 const STEPS: Readonly<Record<string, Step>> = {
@@ -83,7 +83,7 @@ const STEPS: Readonly<Record<string, Step>> = {
 export const STEP_NAMES: readonly string[] = Object.keys(STEPS);
 
 /** Increments a shared counter by compare-and-set. */
-async function count(actor: Actor): Promise<void> {
+async function count(actor: WorkloadClient): Promise<void> {
   const read = await actor.get(COUNTER);
   if (read.outcome !== 'answered') return;
   if (read.err === Err.noNode) {
@@ -95,7 +95,7 @@ async function count(actor: Actor): Promise<void> {
 }
 
 /** Sets a small quota on /t. */
-async function quota(actor: Actor): Promise<void> {
+async function quota(actor: WorkloadClient): Promise<void> {
   const limits = 'count=4,bytes=-1=;byteHardLimit=-1;countHardLimit=6';
   await actor.create('/zookeeper/quota/t');
   await actor.create('/zookeeper/quota/t/zookeeper_limits', limits);
@@ -103,7 +103,7 @@ async function quota(actor: Actor): Promise<void> {
 }
 
 /** Sends writes without waiting for replies, for long enough to span a leader change. */
-async function stream(actor: Actor): Promise<unknown> {
+async function stream(actor: WorkloadClient): Promise<unknown> {
   const calls: Promise<unknown>[] = [];
   for (let i = 0; i < STREAM_CALLS; i++) {
     calls.push(actor.set(actor.prng.pick(REGISTERS), actor.freshValue()));
@@ -113,7 +113,7 @@ async function stream(actor: Actor): Promise<unknown> {
 }
 
 /** A multi in which any operation may fail. */
-function multi(actor: Actor): Promise<unknown> {
+function multi(actor: WorkloadClient): Promise<unknown> {
   const { prng } = actor;
   const leaf = prng.pick(LEAVES);
   const any = [
@@ -126,7 +126,7 @@ function multi(actor: Actor): Promise<unknown> {
 }
 
 /** Moves the session while writes are in flight. Each must take effect at most once. */
-function move(actor: Actor): Promise<unknown> {
+function move(actor: WorkloadClient): Promise<unknown> {
   const path = actor.prng.pick(REGISTERS);
   const writes = [1, 2, 3].map(() => actor.set(path, actor.freshValue()));
   return Promise.all([...writes, actor.client.pause(1).then(() => actor.client.move())]);
@@ -134,7 +134,7 @@ function move(actor: Actor): Promise<unknown> {
 
 /** Runs random steps until `isOver`. */
 export async function act(
-  actor: Actor,
+  actor: WorkloadClient,
   steps: readonly string[],
   thinkMs: number,
   isOver: () => boolean,
@@ -147,7 +147,7 @@ export async function act(
 }
 
 /** Removes the guards and the quota that the steps leave behind. The tenant policy stays. */
-export async function cleanUp({ client }: Actor): Promise<void> {
+export async function cleanUp({ client }: WorkloadClient): Promise<void> {
   const release = { path: '/t', label: 'undo', action: GuardAction.release };
   while ((await client.call(Op.guard, release)).outcome !== 'answered');
   for (const name of ['/zookeeper_limits', '/zookeeper_stats', '']) {
@@ -157,7 +157,7 @@ export async function cleanUp({ client }: Actor): Promise<void> {
 }
 
 /** A short-lived client. */
-export async function visit(actor: Actor): Promise<void> {
+export async function visit(actor: WorkloadClient): Promise<void> {
   await actor.get(REGISTERS[0] as string, true);
   await actor.set(REGISTERS[0] as string, actor.freshValue());
   await actor.create('/t/v-', '', CreateMode.ephemeralSequential);

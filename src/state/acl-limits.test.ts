@@ -8,9 +8,9 @@ import { Acl } from './acl.ts';
 import { permits } from './acl-rules.ts';
 import { Identities } from './identities.ts';
 import type { Entry, Write } from './testing/commands.ts';
-import { type Client, Harness } from './testing/harness.ts';
+import { Harness, type HarnessClient } from './testing/harness.ts';
 
-function start(nameLength: number): { h: Harness; c: Client } {
+function start(nameLength: number): { h: Harness; c: HarnessClient } {
   const h = new Harness();
   const c = h.open();
   c.identities = new Identities([{ scheme: 'digest', id: `${'x'.repeat(nameLength)}:hash` }]);
@@ -25,7 +25,7 @@ function auths(count: number): Entry[] {
   }));
 }
 
-function codesOf(c: Client, ops: readonly Write[]): number[] {
+function codesOf(c: HarnessClient, ops: readonly Write[]): number[] {
   const { body } = c.multi(...ops);
   return decodeMultiReply(new Reader(body)).map(({ err }) => err);
 }

@@ -31,7 +31,7 @@ interface KnownAcl {
 /**
  * Validates and expands the ACLs of create and setACL requests, caching recent ones by their bytes.
  */
-export class AclRequests {
+export class AclRequestValidator {
   private readonly lasting: KnownAcl[] = [];
   private lastingNext = 0;
   /** ACLs with `auth`, which depend on the caller and so are cached for one command only. */
@@ -54,7 +54,7 @@ export class AclRequests {
       find(this.lasting, flags, bytes, from, to) ??
       find(this.own, flags, bytes, from, to) ??
       this.expand(c, flags);
-    return acl !== null && acls.hasRoomFor(acl) ? acl : null;
+    return acl !== null && acls.hasCapacityFor(acl) ? acl : null;
   }
 
   private expand(c: AclSource, flags: number): Acl | null {

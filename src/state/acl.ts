@@ -133,7 +133,7 @@ export class AclTable {
   }
 
   /** Whether a znode may get this ACL. A new ACL must fit within the table's memory limit. */
-  hasRoomFor(acl: Acl): boolean {
+  hasCapacityFor(acl: Acl): boolean {
     return this.bytesUsed < ACLS_BYTES_MAX || this.byKey[acl.key] !== undefined;
   }
 

@@ -3,8 +3,8 @@ import { DecodeError, type Reader } from '../base/reader.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { isWriteAt, type NodeWriteOpcode, traitsOf, type WriteOpcode } from '../protocol/traits.ts';
 import { CommandKind } from './command.ts';
-import type { Context } from './context.ts';
-import { BehaviourLevelError, Level } from './ensemble.ts';
+import type { ApplyContext } from './context.ts';
+import { FeatureLevelError, Level } from './ensemble.ts';
 import {
   genesis,
   leaderCommand,
@@ -15,7 +15,7 @@ import {
 } from './ensemble-commands.ts';
 import { multi } from './multi.ts';
 import { execute } from './operations.ts';
-import { type Outcome, Verdict } from './outcome.ts';
+import { type ApplyOutcome, ApplyVerdict } from './outcome.ts';
 import { setPolicy } from './policy/writes.ts';
 import { reapNode } from './reap.ts';
 import { attachSession, closeSession, openSession } from './session-commands.ts';
@@ -26,7 +26,7 @@ import type { Session } from './sessions.ts';
  * A malformed body is the client's fault and gets an error reply. A malformed header or an unknown
  * kind or write throws, because this replica cannot follow the log.
  */
-export function applyCommand(c: Context, command: Reader): Outcome {
+export function applyCommand(c: ApplyContext, command: Reader): ApplyOutcome {
   c.begin(command);
   switch (c.header.kind) {
     case CommandKind.write:
@@ -43,7 +43,7 @@ export function applyCommand(c: Context, command: Reader): Outcome {
       expireSession(c);
       break;
     case CommandKind.reapNode:
-      c.outcome.verdict = Verdict.applied;
+      c.outcome.verdict = ApplyVerdict.applied;
       c.takeZxid();
       c.outcome.error = reapNode(c, command);
       break;
@@ -60,7 +60,7 @@ export function applyCommand(c: Context, command: Reader): Outcome {
       leaderCommand(c, command, setMembership);
       break;
     case CommandKind.mark:
-      c.outcome.verdict = Verdict.applied;
+      c.outcome.verdict = ApplyVerdict.applied;
       break;
     default:
       throw new AssertionError(`unknown command kind ${c.header.kind}`);
@@ -70,26 +70,26 @@ export function applyCommand(c: Context, command: Reader): Outcome {
 }
 
 /** Applies a write exactly once: a duplicate has no effect, and a write after a gap is refused. */
-function applyWrite(c: Context, body: Reader): void {
+function applyWrite(c: ApplyContext, body: Reader): void {
   const { header, outcome, sessions } = c;
   const session = sessions.get(header.sessionHigh, header.sessionLow);
   if (session !== undefined && header.generation < session.generation && closesAfterMove(c)) {
-    outcome.verdict = Verdict.applied;
+    outcome.verdict = ApplyVerdict.applied;
     c.takeZxid();
     closeSession(c, session);
     return;
   }
   if (session === undefined || session.generation !== header.generation) {
-    outcome.verdict = Verdict.refused;
+    outcome.verdict = ApplyVerdict.refused;
     outcome.error = session === undefined ? Err.sessionExpired : Err.sessionMoved;
     return;
   }
   if (header.sequence !== session.sequence + 1) {
     const repeat = header.sequence <= session.sequence;
-    outcome.verdict = repeat ? Verdict.repeat : Verdict.refused;
+    outcome.verdict = repeat ? ApplyVerdict.repeat : ApplyVerdict.refused;
     return;
   }
-  outcome.verdict = Verdict.applied;
+  outcome.verdict = ApplyVerdict.applied;
   sessions.advance(session);
   c.takeZxid();
   try {
@@ -105,12 +105,12 @@ function applyWrite(c: Context, body: Reader): void {
  * As in ZooKeeper, any connection of a session may end it. Tools do so while the session's client
  * takes it back. No sequence number is needed, because a duplicate finds no session.
  */
-function closesAfterMove({ header, ensemble }: Context): boolean {
+function closesAfterMove({ header, ensemble }: ApplyContext): boolean {
   const isClose = header.kind === CommandKind.write && header.opcode === Op.closeSession;
   return isClose && ensemble.level >= Level.closeAfterMove;
 }
 
-function executeWrite(c: Context, session: Session, body: Reader): number {
+function executeWrite(c: ApplyContext, session: Session, body: Reader): number {
   const opcode = c.header.opcode as WriteOpcode;
   if (c.header.kind === CommandKind.reject) return body.i32() || Err.systemError;
   switch (opcode) {
@@ -139,18 +139,18 @@ function executeWrite(c: Context, session: Session, body: Reader): number {
 function refuseWrite(opcode: number, level: number): number {
   const isKnown = traitsOf(opcode)?.write !== undefined;
   if (isKnown || level < Level.unknownWriteStops) return Err.marshallingError;
-  throw new BehaviourLevelError(`the log has a write with the unknown opcode ${opcode}`);
+  throw new FeatureLevelError(`the log has a write with the unknown opcode ${opcode}`);
 }
 
 /** Expires the generation that the leader saw idle. A session that has attached since is kept. */
-function expireSession(c: Context): void {
+function expireSession(c: ApplyContext): void {
   const { header, outcome } = c;
   const session = c.sessions.get(header.sessionHigh, header.sessionLow);
   if (session === undefined || session.generation !== header.generation) {
-    outcome.verdict = Verdict.refused;
+    outcome.verdict = ApplyVerdict.refused;
     return;
   }
-  outcome.verdict = Verdict.applied;
+  outcome.verdict = ApplyVerdict.applied;
   c.takeZxid();
   closeSession(c, session);
 }

@@ -1,19 +1,19 @@
 import type { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import { type Acl, AclTable } from './acl.ts';
-import { AclRequests } from './acl-requests.ts';
+import { AclRequestValidator } from './acl-requests.ts';
 import { grantedPerms, permitsAnyone } from './acl-rules.ts';
 import { CommandHeader } from './command.ts';
 import type { Effects } from './effects.ts';
-import { Ensemble } from './ensemble.ts';
+import { EnsembleState } from './ensemble.ts';
 import type { Identities } from './identities.ts';
-import { IdentitiesCache, type KnownCaller } from './identities-cache.ts';
-import { Outcome } from './outcome.ts';
-import type { Place } from './policy/place.ts';
+import { type CachedIdentities, IdentitiesCache } from './identities-cache.ts';
+import { ApplyOutcome } from './outcome.ts';
+import type { PolicyTrieNode } from './policy/place.ts';
 import type { Policy, Tenant } from './policy/policy.ts';
-import { Quota } from './quota.ts';
-import { Sections } from './sections.ts';
-import { Sessions } from './sessions.ts';
+import { QuotaEnforcer } from './quota.ts';
+import { SnapshotSections } from './sections.ts';
+import { SessionTable } from './sessions.ts';
 import type { Row } from './tree/layout.ts';
 import type { Tree } from './tree/tree.ts';
 import { WriteRequest } from './write-request.ts';
@@ -33,15 +33,15 @@ export interface ReapLists {
  * Everything that an operation needs to apply a command: the parts of the state, the command's
  * header, and the reused outcome.
  */
-export class Context {
+export class ApplyContext {
   readonly tree: Tree;
   readonly acls: AclTable;
-  readonly sessions: Sessions;
-  readonly quota: Quota;
+  readonly sessions: SessionTable;
+  readonly quota: QuotaEnforcer;
   readonly lists: ReapLists;
-  readonly ensemble: Ensemble;
-  readonly sections: Sections;
-  readonly outcome: Outcome = new Outcome();
+  readonly ensemble: EnsembleState;
+  readonly sections: SnapshotSections;
+  readonly outcome: ApplyOutcome = new ApplyOutcome();
   readonly header: CommandHeader = new CommandHeader();
   readonly request: WriteRequest = new WriteRequest();
   /** Scratch space for paths that are not literally in the command, such as sequential ones. */
@@ -56,15 +56,15 @@ export class Context {
   /** The operation's number inside a multi; -1 outside. */
   multiIndex = -1;
   /** Under a tenant policy: the place of the operation's path among the enforced entries. */
-  place: Place | null = null;
+  place: PolicyTrieNode | null = null;
   /** The operation of a multi that failed. */
   failedIndex = -1;
   /** The total length of the paths that this command's recursive deletes visited. */
   deletedPathBytes = 0;
   readonly identitiesCache: IdentitiesCache = new IdentitiesCache();
-  private readonly aclRequests = new AclRequests();
+  private readonly aclRequests = new AclRequestValidator();
   /** The caller's identities, decoded on first use. */
-  private asker: KnownCaller | null = null;
+  private asker: CachedIdentities | null = null;
   /** Caches the caller's permissions by ACL, for the current command. */
   private readonly grants = new Map<Acl, number>();
 
@@ -72,9 +72,9 @@ export class Context {
     tree: Tree,
     lists: ReapLists,
     acls: AclTable = new AclTable(),
-    sessions: Sessions = new Sessions(),
-    ensemble: Ensemble = new Ensemble(),
-    sections: Sections = new Sections(),
+    sessions: SessionTable = new SessionTable(),
+    ensemble: EnsembleState = new EnsembleState(),
+    sections: SnapshotSections = new SnapshotSections(),
   ) {
     this.tree = tree;
     this.lists = lists;
@@ -82,7 +82,7 @@ export class Context {
     this.sessions = sessions;
     this.ensemble = ensemble;
     this.sections = sections;
-    this.quota = new Quota(tree, this.outcome.exceeded);
+    this.quota = new QuotaEnforcer(tree, this.outcome.exceeded);
   }
 
   /** Decodes the header and leaves `command` at the body. */
@@ -146,7 +146,7 @@ export class Context {
     return this.caller().identities;
   }
 
-  private caller(): KnownCaller {
+  private caller(): CachedIdentities {
     const { identitiesAt, identitiesLength } = this.header;
     this.asker ??= this.identitiesCache.callerOf(this.view, identitiesAt, identitiesLength);
     return this.asker;

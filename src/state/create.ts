@@ -1,7 +1,7 @@
 import { CreateMode, Err, Op, Perm } from '../protocol/constants.ts';
 import { hasNul, isValidPath, lastSlash, writeSequence } from '../protocol/paths.ts';
 import { CommandFlag } from './command.ts';
-import type { Context } from './context.ts';
+import type { ApplyContext } from './context.ts';
 import {
   CONTAINER_HIGH,
   kindOf,
@@ -15,7 +15,7 @@ import { checkSize } from './policy/writes.ts';
 import type { Row } from './tree/layout.ts';
 
 /** Every kind of create: the checks in ZooKeeper's order. */
-export function create(c: Context): number {
+export function create(c: ApplyContext): number {
   const { tree, bytes, request } = c;
   const { pathFrom: from, pathTo: to } = request;
   const modeError = checkMode(c);
@@ -56,7 +56,7 @@ export function create(c: Context): number {
   return Err.ok;
 }
 
-function checkMode(c: Context): number {
+function checkMode(c: ApplyContext): number {
   const { flags, opcode, ttlMs } = c.request;
   if (flags < CreateMode.persistent || flags > CreateMode.persistentSequentialWithTTL) {
     return Err.badArguments;
@@ -70,19 +70,19 @@ function checkMode(c: Context): number {
 }
 
 /** Appends the sequence number, which counts the parent's creates so far, to the client's path. */
-function writeSequentialPath(c: Context, parent: Row): void {
+function writeSequentialPath(c: ApplyContext, parent: Row): void {
   c.path.clear();
   c.path.raw(c.bytes, c.request.pathFrom, c.request.pathTo);
   writeSequence(c.path, c.tree.cversion(parent));
 }
 
-function isEphemeral(c: Context): boolean {
+function isEphemeral(c: ApplyContext): boolean {
   const { flags } = c.request;
   return flags === CreateMode.ephemeral || flags === CreateMode.ephemeralSequential;
 }
 
 /** The opcode decides the kind: a plain create with the container flag makes a persistent znode. */
-function ownerHigh(c: Context): number {
+function ownerHigh(c: ApplyContext): number {
   switch (c.request.opcode) {
     case Op.createContainer:
       return CONTAINER_HIGH;
@@ -99,7 +99,7 @@ function ownerHigh(c: Context): number {
   }
 }
 
-function ownerLow(c: Context): number {
+function ownerLow(c: ApplyContext): number {
   switch (c.request.opcode) {
     case Op.createContainer:
       return 0;
@@ -112,7 +112,7 @@ function ownerLow(c: Context): number {
   }
 }
 
-function writeReply(c: Context, row: Row, path: Uint8Array, from: number, to: number): void {
+function writeReply(c: ApplyContext, row: Row, path: Uint8Array, from: number, to: number): void {
   const { body } = c.outcome;
   body.i32(to - from);
   body.raw(path, from, to);

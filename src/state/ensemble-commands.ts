@@ -5,12 +5,12 @@ import { Err, Perm } from '../protocol/constants.ts';
 import { hasSecurePort } from '../protocol/server-line.ts';
 import { permits } from './acl-rules.ts';
 import { CommandFlag, CommandHeader } from './command.ts';
-import type { Context } from './context.ts';
+import type { ApplyContext } from './context.ts';
 import { Level } from './ensemble.ts';
 import type { Identities } from './identities.ts';
 import { IdentitiesCache } from './identities-cache.ts';
 import { decodeId, decodeMembership, type Membership, membershipText } from './membership.ts';
-import { ChangeKind, Verdict } from './outcome.ts';
+import { ApplyVerdict, ChangeKind } from './outcome.ts';
 import {
   decodeIdentities,
   decodeReconfig,
@@ -35,13 +35,13 @@ const CONFIG_PATH = utf8Encode('/zookeeper/config');
 const CONFIG_NODE_VERSION = -1;
 
 /** The ensemble's first command. Later ones are ignored. */
-export function genesis(c: Context, body: Reader): void {
+export function genesis(c: ApplyContext, body: Reader): void {
   const { outcome, ensemble } = c;
   if (ensemble.membership !== null) {
-    outcome.verdict = Verdict.repeat;
+    outcome.verdict = ApplyVerdict.repeat;
     return;
   }
-  outcome.verdict = Verdict.applied;
+  outcome.verdict = ApplyVerdict.applied;
   const clusterId = decodeId(body);
   let membership = decodeMembership(body);
   // A standalone server already has clients. Without a zxid, one that reconnects with a watch on
@@ -60,9 +60,9 @@ export function genesis(c: Context, body: Reader): void {
  * A leader's first entry. A configuration without a version gets the epoch's first zxid, as from
  * ZooKeeper's first leader. That distinguishes it from one that only comes from a server's file.
  */
-export function openEpoch(c: Context, body: Reader): void {
+export function openEpoch(c: ApplyContext, body: Reader): void {
   const { ensemble, outcome } = c;
-  outcome.verdict = Verdict.applied;
+  outcome.verdict = ApplyVerdict.applied;
   const flags = body.i32();
   ensemble.raiseLevel(body.i32());
   if ((flags & OpenEpoch.opensEpoch) === 0) return;
@@ -73,8 +73,8 @@ export function openEpoch(c: Context, body: Reader): void {
 }
 
 /** Logs the sessions' idle times, so that the next leader does not restart every timer. */
-export function sessionAges(c: Context, body: Reader): void {
-  c.outcome.verdict = Verdict.applied;
+export function sessionAges(c: ApplyContext, body: Reader): void {
+  c.outcome.verdict = ApplyVerdict.applied;
   const count = body.i32();
   if (body.remaining !== count * AGE_BYTES)
     throw new DecodeError(`command length does not match ${count} idle times`);
@@ -88,15 +88,15 @@ export function sessionAges(c: Context, body: Reader): void {
 }
 
 /** The leader's own reconfiguration. Its stop-sign has changed the voters, so it cannot fail. */
-export function setMembership(c: Context, body: Reader): void {
-  c.outcome.verdict = Verdict.applied;
+export function setMembership(c: ApplyContext, body: Reader): void {
+  c.outcome.verdict = ApplyVerdict.applied;
   const membership = decodeMembership(body);
   c.takeZxid();
   changeMembership(c, { ...membership, version: c.zxid });
 }
 
 /** Applies a client's reconfig. The leader has appended the joining servers' identities. */
-export function reconfig(c: Context, body: Reader): number {
+export function reconfig(c: ApplyContext, body: Reader): number {
   const { tree, ensemble, outcome } = c;
   const request = decodeReconfig(body);
   const present = ensemble.membership;
@@ -112,7 +112,7 @@ export function reconfig(c: Context, body: Reader): number {
 }
 
 /** Runs all checks of `reconfig` except that of the identities, which the leader collects later. */
-export function planReconfig(c: Context, command: Reader): ReconfigPlan | number {
+export function planReconfig(c: ApplyContext, command: Reader): ReconfigPlan | number {
   const header = new CommandHeader();
   header.decode(command);
   const request = readReconfig(command);
@@ -123,7 +123,7 @@ export function planReconfig(c: Context, command: Reader): ReconfigPlan | number
 }
 
 function authorizedPlan(
-  c: Context,
+  c: ApplyContext,
   request: ReconfigRequest,
   identities: Identities,
   flags: number,
@@ -150,7 +150,7 @@ function readReconfig(body: Reader): ReconfigRequest | null {
  * repaired.
  */
 function mayReconfigure(
-  c: Context,
+  c: ApplyContext,
   request: ReconfigRequest,
   identities: Identities,
   flags: number,
@@ -182,11 +182,11 @@ export function withIdentities(
   return writer.written();
 }
 
-function configRow(c: Context): Row {
+function configRow(c: ApplyContext): Row {
   return c.tree.find(CONFIG_PATH, 0, CONFIG_PATH.length);
 }
 
-function changeMembership(c: Context, membership: Membership): void {
+function changeMembership(c: ApplyContext, membership: Membership): void {
   c.ensemble.become(membership);
   showMembership(c, membership);
 }
@@ -198,7 +198,7 @@ function changeMembership(c: Context, membership: Membership): void {
  * comes from a backup or a lagging member and the ensemble has had many leaders since. Otherwise
  * those clients would be rejected forever, and fencing tokens would repeat.
  */
-export function disband(c: Context): void {
+export function disband(c: ApplyContext): void {
   c.ensemble.disband();
   for (let epoch = 0; epoch < EPOCHS_MISSED_MAX; epoch++) c.openEpoch();
   showConfig(c, new Uint8Array(0), 0);
@@ -210,11 +210,11 @@ export function mayBeRestored(zxid: number): boolean {
 }
 
 /** Writes /zookeeper/config, and triggers its watches. */
-function showMembership(c: Context, membership: Membership): void {
+function showMembership(c: ApplyContext, membership: Membership): void {
   showConfig(c, utf8Encode(membershipText(membership)), membership.version);
 }
 
-function showConfig(c: Context, text: Uint8Array, version: number): void {
+function showConfig(c: ApplyContext, text: Uint8Array, version: number): void {
   const { tree, outcome, quota } = c;
   const row = configRow(c);
   const growth = text.length - Math.max(tree.dataLength(row), 0);
@@ -231,16 +231,16 @@ function showConfig(c: Context, text: Uint8Array, version: number): void {
 
 /** Runs a leader's command. A malformed body has no effect and gives MarshallingError. */
 export function leaderCommand(
-  c: Context,
+  c: ApplyContext,
   body: Reader,
-  run: (c: Context, body: Reader) => void,
+  run: (c: ApplyContext, body: Reader) => void,
 ): void {
   try {
     run(c, body);
   } catch (error) {
     // One bad entry must not take down every voter in turn.
     if (!(error instanceof DecodeError)) throw error;
-    c.outcome.verdict = Verdict.refused;
+    c.outcome.verdict = ApplyVerdict.refused;
     c.outcome.error = Err.marshallingError;
   }
 }

@@ -3,10 +3,10 @@ import { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import { Err } from '../protocol/constants.ts';
 import { CommandKind } from './command.ts';
-import { BehaviourLevelError, LEVEL_SUPPORTED } from './ensemble.ts';
+import { FeatureLevelError, LEVEL_SUPPORTED } from './ensemble.ts';
 import { StateLoader } from './loader.ts';
 import { decodeMembership, encodeMembership, membershipToQuorumSpec } from './membership.ts';
-import { Verdict } from './outcome.ts';
+import { ApplyVerdict } from './outcome.ts';
 import {
   agesBody,
   GENESIS_TEXT,
@@ -15,7 +15,7 @@ import {
   identityOf,
   openEpochBody,
 } from './testing/commands.ts';
-import { copyByImage, Harness, type Result } from './testing/harness.ts';
+import { copyBySnapshot, Harness, type Result } from './testing/harness.ts';
 
 const EPOCH = 2 ** 32;
 const CONFIG = '/zookeeper/config';
@@ -32,7 +32,7 @@ describe('genesis', () => {
   it('bootstraps the ensemble and writes /zookeeper/config, without a zxid', () => {
     const h = new Harness();
     expect(found(h)).toMatchObject({
-      verdict: Verdict.applied,
+      verdict: ApplyVerdict.applied,
       error: 0,
       zxid: 0,
       changes: [`changed ${CONFIG}`],
@@ -48,7 +48,7 @@ describe('genesis', () => {
     found(h);
     openEpoch(h);
     const before = h.digest;
-    expect(found(h)).toMatchObject({ verdict: Verdict.repeat, changes: [] });
+    expect(found(h)).toMatchObject({ verdict: ApplyVerdict.repeat, changes: [] });
     expect(h.digest).toBe(before);
   });
 
@@ -63,7 +63,7 @@ describe('genesis', () => {
     const body = genesisBody().slice(0, -1);
     h.timeMs = 0;
     expect(h.command({ kind: CommandKind.genesis, body })).toMatchObject({
-      verdict: Verdict.refused,
+      verdict: ApplyVerdict.refused,
       error: Err.marshallingError,
       changes: [],
     });
@@ -103,21 +103,21 @@ describe('a leader’s first entry', () => {
 
   it('stops a replica that lacks the level, and no other', () => {
     const h = new Harness();
-    expect(openEpoch(h, false, LEVEL_SUPPORTED).verdict).toBe(Verdict.applied);
-    expect(openEpoch(h, false, 0).verdict).toBe(Verdict.applied);
+    expect(openEpoch(h, false, LEVEL_SUPPORTED).verdict).toBe(ApplyVerdict.applied);
+    expect(openEpoch(h, false, 0).verdict).toBe(ApplyVerdict.applied);
     expect(h.state.level).toBe(LEVEL_SUPPORTED);
-    expect(() => openEpoch(h, true, LEVEL_SUPPORTED + 1)).toThrow(BehaviourLevelError);
+    expect(() => openEpoch(h, true, LEVEL_SUPPORTED + 1)).toThrow(FeatureLevelError);
     expect(() => openEpoch(h, true, LEVEL_SUPPORTED + 1)).toThrow('too old');
     expect(h.state.zxid).toBe(0);
   });
 });
 
 it('a snapshot with an unsupported level is refused too', () => {
-  const head = new Harness().state.beginImage().next(4_096)?.slice();
+  const head = new Harness().state.beginSnapshot().next(4_096)?.slice();
   const level = 51;
   expect(head?.[level]).toBe(1);
   const newer = head?.with(level, LEVEL_SUPPORTED + 1) as Uint8Array;
-  expect(() => new StateLoader({ seed: [1, 2] }).accept(newer)).toThrow(BehaviourLevelError);
+  expect(() => new StateLoader({ seed: [1, 2] }).accept(newer)).toThrow(FeatureLevelError);
 });
 
 it('the configuration node counts for a quota, as any other', () => {
@@ -139,7 +139,7 @@ describe('a chunk marker', () => {
     h.open();
     const before = h.digest;
     const mark = { kind: CommandKind.mark, high: 3, sequence: 41 };
-    expect(h.command(mark)).toMatchObject({ verdict: Verdict.applied, zxid: 1, changes: [] });
+    expect(h.command(mark)).toMatchObject({ verdict: ApplyVerdict.applied, zxid: 1, changes: [] });
     expect(h.digest).toBe(before);
   });
 });
@@ -155,7 +155,7 @@ describe('ages of sessions', () => {
         body: agesBody([a, b].map((c, i) => [c.high, c.low, c.generation, quarters[i] as number])),
       });
     const { zxid } = h.state;
-    expect(tell(3, 2)).toMatchObject({ verdict: Verdict.applied, zxid });
+    expect(tell(3, 2)).toMatchObject({ verdict: ApplyVerdict.applied, zxid });
     expect([age(a), age(b)]).toEqual([3, 2]);
     a.create('/a');
     b.attach();
@@ -173,7 +173,7 @@ describe('ages of sessions', () => {
       [c.high, c.low, 1, 3],
       [9, 9, 1, 3],
     ]);
-    expect(h.command({ kind: CommandKind.sessionAges, body }).verdict).toBe(Verdict.applied);
+    expect(h.command({ kind: CommandKind.sessionAges, body }).verdict).toBe(ApplyVerdict.applied);
     expect(h.digest).toBe(before);
   });
 
@@ -185,7 +185,7 @@ describe('ages of sessions', () => {
       [c.high, c.low, 1, 2],
     ]).slice(0, -1);
     const kind = CommandKind.sessionAges;
-    expect(h.command({ kind, body })).toMatchObject({ verdict: Verdict.refused });
+    expect(h.command({ kind, body })).toMatchObject({ verdict: ApplyVerdict.refused });
     expect(h.state.sessions.get(c.high, c.low)?.age).toBe(0);
   });
 
@@ -196,7 +196,7 @@ describe('ages of sessions', () => {
     const body = agesBody([[c.high, c.low, 1, 2]]);
     h.command({ kind: CommandKind.sessionAges, body });
     expect(h.digest).not.toBe(before);
-    const copy = copyByImage(h.state);
+    const copy = copyBySnapshot(h.state);
     expect(copy.sessions.get(c.high, c.low)?.age).toBe(2);
     expect([copy.digestHigh, copy.digestLow]).toEqual([h.state.digestHigh, h.state.digestLow]);
   });
@@ -215,7 +215,7 @@ describe('a membership', () => {
     expect(decodeMembership(new Reader(writer.written()))).toEqual(membership);
     const h = new Harness();
     found(h);
-    const copy = copyByImage(h.state);
+    const copy = copyBySnapshot(h.state);
     expect(copy.membership).toEqual(genesisMembership());
     expect(copy.clusterId).toEqual(h.state.clusterId);
     expect([copy.digestHigh, copy.digestLow]).toEqual([h.state.digestHigh, h.state.digestLow]);

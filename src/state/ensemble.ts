@@ -41,8 +41,8 @@ export const Level = {
 } as const;
 
 /** The log needs a feature level or an operation that this version does not support. */
-export class BehaviourLevelError extends Error {
-  override readonly name = 'BehaviourLevelError';
+export class FeatureLevelError extends Error {
+  override readonly name = 'FeatureLevelError';
 
   constructor(reason: string) {
     super(`this replica is too old: ${reason}. Install the version that the other servers run`);
@@ -50,7 +50,7 @@ export class BehaviourLevelError extends Error {
 }
 
 /** The replicated state of the ensemble itself: cluster id, membership and feature level. */
-export class Ensemble {
+export class EnsembleState {
   /** Its part of the state digest. Zero for a standalone server at level 1. */
   readonly digest: Sum64 = new Sum64();
   private ownClusterId: Uint8Array | null = null;
@@ -96,7 +96,7 @@ export class Ensemble {
   /** Throws if this version does not support the level. */
   raiseLevel(level: number): void {
     if (level > this.levelSupported) {
-      throw new BehaviourLevelError(
+      throw new FeatureLevelError(
         `the ensemble uses feature level ${level}, but this version of Quoll supports up to ` +
           `${this.levelSupported}`,
       );

@@ -5,7 +5,7 @@ import { CommandKind } from './command.ts';
 import { Level } from './ensemble.ts';
 import { Identities } from './identities.ts';
 import { openEpochBody } from './testing/commands.ts';
-import { type Client, copyByImage, Harness } from './testing/harness.ts';
+import { copyBySnapshot, Harness, type HarnessClient } from './testing/harness.ts';
 
 const ALICE = [{ perms: 31, scheme: 'digest', id: 'alice:hash' }];
 
@@ -18,7 +18,7 @@ function start(level: number = Level.exactWrites) {
 }
 
 function guard(
-  client: Client,
+  client: HarnessClient,
   path: string,
   action: number = GuardAction.blockWrites,
   label = 'undo',
@@ -77,7 +77,7 @@ describe('a guard', () => {
     holder.send({ opcode: Op.createExact, path: '/box', flags: 4, counter: 1 });
     guard(holder, '/box/missing');
     holder.close();
-    const copy = new Harness(copyByImage(harness.state));
+    const copy = new Harness(copyBySnapshot(harness.state));
     expect(copy.digest).toBe(harness.digest);
     expect(copy.state.guards).toMatchObject([{ path: '/box/missing', isSessionOpen: false }]);
     expect(copy.reap('/box').error).toBe(ERR_GUARDED);

@@ -2,7 +2,7 @@
 import { CreateMode, Err, Perm } from '../protocol/constants.ts';
 import { NOW, TIME_MS_MAX } from '../protocol/exact.ts';
 import { isValidPath } from '../protocol/paths.ts';
-import type { Context } from './context.ts';
+import type { ApplyContext } from './context.ts';
 import { create } from './create.ts';
 import { kindOf, NodeKind } from './node-kind.ts';
 import { checkSetData, matchesVersion, nextVersion, noteDataChange } from './node-writes.ts';
@@ -15,13 +15,13 @@ const MODES: readonly number[] = [
 ];
 
 /** A create with the checks of any other. `insertNode` sets the requested stat. */
-export function createExact(c: Context): number {
+export function createExact(c: ApplyContext): number {
   const { ctime, flags } = c.request;
   return isValid(c) && isTime(ctime) && MODES.includes(flags) ? create(c) : Err.badArguments;
 }
 
 /** Raises the versions and the counter of a znode, and may replace its data. It lowers nothing. */
-export function setExact(c: Context): number {
+export function setExact(c: ApplyContext): number {
   const { tree, bytes, request } = c;
   const { pathFrom: from, pathTo: to, hasData } = request;
   if (!isValid(c)) return Err.badArguments;
@@ -56,7 +56,7 @@ export function setExact(c: Context): number {
   return Err.ok;
 }
 
-function isValid({ bytes, request }: Context): boolean {
+function isValid({ bytes, request }: ApplyContext): boolean {
   const { pathFrom: from, pathTo: to } = request;
   if (!isValidPath(bytes, from, to) || isReservedPath(bytes, from, to)) return false;
   return request.counter >= 0 && isTime(request.mtime);

@@ -12,7 +12,11 @@ import { type Guard, type Guards, isSame } from './guards.ts';
 import { Identities } from './identities.ts';
 import type { Policy } from './policy/policy.ts';
 
-export function hasRoomFor(added: Guard, others: readonly Guard[], policy: Policy | null): boolean {
+export function hasCapacityFor(
+  added: Guard,
+  others: readonly Guard[],
+  policy: Policy | null,
+): boolean {
   const all = [...others, added];
   if (!fits(all, 1) || !fits(heldWith(added, all), GUARD_CLIENT_SHARE)) return false;
   if (fits(all, GUARD_GROUP_SHARE)) return true;

@@ -4,14 +4,14 @@ import { Err, Op, Perm } from '../protocol/constants.ts';
 import { ERR_GUARDED, GuardAction } from '../protocol/exact.ts';
 import { isValidPath, lastSlash } from '../protocol/paths.ts';
 import type { NodeWriteOpcode, SingleWriteOpcode } from '../protocol/traits.ts';
-import type { Context } from './context.ts';
-import { hasRoomFor } from './guard-shares.ts';
+import type { ApplyContext } from './context.ts';
+import { hasCapacityFor } from './guard-shares.ts';
 import { covers, type Guard, isSame, liesIn, overlaps } from './guards.ts';
 import { isReservedPath } from './system-nodes.ts';
 import { nextInPreorder } from './tree/preorder.ts';
 
 /** Whether another session's guard blocks the decoded request. */
-export function isGuarded(c: Context): boolean {
+export function isGuarded(c: ApplyContext): boolean {
   const guards = c.sections.guards.value;
   if (guards === null) return false;
   const { bytes, request } = c;
@@ -27,7 +27,7 @@ export function isGuarded(c: Context): boolean {
 }
 
 /** Only the check may stand in a multi, which could not roll the other actions back. */
-export function guard(c: Context): number {
+export function guard(c: ApplyContext): number {
   const { bytes, request } = c;
   const { pathFrom: from, pathTo: to, flags: action } = request;
   if (!isValidPath(bytes, from, to) || isReservedPath(bytes, from, to)) return Err.badArguments;
@@ -43,7 +43,7 @@ export function guard(c: Context): number {
   return action === GuardAction.release ? release(c, inner, others) : acquire(c, inner, others);
 }
 
-function release(c: Context, inner: readonly Guard[], others: readonly Guard[]): number {
+function release(c: ApplyContext, inner: readonly Guard[], others: readonly Guard[]): number {
   if (inner.length === 0) return Err.noNode;
   if (!inner.every((one) => isOwn(c, one) || controls(c, one.path))) return Err.noAuth;
   c.sections.guards.set(others.length === 0 ? null : others);
@@ -51,7 +51,7 @@ function release(c: Context, inner: readonly Guard[], others: readonly Guard[]):
 }
 
 /** Replaces the guards in the subtree. Their holders' next writes then fail. */
-function acquire(c: Context, inner: readonly Guard[], others: readonly Guard[]): number {
+function acquire(c: ApplyContext, inner: readonly Guard[], others: readonly Guard[]): number {
   const { bytes, request, header } = c;
   const { pathFrom: from, pathTo: to, dataFrom, dataLength } = request;
   if (dataLength <= 0 || dataLength > GUARD_LABEL_BYTES_MAX) return Err.badArguments;
@@ -72,7 +72,7 @@ function acquire(c: Context, inner: readonly Guard[], others: readonly Guard[]):
     identities: c.identities().encoded,
     sinceMs: c.timeMs,
   };
-  if (!hasRoomFor(added, others, c.sections.policy.value)) return Err.quotaExceeded;
+  if (!hasCapacityFor(added, others, c.sections.policy.value)) return Err.quotaExceeded;
   c.sections.guards.set([...others, added]);
   return Err.ok;
 }
@@ -81,7 +81,7 @@ function acquire(c: Context, inner: readonly Guard[], others: readonly Guard[]):
  * Whether the caller could lock others out of the subtree anyway: with ADMIN on each of its znodes,
  * or by creating it. ACLs are not inherited, so ADMIN on the top znode is not enough.
  */
-function controls(c: Context, path: Uint8Array): boolean {
+function controls(c: ApplyContext, path: Uint8Array): boolean {
   const { tree } = c;
   if (c.identities().isSuper) return true;
   const top = tree.find(path, 0, path.length);
@@ -96,10 +96,10 @@ function controls(c: Context, path: Uint8Array): boolean {
   return true;
 }
 
-function isHolder({ header }: Context, { high, low }: Guard): boolean {
+function isHolder({ header }: ApplyContext, { high, low }: Guard): boolean {
   return header.sessionHigh === high && header.sessionLow === low;
 }
 
-function isOwn(c: Context, one: Guard): boolean {
+function isOwn(c: ApplyContext, one: Guard): boolean {
   return isHolder(c, one) || isSame(one.identities, c.identities().encoded);
 }

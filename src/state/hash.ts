@@ -13,7 +13,7 @@ export function mix(hash: number, word: number): number {
   return (Math.imul((h << 13) | (h >>> 19), 5) + 0xe6546b64) | 0;
 }
 
-export function finish(hash: number): number {
+export function finishHash(hash: number): number {
   let h = hash ^ (hash >>> 16);
   h = Math.imul(h, 0x85ebca6b);
   h ^= h >>> 13;
@@ -24,7 +24,7 @@ export function finish(hash: number): number {
 export function hashBytes(lane: number, bytes: Uint8Array): number {
   let hash = mix(lane, bytes.length);
   for (let i = 0; i < bytes.length; i++) hash = mix(hash, bytes[i] as number);
-  return finish(hash);
+  return finishHash(hash);
 }
 
 /** A sum of 64-bit contributions that wraps, as two unsigned halves. */

@@ -8,7 +8,7 @@ const ENTRY_BYTES = 640;
 const BYTES_MAX = 4_194_304;
 
 /** A caller's identities, and its tenant under the policy that was asked about last. */
-export class KnownCaller {
+export class CachedIdentities {
   readonly identities: Identities;
   readonly length: number;
   /** The encoded identities. On the heap, unlike a buffer, which saves a cache miss. */
@@ -34,19 +34,19 @@ export class KnownCaller {
  */
 export class IdentitiesCache {
   /** By hash. A collision replaces the entry. */
-  private readonly entries = new Map<number, KnownCaller>();
+  private readonly entries = new Map<number, CachedIdentities>();
   private bytes = 0;
 
   get(view: DataView, from: number, length: number): Identities {
     return this.callerOf(view, from, length).identities;
   }
 
-  callerOf(view: DataView, from: number, length: number): KnownCaller {
+  callerOf(view: DataView, from: number, length: number): CachedIdentities {
     const to = from + length;
     const hash = hashOf(view, from, to);
     const known = this.entries.get(hash);
     if (known?.length === length && isEqual(known.words, view, from, to)) return known;
-    const caller = new KnownCaller(view, from, length);
+    const caller = new CachedIdentities(view, from, length);
     if (length > ENTRY_BYTES_MAX) return caller;
     if (this.bytes > BYTES_MAX) this.clear();
     this.bytes += ENTRY_BYTES + 4 * length;

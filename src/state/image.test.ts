@@ -4,27 +4,27 @@ import { Op } from '../protocol/constants.ts';
 import { StateLoader } from './loader.ts';
 import type { State } from './state.ts';
 import { dumpState } from './testing/dump.ts';
-import { type Client, copyByImage, Harness } from './testing/harness.ts';
+import { copyBySnapshot, Harness, type HarnessClient } from './testing/harness.ts';
 
 const SEED = [3, 4] as const;
 const NODES = 3_000;
 
-function fill(h: Harness): Client[] {
+function fill(h: Harness): HarnessClient[] {
   const clients = [h.open(), h.open(), h.open()];
-  const [c] = clients as [Client];
+  const [c] = clients as [HarnessClient];
   c.create('/n');
   for (let i = 0; i < NODES; i++) {
     const acl = [{ perms: 31, scheme: 'ip', id: `10.0.0.${i % 7}` }];
     const data = 'x'.repeat(i % 300);
-    const owner = clients[i % clients.length] as Client;
+    const owner = clients[i % clients.length] as HarnessClient;
     owner.create(`/n/${i}`, data, i % 5 === 0 ? 1 : 0, i % 3 === 0 ? acl : undefined);
   }
   return clients;
 }
 
 /** Makes one change, varied by `i`, so that every part of the state changes during a snapshot. */
-function disturb(h: Harness, clients: Client[], i: number): void {
-  const c = clients[i % clients.length] as Client;
+function disturb(h: Harness, clients: HarnessClient[], i: number): void {
+  const c = clients[i % clients.length] as HarnessClient;
   h.flags = 4;
   c.setData(`/n/${(i * 37) % NODES}`, 'y'.repeat((i * 13) % 900));
   c.delete(`/n/${(i * 53) % NODES}`);
@@ -33,11 +33,11 @@ function disturb(h: Harness, clients: Client[], i: number): void {
   c.multi({ opcode: Op.create, path: `/n/m${i}` }, { opcode: Op.delete, path: '/none' });
   if (i % 40 === 5) c.attach();
   if (i === 77) clients.push(h.open());
-  if (i === 99) (clients.shift() as Client).close();
+  if (i === 99) (clients.shift() as HarnessClient).close();
 }
 
 function slicesOf(state: State): Uint8Array[] {
-  const image = state.beginImage();
+  const image = state.beginSnapshot();
   const slices: Uint8Array[] = [];
   for (let slice = image.next(4_096); slice !== null; slice = image.next(4_096)) {
     slices.push(slice.slice());
@@ -57,7 +57,7 @@ describe('a snapshot of many slices', () => {
     const clients = fill(h);
     const expected = dumpState(h.state);
     const { digest } = h;
-    const image = h.state.beginImage();
+    const image = h.state.beginSnapshot();
     const slices: Uint8Array[] = [];
     for (let i = 0; ; i++) {
       disturb(h, clients, i);
@@ -74,7 +74,7 @@ describe('a snapshot of many slices', () => {
   it('may be abandoned, and the next one is exact again', () => {
     const h = new Harness();
     const clients = fill(h);
-    const abandoned = h.state.beginImage();
+    const abandoned = h.state.beginSnapshot();
     for (let i = 0; i < 10; i++) {
       abandoned.next(4_096);
       disturb(h, clients, i);
@@ -88,14 +88,14 @@ describe('a snapshot of many slices', () => {
   it('of a loaded snapshot is the same', () => {
     const h = new Harness();
     fill(h);
-    const twice = copyByImage(copyByImage(h.state));
+    const twice = copyBySnapshot(copyBySnapshot(h.state));
     expect(dumpState(twice)).toEqual(dumpState(h.state));
   });
 
   it('can’t be begun while another is written', () => {
     const { state } = new Harness();
-    state.beginImage();
-    expect(() => state.beginImage()).toThrow('already in progress');
+    state.beginSnapshot();
+    expect(() => state.beginSnapshot()).toThrow('already in progress');
   });
 });
 

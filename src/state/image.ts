@@ -1,11 +1,11 @@
 import { Writer } from '../base/writer.ts';
 import type { AclUse } from './acl.ts';
-import type { Context } from './context.ts';
+import type { ApplyContext } from './context.ts';
 import { encodeMembership } from './membership.ts';
-import type { SessionsImage } from './sessions.ts';
-import type { TreeImage } from './tree/image.ts';
+import type { SessionsSnapshot } from './sessions.ts';
+import type { TreeSnapshot } from './tree/image.ts';
 
-export const MAGIC = 0x514c5354;
+export const STATE_MAGIC = 0x514c5354;
 export const FORMAT = 2;
 
 /**
@@ -22,19 +22,19 @@ export const FORMAT = 2;
  * tree     := the tree's own slices
  * ```
  */
-export class StateImage {
+export class StateSnapshot {
   private head: Uint8Array | null;
   private sections: Uint8Array[];
   private readonly acls: readonly AclUse[];
   private aclAt = 0;
-  private sessions: SessionsImage | null;
-  private tree: TreeImage | null;
+  private sessions: SessionsSnapshot | null;
+  private tree: TreeSnapshot | null;
 
-  constructor(c: Context, slot: number) {
+  constructor(c: ApplyContext, slot: number) {
     this.sections = c.sections.capture();
     this.acls = c.acls.capture();
-    this.sessions = c.sessions.beginImage();
-    this.tree = c.tree.beginImage();
+    this.sessions = c.sessions.beginSnapshot();
+    this.tree = c.tree.beginSnapshot();
     this.head = encodeHead(c, slot, this.acls.length, this.sessions.count, this.sections.length);
   }
 
@@ -81,14 +81,14 @@ export class StateImage {
 }
 
 function encodeHead(
-  c: Context,
+  c: ApplyContext,
   slot: number,
   acls: number,
   sessions: number,
   sections: number,
 ): Uint8Array {
   const writer = new Writer(64);
-  writer.i32(MAGIC);
+  writer.i32(STATE_MAGIC);
   writer.i32(FORMAT);
   writer.f64(c.zxid);
   writer.f64(c.timeMs);

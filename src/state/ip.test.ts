@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { inCidr, isCidr, parseAddress } from './ip.ts';
+import { inCidr, isCidr, parseIpAddress } from './ip.ts';
 
 describe('an address', () => {
   it.each([
@@ -12,7 +12,7 @@ describe('an address', () => {
     ['1::', [0, 1, ...new Array(14).fill(0)]],
     ['2001:db8::8:800:200c:417a', [32, 1, 13, 184, 0, 0, 0, 0, 0, 8, 8, 0, 32, 12, 65, 122]],
     ['1:2:3:4:5:6:1.2.3.4', [0, 1, 0, 2, 0, 3, 0, 4, 0, 5, 0, 6, 1, 2, 3, 4]],
-  ])('%s is read', (text, bytes) => expect(parseAddress(text)).toEqual(bytes));
+  ])('%s is read', (text, bytes) => expect(parseIpAddress(text)).toEqual(bytes));
 
   it.each([
     '',
@@ -31,7 +31,7 @@ describe('an address', () => {
     'g::',
     '1.2.3.4::',
     'localhost',
-  ])('%j is invalid', (text) => expect(parseAddress(text)).toBeNull());
+  ])('%j is invalid', (text) => expect(parseIpAddress(text)).toBeNull());
 });
 
 describe('a CIDR block', () => {

@@ -26,19 +26,19 @@ export function inCidr(cidr: string, address: string): boolean {
 /** A connection's address. Its zone names a network interface, and is ignored. */
 export function parseOwnAddress(address: string): readonly number[] | null {
   const zoneAt = address.indexOf('%');
-  return parseAddress(zoneAt < 0 ? address : address.slice(0, zoneAt));
+  return parseIpAddress(zoneAt < 0 ? address : address.slice(0, zoneAt));
 }
 
 export function parseCidr(text: string): { bytes: readonly number[]; bits: number } | null {
   const slash = text.indexOf('/');
-  const bytes = parseAddress(slash < 0 ? text : text.slice(0, slash));
+  const bytes = parseIpAddress(slash < 0 ? text : text.slice(0, slash));
   if (bytes === null) return null;
   const bits = slash < 0 ? bytes.length * 8 : parseNumber(text.slice(slash + 1), 3);
   return bits < 0 || bits > bytes.length * 8 ? null : { bytes, bits };
 }
 
 /** The 4 or 16 bytes of a textual address, or null. A mapped v4 address counts as v4. */
-export function parseAddress(text: string): readonly number[] | null {
+export function parseIpAddress(text: string): readonly number[] | null {
   if (!text.includes(':')) return parseV4(text);
   const bytes = parseV6(text);
   if (bytes === null) return null;

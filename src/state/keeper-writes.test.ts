@@ -5,7 +5,7 @@ import { Err, Op, Perm } from '../protocol/constants.ts';
 import { decodeMultiReply } from '../protocol/multi.ts';
 import { TRAITS } from '../protocol/traits.ts';
 import { CommandKind } from './command.ts';
-import { BehaviourLevelError, LEVEL_SUPPORTED, Level } from './ensemble.ts';
+import { FeatureLevelError, LEVEL_SUPPORTED, Level } from './ensemble.ts';
 import { openEpochBody } from './testing/commands.ts';
 import { Harness } from './testing/harness.ts';
 
@@ -40,7 +40,7 @@ describe('feature levels', () => {
   it('a replica stops at a write that it does not know', () => {
     const { client } = start(Level.unknownWriteStops);
     const send = () => client.send({ opcode: 509, path: '/a' });
-    expect(send).toThrow(BehaviourLevelError);
+    expect(send).toThrow(FeatureLevelError);
     expect(send).toThrow('a write with the unknown opcode 509');
   });
 

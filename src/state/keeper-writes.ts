@@ -3,9 +3,9 @@ import { RECURSIVE_DELETE_PATH_BYTES_MAX, RECURSIVE_DELETE_ZNODES_MAX } from '..
 import { Writer } from '../base/writer.ts';
 import { Err, Perm } from '../protocol/constants.ts';
 import { isValidPath } from '../protocol/paths.ts';
-import type { Context } from './context.ts';
+import type { ApplyContext } from './context.ts';
 import { create } from './create.ts';
-import { check, findDeletable, matchesVersion, remove } from './node-writes.ts';
+import { checkVersion, findDeletable, matchesVersion, remove } from './node-writes.ts';
 import { removeNode } from './nodes.ts';
 import type { Row } from './tree/layout.ts';
 import { nextInPreorder } from './tree/preorder.ts';
@@ -18,7 +18,7 @@ const MINUS_ONE = new Uint8Array(8).fill(0xff);
 const stat = new Writer(128);
 
 /** Fails if the znode exists with the given version, or with any version for -1. */
-export function checkNotExists(c: Context): number {
+export function checkNotExists(c: ApplyContext): number {
   const { tree, bytes, request } = c;
   const { pathFrom: from, pathTo: to } = request;
   if (!isValidPath(bytes, from, to)) return Err.badArguments;
@@ -29,8 +29,8 @@ export function checkNotExists(c: Context): number {
 }
 
 /** Like check, and each field of the request's Stat that is not -1 must match. */
-export function checkStat(c: Context): number {
-  const error = check(c);
+export function checkStat(c: ApplyContext): number {
+  const error = checkVersion(c);
   if (error !== Err.ok) return error;
   const { tree, bytes, request } = c;
   stat.clear();
@@ -46,28 +46,28 @@ export function checkStat(c: Context): number {
 }
 
 /** An existing znode stays as it is, whatever its data, ACL and kind. */
-export function createIfNotExists(c: Context): number {
+export function createIfNotExists(c: ApplyContext): number {
   if (c.request.isSequential) return Err.badArguments;
   const error = create(c);
   return error === Err.nodeExists ? keepExisting(c) : error;
 }
 
 /** The result of a createIfNotExists whose znode exists. */
-export function keepExisting(c: Context): number {
+export function keepExisting(c: ApplyContext): number {
   const { request, outcome } = c;
   outcome.body.buffer(c.bytes.subarray(request.pathFrom, request.pathTo));
   return unchanged(c);
 }
 
 /** Like delete, but a missing znode, another version and children are no errors. */
-export function tryRemove(c: Context): number {
+export function tryRemove(c: ApplyContext): number {
   const error = remove(c);
   const isSkipped = error === Err.noNode || error === Err.badVersion || error === Err.notEmpty;
   return isSkipped ? unchanged(c) : error;
 }
 
 /** Deletes a whole subtree or nothing. Needs DELETE on the parent and on every znode in it. */
-export function removeRecursive(c: Context): number {
+export function removeRecursive(c: ApplyContext): number {
   const top = findDeletable(c);
   if (top < 0) return top === Err.noNode ? unchanged(c) : top;
   // Before the limit, which would tell the subtree's size to a caller without permission.
@@ -85,7 +85,7 @@ export function removeRecursive(c: Context): number {
   return Err.ok;
 }
 
-function checkSubtree(c: Context, top: Row): number {
+function checkSubtree(c: ApplyContext, top: Row): number {
   const { tree, request } = c;
   let length = request.pathTo - request.pathFrom;
   for (let row = top; ; ) {
@@ -101,7 +101,7 @@ function checkSubtree(c: Context, top: Row): number {
 }
 
 /** Children go before their parent, and the newest child first. */
-function removeSubtree(c: Context, top: Row): void {
+function removeSubtree(c: ApplyContext, top: Row): void {
   const { tree, path } = c;
   path.clear();
   path.raw(c.bytes, c.request.pathFrom, c.request.pathTo);
@@ -120,7 +120,7 @@ function removeSubtree(c: Context, top: Row): void {
   }
 }
 
-function unchanged(c: Context): number {
+function unchanged(c: ApplyContext): number {
   c.outcome.changes.setCountOf(c.multiIndex, 0);
   return Err.ok;
 }

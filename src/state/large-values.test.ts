@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { crc32 } from '../base/crc32.ts';
 import { Op } from '../protocol/constants.ts';
-import { copyByImage, Harness } from './testing/harness.ts';
+import { copyBySnapshot, Harness } from './testing/harness.ts';
 
 it('digests large values natively, with the same result and a few megabytes at a time', () => {
   const [plain, native] = [new Harness(), new Harness()];
@@ -37,5 +37,5 @@ it('reuses memory for a large value whose length varies, also after a rollback',
     for (const { buffer } of harness.state.tree.arena.chunks) buffers.add(buffer);
   }
   expect([...buffers].filter(({ byteLength: n }) => n > 0 && n < 50_000).length).toBeLessThan(5);
-  expect(new Harness(copyByImage(harness.state)).digest).toBe(harness.digest);
+  expect(new Harness(copyBySnapshot(harness.state)).digest).toBe(harness.digest);
 });

@@ -7,9 +7,9 @@ import { ListFilter } from '../protocol/keeper.ts';
 import { permits } from './acl-rules.ts';
 import { kindOf, NodeKind } from './node-kind.ts';
 import { visibleChildren, writeNames } from './policy/children.ts';
-import { type Place, SEE } from './policy/place.ts';
+import { type PolicyTrieNode, SEE } from './policy/place.ts';
 import { admit } from './policy/refusal.ts';
-import type { Asker } from './query.ts';
+import type { ReadCaller } from './query.ts';
 import type { State } from './state.ts';
 import type { Row } from './tree/layout.ts';
 
@@ -17,7 +17,7 @@ const STAT_BYTES = 68;
 /** What visiting a znode counts towards the limit, whether or not the reply lists it. */
 const VISIT_BYTES = 16;
 
-export interface ListOptions {
+export interface KeeperListOptions {
   /** A `ListFilter`. */
   readonly filter: number;
   readonly withStat: boolean;
@@ -30,7 +30,7 @@ export interface ListOptions {
  *
  * Each method encodes the body of a reply or returns an error code, having written nothing.
  */
-export class Listings {
+export class KeeperListings {
   spentBytes = 0;
   /** The part of `spentBytes` that is znode data. */
   dataBytes = 0;
@@ -38,13 +38,13 @@ export class Listings {
   descendantsVisited = 0;
   private readonly bytesMax: number;
   private readonly state: State;
-  private readonly asker: Asker;
+  private readonly asker: ReadCaller;
   /** By ACL id. An ACL can be long, and many children share one. */
   private readonly readable = new Map<number, boolean>();
   /** Of the path that was opened last; null without a policy. */
-  private place: Place | null = null;
+  private place: PolicyTrieNode | null = null;
 
-  constructor(state: State, asker: Asker, bytesMax: number = KEEPER_READ_BYTES_MAX) {
+  constructor(state: State, asker: ReadCaller, bytesMax: number = KEEPER_READ_BYTES_MAX) {
     this.bytesMax = bytesMax;
     this.state = state;
     this.asker = asker;
@@ -65,7 +65,7 @@ export class Listings {
   }
 
   /** Like `filtered`, followed by the children's Stats and data, if they are asked for. */
-  withData(path: Uint8Array, options: ListOptions, out: Writer): number {
+  withData(path: Uint8Array, options: KeeperListOptions, out: Writer): number {
     const { tree } = this.state;
     const before = this.spentBytes;
     const rows = this.select(path, options, out);
@@ -117,7 +117,7 @@ export class Listings {
   }
 
   /** Writes the names and the parent's Stat, and returns the children that it named. */
-  private select(path: Uint8Array, options: ListOptions, out: Writer): Row[] | number {
+  private select(path: Uint8Array, options: KeeperListOptions, out: Writer): Row[] | number {
     const { tree } = this.state;
     const { filter, withStat, withData } = options;
     if (filter > ListFilter.ephemeral) return Err.badArguments;
@@ -175,12 +175,12 @@ export class Listings {
     return row === 0 ? Err.noNode : row;
   }
 
-  private placeOf(parent: Place | null, row: Row): Place | null {
+  private placeOf(parent: PolicyTrieNode | null, row: Row): PolicyTrieNode | null {
     if (parent === null || parent.isLeaf) return parent;
     return this.asker.tenant?.policy.places.ofChild(this.state.tree, parent, row) ?? null;
   }
 
-  private may(perms: number, row: Row, place: Place | null): boolean {
+  private may(perms: number, row: Row, place: PolicyTrieNode | null): boolean {
     const tenant = place && this.asker.tenant;
     return (tenant === null || place?.allows(tenant, perms) === true) && this.aclAllows(row);
   }

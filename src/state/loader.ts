@@ -1,11 +1,11 @@
 import { DecodeError, Reader } from '../base/reader.ts';
 import { AclTable, decodeStoredAcl } from './acl.ts';
-import { Context } from './context.ts';
-import { Ensemble, Level } from './ensemble.ts';
-import { FORMAT, MAGIC } from './image.ts';
+import { ApplyContext } from './context.ts';
+import { EnsembleState, Level } from './ensemble.ts';
+import { FORMAT, STATE_MAGIC } from './image.ts';
 import { decodeId, decodeMembership } from './membership.ts';
-import { Sections } from './sections.ts';
-import { Sessions } from './sessions.ts';
+import { SnapshotSections } from './sections.ts';
+import { SessionTable } from './sessions.ts';
 import { State, type StateOptions } from './state.ts';
 import { TreeLoader } from './tree/loader.ts';
 
@@ -22,9 +22,9 @@ export class StateLoader {
   private readonly options: StateOptions;
   private readonly tree: TreeLoader;
   private readonly acls = new AclTable();
-  private readonly sessions = new Sessions();
-  private readonly sections = new Sections();
-  private readonly ensemble: Ensemble;
+  private readonly sessions = new SessionTable();
+  private readonly sections = new SnapshotSections();
+  private readonly ensemble: EnsembleState;
   private head: Head | null = null;
   private sectionsLeft = 0;
   private aclsLeft = 0;
@@ -33,12 +33,12 @@ export class StateLoader {
 
   constructor(options: StateOptions) {
     this.options = options;
-    this.ensemble = new Ensemble(options.levelSupported);
+    this.ensemble = new EnsembleState(options.levelSupported);
     this.tree = new TreeLoader(options);
   }
 
   /**
-   * Throws DecodeError if the slice is invalid or out of order, and BehaviourLevelError if the
+   * Throws DecodeError if the slice is invalid or out of order, and FeatureLevelError if the
    * state needs a newer version.
    */
   accept(slice: Uint8Array): void {
@@ -65,7 +65,8 @@ export class StateLoader {
   }
 
   private acceptHead(reader: Reader): void {
-    if (reader.i32() !== MAGIC) throw new DecodeError('state snapshot has a bad magic number');
+    if (reader.i32() !== STATE_MAGIC)
+      throw new DecodeError('state snapshot has a bad magic number');
     const format = reader.i32();
     if (format !== FORMAT) throw new DecodeError(`unsupported state snapshot format ${format}`);
     this.head = {
@@ -128,7 +129,7 @@ export class StateLoader {
     this.acls.finishRestore();
     const lists = { containers: head.containers, ttls: head.ttls };
     const { acls, sessions, ensemble, sections } = this;
-    const context = new Context(tree, lists, acls, sessions, ensemble, sections);
+    const context = new ApplyContext(tree, lists, acls, sessions, ensemble, sections);
     context.zxid = head.zxid;
     context.timeMs = head.timeMs;
     const state = new State(this.options, context);

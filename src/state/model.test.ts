@@ -9,10 +9,10 @@ import { CommandFlag, CommandKind } from './command.ts';
 import { LEVEL_SUPPORTED } from './ensemble.ts';
 import { Identities } from './identities.ts';
 import { StateLoader } from './loader.ts';
-import { Verdict } from './outcome.ts';
+import { ApplyVerdict } from './outcome.ts';
 import { commandOf, encodePlain, type Intent, intent } from './testing/arbitraries.ts';
 import { dumpModel, dumpState } from './testing/dump.ts';
-import { copyByImage, decode, Harness, type Result } from './testing/harness.ts';
+import { copyBySnapshot, decode, Harness, type Result } from './testing/harness.ts';
 import { Model } from './testing/model.ts';
 import type { PlainCommand } from './testing/model-parts.ts';
 import { ModelPolicy } from './testing/model-policy.ts';
@@ -155,7 +155,7 @@ describe('apply against the model', () => {
           for (const intended of sequence) seen.add(pair.run(intended).error);
           pair.compareReads(sequence[0]?.identities ?? []);
         }
-        expect(dumpState(copyByImage(pair.harness.state))).toEqual(dumpModel(pair.model));
+        expect(dumpState(copyBySnapshot(pair.harness.state))).toEqual(dumpModel(pair.model));
       }),
       { numRuns: Math.max(sampleOf(1_000), 150) },
     );
@@ -198,7 +198,7 @@ describe('apply against the model', () => {
             seen.add(pair.run({ ...SOUND, identities, write }).error);
           }
         }
-        expect(dumpState(copyByImage(pair.harness.state))).toEqual(dumpModel(pair.model));
+        expect(dumpState(copyBySnapshot(pair.harness.state))).toEqual(dumpModel(pair.model));
       }),
       { numRuns: 10 },
     );
@@ -224,7 +224,7 @@ describe('a snapshot', () => {
       fc.property(intents, intents, intents, (before, during, after) => {
         const pair = new Pair();
         for (const intended of before) pair.run(intended);
-        const image = pair.harness.state.beginImage();
+        const image = pair.harness.state.beginSnapshot();
         const atImage = pair.log.length;
         const digestAtImage = pair.harness.digest;
         const loader = new StateLoader({ seed: [7, 8] });
@@ -269,13 +269,13 @@ describe('a multi that fails', () => {
           const { digestHigh, digestLow } = state.tree;
           const acls = [state.acls.size, state.acls.digest.high, state.acls.digest.low];
           const result = pair.run({ ...intended, kind: CommandKind.write, write });
-          if (result.verdict !== Verdict.applied) continue;
+          if (result.verdict !== ApplyVerdict.applied) continue;
           expect(result.changes).toEqual([]);
           expect(nodes()).toEqual(dump);
           expect([state.tree.digestHigh, state.tree.digestLow]).toEqual([digestHigh, digestLow]);
           expect([state.acls.size, state.acls.digest.high, state.acls.digest.low]).toEqual(acls);
         }
-        expect(dumpState(copyByImage(state))).toEqual(dumpState(state));
+        expect(dumpState(copyBySnapshot(state))).toEqual(dumpState(state));
       }),
       { numRuns: sampleOf(100) },
     );

@@ -4,9 +4,9 @@ import { Err, Op } from '../protocol/constants.ts';
 import { decodeMultiReply, type MultiResult } from '../protocol/multi.ts';
 import { CommandKind } from './command.ts';
 import type { Write } from './testing/commands.ts';
-import { type Client, Harness, type Result } from './testing/harness.ts';
+import { Harness, type HarnessClient, type Result } from './testing/harness.ts';
 
-function start(): { h: Harness; c: Client } {
+function start(): { h: Harness; c: HarnessClient } {
   const h = new Harness();
   return { h, c: h.open() };
 }

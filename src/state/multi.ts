@@ -4,7 +4,7 @@ import type { Writer } from '../base/writer.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { lastSlash } from '../protocol/paths.ts';
 import { CommandFlag } from './command.ts';
-import type { Context } from './context.ts';
+import type { ApplyContext } from './context.ts';
 import { execute } from './operations.ts';
 import { countMulti, MULTI_HEADER_BYTES } from './write-request.ts';
 
@@ -16,7 +16,7 @@ import { countMulti, MULTI_HEADER_BYTES } from './write-request.ts';
  * malformed one is rolled back, and MarshallingError takes precedence over an earlier failure.
  */
 export function multi(
-  c: Context,
+  c: ApplyContext,
   body: Reader,
   onSuccess: 'commit' | 'rollBack' = 'commit',
 ): number {
@@ -48,7 +48,7 @@ export function multi(
   return Err.ok;
 }
 
-function rollBack(c: Context): void {
+function rollBack(c: ApplyContext): void {
   c.tree.rollback();
   c.acls.rollback();
   c.effects?.rollback();
@@ -57,7 +57,7 @@ function rollBack(c: Context): void {
 }
 
 /** Executes up to the first failure and returns its code; `c.failedIndex` says which failed. */
-function executeAll(c: Context, body: Reader): number {
+function executeAll(c: ApplyContext, body: Reader): number {
   const { request, outcome } = c;
   const { level } = c.ensemble;
   try {
@@ -77,7 +77,7 @@ function executeAll(c: Context, body: Reader): number {
 }
 
 /** Quota checks use the usage from before the first operation. */
-function reserveRooms(c: Context, body: Reader): void {
+function reserveRooms(c: ApplyContext, body: Reader): void {
   const { request, quota } = c;
   const from = body.at;
   for (let index = 0; request.decodeOfMulti(body); index++) {
@@ -91,7 +91,7 @@ function reserveRooms(c: Context, body: Reader): void {
   body.at = from;
 }
 
-function writeFailure(c: Context, count: number, failure: number): void {
+function writeFailure(c: ApplyContext, count: number, failure: number): void {
   const { body } = c.outcome;
   const { failedIndex } = c;
   assert(failedIndex < count, 'index of the failed multi operation is out of range');

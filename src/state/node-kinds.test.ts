@@ -2,19 +2,19 @@ import { describe, expect, it } from 'vitest';
 import { utf8Decode } from '../base/utf8.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { CommandFlag } from './command.ts';
-import { type Client, decode, Harness } from './testing/harness.ts';
+import { decode, Harness, type HarnessClient } from './testing/harness.ts';
 
-function start(flags: number = CommandFlag.extendedTypes): { h: Harness; c: Client } {
+function start(flags: number = CommandFlag.extendedTypes): { h: Harness; c: HarnessClient } {
   const h = new Harness();
   h.flags = flags;
   return { h, c: h.open() };
 }
 
-function createContainer(c: Client, path: string): void {
+function createContainer(c: HarnessClient, path: string): void {
   expect(c.send({ opcode: Op.createContainer, path, flags: 4 }).error).toBe(0);
 }
 
-function createTTL(c: Client, path: string, ttl: number, flags = 5): number {
+function createTTL(c: HarnessClient, path: string, ttl: number, flags = 5): number {
   return c.send({ opcode: Op.createTTL, path, flags, ttl }).error;
 }
 

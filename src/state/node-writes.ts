@@ -2,7 +2,7 @@ import { Err, Perm } from '../protocol/constants.ts';
 import { hasNul, isValidPath, lastSlash } from '../protocol/paths.ts';
 import type { Acl } from './acl.ts';
 import { CommandFlag } from './command.ts';
-import type { Context } from './context.ts';
+import type { ApplyContext } from './context.ts';
 import { Level } from './ensemble.ts';
 import { removeNode } from './nodes.ts';
 import { ChangeKind } from './outcome.ts';
@@ -22,7 +22,7 @@ export function matchesVersion(wanted: number, current: number): boolean {
  * The version after a write. It skips -1, as in ZooKeeper 3.10: a client that read -1 and wrote
  * with it would make an unconditional write.
  */
-export function nextVersion(c: Context, current: number): number {
+export function nextVersion(c: ApplyContext, current: number): number {
   const next = (current + 1) | 0;
   return next === ANY_VERSION && c.ensemble.level >= Level.skipsAnyVersion ? 0 : next;
 }
@@ -31,7 +31,7 @@ export function nextVersion(c: Context, current: number): number {
  * The row of the request's path, or a negative error code. A delete needs the DELETE permission on
  * the parent. The znode's own ACL does not matter.
  */
-export function findDeletable(c: Context): Row {
+export function findDeletable(c: ApplyContext): Row {
   const { tree, bytes } = c;
   const { pathFrom: from, pathTo: to } = c.request;
   const slash = lastSlash(bytes, from, to);
@@ -44,7 +44,7 @@ export function findDeletable(c: Context): Row {
   return tree.findChild(parent, bytes, from, slash, to) || Err.noNode;
 }
 
-export function remove(c: Context): number {
+export function remove(c: ApplyContext): number {
   const { tree, request } = c;
   const row = findDeletable(c);
   if (row < 0) return row;
@@ -54,7 +54,7 @@ export function remove(c: Context): number {
   return Err.ok;
 }
 
-export function setData(c: Context): number {
+export function setData(c: ApplyContext): number {
   const { tree, bytes, request } = c;
   const { pathFrom: from, pathTo: to, dataLength, version } = request;
   if (!isValidPath(bytes, from, to)) return Err.badArguments;
@@ -76,12 +76,12 @@ export function setData(c: Context): number {
   return Err.ok;
 }
 
-function growthOf({ tree, request }: Context, row: Row): number {
+function growthOf({ tree, request }: ApplyContext, row: Row): number {
   return Math.max(request.dataLength, 0) - Math.max(tree.dataLength(row), 0);
 }
 
 /** Whether the ACL and the quota allow the request's data in this znode. */
-export function checkSetData(c: Context, row: Row, growth: number = growthOf(c, row)): number {
+export function checkSetData(c: ApplyContext, row: Row, growth: number = growthOf(c, row)): number {
   if (!c.allows(row, Perm.write)) return Err.noAuth;
   const { pathFrom: from, pathTo: to } = c.request;
   if (
@@ -94,7 +94,7 @@ export function checkSetData(c: Context, row: Row, growth: number = growthOf(c, 
 }
 
 /** Reports a change of the request's znode to watches and the quota. */
-export function noteDataChange(c: Context, row: Row, acl: Acl, growth: number): void {
+export function noteDataChange(c: ApplyContext, row: Row, acl: Acl, growth: number): void {
   const { tree, bytes } = c;
   const { pathFrom: from, pathTo: to } = c.request;
   c.outcome.changes.add(ChangeKind.dataChanged, bytes, from, to, acl, acl);
@@ -103,7 +103,7 @@ export function noteDataChange(c: Context, row: Row, acl: Acl, growth: number): 
 }
 
 /** Neither mzxid nor mtime moves, and no watch fires. */
-export function setACL(c: Context): number {
+export function setACL(c: ApplyContext): number {
   const { tree, bytes, request } = c;
   const { pathFrom: from, pathTo: to, version } = request;
   if (!isValidPath(bytes, from, to)) return Err.badArguments;
@@ -124,7 +124,7 @@ export function setACL(c: Context): number {
   return Err.ok;
 }
 
-export function check(c: Context): number {
+export function checkVersion(c: ApplyContext): number {
   const { tree, bytes, request } = c;
   const { pathFrom: from, pathTo: to, version } = request;
   if (!isValidPath(bytes, from, to)) return Err.badArguments;

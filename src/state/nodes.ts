@@ -1,7 +1,7 @@
 import { CreateMode, Op } from '../protocol/constants.ts';
 import { NOW } from '../protocol/exact.ts';
 import type { Acl } from './acl.ts';
-import type { Context } from './context.ts';
+import type { ApplyContext } from './context.ts';
 import { kindOf, NodeKind } from './node-kind.ts';
 import { ChangeKind } from './outcome.ts';
 import type { Row } from './tree/layout.ts';
@@ -11,7 +11,7 @@ import type { Row } from './tree/layout.ts';
  * changes for watches. The path's last name starts at `nameFrom`. The data comes from the command.
  */
 export function insertNode(
-  c: Context,
+  c: ApplyContext,
   parent: Row,
   path: Uint8Array,
   from: number,
@@ -53,7 +53,7 @@ export function insertNode(
  * The parent's create counter never wraps. As in ZooKeeper's `DataTree`, it stops at 2147483647,
  * and pzxid then stops changing on creates too.
  */
-function countCreation(c: Context, parent: Row): void {
+function countCreation(c: ApplyContext, parent: Row): void {
   const before = c.tree.cversion(parent);
   const after = (before + 1) | 0;
   if (after <= before) return;
@@ -61,7 +61,7 @@ function countCreation(c: Context, parent: Row): void {
   c.tree.setPzxid(parent, c.zxid);
 }
 
-function setRequestedStat(c: Context, row: Row, parent: Row): void {
+function setRequestedStat(c: ApplyContext, row: Row, parent: Row): void {
   const { tree, request } = c;
   tree.setVersion(row, request.newVersion);
   if (request.aversion !== 0) tree.setAversion(row, request.aversion);
@@ -78,7 +78,7 @@ function setRequestedStat(c: Context, row: Row, parent: Row): void {
 }
 
 function noteChange(
-  c: Context,
+  c: ApplyContext,
   kind: number,
   path: Uint8Array,
   from: number,
@@ -92,7 +92,13 @@ function noteChange(
 }
 
 /** Removes a leaf, and updates its list, its ACL, its quota and the changes for watches. */
-export function removeNode(c: Context, row: Row, path: Uint8Array, from: number, to: number): void {
+export function removeNode(
+  c: ApplyContext,
+  row: Row,
+  path: Uint8Array,
+  from: number,
+  to: number,
+): void {
   const { tree, acls } = c;
   const parent = tree.parent(row);
   const aclId = tree.acl(row);
@@ -109,7 +115,7 @@ export function removeNode(c: Context, row: Row, path: Uint8Array, from: number,
 }
 
 /** The list that a node of this owner is on: its session's, or that of its kind; 0 for none. */
-function listOf(c: Context, ownerHigh: number, ownerLow: number): number {
+function listOf(c: ApplyContext, ownerHigh: number, ownerLow: number): number {
   switch (kindOf(ownerHigh, ownerLow)) {
     case NodeKind.ephemeral:
       return c.sessions.get(ownerHigh, ownerLow)?.list ?? 0;

@@ -3,12 +3,12 @@ import { Err, Op } from '../protocol/constants.ts';
 import { CommandFlag } from './command.ts';
 import { Identities } from './identities.ts';
 import type { Entry } from './testing/commands.ts';
-import { type Client, decode, Harness, type Result } from './testing/harness.ts';
+import { decode, Harness, type HarnessClient, type Result } from './testing/harness.ts';
 
 const INT_MAX = 2_147_483_647;
 const READ_ONLY: Entry[] = [{ perms: 1, scheme: 'world', id: 'anyone' }];
 
-function start(): { h: Harness; c: Client } {
+function start(): { h: Harness; c: HarnessClient } {
   const h = new Harness();
   return { h, c: h.open() };
 }

@@ -2,7 +2,7 @@ import { AssertionError } from '../base/assert.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { ERR_GUARDED } from '../protocol/exact.ts';
 import type { NodeWriteOpcode } from '../protocol/traits.ts';
-import type { Context } from './context.ts';
+import type { ApplyContext } from './context.ts';
 import { create } from './create.ts';
 import { createExact, setExact } from './exact-writes.ts';
 import { guard, isGuarded } from './guard-writes.ts';
@@ -14,14 +14,14 @@ import {
   removeRecursive,
   tryRemove,
 } from './keeper-writes.ts';
-import { check, remove, setACL, setData } from './node-writes.ts';
+import { checkVersion, remove, setACL, setData } from './node-writes.ts';
 import { checkPolicy } from './policy/writes.ts';
 
 /**
  * Executes the decoded request and writes its reply's body. Each operation makes all its checks, in
  * the order of ZooKeeper's `PrepRequestProcessor`, before it changes anything.
  */
-export function execute(c: Context): number {
+export function execute(c: ApplyContext): number {
   const opcode = c.request.opcode as NodeWriteOpcode;
   const policy = c.sections.policy.value;
   const refusal = policy === null ? Err.ok : checkPolicy(c, policy);
@@ -41,7 +41,7 @@ export function execute(c: Context): number {
     case Op.setACL:
       return setACL(c);
     case Op.check:
-      return check(c);
+      return checkVersion(c);
     case Op.checkNotExists:
       return checkNotExists(c);
     case Op.checkStat:

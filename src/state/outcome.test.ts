@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { Acl } from './acl.ts';
-import { ChangeKind, Changes } from './outcome.ts';
+import { ChangeKind, ChangeList } from './outcome.ts';
 
 const acl = new Acl([]);
 
 test('cleared changes refer to no log entry and no ACL', () => {
-  const changes = new Changes();
+  const changes = new ChangeList();
   const entry = new Uint8Array(1_000);
   const own = new Acl([{ perms: 31, scheme: 'digest', id: 'a:b' }]);
   for (let i = 0; i < 3; i++) changes.add(ChangeKind.created, entry, 0, 9, own, own);
@@ -17,7 +17,7 @@ test('cleared changes refer to no log entry and no ACL', () => {
 });
 
 test('clearing releases the memory for the changes of a session with many ephemerals', () => {
-  const changes = new Changes();
+  const changes = new ChangeList();
   const path = new Uint8Array(100);
   for (let i = 0; i < 5_000; i++) changes.addCopy(ChangeKind.deleted, path, 0, 100, acl, acl);
   changes.clear();

@@ -2,7 +2,7 @@ import { sharedViewOf } from '../base/bytes.ts';
 import { utf8Decode } from '../base/utf8.ts';
 import { Writer } from '../base/writer.ts';
 import { Acl } from './acl.ts';
-import type { Refusal } from './policy/refusal.ts';
+import type { PolicyRefusal } from './policy/refusal.ts';
 
 const NO_BYTES = new Uint8Array(0);
 const NO_ACL = new Acl([]);
@@ -18,7 +18,7 @@ export const ChangeKind = { created: 1, deleted: 2, dataChanged: 3 } as const;
 /** Where a change's path is. A reference to a new log entry would cost a write barrier. */
 const PathIn = { command: 0, copies: 1, deferred: 2 } as const;
 
-class Change {
+class ZnodeChangeRecord {
   kind = 0;
   pathIn: number = PathIn.command;
   from = 0;
@@ -33,9 +33,9 @@ class Change {
  * The changes of one command, in order. Their objects are reused, so that an unwatched write
  * allocates nothing.
  */
-export class Changes {
+export class ChangeList {
   private length = 0;
-  private readonly all: Change[] = [];
+  private readonly all: ZnodeChangeRecord[] = [];
   private command: Uint8Array = NO_BYTES;
   private paths: Writer = new Writer(1024);
   private readonly deferred = new Map<number, () => Uint8Array>();
@@ -140,8 +140,8 @@ export class Changes {
     else this.paths.clear();
   }
 
-  private at(i: number): Change {
-    return this.all[i] as Change;
+  private at(i: number): ZnodeChangeRecord {
+    return this.all[i] as ZnodeChangeRecord;
   }
 
   /** For a path inside the command, which stays valid until the next command. */
@@ -158,7 +158,7 @@ export class Changes {
     acl: Acl,
     parent: Acl,
   ): void {
-    if (this.length === this.all.length) this.all.push(new Change());
+    if (this.length === this.all.length) this.all.push(new ZnodeChangeRecord());
     const change = this.at(this.length++);
     change.kind = kind;
     change.pathIn = pathIn;
@@ -192,7 +192,7 @@ export class Changes {
 }
 
 /** Whether a command was applied. A write's sequence number makes it apply at most once. */
-export const Verdict = {
+export const ApplyVerdict = {
   /** Applied for the first time. `error` says whether it succeeded. */
   applied: 1,
   /** A write of this generation that was applied before: no effect, no reply. */
@@ -213,7 +213,7 @@ export class ExceededQuota {
 }
 
 /** The result of one apply. The state owns one and reuses it: read it before the next apply. */
-export class Outcome {
+export class ApplyOutcome {
   verdict = 0;
   kind = 0;
   opcode = 0;
@@ -233,12 +233,12 @@ export class Outcome {
   visitedZnodes = 0;
   /** The reply's body, after the ReplyHeader; empty on error. */
   readonly body: Writer = new Writer(1024);
-  readonly changes: Changes = new Changes();
+  readonly changes: ChangeList = new ChangeList();
   readonly exceeded: ExceededQuota = new ExceededQuota();
   /** What the tenant policy refused, or would have. */
-  readonly refusals: Refusal[] = [];
+  readonly refusals: PolicyRefusal[] = [];
 
-  refused(refusal: Refusal): void {
+  refused(refusal: PolicyRefusal): void {
     if (this.refusals.length < REFUSALS_MAX) this.refusals.push(refusal);
   }
 }

@@ -9,7 +9,7 @@ import { CommandFlag } from './command.ts';
 import { Identities } from './identities.ts';
 import type { State } from './state.ts';
 import { type Entry, encodeWrite, type Write } from './testing/commands.ts';
-import { type Client, decode, Harness } from './testing/harness.ts';
+import { decode, Harness, type HarnessClient } from './testing/harness.ts';
 
 const NOBODY = { identities: Identities.none, tenant: null, flags: 0, refused() {} };
 
@@ -29,7 +29,7 @@ const READS: readonly AnyRead[] = [
   'getAllChildrenNumber',
 ];
 
-function start(): { h: Harness; c: Client } {
+function start(): { h: Harness; c: HarnessClient } {
   const h = new Harness();
   return { h, c: h.open() };
 }
@@ -58,7 +58,7 @@ function read(
   return { error, body: out.written() };
 }
 
-function ephemerals(h: Harness, c: Client, prefix: string): string[] {
+function ephemerals(h: Harness, c: HarnessClient, prefix: string): string[] {
   const bytes = utf8Encode(prefix);
   const out = new Writer(1);
   expect(h.state.query.getEphemerals(c.high, c.low, bytes, 0, bytes.length, NOBODY, out)).toBe(

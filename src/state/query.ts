@@ -13,13 +13,13 @@ import { CONTAINER_LIFETIME, ERR_GUARDED } from '../protocol/exact.ts';
 import { hasNul } from '../protocol/paths.ts';
 import { encodeAcl } from './acl.ts';
 import { permits, visibleEntries, withoutHashes } from './acl-rules.ts';
-import type { Context } from './context.ts';
+import type { ApplyContext } from './context.ts';
 import { blocksRead } from './guards.ts';
 import type { Identities } from './identities.ts';
 import { writeErrorResult, writeMultiEnd, writeMultiHeader } from './multi.ts';
 import { kindOf, NodeKind, ttlMsOf } from './node-kind.ts';
 import { visibleChildren, writeNames } from './policy/children.ts';
-import { type Place, SEE, TRAVERSE } from './policy/place.ts';
+import { type PolicyTrieNode, SEE, TRAVERSE } from './policy/place.ts';
 import type { Tenant } from './policy/policy.ts';
 import { admit, type RefusalSink, type UseSink } from './policy/refusal.ts';
 import type { Row } from './tree/layout.ts';
@@ -34,7 +34,7 @@ const NO_LIMITS: MultiReadLimits = { opsMax: 0, resultBytesMax: null };
 /**
  * The caller's identities and the server's flags. Reads are not logged, so each call passes them.
  */
-export interface Asker extends RefusalSink {
+export interface ReadCaller extends RefusalSink {
   readonly identities: Identities;
   /** Under the current policy; null without one. */
   readonly tenant: Tenant | null;
@@ -57,12 +57,12 @@ export interface BodyWriter {
  * The reads. Each encodes the body of its reply, or returns an error code having written nothing.
  * A path is `bytes[from, to)`.
  */
-export class Query {
-  private readonly context: Context;
+export class StateReader {
+  private readonly context: ApplyContext;
   /** Of the path that was last admitted; null without a policy. */
-  private place: Place | null = null;
+  private place: PolicyTrieNode | null = null;
 
-  constructor(context: Context) {
+  constructor(context: ApplyContext) {
     this.context = context;
   }
 
@@ -70,7 +70,7 @@ export class Query {
     bytes: Uint8Array,
     from: number,
     to: number,
-    asker: Asker,
+    asker: ReadCaller,
     out: Writer,
     bodies: BodyWriter = this.context.tree,
   ): number {
@@ -85,7 +85,7 @@ export class Query {
     return Err.ok;
   }
 
-  exists(bytes: Uint8Array, from: number, to: number, asker: Asker, out: Writer): number {
+  exists(bytes: Uint8Array, from: number, to: number, asker: ReadCaller, out: Writer): number {
     if (hasNul(bytes, from, to)) return Err.badArguments;
     const row = this.access(bytes, from, to, SEE, asker);
     if (row < 0) return row;
@@ -98,7 +98,7 @@ export class Query {
     bytes: Uint8Array,
     from: number,
     to: number,
-    asker: Asker,
+    asker: ReadCaller,
     out: Writer,
     bodies: BodyWriter = this.context.tree,
   ): number {
@@ -112,7 +112,7 @@ export class Query {
     bytes: Uint8Array,
     from: number,
     to: number,
-    asker: Asker,
+    asker: ReadCaller,
     out: Writer,
     bodies: BodyWriter = this.context.tree,
   ): number {
@@ -123,7 +123,7 @@ export class Query {
     return Err.ok;
   }
 
-  getACL(bytes: Uint8Array, from: number, to: number, asker: Asker, out: Writer): number {
+  getACL(bytes: Uint8Array, from: number, to: number, asker: ReadCaller, out: Writer): number {
     const row = this.access(bytes, from, to, Perm.read | Perm.admin, asker);
     if (row < 0) return row;
     this.writeAcl(row, asker, this.place, out);
@@ -135,7 +135,7 @@ export class Query {
   getExact(
     path: Uint8Array,
     withChildren: boolean,
-    asker: Asker,
+    asker: ReadCaller,
     out: Writer,
     bodies: BodyWriter = this.context.tree,
   ): number {
@@ -153,7 +153,7 @@ export class Query {
   }
 
   /** A `ZnodeDetails` record. */
-  writeDetails(row: Row, asker: Asker, out: Writer): void {
+  writeDetails(row: Row, asker: ReadCaller, out: Writer): void {
     const { tree } = this.context;
     const high = tree.ownerHigh(row);
     const low = tree.ownerLow(row);
@@ -179,7 +179,7 @@ export class Query {
    * Returns the total length of the names. A list with hidden names bypasses `bodies`, whose cache
    * all clients share.
    */
-  private writeChildren(row: Row, { tenant }: Asker, out: Writer, bodies: BodyWriter): number {
+  private writeChildren(row: Row, { tenant }: ReadCaller, out: Writer, bodies: BodyWriter): number {
     const { place } = this;
     const { tree } = this.context;
     const before = out.at + (bodies.sharedBytes ?? 0);
@@ -191,7 +191,7 @@ export class Query {
     return out.at + (bodies.sharedBytes ?? 0) - before - lengthBytes;
   }
 
-  private writeAcl(row: Row, asker: Asker, place: Place | null, out: Writer): void {
+  private writeAcl(row: Row, asker: ReadCaller, place: PolicyTrieNode | null, out: Writer): void {
     const acl = this.context.aclOf(row);
     const { tenant, identities, flags } = asker;
     const mayAdminister = tenant === null || place?.allows(tenant, Perm.admin);
@@ -203,7 +203,7 @@ export class Query {
     bytes: Uint8Array,
     from: number,
     to: number,
-    asker: Asker,
+    asker: ReadCaller,
     out: Writer,
   ): number {
     const row = this.access(bytes, from, to, Perm.read, asker);
@@ -222,7 +222,7 @@ export class Query {
     prefix: Uint8Array,
     from: number,
     to: number,
-    { tenant }: Asker,
+    { tenant }: ReadCaller,
     out: Writer,
   ): number {
     const { tree, sessions } = this.context;
@@ -255,7 +255,12 @@ export class Query {
    * malformed request gets MarshallingError with an empty multi as its body. So does one whose
    * reply would be too large. One that exceeds a configured limit gets BadArguments.
    */
-  multiRead(body: Reader, asker: Asker, out: Writer, limits: MultiReadLimits = NO_LIMITS): number {
+  multiRead(
+    body: Reader,
+    asker: ReadCaller,
+    out: Writer,
+    limits: MultiReadLimits = NO_LIMITS,
+  ): number {
     const from = out.at;
     const { opsMax, resultBytesMax } = limits;
     const bytesMax =
@@ -281,7 +286,7 @@ export class Query {
   }
 
   /** Returns the size of the data or child names that it read, or null at the end marker. */
-  private readOne(body: Reader, asker: Asker, out: Writer, endMax: number): number | null {
+  private readOne(body: Reader, asker: ReadCaller, out: Writer, endMax: number): number | null {
     const type = body.i32();
     const done = body.bool();
     body.i32();
@@ -309,21 +314,39 @@ export class Query {
     );
   }
 
-  private access(bytes: Uint8Array, from: number, to: number, perm: number, asker: Asker): Row {
+  private access(
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    perm: number,
+    asker: ReadCaller,
+  ): Row {
     if (!this.admits(bytes, from, to, perm, asker)) return Err.noAuth;
     if (this.isGuarded(bytes, from, to)) return ERR_GUARDED;
     return this.authorize(bytes, from, to, perm, asker);
   }
 
   /** The policy comes first, so that no other error reveals a forbidden znode. Sets `place`. */
-  private admits(bytes: Uint8Array, from: number, to: number, perm: number, asker: Asker): boolean {
+  private admits(
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    perm: number,
+    asker: ReadCaller,
+  ): boolean {
     const { tenant } = asker;
     this.place = tenant === null ? null : admit(tenant, perm, bytes, from, to, asker);
     return tenant === null || this.place !== null;
   }
 
   /** The row if it exists and any of `perm` is granted; else a negative error code. */
-  private authorize(bytes: Uint8Array, from: number, to: number, perm: number, asker: Asker): Row {
+  private authorize(
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    perm: number,
+    asker: ReadCaller,
+  ): Row {
     const { context } = this;
     const row = context.tree.find(bytes, from, to);
     if (row !== 0 && !permits(context.aclOf(row), perm & Perm.all, asker.identities, asker.flags))
@@ -336,7 +359,13 @@ export class Query {
 }
 
 /** ZooKeeper counts the path and a Stat with every read. */
-function countRead(asker: Asker, path: Uint8Array, from: number, to: number, bytes: number): void {
+function countRead(
+  asker: ReadCaller,
+  path: Uint8Array,
+  from: number,
+  to: number,
+  bytes: number,
+): void {
   asker.readTraffic?.record(sharedViewOf(path), from, to, to - from + bytes + STAT_BYTES);
 }
 

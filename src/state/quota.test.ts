@@ -4,9 +4,9 @@ import { utf8Encode } from '../base/utf8.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { CommandFlag } from './command.ts';
 import { parseQuota } from './quota-text.ts';
-import { type Client, copyByImage, Harness } from './testing/harness.ts';
+import { copyBySnapshot, Harness, type HarnessClient } from './testing/harness.ts';
 
-function start(limits = 'count=-1,bytes=-1'): { h: Harness; c: Client } {
+function start(limits = 'count=-1,bytes=-1'): { h: Harness; c: HarnessClient } {
   const h = new Harness();
   h.flags = CommandFlag.enforceQuota;
   const c = h.open();
@@ -15,7 +15,7 @@ function start(limits = 'count=-1,bytes=-1'): { h: Harness; c: Client } {
   return { h, c };
 }
 
-function setQuota(c: Client, path: string, limits: string): void {
+function setQuota(c: HarnessClient, path: string, limits: string): void {
   let at = '/zookeeper/quota';
   for (const name of path.slice(1).split('/')) {
     at += `/${name}`;
@@ -112,7 +112,7 @@ describe('the usage of a quota', () => {
   it('is stored in a snapshot, not recomputed', () => {
     const { h, c } = start();
     c.setData('/zookeeper/quota/q/zookeeper_stats', 'count=7,bytes=7');
-    const copy = new Harness(copyByImage(h.state));
+    const copy = new Harness(copyBySnapshot(h.state));
     expect(usage(copy)).toBe('count=7,bytes=7');
   });
 

@@ -18,7 +18,7 @@ const SLASH = 0x2f;
  * have nothing extra to restore, and the usage is whatever the stats znode says, even if a client
  * wrote it.
  */
-export class Quota {
+export class QuotaEnforcer {
   private readonly tree: Tree;
   /** /zookeeper/quota, which nothing can delete. */
   private readonly top: Row;

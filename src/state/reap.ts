@@ -2,7 +2,7 @@ import { DecodeError, type Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import { Err } from '../protocol/constants.ts';
 import { ERR_GUARDED } from '../protocol/exact.ts';
-import type { Context } from './context.ts';
+import type { ApplyContext } from './context.ts';
 import { overlaps } from './guards.ts';
 import { kindOf, NodeKind, ttlMsOf } from './node-kind.ts';
 import { removeNode } from './nodes.ts';
@@ -13,7 +13,7 @@ import type { Tree } from './tree/tree.ts';
  * Removes an empty container or an expired TTL znode. All conditions are checked again, because a
  * client may have written or recreated the znode since the leader proposed this.
  */
-export function reapNode(c: Context, body: Reader): number {
+export function reapNode(c: ApplyContext, body: Reader): number {
   const { tree } = c;
   const from = spanOfPath(body);
   if (from < 0) return Err.marshallingError;
@@ -32,7 +32,7 @@ export function reapNode(c: Context, body: Reader): number {
 }
 
 /** The children of a znode in or above a guarded subtree may be about to return. */
-function isKept(c: Context, path: Uint8Array, from: number, to: number): boolean {
+function isKept(c: ApplyContext, path: Uint8Array, from: number, to: number): boolean {
   return c.sections.guards.value?.some((guard) => overlaps(guard, path, from, to)) === true;
 }
 
@@ -55,7 +55,7 @@ export type ReapVisitor = (row: Row, path: Uint8Array, from: number, to: number)
  * `maxNeverUsedMs` (0 disables this), and TTL znodes not written for longer than their TTL.
  */
 export function forEachReapable(
-  c: Context,
+  c: ApplyContext,
   nowMs: number,
   maxNeverUsedMs: number,
   visit: ReapVisitor,

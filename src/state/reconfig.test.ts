@@ -17,7 +17,7 @@ import {
   identityOf,
   openEpochBody,
 } from './testing/commands.ts';
-import { type Client, decode, Harness, type Result } from './testing/harness.ts';
+import { decode, Harness, type HarnessClient, type Result } from './testing/harness.ts';
 
 const EPOCH = 2 ** 32;
 const CONFIG = '/zookeeper/config';
@@ -46,7 +46,7 @@ function requestBody(asked: Asked): Uint8Array {
 
 class Ensemble {
   readonly h = new Harness();
-  readonly client: Client;
+  readonly client: HarnessClient;
 
   constructor(membership = genesisMembership()) {
     this.h.command({ kind: CommandKind.genesis, body: genesisBody(membership) });

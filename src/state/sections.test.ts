@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { DecodeError, Reader } from '../base/reader.ts';
-import { BehaviourLevelError } from './ensemble.ts';
-import { type Section, type SectionCodec, Sections } from './sections.ts';
+import { FeatureLevelError } from './ensemble.ts';
+import { type SectionCodec, type SnapshotSection, SnapshotSections } from './sections.ts';
 
 const TEXT: SectionCodec<string> = {
   encode: (writer, text) => writer.ustring(text),
   decode: (reader) => reader.ustring() ?? '',
 };
 
-class Two extends Sections {
-  readonly a: Section<string> = this.add(101, TEXT);
-  readonly b: Section<string> = this.add(102, TEXT);
+class Two extends SnapshotSections {
+  readonly a: SnapshotSection<string> = this.add(101, TEXT);
+  readonly b: SnapshotSection<string> = this.add(102, TEXT);
 }
 
 function restored(slices: readonly Uint8Array[]): Two {
@@ -54,6 +54,6 @@ describe('sections', () => {
     expect(() => restored([slice, slice])).toThrow(DecodeError);
     expect(() => restored([slice.subarray(0, -1)])).toThrow(DecodeError);
     expect(() => restored([Uint8Array.of(...slice, 0)])).toThrow(DecodeError);
-    expect(() => new Sections().restore(new Reader(slice))).toThrow(BehaviourLevelError);
+    expect(() => new SnapshotSections().restore(new Reader(slice))).toThrow(FeatureLevelError);
   });
 });

@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { DecodeError, Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
-import { BehaviourLevelError } from './ensemble.ts';
+import { FeatureLevelError } from './ensemble.ts';
 import { decodeGuards, encodeGuards, type Guard } from './guards.ts';
 import { hashBytes, LANE_HIGH, LANE_LOW, Sum64 } from './hash.ts';
 import {
@@ -25,7 +25,7 @@ export interface SectionCodec<T> {
  * One immutable value that is part of snapshots and the digest. While it is null it is in neither,
  * so a state that does not use a feature has the same bytes as before that feature.
  */
-export class Section<T> {
+export class SnapshotSection<T> {
   readonly id: number;
   private readonly codec: SectionCodec<T>;
   private readonly digest: Sum64;
@@ -82,19 +82,19 @@ export class Section<T> {
  * The small parts of the state that feature level 4 and later add. To add one, declare a field
  * `readonly name = this.add(id, codec)` with a new id. Only commands of its level may set it.
  */
-export class Sections {
+export class SnapshotSections {
   /** Their part of the state digest. */
   readonly digest: Sum64 = new Sum64();
-  private readonly all: Pick<Section<unknown>, 'id' | 'slice' | 'restore'>[] = [];
-  readonly policy: Section<Policy> = this.add(1, {
+  private readonly all: Pick<SnapshotSection<unknown>, 'id' | 'slice' | 'restore'>[] = [];
+  readonly policy: SnapshotSection<Policy> = this.add(1, {
     encode: encodePolicySection,
     decode: decodePolicySection,
   });
-  readonly guards: Section<readonly Guard[]> = this.add(2, {
+  readonly guards: SnapshotSection<readonly Guard[]> = this.add(2, {
     encode: encodeGuards,
     decode: decodeGuards,
   });
-  readonly previousPolicy: Section<PreviousPolicy> = this.add<PreviousPolicy>(3, {
+  readonly previousPolicy: SnapshotSection<PreviousPolicy> = this.add<PreviousPolicy>(3, {
     encode: (writer, { encoded }) => writer.buffer(encoded),
     decode: (reader) => ({ encoded: reader.buffer() }),
   });
@@ -109,13 +109,13 @@ export class Sections {
     const id = reader.i32();
     const section = this.all.find((known) => known.id === id);
     if (section === undefined) {
-      throw new BehaviourLevelError(`the snapshot has the unknown section ${id}`);
+      throw new FeatureLevelError(`the snapshot has the unknown section ${id}`);
     }
     section.restore(reader);
   }
 
-  protected add<T>(id: number, codec: SectionCodec<T>): Section<T> {
-    const section = new Section(id, codec, this.digest);
+  protected add<T>(id: number, codec: SectionCodec<T>): SnapshotSection<T> {
+    const section = new SnapshotSection(id, codec, this.digest);
     this.all.push(section);
     return section;
   }

@@ -1,11 +1,11 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import { Err } from '../protocol/constants.ts';
-import type { Context } from './context.ts';
+import type { ApplyContext } from './context.ts';
 import { Level } from './ensemble.ts';
 import { kindOf, NodeKind } from './node-kind.ts';
 import { removeNode } from './nodes.ts';
-import { Verdict } from './outcome.ts';
+import { ApplyVerdict } from './outcome.ts';
 import type { Session } from './sessions.ts';
 import type { Row } from './tree/layout.ts';
 
@@ -40,13 +40,13 @@ function decodeOpening(body: Reader): Opening | null {
  * and closes. When the first voter resumes, S would reopen and its writes would run again.
  * Preventing that would mean remembering every closed id.
  */
-export function openSession(c: Context, body: Reader): void {
+export function openSession(c: ApplyContext, body: Reader): void {
   const { outcome, header, sessions, tree } = c;
   const opening = decodeOpening(body);
   const server = header.sessionHigh & SERVER_BYTE;
   // A znode's owner field must distinguish a session from a TTL.
   if (opening === null || kindOf(server, 1) !== NodeKind.ephemeral) {
-    outcome.verdict = Verdict.refused;
+    outcome.verdict = ApplyVerdict.refused;
     outcome.error = Err.sessionExpired;
     return;
   }
@@ -68,7 +68,7 @@ export function openSession(c: Context, body: Reader): void {
  * already proposed. If the duplicate opened a second generation, the connection would hold the
  * first, and all its writes would be refused.
  */
-export function attachSession(c: Context, body: Reader): void {
+export function attachSession(c: ApplyContext, body: Reader): void {
   const opening = decodeOpening(body);
   const session = c.sessions.get(c.header.sessionHigh, c.header.sessionLow);
   if (
@@ -76,12 +76,12 @@ export function attachSession(c: Context, body: Reader): void {
     session === undefined ||
     !isSamePasswordHash(session.passwordHash, opening.passwordHash)
   ) {
-    c.outcome.verdict = Verdict.refused;
+    c.outcome.verdict = ApplyVerdict.refused;
     c.outcome.error = Err.sessionExpired;
     return;
   }
   if (session.generation !== c.header.generation) {
-    c.outcome.verdict = Verdict.refused;
+    c.outcome.verdict = ApplyVerdict.refused;
     c.outcome.error = Err.sessionMoved;
     c.outcome.generation = session.generation;
     return;
@@ -95,14 +95,14 @@ export function openingZxidOf(high: number, low: number): number {
   return (high & ~SERVER_BYTE) * TWO_32 + (low >>> 0);
 }
 
-function attached(c: Context, session: Session): void {
-  c.outcome.verdict = Verdict.applied;
+function attached(c: ApplyContext, session: Session): void {
+  c.outcome.verdict = ApplyVerdict.applied;
   c.outcome.generation = session.generation;
   c.outcome.timeoutMs = session.timeoutMs;
 }
 
 /** Ends a session and deletes its ephemerals, each with its events, in the order of creation. */
-export function closeSession(c: Context, session: Session): void {
+export function closeSession(c: ApplyContext, session: Session): void {
   const { tree, path } = c;
   for (let row: Row = tree.listFirst(session.list); row !== 0; ) {
     const next = tree.listNext(row);
@@ -125,7 +125,7 @@ export function closeSession(c: Context, session: Session): void {
  * for each ephemeral could take gigabytes on every replica. The parent is not ephemeral, so it
  * exists until the next command.
  */
-function deferPath({ tree, outcome }: Context, parent: Row, tail: Uint8Array): void {
+function deferPath({ tree, outcome }: ApplyContext, parent: Row, tail: Uint8Array): void {
   outcome.changes.deferLast(() => {
     const path = new Writer();
     tree.writePath(parent, path);

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { utf8Encode } from '../base/utf8.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { CommandKind } from './command.ts';
-import { Verdict } from './outcome.ts';
+import { ApplyVerdict } from './outcome.ts';
 import { encodeWrite, openEpochBody, openingBody } from './testing/commands.ts';
-import { type Client, copyByImage, Harness } from './testing/harness.ts';
+import { copyBySnapshot, Harness, type HarnessClient } from './testing/harness.ts';
 
 const COUNTER_MAX = 0xffff_ffff;
 const EPOCH = 2 ** 32;
@@ -16,7 +16,7 @@ const OPENING = {
   body: openingBody(6_000, utf8Encode('hash')),
 };
 
-function start(): { h: Harness; c: Client } {
+function start(): { h: Harness; c: HarnessClient } {
   const h = new Harness();
   return { h, c: h.open() };
 }
@@ -27,7 +27,7 @@ describe('a session', () => {
     h.state.zxid = 5 * EPOCH + 6;
     const opening = { ...OPENING, sequence: 77 };
     expect(h.command(opening)).toMatchObject({
-      verdict: Verdict.applied,
+      verdict: ApplyVerdict.applied,
       error: 0,
       zxid: 5 * EPOCH + 7,
       generation: 1,
@@ -54,7 +54,7 @@ describe('a session', () => {
   });
 
   it('is not opened for the top byte 0xFF, which marks a TTL', () => {
-    const refused = { verdict: Verdict.refused, error: Err.sessionExpired, zxid: 0 };
+    const refused = { verdict: ApplyVerdict.refused, error: Err.sessionExpired, zxid: 0 };
     expect(new Harness().command({ ...OPENING, high: 0xff00_0000 | 0 })).toMatchObject(refused);
   });
 
@@ -63,20 +63,20 @@ describe('a session', () => {
     c.create('/a');
     const zxid = h.state.zxid;
     expect(c.attach(7_000)).toMatchObject({
-      verdict: Verdict.applied,
+      verdict: ApplyVerdict.applied,
       error: 0,
       zxid,
       generation: 2,
       timeoutMs: 7_000,
     });
-    expect(c.create('/b')).toMatchObject({ verdict: Verdict.applied, error: 0 });
+    expect(c.create('/b')).toMatchObject({ verdict: ApplyVerdict.applied, error: 0 });
   });
 
   it.each(['other', 'has', 'hashh', ''])('is not attached with the password %j', (password) => {
     const { h, c } = start();
     const before = h.digest;
     expect(c.attach(1, utf8Encode(password))).toMatchObject({
-      verdict: Verdict.refused,
+      verdict: ApplyVerdict.refused,
       error: Err.sessionExpired,
     });
     expect(h.digest).toBe(before);
@@ -87,10 +87,10 @@ describe('a session', () => {
     const { high, low } = c;
     const body = openingBody(7_000, utf8Encode('hash'));
     const attach = { kind: CommandKind.attachSession, high, low, generation: 1, body };
-    expect(h.command(attach)).toMatchObject({ verdict: Verdict.applied, generation: 2 });
+    expect(h.command(attach)).toMatchObject({ verdict: ApplyVerdict.applied, generation: 2 });
     const before = h.digest;
     expect(h.command(attach)).toMatchObject({
-      verdict: Verdict.refused,
+      verdict: ApplyVerdict.refused,
       error: Err.sessionMoved,
       generation: 2,
       timeoutMs: 0,
@@ -100,17 +100,17 @@ describe('a session', () => {
   });
 
   it.each([
-    [3, Verdict.refused],
-    [4, Verdict.applied],
+    [3, ApplyVerdict.refused],
+    [4, ApplyVerdict.applied],
   ])('at level %i, judges a close from an older generation with verdict %i', (level, verdict) => {
     const { h, c } = start();
     h.command({ kind: CommandKind.openEpoch, body: openEpochBody(false, level) });
     c.attach();
     c.generation--;
-    expect(c.reject(Op.closeSession, Err.systemError).verdict).toBe(Verdict.refused);
-    const closedSession = verdict === Verdict.applied;
+    expect(c.reject(Op.closeSession, Err.systemError).verdict).toBe(ApplyVerdict.refused);
+    const closedSession = verdict === ApplyVerdict.applied;
     expect(c.send({ opcode: Op.closeSession })).toMatchObject({ verdict, closedSession });
-    expect(c.resend({ opcode: Op.closeSession }).verdict).toBe(Verdict.refused);
+    expect(c.resend({ opcode: Op.closeSession }).verdict).toBe(ApplyVerdict.refused);
     expect(h.state.sessions.size).toBe(closedSession ? 0 : 1);
   });
 
@@ -126,7 +126,7 @@ describe('a session', () => {
   it('that is gone can’t be attached', () => {
     const { c } = start();
     c.close();
-    expect(c.attach()).toMatchObject({ verdict: Verdict.refused, error: Err.sessionExpired });
+    expect(c.attach()).toMatchObject({ verdict: ApplyVerdict.refused, error: Err.sessionExpired });
   });
 
   it('closes with its ephemerals, in the order of their creation, under one zxid', () => {
@@ -140,7 +140,7 @@ describe('a session', () => {
     expect(h.stat('/p')?.pzxid).toBe(zxid);
     expect(h.children('/')).toEqual(['other', 'p', 'zookeeper']);
     expect(c.create('/late')).toMatchObject({
-      verdict: Verdict.refused,
+      verdict: ApplyVerdict.refused,
       error: Err.sessionExpired,
     });
   });
@@ -150,10 +150,10 @@ describe('a session', () => {
     c.create('/e', '', 1);
     c.attach();
     const zxid = h.state.zxid;
-    const missed = { verdict: Verdict.refused, closedSession: false, changes: [], zxid };
+    const missed = { verdict: ApplyVerdict.refused, closedSession: false, changes: [], zxid };
     expect(c.expire(1)).toMatchObject(missed);
     expect(c.expire(2)).toMatchObject({
-      verdict: Verdict.applied,
+      verdict: ApplyVerdict.applied,
       closedSession: true,
       changes: ['deleted /e'],
       zxid: zxid + 1,
@@ -180,7 +180,7 @@ describe('writes run exactly once', () => {
     const write = { opcode: Op.create, path: '/q-', flags: 2 };
     c.send(write);
     const before = h.digest;
-    expect(c.resend(write)).toMatchObject({ verdict: Verdict.repeat, zxid: 2, changes: [] });
+    expect(c.resend(write)).toMatchObject({ verdict: ApplyVerdict.repeat, zxid: 2, changes: [] });
     expect(h.digest).toBe(before);
     expect(h.children('/')).toEqual(['q-0000000000', 'zookeeper']);
   });
@@ -188,10 +188,10 @@ describe('writes run exactly once', () => {
   it('what follows a gap is refused until the gap is filled', () => {
     const { h, c } = start();
     c.sequence = 1;
-    expect(c.create('/second')).toMatchObject({ verdict: Verdict.refused, zxid: 1 });
+    expect(c.create('/second')).toMatchObject({ verdict: ApplyVerdict.refused, zxid: 1 });
     c.sequence = 0;
-    expect(c.create('/first').verdict).toBe(Verdict.applied);
-    expect(c.create('/second').verdict).toBe(Verdict.applied);
+    expect(c.create('/first').verdict).toBe(ApplyVerdict.applied);
+    expect(c.create('/second').verdict).toBe(ApplyVerdict.applied);
     expect(h.children('/')).toEqual(['first', 'second', 'zookeeper']);
   });
 
@@ -203,7 +203,7 @@ describe('writes run exactly once', () => {
     for (const sequence of [0, 1, 2]) {
       c.sequence = sequence;
       expect(c.create('/late')).toMatchObject({
-        verdict: Verdict.refused,
+        verdict: ApplyVerdict.refused,
         error: Err.sessionMoved,
       });
     }
@@ -211,19 +211,19 @@ describe('writes run exactly once', () => {
 
   it('a failed write counts and takes a zxid', () => {
     const { c } = start();
-    expect(c.delete('/none')).toMatchObject({ verdict: Verdict.applied, zxid: 2 });
-    expect(c.delete('/none')).toMatchObject({ verdict: Verdict.applied, zxid: 3 });
+    expect(c.delete('/none')).toMatchObject({ verdict: ApplyVerdict.applied, zxid: 2 });
+    expect(c.delete('/none')).toMatchObject({ verdict: ApplyVerdict.applied, zxid: 3 });
   });
 
   it('a write that the leader rejects counts too, and answers with its code', () => {
     const { h, c } = start();
     expect(c.reject(Op.setData, Err.throttledOp)).toMatchObject({
-      verdict: Verdict.applied,
+      verdict: ApplyVerdict.applied,
       error: Err.throttledOp,
       zxid: 2,
       changes: [],
     });
-    expect(c.create('/a').verdict).toBe(Verdict.applied);
+    expect(c.create('/a').verdict).toBe(ApplyVerdict.applied);
     expect(h.children('/')).toEqual(['a', 'zookeeper']);
   });
 
@@ -242,7 +242,7 @@ describe('writes run exactly once', () => {
         sequence: i + 1,
         body,
       });
-      expect(result).toMatchObject({ verdict: Verdict.applied, error: Err.marshallingError });
+      expect(result).toMatchObject({ verdict: ApplyVerdict.applied, error: Err.marshallingError });
     }
     c.sequence = 5;
     expect(c.create('/a').error).toBe(Err.ok);
@@ -310,7 +310,7 @@ describe('zxids and times', () => {
     const { h, c } = start();
     c.create('/a');
     h.state.applied(41);
-    const copy = copyByImage(h.state);
+    const copy = copyBySnapshot(h.state);
     expect([copy.slot, copy.zxid, copy.timeMs]).toEqual([41, 2, 1_000]);
   });
 });

@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import { PairMap } from '../base/pair-map.ts';
 import { DecodeError, type Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
-import { finish, hashBytes, LANE_HIGH, LANE_LOW, mix, Sum64 } from './hash.ts';
+import { finishHash, hashBytes, LANE_HIGH, LANE_LOW, mix, Sum64 } from './hash.ts';
 
 const GENERATION_MAX = 0x7fff_ffff;
 const TWO_32 = 4_294_967_296;
@@ -35,7 +35,7 @@ class StoredSession implements Session {
   sequence = 0;
   age = 0;
   /** The number of the last snapshot that does not need this session's values any more. */
-  image = 0;
+  snapshot = 0;
   /** Whether the digest includes its current values. */
   isCounted = false;
   isClosed = false;
@@ -63,7 +63,7 @@ class StoredSession implements Session {
     // A sequence stays below 2^53, so its upper half leaves the top byte free.
     const upper = Math.floor(this.sequence / TWO_32) | (this.age << 24);
     const counted = mix(mix(seed, this.sequence | 0), upper);
-    return finish(mix(mix(counted, this.generation), this.timeoutMs));
+    return finishHash(mix(mix(counted, this.generation), this.timeoutMs));
   }
 }
 
@@ -71,13 +71,13 @@ class StoredSession implements Session {
  * The ensemble's sessions. Outcomes must not depend on iteration order, which differs between a map
  * loaded from a snapshot and one built by replay.
  */
-export class Sessions {
+export class SessionTable {
   private readonly sum: Sum64 = new Sum64();
   /** Sessions missing from `sum`. Hashing is deferred, because every write changes its session. */
   private uncounted: StoredSession[] = [];
   private readonly byId = new PairMap<StoredSession>();
-  private image: SessionsImage | null = null;
-  private images = 0;
+  private snapshot: SessionsSnapshot | null = null;
+  private snapshots = 0;
 
   /** The sum of the sessions' hashes. */
   get digest(): Sum64 {
@@ -100,7 +100,7 @@ export class Sessions {
   open(high: number, low: number, timeoutMs: number, hash: Uint8Array, list: number): Session {
     assert(!this.byId.has(high, low), 'a session was opened twice');
     const session = new StoredSession(high, low, timeoutMs, hash, list);
-    session.image = this.images;
+    session.snapshot = this.snapshots;
     this.byId.set(high, low, session);
     this.enter(session);
     return session;
@@ -132,13 +132,13 @@ export class Sessions {
   }
 
   /** Starts a snapshot of the sessions as they are now. Only one may be in progress. */
-  beginImage(): SessionsImage {
-    assert(this.image === null, 'a session snapshot is already in progress');
-    this.images++;
-    this.image = new SessionsImage(this.images, [...this.byId.values()], () => {
-      this.image = null;
+  beginSnapshot(): SessionsSnapshot {
+    assert(this.snapshot === null, 'a session snapshot is already in progress');
+    this.snapshots++;
+    this.snapshot = new SessionsSnapshot(this.snapshots, [...this.byId.values()], () => {
+      this.snapshot = null;
     });
-    return this.image;
+    return this.snapshot;
   }
 
   restore(reader: Reader): void {
@@ -181,7 +181,7 @@ export class Sessions {
    */
   private leave(session: Session): StoredSession {
     const stored = session as StoredSession;
-    this.image?.keep(stored);
+    this.snapshot?.keep(stored);
     if (this.uncounted.length >= UNCOUNTED_MAX) this.count();
     if (!stored.isCounted) return stored;
     this.sum.subtract(stored.hashHigh, stored.hashLow);
@@ -194,7 +194,7 @@ export class Sessions {
  * A point-in-time snapshot of the sessions, written in slices while they change. A session is
  * encoded when the iteration reaches it, or just before its first change. The order is arbitrary.
  */
-export class SessionsImage {
+export class SessionsSnapshot {
   private readonly number: number;
   private readonly sessions: readonly StoredSession[];
   private readonly onEnd: () => void;
@@ -212,8 +212,8 @@ export class SessionsImage {
   }
 
   keep(session: StoredSession): void {
-    if (session.image === this.number) return;
-    session.image = this.number;
+    if (session.snapshot === this.number) return;
+    session.snapshot = this.number;
     const { writer } = this;
     writer.i32(session.high);
     writer.i32(session.low);

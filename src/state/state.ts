@@ -4,26 +4,26 @@ import type { GuardInfo } from '../protocol/exact.ts';
 import { type Acl, AclTable } from './acl.ts';
 import { permits } from './acl-rules.ts';
 import { applyCommand } from './apply.ts';
-import { Context } from './context.ts';
+import { ApplyContext } from './context.ts';
 import type { Effects } from './effects.ts';
-import { Ensemble } from './ensemble.ts';
+import { EnsembleState } from './ensemble.ts';
 import { disband, planReconfig } from './ensemble-commands.ts';
 import { mostGuardsOfOneClient } from './guard-shares.ts';
-import { finish, LANE_HIGH, LANE_LOW, mix, Sum64 } from './hash.ts';
+import { finishHash, LANE_HIGH, LANE_LOW, mix, Sum64 } from './hash.ts';
 import type { Identities } from './identities.ts';
-import { StateImage } from './image.ts';
+import { StateSnapshot } from './image.ts';
 import type { Membership } from './membership.ts';
-import type { Outcome } from './outcome.ts';
+import type { ApplyOutcome } from './outcome.ts';
 import type { Policy, PreviousPolicy } from './policy/policy.ts';
-import { Query } from './query.ts';
+import { StateReader } from './query.ts';
 import { forEachReapable, type ReapVisitor } from './reap.ts';
 import type { ReconfigPlan } from './reconfig.ts';
-import { Sessions } from './sessions.ts';
+import { SessionTable } from './sessions.ts';
 import { plantSystemNodes } from './system-nodes.ts';
 import type { Row } from './tree/layout.ts';
 import { Shrinker, type ShrinkTuning } from './tree/shrinker.ts';
 import { Tree, type TreeOptions } from './tree/tree.ts';
-import { type Failure, failureOf, type TrialWrite } from './trial.ts';
+import { failureOf, type TrialFailure, type TrialWrite } from './trial.ts';
 
 export { wellFormedWrite } from './write-request.ts';
 
@@ -40,21 +40,21 @@ export interface StateOptions extends TreeOptions {
 /** The replicated state: znodes, ACLs, sessions and quotas. See `README.md` for its rules. */
 export class State {
   readonly tree: Tree;
-  readonly sessions: Sessions;
+  readonly sessions: SessionTable;
   readonly acls: AclTable;
   /** The reads. */
-  readonly query: Query;
+  readonly query: StateReader;
   /** The last slot whose commands have all been applied. */
   slot = 0;
-  private readonly context: Context;
+  private readonly context: ApplyContext;
 
   /** Creates a new server's state, or wraps the context that the loader built from a snapshot. */
-  constructor(options: StateOptions, loaded?: Context) {
+  constructor(options: StateOptions, loaded?: ApplyContext) {
     this.context = loaded ?? freshContext(options);
     this.tree = this.context.tree;
     this.sessions = this.context.sessions;
     this.acls = this.context.acls;
-    this.query = new Query(this.context);
+    this.query = new StateReader(this.context);
   }
 
   /** The last zxid applied. */
@@ -159,7 +159,7 @@ export class State {
   }
 
   /** Applies one command, which `command` spans exactly. Read the outcome before the next one. */
-  apply(command: Reader): Outcome {
+  apply(command: Reader): ApplyOutcome {
     const outcome = applyCommand(this.context, command);
     this.context.effects?.commit();
     return outcome;
@@ -174,7 +174,7 @@ export class State {
   }
 
   /** How a write would fail if it were applied next, or null. It changes nothing. */
-  failureOf(write: TrialWrite): Failure | null {
+  failureOf(write: TrialWrite): TrialFailure | null {
     return failureOf(this.context, write);
   }
 
@@ -200,8 +200,8 @@ export class State {
     return new Shrinker(this.tree, (from, to) => this.context.effects?.moved?.(from, to), tuning);
   }
 
-  beginImage(): StateImage {
-    return new StateImage(this.context, this.slot);
+  beginSnapshot(): StateSnapshot {
+    return new StateSnapshot(this.context, this.slot);
   }
 
   get digestHigh(): number {
@@ -231,15 +231,15 @@ export class State {
     for (const value of [this.zxid, this.timeMs]) {
       hash = mix(mix(hash, Math.floor(value / TWO_32)), value | 0);
     }
-    return finish(hash);
+    return finishHash(hash);
   }
 }
 
-export function freshContext(options: StateOptions): Context {
+export function freshContext(options: StateOptions): ApplyContext {
   const tree = new Tree(options);
   const acls = new AclTable();
   const lists = { containers: tree.newList(), ttls: tree.newList() };
   plantSystemNodes(tree, acls);
-  const ensemble = new Ensemble(options.levelSupported);
-  return new Context(tree, lists, acls, new Sessions(), ensemble);
+  const ensemble = new EnsembleState(options.levelSupported);
+  return new ApplyContext(tree, lists, acls, new SessionTable(), ensemble);
 }

@@ -2,11 +2,11 @@ import { DecodeError, Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { CommandHeader, CommandKind } from './command.ts';
-import { Context } from './context.ts';
+import { ApplyContext } from './context.ts';
 import type { Identities } from './identities.ts';
 import { multi } from './multi.ts';
 import { execute } from './operations.ts';
-import type { Outcome } from './outcome.ts';
+import type { ApplyOutcome } from './outcome.ts';
 import { MULTI_HEADER_BYTES } from './write-request.ts';
 
 const ERROR_RESULT_BYTES = MULTI_HEADER_BYTES + 4;
@@ -22,7 +22,7 @@ export interface TrialWrite {
 }
 
 /** The reply to a write that fails. A multi has no error, and its results in the body. */
-export interface Failure extends Pick<Outcome, 'error' | 'body' | 'refusals'> {
+export interface TrialFailure extends Pick<ApplyOutcome, 'error' | 'body' | 'refusals'> {
   /** The error, or that of the multi's operation that failed. */
   readonly cause: number;
 }
@@ -31,9 +31,9 @@ export interface Failure extends Pick<Outcome, 'error' | 'body' | 'refusals'> {
  * How the write would fail if it were applied next; null if it would succeed. It runs in a
  * transaction that is always rolled back, so like a failed multi it leaves the state unchanged.
  */
-export function failureOf(real: Context, write: TrialWrite): Failure | null {
+export function failureOf(real: ApplyContext, write: TrialWrite): TrialFailure | null {
   const { tree, lists, acls, sessions, ensemble, sections } = real;
-  const c = new Context(tree, lists, acls, sessions, ensemble, sections);
+  const c = new ApplyContext(tree, lists, acls, sessions, ensemble, sections);
   const command = commandOf(write, real.timeMs);
   c.zxid = real.zxid;
   c.begin(command);
@@ -47,7 +47,7 @@ export function failureOf(real: Context, write: TrialWrite): Failure | null {
   return { error, cause, body, refusals };
 }
 
-function tryOne(c: Context, body: Reader): number {
+function tryOne(c: ApplyContext, body: Reader): number {
   const { guards } = c.sections;
   const guardsBefore = guards.value;
   c.tree.begin();

@@ -6,10 +6,10 @@ import { Writer } from '../base/writer.ts';
 import { Op } from '../protocol/constants.ts';
 import { CommandHeader, CommandKind } from './command.ts';
 import { Identities } from './identities.ts';
-import type { Asker } from './query.ts';
-import { type Client, Harness, type Result, resultOf } from './testing/harness.ts';
+import type { ReadCaller } from './query.ts';
+import { Harness, type HarnessClient, type Result, resultOf } from './testing/harness.ts';
 
-const ANYONE: Asker = { identities: Identities.none, tenant: null, flags: 0, refused() {} };
+const ANYONE: ReadCaller = { identities: Identities.none, tenant: null, flags: 0, refused() {} };
 
 /**
  * Replays frames captured from ZooKeeper 3.9.5 against one state, which is set to each request's
@@ -49,7 +49,7 @@ function expected(example: number): Reply {
   return { zxid: reader.i64(), error: reader.i32(), body: hex(payload.subarray(16)) };
 }
 
-function submit(h: Harness, c: Client, example: number): Result {
+function submit(h: Harness, c: HarnessClient, example: number): Result {
   const payload = frame(example, 'request');
   const request = new Reader(payload);
   const header = new CommandHeader();
@@ -69,7 +69,7 @@ function submit(h: Harness, c: Client, example: number): Result {
   return resultOf(h.state.apply(new Reader(bytes)));
 }
 
-function write(h: Harness, c: Client, example: number, timeMs?: number): void {
+function write(h: Harness, c: HarnessClient, example: number, timeMs?: number): void {
   const wanted = expected(example);
   h.state.zxid = wanted.zxid - 1;
   h.timeMs = timeMs ?? h.timeMs;
@@ -85,7 +85,7 @@ function names(list: readonly string[]): string {
 }
 
 /** ZooKeeper lists `children` in the order of a hash set, which here is the reverse of ours. */
-function read(h: Harness, c: Client, example: number, children: string[] = []): void {
+function read(h: Harness, c: HarnessClient, example: number, children: string[] = []): void {
   const { state } = h;
   const payload = frame(example, 'request');
   const request = new Reader();

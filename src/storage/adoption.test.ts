@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { SimDisk } from '../io/memory/disk.ts';
-import { check } from './check.ts';
+import { checkStorage } from './check.ts';
 import {
   adopt,
   append,
@@ -166,17 +166,17 @@ describe('an adoption', () => {
     await settle();
     const pending = disk.copy();
     expect(pending.paths().filter(sought)).toHaveLength(1);
-    const report = await check(pending.copy(), { checksums, dataDir: DATA_DIR });
+    const report = await checkStorage(pending.copy(), { checksums, dataDir: DATA_DIR });
     expect(report.problems).toMatchObject([
       { isFatal: false, what: expect.stringMatching(/from slot 3 is in progress/) },
     ]);
     const damaged = pending.copy();
     damaged.flipBit(damaged.paths().find(sought) as string, 12_000);
-    const second = await check(damaged.copy(), { checksums, dataDir: DATA_DIR });
+    const second = await checkStorage(damaged.copy(), { checksums, dataDir: DATA_DIR });
     expect(second.problems.some(({ isFatal }) => isFatal)).toBe(true);
     await expect(recover(damaged.copy())).rejects.toMatchObject({ kind: 'damage' });
     const repaired = await recover(damaged.copy(), { repair: true });
-    expect(repaired.storage.isDamaged).toBe(true);
+    expect(repaired.storage.isCorrupt).toBe(true);
     expect(repaired.storage.log.tail.slot).toBeGreaterThanOrEqual(2);
     expect((await recover(pending)).storage.log.tail.hash).toEqual(adopted[3]?.hash);
   });

@@ -1,12 +1,12 @@
 import type { Anchor } from '../base/anchor.ts';
 import { viewOf } from '../base/bytes.ts';
 import { StorageError } from './errors.ts';
-import { createWhole, hex16, listIfThere, removeIfThere, ZEROS } from './files.ts';
-import { appendAll, type Log } from './log.ts';
+import { createAtomically, hex16, listIfThere, removeIfThere, ZEROS } from './files.ts';
+import { appendAll, type LogWriter } from './log.ts';
 import type { LogPlace } from './log-reading.ts';
 import type { StorageParts } from './parts.ts';
 import { encodeHeader, headerOffset, RECORD_HEADER_BYTES } from './record.ts';
-import type { Reserve } from './reserve.ts';
+import type { DiskSpaceReserve } from './reserve.ts';
 import { SegmentScan } from './scan.ts';
 import { checkSegmentHeader, encodeSegmentHeader, SEGMENT_HEADER_BYTES } from './segment.ts';
 import type { PendingAdoption } from './superblock.ts';
@@ -29,13 +29,13 @@ export function stagedPath(place: LogPlace, staged: number): string {
  */
 export async function stageEntries(
   place: LogPlace,
-  reserve: Reserve,
+  reserve: DiskSpaceReserve,
   staged: number,
   previousHash: Uint8Array,
   adoption: Adoption,
 ): Promise<void> {
   const { disk, checksums, directory, clusterId } = place;
-  await createWhole(disk, directory, hex16(staged) + EXTENSION, async (file) => {
+  await createAtomically(disk, directory, hex16(staged) + EXTENSION, async (file) => {
     let buffers: Uint8Array[] = [encodeSegmentHeader(checksums, staged, clusterId)];
     let from = 0;
     let end = SEGMENT_HEADER_BYTES;
@@ -62,13 +62,14 @@ export async function stageEntries(
 export async function runAdoption(
   parts: StorageParts,
   place: LogPlace,
-  log: Log,
+  log: LogWriter,
   adoption: Adoption,
 ): Promise<void> {
   const { superblock, reserve } = parts;
-  const { fromSlot, entries, state, decidedSlot, clearsDamage } = adoption;
-  // Clearing the damage makes this log authoritative: a lost log that returns would be outdated.
-  const health = clearsDamage === true ? { isDamaged: false, logStart: log.beginning } : {};
+  const { fromSlot, entries, state, decidedSlot, clearsCorruption } = adoption;
+  // Clearing the corruption makes this log authoritative: a lost log that returns would be
+  // outdated.
+  const health = clearsCorruption === true ? { isCorrupt: false, logStart: log.beginning } : {};
   if (entries.length === 0 && fromSlot > log.tail.slot) {
     // This may be the retry of a truncation whose last superblock update hit a full disk. Clear the
     // adoption, or the next start would erase everything appended since.
@@ -96,7 +97,11 @@ export async function runAdoption(
  * Clears the adoption in the superblock, and only then removes the staged file. Also removes the
  * files of attempts that failed on a full disk.
  */
-export async function endAdoption(parts: StorageParts, place: LogPlace, log: Log): Promise<void> {
+export async function endAdoption(
+  parts: StorageParts,
+  place: LogPlace,
+  log: LogWriter,
+): Promise<void> {
   await log.sync();
   await parts.superblock.update({ adoption: null });
   await removeStagedBut(place, null);

@@ -1,12 +1,12 @@
 import { shellWord } from '../base/shell-word.ts';
-import type { Paths } from './files.ts';
+import type { StoragePaths } from './files.ts';
 
 /** Advice that gives up a copy of the data begins with this. The command writes nothing. */
 export const COMPARE_COPIES =
   'First compare the copies: "quoll restore DIR --dry-run" prints the last transaction and the number of znodes of a data directory, a backup or an archive';
 
 /** A corrupt log cannot be restored, so `COMPARE_COPIES` does not apply to it. */
-export function compareWithBackup({ dataDir, dataLogDir }: Paths): string {
+export function compareWithBackup({ dataDir, dataLogDir }: StoragePaths): string {
   const flag = dataLogDir === dataDir ? '' : ` --data-log-dir ${shellWord(dataLogDir)}`;
   return `compare the last transaction of "quoll log ${shellWord(dataDir)}${flag}" with that of your backup or archive, which "quoll restore SOURCE --dry-run" prints. If that is later, ${MOVE_AWAY}, then restore`;
 }
@@ -16,7 +16,7 @@ export const MOVE_AWAY =
   'move the directory quoll out of dataDir and dataLogDir to a new name, and keep it';
 
 /** An older superblock would bring back old promises, so putting one back is never the advice. */
-export function lostSuperblockAdvice({ own, logParent, dataDir }: Paths): string {
+export function lostSuperblockAdvice({ own, logParent, dataDir }: StoragePaths): string {
   const directories = [...new Set([own, logParent])].join(' and ');
   return (
     'If the disk of dataDir is not mounted, mount it. Do not put back older superblock files. ' +

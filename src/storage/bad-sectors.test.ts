@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { DiskError, type DiskFile } from '../io/disk.ts';
 import { SimDisk } from '../io/memory/disk.ts';
-import { check } from './check.ts';
+import { checkStorage } from './check.ts';
 import { loadOrCreateIdentity } from './identity.ts';
 import { loadIncarnation, saveIncarnation } from './incarnation.ts';
 import { readJoined, writeJoined } from './joined.ts';
@@ -43,12 +43,12 @@ function withBadPage(path: string, page: number, whole = disk): SimDisk {
     const write: DiskFile['write'] = file.write.bind(file);
     file.write = (buffers, at, done) => {
       const end = buffers.reduce((sum, { length }) => sum + length, at);
-      const isWhole = at <= page * PAGE_BYTES && end >= (page + 1) * PAGE_BYTES;
-      if (touches(at, end) && !isWhole) {
+      const isIntact = at <= page * PAGE_BYTES && end >= (page + 1) * PAGE_BYTES;
+      if (touches(at, end) && !isIntact) {
         queueMicrotask(() => done(refused, 0));
         return;
       }
-      if (isWhole) isBad = false;
+      if (isIntact) isBad = false;
       write(buffers, at, done);
     };
     return file;
@@ -68,7 +68,7 @@ describe('a bad sector in the log', () => {
         const { entries, storage } = await recover(damaged, { ...SIZES, repair: true });
         expect(entries.every(({ slot, body }, i) => slot === i + 1 && body[0] === slot)).toBe(true);
         // A bad page in the unused part loses nothing.
-        expect(storage.isDamaged || entries.length === ENTRIES).toBe(true);
+        expect(storage.isCorrupt || entries.length === ENTRIES).toBe(true);
         await append(storage, [new Uint8Array(3000)]);
         await storage.close();
         const again = await recover(damaged, SIZES);
@@ -81,7 +81,7 @@ describe('a bad sector in the log', () => {
     const [, path = ''] = segments();
     const damaged = withBadPage(path, 2);
     await expect(recover(damaged, SIZES)).rejects.toThrow(/byte .* --accept-loss/s);
-    const { problems } = await check(damaged, { checksums, dataDir: DATA_DIR });
+    const { problems } = await checkStorage(damaged, { checksums, dataDir: DATA_DIR });
     expect(problems[0]).toMatchObject({ file: path, isFatal: true });
     const found = await recover(damaged, { ...SIZES, acceptLoss: true });
     expect(found.entries.length).toBeGreaterThan(10);
@@ -127,7 +127,7 @@ test('a bad sector in the newest snapshot does not prevent log repair by peers',
     const damaged = withBadPage(newest, page, whole);
     damaged.flipBit(log, 8 * (whole.contentOf(log).findLastIndex((byte) => byte !== 0) - 9));
     const found = await recover(damaged, { ...SIZES, repair: true });
-    expect([found.snapshotSlot, found.storage.isDamaged]).toEqual([1, true]);
+    expect([found.snapshotSlot, found.storage.isCorrupt]).toEqual([1, true]);
   }
 });
 
@@ -143,8 +143,8 @@ test('a bad sector in a small metadata file does not prevent a start', async () 
   // Peers may know the identity, and an unformatted directory has no other copy of it.
   await expect(loadOrCreateIdentity(damaged, checksums, DATA_DIR, other)).rejects.toThrow(/EIO/);
   damaged.fault = () => null;
-  const identityIfBlank = { clusterId: new Uint8Array(16), replicaId };
-  await (await recover(damaged, { ...SIZES, identityIfBlank })).storage.close();
+  const identityIfEmpty = { clusterId: new Uint8Array(16), replicaId };
+  await (await recover(damaged, { ...SIZES, identityIfEmpty })).storage.close();
   damaged.fault = refuse;
   expect(await loadOrCreateIdentity(damaged, checksums, DATA_DIR, other)).toEqual(replicaId);
   expect(await loadIncarnation(damaged, checksums, DATA_DIR)).toBeNull();

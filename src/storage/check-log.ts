@@ -3,7 +3,7 @@ import { equalBytes } from '../base/bytes.ts';
 import { stagedProblem } from './adoption.ts';
 import { compareWithBackup } from './advice.ts';
 import { firstNeeded, placeBehindCovered } from './covered.ts';
-import { type Paths, withFile } from './files.ts';
+import { type StoragePaths, withFile } from './files.ts';
 import { acceptLossCommand, missingLogAdvice } from './log-location.ts';
 import type { LogPlace } from './log-reading.ts';
 import { GENESIS_HASH } from './record.ts';
@@ -14,7 +14,7 @@ import { type FoundSegment, findSegments } from './segments.ts';
 import type { PendingAdoption, Superblock } from './superblock.ts';
 import type { SnapshotInfo } from './types.ts';
 
-export interface Problem {
+export interface StorageProblem {
   readonly file: string;
   /** The position in the file, or -1 if the problem concerns all of it. */
   readonly offset: number;
@@ -26,7 +26,7 @@ export interface Problem {
 
 export interface LogReport {
   readonly found: readonly FoundSegment[];
-  readonly problems: readonly Problem[];
+  readonly problems: readonly StorageProblem[];
   readonly entries: number;
   /** The slot of the oldest entry, or 0 if the log is empty. */
   readonly firstSlot: number;
@@ -38,7 +38,7 @@ const GENESIS: Anchor = { slot: 0, hash: GENESIS_HASH };
 interface Context {
   readonly block: Superblock;
   readonly snapshots: readonly SnapshotInfo[];
-  readonly paths: Paths;
+  readonly paths: StoragePaths;
 }
 
 /** Whether the next start will reset the log, whatever it contains. */
@@ -58,12 +58,12 @@ class LogCheck implements LogReport {
   private readonly context: Context;
   private readonly advice: string;
   found: readonly FoundSegment[] = [];
-  readonly problems: Problem[] = [];
+  readonly problems: StorageProblem[] = [];
   entries = 0;
   firstSlot = 0;
   lastSlot = 0;
   private previous: Anchor | null = null;
-  private torn: Problem | null = null;
+  private torn: StorageProblem | null = null;
   /** A snapshot covers the current segment, so recovery would not read it. */
   private isCovered = false;
 
@@ -183,10 +183,10 @@ class LogCheck implements LogReport {
     const { directory } = this.place;
     const slot = newest?.slot ?? 0;
     if (this.entries === 0) {
-      const { logStart, isDamaged } = block;
+      const { logStart, isCorrupt } = block;
       const isAsMade =
         this.found[0]?.segment.sequence === logStart.segment && slot === logStart.slot;
-      const isKnown = isAsMade || isDamaged;
+      const isKnown = isAsMade || isCorrupt;
       if (!isKnown) this.fatal(directory, -1, 'the log is empty, but previously had entries');
       return;
     }
@@ -206,10 +206,10 @@ class LogCheck implements LogReport {
   }
 }
 
-export function fatal(file: string, offset: number, what: string, advice: string): Problem {
+export function fatal(file: string, offset: number, what: string, advice: string): StorageProblem {
   return { file, offset, isFatal: true, what, advice };
 }
 
-export function note(file: string, what: string, advice: string): Problem {
+export function note(file: string, what: string, advice: string): StorageProblem {
   return { file, offset: -1, isFatal: false, what, advice };
 }

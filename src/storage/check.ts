@@ -1,7 +1,7 @@
 import type { Checksums } from '../io/checksums.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
 import { lostSuperblockAdvice } from './advice.ts';
-import { checkLog, fatal, isInstalling, note, type Problem } from './check-log.ts';
+import { checkLog, fatal, isInstalling, note, type StorageProblem } from './check-log.ts';
 import { StorageError } from './errors.ts';
 import { listIfThere, numberInName, pathsOf, withFile } from './files.ts';
 import { findQuollData } from './inventory.ts';
@@ -10,13 +10,13 @@ import { withReturnedLog } from './recovery.ts';
 import { SNAPSHOT_EXTENSION } from './snapshot-file.ts';
 import { verifySnapshot } from './snapshot-reader.ts';
 import { readSuperblocks, type Superblock } from './superblock.ts';
-import type { Identity, SnapshotInfo } from './types.ts';
+import type { ReplicaIdentity, SnapshotInfo } from './types.ts';
 import { misplacedQuollError } from './unloaded-data.ts';
 
-export type { Problem } from './check-log.ts';
+export type { StorageProblem } from './check-log.ts';
 
 export interface CheckReport {
-  readonly identity: Identity | null;
+  readonly identity: ReplicaIdentity | null;
   readonly files: number;
   readonly bytes: number;
   /** The valid snapshots, oldest first. */
@@ -27,8 +27,8 @@ export interface CheckReport {
   readonly firstSlot: number;
   readonly lastSlot: number;
   /** Acknowledged entries may be missing, so an ensemble member does not vote. */
-  readonly isDamaged: boolean;
-  readonly problems: Problem[];
+  readonly isCorrupt: boolean;
+  readonly problems: StorageProblem[];
 }
 
 export interface CheckOptions {
@@ -38,10 +38,10 @@ export interface CheckOptions {
 }
 
 /** Verifies a data directory without modifying it. Its server must be stopped. */
-export async function check(disk: Disk, options: CheckOptions): Promise<CheckReport> {
+export async function checkStorage(disk: Disk, options: CheckOptions): Promise<CheckReport> {
   const configured = pathsOf(options.dataDir, options.dataLogDir);
   const paths = (await isMovePending(disk, configured)) ? pathsOf(options.dataDir) : configured;
-  const problems: Problem[] = [];
+  const problems: StorageProblem[] = [];
   const copies = await readSuperblocks(disk, options.checksums, paths.own);
   const { newest } = copies;
   const place = { disk, checksums: options.checksums, directory: paths.log };
@@ -78,19 +78,19 @@ export async function check(disk: Disk, options: CheckOptions): Promise<CheckRep
     entries: log?.entries ?? 0,
     firstSlot: log?.firstSlot ?? 0,
     lastSlot: log?.lastSlot ?? 0,
-    isDamaged: identity?.isDamaged ?? false,
+    isCorrupt: identity?.isCorrupt ?? false,
     problems,
   };
 }
 
-/** Notes on the unfinished operations and the damage that the superblock records. */
+/** Notes on the unfinished operations and the corruption that the superblock records. */
 function notesOf(
   own: string,
   block: Superblock | null,
   snapshots: readonly SnapshotInfo[],
-): Problem[] {
-  const problems: Problem[] = [];
-  if (block?.isDamaged === true) {
+): StorageProblem[] {
+  const problems: StorageProblem[] = [];
+  if (block?.isCorrupt === true) {
     const what = 'acknowledged entries may be missing; this member does not vote';
     const advice = block.isLogAbsent
       ? 'The member votes again once its log disk is back, or a leader has restored them.'
@@ -113,7 +113,7 @@ async function checkSnapshots(
   options: CheckOptions,
   directory: string,
   clusterId: Uint8Array | null,
-  problems: Problem[],
+  problems: StorageProblem[],
 ): Promise<SnapshotInfo[]> {
   const good: SnapshotInfo[] = [];
   for (const name of await listIfThere(disk, directory)) {

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { SimDisk } from '../io/memory/disk.ts';
-import { check } from './check.ts';
+import { checkStorage } from './check.ts';
 import { append, checksums, DATA_DIR, recover, snapshotAtTail } from './storage.test-helper.ts';
 
 const SIZES = { segmentBytesFirst: 8192, segmentBytesMax: 8192 };
@@ -34,7 +34,7 @@ function withDamage(segment: number, record: number, at: number, bytes = 1): Sim
 }
 
 async function problemsOf(damaged: SimDisk) {
-  return (await check(damaged, { checksums, dataDir: DATA_DIR })).problems;
+  return (await checkStorage(damaged, { checksums, dataDir: DATA_DIR })).problems;
 }
 
 describe('corruption in entries that a snapshot covers', () => {

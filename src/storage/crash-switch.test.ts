@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Anchor } from '../base/anchor.ts';
 import { sampleOf } from '../base/testing/runs.test-helper.ts';
 import { SimDisk } from '../io/memory/disk.ts';
-import { check } from './check.ts';
+import { checkStorage } from './check.ts';
 import { GENESIS_HASH } from './record.ts';
 import {
   adopt,
@@ -124,7 +124,7 @@ async function installAhead(
 }
 
 async function checkAfter(disk: SimDisk, acceptor: Acceptor): Promise<void> {
-  const report = await check(disk.copy(), { checksums, dataDir: DATA_DIR });
+  const report = await checkStorage(disk.copy(), { checksums, dataDir: DATA_DIR });
   const fatal = report.problems.filter(({ isFatal }) => isFatal);
   if (report.identity !== null) expect(fatal).toEqual([]);
   const { storage, entries, snapshotSlot } = await recover(disk, OPTIONS);
@@ -147,7 +147,7 @@ async function checkAfter(disk: SimDisk, acceptor: Acceptor): Promise<void> {
     expect(Buffer.compare(entry.hash, known.entries.get(entry.slot)?.hash as Uint8Array)).toBe(0);
   }
   expect(storage.decidedSlot).toBeLessThanOrEqual(tail.slot);
-  expect(storage.isDamaged).toBe(false);
+  expect(storage.isCorrupt).toBe(false);
   // The storage still works, and no staged file remains.
   const more = entriesBehind(tail, [new Uint8Array(900).fill(9)]);
   await adopt(storage, {

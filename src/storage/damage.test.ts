@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import { SimDisk } from '../io/memory/disk.ts';
-import { check } from './check.ts';
+import { checkStorage } from './check.ts';
 import { StorageError } from './errors.ts';
 import {
   adopt,
@@ -94,7 +94,7 @@ describe('a flipped bit in the log', () => {
       const damaged = disk.copy();
       const file = logFiles[choose(logFiles.length)] as string;
       damaged.flipBit(file, choose(damaged.contentOf(file).length * 8));
-      const report = await check(damaged.copy(), { checksums, dataDir: DATA_DIR });
+      const report = await checkStorage(damaged.copy(), { checksums, dataDir: DATA_DIR });
       const outcome = await outcomeOf(damaged.copy());
       const isFatal = report.problems.some((problem) => problem.isFatal);
       expect(isFatal).toBe(outcome instanceof StorageError);
@@ -236,17 +236,17 @@ describe('log segments', () => {
     // Without its disk, the member starts a new log, and peers restore the acknowledged entries.
     const { storage } = await recover(machine, { repair: true });
     const adoption = { fromSlot: storage.log.tail.slot + 1, state: new Uint8Array(9) };
-    await adopt(storage, { ...adoption, entries, decidedSlot: 0, clearsDamage: true });
+    await adopt(storage, { ...adoption, entries, decidedSlot: 0, clearsCorruption: true });
     await append(storage, [new Uint8Array(10)]);
     await storage.close();
     expect((await recover(machine.copy())).entries).toHaveLength(entries.length + 1);
     await mountLog(machine, disk);
-    const { problems } = await check(machine, { checksums, dataDir: DATA_DIR });
+    const { problems } = await checkStorage(machine, { checksums, dataDir: DATA_DIR });
     expect(problems).toMatchObject([
       { isFatal: true, what: expect.stringMatching(/abandoned log/) },
     ]);
     expect((await outcomeOf(machine.copy())) as StorageError).toMatchObject({ kind: 'damage' });
-    expect((await recover(machine, { repair: true })).storage.isDamaged).toBe(true);
+    expect((await recover(machine, { repair: true })).storage.isCorrupt).toBe(true);
   });
 
   test('a log whose disk returns before a repair is accepted', async () => {
@@ -260,11 +260,11 @@ describe('log segments', () => {
     expect((await recover(without, { repair: true })).storage.log.tail.slot).toBe(1);
     await mountLog(machine, disk);
     expectSame(await recover(machine.copy(), { repair: true }));
-    const { problems } = await check(machine, { checksums, dataDir: DATA_DIR });
+    const { problems } = await checkStorage(machine, { checksums, dataDir: DATA_DIR });
     expect(problems).toEqual([]);
     const found = await recover(machine, { repair: true });
     expectSame(found);
-    expect([found.storage.isDamaged, found.storage.report.lossFiles]).toEqual([false, []]);
+    expect([found.storage.isCorrupt, found.storage.report.lossFiles]).toEqual([false, []]);
     await found.storage.close();
     expectSame(await recover(machine.copy()));
     // The substitute log is no longer valid.
@@ -345,7 +345,7 @@ describe('the superblock', () => {
   test('is refused if one copy belongs to another replica', async () => {
     const other = new SimDisk();
     const identity = { clusterId: new Uint8Array(16).fill(1), replicaId: new Uint8Array(16) };
-    await recover(other, { identityIfBlank: identity });
+    await recover(other, { identityIfEmpty: identity });
     const mixed = disk.copy();
     await replace(mixed, '/data/quoll/superblock.1', other.contentOf('/data/quoll/superblock.1'));
     await expect(recover(mixed)).rejects.toThrow(
@@ -373,7 +373,7 @@ describe('snapshots and the log', () => {
     for (let i = 0; i < 60; i++) {
       const damaged = whole.copy();
       damaged.flipBit(newest, choose(damaged.contentOf(newest).length * 8));
-      const report = await check(damaged.copy(), { checksums, dataDir: DATA_DIR });
+      const report = await checkStorage(damaged.copy(), { checksums, dataDir: DATA_DIR });
       expect(report.problems.some((problem) => problem.file === newest)).toBe(true);
       const found = await recover(damaged);
       expect(found.snapshotSlot).toBe(25);
@@ -395,7 +395,7 @@ describe('snapshots and the log', () => {
       expect(found.snapshotSlot).toBe(25);
       expect(found.entries.map((entry) => entry.slot)).toEqual([26, 27]);
       reads = 5;
-      const report = await check(damaged, { checksums, dataDir: DATA_DIR });
+      const report = await checkStorage(damaged, { checksums, dataDir: DATA_DIR });
       expect(report.problems).toMatchObject([{ file: newest, isFatal: false }]);
     }
   });
@@ -414,7 +414,7 @@ describe('snapshots and the log', () => {
     await expect(recover(hanging, { repair: true })).rejects.toThrow(/could not read .*qsnap/);
     hanging.fault = () => null;
     const found = await recover(hanging, { repair: true });
-    expect([found.entries.length, found.storage.isDamaged]).toEqual([1, false]);
+    expect([found.entries.length, found.storage.isCorrupt]).toEqual([1, false]);
   });
 
   test('a bad sector in an old snapshot does not keep a member from having its log repaired', async () => {
@@ -424,7 +424,7 @@ describe('snapshots and the log', () => {
     damaged.flipBit(lastUsed(damaged), used * 8 - 40);
     damaged.fault = (operation, path) => (operation === 'read' && path === oldest ? 'EIO' : null);
     const found = await recover(damaged, { repair: true });
-    expect([found.snapshotSlot, found.storage.isDamaged]).toEqual([26, true]);
+    expect([found.snapshotSlot, found.storage.isCorrupt]).toEqual([26, true]);
   });
 
   test('a trimmed log is stale if every snapshot is corrupt', async () => {

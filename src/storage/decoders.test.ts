@@ -23,7 +23,7 @@ import {
   snapshotsIn,
   sourceOf,
 } from './storage.test-helper.ts';
-import { BLANK_CONTENT, decodeSuperblock, encodeSuperblock } from './superblock.ts';
+import { decodeSuperblock, EMPTY_CONTENT, encodeSuperblock } from './superblock.ts';
 
 const COUNT = fuzzCount(500);
 const CLUSTER = new Uint8Array(16).fill(3);
@@ -57,7 +57,7 @@ test('a superblock decodes to what was encoded, or to an error', () => {
       clusterId: CLUSTER,
       replicaId: new Uint8Array(16).fill(choose(256)),
       state: noise(choose),
-      isDamaged: health > 0,
+      isCorrupt: health > 0,
       isLogAbsent: health > 1,
       logGeneration: choose(2 ** 21),
       logStart: { segment: choose(1000), slot: choose(1000) },
@@ -84,7 +84,7 @@ test('a superblock decodes to what was encoded, or to an error', () => {
 
 test('a superblock of format 1 is read as having no pending operation', () => {
   const block = {
-    ...BLANK_CONTENT,
+    ...EMPTY_CONTENT,
     sequence: 7,
     clusterId: CLUSTER,
     replicaId: new Uint8Array(16).fill(9),
@@ -126,8 +126,8 @@ test('a record header decodes to what was encoded, or not at all', () => {
       inWrite: 512,
     });
     const mangled = joined([mangle(bytes, choose), new Uint8Array(RECORD_HEADER_BYTES)]);
-    const isWhole = Buffer.compare(mangled.subarray(0, bytes.length), bytes) === 0;
-    expect(header.decode(checksums, viewOf(mangled), mangled, 0)).toBe(isWhole);
+    const isIntact = Buffer.compare(mangled.subarray(0, bytes.length), bytes) === 0;
+    expect(header.decode(checksums, viewOf(mangled), mangled, 0)).toBe(isIntact);
   }
 });
 
@@ -205,7 +205,7 @@ test('a snapshot yields the slices that were written, or throws for corruption',
     const info = await snapshots.write(header, sourceOf(content));
     const bytes = disk.contentOf(info.file);
     const mangled = i % 4 === 0 ? bytes : mangle(bytes, choose);
-    const isWhole = Buffer.compare(mangled, bytes) === 0;
+    const isIntact = Buffer.compare(mangled, bytes) === 0;
     const file = await disk.open('/f', 'create');
     await writeAll(file, [mangled], 0);
     const read = async (): Promise<Uint8Array> => {
@@ -217,7 +217,7 @@ test('a snapshot yields the slices that were written, or throws for corruption',
       return joined(slices);
     };
     const outcome = await read().catch((error: unknown) => error);
-    if (isWhole) expect(Buffer.compare(outcome as Uint8Array, content)).toBe(0);
+    if (isIntact) expect(Buffer.compare(outcome as Uint8Array, content)).toBe(0);
     else expect(outcome).toBeInstanceOf(StorageError);
   }
 });

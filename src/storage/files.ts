@@ -5,7 +5,7 @@ export const ZEROS: Uint8Array = new Uint8Array(262_144);
 
 const COPY_BYTES = 1_048_576;
 
-export interface Paths {
+export interface StoragePaths {
   readonly dataDir: string;
   readonly dataLogDir: string;
   /** The `quoll` directories in dataDir and in dataLogDir. */
@@ -15,7 +15,7 @@ export interface Paths {
   readonly snapshots: string;
 }
 
-export function pathsOf(dataDir: string, dataLogDir: string = dataDir): Paths {
+export function pathsOf(dataDir: string, dataLogDir: string = dataDir): StoragePaths {
   const own = `${dataDir}/quoll`;
   const logParent = `${dataLogDir}/quoll`;
   const log = `${logParent}/log`;
@@ -77,7 +77,7 @@ export async function writeZeros(file: DiskFile, from: number, to: number): Prom
  * Creates a file atomically and durably: writes a temporary file, syncs it, renames it and syncs
  * the directory.
  */
-export async function createWhole(
+export async function createAtomically(
   disk: Disk,
   directory: string,
   name: string,
@@ -101,7 +101,7 @@ export async function createWhole(
 
 /** Copies a file into another directory, atomically and durably. */
 export function copyFile(disk: Disk, from: string, to: string, name: string): Promise<void> {
-  return createWhole(disk, to, name, (target) =>
+  return createAtomically(disk, to, name, (target) =>
     withFile(disk, `${from}/${name}`, async (source) => {
       const size = await source.size();
       const block = new Uint8Array(Math.min(size, COPY_BYTES));

@@ -1,12 +1,12 @@
 import type { Disk } from '../io/disk.ts';
 import { lostSuperblockAdvice } from './advice.ts';
 import { StorageError } from './errors.ts';
-import { listIfThere, type Paths } from './files.ts';
+import { listIfThere, type StoragePaths } from './files.ts';
 import { type InventoryIo, takeInventory } from './inventory.ts';
 import { createSegment, isSegmentName, SEGMENT_BYTES_FIRST } from './segment.ts';
 import {
-  BLANK_CONTENT,
   createSuperblocks,
+  EMPTY_CONTENT,
   SUPERBLOCK_COPIES,
   type Superblock,
   type SuperblockCopies,
@@ -21,7 +21,7 @@ import { orphanError, zooKeeperDataError, zooKeeperFileIn } from './unloaded-dat
 export async function format(
   disk: Disk,
   options: StorageOptions,
-  paths: Paths,
+  paths: StoragePaths,
   copies: SuperblockCopies,
 ): Promise<Superblock> {
   if (copies.found) {
@@ -29,7 +29,7 @@ export async function format(
     throw new StorageError('damage', paths.own, -1, -1, what, lostSuperblockAdvice(paths));
   }
   await refuseUnloadedData({ disk, checksums: options.checksums }, paths);
-  const identity = options.identityIfBlank;
+  const identity = options.identityIfEmpty;
   if (identity === null) {
     const what = 'the directory contains no Quoll data';
     throw new StorageError('blank', paths.own, -1, -1, what);
@@ -46,14 +46,14 @@ export async function format(
   );
   const parents = new Set([paths.own, paths.logParent, paths.dataDir, paths.dataLogDir]);
   await Promise.all([...parents].map((directory) => disk.syncDirectory(directory)));
-  const superblock = { ...identity, ...BLANK_CONTENT, sequence: 1 };
+  const superblock = { ...identity, ...EMPTY_CONTENT, sequence: 1 };
   const all = Array.from({ length: SUPERBLOCK_COPIES }, (_, copy) => copy);
   await createSuperblocks(disk, options.checksums, paths.own, superblock, all);
   return superblock;
 }
 
 /** Refuses a dataDir without a superblock if formatting it would ignore or remove any data. */
-export async function refuseUnloadedData(io: InventoryIo, paths: Paths): Promise<void> {
+export async function refuseUnloadedData(io: InventoryIo, paths: StoragePaths): Promise<void> {
   const { quoll, zooKeeper } = await takeInventory(io, paths);
   const orphan = orphanError(paths, quoll);
   if (orphan !== null) throw orphan;

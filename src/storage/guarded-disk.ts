@@ -13,7 +13,7 @@ import { pathsOf } from './files.ts';
  * whereas small files are written by path, and the path may lead to other data by now. This disk
  * therefore changes nothing in `<dataDir>/quoll` unless that is the directory that storage opened.
  */
-export class GuardedDisk implements Disk {
+export class DataDirGuardedDisk implements Disk {
   /** The underlying disk, for storage, which decides by itself what it may restore. */
   readonly unguarded: Disk;
   /**

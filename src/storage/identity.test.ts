@@ -15,8 +15,8 @@ function identityOn(disk: SimDisk, fresh: Uint8Array): Promise<Uint8Array> {
 async function formatted(): Promise<SimDisk> {
   const disk = new SimDisk();
   const replicaId = await identityOn(disk, ONE);
-  const identityIfBlank = { clusterId: new Uint8Array(16).fill(0xc1), replicaId };
-  await (await recover(disk, { identityIfBlank })).storage.close();
+  const identityIfEmpty = { clusterId: new Uint8Array(16).fill(0xc1), replicaId };
+  await (await recover(disk, { identityIfEmpty })).storage.close();
   return disk;
 }
 

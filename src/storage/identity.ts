@@ -3,7 +3,7 @@ import type { Checksums } from '../io/checksums.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
 import { MOVE_AWAY } from './advice.ts';
 import { StorageError } from './errors.ts';
-import { createWhole, removeIfThere, withFile, writeAll } from './files.ts';
+import { createAtomically, removeIfThere, withFile, writeAll } from './files.ts';
 import {
   createSuperblocks,
   readSuperblocks,
@@ -94,7 +94,7 @@ async function writeIdentity(
   const bytes = new Uint8Array(FILE_BYTES);
   bytes.set(fresh);
   bytes.set(checksums.sha256(fresh, 0, ID_BYTES).subarray(0, ID_BYTES), ID_BYTES);
-  await createWhole(disk, directory, NAME, (file) => writeAll(file, [bytes], 0));
+  await createAtomically(disk, directory, NAME, (file) => writeAll(file, [bytes], 0));
 }
 
 function agreed(formattedFor: Uint8Array, noted: Uint8Array | null, path: string): Uint8Array {

@@ -1,7 +1,7 @@
 import { viewOf } from '../base/bytes.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
-import { createWhole, withFile, writeAll } from './files.ts';
+import { createAtomically, withFile, writeAll } from './files.ts';
 
 const NAME = 'incarnation';
 /** `number:f64 crc32:u32` */
@@ -45,5 +45,5 @@ export async function saveIncarnation(
   view.setFloat64(0, incarnation);
   view.setUint32(NUMBER_BYTES, checksums.crc32(bytes, 0, NUMBER_BYTES, 0));
   const fill = (file: Parameters<typeof writeAll>[0]) => writeAll(file, [bytes], 0);
-  await createWhole(disk, `${dataDir}/quoll`, NAME, fill);
+  await createAtomically(disk, `${dataDir}/quoll`, NAME, fill);
 }

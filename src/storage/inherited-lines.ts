@@ -1,6 +1,6 @@
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
-import { createWhole, listIfThere, withFile, writeAll } from './files.ts';
+import { createAtomically, listIfThere, withFile, writeAll } from './files.ts';
 
 const NAME = 'inherited-lines';
 const FILE_BYTES_MAX = 262_144;
@@ -28,7 +28,7 @@ export async function writeInheritedLines(
   text: string,
 ): Promise<void> {
   try {
-    await createWhole(disk, `${dataDir}/quoll`, NAME, async (file) => {
+    await createAtomically(disk, `${dataDir}/quoll`, NAME, async (file) => {
       if (text !== '') await writeAll(file, [utf8Encode(text)], 0);
     });
   } catch (error) {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { SimDisk } from '../io/memory/disk.ts';
-import { check } from './check.ts';
+import { checkStorage } from './check.ts';
 import {
   append,
   checksums,
@@ -45,7 +45,7 @@ describe("a peer's snapshot", () => {
     const found = await recover(disk.copy());
     expect([found.snapshotSlot, found.entries.length]).toEqual([10, 1]);
     expect(found.snapshotBytes).toEqual(body(3000, 7));
-    const report = await check(disk.copy(), { checksums, dataDir: DATA_DIR });
+    const report = await checkStorage(disk.copy(), { checksums, dataDir: DATA_DIR });
     expect(report.problems).toEqual([]);
   });
 
@@ -123,7 +123,7 @@ describe("a peer's snapshot", () => {
     await expect(attempt(file, { ...handle, slot: 11 })).rejects.toThrow(/not the one announced/);
     await expect(attempt(file, { ...handle, hash: body(32) })).rejects.toThrow(/not the one/);
     const identity = { clusterId: body(16), replicaId: body(16) };
-    const other = await recover(new SimDisk(), { identityIfBlank: identity });
+    const other = await recover(new SimDisk(), { identityIfEmpty: identity });
     await append(other.storage, [body(1)]);
     await snapshotAtTail(other.storage, body(1));
     await expect(install(other.storage, storage)).rejects.toMatchObject({ kind: 'foreign' });
@@ -163,7 +163,7 @@ describe("a peer's snapshot", () => {
     void install(peer, storage);
     await settle();
     expect(disk.crashed).toBe(true);
-    const report = await check(disk.copy(), { checksums, dataDir: DATA_DIR });
+    const report = await checkStorage(disk.copy(), { checksums, dataDir: DATA_DIR });
     expect(report.problems).toMatchObject([
       { isFatal: false, what: expect.stringMatching(/installation of the snapshot/) },
     ]);
@@ -214,7 +214,7 @@ describe('a log without entries', () => {
     const lost = disk.copy();
     lost.loseEntry(lost.paths().find((path) => path.endsWith('.qlog')) as string);
     await expect(recover(lost.copy())).rejects.toThrow(/is empty, but previously had entries/);
-    const report = await check(lost, { checksums, dataDir: DATA_DIR });
+    const report = await checkStorage(lost, { checksums, dataDir: DATA_DIR });
     expect(report.problems).toMatchObject([{ isFatal: true }]);
   });
 });

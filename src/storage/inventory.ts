@@ -1,7 +1,7 @@
 import { utf8Decode } from '../base/utf8.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { type Disk, DiskError } from '../io/disk.ts';
-import { listIfThere, type Paths, pathsOf, withFile } from './files.ts';
+import { listIfThere, pathsOf, type StoragePaths, withFile } from './files.ts';
 import { findUsedSegment } from './segments.ts';
 import { SNAPSHOT_EXTENSION } from './snapshot-file.ts';
 import { isSuperblockName } from './superblock.ts';
@@ -11,7 +11,7 @@ const ZOOKEEPER_MAGIC = /^(ZKLG|ZKSN)$/;
 const MAGIC_BYTES = 4;
 const COMPRESSED = /\.(gz|snappy)$/;
 
-export type Placement =
+export type DataPlacement =
   /** Where its product reads it. */
   | 'in-place'
   /** Below dataLogDir instead of dataDir, or the reverse. */
@@ -24,7 +24,7 @@ export type Placement =
 /** One file stands for all of its kind in its folder. */
 export interface DataFile {
   readonly kind: 'superblock' | 'snapshot' | 'log';
-  readonly placement: Placement;
+  readonly placement: DataPlacement;
   readonly folder: string;
   readonly path: string;
 }
@@ -48,7 +48,7 @@ export interface ZooKeeperInventory {
  * files are not data. Neither are other subdirectories, such as `set-aside` or another server's.
  */
 export interface Inventory {
-  readonly paths: Paths;
+  readonly paths: StoragePaths;
   readonly quoll: readonly DataFile[];
   readonly zooKeeper: ZooKeeperInventory;
 }
@@ -59,7 +59,7 @@ export interface InventoryIo {
 }
 
 /** Writes and locks nothing. */
-export async function takeInventory(io: InventoryIo, paths: Paths): Promise<Inventory> {
+export async function takeInventory(io: InventoryIo, paths: StoragePaths): Promise<Inventory> {
   const quoll = await findQuollData(io, paths);
   return { paths, quoll, zooKeeper: await findZooKeeperData(io.disk, paths) };
 }
@@ -67,7 +67,7 @@ export async function takeInventory(io: InventoryIo, paths: Paths): Promise<Inve
 /** Quoll's half of the inventory. */
 export async function findQuollData(
   { disk, checksums }: InventoryIo,
-  paths: Paths,
+  paths: StoragePaths,
 ): Promise<DataFile[]> {
   const swapped = pathsOf(paths.dataLogDir, paths.dataDir);
   const findNamed = async (folder: string, isWanted: (name: string) => boolean) => {
@@ -95,7 +95,7 @@ export async function findQuollData(
 /** ZooKeeper's half of the inventory. `read` names the folders that its reader will use. */
 export async function findZooKeeperData(
   disk: Disk,
-  { dataDir, dataLogDir }: Pick<Paths, 'dataDir' | 'dataLogDir'>,
+  { dataDir, dataLogDir }: Pick<StoragePaths, 'dataDir' | 'dataLogDir'>,
   read: { readonly snapshots: string; readonly logs: string } = {
     snapshots: `${dataDir}/version-2`,
     logs: `${dataLogDir}/version-2`,

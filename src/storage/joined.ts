@@ -1,6 +1,6 @@
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
-import { createWhole, withFile, writeAll } from './files.ts';
+import { createAtomically, withFile, writeAll } from './files.ts';
 
 const NAME = 'joined';
 const FILE_BYTES_MAX = 65_536;
@@ -35,5 +35,5 @@ export async function writeJoined(
   const directory = `${dataDir}/quoll`;
   await disk.makeDirectory(directory);
   const bytes = utf8Encode(addresses.map((address) => `${address}\n`).join(''));
-  await createWhole(disk, directory, NAME, (file) => writeAll(file, [bytes], 0));
+  await createAtomically(disk, directory, NAME, (file) => writeAll(file, [bytes], 0));
 }

@@ -3,7 +3,7 @@ import { assert } from '../base/assert.ts';
 import { removeIfThere } from './files.ts';
 import { type LogPlace, readEntry, segmentOf } from './log-reading.ts';
 import { eraseRange } from './loss.ts';
-import type { Reserve } from './reserve.ts';
+import type { DiskSpaceReserve } from './reserve.ts';
 import { createSegment, SEGMENT_HEADER_BYTES, type Segment } from './segment.ts';
 import type { OpenSegment } from './supply.ts';
 
@@ -69,7 +69,7 @@ export async function eraseBehind(
  * starts after the previous one is durable.
  */
 export async function renewLastWrite(
-  reserve: Reserve,
+  reserve: DiskSpaceReserve,
   { segment, file }: OpenSegment,
   offset: number,
 ): Promise<void> {

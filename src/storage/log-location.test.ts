@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SimDisk } from '../io/memory/disk.ts';
-import { check } from './check.ts';
+import { checkStorage } from './check.ts';
 import {
   adopt,
   append,
@@ -15,7 +15,7 @@ import type { StorageOptions } from './types.ts';
 const FAST = { dataLogDir: '/fast' };
 const MOUNTED = { ...FAST, repair: true };
 const UNMOUNTED = { dataLogDir: '/empty', repair: true };
-const INTACT = { slot: 6, isDamaged: false };
+const INTACT = { slot: 6, isCorrupt: false };
 
 async function written(options: Partial<StorageOptions> = {}) {
   const disk = new SimDisk();
@@ -28,7 +28,7 @@ async function written(options: Partial<StorageOptions> = {}) {
 async function start(disk: SimDisk, options: Partial<StorageOptions>) {
   const { storage } = await recover(disk, options);
   await storage.close();
-  return { slot: storage.log.tail.slot, isDamaged: storage.isDamaged };
+  return { slot: storage.log.tail.slot, isCorrupt: storage.isCorrupt };
 }
 
 function segments(disk: SimDisk, directory: string) {
@@ -36,7 +36,7 @@ function segments(disk: SimDisk, directory: string) {
 }
 
 async function problems(disk: SimDisk, options = {}) {
-  return (await check(disk, { checksums, dataDir: DATA_DIR, ...options })).problems;
+  return (await checkStorage(disk, { checksums, dataDir: DATA_DIR, ...options })).problems;
 }
 
 describe('dataLogDir', () => {
@@ -82,8 +82,8 @@ describe('dataLogDir', () => {
 describe('a member whose log disk returns', () => {
   it('votes again if the log is intact', async () => {
     const disk = await written(FAST);
-    expect(await start(disk, UNMOUNTED)).toEqual({ slot: 0, isDamaged: true });
-    expect(await start(disk, UNMOUNTED)).toEqual({ slot: 0, isDamaged: true });
+    expect(await start(disk, UNMOUNTED)).toEqual({ slot: 0, isCorrupt: true });
+    expect(await start(disk, UNMOUNTED)).toEqual({ slot: 0, isCorrupt: true });
     expect(await problems(disk, FAST)).toEqual([]);
     expect(await start(disk, MOUNTED)).toEqual(INTACT);
   });
@@ -93,8 +93,8 @@ describe('a member whose log disk returns', () => {
     disk.flipBit(segments(disk, '/fast')[0] as string, 8 * 2_000);
     if (when === 'before') await start(disk, MOUNTED);
     await start(disk, UNMOUNTED);
-    expect((await start(disk, MOUNTED)).isDamaged).toBe(true);
-    expect((await start(disk, MOUNTED)).isDamaged).toBe(true);
+    expect((await start(disk, MOUNTED)).isCorrupt).toBe(true);
+    expect((await start(disk, MOUNTED)).isCorrupt).toBe(true);
   });
 
   it.each([
@@ -106,21 +106,33 @@ describe('a member whose log disk returns', () => {
     const second = { dataLogDir: '/second', repair: true };
     const { storage } = await recover(disk, second);
     const state = new Uint8Array(1);
-    await adopt(storage, { fromSlot: 1, entries: [], state, decidedSlot: 0, clearsDamage: true });
+    await adopt(storage, {
+      fromSlot: 1,
+      entries: [],
+      state,
+      decidedSlot: 0,
+      clearsCorruption: true,
+    });
     await append(storage, [state]);
     await storage.close();
-    expect((await start(disk, UNMOUNTED)).isDamaged).toBe(true);
-    expect((await start(disk, UNMOUNTED)).isDamaged).toBe(true);
-    expect(await start(disk, second)).toEqual({ slot: 1, isDamaged: false });
+    expect((await start(disk, UNMOUNTED)).isCorrupt).toBe(true);
+    expect((await start(disk, UNMOUNTED)).isCorrupt).toBe(true);
+    expect(await start(disk, second)).toEqual({ slot: 1, isCorrupt: false });
   });
 
   it('does not vote if it has voted with another log since', async () => {
     const disk = await written(FAST);
     const { storage } = await recover(disk, UNMOUNTED);
     const state = new Uint8Array(1);
-    await adopt(storage, { fromSlot: 1, entries: [], state, decidedSlot: 0, clearsDamage: true });
+    await adopt(storage, {
+      fromSlot: 1,
+      entries: [],
+      state,
+      decidedSlot: 0,
+      clearsCorruption: true,
+    });
     await storage.close();
-    expect((await start(disk, MOUNTED)).isDamaged).toBe(true);
-    expect((await start(disk, MOUNTED)).isDamaged).toBe(true);
+    expect((await start(disk, MOUNTED)).isCorrupt).toBe(true);
+    expect((await start(disk, MOUNTED)).isCorrupt).toBe(true);
   });
 });

@@ -4,11 +4,11 @@ import { type Disk, isDiskError } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
 import {
   copyFile,
-  createWhole,
+  createAtomically,
   listIfThere,
-  type Paths,
   pathsOf,
   removeIfThere,
+  type StoragePaths,
   withFile,
   writeAll,
 } from './files.ts';
@@ -23,19 +23,23 @@ const LOCATION = 'log-location';
 const MOVING = 'moving';
 
 /** True if a dataLogDir was added to the configuration, and the log is still in dataDir. */
-export async function isMovePending(disk: Disk, paths: Paths): Promise<boolean> {
+export async function isMovePending(disk: Disk, paths: StoragePaths): Promise<boolean> {
   if (paths.logParent === paths.own || (await exists(disk, paths.own, LOCATION))) return false;
   if (!(await hasSegments(disk, pathsOf(paths.dataDir).log))) return false;
   return !(await hasSegments(disk, paths.log)) || exists(disk, paths.logParent, MOVING);
 }
 
 /** Moves the log into a new dataLogDir. Writing `LOCATION` commits; every step can be repeated. */
-export async function moveLogIfNeeded(disk: Disk, paths: Paths, logger: Logger): Promise<void> {
+export async function moveLogIfNeeded(
+  disk: Disk,
+  paths: StoragePaths,
+  logger: Logger,
+): Promise<void> {
   if (paths.logParent === paths.own) return;
   const from = pathsOf(paths.dataDir).log;
   if (await isMovePending(disk, paths)) {
     logger.info({ from, to: paths.log }, 'moving the transaction log to dataLogDir');
-    await createWhole(disk, paths.logParent, MOVING, async () => {});
+    await createAtomically(disk, paths.logParent, MOVING, async () => {});
     await disk.syncDirectory(paths.dataLogDir);
     await removeLog(disk, paths.log);
     for (const name of await logFiles(disk, from)) await copyFile(disk, from, paths.log, name);
@@ -49,7 +53,7 @@ export async function moveLogIfNeeded(disk: Disk, paths: Paths, logger: Logger):
 }
 
 /** Records where the log is in use. A full disk leaves that to the next start. */
-export async function recordLocation(disk: Disk, paths: Paths): Promise<void> {
+export async function recordLocation(disk: Disk, paths: StoragePaths): Promise<void> {
   const current = paths.logParent === paths.own ? null : paths.dataLogDir;
   if ((await readLocation(disk, paths)) === current) return;
   try {
@@ -62,7 +66,7 @@ export async function recordLocation(disk: Disk, paths: Paths): Promise<void> {
 }
 
 /** What to do about a log directory without segments. The log is usually intact elsewhere. */
-export async function missingLogAdvice(disk: Disk, paths: Paths): Promise<string> {
+export async function missingLogAdvice(disk: Disk, paths: StoragePaths): Promise<string> {
   const last = await readLocation(disk, paths);
   if (last !== null && last !== '' && last !== paths.dataLogDir) {
     return (
@@ -77,13 +81,13 @@ export async function missingLogAdvice(disk: Disk, paths: Paths): Promise<string
 }
 
 /** The command that truncates this log at its corruption. */
-export function acceptLossCommand({ dataDir, dataLogDir }: Paths): string {
+export function acceptLossCommand({ dataDir, dataLogDir }: StoragePaths): string {
   const flag = dataLogDir === dataDir ? '' : ` --data-log-dir ${shellWord(dataLogDir)}`;
   return `quoll check --accept-loss ${shellWord(dataDir)}${flag}`;
 }
 
 /** Empty if the file is unreadable: a bad sector there must not prevent a start. */
-async function readLocation(disk: Disk, paths: Paths): Promise<string | null> {
+async function readLocation(disk: Disk, paths: StoragePaths): Promise<string | null> {
   if (!(await exists(disk, paths.own, LOCATION))) return null;
   try {
     return await withFile(disk, `${paths.own}/${LOCATION}`, async (file) => {
@@ -96,8 +100,10 @@ async function readLocation(disk: Disk, paths: Paths): Promise<string | null> {
   }
 }
 
-function writeLocation(disk: Disk, { own, dataLogDir }: Paths): Promise<void> {
-  return createWhole(disk, own, LOCATION, (file) => writeAll(file, [utf8Encode(dataLogDir)], 0));
+function writeLocation(disk: Disk, { own, dataLogDir }: StoragePaths): Promise<void> {
+  return createAtomically(disk, own, LOCATION, (file) =>
+    writeAll(file, [utf8Encode(dataLogDir)], 0),
+  );
 }
 
 async function exists(disk: Disk, directory: string, name: string): Promise<boolean> {

@@ -1,7 +1,7 @@
 import type { Anchor } from '../base/anchor.ts';
 import { endAdoption, readStaged } from './adoption.ts';
 import { StorageError } from './errors.ts';
-import { appendAll, Log } from './log.ts';
+import { appendAll, LogWriter } from './log.ts';
 import { createFreshSegments, eraseBehind, removeSegment, renewLastWrite } from './log-cutting.ts';
 import { recordLocation } from './log-location.ts';
 import type { LogPlace } from './log-reading.ts';
@@ -26,19 +26,19 @@ export interface OpeningParts extends StorageParts {
  * Opens the log that follows a snapshot: finishes any operation that a crash interrupted, and
  * recovers the entries. Each step is idempotent, and stays in the superblock until it is complete.
  */
-export class LogOpening {
+export class LogOpener {
   private readonly parts: OpeningParts;
   private readonly base: SnapshotInfo | null;
   /** The highest decided slot recorded in the entries read so far. */
   decidedSlot = 0;
-  private opened: Log | null = null;
+  private opened: LogWriter | null = null;
 
   constructor(parts: OpeningParts, base: SnapshotInfo | null) {
     this.parts = parts;
     this.base = base;
   }
 
-  async *entries(): AsyncGenerator<LogEntry[], Log, undefined> {
+  async *entries(): AsyncGenerator<LogEntry[], LogWriter, undefined> {
     const { base } = this;
     const { installSlot } = this.parts.superblock.current;
     const isInstalled = installSlot > 0 && installSlot === base?.slot;
@@ -54,11 +54,11 @@ export class LogOpening {
     }
   }
 
-  private async *recover(): AsyncGenerator<LogEntry[], Log, undefined> {
+  private async *recover(): AsyncGenerator<LogEntry[], LogWriter, undefined> {
     const { options, place, report, reserve, superblock } = this.parts;
     const restored = await withReturnedLog(place, superblock.current);
     if (restored !== null) await superblock.update(restored);
-    const { adoption, logStart, isDamaged } = superblock.current;
+    const { adoption, logStart, isCorrupt } = superblock.current;
     if (adoption !== null) {
       const segments = (await findSegments(place)).map(({ segment }) => segment);
       const cut = { segment: adoption.cutSegment, offset: adoption.cutOffset };
@@ -73,7 +73,7 @@ export class LogOpening {
         repair: options.repair ?? false,
         segmentBytesFirst: options.segmentBytesFirst ?? SEGMENT_BYTES_FIRST,
         logStart,
-        isDamaged,
+        isCorrupt,
         reserveLog: () => reserveLog(superblock),
         beforeLoss: (start, isAbsent) => this.noteLoss(start, isAbsent),
         erase: (segment, from, to, slot) => this.erase(segment, from, to, slot),
@@ -119,7 +119,7 @@ export class LogOpening {
   }
 
   /** Completes an interrupted adoption by appending its entries at the truncation point. */
-  private async *redoAdoption(log: Log): AsyncGenerator<LogEntry[], void, undefined> {
+  private async *redoAdoption(log: LogWriter): AsyncGenerator<LogEntry[], void, undefined> {
     const { options, place, report, superblock } = this.parts;
     const { adoption } = superblock.current;
     if (adoption === null) return;
@@ -129,9 +129,9 @@ export class LogOpening {
         yield entries;
       }
     } catch (error) {
-      const isDamage = error instanceof StorageError && error.kind === 'damage';
+      const isCorruption = error instanceof StorageError && error.kind === 'damage';
       const { acceptLoss = false, repair = false } = options;
-      if (!isDamage || (!acceptLoss && !repair)) throw error;
+      if (!isCorruption || (!acceptLoss && !repair)) throw error;
       const { slot, message } = error;
       if (!acceptLoss) report.damage ??= { slot, message };
       report.warnings.push(message);
@@ -144,21 +144,21 @@ export class LogOpening {
   /** Records the loss durably. Call it before unreadable entries are truncated. */
   private noteLoss(logStart: LogStart, isAbsent = false): Promise<void> {
     const { options, superblock } = this.parts;
-    // With acceptLoss, an earlier `isDamaged` is kept until `settle` clears it.
-    const isDamaged = superblock.current.isDamaged || options.acceptLoss !== true;
+    // With acceptLoss, an earlier `isCorrupt` is kept until `settle` clears it.
+    const isCorrupt = superblock.current.isCorrupt || options.acceptLoss !== true;
     const before = superblock.current;
     // A log that was being rewritten is not intact when it returns.
-    const wasIntact = before.isDamaged ? before.isLogAbsent : before.adoption === null;
+    const wasIntact = before.isCorrupt ? before.isLogAbsent : before.adoption === null;
     const isLogAbsent = isAbsent && wasIntact && before.installSlot === 0 && !options.acceptLoss;
-    return superblock.update({ isDamaged, isLogAbsent, logStart, adoption: null });
+    return superblock.update({ isCorrupt, isLogAbsent, logStart, adoption: null });
   }
 
-  private async settle(log: Log): Promise<void> {
+  private async settle(log: LogWriter): Promise<void> {
     const { options, superblock } = this.parts;
-    const { isDamaged, installSlot } = superblock.current;
+    const { isCorrupt, installSlot } = superblock.current;
     // Accepting the loss means that the replica no longer waits for repair by its peers.
-    if (isDamaged && options.acceptLoss === true) {
-      await superblock.update({ isDamaged: false, logStart: log.beginning });
+    if (isCorrupt && options.acceptLoss === true) {
+      await superblock.update({ isCorrupt: false, logStart: log.beginning });
     }
     // The installed snapshot was corrupt, but the data that it was to replace recovered.
     if (installSlot > 0) await superblock.update({ installSlot: 0 });
@@ -166,7 +166,7 @@ export class LogOpening {
   }
 
   /** Resets the log after a crash between installing a snapshot and resetting the log. */
-  private async restart(base: SnapshotInfo): Promise<Log> {
+  private async restart(base: SnapshotInfo): Promise<LogWriter> {
     const { place, options, superblock, reserve } = this.parts;
     const old = (await findSegments(place)).map(({ segment }) => segment);
     const bytes = options.segmentBytesFirst ?? SEGMENT_BYTES_FIRST;
@@ -182,7 +182,7 @@ export class LogOpening {
     return this.open({ segments, current: 0, lastWriteOffset: end, tail, mustReset: false });
   }
 
-  private async open(recovered: RecoveredLog): Promise<Log> {
+  private async open(recovered: RecoveredLog): Promise<LogWriter> {
     const { options, disk, place, reserve } = this.parts;
     const forceSync = options.forceSync ?? true;
     const { segments, current, lastWriteOffset, tail } = recovered;
@@ -194,7 +194,7 @@ export class LogOpening {
       for (const { file } of opened) await file.close();
       throw error;
     }
-    this.opened = new Log(
+    this.opened = new LogWriter(
       {
         ...place,
         clock: options.clock,
@@ -203,7 +203,7 @@ export class LogOpening {
         segmentBytesMax: options.segmentBytesMax ?? SEGMENT_BYTES_MAX,
         reserve,
         onAllocation: this.parts.onAllocation,
-        onRoom: options.onRoom ?? (() => {}),
+        onDiskSpace: options.onDiskSpace ?? (() => {}),
       },
       { segments: segments.slice(0, current + 1), current: first, ready, tail },
     );
@@ -214,7 +214,7 @@ export class LogOpening {
 /** Resets the log to start after a snapshot, and records the new start in the superblock. */
 export async function resetLog(
   superblock: SuperblockStore,
-  log: Log,
+  log: LogWriter,
   anchor: Anchor,
 ): Promise<void> {
   const { slot, hash } = anchor;
@@ -222,7 +222,7 @@ export async function resetLog(
 }
 
 function noteLogStart(store: SuperblockStore, segment: number, slot: number): Promise<void> {
-  const { isDamaged, logStart } = store.current;
-  const start = isDamaged ? logStart : { segment, slot };
+  const { isCorrupt, logStart } = store.current;
+  const start = isCorrupt ? logStart : { segment, slot };
   return store.update({ installSlot: 0, adoption: null, logStart: start });
 }

@@ -16,13 +16,18 @@ import { rewriteSegment } from './loss.ts';
 import { encodeHeader, headerOffset, RECORD_HEADER_BYTES } from './record.ts';
 import { forgetRecords, noteRecord, SEGMENT_HEADER_BYTES, type Segment } from './segment.ts';
 import type { LogStart } from './superblock.ts';
-import { type OpenSegment, openSegments, SegmentSupply, type SupplyOptions } from './supply.ts';
+import {
+  type OpenSegment,
+  openSegments,
+  type PreallocatorOptions,
+  SegmentPreallocator,
+} from './supply.ts';
 import type { LogEntry } from './types.ts';
 
 export type AppendDone = (error: Error | null) => void;
-export type LogOptions = Omit<
-  SupplyOptions,
-  'isBlank' | 'bytesAppended' | 'writeBytes' | 'onReady' | 'onSkipped' | 'onFailure'
+export type LogWriterOptions = Omit<
+  PreallocatorOptions,
+  'isNew' | 'bytesAppended' | 'writeBytes' | 'onReady' | 'onSkipped' | 'onFailure'
 >;
 
 const AVERAGED_WRITES = 16;
@@ -42,9 +47,9 @@ export interface LogContent {
  * batch. After a failed write, nothing more is written: the device's content is unknown, and a
  * retry could report success for pages that were dropped.
  */
-export class Log {
-  private readonly options: LogOptions;
-  private readonly supply: SegmentSupply;
+export class LogWriter {
+  private readonly options: LogWriterOptions;
+  private readonly preallocator: SegmentPreallocator;
   /** The log's segments, oldest first. Preallocated segments are added when they are first used. */
   readonly segments: Segment[];
   private readonly reader: LogReader;
@@ -83,7 +88,7 @@ export class Log {
   /** Resolves when earlier segments have been synced and closed. */
   private leaving: Promise<void> = Promise.resolve();
 
-  constructor(options: LogOptions, content: LogContent) {
+  constructor(options: LogWriterOptions, content: LogContent) {
     this.options = options;
     this.segments = content.segments;
     this.current = content.current.segment;
@@ -92,14 +97,14 @@ export class Log {
     this.reader = new LogReader(options, this);
     const supplyOptions = {
       ...options,
-      isBlank: content.tail.slot === 0,
+      isNew: content.tail.slot === 0,
       bytesAppended: () => this.bytesAppended,
       writeBytes: () => this.writeBytes,
       onReady: () => this.resume(),
       onSkipped: (segment: Segment) => this.segments.push(segment),
       onFailure: (error: Error) => this.onSupplyFailure(error),
     };
-    this.supply = new SegmentSupply(supplyOptions, content.ready);
+    this.preallocator = new SegmentPreallocator(supplyOptions, content.ready);
   }
 
   get tail(): Anchor {
@@ -107,13 +112,13 @@ export class Log {
   }
 
   /** False while the disk is full. Callers should reject new writes; appends in flight wait. */
-  get hasRoom(): boolean {
-    return this.supply.hasRoom;
+  get hasDiskSpace(): boolean {
+    return this.preallocator.hasDiskSpace;
   }
 
   /** True while even the reserve is not enough, so an append may wait indefinitely. */
   get isExhausted(): boolean {
-    return this.supply.isExhausted;
+    return this.preallocator.isExhausted;
   }
 
   /** The oldest slot that can be read; above the tail when there is none. */
@@ -158,7 +163,7 @@ export class Log {
   private writeNext(): void {
     while (!this.gather()) {
       const entry = this.entries[this.durable] as LogEntry;
-      const next = this.supply.take(entry.body.length);
+      const next = this.preallocator.take(entry.body.length);
       if (next === null) {
         this.goOn = () => this.writeNext();
         return;
@@ -219,7 +224,7 @@ export class Log {
       // These records have not been acknowledged. Write them again instead of only syncing, because
       // the kernel may have dropped their pages.
       this.goOn = () => this.writeBuffers();
-      this.supply.noteFull();
+      this.preallocator.noteFull();
     } else if (error !== null || written === 0) {
       this.fail(error ?? new Error(`${this.current.path}: write returned 0 bytes`));
     } else if (written < this.bytesLeft) {
@@ -307,7 +312,7 @@ export class Log {
 
   /** The segment that takes appends, then the empty ones after it. */
   get openSegments(): OpenSegment[] {
-    return [{ segment: this.current, file: this.file }, ...this.supply.segments];
+    return [{ segment: this.current, file: this.file }, ...this.preallocator.segments];
   }
 
   /** Recreates the open segments whose files were removed or replaced, from their descriptors. */
@@ -318,7 +323,7 @@ export class Log {
       await this.options.reserve.spend(() => rewriteSegment(this.options, lost));
       const [next] = (await openSegments(this.options, [lost.segment])) as [OpenSegment];
       if (lost.segment === this.current) this.file = next.file;
-      else this.supply.replace(next);
+      else this.preallocator.replace(next);
       this.noteLess();
       await lost.file.close();
     }
@@ -358,7 +363,7 @@ export class Log {
     let removed = 0;
     while (await this.inTurn(step)) removed++;
     // A failed allocation triggers a trim, so an unconditional retry would loop.
-    if (removed > 0) this.supply.retry();
+    if (removed > 0) this.preallocator.retry();
   }
 
   /** The position at which the log ends if `fromSlot` and all later entries are removed. */
@@ -390,7 +395,7 @@ export class Log {
     const opened = await openSegments(this.options, [holder, ...freed]);
     const [current, ...ready] = opened as [OpenSegment, ...OpenSegment[]];
     this.file = current.file;
-    this.supply.giveBack(ready);
+    this.preallocator.giveBack(ready);
     for (const [index, segment] of opened.entries()) {
       await this.erase(segment, ends[index] as number);
     }
@@ -413,7 +418,7 @@ export class Log {
       if (!isDiskError(error, 'ENOSPC')) throw error;
       await new Promise<void>((resolve) => {
         this.goOn = resolve;
-        this.supply.noteFull();
+        this.preallocator.noteFull();
       });
       if (this.failure !== null) throw this.failure;
       await this.erase(emptied, to);
@@ -428,7 +433,7 @@ export class Log {
     assert(this.done === null, 'an append is in flight');
     this.isChanging = true;
     return this.inTurn(async () => {
-      const old = [...this.segments, ...(await this.supply.drain())];
+      const old = [...this.segments, ...(await this.preallocator.drain())];
       const { reserve, segmentBytesFirst } = this.options;
       const fresh = await reserve.spend(() =>
         createFreshSegments(this.options, old, segmentBytesFirst),
@@ -443,7 +448,7 @@ export class Log {
       this.rewrites++;
       this.noteLess();
       for (const segment of old) await removeSegment(this.options, segment);
-      this.supply.refill(rest);
+      this.preallocator.refill(rest);
       this.isChanging = false;
       return first.segment.sequence;
     });
@@ -465,7 +470,7 @@ export class Log {
   async close(): Promise<void> {
     assert(this.done === null || this.goOn !== null, 'an append is in flight');
     this.reader.close();
-    await this.supply.close();
+    await this.preallocator.close();
     await this.sync();
     await this.leaving;
     await this.file.close();
@@ -473,7 +478,7 @@ export class Log {
 }
 
 export function appendAll(
-  log: Log,
+  log: LogWriter,
   entries: readonly LogEntry[],
   decidedSlot: number,
 ): Promise<void> {

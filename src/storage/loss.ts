@@ -1,7 +1,7 @@
 import { nameOf } from '../base/path.ts';
 import type { DiskFile } from '../io/disk.ts';
 import { readAround } from './bad-sectors.ts';
-import { createWhole, listIfThere, withFile, writeAll, writeZeros } from './files.ts';
+import { createAtomically, listIfThere, withFile, writeAll, writeZeros } from './files.ts';
 import type { LogPlace } from './log-reading.ts';
 import type { Segment } from './segment.ts';
 
@@ -23,7 +23,7 @@ export async function copyAside(
   to: number,
 ): Promise<string> {
   const name = await freeName(place, path);
-  await createWhole(place.disk, place.directory, name, (target) =>
+  await createAtomically(place.disk, place.directory, name, (target) =>
     withFile(place.disk, path, async (source) => {
       const block = new Uint8Array(COPY_BYTES);
       for (let at = from; at < to; at += block.length) {
@@ -44,7 +44,7 @@ export async function rewriteSegment(
   const { disk, directory } = place;
   const { path, end, bytes } = segment;
   if ((await disk.idOf(path)) !== null) await setFileAside(place, path);
-  await createWhole(disk, directory, path.slice(directory.length + 1), async (target) => {
+  await createAtomically(disk, directory, path.slice(directory.length + 1), async (target) => {
     const block = new Uint8Array(Math.min(end, COPY_BYTES));
     for (let at = 0; at < end; at += block.length) {
       const part = block.subarray(0, Math.min(block.length, end - at));

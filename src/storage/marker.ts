@@ -1,6 +1,6 @@
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import type { Disk } from '../io/disk.ts';
-import { createWhole, listIfThere, withFile, writeAll } from './files.ts';
+import { createAtomically, listIfThere, withFile, writeAll } from './files.ts';
 
 const MARKER_BYTES_MAX = 1_024;
 
@@ -24,5 +24,5 @@ export function writeMarker(
   name: string,
   text: string,
 ): Promise<void> {
-  return createWhole(disk, directory, name, (file) => writeAll(file, [utf8Encode(text)], 0));
+  return createAtomically(disk, directory, name, (file) => writeAll(file, [utf8Encode(text)], 0));
 }

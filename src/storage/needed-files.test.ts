@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { skipOnWindows } from '../base/testing/platform.test-helper.ts';
 import { NodeDisk } from '../io/node/disk.ts';
-import { GuardedDisk } from './guarded-disk.ts';
+import { DataDirGuardedDisk } from './guarded-disk.ts';
 import { writeJoined } from './joined.ts';
 import { writePublishedLine } from './published-line.ts';
 import { append, recover } from './storage.test-helper.ts';
@@ -75,7 +75,7 @@ it('restores nothing into a copy that has replaced its directory', async () => {
 
 it('small files go only into the directory that storage opened, also after it closed', async () => {
   const { storage, dataDir, own } = await opened();
-  const disk = new GuardedDisk(new NodeDisk(), dataDir);
+  const disk = new DataDirGuardedDisk(new NodeDisk(), dataDir);
   disk.isInPlace = () => storage.isInPlace();
   const refusal = { code: 'ENOENT', message: expect.stringContaining('unmounted or replaced') };
   renameSync(own, `${own}.old`);
@@ -98,7 +98,7 @@ it('small files go only into the directory that storage opened, also after it cl
 
 it('small files are written while deleted superblocks can still be restored', async () => {
   const { storage, dataDir, own } = await opened();
-  const disk = new GuardedDisk(new NodeDisk(), dataDir);
+  const disk = new DataDirGuardedDisk(new NodeDisk(), dataDir);
   disk.isInPlace = () => storage.isInPlace();
   for (const name of readdirSync(own)) if (name.startsWith('superblock')) rmSync(`${own}/${name}`);
   await writePublishedLine(disk, dataDir, 'zk1');

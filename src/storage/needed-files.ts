@@ -1,8 +1,8 @@
 import { listIfThere } from './files.ts';
-import type { Log } from './log.ts';
+import type { LogWriter } from './log.ts';
 import type { StorageParts } from './parts.ts';
 import type { Segment } from './segment.ts';
-import { SmallFiles } from './small-files.ts';
+import { MetadataFileCopies } from './small-files.ts';
 import type { Snapshots } from './snapshots.ts';
 import { isFormatted, SUPERBLOCK_COPIES, superblockName } from './superblock.ts';
 
@@ -13,7 +13,7 @@ export interface DirectoryIds {
 }
 
 /** What the next start would lack. */
-export interface Losses {
+export interface MissingFiles {
   /** Files and directories that are gone or were replaced. */
   readonly paths: readonly string[];
   /**
@@ -33,27 +33,27 @@ export interface Losses {
  * Finds out whether the files that a restart needs are still in place, and restores them. A running
  * server writes through open descriptors, so no write fails when its files are deleted.
  */
-export class NeededFiles {
+export class MissingFileRestorer {
   /** Whether the last inspection found no sign that the directories are still this server's. */
   isDetached = false;
   private readonly parts: StorageParts;
   private readonly ids: DirectoryIds;
   private readonly snapshots: Snapshots;
-  private readonly log: Log;
-  private readonly small: SmallFiles;
+  private readonly log: LogWriter;
+  private readonly small: MetadataFileCopies;
   private restoring: Promise<void> = Promise.resolve();
   private isClosed = false;
 
-  constructor(parts: StorageParts, ids: DirectoryIds, snapshots: Snapshots, log: Log) {
+  constructor(parts: StorageParts, ids: DirectoryIds, snapshots: Snapshots, log: LogWriter) {
     this.parts = parts;
     this.ids = ids;
     this.snapshots = snapshots;
     this.log = log;
-    this.small = new SmallFiles(parts.disk, parts.paths);
+    this.small = new MetadataFileCopies(parts.disk, parts.paths);
   }
 
   /** While the log is being written, it may report a segment that has only been closed. */
-  async inspect(): Promise<Losses> {
+  async inspect(): Promise<MissingFiles> {
     const { disk, paths, superblock } = this.parts;
     if ((await disk.idOf(paths.own)) !== this.ids.own) return this.detached([paths.own], false);
     const hasSnapshotDirectory = (await disk.idOf(paths.snapshots)) !== null;
@@ -108,7 +108,7 @@ export class NeededFiles {
    * Restores all but snapshots and closed segments, which only a new snapshot can replace. If the
    * log is broken, nothing may be written to it meanwhile.
    */
-  restore({ isDetached, isLogBroken, takesSnapshots }: Losses): Promise<void> {
+  restore({ isDetached, isLogBroken, takesSnapshots }: MissingFiles): Promise<void> {
     const { disk, paths, superblock, reserve } = this.parts;
     const restore = async (): Promise<void> => {
       if (isDetached || this.isClosed) return;
@@ -128,7 +128,7 @@ export class NeededFiles {
     return this.restoring;
   }
 
-  private detached(paths: readonly string[], takesSnapshots: boolean): Losses {
+  private detached(paths: readonly string[], takesSnapshots: boolean): MissingFiles {
     this.isDetached = true;
     return { paths, isDetached: true, takesSnapshots, isLogBroken: true, needsSnapshot: true };
   }

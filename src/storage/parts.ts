@@ -1,6 +1,6 @@
 import type { DirectoryLock, Disk } from '../io/disk.ts';
-import type { Paths } from './files.ts';
-import type { Reserve } from './reserve.ts';
+import type { StoragePaths } from './files.ts';
+import type { DiskSpaceReserve } from './reserve.ts';
 import type { SuperblockStore } from './superblock-store.ts';
 import type { RecoveryReport, StorageOptions } from './types.ts';
 
@@ -8,9 +8,9 @@ import type { RecoveryReport, StorageOptions } from './types.ts';
 export interface StorageParts {
   readonly disk: Disk;
   readonly options: StorageOptions;
-  readonly paths: Paths;
+  readonly paths: StoragePaths;
   readonly locks: readonly DirectoryLock[];
-  readonly reserve: Reserve;
+  readonly reserve: DiskSpaceReserve;
   readonly superblock: SuperblockStore;
   readonly report: RecoveryReport;
 }

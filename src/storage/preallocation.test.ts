@@ -38,7 +38,7 @@ it.each([
   if (wasFull) {
     disk.fault = (operation) => (operation === 'write' ? 'ENOSPC' : null);
     clock.tick();
-    while (storage.log.hasRoom) await settle();
+    while (storage.log.hasDiskSpace) await settle();
   }
   const operations: string[] = [];
   disk.fault = (operation, path) => {

@@ -1,6 +1,6 @@
 import type { Disk } from '../io/disk.ts';
 import { removeIfThere } from './files.ts';
-import type { Log } from './log.ts';
+import type { LogWriter } from './log.ts';
 import type { Snapshots } from './snapshots.ts';
 
 /** Two, so that there is a fallback if the newest is corrupt. */
@@ -15,7 +15,7 @@ export async function purge(
   disk: Disk,
   directory: string,
   snapshots: Snapshots,
-  log: Log,
+  log: LogWriter,
   keep: number,
 ): Promise<void> {
   const kept = Math.max(keep, SNAPSHOTS_KEPT_MIN);

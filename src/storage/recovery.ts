@@ -4,12 +4,12 @@ import type { DiskFile } from '../io/disk.ts';
 import { compareWithBackup } from './advice.ts';
 import { firstNeeded, placeBehindCovered } from './covered.ts';
 import { StorageError } from './errors.ts';
-import { hex16, type Paths } from './files.ts';
+import { hex16, type StoragePaths } from './files.ts';
 import { acceptLossCommand, missingLogAdvice } from './log-location.ts';
 import type { LogPlace } from './log-reading.ts';
 import { copyAside, setFileAside } from './loss.ts';
 import { GENESIS_HASH } from './record.ts';
-import type { Reserve } from './reserve.ts';
+import type { DiskSpaceReserve } from './reserve.ts';
 import { type ScanEnd, type ScannedEntry, SegmentScan } from './scan.ts';
 import {
   createSegment,
@@ -26,15 +26,15 @@ import type { LogEntry, RecoveryReport, SnapshotInfo } from './types.ts';
 export interface RecoveryOptions {
   readonly place: LogPlace;
   /** Lets recovery handle corruption on a full disk. */
-  readonly reserve: Reserve;
-  readonly paths: Paths;
+  readonly reserve: DiskSpaceReserve;
+  readonly paths: StoragePaths;
   readonly acceptLoss: boolean;
   /** Truncate at corruption and leave the repair to peers, instead of failing the start. */
   readonly repair: boolean;
   readonly segmentBytesFirst: number;
   /** From the superblock: where the log starts, and whether it lacks entries. */
   readonly logStart: LogStart;
-  readonly isDamaged: boolean;
+  readonly isCorrupt: boolean;
   /** Reserves the segment numbers of a substitute log, and returns the first. */
   readonly reserveLog: () => Promise<number>;
   /** Durably records a loss, and the log's new start. Called before any entry is discarded. */
@@ -77,15 +77,15 @@ export const GIVEN_UP =
 
 /**
  * Whether the log whose last segment is `newest` differs from the one that the superblock names.
- * While `isDamaged` is set, the superblock still names the lost log. Nothing has been acknowledged
+ * While `isCorrupt` is set, the superblock still names the lost log. Nothing has been acknowledged
  * since its loss, so both that log and its substitute are accepted.
  */
 export function isGivenUp(
   newest: number,
-  { logStart, isDamaged }: Pick<RecoveryOptions, 'logStart' | 'isDamaged'>,
+  { logStart, isCorrupt }: Pick<RecoveryOptions, 'logStart' | 'isCorrupt'>,
 ): boolean {
   const ahead = newest - logStart.segment;
-  return ahead < 0 || (ahead >= SEGMENTS_APART / 2 && !isDamaged);
+  return ahead < 0 || (ahead >= SEGMENTS_APART / 2 && !isCorrupt);
 }
 
 /**
@@ -96,9 +96,9 @@ export async function withReturnedLog<T extends SuperblockContent>(
   place: LogPlace,
   block: T,
 ): Promise<T | null> {
-  if (!block.isDamaged || !block.isLogAbsent) return null;
+  if (!block.isCorrupt || !block.isLogAbsent) return null;
   // An adoption in progress belongs to the log that stood in for this one.
-  const restored = { ...block, isDamaged: false, isLogAbsent: false, adoption: null };
+  const restored = { ...block, isCorrupt: false, isLogAbsent: false, adoption: null };
   const newest = (await findSegments(place)).at(-1)?.segment;
   return newest === undefined || isGivenUp(newest.sequence, restored) ? null : restored;
 }
@@ -327,8 +327,8 @@ export class LogRecovery {
    * `logStart` can show. The check is skipped if the log is already known to lack entries.
    */
   private withoutEntries(): Break | null {
-    const { logStart, place, isDamaged } = this.options;
-    if (isDamaged || this.found.some(({ segment }) => segment.firstSlot > 0)) return null;
+    const { logStart, place, isCorrupt } = this.options;
+    if (isCorrupt || this.found.some(({ segment }) => segment.firstSlot > 0)) return null;
     const isAsMade =
       this.segmentAt(0).sequence === logStart.segment && this.anchor.slot === logStart.slot;
     if (isAsMade) return null;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type Operation, SimDisk } from '../io/memory/disk.ts';
+import { type DiskOperation, SimDisk } from '../io/memory/disk.ts';
 import { loadOrCreateIdentity } from './identity.ts';
 import {
   append,
@@ -17,7 +17,7 @@ const body = (length: number): Uint8Array => new Uint8Array(length).fill(6);
 /** Fails the device's operations on matching files during `work`, then restarts the process. */
 async function refuse(
   disk: SimDisk,
-  operation: Operation,
+  operation: DiskOperation,
   part: RegExp,
   work: () => Promise<unknown>,
 ): Promise<SimDisk> {

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import { SimDisk } from '../io/memory/disk.ts';
-import { check } from './check.ts';
+import { checkStorage } from './check.ts';
 import {
   adopt,
   append,
@@ -68,26 +68,26 @@ function logFiles(on: SimDisk): string[] {
 /** Recovery must find a prefix of the log, and report damage if entries are missing. */
 function expectKnown(found: Recovered): void {
   const { storage } = found;
-  if (storage.log.tail.slot < entries.length) expect(storage.isDamaged).toBe(true);
+  if (storage.log.tail.slot < entries.length) expect(storage.isCorrupt).toBe(true);
   for (const { slot, hash } of found.entries) {
     expect(Buffer.compare(hash, entries[slot - 1]?.hash as Uint8Array)).toBe(0);
   }
 }
 
-/** An adoption from a leader restores the entries and clears the damage. */
+/** An adoption from a leader restores the entries and clears the corruption. */
 async function expectRepairable(damaged: SimDisk): Promise<void> {
   const { storage } = await recover(damaged, REPAIR);
   const { slot } = storage.log.tail;
   const missing = entries.slice(slot);
   const adoption = { fromSlot: slot + 1, entries: missing, state: STATE, decidedSlot: slot };
   await adopt(storage, { ...adoption, entries: [], fromSlot: slot + 1 });
-  expect(storage.isDamaged).toBe(true);
-  await adopt(storage, { ...adoption, clearsDamage: true });
-  expect(storage.isDamaged).toBe(false);
+  expect(storage.isCorrupt).toBe(true);
+  await adopt(storage, { ...adoption, clearsCorruption: true });
+  expect(storage.isCorrupt).toBe(false);
   await storage.close();
   const again = await recover(damaged);
   expect(again.storage.log.tail.slot).toBe(entries.length);
-  expect([again.storage.isDamaged, again.storage.report.damage]).toEqual([false, null]);
+  expect([again.storage.isCorrupt, again.storage.report.damage]).toEqual([false, null]);
 }
 
 describe('a member with peers', () => {
@@ -100,17 +100,17 @@ describe('a member with peers', () => {
       damaged.flipBit(file, choose(damaged.contentOf(file).length * 8));
       const found = await recover(damaged, REPAIR);
       expectKnown(found);
-      expect(found.storage.report.damage !== null).toBe(found.storage.isDamaged);
+      expect(found.storage.report.damage !== null).toBe(found.storage.isCorrupt);
       await found.storage.close();
-      if (!found.storage.isDamaged) continue;
+      if (!found.storage.isCorrupt) continue;
       damages++;
       // That advice would make a voter forget its promises.
       expect(found.storage.report.warnings.join()).not.toMatch(/accept-loss|backup/);
       expect(found.storage.report.damage?.slot).toBe(found.storage.log.tail.slot + 1);
       expect(found.storage.report.lossFiles).not.toEqual([]);
       for (const path of found.storage.report.lossFiles) expect(damaged.paths()).toContain(path);
-      const report = await check(damaged.copy(), { checksums, dataDir: DATA_DIR });
-      expect(report).toMatchObject({ isDamaged: true });
+      const report = await checkStorage(damaged.copy(), { checksums, dataDir: DATA_DIR });
+      expect(report).toMatchObject({ isCorrupt: true });
       expect(report.problems).toMatchObject([
         { isFatal: false, what: expect.stringMatching(/may be missing/) },
       ]);
@@ -129,7 +129,7 @@ describe('a member with peers', () => {
       if (kind % 4 < 2) broken.flipBit(file, 8 * 520 + choose(600));
       else if (kind < 8) broken.loseEntry(file);
       else for (const each of files) broken.loseEntry(each);
-      const { isDamaged } = (await recover(broken.copy(), REPAIR)).storage;
+      const { isCorrupt } = (await recover(broken.copy(), REPAIR)).storage;
       for (let crashAt = 1 + (kind % STRIDE); ; crashAt += STRIDE) {
         const damaged = broken.copy();
         const crashed = await runUntilCrash(damaged, crashAt, async () => {
@@ -138,9 +138,9 @@ describe('a member with peers', () => {
         const after = crashed ? damaged.reboot(choose) : damaged.copy();
         const found = await recover(after, REPAIR);
         expectKnown(found);
-        expect(found.storage.isDamaged).toBe(isDamaged);
+        expect(found.storage.isCorrupt).toBe(isCorrupt);
         await found.storage.close();
-        if (isDamaged && crashAt % 4 === 0) await expectRepairable(after);
+        if (isCorrupt && crashAt % 4 === 0) await expectRepairable(after);
         if (!crashed) break;
       }
     }
@@ -161,7 +161,7 @@ describe('a member with peers', () => {
   test('does not treat foreign files as repairable corruption', async () => {
     const other = { clusterId: new Uint8Array(16), replicaId: new Uint8Array(16) };
     const foreign = new SimDisk();
-    const { storage } = await recover(foreign, { identityIfBlank: other });
+    const { storage } = await recover(foreign, { identityIfEmpty: other });
     await storage.close();
     const mixed = disk.copy();
     const file = logFiles(mixed)[1] as string;
@@ -173,7 +173,7 @@ describe('a member with peers', () => {
   test('never modifies the log of another cluster', async () => {
     const other = { clusterId: new Uint8Array(16), replicaId: new Uint8Array(16) };
     const foreign = new SimDisk();
-    const { storage } = await recover(foreign, { identityIfBlank: other });
+    const { storage } = await recover(foreign, { identityIfEmpty: other });
     await append(storage, [new Uint8Array(10).fill(1), new Uint8Array(20).fill(2)]);
     await storage.close();
     // One replica has already discarded its whole log, and the other is about to truncate it.
@@ -202,9 +202,9 @@ describe('a member with peers', () => {
     damaged.flipBit(logFiles(damaged)[0] as string, 8 * 700);
     await (await recover(damaged, REPAIR)).storage.close();
     const { storage } = await recover(damaged, { acceptLoss: true });
-    expect(storage.isDamaged).toBe(false);
+    expect(storage.isCorrupt).toBe(false);
     await storage.close();
-    expect((await recover(damaged)).storage.isDamaged).toBe(false);
+    expect((await recover(damaged)).storage.isCorrupt).toBe(false);
   });
 });
 
@@ -221,7 +221,7 @@ describe('with snapshots', () => {
       const found = await recover(damaged, REPAIR);
       expectKnown(found);
       if (found.storage.report.warnings.some((warning) => warning.includes('covers'))) resumed++;
-      if (found.storage.isDamaged) continue;
+      if (found.storage.isCorrupt) continue;
       expect(found.entries.map(({ slot }) => slot)).toEqual([11, 12, 13, 14, 15, 16]);
       expect(await found.storage.readLog(11, 100)).toMatchObject([{ slot: 11 }]);
       const [more] = await append(found.storage, [new Uint8Array(70)]);
@@ -244,19 +244,19 @@ describe('with snapshots', () => {
     const damaged = fresh.copy();
     for (const path of damaged.paths()) if (path.endsWith('.qsnap')) damaged.flipBit(path, 4000);
     const found = await recover(damaged, REPAIR);
-    expect([found.storage.isDamaged, found.storage.log.tail.slot]).toEqual([true, 0]);
-    // A snapshot alone does not clear the damage: acknowledged entries may follow it.
+    expect([found.storage.isCorrupt, found.storage.log.tail.slot]).toEqual([true, 0]);
+    // A snapshot alone does not clear the corruption: acknowledged entries may follow it.
     const peer = await recover(fresh);
     await install(peer.storage, found.storage);
     expect(found.storage.log.tail.slot).toBe(22);
-    expect(found.storage.isDamaged).toBe(true);
+    expect(found.storage.isCorrupt).toBe(true);
     const { hash } = found.storage.log.tail;
     const next = entriesBehind({ slot: 22, hash }, [new Uint8Array(5)]);
     const adoption = { fromSlot: 23, entries: next, state: STATE, decidedSlot: 22 };
-    await adopt(found.storage, { ...adoption, clearsDamage: true });
+    await adopt(found.storage, { ...adoption, clearsCorruption: true });
     await found.storage.close();
     const again = await recover(damaged);
-    expect([again.storage.isDamaged, again.storage.log.tail.slot]).toEqual([false, 23]);
+    expect([again.storage.isCorrupt, again.storage.log.tail.slot]).toEqual([false, 23]);
   });
 
   test('a log of another history is set aside as a whole', async () => {
@@ -267,7 +267,7 @@ describe('with snapshots', () => {
     await storage.close();
     const found = await recover(fresh, REPAIR);
     expect(found.storage.log.tail).toEqual({ slot: 12, hash: header.hash });
-    expect(found.storage.isDamaged).toBe(true);
+    expect(found.storage.isCorrupt).toBe(true);
     await append(found.storage, [new Uint8Array(3)]);
     await found.storage.close();
     expect((await recover(fresh)).storage.log.tail.slot).toBe(13);

@@ -1,5 +1,5 @@
 import { type Disk, type DiskFile, isDiskError } from '../io/disk.ts';
-import { createWhole, listIfThere, writeAll, writeZeros } from './files.ts';
+import { createAtomically, listIfThere, writeAll, writeZeros } from './files.ts';
 
 const NAME = 'reserve';
 
@@ -8,7 +8,7 @@ const NAME = 'reserve';
  * snapshot, which itself needs space. Each directory has a reserve, because the log may be on its
  * own volume.
  */
-export class Reserve {
+export class DiskSpaceReserve {
   private readonly disk: Disk;
   private readonly directories: ReadonlySet<string>;
   readonly bytes: number;
@@ -72,7 +72,7 @@ export class Reserve {
   }
 
   private create(directory: string): Promise<void> {
-    return createWhole(this.disk, directory, NAME, (file) => writeZeros(file, 0, this.bytes));
+    return createAtomically(this.disk, directory, NAME, (file) => writeZeros(file, 0, this.bytes));
   }
 
   private inTurn(work: () => Promise<void>): Promise<void> {

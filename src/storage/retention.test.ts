@@ -19,7 +19,7 @@ async function volume(units: number, snapRetainCount = 3) {
     clock,
     snapRetainCount,
     logger: { ...silentLogger, warn: (_, message) => void warnings.push(message) },
-    onRoom: (hasRoom) => room.push(hasRoom),
+    onDiskSpace: (hasDiskSpace) => room.push(hasDiskSpace),
   });
   clock.tick();
   storage.watchSpace({ onMeasured: () => {}, onFailure: (error) => expect.fail(error.message) });
@@ -35,7 +35,7 @@ async function volume(units: number, snapRetainCount = 3) {
   const fill = async () => {
     await settle();
     disk.capacityBytes = disk.usedBytes();
-    while (storage.log.hasRoom) await append(storage, [BODY]);
+    while (storage.log.hasDiskSpace) await append(storage, [BODY]);
     await settle();
   };
   return { disk, storage, warnings, room, write, fill };

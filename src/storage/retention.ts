@@ -1,9 +1,9 @@
-import type { Log } from './log.ts';
-import type { NeededFiles } from './needed-files.ts';
+import type { LogWriter } from './log.ts';
+import type { MissingFileRestorer } from './needed-files.ts';
 import type { StorageParts } from './parts.ts';
 import { purge, SNAPSHOTS_KEPT_MIN } from './purge.ts';
 import type { Snapshots } from './snapshots.ts';
-import { fits, intervalBytes, isLow, type Usage } from './space-budget.ts';
+import { type DiskUsage, fits, intervalBytes, isLow } from './space-budget.ts';
 
 const SNAPSHOTS_KEPT_DEFAULT = 3;
 const KEEPING_FEWER =
@@ -16,7 +16,7 @@ export interface SpaceWatcher {
 }
 
 interface Measurement {
-  readonly usage: Usage;
+  readonly usage: DiskUsage;
   readonly spareBytes: number;
 }
 
@@ -24,10 +24,10 @@ interface Measurement {
 export class Retention {
   private readonly parts: StorageParts;
   private readonly snapshots: Snapshots;
-  private readonly log: Log;
-  private readonly files: NeededFiles;
+  private readonly log: LogWriter;
+  private readonly files: MissingFileRestorer;
   private readonly wanted: number;
-  private usage: Usage | null = null;
+  private usage: DiskUsage | null = null;
   /** Free space for a snapshot. A released reserve does not count, so this can be negative. */
   private spareBytes = 0;
   private watcher: SpaceWatcher | null = null;
@@ -36,7 +36,12 @@ export class Retention {
   /** The lowest number of kept snapshots that has been reported. */
   private lowestReported: number;
 
-  constructor(parts: StorageParts, snapshots: Snapshots, log: Log, files: NeededFiles) {
+  constructor(
+    parts: StorageParts,
+    snapshots: Snapshots,
+    log: LogWriter,
+    files: MissingFileRestorer,
+  ) {
     this.files = files;
     this.parts = parts;
     this.snapshots = snapshots;
@@ -104,7 +109,7 @@ export class Retention {
     await this.update();
   }
 
-  private canKeep(usage: Usage, count: number): boolean {
+  private canKeep(usage: DiskUsage, count: number): boolean {
     const kept = this.snapshots.list().slice(-count);
     const { segments } = this.log;
     const needed = (kept[0]?.slot ?? 0) + 1;
@@ -127,14 +132,14 @@ export class Retention {
     const [data, log] = await Promise.all([disk.space(paths.snapshots), disk.space(paths.log)]);
     const isShared = data.device === log.device;
     // A full quota does not show in the free space of the file system.
-    const { hasRoom } = this.log;
+    const { hasDiskSpace } = this.log;
     const spareBytes = data.freeBytes - missingBytes;
     const usage = {
       used: { snapshots: bytesOf(this.snapshots.list()), log: bytesOf(this.log.segments) },
-      free: { snapshots: data.freeBytes, log: hasRoom ? log.freeBytes : 0 },
+      free: { snapshots: data.freeBytes, log: hasDiskSpace ? log.freeBytes : 0 },
       isShared,
     };
-    return { usage, spareBytes: isShared && !hasRoom ? Math.min(spareBytes, 0) : spareBytes };
+    return { usage, spareBytes: isShared && !hasDiskSpace ? Math.min(spareBytes, 0) : spareBytes };
   }
 }
 

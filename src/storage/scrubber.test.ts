@@ -8,7 +8,7 @@ import {
   settle,
   snapshotAtTail,
 } from './storage.test-helper.ts';
-import type { ScrubbedDamage } from './types.ts';
+import type { DetectedCorruption } from './types.ts';
 
 const body = (length: number, fill = 5): Uint8Array => new Uint8Array(length).fill(fill);
 
@@ -17,7 +17,7 @@ async function scrubbed(bytesPerSecond = 1_000_000): Promise<{
   disk: SimDisk;
   clock: SteppedClock;
   storage: Awaited<ReturnType<typeof recover>>['storage'];
-  damages: ScrubbedDamage[];
+  damages: DetectedCorruption[];
 }> {
   const disk = new SimDisk();
   const clock = new SteppedClock();
@@ -28,7 +28,7 @@ async function scrubbed(bytesPerSecond = 1_000_000): Promise<{
   }
   for (let i = 0; i < 8; i++) await append(storage, [body(900, 40 + i)]);
   await settle();
-  const damages: ScrubbedDamage[] = [];
+  const damages: DetectedCorruption[] = [];
   storage.scrub((damage) => damages.push(damage), bytesPerSecond);
   return { disk, clock, storage, damages };
 }
@@ -121,7 +121,7 @@ test('a segment that is truncated and rewritten between two reads is not reporte
     for (let i = 0; i < count; i++) await append(storage, [body(90_000, fill + i)]);
   };
   await write(25, 1);
-  const damages: ScrubbedDamage[] = [];
+  const damages: DetectedCorruption[] = [];
   storage.scrub((damage) => damages.push(damage), 300_000);
   await clock.pass(2);
   await cutTail(storage, 5);

@@ -2,22 +2,22 @@ import type { Clock } from '../io/clock.ts';
 import { type DiskFile, isDiskError } from '../io/disk.ts';
 import { startTask } from '../io/scheduler.ts';
 import { StorageError } from './errors.ts';
-import type { Log } from './log.ts';
+import type { LogWriter } from './log.ts';
 import { type LogPlace, offsetBefore, unreadable } from './log-reading.ts';
 import { SegmentScan } from './scan.ts';
 import type { Segment } from './segment.ts';
 import { readSnapshotInfo } from './snapshot-file.ts';
 import { readSlices } from './snapshot-reader.ts';
 import type { Snapshots } from './snapshots.ts';
-import type { ScrubbedDamage, SnapshotInfo } from './types.ts';
+import type { DetectedCorruption, SnapshotInfo } from './types.ts';
 
 export interface ScrubberOptions {
   readonly place: LogPlace;
-  readonly log: Log;
+  readonly log: LogWriter;
   readonly snapshots: Snapshots;
   readonly clock: Clock;
   readonly bytesPerSecond: number;
-  readonly onDamage: (damage: ScrubbedDamage) => void;
+  readonly onCorruption: (damage: DetectedCorruption) => void;
 }
 
 const PASS_MS = 86_400_000;
@@ -90,7 +90,7 @@ export class Scrubber {
   }
 
   private async *guarded(
-    kind: ScrubbedDamage['kind'],
+    kind: DetectedCorruption['kind'],
     path: string,
     read: (file: DiskFile) => AsyncGenerator<number, void, undefined>,
   ): AsyncGenerator<number, void, undefined> {
@@ -103,7 +103,9 @@ export class Scrubber {
       if (isDiskError(error, 'ENOENT') && !this.isMissed(path)) return;
       const slot = error instanceof StorageError ? error.slot : -1;
       const damage = { kind, file: path, slot, message: (error as Error).message };
-      this.options.onDamage(isDiskError(error, 'ENOENT') ? { ...damage, isMissing: true } : damage);
+      this.options.onCorruption(
+        isDiskError(error, 'ENOENT') ? { ...damage, isMissing: true } : damage,
+      );
     } finally {
       await file?.close();
     }

@@ -3,7 +3,7 @@ import type { Checksums } from '../io/checksums.ts';
 import type { Disk, DiskFile } from '../io/disk.ts';
 import { FOREIGN_SEGMENT_ADVICE } from './advice.ts';
 import { StorageError } from './errors.ts';
-import { createWhole, hex16, numberInName, writeAll, writeZeros } from './files.ts';
+import { createAtomically, hex16, numberInName, writeAll, writeZeros } from './files.ts';
 import { getU64, setU64 } from './record.ts';
 
 /**
@@ -128,7 +128,7 @@ export async function createSegment(
   fillRest: (file: DiskFile) => Promise<void> = (file) =>
     writeZeros(file, SEGMENT_HEADER_BYTES, bytes),
 ): Promise<Segment> {
-  await createWhole(disk, directory, hex16(sequence) + SEGMENT_EXTENSION, async (file) => {
+  await createAtomically(disk, directory, hex16(sequence) + SEGMENT_EXTENSION, async (file) => {
     await writeAll(file, [encodeSegmentHeader(checksums, sequence, clusterId)], 0);
     await fillRest(file);
   });

@@ -1,5 +1,5 @@
 import type { Disk } from '../io/disk.ts';
-import { createWhole, listIfThere, type Paths, withFile, writeAll } from './files.ts';
+import { createAtomically, listIfThere, type StoragePaths, withFile, writeAll } from './files.ts';
 
 /**
  * A start or a local command reads them. They are seldom written, so a cleaner of old files takes
@@ -27,12 +27,12 @@ interface Copy {
 }
 
 /** Keeps copies of a data directory's small files in memory. */
-export class SmallFiles {
+export class MetadataFileCopies {
   private readonly disk: Disk;
   private readonly names: ReadonlyMap<string, readonly string[]>;
   private readonly copies = new Map<string, Copy>();
 
-  constructor(disk: Disk, { dataDir, own }: Paths) {
+  constructor(disk: Disk, { dataDir, own }: StoragePaths) {
     this.disk = disk;
     this.names = new Map([
       [dataDir, ['myid']],
@@ -56,7 +56,7 @@ export class SmallFiles {
   async restore(): Promise<void> {
     for (const path of await this.missing()) {
       const { directory, name, bytes } = this.copies.get(path) as Copy;
-      await createWhole(this.disk, directory, name, async (file) => {
+      await createAtomically(this.disk, directory, name, async (file) => {
         if (bytes.length > 0) await writeAll(file, [bytes], 0);
       });
     }

@@ -61,7 +61,7 @@ export function encodeSnapshotHeader(
 }
 
 /** Accumulates the footer's counts and checksum while slices are written or read. */
-export class SliceTally {
+export class SnapshotFooterTotals {
   private readonly checksums: Checksums;
   private readonly scratch = new Uint8Array(4);
   private readonly scratchView = viewOf(this.scratch);
@@ -121,7 +121,7 @@ export function decodeChunkHeader(
   return crc === view.getUint32(at) && length <= SNAPSHOT_CHUNK_BYTES_MAX ? length : -1;
 }
 
-export function snapshotDamage(path: string, offset: number, what: string): StorageError {
+export function snapshotCorruption(path: string, offset: number, what: string): StorageError {
   return new StorageError('damage', path, offset, -1, what);
 }
 
@@ -137,7 +137,7 @@ export async function readSnapshotInfo(
   const { path } = file;
   const size = await file.size();
   if (size < SNAPSHOT_HEADER_BYTES + FOOTER_BYTES)
-    throw snapshotDamage(path, size, 'the file is truncated');
+    throw snapshotCorruption(path, size, 'the file is truncated');
   const header = new Uint8Array(SNAPSHOT_HEADER_BYTES);
   await readAround(file, header, 0);
   const info = decodeSnapshotHeader(checksums, header, path, clusterId);
@@ -156,7 +156,7 @@ export function decodeSnapshotHeader(
   const view = viewOf(bytes);
   const crc = checksums.crc32(bytes, 4, SNAPSHOT_HEADER_BYTES, 0);
   if (view.getUint32(4) !== HEADER_MAGIC || view.getUint32(0) !== crc) {
-    throw snapshotDamage(path, 0, 'the snapshot header is corrupt');
+    throw snapshotCorruption(path, 0, 'the snapshot header is corrupt');
   }
   if (view.getUint32(8) !== VERSION) {
     const what = `the file was written by a later version of Quoll (format ${view.getUint32(8)})`;
@@ -177,10 +177,10 @@ function checkFooter(checksums: Checksums, footer: Uint8Array, path: string, siz
   const at = size - FOOTER_BYTES;
   const crc = checksums.crc32(footer, 4, FOOTER_BYTES, 0);
   if (view.getUint32(4) !== FOOTER_MAGIC || view.getUint32(0) !== crc) {
-    throw snapshotDamage(path, at, 'the snapshot footer is missing or corrupt');
+    throw snapshotCorruption(path, at, 'the snapshot footer is missing or corrupt');
   }
   const content = getU64(view, 16) + getU64(view, 8) * CHUNK_HEADER_BYTES;
   if (content !== size - SNAPSHOT_HEADER_BYTES - FOOTER_BYTES) {
-    throw snapshotDamage(path, at, 'the file size does not match the snapshot footer');
+    throw snapshotCorruption(path, at, 'the file size does not match the snapshot footer');
   }
 }

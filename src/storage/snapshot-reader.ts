@@ -7,9 +7,9 @@ import {
   decodeChunkHeader,
   FOOTER_BYTES,
   readSnapshotInfo,
-  SliceTally,
   SNAPSHOT_HEADER_BYTES,
-  snapshotDamage,
+  SnapshotFooterTotals,
+  snapshotCorruption,
 } from './snapshot-file.ts';
 import type { SnapshotInfo } from './types.ts';
 
@@ -51,21 +51,21 @@ export async function* readSlices(
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const scale = Math.min(Math.ceil(size / (BLOCKS_MAX * BLOCK_BYTES)), BLOCK_SCALE_MAX);
   const blockBytes = scale * (keeps === false ? BLOCK_BYTES : KEPT_BLOCK_BYTES);
-  const blocks = new BlockStream(file, SNAPSHOT_HEADER_BYTES, size - FOOTER_BYTES, blockBytes);
-  const tally = new SliceTally(checksums);
+  const blocks = new ReadAheadStream(file, SNAPSHOT_HEADER_BYTES, size - FOOTER_BYTES, blockBytes);
+  const tally = new SnapshotFooterTotals(checksums);
   try {
     while (await blocks.ensure(CHUNK_HEADER_BYTES)) {
       const at = blocks.position;
       const { bytes, view } = blocks;
       const length = decodeChunkHeader(checksums, bytes, view, blocks.at);
-      if (length < 0) throw snapshotDamage(file.path, at, 'a chunk header is corrupt');
+      if (length < 0) throw snapshotCorruption(file.path, at, 'a chunk header is corrupt');
       const crc = view.getUint32(blocks.at + 12);
       if (!(await blocks.ensure(CHUNK_HEADER_BYTES + length))) {
-        throw snapshotDamage(file.path, at, 'the last chunk is truncated');
+        throw snapshotCorruption(file.path, at, 'the last chunk is truncated');
       }
       const from = blocks.at + CHUNK_HEADER_BYTES;
       if (checksums.crc32(blocks.bytes, from, from + length, 0) !== crc) {
-        throw snapshotDamage(file.path, at, 'chunk checksum mismatch');
+        throw snapshotCorruption(file.path, at, 'chunk checksum mismatch');
       }
       tally.add(crc, length);
       blocks.at = from + length;
@@ -73,7 +73,11 @@ export async function* readSlices(
       yield blocks.bytes.subarray(from, from + length);
     }
     if (blocks.left > 0 || !equalBytes(tally.footer(), 0, footer, 0, FOOTER_BYTES)) {
-      throw snapshotDamage(file.path, size - FOOTER_BYTES, 'the footer does not match the chunks');
+      throw snapshotCorruption(
+        file.path,
+        size - FOOTER_BYTES,
+        'the footer does not match the chunks',
+      );
     }
   } finally {
     await blocks.stop();
@@ -106,7 +110,7 @@ interface Block {
 }
 
 /** A window that moves over `[from, to)` of a file, with blocks read ahead. */
-class BlockStream {
+class ReadAheadStream {
   private readonly file: ReadableFile;
   private readonly to: number;
   private readonly blockBytes: number;

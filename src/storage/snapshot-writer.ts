@@ -1,12 +1,12 @@
 import type { Checksums } from '../io/checksums.ts';
 import type { DiskFile } from '../io/disk.ts';
 import { BackgroundSync } from './background-sync.ts';
-import type { Reserve } from './reserve.ts';
+import type { DiskSpaceReserve } from './reserve.ts';
 import {
   CHUNK_HEADER_BYTES,
   encodeChunkHeader,
-  SliceTally,
   SNAPSHOT_HEADER_BYTES,
+  SnapshotFooterTotals,
 } from './snapshot-file.ts';
 import type { SliceSource } from './types.ts';
 
@@ -27,9 +27,9 @@ const SLICES_PER_WRITE_MAX = 16;
 export async function writeChunks(
   file: DiskFile,
   source: SliceSource,
-  { checksums, reserve }: { readonly checksums: Checksums; readonly reserve: Reserve },
+  { checksums, reserve }: { readonly checksums: Checksums; readonly reserve: DiskSpaceReserve },
 ): Promise<void> {
-  const batches = new Batches(source, checksums);
+  const batches = new SnapshotWriteBatcher(source, checksums);
   const syncs = new BackgroundSync(file);
   let at = SNAPSHOT_HEADER_BYTES;
   try {
@@ -46,8 +46,8 @@ export async function writeChunks(
 }
 
 /** Turns slices into chunks, and groups those into writes. */
-class Batches {
-  readonly tally: SliceTally;
+class SnapshotWriteBatcher {
+  readonly tally: SnapshotFooterTotals;
   private readonly source: SliceSource;
   private readonly checksums: Checksums;
   private readonly header = new Uint8Array(CHUNK_HEADER_BYTES);
@@ -58,7 +58,7 @@ class Batches {
   constructor(source: SliceSource, checksums: Checksums) {
     this.source = source;
     this.checksums = checksums;
-    this.tally = new SliceTally(checksums);
+    this.tally = new SnapshotFooterTotals(checksums);
     const wanted = Math.floor((source.expectedBytes ?? 0) / (WRITES_EXPECTED * SLICE_BYTES));
     const slices = Math.max(1, Math.min(wanted, SLICES_PER_WRITE_MAX));
     this.copies = new Uint8Array((slices - 1) * CHUNK_BYTES);

@@ -1,8 +1,8 @@
 import type { Checksums } from '../io/checksums.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
 import { StorageError } from './errors.ts';
-import { createWhole, listIfThere, numberInName, withFile } from './files.ts';
-import type { Reserve } from './reserve.ts';
+import { createAtomically, listIfThere, numberInName, withFile } from './files.ts';
+import type { DiskSpaceReserve } from './reserve.ts';
 import {
   encodeSnapshotHeader,
   readSnapshotInfo,
@@ -19,7 +19,7 @@ export interface SnapshotsOptions {
   readonly checksums: Checksums;
   readonly directory: string;
   readonly clusterId: Uint8Array;
-  readonly reserve: Reserve;
+  readonly reserve: DiskSpaceReserve;
   readonly onWarning: (warning: string, file: string) => void;
 }
 
@@ -102,7 +102,7 @@ export class Snapshots {
         await file.close();
       };
       const read = (target: Uint8Array, at: number): Promise<number> => file.read(target, at);
-      return { slot, hash, zxid, bytes, read, isWhole: () => this.isWhole(info), close };
+      return { slot, hash, zxid, bytes, read, isIntact: () => this.isIntact(info), close };
     } catch (error) {
       this.pin(info.file, -1);
       if (!isDiskError(error, 'ENOENT')) throw error;
@@ -112,7 +112,7 @@ export class Snapshots {
     }
   }
 
-  private async isWhole(info: SnapshotInfo): Promise<boolean> {
+  private async isIntact(info: SnapshotInfo): Promise<boolean> {
     try {
       await this.verify(info);
       return true;
@@ -186,7 +186,7 @@ export class Snapshots {
   ): Promise<SnapshotInfo> {
     const { disk, directory, reserve, checksums, clusterId } = this.options;
     const name = snapshotName(header.slot);
-    await createWhole(disk, directory, name, async (file) => {
+    await createAtomically(disk, directory, name, async (file) => {
       await reserve.write(file, [encodeSnapshotHeader(checksums, clusterId, header)], 0);
       await writeChunks(file, source, this.options);
       await file.sync();

@@ -19,7 +19,7 @@ export interface Sizes {
 }
 
 /** One measurement of the volumes. */
-export interface Usage {
+export interface DiskUsage {
   readonly used: Sizes;
   readonly free: Sizes;
   /** Snapshots and log are on one volume. */
@@ -39,11 +39,11 @@ export function historyBytesFor(spareBytes: number): number {
 }
 
 /** Space that other programs do not use on the log's volume. */
-function logBudget({ used, free, isShared }: Usage): number {
+function logBudget({ used, free, isShared }: DiskUsage): number {
   return free.log + used.log + (isShared ? used.snapshots : 0);
 }
 
-export function fits(usage: Usage, retained: Sizes): boolean {
+export function fits(usage: DiskUsage, retained: Sizes): boolean {
   const logMax = logBudget(usage) * RETAINED_SHARE;
   if (usage.isShared) return retained.log + retained.snapshots <= logMax;
   const snapshotsMax = (usage.free.snapshots + usage.used.snapshots) * RETAINED_SHARE;
@@ -51,12 +51,12 @@ export function fits(usage: Usage, retained: Sizes): boolean {
 }
 
 /** Log growth after which a snapshot is due. The floor prevents thrashing on a full volume. */
-export function intervalBytes(usage: Usage, snapshotBytes: number): number {
+export function intervalBytes(usage: DiskUsage, snapshotBytes: number): number {
   const budget = logBudget(usage);
   const forLog = budget - (usage.isShared ? SNAPSHOTS_AT_PEAK * snapshotBytes : 0);
   return Math.max(forLog, budget * INTERVAL_SHARE) * INTERVAL_SHARE;
 }
 
-export function isLow(usage: Usage): boolean {
+export function isLow(usage: DiskUsage): boolean {
   return usage.free.log < logBudget(usage) * INTERVAL_SHARE;
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { DiskFile } from '../io/disk.ts';
 import { SimDisk } from '../io/memory/disk.ts';
-import { Reserve } from './reserve.ts';
+import { DiskSpaceReserve } from './reserve.ts';
 import {
   append,
   cutTail,
@@ -23,7 +23,11 @@ async function fullDisk(extra: Partial<StorageOptions> = {}): Promise<{
   const disk = new SimDisk();
   const clock = new ManualClock();
   const rooms: boolean[] = [];
-  const opened = await recover(disk, { clock, onRoom: (hasRoom) => rooms.push(hasRoom), ...extra });
+  const opened = await recover(disk, {
+    clock,
+    onDiskSpace: (hasDiskSpace) => rooms.push(hasDiskSpace),
+    ...extra,
+  });
   // Skip the first second, in which nothing is preallocated.
   clock.tick();
   await append(opened.storage, [body(2000)]);
@@ -40,7 +44,7 @@ describe('a full disk', () => {
     await append(storage, [body(2500)]);
     await settle();
     expect(rooms).toEqual([false]);
-    expect(storage.log.hasRoom).toBe(false);
+    expect(storage.log.hasDiskSpace).toBe(false);
     for (let i = 0; i < 2; i++) await append(storage, [body(300)]);
     let isDone = false;
     const waiting = append(storage, [body(3000)]).then(() => {
@@ -83,7 +87,7 @@ describe('a full disk', () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk, { reserveBytes: 16_384 });
     disk.capacityBytes = disk.usedBytes() + 100_000;
-    while (storage.log.hasRoom) {
+    while (storage.log.hasDiskSpace) {
       await append(storage, [body(2500)]);
       await settle();
     }
@@ -98,7 +102,9 @@ describe('a full disk', () => {
     await append(opened.storage, [body(2500)]);
     await opened.storage.close();
     const rooms: boolean[] = [];
-    const { storage } = await recover(disk, { onRoom: (hasRoom) => rooms.push(hasRoom) });
+    const { storage } = await recover(disk, {
+      onDiskSpace: (hasDiskSpace) => rooms.push(hasDiskSpace),
+    });
     await settle();
     expect(rooms).toEqual([false]);
     await storage.close();
@@ -111,7 +117,7 @@ describe('a full disk', () => {
     await append(storage, [body(2500)]);
     await append(storage, [body(3000)]);
     expect(rooms).toEqual([false]);
-    expect(storage.log.hasRoom).toBe(false);
+    expect(storage.log.hasDiskSpace).toBe(false);
     for (let i = 0; i < 2; i++) await append(storage, [body(3000)]);
     expect(storage.log.isExhausted).toBe(false);
     const waiting = append(storage, [body(3000), body(3000), body(3000), body(3000)]);
@@ -166,14 +172,14 @@ describe('a full disk', () => {
       else disk.flipBit(file, 8 * 700);
       disk.capacityBytes = disk.usedBytes();
       const { storage, entries } = await recover(disk, { repair: true });
-      expect([storage.isDamaged, entries.length]).toEqual([true, 2]);
+      expect([storage.isCorrupt, entries.length]).toEqual([true, 2]);
     },
   );
 
   test('lets concurrent operations share the reserve', async () => {
     const disk = new SimDisk();
     await disk.makeDirectory('/s');
-    const reserve = new Reserve(disk, ['/s'], 16_384);
+    const reserve = new DiskSpaceReserve(disk, ['/s'], 16_384);
     await reserve.hold();
     disk.capacityBytes = disk.usedBytes() + 1000;
     const files = await Promise.all(['/s/a', '/s/b'].map((path) => disk.open(path, 'create')));
@@ -200,7 +206,7 @@ describe('a full disk', () => {
     await settle();
     expect(rooms).toEqual([false, true]);
     expect(disk.paths()).toContain(reserve);
-    expect(storage.log.hasRoom).toBe(true);
+    expect(storage.log.hasDiskSpace).toBe(true);
   });
 
   test('fails a snapshot without leaving a file', async () => {

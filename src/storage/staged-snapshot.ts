@@ -6,8 +6,8 @@ import {
   CHUNK_HEADER_BYTES,
   encodeChunkHeader,
   encodeSnapshotHeader,
-  SliceTally,
   SNAPSHOT_HEADER_BYTES,
+  SnapshotFooterTotals,
   type SnapshotHeader,
 } from './snapshot-file.ts';
 import { verifySnapshot } from './snapshot-reader.ts';
@@ -23,7 +23,7 @@ export class StagedSnapshot {
   private readonly disk: Disk;
   private readonly checksums: Checksums;
   private readonly file: DiskFile;
-  private readonly tally: SliceTally;
+  private readonly tally: SnapshotFooterTotals;
   private syncedBytes = 0;
   private isOpen = true;
 
@@ -31,7 +31,7 @@ export class StagedSnapshot {
     this.disk = disk;
     this.checksums = checksums;
     this.file = file;
-    this.tally = new SliceTally(checksums);
+    this.tally = new SnapshotFooterTotals(checksums);
   }
 
   static async create(disk: Disk, checksums: Checksums, path: string): Promise<StagedSnapshot> {

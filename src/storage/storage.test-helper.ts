@@ -4,7 +4,7 @@ import { silentLogger } from '../io/logger.ts';
 import type { SimDisk } from '../io/memory/disk.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { chainHash } from './record.ts';
-import { Reserve } from './reserve.ts';
+import { DiskSpaceReserve } from './reserve.ts';
 import { Snapshots } from './snapshots.ts';
 import { openStorage, type Storage } from './storage.ts';
 import type { Adoption, LogEntry, SliceSource, StorageOptions } from './types.ts';
@@ -65,7 +65,7 @@ export function storageOptions(extra: Partial<StorageOptions> = {}): StorageOpti
     checksums,
     clock: new ManualClock(),
     logger: silentLogger,
-    identityIfBlank: {
+    identityIfEmpty: {
       clusterId: new Uint8Array(16).fill(0xc1),
       replicaId: new Uint8Array(16).fill(0x1d),
     },
@@ -179,7 +179,7 @@ export function sourceOf(bytes: Uint8Array): SliceSource {
 export async function snapshotsIn(disk: SimDisk, clusterId: Uint8Array): Promise<Snapshots> {
   const directory = '/s';
   await disk.makeDirectory(directory);
-  const reserve = new Reserve(disk, [directory], 0);
+  const reserve = new DiskSpaceReserve(disk, [directory], 0);
   const onWarning = (warning: string): void => {
     throw new Error(warning);
   };

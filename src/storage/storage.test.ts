@@ -3,7 +3,7 @@ import { AssertionError } from '../base/assert.ts';
 import { LOG_BODY_BYTES_MAX } from '../base/limits.ts';
 import { DecodeError } from '../base/reader.ts';
 import { SimDisk } from '../io/memory/disk.ts';
-import { check } from './check.ts';
+import { checkStorage } from './check.ts';
 import {
   append,
   chain,
@@ -44,12 +44,12 @@ describe('an empty directory', () => {
     expect(storage.log.tail).toMatchObject({ slot: 0, hash: new Uint8Array(32) });
     await storage.close();
     const other = { clusterId: body(16), replicaId: body(16) };
-    const again = await recover(disk, { identityIfBlank: other });
+    const again = await recover(disk, { identityIfEmpty: other });
     expect(again.storage.identity.clusterId).toEqual(body(16, 0xc1));
   });
 
   test('is refused where data is expected', async () => {
-    const refusal = recover(new SimDisk(), { identityIfBlank: null });
+    const refusal = recover(new SimDisk(), { identityIfEmpty: null });
     await expect(refusal).rejects.toMatchObject({ kind: 'blank' });
   });
 
@@ -85,7 +85,7 @@ describe('a directory', () => {
 
   test('releases its lock if it cannot be opened', async () => {
     const disk = new SimDisk();
-    await expect(recover(disk, { identityIfBlank: null })).rejects.toThrow();
+    await expect(recover(disk, { identityIfEmpty: null })).rejects.toThrow();
     await recover(disk);
   });
 
@@ -126,7 +126,7 @@ describe('the log', () => {
     expect(again.entries.map((entry) => entry.slot)).toEqual(range(1, 60));
     expect(again.entries[40]?.body).toEqual(body(20 * 90, 20));
     expect(await slotsFrom(again.storage, 55)).toEqual(range(55, 60));
-    const report = await check(disk, { checksums, dataDir: DATA_DIR });
+    const report = await checkStorage(disk, { checksums, dataDir: DATA_DIR });
     expect(report).toMatchObject({ problems: [], entries: 60, firstSlot: 1, lastSlot: 60 });
   });
 
@@ -258,7 +258,9 @@ describe('snapshots', () => {
     expect(storage.log.firstSlot).toBeGreaterThan(15);
     expect(storage.bytesSinceSnapshot).toBe(0);
     await storage.close();
-    expect(await check(disk, { checksums, dataDir: DATA_DIR })).toMatchObject({ problems: [] });
+    expect(await checkStorage(disk, { checksums, dataDir: DATA_DIR })).toMatchObject({
+      problems: [],
+    });
   });
 
   test('are purged even if they were already deleted by hand', async () => {

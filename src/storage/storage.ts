@@ -1,19 +1,19 @@
 import { assert } from '../base/assert.ts';
 import { DecodeError } from '../base/reader.ts';
 import { type DirectoryLock, type Disk, isDiskError } from '../io/disk.ts';
-import { Seldom } from '../io/seldom.ts';
+import { LogRateLimiter } from '../io/seldom.ts';
 import { removeStagedBut, runAdoption } from './adoption.ts';
 import { StorageError } from './errors.ts';
-import { type Paths, pathsOf, removeIfThere, removeTemporaries } from './files.ts';
+import { pathsOf, removeIfThere, removeTemporaries, type StoragePaths } from './files.ts';
 import { format, refuseUnloadedData } from './format.ts';
 import { SnapshotInstall } from './install.ts';
-import type { Log } from './log.ts';
+import type { LogWriter } from './log.ts';
 import { moveLogIfNeeded } from './log-location.ts';
-import { LogOpening, resetLog } from './log-opening.ts';
+import { LogOpener, resetLog } from './log-opening.ts';
 import type { LogPlace } from './log-reading.ts';
-import { type DirectoryIds, NeededFiles } from './needed-files.ts';
+import { type DirectoryIds, MissingFileRestorer } from './needed-files.ts';
 import type { StorageParts } from './parts.ts';
-import { Reserve } from './reserve.ts';
+import { DiskSpaceReserve } from './reserve.ts';
 import { Retention, type SpaceWatcher } from './retention.ts';
 import { Scrubber } from './scrubber.ts';
 import { refuseForeignLog } from './segments.ts';
@@ -26,10 +26,10 @@ import { SuperblockStore } from './superblock-store.ts';
 import type {
   Adoption,
   AnnouncedSnapshot,
-  Identity,
+  DetectedCorruption,
   LogEntry,
   RecoveryReport,
-  ScrubbedDamage,
+  ReplicaIdentity,
   SliceSource,
   SnapshotContent,
   SnapshotHandle,
@@ -68,7 +68,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
 async function openLocked(
   disk: Disk,
   options: StorageOptions,
-  paths: Paths,
+  paths: StoragePaths,
   locks: readonly DirectoryLock[],
 ): Promise<Storage> {
   const { checksums } = options;
@@ -85,7 +85,7 @@ async function openLocked(
   }
   const volumes = await Promise.all(places.map((directory) => disk.space(directory)));
   const reserveBytes = reserveBytesFor(Math.min(...volumes.map(({ totalBytes }) => totalBytes)));
-  const reserve = new Reserve(disk, places, options.reserveBytes ?? reserveBytes);
+  const reserve = new DiskSpaceReserve(disk, places, options.reserveBytes ?? reserveBytes);
   const copies = await readSuperblocks(disk, checksums, paths.own);
   const superblock = copies.newest ?? (await format(disk, options, paths, copies));
   if (copies.newest !== null && copies.outdated.length > 0) {
@@ -116,7 +116,7 @@ async function openLocked(
  * which case this one has read them from the page cache only. The log does the same when it is
  * opened.
  */
-async function makeSure(disk: Disk, paths: Paths, store: SuperblockStore): Promise<void> {
+async function makeSure(disk: Disk, paths: StoragePaths, store: SuperblockStore): Promise<void> {
   const directories = [paths.own, paths.log, paths.snapshots];
   await Promise.all([
     store.renew(),
@@ -131,10 +131,10 @@ export class Storage {
   private readonly parts: StorageParts;
   private readonly disk: Disk;
   private readonly options: StorageOptions;
-  private readonly paths: Paths;
+  private readonly paths: StoragePaths;
   private readonly locks: readonly DirectoryLock[];
   private readonly superblock: SuperblockStore;
-  private readonly readWarnings: Seldom;
+  private readonly readWarnings: LogRateLimiter;
   /** True while a snapshot is being written. */
   private saving = false;
   /** True during an adoption, or while a snapshot replaces the log. */
@@ -145,9 +145,9 @@ export class Storage {
   private base: SnapshotInfo | null | undefined;
   private retention: Retention | null = null;
   /** The log, or null until recovery has read it. */
-  private opened: Log | null = null;
+  private opened: LogWriter | null = null;
   private directoryIds: DirectoryIds = { own: null, log: null };
-  private needed: NeededFiles | null = null;
+  private needed: MissingFileRestorer | null = null;
   /** Whether a superblock was still at its path when storage was closed; null until then. */
   private hadSuperblock: boolean | null = null;
   /**
@@ -166,7 +166,7 @@ export class Storage {
     this.locks = parts.locks;
     this.superblock = parts.superblock;
     this.report = parts.report;
-    this.readWarnings = new Seldom(parts.options.clock, WARN_EVERY_MS);
+    this.readWarnings = new LogRateLimiter(parts.options.clock, WARN_EVERY_MS);
     this.snapshots = new Snapshots({
       disk: parts.disk,
       checksums: parts.options.checksums,
@@ -203,7 +203,7 @@ export class Storage {
     return this.opened?.openSegments[0]?.file.isAtPath() ?? false;
   }
 
-  get identity(): Identity {
+  get identity(): ReplicaIdentity {
     return this.superblock.current;
   }
 
@@ -214,17 +214,17 @@ export class Storage {
 
   /**
    * Acknowledged entries may be missing, so this replica must not vote. An adoption with
-   * `clearsDamage` clears this. Installing a snapshot does not, because it may end before those
+   * `clearsCorruption` clears this. Installing a snapshot does not, because it may end before those
    * entries. Suppose A and B hold slots 1 to 10, then A loses 4 to 10 and installs C's snapshot of
    * slot 5. A's vote would elect C, and the decided slots 6 to 10 would be lost.
    */
-  get isDamaged(): boolean {
-    return this.superblock.current.isDamaged;
+  get isCorrupt(): boolean {
+    return this.superblock.current.isCorrupt;
   }
 
-  /** True while the return of an absent log would clear `isDamaged`. */
+  /** True while the return of an absent log would clear `isCorrupt`. */
   get isLogAbsent(): boolean {
-    return this.isDamaged && this.superblock.current.isLogAbsent;
+    return this.isCorrupt && this.superblock.current.isLogAbsent;
   }
 
   /** Must be durable before this member votes for an entry that the absent log lacks. */
@@ -282,7 +282,7 @@ export class Storage {
         this.decidedSlot = info.slot;
         return loaded;
       } catch (error) {
-        const damage = error instanceof DecodeError ? await this.damageOf(info, error) : error;
+        const damage = error instanceof DecodeError ? await this.corruptionOf(info, error) : error;
         if (!this.snapshots.isLost(info.slot, damage)) throw damage;
         this.snapshots.forget(info);
         this.noteCorrupt(
@@ -296,7 +296,7 @@ export class Storage {
   }
 
   /** Why a snapshot did not decode: either the file is corrupt, or this version cannot read it. */
-  private async damageOf(info: SnapshotInfo, { message }: DecodeError): Promise<unknown> {
+  private async corruptionOf(info: SnapshotInfo, { message }: DecodeError): Promise<unknown> {
     try {
       await this.snapshots.verify(info);
     } catch (error) {
@@ -321,7 +321,7 @@ export class Storage {
     const options = { ...this.options, repair };
     const onAllocation = (): void => this.retention?.check();
     const parts = { ...this.parts, options, place: this.logPlace(), onAllocation };
-    const opening = new LogOpening(parts, base);
+    const opening = new LogOpener(parts, base);
     const entries = opening.entries();
     let step = await this.nextOf(entries);
     try {
@@ -335,7 +335,12 @@ export class Storage {
       if (step.done !== true) await entries.return(undefined as never);
     }
     this.opened = step.value;
-    const needed = new NeededFiles(this.parts, this.directoryIds, this.snapshots, this.opened);
+    const needed = new MissingFileRestorer(
+      this.parts,
+      this.directoryIds,
+      this.snapshots,
+      this.opened,
+    );
     this.needed = needed;
     this.retention = new Retention(this.parts, this.snapshots, this.opened, needed);
     for (const warning of this.report.warnings) {
@@ -366,12 +371,12 @@ export class Storage {
     };
   }
 
-  get log(): Log {
+  get log(): LogWriter {
     assert(this.opened !== null, 'the log is not open until recovery has read it');
     return this.opened;
   }
 
-  get neededFiles(): NeededFiles {
+  get neededFiles(): MissingFileRestorer {
     assert(this.needed !== null, 'the log is not open until recovery has read it');
     return this.needed;
   }
@@ -499,7 +504,7 @@ export class Storage {
    * until `close`. It only reports corruption; the next start repairs it.
    */
   scrub(
-    onDamage: (damage: ScrubbedDamage) => void,
+    onCorruption: (damage: DetectedCorruption) => void,
     bytesPerSecond: number = SCRUB_BYTES_PER_SECOND,
   ): void {
     assert(this.scrubber === null, 'the scrubber is already running');
@@ -509,7 +514,7 @@ export class Storage {
       snapshots: this.snapshots,
       clock: this.options.clock,
       bytesPerSecond,
-      onDamage,
+      onCorruption,
     });
   }
 

@@ -1,6 +1,6 @@
 import type { Checksums } from '../io/checksums.ts';
 import type { Disk, DiskFile } from '../io/disk.ts';
-import type { Reserve } from './reserve.ts';
+import type { DiskSpaceReserve } from './reserve.ts';
 import {
   createSuperblocks,
   encodeSuperblock,
@@ -14,7 +14,7 @@ export interface SuperblockPlace {
   readonly disk: Disk;
   readonly checksums: Checksums;
   readonly directory: string;
-  readonly reserve: Reserve;
+  readonly reserve: DiskSpaceReserve;
 }
 
 /**

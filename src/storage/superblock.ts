@@ -3,9 +3,9 @@ import { SUPERBLOCK_STATE_BYTES_MAX } from '../base/limits.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
 import { StorageError } from './errors.ts';
-import { createWhole, listIfThere, withFile, writeAll, ZEROS } from './files.ts';
+import { createAtomically, listIfThere, withFile, writeAll, ZEROS } from './files.ts';
 import { getU64, setU64 } from './record.ts';
-import type { Identity } from './types.ts';
+import type { ReplicaIdentity } from './types.ts';
 
 /**
  * The state that peers cannot restore: this replica's identity, its promise, and which file change
@@ -31,7 +31,7 @@ const HEADER_BYTES_1 = 64;
 const FILE_BYTES = 4096;
 const MAGIC = 0x51535550;
 const VERSION = 2;
-const FLAG_DAMAGED = 1;
+const FLAG_CORRUPT = 1;
 /** A version that does not know this flag drops it, and waits for a repair from peers. */
 const FLAG_LOG_ABSENT = 2;
 const FLAG_BITS = 8;
@@ -63,8 +63,8 @@ export interface SuperblockContent {
   /** Vote, promise, configuration: bytes of the consensus protocol. */
   readonly state: Uint8Array;
   /** Acknowledged entries may be missing. The replica does not vote until they are restored. */
-  readonly isDamaged: boolean;
-  /** The only reason for `isDamaged` is that the whole log was absent at a start. */
+  readonly isCorrupt: boolean;
+  /** The only reason for `isCorrupt` is that the whole log was absent at a start. */
   readonly isLogAbsent: boolean;
   readonly logStart: LogStart;
   /** The highest generation given to a substitute log. Older versions reset it to 0. */
@@ -74,13 +74,13 @@ export interface SuperblockContent {
   readonly adoption: PendingAdoption | null;
 }
 
-export interface Superblock extends Identity, SuperblockContent {
+export interface Superblock extends ReplicaIdentity, SuperblockContent {
   readonly sequence: number;
 }
 
-export const BLANK_CONTENT: SuperblockContent = {
+export const EMPTY_CONTENT: SuperblockContent = {
   state: new Uint8Array(0),
-  isDamaged: false,
+  isCorrupt: false,
   isLogAbsent: false,
   logStart: { segment: 0, slot: 0 },
   logGeneration: 0,
@@ -107,7 +107,7 @@ export function encodeSuperblock(checksums: Checksums, block: Superblock): Uint8
   bytes.set(block.replicaId, 40);
   view.setUint32(56, checksums.crc32(state, 0, state.length, 0));
   const absent = block.isLogAbsent ? FLAG_LOG_ABSENT : 0;
-  const flags = block.isDamaged ? FLAG_DAMAGED | absent : 0;
+  const flags = block.isCorrupt ? FLAG_CORRUPT | absent : 0;
   view.setUint32(60, (block.logGeneration << FLAG_BITS) | flags);
   setU64(view, 64, block.logStart.segment);
   setU64(view, 72, block.logStart.slot);
@@ -143,7 +143,7 @@ export function decodeSuperblock(checksums: Checksums, bytes: Uint8Array): Super
     sequence: getU64(view, 16),
     clusterId: bytes.slice(24, 40),
     replicaId: bytes.slice(40, 56),
-    ...(version === 1 ? BLANK_CONTENT : decodeChanges(view)),
+    ...(version === 1 ? EMPTY_CONTENT : decodeChanges(view)),
     state: bytes.slice(headerBytes, stateEnd),
   };
 }
@@ -158,7 +158,7 @@ function decodeChanges(view: DataView): Omit<SuperblockContent, 'state'> {
     cutOffset: getU64(view, 120),
   };
   return {
-    isDamaged: (view.getUint32(60) & FLAG_DAMAGED) !== 0,
+    isCorrupt: (view.getUint32(60) & FLAG_CORRUPT) !== 0,
     isLogAbsent: (view.getUint32(60) & FLAG_LOG_ABSENT) !== 0,
     logStart: { segment: getU64(view, 64), slot: getU64(view, 72) },
     logGeneration: view.getUint32(60) >>> FLAG_BITS,
@@ -170,9 +170,9 @@ function decodeChanges(view: DataView): Omit<SuperblockContent, 'state'> {
 export interface SuperblockCopies {
   /** The newest valid one. */
   readonly newest: Superblock | null;
-  /** Copies that are missing, damaged or older. */
+  /** Copies that are missing, corrupt or older. */
   readonly outdated: readonly number[];
-  /** One sentence for each damaged copy. */
+  /** One sentence for each corrupt copy. */
   readonly problems: readonly string[];
   /** Whether any of the files exists. */
   readonly found: boolean;
@@ -232,7 +232,7 @@ function newestOf(blocks: readonly (Superblock | null)[]): Superblock | null {
   return newest;
 }
 
-function sameIdentity(a: Identity, b: Identity): boolean {
+function sameIdentity(a: ReplicaIdentity, b: ReplicaIdentity): boolean {
   return (
     equalBytes(a.clusterId, 0, b.clusterId, 0, 16) && equalBytes(a.replicaId, 0, b.replicaId, 0, 16)
   );
@@ -264,7 +264,9 @@ export async function createSuperblocks(
   const bytes = encodeSuperblock(checksums, block);
   const rest = ZEROS.subarray(0, Math.max(0, FILE_BYTES - bytes.length));
   const create = (copy: number): Promise<void> =>
-    createWhole(disk, directory, superblockName(copy), (file) => writeAll(file, [bytes, rest], 0));
+    createAtomically(disk, directory, superblockName(copy), (file) =>
+      writeAll(file, [bytes, rest], 0),
+    );
   // Wait for all copies before failing, or a retry would collide with an unfinished one.
   const made = await Promise.allSettled(copies.map(create));
   for (const [index, one] of made.entries()) {

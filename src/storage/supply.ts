@@ -5,7 +5,7 @@ import { type Disk, type DiskFile, isDiskError } from '../io/disk.ts';
 import { startTask } from '../io/scheduler.ts';
 import { writeAll, ZEROS } from './files.ts';
 import { headerOffset, RECORD_HEADER_BYTES } from './record.ts';
-import type { Reserve } from './reserve.ts';
+import type { DiskSpaceReserve } from './reserve.ts';
 import { createSegment, SEGMENT_HEADER_BYTES, type Segment } from './segment.ts';
 import { segmentBytesFor } from './space-budget.ts';
 
@@ -14,7 +14,7 @@ export interface OpenSegment {
   readonly file: DiskFile;
 }
 
-export interface SupplyOptions {
+export interface PreallocatorOptions {
   readonly disk: Disk;
   readonly checksums: Checksums;
   readonly clock: Clock;
@@ -23,9 +23,9 @@ export interface SupplyOptions {
   readonly forceSync: boolean;
   readonly segmentBytesFirst: number;
   readonly segmentBytesMax: number;
-  readonly reserve: Reserve;
+  readonly reserve: DiskSpaceReserve;
   /** Nothing has ever been logged. */
-  readonly isBlank: boolean;
+  readonly isNew: boolean;
   /** Bytes that the log has appended so far. */
   readonly bytesAppended: () => number;
   /** The typical size of the log's recent writes. */
@@ -33,7 +33,7 @@ export interface SupplyOptions {
   readonly onReady: () => void;
   /** A segment was skipped, and stays empty. */
   readonly onSkipped: (segment: Segment) => void;
-  readonly onRoom: (hasRoom: boolean) => void;
+  readonly onDiskSpace: (hasDiskSpace: boolean) => void;
   /** An attempt to allocate space has ended, with or without success. */
   readonly onAllocation: () => void;
   readonly onFailure: (error: Error) => void;
@@ -80,8 +80,8 @@ const READY_COUNT = 2;
  * Preallocates segments, so that the log does not wait for one while there is disk space. It
  * therefore also detects a full disk before an append does.
  */
-export class SegmentSupply {
-  private readonly options: SupplyOptions;
+export class SegmentPreallocator {
+  private readonly options: PreallocatorOptions;
   /** The preallocated segments, in the order of their use. */
   private readonly ready: OpenSegment[] = [];
   private nextSequence = 0;
@@ -100,16 +100,16 @@ export class SegmentSupply {
   private owesReserve: boolean;
   private closed = false;
   private draining = false;
-  hasRoom = true;
+  hasDiskSpace = true;
   /** Even the reserve is too small for the waiting append. */
   isExhausted = false;
 
   /** `ready` are the empty segments after the active one; at least one. */
-  constructor(options: SupplyOptions, ready: readonly OpenSegment[]) {
+  constructor(options: PreallocatorOptions, ready: readonly OpenSegment[]) {
     this.options = options;
     this.add(ready);
-    this.owesReserve = options.isBlank;
-    if (options.isBlank) this.stopResting = options.clock.after(REST_MS, () => this.endRest());
+    this.owesReserve = options.isNew;
+    if (options.isNew) this.stopResting = options.clock.after(REST_MS, () => this.endRest());
     else this.prepare();
   }
 
@@ -153,7 +153,7 @@ export class SegmentSupply {
         // Do not resume a waiting append, which would write to a file that is being closed.
         if (this.closed) return;
         if (isRescue) this.isExhausted = false;
-        else this.setRoom(true);
+        else this.setDiskSpace(true);
         this.prepare();
         this.options.onReady();
         this.options.onAllocation();
@@ -173,7 +173,7 @@ export class SegmentSupply {
    * would all its later requests, including pings.
    */
   private onFull(isRescue: boolean): void {
-    this.setRoom(false);
+    this.setDiskSpace(false);
     this.options.onAllocation();
     if (isRescue) this.isExhausted = true;
     else if (this.wantedBytes > 0) this.run(this.makeInReserve(), true);
@@ -194,7 +194,7 @@ export class SegmentSupply {
    * reserve. `onReady` is called then, or whenever space may be available again.
    */
   noteFull(): void {
-    this.setRoom(false);
+    this.setDiskSpace(false);
     this.releasing = this.options.reserve.release().then(
       (hadSome) => {
         if (this.closed) return;
@@ -247,7 +247,7 @@ export class SegmentSupply {
       if (this.closed) throw new Error('the log was closed');
       const before = this.options.bytesAppended();
       // A log reset and the end of a full disk wait for this segment, so it must take few turns.
-      const least = this.draining || !this.hasRoom ? SYNC_EVERY_BYTES : PIECE_BYTES_MIN;
+      const least = this.draining || !this.hasDiskSpace ? SYNC_EVERY_BYTES : PIECE_BYTES_MIN;
       const piece = this.wantedBytes > 0 ? bytes : Math.max(least, LEAD * appended);
       const end = Math.min(bytes, roundUp(at + piece));
       await writeAll(file, zeroBuffers(end - at), at);
@@ -260,22 +260,22 @@ export class SegmentSupply {
     }
   }
 
-  private setRoom(hasRoom: boolean): void {
-    if (!hasRoom && !this.closed) {
+  private setDiskSpace(hasDiskSpace: boolean): void {
+    if (!hasDiskSpace && !this.closed) {
       this.stopRetrying ??= startTask(this.options.clock, 'fullDisk', () => this.retry());
     } else {
       this.stopRetrying?.();
       this.stopRetrying = null;
     }
-    if (hasRoom) this.isExhausted = false;
-    if (this.hasRoom === hasRoom) return;
-    this.hasRoom = hasRoom;
-    this.options.onRoom(hasRoom);
+    if (hasDiskSpace) this.isExhausted = false;
+    if (this.hasDiskSpace === hasDiskSpace) return;
+    this.hasDiskSpace = hasDiskSpace;
+    this.options.onDiskSpace(hasDiskSpace);
   }
 
   /** Checks whether there is disk space again. Called after a trim, and periodically. */
   retry(): void {
-    if (this.hasRoom || this.work !== null || this.closed) return;
+    if (this.hasDiskSpace || this.work !== null || this.closed) return;
     if (this.ready.length < READY_COUNT) this.prepare();
     else this.run(this.options.reserve.hold());
   }
@@ -322,7 +322,7 @@ export class SegmentSupply {
   async close(): Promise<void> {
     this.closed = true;
     this.stopResting?.();
-    this.setRoom(this.hasRoom);
+    this.setDiskSpace(this.hasDiskSpace);
     this.stopRetrying?.();
     await this.work;
     await this.releasing;
@@ -335,7 +335,7 @@ function openForAppends(disk: Disk, segment: Segment, forceSync: boolean): Promi
 }
 
 export async function openSegments(
-  options: Pick<SupplyOptions, 'disk' | 'forceSync'>,
+  options: Pick<PreallocatorOptions, 'disk' | 'forceSync'>,
   segments: readonly Segment[],
 ): Promise<OpenSegment[]> {
   const opened: OpenSegment[] = [];

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { SimDisk } from '../io/memory/disk.ts';
-import { check } from './check.ts';
+import { checkStorage } from './check.ts';
 import {
   append,
   checksums,
@@ -35,7 +35,7 @@ test('an append that a crash tears in any way is truncated from its first gap', 
     disk.crashAt = disk.operations + 1;
     storage.log.append(offered, acked, () => expect.unreachable());
     const rebooted = disk.reboot(choose);
-    const report = await check(rebooted.copy(), { checksums, dataDir: DATA_DIR });
+    const report = await checkStorage(rebooted.copy(), { checksums, dataDir: DATA_DIR });
     expect(report.problems.filter((problem) => problem.isFatal)).toEqual([]);
     const found = await recover(rebooted, BIG);
     const last = found.storage.log.tail.slot;

@@ -17,7 +17,7 @@ export interface LogEntry {
 }
 
 /** The owner of the data; 16 bytes each. Written when the directory is formatted. */
-export interface Identity {
+export interface ReplicaIdentity {
   readonly clusterId: Uint8Array;
   readonly replicaId: Uint8Array;
 }
@@ -67,14 +67,14 @@ export interface StorageOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** The identity for formatting an empty directory. Null refuses an empty one. */
-  readonly identityIfBlank: Identity | null;
+  readonly identityIfEmpty: ReplicaIdentity | null;
   /** False: appends are reported before they are on the device (ZooKeeper's forceSync=no). */
   readonly forceSync?: boolean;
   /** Truncate the log at corruption, after copying the discarded bytes to `*.lost` files. */
   readonly acceptLoss?: boolean;
   /**
    * Peers can repair the log. Recovery keeps the entries before the corruption, and sets
-   * `isDamaged` so that this replica does not vote.
+   * `isCorrupt` so that this replica does not vote.
    */
   readonly repair?: boolean;
   /** Snapshots that are kept, at least 2; Infinity keeps them all, and all of the log. */
@@ -83,7 +83,7 @@ export interface StorageOptions {
   readonly segmentBytesMax?: number;
   readonly reserveBytes?: number;
   /** Called with false when the disk becomes full, and with true when it has space again. */
-  readonly onRoom?: (hasRoom: boolean) => void;
+  readonly onDiskSpace?: (hasDiskSpace: boolean) => void;
 }
 
 /** A change of the log's tail and of the consensus protocol's state, in one step. */
@@ -95,8 +95,8 @@ export interface Adoption {
   readonly state: Uint8Array;
   /** Slots up to here are decided. */
   readonly decidedSlot: number;
-  /** The lost entries are restored, so clear `isDamaged` in the same step. */
-  readonly clearsDamage?: boolean;
+  /** The lost entries are restored, so clear `isCorrupt` in the same step. */
+  readonly clearsCorruption?: boolean;
 }
 
 /** A peer's description of the snapshot that it sends. */
@@ -111,12 +111,12 @@ export interface SnapshotHandle extends AnnouncedSnapshot {
   /** Fills `target` from byte `at` of the file on; fewer bytes only at its end. */
   read(target: Uint8Array, at: number): Promise<number>;
   /** Verifies the whole file. A corrupt snapshot is no longer used, and should be replaced. */
-  isWhole(): Promise<boolean>;
+  isIntact(): Promise<boolean>;
   close(): Promise<void>;
 }
 
 /** What a scrubber found. */
-export interface ScrubbedDamage {
+export interface DetectedCorruption {
   /** A corrupt snapshot is no longer used, so another should be written soon. */
   readonly kind: 'log' | 'snapshot';
   readonly file: string;

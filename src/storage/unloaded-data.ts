@@ -1,14 +1,14 @@
 import { propertyLine } from '../base/properties.ts';
 import { lostSuperblockAdvice } from './advice.ts';
 import { StorageError } from './errors.ts';
-import type { Paths } from './files.ts';
+import type { StoragePaths } from './files.ts';
 import type { DataFile, Inventory, ZooKeeperDataFile, ZooKeeperInventory } from './inventory.ts';
 
 /**
  * Why a dataDir without a superblock must not be formatted; null if there is no Quoll data. Without
  * its superblock that data cannot be loaded either, because the replica's promises are unknown.
  */
-export function orphanError(paths: Paths, files: readonly DataFile[]): StorageError | null {
+export function orphanError(paths: StoragePaths, files: readonly DataFile[]): StorageError | null {
   const [first] = files;
   if (first === undefined) return null;
   const misplaced = misplacedQuollError(paths, files);
@@ -19,7 +19,7 @@ export function orphanError(paths: Paths, files: readonly DataFile[]): StorageEr
 
 /** For a dataDir without a superblock: the mistake in the configuration that the files suggest. */
 export function misplacedQuollError(
-  { dataDir, dataLogDir }: Paths,
+  { dataDir, dataLogDir }: StoragePaths,
   files: readonly DataFile[],
 ): StorageError | null {
   const what = `found Quoll data that would not be loaded, and no superblock in dataDir (${dataDir})`;

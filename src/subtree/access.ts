@@ -6,12 +6,12 @@
 import { isWithin, parentPath } from '../base/path.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
-import { type Acl, entryText } from './acl.ts';
+import { type AclList, entryText } from './acl.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { eachPaced } from './pace.ts';
 import { rulesOf } from './policy.ts';
-import { type StepOptions, Steps } from './steps.ts';
-import type { Change, LiveZnode, Tree } from './tree.ts';
+import { PhaseRunner, type StepOptions } from './steps.ts';
+import type { LiveZnode, PlannedChange, TreeClient } from './tree.ts';
 
 const FAR_VERSION = 2 ** 30;
 const PROBE_ENDS = [
@@ -37,10 +37,10 @@ interface Need {
 }
 
 /** Planned writes in one subtree. */
-export interface Work {
+export interface PlannedAccess {
   readonly root: string;
   /** In the order in which they are sent. It is iterated more than once. */
-  readonly changes: Iterable<Change>;
+  readonly changes: Iterable<PlannedChange>;
   /** The znodes whose ACL is set afterwards. */
   readonly acls?: readonly string[];
   /** The existing znodes that the changes touch, and their parents within the subtree. */
@@ -49,20 +49,20 @@ export interface Work {
 
 /** Throws `noAuth`, with `outcome` at the end of the message. */
 export async function checkAccess(
-  tree: Tree,
-  work: Work,
+  tree: TreeClient,
+  work: PlannedAccess,
   outcome: string,
   { signal }: StepOptions,
 ): Promise<void> {
   const rules = await rulesOf(tree, work.root);
-  const access = new Access(tree, work, rules?.writes?.permsThroughout);
+  const access = new PermissionChecker(tree, work, rules?.writes?.permsThroughout);
   const doubtful: Need[] = [];
   const add = (need: Need): unknown => access.isPlainlyAllowed(need) || doubtful.push(need);
   await eachPaced(work.changes, ({ kind, path }) => {
     if (kind === 'create' || kind === 'delete' || kind === 'set') add({ kind, path });
   });
   await eachPaced(work.acls ?? [], (path) => add({ kind: 'acl', path }));
-  await new Steps({ signal }, 'compare', null).each(doubtful, async (need) => {
+  await new PhaseRunner({ signal }, 'compare', null).each(doubtful, async (need) => {
     const denier = await access.denierOf(need);
     if (denier === null) return;
     const message = `cannot ${ACTIONS[need.kind].verb} ${need.path}: ${denier} denies it; ${outcome}`;
@@ -70,17 +70,17 @@ export async function checkAccess(
   });
 }
 
-class Access {
-  private readonly tree: Tree;
-  private readonly work: Work;
+class PermissionChecker {
+  private readonly tree: TreeClient;
+  private readonly work: PlannedAccess;
   /** The policy's permissions throughout the root's subtree. Undefined without a policy. */
   private readonly granted: number | undefined;
   private readonly grantedBelow = new Map<string, Promise<number>>();
-  private readonly acls = new Map<string, Promise<Acl | 'missing' | 'hidden'>>();
+  private readonly acls = new Map<string, Promise<AclList | 'missing' | 'hidden'>>();
   /** An ACL gives the same answer wherever it is. */
   private readonly denials = new Map<string, Promise<boolean>>();
 
-  constructor(tree: Tree, work: Work, granted: number | undefined) {
+  constructor(tree: TreeClient, work: PlannedAccess, granted: number | undefined) {
     this.tree = tree;
     this.work = work;
     this.granted = granted;
@@ -116,8 +116,8 @@ class Access {
     return ((znode.perms ?? 0) & perm) !== 0 || isOpenFor(znode.acl ?? [], perm);
   }
 
-  private async aclAt(path: string): Promise<Acl | 'missing' | 'hidden'> {
-    const read = async (): Promise<Acl | 'missing' | 'hidden'> => {
+  private async aclAt(path: string): Promise<AclList | 'missing' | 'hidden'> {
+    const read = async (): Promise<AclList | 'missing' | 'hidden'> => {
       const reply = unless(this.tree.getAcl(path), 'noAuth', 'guarded');
       const acl = reply.then((one) => one?.acl ?? ('hidden' as const));
       return (await unless(acl, 'noNode')) ?? 'missing';
@@ -145,10 +145,11 @@ class Access {
     const { tree } = this;
     const stat = this.work.current.get(path)?.stat;
     const wrongAversion = (stat?.aversion ?? 0) < 0 ? FAR_VERSION : -FAR_VERSION;
-    const create: Change = { kind: 'create', path, data: null, acl: OPEN_ACL };
+    const create: PlannedChange = { kind: 'create', path, data: null, acl: OPEN_ACL };
     const probe = (): Promise<void> => {
       if (kind === 'acl') return tree.setAcl(path, OPEN_ACL, wrongAversion);
-      const change: Change = kind === 'create' ? create : { kind, path, data: null, version: 0 };
+      const change: PlannedChange =
+        kind === 'create' ? create : { kind, path, data: null, version: 0 };
       const first = kind === 'delete' && stat === undefined ? [create] : [];
       return tree.commit([...first, change, change]);
     };
@@ -167,7 +168,7 @@ function subjectOf({ kind, path }: Need): string {
   return kind === 'create' || kind === 'delete' ? parentPath(path) : path;
 }
 
-function isOpenFor(acl: Acl, perm: number): boolean {
+function isOpenFor(acl: AclList, perm: number): boolean {
   return acl.some(({ scheme, perms }) => scheme === 'world' && perms & perm);
 }
 

@@ -1,7 +1,7 @@
 import type { AclEntry } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
 
-export type Acl = readonly AclEntry[];
+export type AclList = readonly AclEntry[];
 
 const LETTERS = new Map<string, number>([
   ['c', Perm.create],
@@ -20,8 +20,8 @@ export function entryText({ scheme, id, perms }: AclEntry): string {
 }
 
 /** The order of entries and repeated entries have no effect on access. */
-export function isSameAcl(a: Acl, b: Acl): boolean {
-  const key = (acl: Acl): string => JSON.stringify([...new Set(acl.map(entryText))].sort());
+export function isSameAcl(a: AclList, b: AclList): boolean {
+  const key = (acl: AclList): string => JSON.stringify([...new Set(acl.map(entryText))].sort());
   const isEqual = ({ scheme, id, perms }: AclEntry, i: number): boolean =>
     scheme === b[i]?.scheme && id === b[i].id && perms === b[i].perms;
   return a === b || (a.length === b.length && a.every(isEqual)) || key(a) === key(b);

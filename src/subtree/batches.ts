@@ -2,7 +2,7 @@
 
 import { isWithin, parentPath } from '../base/path.ts';
 import { eachPaced } from './pace.ts';
-import { type Change, requestBytes, type Tree } from './tree.ts';
+import { type PlannedChange, requestBytes, type TreeClient } from './tree.ts';
 
 /** A longer multi would delay the other clients. */
 export const ATOMIC_CHANGES_MAX = 3_000;
@@ -12,18 +12,18 @@ const BATCH_FILL = 0.5;
 /** Half of what a server lets one client hold. */
 const STAGE_GUARDS = 32;
 
-export function fitsOneRequest(tree: Tree, changes: readonly Change[]): boolean {
+export function fitsOneRequest(tree: TreeClient, changes: readonly PlannedChange[]): boolean {
   return (
     changes.length <= ATOMIC_CHANGES_MAX && requestBytes(tree, changes) <= tree.requestBytesMax
   );
 }
 
 export async function batchesOf(
-  tree: Tree,
-  changes: readonly Change[],
+  tree: TreeClient,
+  changes: readonly PlannedChange[],
   changesMax: number = BATCH_CHANGES,
-): Promise<Change[][]> {
-  const batches: Change[][] = [];
+): Promise<PlannedChange[][]> {
+  const batches: PlannedChange[][] = [];
   let bytes = 0;
   await eachPaced(changes, (change) => {
     const size = requestBytes(tree, [change]);
@@ -40,9 +40,9 @@ export async function batchesOf(
 }
 
 /** Batches that are written under the same guards. */
-export interface Stage {
+export interface BatchStage {
   readonly guarded: readonly string[];
-  readonly batches: readonly (readonly Change[])[];
+  readonly batches: readonly (readonly PlannedChange[])[];
 }
 
 /** The smallest subtree with all changes in `root`. Undefined if there are none. */
@@ -63,7 +63,10 @@ export async function commonRoot(
  * Guards each new subtree that takes several batches. That needs only the permission to create it,
  * and the rest of a live destination keeps working.
  */
-export async function stagesOf(root: string, batches: Stage['batches']): Promise<Stage[]> {
+export async function stagesOf(
+  root: string,
+  batches: BatchStage['batches'],
+): Promise<BatchStage[]> {
   const split: { path: string; firstBatch: number }[] = [];
   let top: (typeof split)[number] | undefined;
   await eachPaced(batches.entries(), ([at, batch]) => {
@@ -74,7 +77,7 @@ export async function stagesOf(root: string, batches: Stage['batches']): Promise
       else if (index === 0 && split.at(-1) !== top) split.push(top);
     }
   });
-  const stages: Stage[] = [];
+  const stages: BatchStage[] = [];
   for (let i = 0; i === 0 || i < split.length; i += STAGE_GUARDS) {
     const from = i === 0 ? 0 : split[i]?.firstBatch;
     const to = split[i + STAGE_GUARDS]?.firstBatch;

@@ -1,14 +1,14 @@
 import { ANY_VERSION } from '../base/znode-version.ts';
 import type { AclEntry } from '../protocol/acl.ts';
 import { Err, Perm } from '../protocol/constants.ts';
-import { type Acl, isSameAcl } from './acl.ts';
+import { type AclList, isSameAcl } from './acl.ts';
 import { isRedacted } from './digest.ts';
 import { requestError, SubtreeError, uncheckedAclError, unless } from './errors.ts';
 import { mapPaced, sortByPath } from './pace.ts';
 import { checkPath } from './paths.ts';
 import { type Listed, type ListOptions, listSubtree } from './read.ts';
-import { Steps } from './steps.ts';
-import type { Tree } from './tree.ts';
+import { PhaseRunner } from './steps.ts';
+import type { TreeClient } from './tree.ts';
 import { asConflict } from './write.ts';
 
 export interface AclEdit {
@@ -19,7 +19,7 @@ export interface AclEdit {
    */
   readonly mode: 'set' | 'add' | 'remove';
   /** Pass users' entries through `hashPasswords` first. */
-  readonly acl: Acl;
+  readonly acl: AclList;
 }
 
 export interface AclOptions extends ListOptions {
@@ -32,8 +32,8 @@ export interface AclOptions extends ListOptions {
 
 export interface AclChange {
   readonly path: string;
-  readonly before: Acl;
-  readonly after: Acl;
+  readonly before: AclList;
+  readonly after: AclList;
 }
 
 export interface AclReport {
@@ -42,7 +42,11 @@ export interface AclReport {
 }
 
 /** In natural order. */
-export async function listAcls(tree: Tree, root: string, options: AclOptions): Promise<Listed[]> {
+export async function listAcls(
+  tree: TreeClient,
+  root: string,
+  options: AclOptions,
+): Promise<Listed[]> {
   checkPath(root);
   if (options.recursive === false) return [{ path: root, ...(await tree.getAcl(root)) }];
   return sortByPath(await listSubtree(tree, root, options));
@@ -50,7 +54,7 @@ export async function listAcls(tree: Tree, root: string, options: AclOptions): P
 
 /** Reads every ACL before it changes one, because the new ACL may deny reading. */
 export async function changeAcls(
-  tree: Tree,
+  tree: TreeClient,
   root: string,
   edit: AclEdit,
   options: AclOptions = {},
@@ -79,19 +83,21 @@ export async function changeAcls(
   const unchanged = listed.length - changes.length;
   // Children go first, so that the rest of an interrupted change can still be listed.
   const childrenFirst = options.dryRun ? [] : [...changes].reverse();
-  await new Steps(options, 'acl', changes.length).each(childrenFirst, ({ path, after, aversion }) =>
-    unless(tree.setAcl(path, after, aversion), 'noNode').catch((error: unknown) => {
-      throw asConflict(error);
-    }),
+  await new PhaseRunner(options, 'acl', changes.length).each(
+    childrenFirst,
+    ({ path, after, aversion }) =>
+      unless(tree.setAcl(path, after, aversion), 'noNode').catch((error: unknown) => {
+        throw asConflict(error);
+      }),
   );
   return { changed: changes.map(({ aversion: _, ...change }) => change), unchanged };
 }
 
-function grantsAdmin(acl: Acl): boolean {
+function grantsAdmin(acl: AclList): boolean {
   return acl.some(({ perms }) => (perms & Perm.admin) !== 0);
 }
 
-function edited(current: Acl, { mode, acl }: AclEdit): Acl {
+function edited(current: AclList, { mode, acl }: AclEdit): AclList {
   if (mode === 'set') return acl;
   const isSameId = (a: AclEntry, b: AclEntry): boolean => a.scheme === b.scheme && a.id === b.id;
   const kept = current.flatMap((entry) => {

@@ -15,24 +15,24 @@ import { type LowCounter, numberAfter, type PlannedCounter, planSteps } from './
 import { eachPaced } from './pace.ts';
 import { isSameData } from './read.ts';
 import {
-  type Change,
   type ExactFields,
   type LiveZnode,
+  type PlannedChange,
   requestBytes,
-  type Tree,
+  type TreeClient,
   type Znode,
 } from './tree.ts';
 import { needsWrap, wrappingWrites } from './version-wrap.ts';
 
 /** What happens to one znode of the destination. A null ACL leaves an existing one as it is. */
-export interface Target extends Znode {
+export interface WriteTarget extends Znode {
   readonly action: 'create' | 'update' | 'unchanged' | 'skip';
   readonly current: LiveZnode | null;
 }
 
-export interface Writes {
+export interface ZnodeWrites {
   /** Parents before children. */
-  readonly changes: readonly Change[];
+  readonly changes: readonly PlannedChange[];
   /** The counters of sequential children, and those that are raised step by step afterwards. */
   readonly counters: readonly PlannedCounter[];
   /** Existing znodes whose versions stay too low, for lack of the admin permission. */
@@ -56,17 +56,17 @@ interface Family {
   advances: boolean;
 }
 
-export function needsSetAcl({ action, acl, current }: Target): boolean {
+export function needsSetAcl({ action, acl, current }: WriteTarget): boolean {
   return action === 'update' && acl !== null && !isSameAcl(acl, current?.acl ?? acl);
 }
 
 export async function writesOf(
-  tree: Tree,
-  targets: readonly Target[],
+  tree: TreeClient,
+  targets: readonly WriteTarget[],
   { hasExactWrites, isUndo }: WriteMode,
-): Promise<Writes> {
+): Promise<ZnodeWrites> {
   const families = await familiesOf(targets, !isUndo);
-  const changes: Change[] = [];
+  const changes: PlannedChange[] = [];
   const exactCounters: PlannedCounter[] = [];
   const lowCounters: LowCounter[] = [];
   const lowVersions: string[] = [];
@@ -98,7 +98,7 @@ export async function writesOf(
 }
 
 async function familiesOf(
-  targets: readonly Target[],
+  targets: readonly WriteTarget[],
   advances: boolean,
 ): Promise<Map<string, Family>> {
   const families = new Map<string, Family>();
@@ -113,11 +113,11 @@ async function familiesOf(
   return families;
 }
 
-function setsData({ action, data, current }: Target): boolean {
+function setsData({ action, data, current }: WriteTarget): boolean {
   return action === 'update' && !isSameData(data, current?.data ?? null);
 }
 
-function isVersionLow(target: Target): boolean {
+function isVersionLow(target: WriteTarget): boolean {
   const { stat, current, action } = target;
   if (stat === undefined || current === null || action === 'skip') return false;
   return (
@@ -126,7 +126,11 @@ function isVersionLow(target: Target): boolean {
   );
 }
 
-function changesOf(tree: Tree, target: Target, exact: ExactTarget | undefined): Change[] {
+function changesOf(
+  tree: TreeClient,
+  target: WriteTarget,
+  exact: ExactTarget | undefined,
+): PlannedChange[] {
   const change = changeOf(target, exact);
   if (change === null) return [];
   if (exact === undefined || requestBytes(tree, [change]) <= tree.requestBytesMax)
@@ -138,7 +142,7 @@ function changesOf(tree: Tree, target: Target, exact: ExactTarget | undefined): 
   return changes;
 }
 
-function changeOf(target: Target, exact: ExactTarget | undefined): Change | null {
+function changeOf(target: WriteTarget, exact: ExactTarget | undefined): PlannedChange | null {
   const { path, data, acl, current, lifetime } = target;
   if (current === null)
     return { kind: 'create', path, data, acl: acl ?? OPEN_ACL, lifetime, exact };
@@ -151,7 +155,7 @@ function changeOf(target: Target, exact: ExactTarget | undefined): Change | null
 }
 
 /** The server compares versions as signed numbers, and so would take a wrapped version back. */
-function raisedStat(target: Target, wanted: ExactFields['stat']): ExactFields['stat'] {
+function raisedStat(target: WriteTarget, wanted: ExactFields['stat']): ExactFields['stat'] {
   if (wanted === undefined || target.current === null) return wanted;
   const { version, aversion } = target.current.stat;
   const isLater = (value: number, current: number): boolean => compareVersions(value, current) > 0;
@@ -165,7 +169,7 @@ function raisedStat(target: Target, wanted: ExactFields['stat']): ExactFields['s
 }
 
 /** Replaces a change whose version is beyond the wrap, if the client can write the data. */
-function withWrap(tree: Tree, target: Target, change: Change): Change[] {
+function withWrap(tree: TreeClient, target: WriteTarget, change: PlannedChange): PlannedChange[] {
   const { path, data, current, stat } = target;
   const exact = change.kind === 'set' || change.kind === 'raise' ? change.exact : undefined;
   if (!current || !stat || !exact?.stat || !needsWrap(current.stat.version, stat.version))
@@ -177,7 +181,7 @@ function withWrap(tree: Tree, target: Target, change: Change): Change[] {
 }
 
 /** Whether the changes of a target leave a version positive that should have become negative. */
-function staysBeforeWrap(target: Target, changes: readonly Change[]): boolean {
+function staysBeforeWrap(target: WriteTarget, changes: readonly PlannedChange[]): boolean {
   const { stat, current, action } = target;
   if (stat === undefined || action === 'skip') return false;
   // Only an ordinary create is followed by another change, and it gives both versions 0.

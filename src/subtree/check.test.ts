@@ -3,7 +3,7 @@ import { connect } from '../entry/client.ts';
 import { startServer } from '../entry/testing.ts';
 import { moveSubtree } from './move.ts';
 import { build, contents, plain, treeOf } from './subtree.test-helper.ts';
-import type { Tree } from './tree.ts';
+import type { TreeClient } from './tree.ts';
 import { copySubtree } from './write.ts';
 
 const server = await startServer({ config: { enforceQuota: true } });
@@ -11,7 +11,7 @@ const lax = await startServer();
 const [zk, laxZk] = [await connect(server.connectString), await connect(lax.connectString)];
 /** Takes several transactions for `DATA`. */
 const small = treeOf(zk, 300);
-const at = (path: string, tree: Tree = small) => ({ tree, path });
+const at = (path: string, tree: TreeClient = small) => ({ tree, path });
 const world = (perms: number) => [{ scheme: 'world', id: 'anyone', perms }];
 const DATA = { '': 'root', '/a': '1', '/a/x': '22', '/z': '333', '/z/last': '4444' };
 await build(zk, '/source', DATA);

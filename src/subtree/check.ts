@@ -5,28 +5,28 @@
 
 import { ANY_VERSION } from '../base/znode-version.ts';
 import type { TenantRates } from '../protocol/policy.ts';
-import type { Work } from './access.ts';
+import type { PlannedAccess } from './access.ts';
 import { fitsOneRequest } from './batches.ts';
-import { needsSetAcl, type Target } from './changes.ts';
+import { needsSetAcl, type WriteTarget } from './changes.ts';
 import type { Rereads } from './delays.ts';
 import { SubtreeError, uncheckedAclError } from './errors.ts';
 import { eachPaced, mapPaced } from './pace.ts';
-import type { Plan } from './plan.ts';
+import type { WritePlan } from './plan.ts';
 import { rulesOf } from './policy.ts';
 import { checkPermitted, type Deleting, judgeLoad } from './policy-keys.ts';
 import { type Round, roundsOf } from './rounds.ts';
 import type { StepOptions } from './steps.ts';
 import { closedParents, hasTemporaryEntry } from './temporary-acl.ts';
-import type { Change, LiveZnode, Place, Tree } from './tree.ts';
+import type { LiveZnode, PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
 import {
-  type Finding,
   type Forecast,
   forecast,
   fullText,
-  growthOf,
   isQuota,
   type Limit,
+  type LimitFinding,
   leavesNoRoom,
+  plannedGrowthOf,
   readLimits,
 } from './usage.ts';
 
@@ -54,7 +54,7 @@ export interface Additions {
 }
 
 /** Its changes include the deletions, in an order that fits the limits. */
-export interface CheckedPlan extends Plan {
+export interface CheckedPlan extends WritePlan {
   /** A hard quota counts only what was there before a multi, so batches would overshoot it. */
   readonly hasQuota: boolean;
   /** The plan fits only because it frees space first. */
@@ -63,8 +63,8 @@ export interface CheckedPlan extends Plan {
 
 /** Throws if the server would refuse a write of the plan, or delay it too long. Changes nothing. */
 export async function checkPlan(
-  tree: Tree,
-  plan: Plan,
+  tree: TreeClient,
+  plan: WritePlan,
   options: StepOptions,
   additions: Additions = {},
 ): Promise<CheckedPlan> {
@@ -81,7 +81,7 @@ export async function checkPlan(
   const rates = await readRates(tree, root);
   const hasQuota = limits.some(isQuota);
   const both = { get: (path: string) => current.get(path) ?? later?.current.get(path) };
-  const predict = async (changes: readonly Change[]): Promise<Finding[]> => {
+  const predict = async (changes: readonly PlannedChange[]): Promise<LimitFinding[]> => {
     const all = await forecast(tree, limits, [{ ...own, changes }, ...others]);
     let rounds: Round[] = [];
     if (mayDelay(limits, rates)) {
@@ -114,7 +114,7 @@ export async function checkPlan(
 
 /** The same check for the source of a move to another session. */
 export async function checkRemoval(
-  tree: Tree,
+  tree: TreeClient,
   removal: Removal,
   outcome: string,
   options: StepOptions,
@@ -131,23 +131,23 @@ export async function checkRemoval(
 }
 
 /** Warnings of the limits that leave no room in a subtree as it is now. */
-export async function fullLimitNotes({ tree, path }: Place): Promise<string[]> {
+export async function fullLimitNotes({ tree, path }: SubtreeLocation): Promise<string[]> {
   const forecasts = await forecast(tree, await readLimits(tree, [path]), []);
   return forecasts.filter(leavesNoRoom).map(fullText);
 }
 
-export function deletionsOf(doomed: readonly LiveZnode[]): Promise<Change[]> {
+export function deletionsOf(doomed: readonly LiveZnode[]): Promise<PlannedChange[]> {
   return mapPaced(doomed, ({ path, stat }) => ({ kind: 'delete', path, version: stat.version }));
 }
 
-function checkAclVersion(target: Target): void {
+function checkAclVersion(target: WriteTarget): void {
   const { path, acl, current } = target;
   if (current?.stat.aversion !== ANY_VERSION || !needsSetAcl(target)) return;
   // An interrupted run leaves its temporary entries at that version, under a guard.
   if (!hasTemporaryEntry(current.acl ?? [], acl ?? [])) throw uncheckedAclError(path);
 }
 
-async function readRates(tree: Tree, root: string): Promise<TenantRates> {
+async function readRates(tree: TreeClient, root: string): Promise<TenantRates> {
   return (await rulesOf(tree, root))?.writes?.rates ?? {};
 }
 
@@ -156,7 +156,11 @@ function mayDelay(limits: readonly Limit[], { writesPerSecond }: TenantRates): b
   return writesPerSecond !== undefined || limits.some(({ allowances }) => allowances !== undefined);
 }
 
-async function aclPaths(tree: Tree, plan: Plan, changes: readonly Change[]): Promise<string[]> {
+async function aclPaths(
+  tree: TreeClient,
+  plan: WritePlan,
+  changes: readonly PlannedChange[],
+): Promise<string[]> {
   const updated = await mapPaced(plan.targets, (one) => (needsSetAcl(one) ? one.path : null));
   const temporary = fitsOneRequest(tree, changes) ? [] : [...(await closedParents(changes))];
   return updated.concat(temporary.map(({ path }) => path));
@@ -164,12 +168,12 @@ async function aclPaths(tree: Tree, plan: Plan, changes: readonly Change[]): Pro
 
 /** Deletions, then data that shrinks, then the rest. The usage then falls, and rises to its end. */
 async function shrinkingFirst(
-  changes: readonly Change[],
-  current: Work['current'],
-): Promise<Change[]> {
-  const rankOf = (change: Change): number =>
-    change.kind === 'delete' ? 0 : growthOf(change, current).bytes < 0 ? 1 : 2;
-  let ordered: Change[] = [];
+  changes: readonly PlannedChange[],
+  current: PlannedAccess['current'],
+): Promise<PlannedChange[]> {
+  const rankOf = (change: PlannedChange): number =>
+    change.kind === 'delete' ? 0 : plannedGrowthOf(change, current).bytes < 0 ? 1 : 2;
+  let ordered: PlannedChange[] = [];
   for (const rank of [0, 1, 2])
     ordered = ordered.concat(await mapPaced(changes, (one) => (rankOf(one) === rank ? one : null)));
   return ordered;
@@ -183,7 +187,7 @@ function withinOneMulti(one: Forecast): Forecast {
 }
 
 /** Throws for the first finding that fails the run. */
-function warningsOf(findings: readonly Finding[], outcome: string): string[] {
+function warningsOf(findings: readonly LimitFinding[], outcome: string): string[] {
   for (const one of findings) {
     if (one.effect === 'fails')
       throw new SubtreeError('quotaExceeded', `${one.text}; ${outcome}. ${one.remedy}`);
@@ -191,10 +195,10 @@ function warningsOf(findings: readonly Finding[], outcome: string): string[] {
   return findings.map(({ text }) => text);
 }
 
-function fails({ effect }: Finding): boolean {
+function fails({ effect }: LimitFinding): boolean {
   return effect === 'fails';
 }
 
-function mayFail({ effect }: Finding): boolean {
+function mayFail({ effect }: LimitFinding): boolean {
   return effect !== 'warns';
 }

@@ -8,7 +8,7 @@ import { childPath } from '../base/path.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
 import { unless } from './errors.ts';
 import type { StepOptions } from './steps.ts';
-import { type Change, requestBytes, type Tree } from './tree.ts';
+import { type PlannedChange, requestBytes, type TreeClient } from './tree.ts';
 
 /** For all counters of one write together. */
 export const COUNTER_STEPS_MAX = 100_000;
@@ -58,9 +58,9 @@ export function planSteps(counters: readonly LowCounter[]): PlannedCounter[] {
   });
 }
 
-export function stepChanges(parent: string, steps: number): Change[] {
+export function stepChanges(parent: string, steps: number): PlannedChange[] {
   const path = childPath(parent, '.quoll-counter');
-  const step: Change[] = [
+  const step: PlannedChange[] = [
     { kind: 'create', path, data: null, acl: OPEN_ACL },
     { kind: 'delete', path, version: 0 },
   ];
@@ -69,9 +69,9 @@ export function stepChanges(parent: string, steps: number): Change[] {
 
 /** The multis that raise a counter. */
 export function* stepBatches(
-  tree: Tree,
+  tree: TreeClient,
   { path, steps }: PlannedCounter,
-): Generator<Change[], void> {
+): Generator<PlannedChange[], void> {
   const fitting = Math.floor(tree.requestBytesMax / requestBytes(tree, stepChanges(path, 1)));
   const batch = Math.max(1, Math.min(STEPS_PER_REQUEST, fitting));
   for (let left = steps; left > 0; left -= batch) yield stepChanges(path, Math.min(left, batch));
@@ -79,7 +79,7 @@ export function* stepBatches(
 
 /** Returns false if the ACL or a quota denies it. */
 export async function raiseCounter(
-  tree: Tree,
+  tree: TreeClient,
   counter: PlannedCounter,
   { signal }: StepOptions,
 ): Promise<boolean> {

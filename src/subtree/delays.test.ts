@@ -11,20 +11,20 @@ import { RULES_PATH, type SubtreeRules, type WriteRules } from '../protocol/poli
 import { A, answers, PING, Shared } from '../server/policy/shared.test-helper.ts';
 import { pathBody, rawFrames, request } from '../server/server.test-helper.ts';
 import { stepChanges } from './counters.ts';
-import { judgeSlowFrom, judgeWriteRate, type Traffic } from './delays.ts';
+import { judgeSlowFrom, judgeWriteRate, type PlannedTraffic } from './delays.ts';
 import { protocolTree } from './protocol-tree.ts';
-import type { Change } from './tree.ts';
+import type { PlannedChange } from './tree.ts';
 import type { Limit } from './usage.ts';
 
 const REPLY_HEADER_BYTES = 16;
 
-function creates(name: string, count: number): Change[] {
+function creates(name: string, count: number): PlannedChange[] {
   return Array.from({ length: count }, (_, i) => {
     return { kind: 'create', path: `/n/${name}-${i}`, data: null, acl: OPEN_ACL };
   });
 }
 
-function deletes(name: string, count: number): Change[] {
+function deletes(name: string, count: number): PlannedChange[] {
   return creates(name, count).map(({ path }) => ({ kind: 'delete', path }));
 }
 
@@ -57,7 +57,7 @@ function sessionOn(server: Shared, timeoutMs = Number.POSITIVE_INFINITY) {
     limits(): Limit[] {
       return this.rules().limits.map((one) => ({ ...one, kind: 'tenant limit', applies: 'yes' }));
     },
-    traffic: (requests: Change[][]): Traffic => {
+    traffic: (requests: PlannedChange[][]): PlannedTraffic => {
       return {
         tree,
         rounds: requests.map((one) => ({ requests: [one] })),
@@ -66,7 +66,7 @@ function sessionOn(server: Shared, timeoutMs = Number.POSITIVE_INFINITY) {
       };
     },
     /** Returns the seconds that each has waited. */
-    async send(requests: Change[][]): Promise<number[]> {
+    async send(requests: PlannedChange[][]): Promise<number[]> {
       const waits: number[] = [];
       for (const changes of requests) {
         waitedMs = 0;
@@ -79,7 +79,7 @@ function sessionOn(server: Shared, timeoutMs = Number.POSITIVE_INFINITY) {
 }
 
 // The threshold is 800, the burst 20, and one more znode is allowed every 22 s.
-it.each<[string, Change[][], Change[][], boolean]>([
+it.each<[string, PlannedChange[][], PlannedChange[][], boolean]>([
   ['batches that end at the threshold', [], [creates('a', 400), creates('b', 399)], false],
   ['one multi that uses the whole burst', [], [creates('a', 819)], false],
   ['one multi that exceeds the burst', [], [creates('a', 822)], true],

@@ -1,17 +1,17 @@
 /**
  * Predicts how long a tenant's rates and `slowFrom` hold a plan's requests. They give no error, so
  * a request that waits too long would end the run halfway, and leave its guard. Only requests time
- * out: neither a run nor its guard does. The predictions follow `TokenBucket` and `Brake` in
- * `server/policy`, for a tenant with no other busy client.
+ * out: neither a run nor its guard does. The predictions follow `TokenBucket` and `GrowthThrottle`
+ * in `server/policy`, for a tenant with no other busy client.
  */
 import { RECURSIVE_DELETE_ZNODES_MAX, TOKEN_BYTES } from '../base/limits.ts';
 import type { Allowance } from '../protocol/policy.ts';
-import type { Work } from './access.ts';
+import type { PlannedAccess } from './access.ts';
 import { BATCH_ATTEMPTS_MAX } from './guard.ts';
 import { eachPaced } from './pace.ts';
-import type { Round, Write } from './rounds.ts';
-import { type Change, type LiveZnode, requestBytes, type Tree } from './tree.ts';
-import { type Finding, growthIn, type Limit, UNITS } from './usage.ts';
+import type { PlannedWrite, Round } from './rounds.ts';
+import { type LiveZnode, type PlannedChange, requestBytes, type TreeClient } from './tree.ts';
+import { growthIn, type Limit, type LimitFinding, UNITS } from './usage.ts';
 
 /** A run that waits longer in total gets a warning. */
 const NOTABLE_MS = 10_000;
@@ -21,11 +21,11 @@ const AS_SUPER = 'Run the command as the super user';
 export type Rereads = readonly (readonly LiveZnode[])[];
 
 /** The requests of a run. */
-export interface Traffic {
-  readonly tree: Tree;
+export interface PlannedTraffic {
+  readonly tree: TreeClient;
   readonly rounds: readonly Round[];
   readonly rereads: Rereads;
-  readonly current: Pick<Work['current'], 'get'>;
+  readonly current: Pick<PlannedAccess['current'], 'get'>;
 }
 
 /** One limit. Takes a run's requests in order, and returns how long each waits after the last. */
@@ -39,11 +39,11 @@ interface Waits {
 }
 
 export async function judgeWriteRate(
-  { tree, rounds }: Traffic,
+  { tree, rounds }: PlannedTraffic,
   perSecond: number,
-): Promise<Finding[]> {
+): Promise<LimitFinding[]> {
   // The server visits every znode below a guard, also to release it.
-  const tokensOf = (request: Write): number =>
+  const tokensOf = (request: PlannedWrite): number =>
     'guardedZnodes' in request
       ? 1 + Math.min(request.guardedZnodes, RECURSIVE_DELETE_ZNODES_MAX)
       : Math.max(request.length, 1) + Math.floor(requestBytes(tree, request) / TOKEN_BYTES);
@@ -52,29 +52,29 @@ export async function judgeWriteRate(
 }
 
 export async function judgeReadRate(
-  { tree, rereads }: Traffic,
+  { tree, rereads }: PlannedTraffic,
   perSecond: number,
-): Promise<Finding[]> {
+): Promise<LimitFinding[]> {
   const tokensOf = ({ stat }: LiveZnode): number => 1 + Math.floor(stat.dataLength / TOKEN_BYTES);
   const rounds = rereads.map((requests) => ({ requests }));
   const waits = await waitsOf(tree, rounds, rateModel(perSecond, tokensOf));
   return judgeRate(waits, 'readsPerSecond', perSecond);
 }
 
-function judgeRate(waits: Waits, key: string, perSecond: number): Finding[] {
+function judgeRate(waits: Waits, key: string, perSecond: number): LimitFinding[] {
   return findingsOf(waits, `the tenant's ${key} of ${perSecond}`, `${AS_SUPER}, or raise ${key}`);
 }
 
 export async function judgeSlowFrom(
-  traffic: Traffic,
+  traffic: PlannedTraffic,
   limits: readonly Limit[],
-): Promise<Finding[]> {
-  const findings: Finding[] = [];
+): Promise<LimitFinding[]> {
+  const findings: LimitFinding[] = [];
   for (const limit of limits) {
     for (const unit of UNITS) {
       const allowance = limit.allowances?.[unit];
       if (allowance !== undefined)
-        findings.push(...(await judgeBrake(traffic, { limit, unit, allowance })));
+        findings.push(...(await judgeThrottle(traffic, { limit, unit, allowance })));
     }
   }
   return findings;
@@ -88,19 +88,23 @@ interface Braking {
 }
 
 /** The server withdraws the room that deletions free within seconds, which a run may not beat. */
-async function judgeBrake(traffic: Traffic, braking: Braking): Promise<Finding[]> {
+async function judgeThrottle(traffic: PlannedTraffic, braking: Braking): Promise<LimitFinding[]> {
   const { tree, rounds } = traffic;
   const { limit, unit, allowance } = braking;
   const rule = `the slowFrom of ${limit.path}, which starts at ${allowance.threshold} ${unit},`;
-  const fast = await waitsOf(tree, rounds, brakeModel(traffic, braking, true));
-  const slow = await waitsOf(tree, rounds, brakeModel(traffic, braking, false));
+  const fast = await waitsOf(tree, rounds, throttleModel(traffic, braking, true));
+  const slow = await waitsOf(tree, rounds, throttleModel(traffic, braking, false));
   if (fast.fatal !== null || slow.fatal === null)
     return findingsOf(fast, rule, `${AS_SUPER}, raise the tenant limit, or remove slowFrom`);
   const text = `${rule} may stop the command halfway, unless it refills the room that it frees within seconds; it does not delay the super user`;
   return [{ effect: 'may fail', text }];
 }
 
-function findingsOf({ totalMs, isGuarded, fatal }: Waits, rule: string, remedy: string): Finding[] {
+function findingsOf(
+  { totalMs, isGuarded, fatal }: Waits,
+  rule: string,
+  remedy: string,
+): LimitFinding[] {
   if (fatal !== null) {
     const text = `${rule} would delay a request by ${timeText(fatal.ms)}, and the command gives up after ${timeText(fatal.timeoutMs)}`;
     return [{ effect: 'fails', text, remedy }];
@@ -111,9 +115,12 @@ function findingsOf({ totalMs, isGuarded, fatal }: Waits, rule: string, remedy: 
   return [{ effect: 'warns', text }];
 }
 
-/** After a timeout of a guarded batch, `Run.commitOnce` waits behind it, and renews the guard. */
+/**
+ * After a timeout of a guarded batch, `PlanExecutor.commitOnce` waits behind it, and renews the
+ * guard.
+ */
 async function waitsOf<T>(
-  { requestTimeoutMs }: Tree,
+  { requestTimeoutMs }: TreeClient,
   rounds: readonly Round<T>[],
   model: Model<T>,
 ): Promise<Waits> {
@@ -146,7 +153,11 @@ function rateModel<T>(perSecond: number, tokensOf: (request: T) => number): Mode
   };
 }
 
-function brakeModel(traffic: Traffic, braking: Braking, keepsFreedRoom: boolean): Model<Write> {
+function throttleModel(
+  traffic: PlannedTraffic,
+  braking: Braking,
+  keepsFreedRoom: boolean,
+): Model<PlannedWrite> {
   const { threshold, burst, perSecond } = braking.allowance;
   let { ceiling, grown } = braking.allowance;
   let used = braking.limit[braking.unit];
@@ -171,9 +182,9 @@ function brakeModel(traffic: Traffic, braking: Braking, keepsFreedRoom: boolean)
 
 /** `charged` is the server's estimate, which misses that a multi deletes what it has created. */
 function growthOfRequest(
-  { tree, current }: Traffic,
+  { tree, current }: PlannedTraffic,
   { limit, unit }: Braking,
-  request: readonly Change[],
+  request: readonly PlannedChange[],
 ): { net: number; charged: number } {
   const created = new Set<string>();
   let net = 0;

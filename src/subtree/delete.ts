@@ -4,8 +4,8 @@ import { deepestFirst } from './pace.ts';
 import { checkWritable } from './paths.ts';
 import { checkDeletable } from './policy.ts';
 import { type ListOptions, listSubtree } from './read.ts';
-import { Steps } from './steps.ts';
-import type { Tree } from './tree.ts';
+import { PhaseRunner } from './steps.ts';
+import type { TreeClient } from './tree.ts';
 
 export interface DeleteOptions extends ListOptions {
   /** Only counts. */
@@ -21,9 +21,11 @@ export interface DeleteReport {
   readonly bytes: number;
 }
 
-/** Deletes the znodes that it has counted. One that is created meanwhile fails it with `notEmpty`. */
+/**
+ * Deletes the znodes that it has counted. One that is created meanwhile fails it with `notEmpty`.
+ */
 export async function deleteSubtree(
-  tree: Tree,
+  tree: TreeClient,
   root: string,
   options: DeleteOptions = {},
 ): Promise<DeleteReport> {
@@ -36,7 +38,7 @@ export async function deleteSubtree(
     const message = `${root} now has ${listed.length} znodes instead of ${confirmedZnodes}; nothing was deleted`;
     throw new SubtreeError('conflict', message);
   }
-  const steps = new Steps(options, 'delete', listed.length);
+  const steps = new PhaseRunner(options, 'delete', listed.length);
   options.signal?.throwIfAborted();
   const pathBytes = listed.reduce((sum, { path }) => sum + Buffer.byteLength(path), 0);
   const isDone = options.dryRun || (await deleteAtOnce(tree, root, listed.length, pathBytes));
@@ -57,7 +59,7 @@ export async function deleteSubtree(
  * possible, and single deletes may still succeed.
  */
 export async function deleteAtOnce(
-  tree: Tree,
+  tree: TreeClient,
   root: string,
   znodes: number,
   pathBytes: number,

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { AclEntry } from '../protocol/acl.ts';
-import type { Acl } from './acl.ts';
+import type { AclList } from './acl.ts';
 import { SubtreeError } from './errors.ts';
 
 /** The sizes of MD5, SHA-1, SHA-2 and SHA-3 hashes. */
@@ -28,7 +28,7 @@ export function isRedacted({ scheme, id }: AclEntry): boolean {
  * Replaces each digest id `user:password` with `user:hash`, and keeps ids that are hashed already.
  * `algorithm` is the servers' `DigestAuthenticationProvider.digestAlg`.
  */
-export function hashPasswords(acl: Acl, algorithm = 'SHA1'): AclEntry[] {
+export function hashPasswords(acl: AclList, algorithm = 'SHA1'): AclEntry[] {
   const name = algorithm.replace(/^sha-/i, 'sha').replace('/', '-');
   const hashLength = createHash(name).digest('base64').length;
   return acl.map((entry) => {

@@ -3,7 +3,7 @@ import { jsonExcess, parseBoundedJson } from '../base/json-size.ts';
 import { isWithin, parentPath } from '../base/path.ts';
 import { printable } from '../base/printable.ts';
 import { TIME_MS_MAX } from '../protocol/exact.ts';
-import { type Acl, entryText, parseEntry } from './acl.ts';
+import { type AclList, entryText, parseEntry } from './acl.ts';
 import { decodeBase64, decodeDataFile, isText, lineAt } from './encoding.ts';
 import { RAISE_HEAP, SubtreeError } from './errors.ts';
 import { eachPaced, mapPaced, slice, sortByPath } from './pace.ts';
@@ -232,7 +232,7 @@ function dataOf({ text, base64 }: Fields, path: string): Data {
   return data;
 }
 
-function aclOf({ acl }: Fields, path: string): Acl | null {
+function aclOf({ acl }: Fields, path: string): AclList | null {
   if (acl === undefined) return null;
   if (!Array.isArray(acl) || acl.length === 0 || acl.some((one) => typeof one !== 'string')) {
     throw badFile(`"acl" of ${path} is not a list such as ["world:anyone:cdrwa"]`);

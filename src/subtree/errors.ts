@@ -31,7 +31,7 @@ export class SubtreeError extends Error {
 }
 
 /** Another client wrote during the operation. */
-export class RaceError extends SubtreeError {
+export class ConcurrentWriteError extends SubtreeError {
   constructor(message: string) {
     super('conflict', message);
   }

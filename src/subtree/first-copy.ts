@@ -6,11 +6,11 @@ import { type CheckedPlan, checkPlan, deletionsOf } from './check.ts';
 import { MIRROR_WINDOW } from './mirror.ts';
 import { byPath, mapPaced } from './pace.ts';
 import { rebase } from './paths.ts';
-import { type PlanOptions, planWrite } from './plan.ts';
+import { planWrite, type WritePlanOptions } from './plan.ts';
 import { rulesOf } from './policy.ts';
 import type { Subtree } from './read.ts';
 import { inWindows, type Round } from './rounds.ts';
-import type { Change, LiveZnode, Place } from './tree.ts';
+import type { LiveZnode, PlannedChange, SubtreeLocation } from './tree.ts';
 
 export interface FirstCopy {
   readonly plan: CheckedPlan;
@@ -21,9 +21,9 @@ export interface FirstCopy {
 /** `existing` has all znodes of the destination. Changes nothing. */
 export async function planFirstCopy(
   source: Subtree<LiveZnode>,
-  { tree, path: root }: Place,
+  { tree, path: root }: SubtreeLocation,
   existing: readonly LiveZnode[],
-  options: PlanOptions,
+  options: WritePlanOptions,
 ): Promise<FirstCopy> {
   const current = await byPath(existing);
   const writing = { ...options, exact: true, label: 'cp --follow', existing: 'overwrite' } as const;
@@ -40,7 +40,7 @@ export async function planFirstCopy(
   });
   const creations = await mapPaced(
     replaced,
-    ({ path, data }): Change => ({ kind: 'create', path, data, acl: OPEN_ACL }),
+    ({ path, data }): PlannedChange => ({ kind: 'create', path, data, acl: OPEN_ACL }),
   );
   const changes = (await deletionsOf(replaced)).concat(creations);
   const rounds = async (isSingly: boolean): Promise<Round[]> =>

@@ -4,15 +4,18 @@ import { isWithin } from '../base/path.ts';
 import { type ExactAnnouncement, GuardAction, type GuardInfo } from '../protocol/exact.ts';
 import { SubtreeError, unless } from './errors.ts';
 import { checkPath, rebase } from './paths.ts';
-import { Steps } from './steps.ts';
-import type { Change, Tree } from './tree.ts';
+import { PhaseRunner } from './steps.ts';
+import type { PlannedChange, TreeClient } from './tree.ts';
 
 export const UNDO_LABEL = 'undo';
 /** For a guarded batch whose connection is lost, or whose request times out. */
 export const BATCH_ATTEMPTS_MAX = 5;
 
 /** The guards that this session can meet, by its own paths. One above its chroot is at `/`. */
-export function guardsOf({ chroot }: Tree, announcement: ExactAnnouncement | null): GuardInfo[] {
+export function guardsOf(
+  { chroot }: TreeClient,
+  announcement: ExactAnnouncement | null,
+): GuardInfo[] {
   const base = chroot || '/';
   return (announcement?.guards ?? []).flatMap((guard) => {
     if (isWithin(guard.path, base)) return { ...guard, path: rebase(guard.path, base, '/') };
@@ -32,16 +35,16 @@ export function unguardedText(path: string): string {
 
 /** No one else writes under a guard, so one znode shows whether a lost batch was applied. */
 export function witnessOf(
-  batch: readonly Change[],
+  batch: readonly PlannedChange[],
   guarded: readonly string[],
-): Change | undefined {
+): PlannedChange | undefined {
   return batch.find(
     ({ kind, path }) => kind !== 'raise' && guarded.some((top) => isWithin(path, top)),
   );
 }
 
 /** Removes the guards in a subtree, whatever state that is in. Returns their paths. */
-export async function releaseGuards(tree: Tree, root: string): Promise<string[]> {
+export async function releaseGuards(tree: TreeClient, root: string): Promise<string[]> {
   checkPath(root);
   await tree.sync();
   const guards = guardsOf(tree, await tree.announcement());
@@ -54,7 +57,7 @@ export async function releaseGuards(tree: Tree, root: string): Promise<string[]>
 
 /** The guards of one run. */
 export class HeldGuards {
-  private readonly tree: Tree;
+  private readonly tree: TreeClient;
   private readonly label: string;
   /** Those of an interrupted run, which stay until the subtree is whole. */
   private readonly inherited: readonly string[];
@@ -62,7 +65,7 @@ export class HeldGuards {
   /** The session that holds them. */
   private session: string | undefined;
 
-  constructor(tree: Tree, label: string, inherited: readonly string[]) {
+  constructor(tree: TreeClient, label: string, inherited: readonly string[]) {
     this.tree = tree;
     this.label = label;
     this.inherited = inherited;
@@ -73,7 +76,7 @@ export class HeldGuards {
   }
 
   /** Ahead of each transaction, so that it fails once this run has lost its guards. */
-  get checks(): Change[] {
+  get checks(): PlannedChange[] {
     return this.held.slice(0, 1).map((path) => ({ kind: 'check the guard of', path }));
   }
 
@@ -97,7 +100,7 @@ export class HeldGuards {
   }
 
   async release(paths: readonly string[] = this.held): Promise<void> {
-    await new Steps({}, 'write', null).each(paths, async (path) => {
+    await new PhaseRunner({}, 'write', null).each(paths, async (path) => {
       await unless(this.tree.guard(path, GuardAction.release, this.label), 'noNode');
       this.held = this.held.filter((one) => one !== path);
     });
@@ -108,7 +111,7 @@ export class HeldGuards {
     const { tree, label } = this;
     // The application of an undone subtree is running, and would take the part for the whole.
     const action = label === UNDO_LABEL ? GuardAction.blockAll : GuardAction.blockWrites;
-    await new Steps({}, 'write', null).each(paths, async (path) => {
+    await new PhaseRunner({}, 'write', null).each(paths, async (path) => {
       if ((await unless(tree.guard(path, action, label), 'quotaExceeded')) === null) {
         const message = `cannot guard ${path}: this client or the ensemble has too many guards; "quoll status" lists them, and "quoll undo --release PATH" removes one`;
         throw new SubtreeError('guarded', message);

@@ -5,7 +5,7 @@ import { ChangeCode, NOT_AT_END, SubscribeFlag } from '../protocol/changes.ts';
 import { decodeRecord } from '../protocol/codec.ts';
 import { CONTAINER_LIFETIME } from '../protocol/exact.ts';
 import type { RecordOf, Stat } from '../protocol/records.ts';
-import type { Acl } from './acl.ts';
+import type { AclList } from './acl.ts';
 import { rebase } from './paths.ts';
 import { counterOf, type Data, type Lifetime, type LiveZnode } from './tree.ts';
 
@@ -16,9 +16,9 @@ const CONTAINER: Lifetime = { mode: 'container' };
 const POSITION_BYTES = 20;
 
 /** Neighbours mostly have the same ACL, and then share one object. */
-let lastAcl: Acl = OPEN_ACL;
+let lastAcl: AclList = OPEN_ACL;
 
-export function aclOfRecords(records: readonly RecordOf<'ACL'>[] | null): Acl {
+export function aclOfRecords(records: readonly RecordOf<'ACL'>[] | null): AclList {
   const given = records ?? [];
   const isSame = ({ perms, id }: RecordOf<'ACL'>, i: number): boolean =>
     perms === lastAcl[i]?.perms && id.scheme === lastAcl[i].scheme && id.id === lastAcl[i].id;
@@ -40,7 +40,7 @@ export function exactZnode(
 }
 
 /** Keeps the last item for each path, which at the end of the listing is its state. */
-export class Listing {
+export class ListingCollector {
   readonly znodes: Map<string, LiveZnode> = new Map();
   private readonly chroot: string;
   private readonly onZnode: (znode: LiveZnode) => void;

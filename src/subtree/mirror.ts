@@ -8,15 +8,15 @@ import {
   versionAfter,
 } from '../base/znode-version.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
-import { type Acl, isSameAcl } from './acl.ts';
+import { type AclList, isSameAcl } from './acl.ts';
 import { BATCH_CHANGES, batchesOf } from './batches.ts';
 import { isRedacted } from './digest.ts';
-import { hasCode, isInDoubt, RaceError, SubtreeError, unless } from './errors.ts';
+import { ConcurrentWriteError, hasCode, isInDoubt, SubtreeError, unless } from './errors.ts';
 import { byPath, eachPaced, mapPaced, sortByPath } from './pace.ts';
 import { isReserved, rebase } from './paths.ts';
 import { findZnode, isLeftOut, isSameData, type ReadOptions, readSubtree } from './read.ts';
-import { Steps } from './steps.ts';
-import type { Change, LiveZnode, Place, Stamps, Znode } from './tree.ts';
+import { PhaseRunner } from './steps.ts';
+import type { LiveZnode, PlannedChange, Stamps, SubtreeLocation, Znode } from './tree.ts';
 import { aclVersionSteps, needsWrap, wrappingWrites } from './version-wrap.ts';
 
 /** The server removes containers and TTL znodes by itself, which can fail a round or two. */
@@ -36,7 +36,7 @@ interface Wanted {
   readonly znode: LiveZnode | null;
 }
 
-export interface MirrorOptions extends ReadOptions {
+export interface SubtreeMirrorOptions extends ReadOptions {
   readonly isSourceExact: boolean;
   readonly keepsTtls: boolean;
   /** The destination has a quota, which a multi could overshoot. */
@@ -45,23 +45,23 @@ export interface MirrorOptions extends ReadOptions {
 
 /** The writes of one round. */
 interface Round {
-  readonly changes: Change[];
+  readonly changes: PlannedChange[];
   /** The ACLs to set after the changes, each with the version that it expects. */
-  readonly acls: { readonly path: string; readonly acl: Acl; readonly aversion: number }[];
+  readonly acls: { readonly path: string; readonly acl: AclList; readonly aversion: number }[];
   /** Raises the ACL versions that have wrapped when the ACLs were set. */
-  readonly afterAcls: Change[];
+  readonly afterAcls: PlannedChange[];
   /** What the changed paths had before. */
   readonly before: Map<string, Copy | undefined>;
 }
 
-export class Mirror {
+export class SubtreeMirror {
   /** The paths to read again. The caller adds those that change in the source. */
   readonly stale: Set<string> = new Set();
   /** The source's ephemeral znodes, which are not copied. */
   readonly ephemerals: Set<string> = new Set();
-  private readonly from: Place;
-  private readonly to: Place;
-  private readonly options: MirrorOptions;
+  private readonly from: SubtreeLocation;
+  private readonly to: SubtreeLocation;
+  private readonly options: SubtreeMirrorOptions;
   /** What the destination has, unless another client has written to it. */
   private copies = new Map<string, Copy>();
   private readonly children = new Map<string, Set<string>>();
@@ -70,7 +70,7 @@ export class Mirror {
   private conflicts = 0;
   private rootCzxid = -1;
 
-  constructor(from: Place, to: Place, options: MirrorOptions) {
+  constructor(from: SubtreeLocation, to: SubtreeLocation, options: SubtreeMirrorOptions) {
     this.from = from;
     this.to = to;
     this.options = options;
@@ -116,7 +116,7 @@ export class Mirror {
     const own = await mapPaced(paths, (path) =>
       isReserved(this.to.tree, path) ? null : this.sourcePath(path),
     );
-    await new Steps(this.options, 'compare', null).each(this.withParents(own), async (path) =>
+    await new PhaseRunner(this.options, 'compare', null).each(this.withParents(own), async (path) =>
       this.checkCopy(path, await this.readCopy(path)),
     );
   }
@@ -132,7 +132,7 @@ export class Mirror {
     this.stale.clear();
     try {
       const wanted: Wanted[] = [];
-      await new Steps(this.options, 'read', null).each(paths, async (path) =>
+      await new PhaseRunner(this.options, 'read', null).each(paths, async (path) =>
         wanted.push({ path, znode: await findZnode(tree, path, acl, isSourceExact) }),
       );
       return await this.write(await sortByPath(wanted));
@@ -159,7 +159,7 @@ export class Mirror {
     return this.write(wanted.concat(gone));
   }
 
-  private async readAll({ tree, path }: Place): Promise<readonly LiveZnode[]> {
+  private async readAll({ tree, path }: SubtreeLocation): Promise<readonly LiveZnode[]> {
     const options = { ...this.options, acl: this.options.acl !== false };
     return (await unless(readSubtree(tree, path, options), 'noNode'))?.znodes ?? [];
   }
@@ -183,8 +183,10 @@ export class Mirror {
     return [...all];
   }
 
-  private foreignWrite(path: string): RaceError {
-    return new RaceError(`another client wrote to ${this.copyPath(path)} in the destination`);
+  private foreignWrite(path: string): ConcurrentWriteError {
+    return new ConcurrentWriteError(
+      `another client wrote to ${this.copyPath(path)} in the destination`,
+    );
   }
 
   private checkCopy(path: string, found: LiveZnode | null): void {
@@ -238,7 +240,7 @@ export class Mirror {
     await this.to.tree.sync();
     const read: Wanted[] = [];
     const paths = this.withParents(failed.before.keys());
-    await new Steps(this.options, 'compare', null).each(paths, async (path) => {
+    await new PhaseRunner(this.options, 'compare', null).each(paths, async (path) => {
       const znode = await this.readCopy(path);
       const after = this.copies.get(path);
       const states = [after, failed.before.has(path) ? failed.before.get(path) : after];
@@ -265,7 +267,7 @@ export class Mirror {
     await eachPaced(wanted, (one) => this.plan(one, round));
     try {
       const batches = await batchesOf(tree, round.changes, writesSingly ? 1 : BATCH_CHANGES);
-      const steps = new Steps(this.options, 'write', null);
+      const steps = new PhaseRunner(this.options, 'write', null);
       await steps.each(batches, (batch) => tree.commit(batch), {
         window: writesSingly ? undefined : MIRROR_WINDOW,
       });
@@ -277,7 +279,7 @@ export class Mirror {
       if (isInDoubt(error) || !hasCode(error, 'nodeExists', 'badVersion', 'noNode', 'notEmpty'))
         throw error;
       if (++this.conflicts > CONFLICTS_MAX)
-        throw new RaceError(`${error.message}; another client wrote to the destination`);
+        throw new ConcurrentWriteError(`${error.message}; another client wrote to the destination`);
       await this.settle();
     }
     return round.before.size;
@@ -305,7 +307,8 @@ export class Mirror {
   }
 
   private checkSource({ path, acl, stat }: LiveZnode): void {
-    const absolute = ({ tree }: Place, one: string): string => rebase(one, '/', tree.chroot || '/');
+    const absolute = ({ tree }: SubtreeLocation, one: string): string =>
+      rebase(one, '/', tree.chroot || '/');
     if (
       stat.czxid === this.rootCzxid &&
       path !== this.from.path &&

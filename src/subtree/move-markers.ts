@@ -8,7 +8,7 @@ import { childPath, nameOf } from '../base/path.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { findZnode } from './read.ts';
-import type { Change, LiveZnode, Tree } from './tree.ts';
+import type { LiveZnode, PlannedChange, TreeClient } from './tree.ts';
 
 const PREFIX = '.quoll-move-';
 
@@ -20,7 +20,7 @@ export function isMarker({ path, isEphemeral }: LiveZnode): boolean {
  * False if a copy is gone, or if another move is about to delete it. Ask after marking the source:
  * of two moves in opposite directions, at least one then sees the other's marker.
  */
-export async function isStaying(tree: Tree, copy: string): Promise<boolean> {
+export async function isStaying(tree: TreeClient, copy: string): Promise<boolean> {
   await tree.sync();
   try {
     const { children } = await tree.getChildren(copy);
@@ -38,14 +38,14 @@ export function unmarkedError(path: string, outcome: string): SubtreeError {
 }
 
 /** The markers of one move. */
-export class Markers {
+export class MoveMarkers {
   readonly name: string = PREFIX + randomUUID();
-  private readonly tree: Tree;
+  private readonly tree: TreeClient;
   private readonly marked = new Set<string>();
   /** How far this move has advanced each counter. */
   private readonly creations: Map<string, number>;
 
-  constructor(tree: Tree, creations: Map<string, number> = new Map()) {
+  constructor(tree: TreeClient, creations: Map<string, number> = new Map()) {
     this.tree = tree;
     this.creations = creations;
   }
@@ -88,12 +88,12 @@ export class Markers {
   }
 
   /** The changes that delete a checked znode, unless it has changed since. */
-  deletions({ path, stat }: LiveZnode): Change[] {
+  deletions({ path, stat }: LiveZnode): PlannedChange[] {
     return [this.deletion(path), { kind: 'delete', path, version: stat.version }];
   }
 
   /** Commits changes that include the `deletions` of the znodes. */
-  async commit(changes: readonly Change[], znodes: readonly LiveZnode[]): Promise<void> {
+  async commit(changes: readonly PlannedChange[], znodes: readonly LiveZnode[]): Promise<void> {
     await this.tree.commit(changes);
     for (const { path } of znodes) this.marked.delete(path);
   }
@@ -105,17 +105,17 @@ export class Markers {
   }
 
   /** The first two changes prove that the ACL also lets this client delete the marker. */
-  marking(parent: string): Change[] {
+  marking(parent: string): PlannedChange[] {
     const create = this.creation(parent);
     return [create, this.deletion(parent), create];
   }
 
-  creation(parent: string): Change {
+  creation(parent: string): PlannedChange {
     const path = childPath(parent, this.name);
     return { kind: 'create', path, data: null, acl: OPEN_ACL, isEphemeral: true };
   }
 
-  private deletion(parent: string): Change {
+  private deletion(parent: string): PlannedChange {
     return { kind: 'delete', path: childPath(parent, this.name) };
   }
 }

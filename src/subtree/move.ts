@@ -9,18 +9,18 @@ import {
   type Removal,
 } from './check.ts';
 import { stepChanges } from './counters.ts';
-import { hasCode, RaceError, SubtreeError, unless } from './errors.ts';
-import { isMarker, isStaying, Markers, unmarkedError } from './move-markers.ts';
+import { ConcurrentWriteError, hasCode, SubtreeError, unless } from './errors.ts';
+import { isMarker, isStaying, MoveMarkers, unmarkedError } from './move-markers.ts';
 import { checkSeparatePaths, checkSeparateZnodes } from './overlap.ts';
 import { byPath, deepestFirst, mapPaced } from './pace.ts';
 import { checkWritable, rebase, somePaths } from './paths.ts';
-import { type Plan, planWrite } from './plan.ts';
+import { planWrite, type WritePlan } from './plan.ts';
 import { refuseEntries } from './policy.ts';
 import { QuotaTransfer } from './quotas.ts';
 import { type ReadOptions, readSubtree } from './read.ts';
 import { inWindows, type Round } from './rounds.ts';
-import { type StepOptions, Steps, windowsOf } from './steps.ts';
-import type { Change, LiveZnode, Place, Tree } from './tree.ts';
+import { PhaseRunner, type StepOptions, windowsOf } from './steps.ts';
+import type { LiveZnode, PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
 import {
   type ApplyOptions,
   announce,
@@ -52,11 +52,12 @@ export interface MoveReport extends WriteReport {
 
 /**
  * Copies a subtree, and deletes each source znode only if it still equals its copy. Pass the same
- * `Tree` object twice for a move within an ensemble: it is then one multi if it fits a request.
+ * `TreeClient` object twice for a move within an ensemble: it is then one multi if it fits a
+ * request.
  */
 export async function moveSubtree(
-  from: Place,
-  to: Place,
+  from: SubtreeLocation,
+  to: SubtreeLocation,
   options: MoveOptions = {},
 ): Promise<MoveReport> {
   checkSeparatePaths(from, to);
@@ -70,14 +71,14 @@ export async function moveSubtree(
   const creations = new Map<string, number>();
   const source = {
     tree: from.tree,
-    markers: new Markers(from.tree, creations),
+    markers: new MoveMarkers(from.tree, creations),
     doomed,
     copyOf: (path: string): string => rebase(path, from.path, to.path),
   };
   const multi = from.tree === to.tree ? oneMulti(source, unchecked) : null;
   const removal = await removalOf(source, from.path, znodes);
   const later = from.tree === to.tree ? removal : undefined;
-  const check = (atomic: readonly Change[] | null): Promise<CheckedPlan> =>
+  const check = (atomic: readonly PlannedChange[] | null): Promise<CheckedPlan> =>
     checkPlan(to.tree, unchecked, options, additionsOf(source, later, atomic));
   if (later === undefined) await checkRemoval(from.tree, removal, UNMOVED, options);
   const plan = await check(multi);
@@ -93,7 +94,7 @@ export async function moveSubtree(
     await checkSeparateZnodes(own, { tree: to.tree, znodes: existing });
   }
   // A killed move leaves its markers until its session expires. Without them it deletes nothing.
-  await new Steps({}, 'delete', null).each(read.znodes.filter(isMarker), ({ path }) =>
+  await new PhaseRunner({}, 'delete', null).each(read.znodes.filter(isMarker), ({ path }) =>
     unless(from.tree.commit([{ kind: 'delete', path }]), 'noNode'),
   );
   // Not every server reports its limits.
@@ -112,8 +113,8 @@ export async function moveSubtree(
 }
 
 interface Source {
-  readonly tree: Tree;
-  readonly markers: Markers;
+  readonly tree: TreeClient;
+  readonly markers: MoveMarkers;
   readonly doomed: readonly LiveZnode[];
   copyOf(path: string): string;
 }
@@ -141,7 +142,7 @@ async function removalOf(
   znodes: readonly LiveZnode[],
 ): Promise<Removal> {
   const levels = await deepestFirst(doomed);
-  function* changes(): Generator<Change, void> {
+  function* changes(): Generator<PlannedChange, void> {
     for (const level of levels)
       for (const znode of level) yield* [markers.creation(znode.path), ...markers.deletions(znode)];
   }
@@ -161,7 +162,7 @@ async function removalOf(
 function additionsOf(
   { markers, doomed }: Source,
   later: Removal | undefined,
-  multi: readonly Change[] | null,
+  multi: readonly PlannedChange[] | null,
 ): Additions {
   if (later === undefined || multi === null) return { later, outcome: UNMOVED };
   const rounds = async (): Promise<Round[]> => [
@@ -173,7 +174,7 @@ function additionsOf(
 }
 
 /** The whole move as one transaction; null if it does not fit one. */
-function oneMulti({ tree, markers, doomed }: Source, plan: Plan): Change[] | null {
+function oneMulti({ tree, markers, doomed }: Source, plan: WritePlan): PlannedChange[] | null {
   if (plan.inherited.length > 0 || doomed.length > ATOMIC_CHANGES_MAX) return null;
   const changes = plan.changes.concat(
     plan.counters.flatMap(({ path, steps }) => stepChanges(path, steps)),
@@ -185,28 +186,28 @@ function oneMulti({ tree, markers, doomed }: Source, plan: Plan): Change[] | nul
 /** Returns false, with nothing changed, if an ACL or a limit does not allow it in one multi. */
 async function moveAtomically(
   { tree, markers, doomed, copyOf }: Source,
-  plan: Plan,
-  changes: readonly Change[],
+  plan: WritePlan,
+  changes: readonly PlannedChange[],
   options: StepOptions,
 ): Promise<boolean> {
   const existing = new Set(plan.targets.flatMap(({ current }) => current?.path ?? []));
   let isMarked = true;
   try {
-    await new Steps(options, 'compare', doomed.length).each(doomed, async (znode) => {
+    await new PhaseRunner(options, 'compare', doomed.length).each(doomed, async (znode) => {
       const state = await markers.check(znode);
       if (state === 'unmarked') isMarked = false;
       else if (state !== 'same')
-        throw new RaceError(`another client changed ${znode.path} meanwhile`);
+        throw new ConcurrentWriteError(`another client changed ${znode.path} meanwhile`);
       const copy = copyOf(znode.path);
       if (existing.has(copy) && !(await isStaying(tree, copy)))
-        throw new RaceError(`another client is removing ${copy}`);
+        throw new ConcurrentWriteError(`another client is removing ${copy}`);
     });
     if (!isMarked) return false;
     return (await unless(markers.commit(changes, doomed), 'noAuth', 'quotaExceeded')) !== null;
   } catch (error) {
     const failure = asConflict(error);
     if (!hasCode(failure, 'conflict')) throw failure;
-    throw new RaceError(`${failure.message}; nothing was moved`);
+    throw new ConcurrentWriteError(`${failure.message}; nothing was moved`);
   } finally {
     await markers.remove();
   }
@@ -214,7 +215,7 @@ async function moveAtomically(
 
 async function deleteUnchanged(
   { markers, doomed, copyOf }: Source,
-  destination: Tree,
+  destination: TreeClient,
   options: StepOptions,
 ): Promise<Pick<MoveReport, 'deleted' | 'kept'>> {
   const kept: string[] = [];
@@ -236,7 +237,7 @@ async function deleteUnchanged(
   };
   const attempt = (znode: LiveZnode, onUnmarked: () => void): Promise<void> =>
     remove(znode, onUnmarked).finally(() => markers.remove([znode.path]));
-  const steps = new Steps(options, 'delete', doomed.length);
+  const steps = new PhaseRunner(options, 'delete', doomed.length);
   for (const level of await deepestFirst(doomed)) {
     const denied: LiveZnode[] = [];
     await steps.each(level, async (znode) => {

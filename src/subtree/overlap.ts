@@ -1,11 +1,11 @@
 import { childPath, isWithin } from '../base/path.ts';
 import { SubtreeError } from './errors.ts';
-import { Markers } from './move-markers.ts';
+import { MoveMarkers } from './move-markers.ts';
 import { findZnode } from './read.ts';
-import type { LiveZnode, Place, Tree } from './tree.ts';
+import type { LiveZnode, SubtreeLocation, TreeClient } from './tree.ts';
 
 interface Side {
-  readonly tree: Tree;
+  readonly tree: TreeClient;
   /** Existing znodes, starting with the root. */
   readonly znodes: readonly LiveZnode[];
   /** Counts the markers that are created. */
@@ -16,7 +16,7 @@ function overlapError(): SubtreeError {
   return new SubtreeError('badArguments', 'the source and the destination overlap');
 }
 
-export function checkSeparatePaths(from: Place, to: Place): void {
+export function checkSeparatePaths(from: SubtreeLocation, to: SubtreeLocation): void {
   if (from.tree !== to.tree) return;
   if (isWithin(from.path, to.path) || isWithin(to.path, from.path)) throw overlapError();
 }
@@ -35,7 +35,7 @@ async function hasRootIn({ tree, znodes: [root], creations }: Side, other: Side)
   );
   if (root === undefined || alike.length === 0) return false;
   // A restored ensemble has the same stats, so only a write shows whether it is the same znode.
-  const markers = new Markers(tree, creations);
+  const markers = new MoveMarkers(tree, creations);
   try {
     if (!(await markers.add(root.path))) return true;
     await other.tree.sync();

@@ -1,7 +1,7 @@
 import { childPath, isWithin } from '../base/path.ts';
 import { isValidPath } from '../protocol/paths.ts';
 import { SubtreeError } from './errors.ts';
-import type { Tree } from './tree.ts';
+import type { TreeClient } from './tree.ts';
 
 /** The path that `path`, which is within `from`, has when `from` becomes `to`. */
 export function rebase(path: string, from: string, to: string): string {
@@ -18,11 +18,11 @@ export function checkPath(path: string): void {
 }
 
 /** Whether the znode belongs to the servers' own subtree, with the quotas and the configuration. */
-export function isReserved({ chroot }: Tree, path: string): boolean {
+export function isReserved({ chroot }: TreeClient, path: string): boolean {
   return isWithin(chroot + path, '/zookeeper');
 }
 
-export function checkWritable(tree: Tree, path: string): void {
+export function checkWritable(tree: TreeClient, path: string): void {
   if (!isReserved(tree, path)) return;
   throw new SubtreeError('badArguments', `${path} is reserved for the servers`);
 }

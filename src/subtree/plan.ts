@@ -2,23 +2,29 @@ import { isWithin, parentPath } from '../base/path.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
 import type { ExactAnnouncement } from '../protocol/exact.ts';
 import { isSameAcl } from './acl.ts';
-import { type Target, type Writes, writesOf } from './changes.ts';
+import { type WriteTarget, writesOf, type ZnodeWrites } from './changes.ts';
 import { lacksHash } from './digest.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { guardedError, guardsOf, UNDO_LABEL } from './guard.ts';
 import { eachPaced, mapPaced } from './pace.ts';
 import { checkPath, checkWritable, rebase, somePaths } from './paths.ts';
 import { findZnode, isSameData, type Subtree } from './read.ts';
-import { type StepOptions, Steps } from './steps.ts';
+import { PhaseRunner, type StepOptions } from './steps.ts';
 import { hasTemporaryEntry } from './temporary-acl.ts';
-import { type Change, type LiveZnode, requestBytes, type Tree, type Znode } from './tree.ts';
+import {
+  type LiveZnode,
+  type PlannedChange,
+  requestBytes,
+  type TreeClient,
+  type Znode,
+} from './tree.ts';
 
 const CREATE_REFUSALS = ['nodeExists', 'noNode', 'noAuth', 'quotaExceeded', 'guarded'] as const;
 
 export const HIDDEN_KINDS =
   'the source does not reveal container and TTL znodes, so any become persistent';
 
-export interface PlanOptions extends StepOptions {
+export interface WritePlanOptions extends StepOptions {
   /**
    * What to do if the destination exists. Znodes that only the destination has always stay.
    * - `refuse`, the default: fail with `nodeExists`
@@ -45,11 +51,11 @@ export interface Known {
   readonly ancestors?: readonly Znode[];
 }
 
-export interface Plan extends Writes {
+export interface WritePlan extends ZnodeWrites {
   readonly root: string;
   readonly label: string;
   /** Parents before children, starting with the missing ancestors of the destination. */
-  readonly targets: readonly Target[];
+  readonly targets: readonly WriteTarget[];
   /** The znodes of the destination that were read. */
   readonly current: ReadonlyMap<string, LiveZnode>;
   /** The paths of the source's ephemeral znodes that are left out. */
@@ -66,11 +72,11 @@ export interface Plan extends Writes {
 /** Compares a subtree with its destination. It only reads, and throws if the write is refused. */
 export async function planWrite(
   source: Subtree,
-  tree: Tree,
+  tree: TreeClient,
   to: string,
-  options: PlanOptions,
+  options: WritePlanOptions,
   known: Known = {},
-): Promise<Plan> {
+): Promise<WritePlan> {
   const { label = 'cp' } = options;
   checkPath(to);
   const skippedEphemerals: string[] = [];
@@ -116,7 +122,7 @@ export async function planWrite(
   return { ...plan, notes: options.exact ? notesOf(source, plan) : [] };
 }
 
-function notesOf(source: Subtree, plan: Omit<Plan, 'notes'>): string[] {
+function notesOf(source: Subtree, plan: Omit<WritePlan, 'notes'>): string[] {
   const { announcement, lowVersions, unwrappedVersions, lostTtls, changes, label } = plan;
   const notes: string[] = [];
   if (announcement?.writes !== true && changes.length > 0) {
@@ -143,7 +149,7 @@ function notesOf(source: Subtree, plan: Omit<Plan, 'notes'>): string[] {
   return notes;
 }
 
-function wantedOf(znode: Znode, path: string, { acl, exact }: PlanOptions): Znode {
+function wantedOf(znode: Znode, path: string, { acl, exact }: WritePlanOptions): Znode {
   if (exact && acl !== false && path === znode.path) return znode;
   const { data, isEphemeral, counter } = znode;
   const [lifetime, stat] = exact ? [znode.lifetime, znode.stat] : [];
@@ -158,7 +164,7 @@ function wantedOf(znode: Znode, path: string, { acl, exact }: PlanOptions): Znod
   };
 }
 
-function checked(tree: Tree, znode: Znode): Znode {
+function checked(tree: TreeClient, znode: Znode): Znode {
   const { path, data, acl } = znode;
   checkWritable(tree, path);
   const entry = acl?.find(lacksHash);
@@ -176,7 +182,7 @@ function checked(tree: Tree, znode: Znode): Znode {
 
 /** A run takes over only the guards of subtrees that it completes. */
 function inheritedGuards(
-  tree: Tree,
+  tree: TreeClient,
   announcement: ExactAnnouncement | null,
   root: string,
   wanted: readonly Znode[],
@@ -194,15 +200,15 @@ function inheritedGuards(
 }
 
 async function readExisting(
-  tree: Tree,
+  tree: TreeClient,
   wanted: readonly Znode[],
-  options: PlanOptions,
+  options: WritePlanOptions,
   isExact: boolean,
 ): Promise<Map<string, LiveZnode>> {
   const { existing = 'refuse' } = options;
   const current = new Map<string, LiveZnode>();
   const children = new Map<string, Znode[]>();
-  const steps = new Steps(options, 'compare', wanted.length);
+  const steps = new PhaseRunner(options, 'compare', wanted.length);
   for (let level = wanted.slice(0, 1); level.length > 0; ) {
     await steps.each(level, async ({ path, acl, isEphemeral }) => {
       const znode = await findZnode(tree, path, acl !== null, isExact);
@@ -226,7 +232,11 @@ async function readExisting(
 }
 
 /** Unless they are known, they get the ACL of the root, as with a recursive create. */
-async function missingAncestors(tree: Tree, root: Znode, { ancestors }: Known): Promise<Znode[]> {
+async function missingAncestors(
+  tree: TreeClient,
+  root: Znode,
+  { ancestors }: Known,
+): Promise<Znode[]> {
   const missing: Znode[] = [];
   for (let path = parentPath(root.path); path !== '/'; path = parentPath(path)) {
     if (await exists(tree, path)) break;
@@ -236,7 +246,7 @@ async function missingAncestors(tree: Tree, root: Znode, { ancestors }: Known): 
   return missing;
 }
 
-async function exists(tree: Tree, path: string): Promise<boolean> {
+async function exists(tree: TreeClient, path: string): Promise<boolean> {
   try {
     await unless(tree.getAcl(path), 'noAuth');
     return true;
@@ -248,7 +258,7 @@ async function exists(tree: Tree, path: string): Promise<boolean> {
 
 /** The TTLs of the znodes to be created, if the server has TTL znodes disabled. */
 export async function refusedTtls(
-  tree: Tree,
+  tree: TreeClient,
   znodes: readonly Znode[],
   current: ReadonlyMap<string, unknown>,
 ): Promise<Map<string, number>> {
@@ -258,7 +268,7 @@ export async function refusedTtls(
   if (timed[0] === undefined) return new Map();
   // Beside the subtree, because a guard is checked even earlier than the kind.
   const probe = { path: '/.quoll-ttl', lifetime: timed[0].lifetime };
-  const create: Change = { kind: 'create', ...probe, data: null, acl: OPEN_ACL };
+  const create: PlannedChange = { kind: 'create', ...probe, data: null, acl: OPEN_ACL };
   try {
     // This cannot succeed, and a server checks the kind of a znode before its path and ACL.
     await unless(tree.commit([create, create]), ...CREATE_REFUSALS);
@@ -273,9 +283,9 @@ function targetOf(
   { path, data, acl, counter, stat }: Znode,
   lifetime: Znode['lifetime'],
   current: LiveZnode | null,
-  { existing }: PlanOptions,
-): Target {
-  let action: Target['action'] = existing === 'overwrite' ? 'update' : 'skip';
+  { existing }: WritePlanOptions,
+): WriteTarget {
+  let action: WriteTarget['action'] = existing === 'overwrite' ? 'update' : 'skip';
   if (current === null) action = 'create';
   else if (isSameData(data, current.data)) {
     if (!acl || !current.acl || isSameAcl(acl, current.acl)) action = 'unchanged';

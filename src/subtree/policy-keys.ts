@@ -1,29 +1,36 @@
 /** How the check before the first write treats each key of the tenant policy. */
 import type { PathEntry, TenantEntry, TenantRates } from '../protocol/policy.ts';
-import { checkAccess, type Work } from './access.ts';
-import { judgeReadRate, judgeSlowFrom, judgeWriteRate, type Traffic } from './delays.ts';
+import { checkAccess, type PlannedAccess } from './access.ts';
+import { judgeReadRate, judgeSlowFrom, judgeWriteRate, type PlannedTraffic } from './delays.ts';
 import { checkAllDeletable } from './policy.ts';
 import type { StepOptions } from './steps.ts';
-import type { LiveZnode, Tree } from './tree.ts';
-import { type Finding, type Forecast, judgeUsage, type Limit } from './usage.ts';
+import type { LiveZnode, TreeClient } from './tree.ts';
+import { type Forecast, judgeUsage, type Limit, type LimitFinding } from './usage.ts';
 
 /** Writes that delete whole subtrees, given as all of their znodes. */
-export interface Deleting extends Work {
+export interface Deleting extends PlannedAccess {
   readonly doomed: readonly LiveZnode[];
 }
 
 /** A run with its writes in one order, and the limits that it meets. */
-export interface Load {
+export interface PlannedLoad {
   readonly limits: readonly Limit[];
   readonly rates: TenantRates;
   readonly forecasts: readonly Forecast[];
-  readonly traffic: Traffic;
+  readonly traffic: PlannedTraffic;
 }
 
 type Treatment =
   /** Throws if the key forbids a write, in whatever order they are sent. */
-  | { permit(tree: Tree, work: Deleting, outcome: string, options: StepOptions): Promise<void> }
-  | { judge(load: Load): Finding[] | Promise<Finding[]> }
+  | {
+      permit(
+        tree: TreeClient,
+        work: Deleting,
+        outcome: string,
+        options: StepOptions,
+      ): Promise<void>;
+    }
+  | { judge(load: PlannedLoad): LimitFinding[] | Promise<LimitFinding[]> }
   /** Why the key cannot stop a run halfway. */
   | { readonly needsNoCheck: string };
 
@@ -54,7 +61,7 @@ const POLICY_KEYS: Record<keyof PathEntry | keyof TenantEntry, Treatment> = {
 
 /** Throws `noAuth`, also for an ACL. */
 export async function checkPermitted(
-  tree: Tree,
+  tree: TreeClient,
   work: Deleting,
   outcome: string,
   options: StepOptions,
@@ -64,8 +71,8 @@ export async function checkPermitted(
 }
 
 /** The findings include those of hard quotas. */
-export async function judgeLoad(load: Load): Promise<Finding[]> {
-  const findings: Finding[] = [];
+export async function judgeLoad(load: PlannedLoad): Promise<LimitFinding[]> {
+  const findings: LimitFinding[] = [];
   for (const row of Object.values(POLICY_KEYS))
     if ('judge' in row) findings.push(...(await row.judge(load)));
   return findings;

@@ -5,11 +5,11 @@ import { RULES_PATH, type SubtreeRules } from '../protocol/policy.ts';
 import { SubtreeError, unless } from './errors.ts';
 import { mapPaced } from './pace.ts';
 import { rebase, somePaths } from './paths.ts';
-import { type StepOptions, Steps } from './steps.ts';
-import type { Tree } from './tree.ts';
+import { PhaseRunner, type StepOptions } from './steps.ts';
+import type { TreeClient } from './tree.ts';
 
 /** Null on ZooKeeper, without a policy, and for a path that the caller may not see. */
-export async function rulesOf(tree: Tree, path: string): Promise<SubtreeRules | null> {
+export async function rulesOf(tree: TreeClient, path: string): Promise<SubtreeRules | null> {
   const absolute = tree.chroot === '' ? path : rebase(path, '/', tree.chroot);
   const request = tree.unrooted().getData(RULES_PATH + absolute);
   const reply = await unless(request, 'noNode', 'noAuth', 'badArguments');
@@ -19,7 +19,7 @@ export async function rulesOf(tree: Tree, path: string): Promise<SubtreeRules | 
 }
 
 /** Throws if the policy forbids deleting any znode of the subtree. */
-export async function checkDeletable(tree: Tree, root: string): Promise<void> {
+export async function checkDeletable(tree: TreeClient, root: string): Promise<void> {
   const rules = await rulesOf(tree, root);
   if (rules === null || (rules.protectedBy === null && !rules.forbidsDelete)) return;
   const reason =
@@ -32,7 +32,7 @@ export async function checkDeletable(tree: Tree, root: string): Promise<void> {
 
 /** The same for some whole subtrees below `root`, given as all of their znodes. */
 export async function checkAllDeletable(
-  tree: Tree,
+  tree: TreeClient,
   root: string,
   doomed: readonly { readonly path: string }[],
   { signal }: StepOptions,
@@ -41,11 +41,11 @@ export async function checkAllDeletable(
   if (rules === null || (rules.protectedBy === null && !rules.forbidsDelete)) return;
   const paths = new Set(await mapPaced(doomed, ({ path }) => path));
   const tops = await mapPaced(doomed, ({ path }) => (paths.has(parentPath(path)) ? null : path));
-  await new Steps({ signal }, 'read', null).each(tops, (path) => checkDeletable(tree, path));
+  await new PhaseRunner({ signal }, 'read', null).each(tops, (path) => checkDeletable(tree, path));
 }
 
 /** Entries name paths, so their access and limits do not follow a subtree that moves. */
-export async function refuseEntries(tree: Tree, root: string): Promise<void> {
+export async function refuseEntries(tree: TreeClient, root: string): Promise<void> {
   const entries = (await rulesOf(tree, root))?.entries ?? [];
   if (entries.length === 0) return;
   const message = `the tenant policy's entries for ${somePaths(entries)} would stay behind, so nothing was moved; give the destination its own entries, then use "quoll mv --force"`;

@@ -11,17 +11,17 @@ import {
 import type { Body } from '../protocol/frames.ts';
 import type { MultiOp, MultiResult } from '../protocol/multi.ts';
 import type { RecordOf } from '../protocol/records.ts';
-import type { Acl } from './acl.ts';
+import type { AclList } from './acl.ts';
 import { requestError, SubtreeError, unless } from './errors.ts';
-import { aclOfRecords, exactZnode, LISTING_FLAGS, Listing } from './listing.ts';
+import { aclOfRecords, exactZnode, LISTING_FLAGS, ListingCollector } from './listing.ts';
 import { rebase } from './paths.ts';
 import {
-  type Change,
   type ExactFields,
   expectsMinusOne,
   type ListingOptions,
   type LiveZnode,
-  type Tree,
+  type PlannedChange,
+  type TreeClient,
 } from './tree.ts';
 
 /**
@@ -49,7 +49,7 @@ export function protocolTree(
   requestBytesMax: number,
   hasRemoveRecursive = false,
   chroot = '',
-): Tree {
+): TreeClient {
   const tree = new ProtocolTree(session, chroot);
   const deleteAtomically = (path: string, limit: number): Promise<void> =>
     tree.run('delete', Op.removeRecursive, { path, limit });
@@ -117,7 +117,7 @@ class ProtocolTree {
     return this.call('read', Op.getExact, { path, withChildren });
   }
 
-  async commit(changes: readonly Change[]): Promise<void> {
+  async commit(changes: readonly PlannedChange[]): Promise<void> {
     const parts = changes.map((change) => multiOps(change, this.absolute(change.path)));
     const owners = changes.flatMap((change, index) => parts[index]?.map(() => change) ?? []);
     const request = this.session.call<MultiResult[]>(Op.multi, parts.flat());
@@ -126,7 +126,8 @@ class ProtocolTree {
       const err = results[index]?.err ?? Err.marshallingError;
       if (err === Err.badVersion && kind === 'check the guard of')
         throw new SubtreeError('guarded', `the guard of ${path} was released or taken over`);
-      // One operation of a multi fails with SystemError only at a limit of a tenant with `oldClients`.
+      // One operation of a multi fails with SystemError only at a limit of a tenant with
+      // `oldClients`.
       if (err === Err.systemError) throw requestError(Err.quotaExceeded, kind, path);
       if (err !== Err.ok) throw requestError(err, kind, path);
     }
@@ -135,9 +136,9 @@ class ProtocolTree {
   async list(root: string, options: ListingOptions): Promise<Map<string, LiveZnode> | null> {
     const { session, chroot } = this;
     if (session.subscribe === undefined) return null;
-    let listing = new Listing(chroot, options.onZnode);
+    let listing = new ListingCollector(chroot, options.onZnode);
     const start = (): ((page: Reader) => boolean) => {
-      listing = new Listing(chroot, options.onZnode);
+      listing = new ListingCollector(chroot, options.onZnode);
       return (page) => listing.add(page);
     };
     const listed = session.subscribe(this.absolute(root), LISTING_FLAGS, start, options.signal);
@@ -157,19 +158,19 @@ function named<T>(verb: string, path: string, request: Promise<T>): Promise<T> {
   });
 }
 
-async function announcementOf(tree: Tree): Promise<ExactAnnouncement | null> {
+async function announcementOf(tree: TreeClient): Promise<ExactAnnouncement | null> {
   const reply = await unless(tree.getData(EXACT_PATH), 'noNode', 'noAuth', 'badArguments');
   // A real znode at that path has a zxid.
   if (reply === null || reply.stat.czxid !== 0 || reply.data === null) return null;
   return JSON.parse(Buffer.from(reply.data).toString()) as ExactAnnouncement;
 }
 
-function aclRecords(acl: Acl): RecordOf<'ACL'>[] {
+function aclRecords(acl: AclList): RecordOf<'ACL'>[] {
   return acl.map(({ scheme, id, perms }) => ({ perms, id: { scheme, id } }));
 }
 
 /** To require version -1, one operation writes the znode, and the next requires version 0. */
-function multiOps(change: Change, path: string): MultiOp[] {
+function multiOps(change: PlannedChange, path: string): MultiOp[] {
   if (!expectsMinusOne(change)) return [multiOp(change, path)];
   const written = { path, version: 0 };
   if (change.kind !== 'set') {
@@ -188,7 +189,7 @@ function multiOps(change: Change, path: string): MultiOp[] {
   ];
 }
 
-function multiOp(change: Change, path: string): MultiOp {
+function multiOp(change: PlannedChange, path: string): MultiOp {
   switch (change.kind) {
     case 'create':
       return createOp(change, path);
@@ -214,7 +215,7 @@ function setExactOp(
   return { type: Op.setExact, request: { ...request, newVersion, aversion, counter, mtime } };
 }
 
-function createOp(change: Extract<Change, { kind: 'create' }>, path: string): MultiOp {
+function createOp(change: Extract<PlannedChange, { kind: 'create' }>, path: string): MultiOp {
   const { data, isEphemeral, lifetime, exact } = change;
   const acl = aclRecords(change.acl);
   const ttl = lifetime !== undefined && 'ttlMs' in lifetime ? lifetime.ttlMs : 0;

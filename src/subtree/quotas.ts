@@ -6,26 +6,26 @@ import type { SubtreeLimit } from '../protocol/policy.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { rebase } from './paths.ts';
 import { findZnode, readSubtree } from './read.ts';
-import { type StepOptions, Steps } from './steps.ts';
-import type { Change, LiveZnode, Place, Tree } from './tree.ts';
+import { PhaseRunner, type StepOptions } from './steps.ts';
+import type { LiveZnode, PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
 
 const QUOTAS = '/zookeeper/quota';
 const LIMITS = 'zookeeper_limits';
 const STATS = 'zookeeper_stats';
 const NO_USAGE = Buffer.from('count=0,bytes=0');
 
-export interface Quota {
+export interface SubtreeQuota {
   /** Of the znode that it limits. */
   readonly path: string;
   readonly limits: LiveZnode;
 }
 
-function mirrorOf({ tree, path }: Place): string {
+function mirrorOf({ tree, path }: SubtreeLocation): string {
   return rebase(rebase(path, '/', tree.chroot || '/'), '/', QUOTAS);
 }
 
 /** The quotas of a subtree's znodes. A client that may not read them sees none. */
-export async function readQuotas(place: Place): Promise<Quota[]> {
+export async function readQuotas(place: SubtreeLocation): Promise<SubtreeQuota[]> {
   const mirror = mirrorOf(place);
   const read = readSubtree(place.tree.unrooted(), mirror, { acl: false, ignoresGuards: true });
   const znodes = (await unless(read, 'noNode', 'noAuth'))?.znodes ?? [];
@@ -35,9 +35,9 @@ export async function readQuotas(place: Place): Promise<Quota[]> {
 }
 
 /** With absolute paths. */
-async function readQuotasAbove(place: Place): Promise<Quota[]> {
+async function readQuotasAbove(place: SubtreeLocation): Promise<SubtreeQuota[]> {
   const tree = place.tree.unrooted();
-  const quotas: Quota[] = [];
+  const quotas: SubtreeQuota[] = [];
   for (let at = parentPath(mirrorOf(place)); at.length > QUOTAS.length; at = parentPath(at)) {
     const limits = await unless(findZnode(tree, childPath(at, LIMITS), false), 'noAuth');
     if (limits !== null) quotas.push({ path: rebase(at, QUOTAS, '/'), limits });
@@ -46,11 +46,11 @@ async function readQuotasAbove(place: Place): Promise<Quota[]> {
 }
 
 /** The quotas above, at and below a path, with their hard limits and absolute paths. */
-export async function readQuotaUsage(place: Place): Promise<SubtreeLimit[]> {
+export async function readQuotaUsage(place: SubtreeLocation): Promise<SubtreeLimit[]> {
   const tree = place.tree.unrooted();
   const quotas = (await readQuotasAbove(place)).concat(await readQuotas(place));
   const usage: SubtreeLimit[] = [];
-  await new Steps({}, 'read', null).each(quotas, async ({ limits }) => {
+  await new PhaseRunner({}, 'read', null).each(quotas, async ({ limits }) => {
     const mirror = parentPath(limits.path);
     // Servers ignore a quota on the root, and one without its stats.
     const stats = await unless(findZnode(tree, childPath(mirror, STATS), false), 'noAuth');
@@ -75,11 +75,11 @@ function fieldOf({ data }: LiveZnode, name: string): number | null {
 
 /** Gives the quotas of a subtree to its copy. */
 export class QuotaTransfer {
-  private readonly from: Place;
-  private readonly to: Place;
-  private quotas: Quota[] = [];
+  private readonly from: SubtreeLocation;
+  private readonly to: SubtreeLocation;
+  private quotas: SubtreeQuota[] = [];
 
-  constructor(from: Place, to: Place) {
+  constructor(from: SubtreeLocation, to: SubtreeLocation) {
     this.from = from;
     this.to = to;
   }
@@ -89,7 +89,8 @@ export class QuotaTransfer {
     const { from, to } = this;
     const quotas = await readQuotas(from);
     const own = quotas.length === 0 ? [] : await readQuotas(to);
-    const isCopy = ({ path }: Quota): boolean => quotas.some((one) => this.copyOf(one) === path);
+    const isCopy = ({ path }: SubtreeQuota): boolean =>
+      quotas.some((one) => this.copyOf(one) === path);
     // The nearest quota alone counts a znode, so a nested one would lift the outer limit.
     if (quotas.length > 0 && ((await readQuotasAbove(to)).length > 0 || !own.every(isCopy))) {
       onNote?.(
@@ -140,15 +141,15 @@ export class QuotaTransfer {
     }
   }
 
-  private copyOf({ path }: Quota): string {
+  private copyOf({ path }: SubtreeQuota): string {
     return rebase(path, this.from.path, this.to.path);
   }
 
   /** Empty if the copy has a quota already, which stays. */
-  private async creation(quota: Quota): Promise<Change[]> {
-    const tree: Tree = this.to.tree.unrooted();
+  private async creation(quota: SubtreeQuota): Promise<PlannedChange[]> {
+    const tree: TreeClient = this.to.tree.unrooted();
     const mirror = mirrorOf({ tree: this.to.tree, path: this.copyOf(quota) });
-    const create = (path: string, data: Uint8Array | null): Change[] => [
+    const create = (path: string, data: Uint8Array | null): PlannedChange[] => [
       { kind: 'create', path, data, acl: OPEN_ACL },
     ];
     const isMissing = async (path: string): Promise<boolean> =>

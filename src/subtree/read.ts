@@ -1,14 +1,14 @@
 import { childPath, isWithin, parentPath } from '../base/path.ts';
 import { Err } from '../protocol/constants.ts';
 import type { Stat } from '../protocol/records.ts';
-import type { Acl } from './acl.ts';
+import type { AclList } from './acl.ts';
 import { isRedacted } from './digest.ts';
 import { hasCode, RAISE_HEAP, requestError, SubtreeError, unless } from './errors.ts';
 import { guardedError, guardsOf } from './guard.ts';
 import { eachPaced, mapPaced, sortByPath } from './pace.ts';
 import { checkPath, isReserved } from './paths.ts';
-import { type StepOptions, Steps } from './steps.ts';
-import { counterOf, type Data, type LiveZnode, type Tree, type Znode } from './tree.ts';
+import { PhaseRunner, type StepOptions } from './steps.ts';
+import { counterOf, type Data, type LiveZnode, type TreeClient, type Znode } from './tree.ts';
 
 /** Estimates for a znode, its counterpart and their plan. Data is off the heap. */
 export const ZNODE_HEAP_BYTES = 1_300;
@@ -18,7 +18,9 @@ const ACL_ENTRY_HEAP_BYTES = 200;
 const PATH_COPIES = 4;
 const PROGRESS_ZNODES = 1_000;
 
-/** A znode and its descendants. `znodes` starts with the root, and lists parents before children. */
+/**
+ * A znode and its descendants. `znodes` starts with the root, and lists parents before children.
+ */
 export interface Subtree<Z = Znode> {
   readonly root: string;
   readonly znodes: readonly Z[];
@@ -44,7 +46,7 @@ export interface ReadOptions extends ListOptions {
 
 export interface Listed {
   readonly path: string;
-  readonly acl: Acl;
+  readonly acl: AclList;
   readonly stat: Stat;
 }
 
@@ -53,19 +55,19 @@ export interface Listed {
  * snapshot: it skips znodes that are deleted meanwhile. An unreadable znode fails it.
  */
 export async function listSubtree(
-  tree: Tree,
+  tree: TreeClient,
   root: string,
   options: ListOptions,
 ): Promise<Listed[]> {
   checkPath(root);
   await tree.sync();
   const visit = async (path: string): Promise<Listed> => ({ path, ...(await tree.getAcl(path)) });
-  return walk(tree, new Budget(root, options, LISTED_HEAP_BYTES), visit, false);
+  return walk(tree, new ReadBudget(root, options, LISTED_HEAP_BYTES), visit, false);
 }
 
 /** Reads what `listSubtree` lists, in natural order. From Quoll, it is the state at one zxid. */
 export async function readSubtree(
-  tree: Tree,
+  tree: TreeClient,
   root: string,
   options: ReadOptions = {},
 ): Promise<Subtree<LiveZnode>> {
@@ -78,7 +80,7 @@ export async function readSubtree(
     ({ path, blocksReads }) => blocksReads && (isWithin(path, root) || isWithin(root, path)),
   );
   if (guard !== undefined && !options.ignoresGuards) throw guardedError(guard);
-  const budget = (): Budget => new Budget(root, options, ZNODE_HEAP_BYTES);
+  const budget = (): ReadBudget => new ReadBudget(root, options, ZNODE_HEAP_BYTES);
   const visit = (path: string): Promise<LiveZnode> => readZnode(tree, path, acl, isExact);
   const read =
     (isExact ? await snapshot(tree, budget()) : null) ??
@@ -94,7 +96,7 @@ export async function readSubtree(
 
 /** `isExact` uses Quoll's own request, which no guard blocks. */
 export async function readZnode(
-  tree: Tree,
+  tree: TreeClient,
   path: string,
   withAcl: boolean,
   isExact = false,
@@ -123,21 +125,21 @@ export function isSameData(a: Data, b: Data): boolean {
 }
 
 /** The `/zookeeper` subtree is not part of its parent's. */
-export function isLeftOut(tree: Tree, root: string, path: string): boolean {
+export function isLeftOut(tree: TreeClient, root: string, path: string): boolean {
   return root === '/' && isReserved(tree, path) && !isReserved(tree, root);
 }
 
 type Visited = Pick<LiveZnode, 'path' | 'stat' | 'acl'>;
 
 /** Fails a read as soon as it is known to pass a limit. */
-class Budget {
+class ReadBudget {
   readonly root: string;
   readonly options: ReadOptions;
   private readonly bytesEach: number;
   private znodes = 1;
   private dataBytes = 0;
   private heapBytes = 0;
-  private lastAcl: Acl | null = null;
+  private lastAcl: AclList | null = null;
 
   constructor(root: string, options: ReadOptions, bytesEach: number) {
     this.root = root;
@@ -174,7 +176,7 @@ class Budget {
 }
 
 /** Null if the server has no change streams, or hides a znode: a walk then names that one. */
-async function snapshot(tree: Tree, first: Budget): Promise<LiveZnode[] | null> {
+async function snapshot(tree: TreeClient, first: ReadBudget): Promise<LiveZnode[] | null> {
   const { root, options } = first;
   let budget = first;
   let done = 0;
@@ -182,7 +184,8 @@ async function snapshot(tree: Tree, first: Budget): Promise<LiveZnode[] | null> 
   const onZnode = (znode: LiveZnode): void => {
     const { path } = znode;
     // The listing has started again on another connection.
-    if (path === root && top !== undefined) budget = new Budget(root, options, ZNODE_HEAP_BYTES);
+    if (path === root && top !== undefined)
+      budget = new ReadBudget(root, options, ZNODE_HEAP_BYTES);
     if (path === root) top = znode;
     if (isLeftOut(tree, root, path)) return;
     budget.add(znode);
@@ -205,13 +208,13 @@ async function snapshot(tree: Tree, first: Budget): Promise<LiveZnode[] | null> 
 }
 
 async function walk<T extends Visited>(
-  tree: Tree,
-  budget: Budget,
+  tree: TreeClient,
+  budget: ReadBudget,
   visit: (path: string) => Promise<T>,
   isExact: boolean,
 ): Promise<T[]> {
   const { root, options } = budget;
-  const steps = new Steps(options, 'read', null);
+  const steps = new PhaseRunner(options, 'read', null);
   const found: T[] = [];
   const childrenOf = async (path: string): Promise<readonly string[]> =>
     isExact ? tree.getExactChildren(path) : (await tree.getChildren(path)).children;

@@ -1,27 +1,29 @@
-/** Lists the write requests that `applyPlan` will send, so that the check can predict their delays. */
+/**
+ * Lists the write requests that `applyPlan` will send, so that the check can predict their delays.
+ */
 
 import { parentPath } from '../base/path.ts';
 import {
   BATCH_CHANGES,
+  type BatchStage,
   batchesOf,
   commonRoot,
   fitsOneRequest,
-  type Stage,
   stagesOf,
 } from './batches.ts';
 import { stepBatches } from './counters.ts';
 import { unguardedText, witnessOf } from './guard.ts';
 import { eachPaced } from './pace.ts';
-import type { Plan } from './plan.ts';
+import type { WritePlan } from './plan.ts';
 import { windowsOf } from './steps.ts';
-import type { Change, Tree } from './tree.ts';
-import { growthOf } from './usage.ts';
+import type { PlannedChange, TreeClient } from './tree.ts';
+import { plannedGrowthOf } from './usage.ts';
 
 /** A multi, or a request that takes or releases a guard. One without changes sets an ACL. */
-export type Write = readonly Change[] | { readonly guardedZnodes: number };
+export type PlannedWrite = readonly PlannedChange[] | { readonly guardedZnodes: number };
 
 /** Requests that are in flight together. */
-export interface Round<T = Write> {
+export interface Round<T = PlannedWrite> {
   readonly requests: readonly T[];
   /** Of a batch under a guard: the requests with which the run goes on after a timeout. */
   readonly renewal?: readonly T[] | undefined;
@@ -35,12 +37,16 @@ interface Writing {
   readonly guardsExisting: boolean;
 }
 
-export async function roundsOf(tree: Tree, plan: Plan, writing: Writing): Promise<Round[]> {
+export async function roundsOf(
+  tree: TreeClient,
+  plan: WritePlan,
+  writing: Writing,
+): Promise<Round[]> {
   const { inherited } = plan;
   const stages = await plannedStages(tree, plan, writing);
   const sizes = new SubtreeSizes(inherited.concat(stages.flatMap(({ guarded }) => guarded)));
   await eachPaced(plan.current.keys(), (path) => sizes.add(path, 1));
-  const guarding = (paths: readonly string[]): Write[] =>
+  const guarding = (paths: readonly string[]): PlannedWrite[] =>
     paths.map((path) => ({ guardedZnodes: sizes.of(path) }));
   const rounds = inWindows(guarding(inherited));
   let held = inherited;
@@ -53,7 +59,8 @@ export async function roundsOf(tree: Tree, plan: Plan, writing: Writing): Promis
     held = next;
     await eachPaced(windowsOf(stage.batches, writing.hasQuota ? undefined : 1), (requests) => {
       const changes = requests.flat();
-      for (const change of changes) sizes.add(change.path, growthOf(change, plan.current).znodes);
+      for (const change of changes)
+        sizes.add(change.path, plannedGrowthOf(change, plan.current).znodes);
       const isRetried = !writing.hasQuota && witnessOf(changes, next) !== undefined;
       rounds.push({ requests, renewal: isRetried ? guarding(next) : undefined });
     });
@@ -67,7 +74,7 @@ export async function roundsOf(tree: Tree, plan: Plan, writing: Writing): Promis
   );
 }
 
-export function inWindows(requests: readonly Write[], window?: number): Round[] {
+export function inWindows(requests: readonly PlannedWrite[], window?: number): Round[] {
   return windowsOf(requests, window).map((some) => ({ requests: some }));
 }
 
@@ -93,10 +100,10 @@ class SubtreeSizes {
 
 /** None if the plan is one multi. */
 async function plannedStages(
-  tree: Tree,
-  { announcement, root, changes, notes }: Plan,
+  tree: TreeClient,
+  { announcement, root, changes, notes }: WritePlan,
   { hasQuota, guardsExisting }: Writing,
-): Promise<Stage[]> {
+): Promise<BatchStage[]> {
   if (fitsOneRequest(tree, changes)) return [];
   const batches = await batchesOf(tree, changes, hasQuota ? 1 : BATCH_CHANGES);
   if (!announcement?.writes) return [{ guarded: [], batches }];

@@ -3,7 +3,7 @@ import { slice } from './pace.ts';
 /** Requests in flight. */
 const WINDOW = 128;
 
-export interface Progress {
+export interface PhaseProgress {
   readonly phase: 'read' | 'compare' | 'write' | 'delete' | 'acl';
   /** Znodes handled in this phase. */
   readonly done: number;
@@ -14,7 +14,7 @@ export interface Progress {
 export interface StepOptions {
   /** Stops the operation after the requests in flight. It then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  readonly onProgress?: ((progress: Progress) => void) | undefined;
+  readonly onProgress?: ((progress: PhaseProgress) => void) | undefined;
   /** Receives what the user should know, mostly before the first write. */
   readonly onNote?: ((note: string) => void) | undefined;
 }
@@ -25,18 +25,18 @@ interface Shape<T> {
   readonly sizeOf?: (item: T) => number;
 }
 
-/** The items as `Steps.each` takes them together. */
+/** The items as `PhaseRunner.each` takes them together. */
 export function windowsOf<T>(items: readonly T[], window: number = WINDOW): T[][] {
   const length = Math.ceil(items.length / window);
   return Array.from({ length }, (_, i) => items.slice(i * window, (i + 1) * window));
 }
 
 /** Runs one phase of an operation, a window of znodes at a time. */
-export class Steps {
+export class PhaseRunner {
   private readonly options: StepOptions;
-  private progress: Progress;
+  private progress: PhaseProgress;
 
-  constructor(options: StepOptions, phase: Progress['phase'], total: number | null) {
+  constructor(options: StepOptions, phase: PhaseProgress['phase'], total: number | null) {
     this.options = options;
     this.progress = { phase, done: 0, total };
   }

@@ -1,14 +1,17 @@
 import { clientTree } from '../cli/znodes/client-tree.ts';
 import type { Client } from '../client/client.ts';
 import { readSubtree } from './read.ts';
-import type { Change, Tree } from './tree.ts';
+import type { PlannedChange, TreeClient } from './tree.ts';
 
-export function treeOf(zk: Client, requestBytesMax = 1_048_575): Tree {
+export function treeOf(zk: Client, requestBytesMax = 1_048_575): TreeClient {
   return clientTree(zk, requestBytesMax);
 }
 
 /** Calls `before` ahead of each write, so that a test can race with it or fail it. */
-export function intercepted(tree: Tree, before: (changes: readonly Change[]) => unknown): Tree {
+export function intercepted(
+  tree: TreeClient,
+  before: (changes: readonly PlannedChange[]) => unknown,
+): TreeClient {
   return {
     ...tree,
     async guard(...args) {
@@ -33,7 +36,7 @@ export async function build(zk: Client, root: string, data: Record<string, strin
 }
 
 /** The same session as if its server were ZooKeeper. */
-export function plain(tree: Tree): Tree {
+export function plain(tree: TreeClient): TreeClient {
   return { ...tree, announcement: async () => null };
 }
 

@@ -6,21 +6,21 @@
 import { parentPath } from '../base/path.ts';
 import type { AclEntry } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
-import { type Acl, isSameAcl } from './acl.ts';
+import { type AclList, isSameAcl } from './acl.ts';
 import { hasCode, unless } from './errors.ts';
 import { eachPaced, mapPaced } from './pace.ts';
-import type { Change, Tree } from './tree.ts';
+import type { PlannedChange, TreeClient } from './tree.ts';
 
-type Create = Extract<Change, { kind: 'create' }>;
+type Create = Extract<PlannedChange, { kind: 'create' }>;
 
 const TEMPORARY_PERMS = Perm.all & ~Perm.write;
 
-function letsAnyoneCreate(acl: Acl): boolean {
+function letsAnyoneCreate(acl: AclList): boolean {
   return acl.some(({ scheme, perms }) => scheme === 'world' && perms & Perm.create);
 }
 
 /** Whether `current` is `wanted` with the entry that an interrupted write has left. */
-export function hasTemporaryEntry(current: Acl, wanted: Acl): boolean {
+export function hasTemporaryEntry(current: AclList, wanted: AclList): boolean {
   const added = current.slice(wanted.length);
   return (
     isSameAcl(current.slice(0, wanted.length), wanted) &&
@@ -29,7 +29,7 @@ export function hasTemporaryEntry(current: Acl, wanted: Acl): boolean {
 }
 
 /** The new znodes that get children, and whose ACL may deny that. */
-export async function closedParents(changes: readonly Change[]): Promise<Set<Create>> {
+export async function closedParents(changes: readonly PlannedChange[]): Promise<Set<Create>> {
   const closed = new Map<string, Create>();
   const parents = new Set<Create>();
   await eachPaced(changes, (change) => {
@@ -45,14 +45,14 @@ export async function closedParents(changes: readonly Change[]): Promise<Set<Cre
 export class TemporaryAcls {
   /** The parents that have one, with the ACL version that they were created with. */
   readonly aversions: Map<string, number> = new Map();
-  private readonly tree: Tree;
+  private readonly tree: TreeClient;
 
-  constructor(tree: Tree) {
+  constructor(tree: TreeClient) {
     this.tree = tree;
   }
 
   /** The same changes, with the entry in each new parent that needs it. */
-  async open(changes: readonly Change[]): Promise<Change[]> {
+  async open(changes: readonly PlannedChange[]): Promise<PlannedChange[]> {
     const parents = await closedParents(changes);
     const first = changes.find(({ kind }) => kind === 'create');
     if (first === undefined || parents.size === 0) return changes.slice();
@@ -74,7 +74,7 @@ export class TemporaryAcls {
   /** Servers reject `auth` from a client that has not authenticated. */
   private async ownEntry(path: string): Promise<AclEntry> {
     const entry = { scheme: 'auth', id: '', perms: TEMPORARY_PERMS };
-    const create: Change = { kind: 'create', path, data: null, acl: [entry] };
+    const create: PlannedChange = { kind: 'create', path, data: null, acl: [entry] };
     try {
       // The second create cannot succeed.
       await unless(

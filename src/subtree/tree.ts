@@ -1,7 +1,7 @@
 import { ANY_VERSION } from '../base/znode-version.ts';
 import type { ExactAnnouncement } from '../protocol/exact.ts';
 import type { Stat } from '../protocol/records.ts';
-import type { Acl } from './acl.ts';
+import type { AclList } from './acl.ts';
 
 export type Data = Uint8Array | null;
 
@@ -15,7 +15,7 @@ export interface Znode {
   readonly path: string;
   readonly data: Data;
   /** Null if ACLs are left out. */
-  readonly acl: Acl | null;
+  readonly acl: AclList | null;
   readonly isEphemeral: boolean;
   readonly lifetime?: Lifetime | undefined;
   /** The next sequence number for a child. A version 1 dump has neither this nor a stat. */
@@ -36,12 +36,12 @@ export interface ExactFields {
   readonly stat?: Stamps | undefined;
 }
 
-export type Change =
+export type PlannedChange =
   | {
       readonly kind: 'create';
       readonly path: string;
       readonly data: Data;
-      readonly acl: Acl;
+      readonly acl: AclList;
       readonly isEphemeral?: boolean;
       readonly lifetime?: Lifetime | undefined;
       readonly exact?: (ExactFields & { readonly advancesParent: boolean }) | undefined;
@@ -66,7 +66,7 @@ export interface ListingOptions {
 }
 
 /** One session with an ensemble. A method rejects with a `SubtreeError` for a ZooKeeper error. */
-export interface Tree {
+export interface TreeClient {
   /** Empty if the session sees the whole tree. */
   readonly chroot: string;
   /** The servers' `jute.maxbuffer`. */
@@ -76,10 +76,10 @@ export interface Tree {
   sync(): Promise<void>;
   getData(path: string): Promise<{ readonly data: Data; readonly stat: Stat }>;
   getChildren(path: string): Promise<{ readonly children: readonly string[]; readonly stat: Stat }>;
-  getAcl(path: string): Promise<{ readonly acl: Acl; readonly stat: Stat }>;
-  setAcl(path: string, acl: Acl, aversion: number): Promise<void>;
+  getAcl(path: string): Promise<{ readonly acl: AclList; readonly stat: Stat }>;
+  setAcl(path: string, acl: AclList, aversion: number): Promise<void>;
   /** Applies all of the changes in one multi, or none. */
-  commit(changes: readonly Change[]): Promise<void>;
+  commit(changes: readonly PlannedChange[]): Promise<void>;
   /**
    * Deletes a subtree in one transaction, or fails with `notEmpty` if it has more than `znodesMax`
    * znodes. Absent if the ensemble cannot.
@@ -88,7 +88,7 @@ export interface Tree {
   /** The address of this client, as the `ip` scheme sees it. */
   ownAddress(): Promise<string | undefined>;
   /** The same session without its chroot. */
-  unrooted(): Tree;
+  unrooted(): TreeClient;
   /** Null if the server lacks the exact extension, which the methods below need. */
   announcement(): Promise<ExactAnnouncement | null>;
   getExact(path: string): Promise<LiveZnode>;
@@ -99,8 +99,8 @@ export interface Tree {
 }
 
 /** A path in the tree of a session. */
-export interface Place {
-  readonly tree: Tree;
+export interface SubtreeLocation {
+  readonly tree: TreeClient;
   readonly path: string;
 }
 
@@ -110,12 +110,12 @@ const OVERHEAD_BYTES = 64;
 const EXACT_BYTES = 24;
 
 /** Such a change needs two operations, because a request takes -1 for any version. */
-export function expectsMinusOne(change: Change): boolean {
+export function expectsMinusOne(change: PlannedChange): boolean {
   return (change.kind === 'set' || change.kind === 'delete') && change.version === ANY_VERSION;
 }
 
 /** An upper bound for the size of the changes in a request. */
-export function requestBytes({ chroot }: Tree, changes: readonly Change[]): number {
+export function requestBytes({ chroot }: TreeClient, changes: readonly PlannedChange[]): number {
   let bytes = 0;
   for (const change of changes) {
     const operations = expectsMinusOne(change) ? 2 : 1;

@@ -4,17 +4,17 @@ import { isWithin, parentPath } from '../base/path.ts';
 import { latestVersion, versionAfter } from '../base/znode-version.ts';
 import { Perm } from '../protocol/constants.ts';
 import { commonRoot, fitsOneRequest } from './batches.ts';
-import type { Target } from './changes.ts';
+import type { WriteTarget } from './changes.ts';
 import { type CheckedPlan, checkPlan, deletionsOf } from './check.ts';
 import { type Difference, differingFields } from './diff.ts';
-import { RaceError, unless } from './errors.ts';
+import { ConcurrentWriteError, unless } from './errors.ts';
 import { UNDO_LABEL, unguardedText } from './guard.ts';
 import { byPath, eachPaced, mapPaced, sortByPath } from './pace.ts';
 import { checkWritable } from './paths.ts';
-import { type Plan, planWrite } from './plan.ts';
+import { planWrite, type WritePlan } from './plan.ts';
 import { findZnode, isSameData, type ReadOptions, readSubtree, ZNODE_HEAP_BYTES } from './read.ts';
-import { type StepOptions, Steps, windowsOf } from './steps.ts';
-import type { LiveZnode, Stamps, Tree, Znode } from './tree.ts';
+import { PhaseRunner, type StepOptions, windowsOf } from './steps.ts';
+import type { LiveZnode, Stamps, TreeClient, Znode } from './tree.ts';
 import { applyPlan, type WriteReport } from './write.ts';
 
 /** Leaders' clocks differ, so a znode that seems only a little older proves nothing. */
@@ -54,7 +54,7 @@ export interface UndoOptions extends ReadOptions {
   readonly recreates?: ((path: string) => boolean) | undefined;
 }
 
-export interface UndoPlan<P extends Plan = Plan> {
+export interface UndoPlan<P extends WritePlan = WritePlan> {
   readonly write: P;
   readonly onlyMissing: boolean;
   /** The subtree as it is now. */
@@ -72,7 +72,7 @@ export interface UndoPlan<P extends Plan = Plan> {
 /** Changes nothing. */
 export async function planUndo(
   earlier: Earlier,
-  tree: Tree,
+  tree: TreeClient,
   options: UndoOptions = {},
 ): Promise<UndoPlan> {
   const { root } = earlier;
@@ -126,8 +126,8 @@ export async function planUndo(
 
 /** The operator must learn before confirming that the undo will be neither atomic nor guarded. */
 async function unguardedNotes(
-  tree: Tree,
-  { announcement, root, changes }: Plan,
+  tree: TreeClient,
+  { announcement, root, changes }: WritePlan,
   live: readonly LiveZnode[],
   doomed: readonly LiveZnode[],
 ): Promise<string[]> {
@@ -171,10 +171,10 @@ function withVersions(znode: EarlierZnode, live: LiveZnode | undefined): Znode {
 const NO_FIELDS: Difference['fields'] = [];
 
 async function differencesOf(
-  { targets, lostTtls }: Plan,
+  { targets, lostTtls }: WritePlan,
   doomed: readonly LiveZnode[],
 ): Promise<Difference[]> {
-  const differences = await mapPaced(targets, (right: Target): Difference | null => {
+  const differences = await mapPaced(targets, (right: WriteTarget): Difference | null => {
     const { path, current: left, action } = right;
     if (action === 'unchanged' || action === 'skip') return null;
     if (left !== null) return { path, left, right, fields: differingFields(left, right) };
@@ -204,7 +204,7 @@ function contradicts(
 
 /** Throws if the server would refuse a write of the undo. Changes nothing. */
 export async function checkUndo(
-  tree: Tree,
+  tree: TreeClient,
   plan: UndoPlan,
   options: StepOptions = {},
 ): Promise<UndoPlan<CheckedPlan>> {
@@ -226,7 +226,7 @@ async function replacedBy({ write, doomed }: UndoPlan): Promise<LiveZnode[]> {
 
 /** Fails rather than replace a change that the plan has not seen. A new plan continues it. */
 export async function applyUndo(
-  tree: Tree,
+  tree: TreeClient,
   plan: UndoPlan<CheckedPlan>,
   options: StepOptions = {},
 ): Promise<WriteReport> {
@@ -236,11 +236,16 @@ export async function applyUndo(
   // The operator may have taken minutes to confirm, and a version restarts with a new znode.
   const check = async (): Promise<void> => {
     await tree.sync();
-    await new Steps(options, 'compare', znodes.length).each(znodes, async ({ path, stat }) => {
-      const now = (await findZnode(tree, path, false, isExact))?.stat;
-      if (now?.mzxid !== stat.mzxid || now.aversion !== stat.aversion)
-        throw new RaceError(`another client changed ${path} meanwhile; nothing was written`);
-    });
+    await new PhaseRunner(options, 'compare', znodes.length).each(
+      znodes,
+      async ({ path, stat }) => {
+        const now = (await findZnode(tree, path, false, isExact))?.stat;
+        if (now?.mzxid !== stat.mzxid || now.aversion !== stat.aversion)
+          throw new ConcurrentWriteError(
+            `another client changed ${path} meanwhile; nothing was written`,
+          );
+      },
+    );
   };
   await tree.sync();
   return applyPlan(tree, write, options, { guardsExisting: !onlyMissing, check });
@@ -252,12 +257,12 @@ export async function applyUndo(
  */
 export async function recreateMissing(
   earlier: Earlier,
-  tree: Tree,
+  tree: TreeClient,
   first: UndoPlan<CheckedPlan>,
   options: UndoOptions,
 ): Promise<{ readonly created: number; readonly counters: WriteReport['counters'] }> {
   let created = 0;
-  const counting: Tree = {
+  const counting: TreeClient = {
     ...tree,
     async commit(changes) {
       await tree.commit(changes);
@@ -275,7 +280,7 @@ export async function recreateMissing(
       const { counters } = await applyUndo(counting, plan, steps);
       return { created: plans === 1 ? first.differences.length : created, counters };
     } catch (error) {
-      if (!(error instanceof RaceError) || plans === PLANS_MAX) throw error;
+      if (!(error instanceof ConcurrentWriteError) || plans === PLANS_MAX) throw error;
       plan = await checkUndo(
         tree,
         await planUndo(earlier, tree, { ...options, recreates }),

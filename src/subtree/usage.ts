@@ -3,12 +3,12 @@
 import { isWithin, nameOf, parentPath } from '../base/path.ts';
 import { sizeLimitText } from '../base/size-units.ts';
 import type { SubtreeLimit } from '../protocol/policy.ts';
-import type { Work } from './access.ts';
+import type { PlannedAccess } from './access.ts';
 import { eachPaced } from './pace.ts';
 import { rebase } from './paths.ts';
 import { rulesOf } from './policy.ts';
 import { readQuotaUsage } from './quotas.ts';
-import type { Change, Tree } from './tree.ts';
+import type { PlannedChange, TreeClient } from './tree.ts';
 
 export const UNITS = ['znodes', 'bytes'] as const;
 
@@ -34,12 +34,12 @@ export interface Forecast {
 }
 
 /** What a limit does to a run. */
-export type Finding =
+export type LimitFinding =
   | { readonly effect: 'fails'; readonly text: string; readonly remedy: string }
   | { readonly effect: 'may fail' | 'warns'; readonly text: string };
 
 /** The limits above, at and below the roots. */
-export async function readLimits(tree: Tree, roots: readonly string[]): Promise<Limit[]> {
+export async function readLimits(tree: TreeClient, roots: readonly string[]): Promise<Limit[]> {
   const limits = new Map<string, Limit>();
   const add = (limit: Limit): unknown => limits.set(`${limit.kind} ${limit.path}`, limit);
   for (const path of roots) {
@@ -61,9 +61,9 @@ interface Tally {
 }
 
 export async function forecast(
-  tree: Tree,
+  tree: TreeClient,
   limits: readonly Limit[],
-  works: readonly Work[],
+  works: readonly PlannedAccess[],
 ): Promise<Forecast[]> {
   if (limits.length === 0) return [];
   const tallies = limits.map((limit) => ({
@@ -75,7 +75,7 @@ export async function forecast(
   for (const { changes, current } of works) {
     await eachPaced(changes, (change) => {
       const path = absolutePath(tree, change);
-      const growth = growthOf(change, current);
+      const growth = plannedGrowthOf(change, current);
       const nameBytes = growth.znodes * Buffer.byteLength(nameOf(path));
       for (const { limit, now, peak } of talliesAt(path)) {
         const bytes = growth.bytes + (isQuota(limit) ? 0 : nameBytes);
@@ -98,7 +98,10 @@ export async function forecast(
 }
 
 /** In znodes, and in bytes of data. */
-export function growthOf(change: Change, current: Pick<Work['current'], 'get'>): Amounts {
+export function plannedGrowthOf(
+  change: PlannedChange,
+  current: Pick<PlannedAccess['current'], 'get'>,
+): Amounts {
   if (change.kind === 'create') return { znodes: 1, bytes: change.data?.length ?? 0 };
   const before = current.get(change.path)?.stat.dataLength ?? 0;
   if (change.kind === 'delete') return { znodes: -1, bytes: -before };
@@ -107,18 +110,18 @@ export function growthOf(change: Change, current: Pick<Work['current'], 'get'>):
 
 /** What a change adds to a tenant limit. */
 export function growthIn(
-  tree: Tree,
+  tree: TreeClient,
   limit: Limit,
-  change: Change,
-  current: Pick<Work['current'], 'get'>,
+  change: PlannedChange,
+  current: Pick<PlannedAccess['current'], 'get'>,
 ): Amounts {
   const path = absolutePath(tree, change);
   if (!isWithin(path, limit.path)) return { znodes: 0, bytes: 0 };
-  const { znodes, bytes } = growthOf(change, current);
+  const { znodes, bytes } = plannedGrowthOf(change, current);
   return { znodes, bytes: bytes + znodes * Buffer.byteLength(nameOf(path)) };
 }
 
-function absolutePath({ chroot }: Tree, { path }: Change): string {
+function absolutePath({ chroot }: TreeClient, { path }: PlannedChange): string {
   return chroot === '' ? path : rebase(path, '/', chroot);
 }
 
@@ -148,8 +151,8 @@ function lookupOf(tallies: readonly Tally[]): (path: string) => readonly Tally[]
 }
 
 /** Finds the limits of one unit that refuse a write, may refuse one, or end full. */
-export function judgeUsage(forecasts: readonly Forecast[], unit: keyof Amounts): Finding[] {
-  return forecasts.flatMap((one): Finding | [] => {
+export function judgeUsage(forecasts: readonly Forecast[], unit: keyof Amounts): LimitFinding[] {
+  return forecasts.flatMap((one): LimitFinding | [] => {
     const { limit, peak, max, before, after } = one;
     if (one.unit !== unit) return [];
     const excess = `${limit.path} would reach ${peak} ${unit}, but its ${limitText(one)} (${before} are in use)`;

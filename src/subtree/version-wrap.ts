@@ -6,7 +6,7 @@ import {
   versionAfter,
   versionBefore,
 } from '../base/znode-version.ts';
-import type { Change, Data, ExactFields } from './tree.ts';
+import type { Data, ExactFields, PlannedChange } from './tree.ts';
 
 /** Whether a znode must pass the largest version to get from `current` to `wanted`. */
 export function needsWrap(current: number, wanted: number): boolean {
@@ -22,8 +22,8 @@ export function wrappingWrites(
   data: Data,
   current: number,
   exact: ExactFields,
-): Change[] {
-  const wrap: Change = { kind: 'set', path, data, version: VERSION_MAX, exact };
+): PlannedChange[] {
+  const wrap: PlannedChange = { kind: 'set', path, data, version: VERSION_MAX, exact };
   if (current === VERSION_MAX) return [wrap];
   const stat = exact.stat && { ...exact.stat, version: VERSION_MAX };
   return [{ kind: 'set', path, data, version: current, exact: { ...exact, stat } }, wrap];

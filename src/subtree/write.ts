@@ -1,18 +1,18 @@
 import {
   BATCH_CHANGES,
+  type BatchStage,
   batchesOf,
   commonRoot,
   fitsOneRequest,
-  type Stage,
   stagesOf,
 } from './batches.ts';
 import { needsSetAcl } from './changes.ts';
 import { type CheckedPlan, checkPlan } from './check.ts';
 import { type Counter, raiseCounter } from './counters.ts';
 import {
+  ConcurrentWriteError,
   hasCode,
   isInDoubt,
-  RaceError,
   SubtreeError,
   type SubtreeErrorCode,
   unless,
@@ -20,18 +20,18 @@ import {
 import { BATCH_ATTEMPTS_MAX, HeldGuards, unguardedText, witnessOf } from './guard.ts';
 import { eachPaced, mapPaced } from './pace.ts';
 import { somePaths } from './paths.ts';
-import { type Plan, type PlanOptions, planWrite } from './plan.ts';
+import { planWrite, type WritePlan, type WritePlanOptions } from './plan.ts';
 import { findZnode, type ReadOptions, readSubtree, type Subtree } from './read.ts';
-import { type StepOptions, Steps } from './steps.ts';
+import { PhaseRunner, type StepOptions } from './steps.ts';
 import { TemporaryAcls } from './temporary-acl.ts';
-import type { Change, Place, Tree } from './tree.ts';
+import type { PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
 
 export interface ApplyOptions extends StepOptions {
   /** Gives the guards up after a failure, for a caller that cannot release them later. */
   readonly leavesNoGuard?: boolean | undefined;
 }
 
-export interface WriteOptions extends PlanOptions, ApplyOptions {
+export interface WriteOptions extends WritePlanOptions, ApplyOptions {
   /** Reports what would happen, and writes nothing. */
   readonly dryRun?: boolean | undefined;
 }
@@ -56,8 +56,8 @@ export interface Extras {
 }
 
 export async function copySubtree(
-  from: Place,
-  to: Place,
+  from: SubtreeLocation,
+  to: SubtreeLocation,
   options: ReadOptions & WriteOptions = {},
 ): Promise<WriteReport> {
   return writeSubtree(await readSubtree(from.tree, from.path, options), to, options);
@@ -69,7 +69,7 @@ export async function copySubtree(
  */
 export async function writeSubtree(
   source: Subtree,
-  { tree, path }: Place,
+  { tree, path }: SubtreeLocation,
   options: WriteOptions = {},
 ): Promise<WriteReport> {
   const plan = await checkPlan(tree, await planWrite(source, tree, path, options), options);
@@ -78,7 +78,7 @@ export async function writeSubtree(
 }
 
 /** Says what will differ from the source. */
-export function announce({ notes, counters }: Plan, { onNote }: StepOptions): void {
+export function announce({ notes, counters }: WritePlan, { onNote }: StepOptions): void {
   for (const note of notes) onNote?.(note);
   for (const counter of counters) if (!counter.isRaised) onNote?.(lowCounterText(counter));
 }
@@ -95,7 +95,7 @@ export function refuseLowCounters(counters: readonly Counter[], outcome: string)
 }
 
 export async function reportOf(
-  plan: Plan,
+  plan: WritePlan,
   counters: readonly Counter[] = plan.counters,
 ): Promise<WriteReport> {
   const paths = { create: [], update: [], unchanged: [], skip: [] } as Record<string, string[]>;
@@ -113,12 +113,12 @@ export async function reportOf(
 
 /** Writes in one multi if it can, and otherwise in several under a guard. */
 export async function applyPlan(
-  tree: Tree,
+  tree: TreeClient,
   plan: CheckedPlan,
   options: ApplyOptions,
   extras: Extras = {},
 ): Promise<WriteReport> {
-  const run = new Run(tree, plan, options);
+  const run = new PlanExecutor(tree, plan, options);
   const { guards } = run;
   try {
     await run.writeData(extras);
@@ -140,18 +140,18 @@ export async function applyPlan(
 /** The plan ruled these errors out, so they mean that another client has written since. */
 export function asConflict(error: unknown): unknown {
   if (!hasCode(error, 'nodeExists', 'badVersion', 'noNode', 'notEmpty')) return error;
-  return new RaceError(`${error.message}; another client changed it meanwhile`);
+  return new ConcurrentWriteError(`${error.message}; another client changed it meanwhile`);
 }
 
-class Run {
+class PlanExecutor {
   readonly guards: HeldGuards;
   hasWritten = false;
-  private readonly tree: Tree;
+  private readonly tree: TreeClient;
   private readonly plan: CheckedPlan;
   private readonly options: StepOptions;
   private readonly temporary: TemporaryAcls;
 
-  constructor(tree: Tree, plan: CheckedPlan, options: StepOptions) {
+  constructor(tree: TreeClient, plan: CheckedPlan, options: StepOptions) {
     this.tree = tree;
     this.plan = plan;
     this.options = options;
@@ -177,7 +177,7 @@ class Run {
     }
     const opened = await this.temporary.open(changes);
     const batches = await batchesOf(tree, opened, isSingly ? 1 : BATCH_CHANGES);
-    const steps = new Steps(options, 'write', changes.length);
+    const steps = new PhaseRunner(options, 'write', changes.length);
     const stages = await this.stagesOf(guardsExisting ? opened : [], batches);
     for (const [index, stage] of stages.entries()) {
       await guards.holdOnly(stage.guarded);
@@ -191,7 +191,10 @@ class Run {
   }
 
   /** One guard covers `together`. Without the admin permission, only new subtrees are guarded. */
-  private async stagesOf(together: readonly Change[], batches: Stage['batches']): Promise<Stage[]> {
+  private async stagesOf(
+    together: readonly PlannedChange[],
+    batches: BatchStage['batches'],
+  ): Promise<BatchStage[]> {
     const { announcement, root, notes } = this.plan;
     if (!announcement?.writes) return [{ guarded: [], batches }];
     const whole = await commonRoot(root, together);
@@ -224,14 +227,17 @@ class Run {
     const targets = await mapPaced(plan.targets, (one) =>
       temporary.aversions.has(one.path) || needsSetAcl(one) ? one : null,
     );
-    await new Steps(this.options, 'acl', targets.length).each(targets, ({ path, acl, current }) => {
-      const before = current?.stat.aversion ?? temporary.aversions.get(path) ?? 0;
-      return tree.setAcl(path, acl ?? [], Math.max(before, raised.get(path) ?? before));
-    });
+    await new PhaseRunner(this.options, 'acl', targets.length).each(
+      targets,
+      ({ path, acl, current }) => {
+        const before = current?.stat.aversion ?? temporary.aversions.get(path) ?? 0;
+        return tree.setAcl(path, acl ?? [], Math.max(before, raised.get(path) ?? before));
+      },
+    );
   }
 
   /** `delays.ts` predicts how long a delay these attempts outlast. */
-  private async commitOnce(batch: readonly Change[]): Promise<void> {
+  private async commitOnce(batch: readonly PlannedChange[]): Promise<void> {
     const { tree, guards } = this;
     const witness = witnessOf(batch, guards.paths);
     for (let attempt = 1; ; attempt++) {
@@ -248,14 +254,14 @@ class Run {
     }
   }
 
-  private async commit(changes: readonly Change[]): Promise<void> {
+  private async commit(changes: readonly PlannedChange[]): Promise<void> {
     const checked = [...this.guards.checks, ...changes];
     await this.tree.commit(fitsOneRequest(this.tree, checked) ? checked : changes);
     this.hasWritten = true;
   }
 }
 
-async function isApplied(tree: Tree, change: Change): Promise<boolean> {
+async function isApplied(tree: TreeClient, change: PlannedChange): Promise<boolean> {
   const znode = await findZnode(tree, change.path, false, true);
   if (change.kind === 'set') return znode?.stat.version !== change.version;
   return (znode !== null) === (change.kind === 'create');

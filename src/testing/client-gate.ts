@@ -3,8 +3,8 @@ import { Writer } from '../base/writer.ts';
 import type { Stream } from '../io/network.ts';
 import { encodeRecordFrame } from '../protocol/frames.ts';
 import { monotonicMs } from './clock.ts';
-import { type Program, Valve } from './program.ts';
-import { ProgramStream } from './stream.ts';
+import { PausableTaskQueue, type VirtualProcess } from './program.ts';
+import { PausableStream } from './stream.ts';
 import { eventually } from './waiting.ts';
 
 /** A session id, or a client that has a session. */
@@ -21,17 +21,17 @@ const ID_BYTES = 8;
 const RECONNECT_WAIT_MS = 3_000;
 
 /** A client's connection, which learns its session id from the handshake. */
-class ClientConnection extends ProgramStream {
+class ClientConnection extends PausableStream {
   sessionId = 0n;
-  readonly valve: Valve;
+  readonly valve: PausableTaskQueue;
   private readonly raw: Stream;
-  private readonly gate: ClientGate;
+  private readonly gate: SessionFaultInjector;
   private request: Writer | null = new Writer();
   private hasResponded = false;
   isRejected = false;
 
-  constructor(socket: Stream, program: Program, gate: ClientGate) {
-    const valve = new Valve();
+  constructor(socket: Stream, program: VirtualProcess, gate: SessionFaultInjector) {
+    const valve = new PausableTaskQueue();
     super(socket, program, valve);
     this.valve = valve;
     this.raw = socket;
@@ -81,14 +81,14 @@ class ClientConnection extends ProgramStream {
 }
 
 /** Injects faults for single sessions, in front of the client ports of a server or an ensemble. */
-export class ClientGate {
+export class SessionFaultInjector {
   private readonly connections = new Set<ClientConnection>();
   private readonly partitioned = new Set<bigint>();
   /** Sessions being expired, and whether their client has been told. */
   private readonly expiring = new Map<bigint, boolean>();
   private readonly blocked = new Set<ClientConnection>();
 
-  wrap(socket: Stream, program: Program): ProgramStream {
+  wrap(socket: Stream, program: VirtualProcess): PausableStream {
     const connection = new ClientConnection(socket, program, this);
     this.connections.add(connection);
     return connection;

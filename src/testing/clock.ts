@@ -1,5 +1,5 @@
 import type { Clock } from '../io/clock.ts';
-import type { Program } from './program.ts';
+import type { VirtualProcess } from './program.ts';
 import { realTime } from './world.ts';
 
 // Servers ignore the fake timers of a test.
@@ -10,10 +10,10 @@ export const monotonicMs: () => number = realTime.monotonicMs;
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /** The clock of one program. None of its timers keeps the process alive. */
-export class ProgramClock implements Clock {
-  private readonly program: Program;
+export class PausableClock implements Clock {
+  private readonly program: VirtualProcess;
 
-  constructor(program: Program) {
+  constructor(program: VirtualProcess) {
     this.program = program;
   }
 

@@ -1,5 +1,5 @@
 import type { DirectoryLock, Disk, DiskFile, DiskSpace, OpenMode } from '../io/disk.ts';
-import type { Program } from './program.ts';
+import type { VirtualProcess } from './program.ts';
 
 type WriteDone = (error: Error | null, written: number) => void;
 
@@ -7,14 +7,14 @@ type WriteDone = (error: Error | null, written: number) => void;
  * One program's view of a disk. After a kill the program gets no more completions. Like the kernel,
  * this then closes its files and releases its directory locks, once no I/O is in flight.
  */
-export class ProgramDisk implements Disk {
+export class PausableDisk implements Disk {
   private readonly inner: Disk;
-  private readonly program: Program;
+  private readonly program: VirtualProcess;
   private readonly held = new Set<() => Promise<void>>();
   private underWay = 0;
   private onIdle: () => void = () => {};
 
-  constructor(inner: Disk, program: Program) {
+  constructor(inner: Disk, program: VirtualProcess) {
     this.inner = inner;
     this.program = program;
   }

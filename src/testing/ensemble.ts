@@ -2,8 +2,8 @@ import type { ServerKeys } from '../config/server-keys.ts';
 import type { SessionOwner } from './client-gate.ts';
 import { awaited } from './clock.ts';
 import { expire } from './expire.ts';
-import { Member } from './member.ts';
-import { Exchange } from './network.ts';
+import { TestMember } from './member.ts';
+import { EnsembleNetwork } from './network.ts';
 import { checkTestOptions, configOf, type TestOptions } from './options.ts';
 import { newStore } from './storage.ts';
 import { eventually } from './waiting.ts';
@@ -12,7 +12,7 @@ import { world } from './world.ts';
 /** A server's id, counted from 1, or the current leader. */
 export type Which = number | 'leader';
 
-/** Quorum ports exist only in the server lines; see `Exchange`. */
+/** Quorum ports exist only in the server lines; see `EnsembleNetwork`. */
 const FIRST_PORT = 2_888;
 const SIZE_MAX = 9;
 
@@ -23,10 +23,10 @@ export async function startEnsemble(size = 3, options: TestOptions = {}): Promis
 
 /** An ensemble for tests. What its servers have stored survives `kill` and `restart`. */
 export class TestEnsemble {
-  private readonly members: readonly Member[];
-  private readonly exchange: Exchange;
+  private readonly members: readonly TestMember[];
+  private readonly exchange: EnsembleNetwork;
 
-  private constructor(members: readonly Member[], exchange: Exchange) {
+  private constructor(members: readonly TestMember[], exchange: EnsembleNetwork) {
     this.members = members;
     this.exchange = exchange;
   }
@@ -36,9 +36,9 @@ export class TestEnsemble {
     if (!Number.isInteger(size) || size < 2 || size > SIZE_MAX) {
       throw new RangeError(`ensemble size must be an integer from 2 to ${SIZE_MAX} (got ${size})`);
     }
-    const exchange = new Exchange();
+    const exchange = new EnsembleNetwork();
     const ids = Array.from({ length: size }, (_, i) => i + 1);
-    const members: Member[] = [];
+    const members: TestMember[] = [];
     const ensemble = new TestEnsemble(members, exchange);
     try {
       const lines = await linesFor(ids, exchange);
@@ -159,7 +159,7 @@ export class TestEnsemble {
     await eventually(isKnown, () => 'some servers have not applied the session expiry');
   }
 
-  private async served(member: Member): Promise<void> {
+  private async served(member: TestMember): Promise<void> {
     let serves = false;
     void member.serving().then(() => {
       serves = true;
@@ -172,12 +172,12 @@ export class TestEnsemble {
   }
 
   /** Whether this server is running and can reach a quorum. */
-  private isOfMajority(member: Member): boolean {
+  private isOfMajority(member: TestMember): boolean {
     const reached = this.able.filter(({ id }) => this.exchange.reaches(member.id, id));
     return reached.includes(member) && reached.length >= this.majority;
   }
 
-  private get able(): readonly Member[] {
+  private get able(): readonly TestMember[] {
     return this.members.filter((member) => member.isRunning && !member.isPaused);
   }
 
@@ -185,23 +185,23 @@ export class TestEnsemble {
     return Math.floor(this.members.length / 2) + 1;
   }
 
-  private member(id: number): Member {
+  private member(id: number): TestMember {
     const member = this.members.find((one) => one.id === id);
     if (member === undefined) throw new RangeError(`no server ${id}: valid ids are ${this.ids}`);
     return member;
   }
 
-  private async find(which: Which): Promise<Member> {
+  private async find(which: Which): Promise<TestMember> {
     return which === 'leader' ? awaited(this.leading()) : this.member(which);
   }
 
-  private async leading(): Promise<Member> {
+  private async leading(): Promise<TestMember> {
     const { majority } = this;
     return eventually(
       () => {
         const { able } = this;
         if (able.length < majority) throw new Error(`no quorum: ${this.describe()}`);
-        const follows = (member: Member, id: number): boolean =>
+        const follows = (member: TestMember, id: number): boolean =>
           member.leaderId === id && this.exchange.reaches(member.id, id);
         const leader = able.find(
           ({ id }) => able.filter((member) => follows(member, id)).length >= majority,
@@ -221,7 +221,7 @@ export class TestEnsemble {
 }
 
 /** The server lines, the same for all. */
-async function linesFor(ids: readonly number[], exchange: Exchange): Promise<ServerKeys> {
+async function linesFor(ids: readonly number[], exchange: EnsembleNetwork): Promise<ServerKeys> {
   const lines: Record<`server.${number}`, string> = {};
   for (const id of ids) {
     const port = FIRST_PORT + 2 * id;
@@ -235,13 +235,13 @@ async function linesFor(ids: readonly number[], exchange: Exchange): Promise<Ser
 async function memberOf(
   id: number,
   lines: ServerKeys,
-  exchange: Exchange,
+  exchange: EnsembleNetwork,
   options: TestOptions,
-): Promise<Member> {
+): Promise<TestMember> {
   const store = await newStore(options.data);
   try {
     const config = configOf(options, store.dataDir, lines, `${id}\n`);
-    return new Member({ id, config, store, exchange, log: options.log });
+    return new TestMember({ id, config, store, exchange, log: options.log });
   } catch (error) {
     await store.remove();
     throw error;

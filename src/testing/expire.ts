@@ -1,15 +1,15 @@
-import type { Member } from './member.ts';
+import type { TestMember } from './member.ts';
 import { eventually } from './waiting.ts';
 
 /** Returns the leader that expired it. Proposes the expiry again if the client has reconnected. */
 export async function expire(
-  members: readonly Member[],
+  members: readonly TestMember[],
   sessionId: bigint,
   wasLive: boolean,
-): Promise<Member> {
+): Promise<TestMember> {
   const name = `session 0x${sessionId.toString(16)}`;
   let isKnown = wasLive;
-  const find = (): Member | null => {
+  const find = (): TestMember | null => {
     for (const member of members) {
       const answer = member.expireSession(sessionId);
       if (answer === 'proposed') isKnown = true;

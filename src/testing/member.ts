@@ -1,23 +1,23 @@
 import type { ServerConfig } from '../config/server-config.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
-import { ProgramClock } from './clock.ts';
-import { type Exchange, ProgramNetwork } from './network.ts';
-import { Program } from './program.ts';
+import { PausableClock } from './clock.ts';
+import { type EnsembleNetwork, PausableNetwork } from './network.ts';
+import { VirtualProcess } from './program.ts';
 import type { Store } from './storage.ts';
 import { type Log, loggerTo, world } from './world.ts';
 
-export interface MemberOptions {
+export interface TestMemberOptions {
   /** The server id; 1 for a standalone server. */
   readonly id: number;
   readonly config: ServerConfig;
   readonly store: Store;
-  readonly exchange: Exchange;
+  readonly exchange: EnsembleNetwork;
   readonly log: Log | undefined;
 }
 
 /** One server and its disk. Each start runs a new program on that disk. */
-export class Member {
+export class TestMember {
   readonly id: number;
   /** The client port, which stays the same across restarts. */
   port: number;
@@ -26,14 +26,14 @@ export class Member {
   appliedSlot = 0;
   /** The leader that it knows of. */
   leaderId: number | null = null;
-  private readonly options: MemberOptions;
-  private program: Program | null = null;
+  private readonly options: TestMemberOptions;
+  private program: VirtualProcess | null = null;
   private server: RunningServer | null = null;
   private failure: Error | null = null;
   /** Resolves when earlier programs have released the disk and the port. */
   private cleared: Promise<void> = Promise.resolve();
 
-  constructor(options: MemberOptions) {
+  constructor(options: TestMemberOptions) {
     this.options = options;
     this.id = options.id;
     this.port = options.config.clientPort;
@@ -53,7 +53,7 @@ export class Member {
    */
   async start(): Promise<void> {
     if (this.isRunning) this.end();
-    const program = new Program();
+    const program = new VirtualProcess();
     this.program = program;
     try {
       await this.cleared;
@@ -64,14 +64,14 @@ export class Member {
     }
   }
 
-  private async run(program: Program): Promise<void> {
+  private async run(program: VirtualProcess): Promise<void> {
     const { config, store, exchange, log, id } = this.options;
     const server = await startReplica(
       { ...config, clientPort: this.port },
       {
-        clock: new ProgramClock(program),
+        clock: new PausableClock(program),
         disk: store.mount(program),
-        network: new ProgramNetwork({ id, inner: world.network, program, exchange }),
+        network: new PausableNetwork({ id, inner: world.network, program, exchange }),
         secrets: world.secrets,
         checksums: world.checksums,
         logger: loggerTo(log, `server ${id}`),
@@ -130,7 +130,7 @@ export class Member {
     this.isPaused = false;
   }
 
-  private ended(program: Program, error: Error | null): void {
+  private ended(program: VirtualProcess, error: Error | null): void {
     if (program !== this.program || error === null) return;
     this.failure = new Error(`server ${this.id} stopped unexpectedly: ${error.message}`, {
       cause: error,

@@ -6,10 +6,10 @@ import type {
   Stream,
   StreamHandler,
 } from '../io/network.ts';
-import { ClientGate } from './client-gate.ts';
+import { SessionFaultInjector } from './client-gate.ts';
 import { monotonicMs, pause } from './clock.ts';
-import { type Program, Valve } from './program.ts';
-import { ProgramStream } from './stream.ts';
+import { PausableTaskQueue, type VirtualProcess } from './program.ts';
+import { PausableStream } from './stream.ts';
 
 type Accept = (stream: Stream) => StreamHandler | null;
 
@@ -26,7 +26,7 @@ interface Reserved {
 const FIRST_PORT = 12_000;
 const PORT_COUNT = 20_000;
 /** Another process that searches for a free port may briefly hold that of a stopped server. */
-const PORT_PATIENCE_MS = 5_000;
+const PORT_TIMEOUT_MS = 5_000;
 const PORT_EVERY_MS = 20;
 
 /**
@@ -34,11 +34,11 @@ const PORT_EVERY_MS = 20;
  * table, which maps each to a free real port. So all ensembles can have the same lines, and none
  * takes a port that another was about to use.
  */
-export class Exchange {
-  readonly clients: ClientGate = new ClientGate();
+export class EnsembleNetwork {
+  readonly clients: SessionFaultInjector = new SessionFaultInjector();
   private readonly owners = new Map<number, number>();
   private readonly ports = new Map<number, number>();
-  private readonly ways = new Map<string, Valve>();
+  private readonly ways = new Map<string, PausableTaskQueue>();
   private readonly reserved = new Map<number, Reserved>();
 
   /** Binds a free client port for a server that is about to start. */
@@ -93,7 +93,7 @@ export class Exchange {
   }
 
   /** The link between a server and the owner of a port, shared by both directions. */
-  wayTo(from: number, port: number): Valve {
+  wayTo(from: number, port: number): PausableTaskQueue {
     return this.way(from, this.owners.get(port) ?? from);
   }
 
@@ -117,26 +117,26 @@ export class Exchange {
     this.clients.heal();
   }
 
-  private way(a: number, b: number): Valve {
+  private way(a: number, b: number): PausableTaskQueue {
     const key = `${Math.min(a, b)} ${Math.max(a, b)}`;
-    const known = this.ways.get(key) ?? new Valve();
+    const known = this.ways.get(key) ?? new PausableTaskQueue();
     this.ways.set(key, known);
     return known;
   }
 }
 
 /** One program's view of the network: real sockets, subject to its pauses and to partitions. */
-export class ProgramNetwork implements Network {
+export class PausableNetwork implements Network {
   /** By port. A starting server tries a busy port several times; the attempts share one wait. */
   private readonly bindDeadlines = new Map<number, number>();
   private readonly options: {
     readonly id: number;
     readonly inner: Network;
-    readonly program: Program;
-    readonly exchange: Exchange;
+    readonly program: VirtualProcess;
+    readonly exchange: EnsembleNetwork;
   };
 
-  constructor(options: ProgramNetwork['options']) {
+  constructor(options: PausableNetwork['options']) {
     this.options = options;
   }
 
@@ -146,7 +146,7 @@ export class ProgramNetwork implements Network {
     const place = isOurs ? { ...options, port: 0 } : options;
     const accepted = (socket: Stream): StreamHandler => {
       const stream = isOurs
-        ? new ProgramStream(socket, program)
+        ? new PausableStream(socket, program)
         : exchange.clients.wrap(socket, program);
       // The kernel accepts connections even while the program is paused.
       program.run(() => {
@@ -156,7 +156,7 @@ export class ProgramNetwork implements Network {
       });
       return stream;
     };
-    const giveUpMs = this.bindDeadlines.get(place.port) ?? monotonicMs() + PORT_PATIENCE_MS;
+    const giveUpMs = this.bindDeadlines.get(place.port) ?? monotonicMs() + PORT_TIMEOUT_MS;
     this.bindDeadlines.set(place.port, giveUpMs);
     const listener =
       exchange.take(options.port, accepted) ?? (await bind(inner, place, accepted, giveUpMs));
@@ -193,7 +193,7 @@ export class ProgramNetwork implements Network {
         return;
       }
       const accepted = (socket: Stream): StreamHandler => {
-        const stream = new ProgramStream(socket, program, way);
+        const stream = new PausableStream(socket, program, way);
         program.run(() => {
           if (isWanted) stream.handler = open(stream);
           else stream.destroy();

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { Program, Valve } from './program.ts';
+import { PausableTaskQueue, VirtualProcess } from './program.ts';
 
 describe('a valve', () => {
   it('runs tasks in order, also those that arrive while it drains', () => {
-    const valve = new Valve();
+    const valve = new PausableTaskQueue();
     const done: string[] = [];
     valve.shut();
     valve.run(() => {
@@ -17,7 +17,7 @@ describe('a valve', () => {
   });
 
   it('continues after a task that throws, and can be shut while it drains', () => {
-    const valve = new Valve();
+    const valve = new PausableTaskQueue();
     const done: string[] = [];
     valve.shut();
     valve.run(() => {
@@ -35,7 +35,7 @@ describe('a valve', () => {
 
 describe('a program', () => {
   it('runs no task after a kill, not even a queued one', async () => {
-    const program = new Program();
+    const program = new VirtualProcess();
     const done: string[] = [];
     program.pause();
     program.run(() => done.push('waited'));

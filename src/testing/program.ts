@@ -2,7 +2,7 @@
  * Queues tasks while it is shut, and runs them in order when it opens. A new task never overtakes a
  * queued one.
  */
-export class Valve {
+export class PausableTaskQueue {
   private isShut = false;
   private readonly waiting: (() => void)[] = [];
 
@@ -42,8 +42,8 @@ export class Valve {
  * by SIGSTOP, while its clock runs and events queue up, or killed as by SIGKILL, after which none
  * of its code runs.
  */
-export class Program {
-  private readonly inbox = new Valve();
+export class VirtualProcess {
+  private readonly inbox = new PausableTaskQueue();
   private readonly endings = new Set<() => Promise<void> | void>();
   private tellDeath: () => void = () => {};
   /** Resolves when it is killed. */

@@ -1,8 +1,8 @@
 import type { SessionOwner } from './client-gate.ts';
 import { awaited } from './clock.ts';
 import { expire } from './expire.ts';
-import { Member } from './member.ts';
-import { Exchange } from './network.ts';
+import { TestMember } from './member.ts';
+import { EnsembleNetwork } from './network.ts';
 import { checkTestOptions, configOf, type TestOptions } from './options.ts';
 import { newStore } from './storage.ts';
 import { world } from './world.ts';
@@ -14,10 +14,10 @@ export async function startServer(options: TestOptions = {}): Promise<TestServer
 
 /** One server for tests. What it has stored survives `kill` and `restart`. */
 export class TestServer {
-  private readonly member: Member;
-  private readonly exchange: Exchange;
+  private readonly member: TestMember;
+  private readonly exchange: EnsembleNetwork;
 
-  private constructor(member: Member, exchange: Exchange) {
+  private constructor(member: TestMember, exchange: EnsembleNetwork) {
     this.exchange = exchange;
     this.member = member;
   }
@@ -25,11 +25,11 @@ export class TestServer {
   /** @internal */
   static async start(options: TestOptions): Promise<TestServer> {
     const store = await newStore(options.data);
-    const exchange = new Exchange();
+    const exchange = new EnsembleNetwork();
     try {
       const clientPort = options.config?.clientPort ?? (await exchange.reserve(world.network));
       const config = configOf(options, store.dataDir, { clientPort });
-      const member = new Member({ id: 1, config, store, exchange, log: options.log });
+      const member = new TestMember({ id: 1, config, store, exchange, log: options.log });
       await member.start();
       return new TestServer(member, exchange);
     } catch (error) {

@@ -2,9 +2,9 @@ import type { Disk } from '../io/disk.ts';
 import { SimDisk } from '../io/memory/disk.ts';
 import type { StorageSizes } from '../runtime/io.ts';
 import { setImmediate } from './clock.ts';
-import { ProgramDisk } from './disk.ts';
+import { PausableDisk } from './disk.ts';
 import type { TestOptions } from './options.ts';
-import type { Program } from './program.ts';
+import type { VirtualProcess } from './program.ts';
 import { world } from './world.ts';
 
 /** A test server's data, which outlives each program that uses it. */
@@ -14,7 +14,7 @@ export interface Store {
   readonly isReal: boolean;
   readonly sizes: StorageSizes;
   /** The disk for the next program. */
-  mount(program: Program): Disk;
+  mount(program: VirtualProcess): Disk;
   /** After a kill, resolves when the next program may start. */
   released(): Promise<void>;
   remove(): Promise<void>;
@@ -34,7 +34,7 @@ class MemoryStore implements Store {
   readonly sizes: StorageSizes = SIZES;
   private disk = new SimDisk();
 
-  mount(program: Program): Disk {
+  mount(program: VirtualProcess): Disk {
     this.disk.schedule = (task) => void setImmediate(program.run, task);
     return this.disk;
   }
@@ -52,22 +52,22 @@ class MemoryStore implements Store {
 }
 
 /** In a temporary directory, as in production. */
-class DirectoryStore implements Store {
+class TempDirectoryStore implements Store {
   readonly dataDir: string;
   readonly isReal = true;
   readonly sizes: StorageSizes = SIZES;
-  private disk: ProgramDisk | null = null;
+  private disk: PausableDisk | null = null;
 
   private constructor(dataDir: string) {
     this.dataDir = dataDir;
   }
 
-  static async create(): Promise<DirectoryStore> {
-    return new DirectoryStore(await world.newDirectory('quoll-test-'));
+  static async create(): Promise<TempDirectoryStore> {
+    return new TempDirectoryStore(await world.newDirectory('quoll-test-'));
   }
 
-  mount(program: Program): Disk {
-    this.disk = new ProgramDisk(world.disk, program);
+  mount(program: VirtualProcess): Disk {
+    this.disk = new PausableDisk(world.disk, program);
     return this.disk;
   }
 
@@ -81,5 +81,5 @@ class DirectoryStore implements Store {
 }
 
 export async function newStore(data: TestOptions['data'] = 'memory'): Promise<Store> {
-  return data === 'memory' ? new MemoryStore() : DirectoryStore.create();
+  return data === 'memory' ? new MemoryStore() : TempDirectoryStore.create();
 }

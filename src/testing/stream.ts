@@ -1,5 +1,5 @@
 import type { Stream, StreamHandler } from '../io/network.ts';
-import { type Program, Valve } from './program.ts';
+import { PausableTaskQueue, type VirtualProcess } from './program.ts';
 
 const NOBODY: StreamHandler = { onData: () => {}, onDrain: () => {}, onClose: () => {} };
 
@@ -7,20 +7,24 @@ const NOBODY: StreamHandler = { onData: () => {}, onDrain: () => {}, onClose: ()
  * One end of a connection, subject to its program's pauses and to partitions. While it is blocked
  * it buffers little: the socket is paused, so the rest stays in the kernel and with the sender.
  */
-export class ProgramStream implements Stream, StreamHandler {
+export class PausableStream implements Stream, StreamHandler {
   readonly remoteAddress: string;
   readonly remotePort: number;
   /** Set by the program once it has accepted the stream. */
   handler: StreamHandler = NOBODY;
   private readonly socket: Stream;
-  private readonly program: Program;
-  private readonly way: Valve;
+  private readonly program: VirtualProcess;
+  private readonly way: PausableTaskQueue;
   private readonly forget: () => void;
   private isOver = false;
   private isHeld = false;
   private isPaused = false;
 
-  constructor(socket: Stream, program: Program, way: Valve = new Valve()) {
+  constructor(
+    socket: Stream,
+    program: VirtualProcess,
+    way: PausableTaskQueue = new PausableTaskQueue(),
+  ) {
     this.socket = socket;
     this.program = program;
     this.way = way;

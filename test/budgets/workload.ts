@@ -3,14 +3,14 @@ import { Writer } from '../../src/base/writer.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import type { Stream, StreamHandler } from '../../src/io/network.ts';
 import { NodeSecrets } from '../../src/io/node/secrets.ts';
-import { WorkQueue } from '../../src/io/slices.ts';
+import { SlicedWorkQueue } from '../../src/io/slices.ts';
 import type { ChainHash } from '../../src/paxos/entry.ts';
 import { Paxos } from '../../src/paxos/paxos.ts';
-import { loneOptions } from '../../src/paxos/testing/lone.ts';
+import { singleNodeOptions } from '../../src/paxos/testing/lone.ts';
 import { Op } from '../../src/protocol/constants.ts';
 import { NO_PEERS } from '../../src/replica/peer-port.ts';
 import { Replica } from '../../src/replica/replica.ts';
-import { SessionIds } from '../../src/replica/sessions/session-ids.ts';
+import { SessionIdGenerator } from '../../src/replica/sessions/session-ids.ts';
 import { Connection } from '../../src/server/connection.ts';
 import { connectRequest, request } from '../../src/server/server.test-helper.ts';
 import { createServerContext } from '../../src/server/test-context.test-helper.ts';
@@ -66,7 +66,7 @@ export class Workload {
     const replica = new Replica({
       state,
       serverId: 1,
-      paxos: new Paxos(loneOptions(chain)),
+      paxos: new Paxos(singleNodeOptions(chain)),
       store: {
         append: (_entries, _decidedSlot, done) => clock.afterTurn(() => done(null)),
         saveState: (_state, done) => clock.afterTurn(() => done(null)),
@@ -76,7 +76,7 @@ export class Workload {
       firstNumber: 0,
       identityOf: () => undefined,
       clock,
-      sessionIds: new SessionIds(1, 1_700_000_000_000),
+      sessionIds: new SessionIdGenerator(1, 1_700_000_000_000),
       tickTimeMs: 2_000,
       flags: 0,
       onFatal: (error) => {
@@ -97,7 +97,12 @@ export class Workload {
       destroy: () => {},
     };
     const context = createServerContext(replica, new NodeSecrets());
-    this.handler = new Connection(context, stream, new WorkQueue(context.replica.slices), () => {});
+    this.handler = new Connection(
+      context,
+      stream,
+      new SlicedWorkQueue(context.replica.slices),
+      () => {},
+    );
     this.send(connectRequest());
     this.send(request(1, Op.create, create('/k', 0)));
   }

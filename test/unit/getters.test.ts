@@ -13,11 +13,11 @@ const MUTATORS = /^(add|delete|clear|set|push|pop|shift|unshift|splice|fill|sort
 /** They fill a cache or a scratch buffer, which no caller can observe. */
 const CACHES = [
   'Connection.tenant',
-  'Directory.derived',
-  'Directory.trustedMembership',
-  'Output.writer',
+  'PeerAddressBook.derived',
+  'PeerAddressBook.trustedMembership',
+  'OutputQueue.writer',
   'OwnedPartitions.held',
-  'Sessions.digest',
+  'SessionTable.digest',
   'Subscription.isDenied',
   'Tree.digestHigh',
   'Tree.digestLow',

@@ -1,4 +1,4 @@
-import type { ClientQuestions, QuestionSender } from '../../cluster/client-questions.ts';
+import type { ClientActivityRpc, QuestionSender } from '../../cluster/client-questions.ts';
 import { sleep } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import { each, type Work } from '../../io/slices.ts';
@@ -6,7 +6,7 @@ import {
   encodePolicy,
   type PolicyDocument,
   type PolicyImpact,
-  type PolicySurvey,
+  type PolicyPoll,
 } from '../../protocol/policy.ts';
 import type { EnsembleUse, ServerUse, UseDetail } from '../../protocol/use.ts';
 import type { SessionId } from '../../replica/sessions/session-ids.ts';
@@ -16,10 +16,16 @@ import { countImported, impactOf } from '../../server/policy/impact.ts';
 import { Identities } from '../../state/identities.ts';
 import { Policy } from '../../state/policy/policy.ts';
 import { sessionHex } from '../four-letter/format.ts';
-import { CLIENT_COST, type LocalSession, localLoad, localSessions, SESSIONS_MAX } from './local.ts';
-import { type Gossip, type Poll, pollServers, type Reply } from './poll.ts';
+import {
+  CLIENT_COST,
+  LISTED_SESSIONS_MAX,
+  type LocalSessionRow,
+  localLoad,
+  localSessions,
+} from './local.ts';
+import { type GossipMembers, type Poll, type PollReply, pollServers } from './poll.ts';
 import type { Coverage, ServerLoad, SessionList, SessionRow } from './report.ts';
-import { sampleRequests, type Window } from './sampler.ts';
+import { type SampleWindow, sampleRequests } from './sampler.ts';
 import { mergeRestrictions, mergeUse } from './use.ts';
 
 const END_WAIT_MS = 1_500;
@@ -39,23 +45,23 @@ interface LocalImpact {
   readonly sessions: string[];
 }
 
-export interface ActivityOptions {
+export interface EnsembleActivityOptions {
   readonly context: ServerContext;
   /** Null for a standalone server. */
-  readonly questions: ClientQuestions | null;
-  readonly gossip: () => Gossip;
+  readonly questions: ClientActivityRpc | null;
+  readonly gossip: () => GossipMembers;
   readonly logger: Logger;
 }
 
 /** The load and the sessions of the whole ensemble. Each server knows only its own clients. */
-export class Activity {
+export class EnsembleActivity {
   private readonly context: ServerContext;
-  private readonly options: ActivityOptions;
-  private window: Promise<Window> | null = null;
+  private readonly options: EnsembleActivityOptions;
+  private window: Promise<SampleWindow> | null = null;
   private gathering: Promise<ServerLoad & Coverage> | null = null;
   private readonly uses = new Map<UseDetail, Promise<EnsembleUse>>();
 
-  constructor(options: ActivityOptions) {
+  constructor(options: EnsembleActivityOptions) {
     this.options = options;
     this.context = options.context;
     const { questions } = options;
@@ -69,7 +75,7 @@ export class Activity {
   }
 
   /** Of this server. Concurrent callers share a window. */
-  sample(): Promise<Window> {
+  sample(): Promise<SampleWindow> {
     this.window ??= sampleRequests(this.context).finally(() => {
       this.window = null;
     });
@@ -93,12 +99,12 @@ export class Activity {
   /** Those whose id, tenant, identity or address contains `match`. */
   async sessions(match: string): Promise<SessionList> {
     const question = { about: 'sessions', match } as const;
-    const poll = await this.poll<LocalSession[]>(question);
+    const poll = await this.poll<LocalSessionRow[]>(question);
     return this.context.replica.slices.result(this.mergeSessions(poll, match));
   }
 
   private *mergeSessions(
-    { answers, ...coverage }: Poll<LocalSession[]>,
+    { answers, ...coverage }: Poll<LocalSessionRow[]>,
     match: string,
   ): Work<SessionList> {
     const clients = new Map<string, NonNullable<SessionRow['client']>>();
@@ -110,7 +116,7 @@ export class Activity {
       });
     }
     // A session that a shortened answer lacks may be connected nevertheless.
-    const isTruncated = answers.some(({ result }) => result.length > SESSIONS_MAX);
+    const isTruncated = answers.some(({ result }) => result.length > LISTED_SESSIONS_MAX);
     const { sessions: known, tree } = this.context.state;
     const sessions: SessionRow[] = [];
     for (const { high, low, timeoutMs, list } of known.values()) {
@@ -119,14 +125,15 @@ export class Activity {
       const id = sessionHex(high, low);
       const client = clients.get(id) ?? null;
       if (client === null && (isTruncated || !id.includes(match))) continue;
-      if (sessions.length === SESSIONS_MAX) return { ...coverage, sessions, isTruncated: true };
+      if (sessions.length === LISTED_SESSIONS_MAX)
+        return { ...coverage, sessions, isTruncated: true };
       sessions.push({ id, timeoutMs, ephemerals: tree.listSize(list), client });
     }
     return { ...coverage, sessions, isTruncated };
   }
 
   /** What a policy would do to the clients of all servers. */
-  async check({ document }: Policy): Promise<PolicySurvey> {
+  async check({ document }: Policy): Promise<PolicyPoll> {
     const { sessions } = this.context.state;
     const before = [...sessions.values()];
     const question = { about: 'policy', document } as const;
@@ -191,13 +198,16 @@ export class Activity {
 
   private poll<T>(question: Question): Promise<Poll<T>> {
     const { questions, gossip } = this.options;
-    const own = this.reply(question, null) as Promise<Reply<T>>;
+    const own = this.reply(question, null) as Promise<PollReply<T>>;
     const { serverId } = this.context.replica;
     return pollServers({ serverId, own }, questions, gossip(), question);
   }
 
   /** `from` is null for this server's own question. */
-  private async reply(question: Question, from: QuestionSender | null): Promise<Reply<unknown>> {
+  private async reply(
+    question: Question,
+    from: QuestionSender | null,
+  ): Promise<PollReply<unknown>> {
     const result = await this.resultOf(question, from);
     return { result, observers: this.options.questions?.askable?.observers() ?? [] };
   }

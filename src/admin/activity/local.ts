@@ -13,9 +13,9 @@ import {
   type SessionClient,
   type SubtreeLoad,
 } from './report.ts';
-import type { Window } from './sampler.ts';
+import type { SampleWindow } from './sampler.ts';
 
-export const SESSIONS_MAX = 10_000;
+export const LISTED_SESSIONS_MAX = 10_000;
 const PATH_CHARS_MAX = 256;
 const CLIENT_ROWS_MAX = 2_000;
 const SUBTREE_ROWS_MAX = 1_000;
@@ -27,14 +27,14 @@ const OTHERS = '(others)';
 /** Describing one connection, session or sample, in the units of `Work`. */
 export const CLIENT_COST = 4;
 
-export type LocalSession = Omit<SessionClient, 'server'>;
+export type LocalSessionRow = Omit<SessionClient, 'server'>;
 
 /** Without the address, and without the hash of a digest. */
 export function identityOf({ identities }: Connection): string {
   return identityText(identities);
 }
 
-export function* localLoad(context: ServerContext, window: Window): Work<ServerLoad> {
+export function* localLoad(context: ServerContext, window: SampleWindow): Work<ServerLoad> {
   const { restrictions } = context.policyMonitor.record.report('current');
   return {
     clients: yield* clientLoads(window),
@@ -44,7 +44,7 @@ export function* localLoad(context: ServerContext, window: Window): Work<ServerL
 }
 
 /** The quietest groups are summed by tenant, so that the tenants' totals stay exact. */
-function* clientLoads({ totals }: Window): Work<ClientLoad[]> {
+function* clientLoads({ totals }: SampleWindow): Work<ClientLoad[]> {
   const groups = new Map<string, ClientLoad>();
   const groupOf = (tenant: string | null, identity: string, address: string): ClientLoad => {
     const key = `${tenant} ${address} ${identity}`;
@@ -69,7 +69,7 @@ function* clientLoads({ totals }: Window): Work<ClientLoad[]> {
 
 function* subtreeLoads(
   { connections, replica }: ServerContext,
-  window: Window,
+  window: SampleWindow,
 ): Work<SubtreeLoad[]> {
   const rows = new Map<string, { load: SubtreeLoad; callers: Set<Connection> }>();
   const add = (caller: Connection, full: string, part: Partial<SubtreeLoad>): void => {
@@ -111,8 +111,8 @@ function subtreesOf(path: string): string[] {
 }
 
 /** Those whose id, tenant, identity or address contains `match`. */
-export function* localSessions(context: ServerContext, match: string): Work<LocalSession[]> {
-  const found: LocalSession[] = [];
+export function* localSessions(context: ServerContext, match: string): Work<LocalSessionRow[]> {
+  const found: LocalSessionRow[] = [];
   for (const caller of [...context.connections]) {
     yield CLIENT_COST;
     const { attachment, remoteAddress: address, establishedMs } = caller;
@@ -123,7 +123,7 @@ export function* localSessions(context: ServerContext, match: string): Work<Loca
     if (![id, tenant, identity, address].some((text) => text?.includes(match))) continue;
     const counts = { requests: caller.traffic.packetsReceived, watches: caller.watched.size };
     found.push({ id, tenant, identity, address, establishedMs, ...counts, wait: caller.wait });
-    if (found.length > SESSIONS_MAX) break;
+    if (found.length > LISTED_SESSIONS_MAX) break;
   }
   return found;
 }

@@ -1,4 +1,4 @@
-import type { ClientQuestions } from '../../cluster/client-questions.ts';
+import type { ClientActivityRpc } from '../../cluster/client-questions.ts';
 import { parseAddress } from '../../cluster/gossip/address.ts';
 import { originOf } from '../../cluster/observers/origin.ts';
 import type { GossipStatus } from '../status.ts';
@@ -7,7 +7,7 @@ import type { Coverage } from './report.ts';
 /** An ensemble may have thousands of dynamic observers. */
 const ASKED_MAX = 32;
 
-export interface Reply<T> {
+export interface PollReply<T> {
   readonly result: T;
   /** The dynamic observers of the server that answers. Gossip does not know all of them. */
   readonly observers: readonly string[];
@@ -19,13 +19,13 @@ export interface Poll<T> extends Coverage {
 }
 
 /** The addresses of the dynamic observers are known from gossip. */
-export type Gossip = Pick<GossipStatus, 'members'> | null;
+export type GossipMembers = Pick<GossipStatus, 'members'> | null;
 
 /** Asks the members and the dynamic observers. `own` is this server's answer. */
 export async function pollServers<T>(
-  self: { readonly serverId: number; readonly own: Promise<Reply<T>> },
-  questions: ClientQuestions | null,
-  gossip: Gossip,
+  self: { readonly serverId: number; readonly own: Promise<PollReply<T>> },
+  questions: ClientActivityRpc | null,
+  gossip: GossipMembers,
   question: unknown,
 ): Promise<Poll<T>> {
   const askable = questions?.askable ?? null;
@@ -44,7 +44,7 @@ export async function pollServers<T>(
   const peers = [...members, ...observers].filter(({ serverId }) => serverId !== self.serverId);
   const asked = peers.slice(0, ASKED_MAX).map(async ({ name, serverId, address }) => {
     const answer = await questions?.ask(serverId, address, question);
-    return answer?.kind === 'reply' ? [{ server: name, ...(answer.reply as Reply<T>) }] : [];
+    return answer?.kind === 'reply' ? [{ server: name, ...(answer.reply as PollReply<T>) }] : [];
   });
   const own = self.own.then((reply) => [{ server: String(self.serverId), ...reply }]);
   const answers = (await Promise.all([own, ...asked])).flat();

@@ -1,8 +1,8 @@
 import type { Restriction } from '../../protocol/use.ts';
-import type { Wait } from '../../server/waits.ts';
+import type { ConnectionWait } from '../../server/waits.ts';
 
 /** What clients use. Rates are per second. */
-export interface Load {
+export interface LoadFigures {
   sessions: number;
   watches: number;
   reads: number;
@@ -12,14 +12,14 @@ export interface Load {
 }
 
 /** The connections with one tenant, identity and address. The tenant is null without a policy. */
-export interface ClientLoad extends Load {
+export interface ClientLoad extends LoadFigures {
   readonly tenant: string | null;
   readonly identity: string;
   readonly address: string;
 }
 
 /** Estimated from samples. `bytesOut` counts only the data of getData. */
-export interface SubtreeLoad extends Load {
+export interface SubtreeLoad extends LoadFigures {
   readonly tenant: string | null;
   readonly path: string;
 }
@@ -37,7 +37,7 @@ export interface Coverage {
   readonly missing: readonly string[];
 }
 
-export interface LoadRow extends Load {
+export interface LoadRow extends LoadFigures {
   readonly name: string;
 }
 
@@ -60,7 +60,7 @@ export interface SessionClient {
   readonly requests: number;
   readonly watches: number;
   /** Why its next request waits; null if none does. Versions before 0.5.0 omit it. */
-  readonly wait?: Wait | null;
+  readonly wait?: ConnectionWait | null;
 }
 
 export interface SessionRow {
@@ -76,11 +76,11 @@ export interface SessionList extends Coverage {
   readonly isTruncated: boolean;
 }
 
-export function noLoad(): Load {
+export function noLoad(): LoadFigures {
   return { sessions: 0, watches: 0, reads: 0, writes: 0, bytesIn: 0, bytesOut: 0 };
 }
 
-export function addLoad(total: Load, part: Load): void {
+export function addLoad(total: LoadFigures, part: LoadFigures): void {
   total.sessions += part.sessions;
   total.watches += part.watches;
   total.reads += part.reads;
@@ -89,14 +89,14 @@ export function addLoad(total: Load, part: Load): void {
   total.bytesOut += part.bytesOut;
 }
 
-export function busiestFirst(a: Load, b: Load): number {
+export function busiestFirst(a: LoadFigures, b: LoadFigures): number {
   return (
     b.reads + b.writes - a.reads - a.writes || b.watches - a.watches || b.sessions - a.sessions
   );
 }
 
 export function summarize(load: ServerLoad & Coverage, limit: number): Top {
-  const by = <T extends Load>(parts: readonly T[], nameOf: (part: T) => string | null) => {
+  const by = <T extends LoadFigures>(parts: readonly T[], nameOf: (part: T) => string | null) => {
     const rows = new Map<string, LoadRow>();
     for (const part of parts) {
       const name = nameOf(part);

@@ -5,7 +5,7 @@ import { Op } from '../../protocol/constants.ts';
 import { traitsOf } from '../../protocol/traits.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
-import { type Load, noLoad } from './report.ts';
+import { type LoadFigures, noLoad } from './report.ts';
 
 const WINDOW_MS = 1_000;
 /** The sampling rate halves after this many samples, so cost grows with the log of the load. */
@@ -16,7 +16,7 @@ const MULTI_HEADER_BYTES = 9;
 const HEADER_BYTES = 12;
 
 /** A request that stands for `weight` of its kind. */
-export interface Sample {
+export interface RequestSample {
   readonly caller: Connection;
   readonly path: string;
   readonly isRead: boolean;
@@ -26,16 +26,16 @@ export interface Sample {
 }
 
 /** One second of a server's requests: exact totals by connection, and samples of their paths. */
-export interface Window {
-  readonly totals: Map<Connection, Load>;
-  readonly samples: Sample[];
+export interface SampleWindow {
+  readonly totals: Map<Connection, LoadFigures>;
+  readonly samples: RequestSample[];
 }
 
 /** Requests cost nothing extra outside a window. */
-export async function sampleRequests(context: ServerContext): Promise<Window> {
+export async function sampleRequests(context: ServerContext): Promise<SampleWindow> {
   const { clock } = context.replica;
-  const totals = new Map<Connection, Load>();
-  const samples: Sample[] = [];
+  const totals = new Map<Connection, LoadFigures>();
+  const samples: RequestSample[] = [];
   for (const one of context.connections) totals.set(one, { ...noLoad(), bytesOut: -one.sentBytes });
   let count = 0;
   let weight = 1;

@@ -1,8 +1,8 @@
 import type { Connection } from '../../server/connection.ts';
-import type { Listing } from '../../server/handshake.ts';
-import { addressText, sessionHex, zxidHex } from './format.ts';
+import type { WordResponse } from '../../server/handshake.ts';
+import { javaAddressText, sessionHex, zxidHex } from './format.ts';
 import { operationTag } from './last-operation.ts';
-import { Lines } from './text.ts';
+import { ResponseLines } from './text.ts';
 
 /**
  * One connection as `stat` and `cons` show it; `asker` is the one that the word came on, which no
@@ -17,7 +17,7 @@ export function connectionLine(
   const ops = connection === asker ? 0 : connection.interestOps;
   const counts = `queued=${connection.outstanding},recved=${traffic.packetsReceived},sent=${traffic.packetsSent}`;
   const session = brief ? '' : sessionPart(connection);
-  const address = addressText(stream.remoteAddress, stream.remotePort);
+  const address = javaAddressText(stream.remoteAddress, stream.remotePort);
   return ` ${address}[${ops.toString(16)}](${counts}${session})`;
 }
 
@@ -42,8 +42,8 @@ function sessionPart(connection: Connection): string {
   ].join(',');
 }
 
-export function* connectionLines(asker: Connection, brief: boolean): Listing {
-  const lines = new Lines();
+export function* connectionLines(asker: Connection, brief: boolean): WordResponse {
+  const lines = new ResponseLines();
   for (const connection of [...asker.context.connections]) {
     if (connection.phase !== 'closed') lines.add(connectionLine(connection, asker, brief));
     yield lines.take();
@@ -52,7 +52,7 @@ export function* connectionLines(asker: Connection, brief: boolean): Listing {
 }
 
 /** `crst`. */
-export function* resetConnections({ context }: Connection): Listing {
+export function* resetConnections({ context }: Connection): WordResponse {
   for (const connection of context.connections) {
     connection.resetStats();
     yield '';

@@ -1,16 +1,16 @@
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
-import type { Listing } from '../../server/handshake.ts';
+import type { WordResponse } from '../../server/handshake.ts';
 import { ephemeralsOf } from '../../state/ephemerals.ts';
-import { addressText, dateText, sessionHex } from './format.ts';
-import { Lines } from './text.ts';
+import { dateText, javaAddressText, sessionHex } from './format.ts';
+import { ResponseLines } from './text.ts';
 
 /** ZooKeeper's connection expirer uses this bucket size, whatever the timeouts are. */
 const CONNECTION_BUCKET_MS = 10_000;
 
 /** `dump`: sessions by expiry time, ephemerals by session, and connections by expiry time. */
-export function* dumpText(context: ServerContext): Listing {
-  const lines = new Lines(context.limits.memory.answerChars);
+export function* dumpText(context: ServerContext): WordResponse {
+  const lines = new ResponseLines(context.limits.memory.answerChars);
   const { clock } = context.replica;
   const shiftMs = clock.wallMs() - clock.monotonicMs();
   yield* dumpSessions(context, shiftMs, lines);
@@ -19,7 +19,11 @@ export function* dumpText(context: ServerContext): Listing {
   yield lines.toString();
 }
 
-function* dumpSessions(context: ServerContext, shiftMs: number, lines: Lines): Listing {
+function* dumpSessions(
+  context: ServerContext,
+  shiftMs: number,
+  lines: ResponseLines,
+): WordResponse {
   if (!context.replica.isLeading) {
     yield* listSessions(context, lines);
     return;
@@ -38,7 +42,7 @@ function* dumpSessions(context: ServerContext, shiftMs: number, lines: Lines): L
 }
 
 /** Only the leader knows when sessions expire. */
-function* listSessions({ state }: ServerContext, lines: Lines): Listing {
+function* listSessions({ state }: ServerContext, lines: ResponseLines): WordResponse {
   lines.add(`Global Sessions(${state.sessions.size}):`);
   for (const { high, low, timeoutMs } of [...state.sessions.values()]) {
     lines.add(`${sessionHex(high, low)}\t${timeoutMs}ms`);
@@ -46,7 +50,7 @@ function* listSessions({ state }: ServerContext, lines: Lines): Listing {
   }
 }
 
-function* dumpEphemerals(context: ServerContext, lines: Lines): Listing {
+function* dumpEphemerals(context: ServerContext, lines: ResponseLines): WordResponse {
   const { tree, sessions } = context.state;
   const owners = [...sessions.values()].filter((session) => tree.listSize(session.list) > 0);
   lines.add('ephemeral nodes dump:');
@@ -61,7 +65,11 @@ function* dumpEphemerals(context: ServerContext, lines: Lines): Listing {
   }
 }
 
-function* dumpConnections(context: ServerContext, shiftMs: number, lines: Lines): Listing {
+function* dumpConnections(
+  context: ServerContext,
+  shiftMs: number,
+  lines: ResponseLines,
+): WordResponse {
   const sets = new Map<number, Connection[]>();
   const all = [...context.connections];
   for (const connection of all) {
@@ -89,5 +97,5 @@ function idleMsMax(connection: Connection): number {
 
 function connectionText({ stream, attachment }: Connection): string {
   const id = sessionHex(attachment?.high ?? 0, attachment?.low ?? 0);
-  return `ip: ${addressText(stream.remoteAddress, stream.remotePort)} sessionId: ${id}`;
+  return `ip: ${javaAddressText(stream.remoteAddress, stream.remotePort)} sessionId: ${id}`;
 }

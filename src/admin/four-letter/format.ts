@@ -21,7 +21,7 @@ export function decimal(value: number): string {
 }
 
 /** `/127.0.0.1:57892`, as Java prints a socket's address. */
-export function addressText(address: string, port: number): string {
+export function javaAddressText(address: string, port: number): string {
   return address.includes(':') ? `/[${address}]:${port}` : `/${address}:${port}`;
 }
 

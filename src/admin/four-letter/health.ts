@@ -20,7 +20,7 @@ export interface ArchiveHealth {
 }
 
 /** The answer to `hlth`. Other versions of `quoll status` read it, so only add fields. */
-export interface Health extends Partial<ReplicaFacts> {
+export interface HealthReport extends Partial<ReplicaFacts> {
   readonly version: string;
   readonly phase: ServerPhase;
   /** Absent up to version 0.2.0. */
@@ -56,10 +56,10 @@ export interface Health extends Partial<ReplicaFacts> {
 
 /** `hlth`: one line of JSON. It is enabled by default, so it names no znode, client or file. */
 export function healthText(status: ServerStatus): string {
-  return `${JSON.stringify(healthOf(status))}\n`;
+  return `${JSON.stringify(healthReportOf(status))}\n`;
 }
 
-export function healthOf(status: ServerStatus): Health {
+export function healthReportOf(status: ServerStatus): HealthReport {
   const { conf, ensemble } = status;
   const service = status.service();
   const { electionSize = 0, writeSize = 0 } = ensemble?.quorumSizes?.() ?? {};

@@ -4,7 +4,7 @@ import type { InstantPeer } from '../../io/memory/instant-network.ts';
 import { AddWatchMode, Op } from '../../protocol/constants.ts';
 import { createBody, pathBody, rawFrames, request } from '../../server/server.test-helper.ts';
 import type { TestServer } from '../../server/test-server.test-helper.ts';
-import { Lines } from './text.ts';
+import { ResponseLines } from './text.ts';
 import { ask, wordServer } from './words.test-helper.ts';
 
 const text = (...lines: string[]): string => lines.map((line) => `${line}\n`).join('');
@@ -162,7 +162,7 @@ describe('watches', () => {
 
 describe('lines of an answer', () => {
   it('are truncated at the limit, with a count of those omitted', () => {
-    const lines = new Lines(10);
+    const lines = new ResponseLines(10);
     for (const line of ['1234', '56789', 'a']) lines.add(line);
     expect(`${lines}`).toBe('1234\n... and 2 more lines\n');
   });

@@ -1,7 +1,7 @@
 import { serverOfTag } from '../../protocol/server-id.ts';
 import type { GossipMemberStatus, ServerStatus } from '../status.ts';
 import { zxidHex } from './format.ts';
-import { Lines } from './text.ts';
+import { ResponseLines } from './text.ts';
 
 /** Columns of `mbrs`, by which its readers find them: new ones come last. */
 const COLUMNS: readonly (readonly [name: string, value: (member: GossipMemberStatus) => string])[] =
@@ -29,7 +29,7 @@ export function membersText({ gossip }: ServerStatus): string {
   if (gossip === null) return 'This server takes no part in gossip.\n';
   const members = gossip.members().toSorted(compare);
   if (members.length === 0) return 'Gossip has not begun.\n';
-  const lines = new Lines();
+  const lines = new ResponseLines();
   lines.add(COLUMNS.map(([name]) => name).join('\t'));
   for (const member of members) lines.add(COLUMNS.map(([, value]) => value(member)).join('\t'));
   return `${lines}`;

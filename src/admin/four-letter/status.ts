@@ -1,6 +1,6 @@
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
-import type { Listing } from '../../server/handshake.ts';
+import type { WordResponse } from '../../server/handshake.ts';
 import { hasReason, lacksDiskSpace } from '../../server/service/state.ts';
 import { nodeCount, outstandingRequests } from '../metrics/figures.ts';
 import type { ServerStatus } from '../status.ts';
@@ -13,7 +13,7 @@ export function serverText(status: ServerStatus, connection: Connection): string
 }
 
 /** `stat`. */
-export function* statusText(status: ServerStatus, connection: Connection): Listing {
+export function* statusText(status: ServerStatus, connection: Connection): WordResponse {
   yield `${versionLines(status)}Clients:\n`;
   yield* connectionLines(connection, true);
   yield serverLines(status, connection.context);

@@ -5,7 +5,7 @@ import { printable } from '../../base/printable.ts';
  * Lines of an answer that may have millions of them. From the limit on they are left out, and the
  * end says so.
  */
-export class Lines {
+export class ResponseLines {
   private text = '';
   private readonly charsMax: number;
   private chars = 0;

@@ -1,9 +1,9 @@
 import { DATA_TABLE } from '../../replica/watches/watcher.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
-import type { Listing } from '../../server/handshake.ts';
+import type { WordResponse } from '../../server/handshake.ts';
 import { sessionHex } from './format.ts';
-import { Lines } from './text.ts';
+import { ResponseLines } from './text.ts';
 
 /** `wchs`. Like the other two it covers only the data table, as ZooKeeper does. */
 export function watchSummary(context: ServerContext): string {
@@ -19,8 +19,8 @@ export function watchCounts(
 }
 
 /** `wchc`. */
-export function* watchesByConnection(context: ServerContext): Listing {
-  const lines = new Lines(context.limits.memory.answerChars);
+export function* watchesByConnection(context: ServerContext): WordResponse {
+  const lines = new ResponseLines(context.limits.memory.answerChars);
   for (const connection of [...context.connections]) {
     let head: string | null = sessionOf(connection);
     for (const { path, modes } of context.replica.watches.table.watchesOf(connection)) {
@@ -37,8 +37,8 @@ export function* watchesByConnection(context: ServerContext): Listing {
 }
 
 /** `wchp`. */
-export function* watchesByPath(context: ServerContext): Listing {
-  const lines = new Lines(context.limits.memory.answerChars);
+export function* watchesByPath(context: ServerContext): WordResponse {
+  const lines = new ResponseLines(context.limits.memory.answerChars);
   for (const { path, watchers } of context.replica.watches.table.dataEntries()) {
     if (watchers.length > 0) lines.addPath('', path);
     yield lines.take();

@@ -1,6 +1,6 @@
 import { ACCESS, WORDS_OF_ALL_TENANTS } from '../../security/access.ts';
 import type { Connection } from '../../server/connection.ts';
-import type { Listing } from '../../server/handshake.ts';
+import type { WordResponse } from '../../server/handshake.ts';
 import type { ServerStatus } from '../status.ts';
 import {
   configurationText,
@@ -20,10 +20,14 @@ import { watchesByConnection, watchesByPath, watchSummary } from './watch-lists.
 /** What `fourLetterWord` of ServerContext does. `connection` is null while no replica runs. */
 export interface FourLetterWords {
   (word: string, connection: null, traceMask?: bigint): string | null | undefined;
-  (word: string, connection: Connection, traceMask?: bigint): string | Listing | null | undefined;
+  (
+    word: string,
+    connection: Connection,
+    traceMask?: bigint,
+  ): string | WordResponse | null | undefined;
 }
 
-type Answer = (status: ServerStatus, connection: Connection) => string | Listing;
+type Answer = (status: ServerStatus, connection: Connection) => string | WordResponse;
 type ProcessAnswer = (status: ServerStatus, traceMask: bigint) => string;
 
 const ANSWERS: Readonly<Record<string, Answer>> = {
@@ -73,7 +77,7 @@ export function createFourLetterWords(status: ServerStatus): FourLetterWords {
     word: string,
     connection: Connection | null,
     traceMask = 0n,
-  ): string | Listing => {
+  ): string | WordResponse => {
     if (!enabled.has(word)) return `${word} is not executed because it is not in the whitelist.\n`;
     if (WORDS_OF_ALL_TENANTS.has(word) && connection?.tenant?.readsEverything === false) {
       return `${word} is not executed because ${NEEDS_READ_ACCESS}.\n`;
@@ -103,7 +107,7 @@ export function createFourLetterWords(status: ServerStatus): FourLetterWords {
   return reply as FourLetterWords;
 }
 
-function* countedAtEnd(listing: Listing, connection: Connection): Listing {
+function* countedAtEnd(listing: WordResponse, connection: Connection): WordResponse {
   yield* listing;
   countSent(connection);
 }

@@ -1,11 +1,11 @@
 import { judgeStop, STANDALONE, type StopVerdict, type VoterReport } from '../safe-to-stop.ts';
 import { brokenLinks, brokenLinksText } from '../vote-links.ts';
 import { ensembleFindings, observerFindings } from './ensemble-findings.ts';
-import { type Member, REJECTED, type Survey } from './facts.ts';
-import { type Finding, finding } from './finding.ts';
+import { type EnsemblePoll, type PolledMember, REJECTED } from './facts.ts';
+import { finding, type HealthFinding } from './finding.ts';
 import { LAG_MAX, memberFindings } from './member-findings.ts';
 import { outageOf } from './outage.ts';
-import { idsOf, Presences } from './presence.ts';
+import { MemberReachability, memberIdsOf } from './presence.ts';
 import { recoveryAdvice, withRecovery } from './recovery-advice.ts';
 import { failureTolerance } from './tolerance.ts';
 
@@ -16,7 +16,7 @@ export interface Assessment {
   /** Null if the membership is unknown, or if too few voters could be checked. */
   readonly failuresTolerated: number | null;
   /** An outage comes first, then causes, then their symptoms, then notes. */
-  readonly findings: readonly Finding[];
+  readonly findings: readonly HealthFinding[];
 }
 
 export interface Judgement extends Assessment {
@@ -45,23 +45,23 @@ const SYMPTOMS: readonly string[] = [
 ];
 
 /** Judges an ensemble for `quoll status`, `safe-to-stop`, and the routes that report the same. */
-export function assess(survey: Survey): Judgement {
-  const { members, quorum } = survey;
-  const presences = new Presences(survey);
+export function assess(poll: EnsemblePoll): Judgement {
+  const { members, quorum } = poll;
+  const presences = new MemberReachability(poll);
   const up = presences.all('up');
   const unchecked = presences.all('unchecked');
   const mayHaveQuorum = presences.hasWorkingLeader || presences.isQuorum(unchecked);
-  const recovery = mayHaveQuorum ? null : recoveryAdvice(survey);
+  const recovery = mayHaveQuorum ? null : recoveryAdvice(poll);
   const findings = members
     .flatMap((member) => [...memberFindings(member, members, presences)])
     .map((one) => ({ ...one, advice: withRecovery(one.advice, one.reason ?? '', recovery) }));
-  findings.push(...ensembleFindings(survey));
-  const voters = quorum?.voters.map(({ id }) => id).filter((id) => idsOf(up).has(id)) ?? [];
+  findings.push(...ensembleFindings(poll));
+  const voters = quorum?.voters.map(({ id }) => id).filter((id) => memberIdsOf(up).has(id)) ?? [];
   const broken = brokenLinks(voters, up.flatMap(reportOf));
   if (broken.length > 0) findings.push(finding('votes-not-exchanged', brokenLinksText(broken)));
   findings.push(...observerFindings({ members: up, quorum }));
   findings.sort((a, b) => rank(a) - rank(b));
-  const outage = outageOf(survey, presences, recovery);
+  const outage = outageOf(poll, presences, recovery);
   if (outage !== null) findings.unshift(outage);
 
   const has = (level: string): boolean => findings.some(({ severity }) => severity === level);
@@ -69,7 +69,7 @@ export function assess(survey: Survey): Judgement {
   const isStandalone = quorum === null && members.some(({ mode }) => mode === 'standalone');
   // A server that only its peers can reach is up, but has reported nothing.
   const writable = up.filter(({ service }) => service?.countsForQuorum !== false);
-  const tolerance = quorum && failureTolerance(quorum, idsOf(writable), broken);
+  const tolerance = quorum && failureTolerance(quorum, memberIdsOf(writable), broken);
   const isKnown =
     tolerance !== null && (tolerance >= 0 || outage !== null || unchecked.length === 0);
   const failuresTolerated = isKnown ? Math.max(0, tolerance) : isStandalone ? 0 : null;
@@ -78,11 +78,15 @@ export function assess(survey: Survey): Judgement {
     summary: summaryOf(status, failuresTolerated, isStandalone),
     failuresTolerated,
     findings,
-    stopVerdict: (id) => stopVerdictOf(survey, presences, id),
+    stopVerdict: (id) => stopVerdictOf(poll, presences, id),
   };
 }
 
-function stopVerdictOf({ members, quorum }: Survey, presences: Presences, id: number): StopVerdict {
+function stopVerdictOf(
+  { members, quorum }: EnsemblePoll,
+  presences: MemberReachability,
+  id: number,
+): StopVerdict {
   if (quorum === null) return STANDALONE;
   const verdict = judgeStop(quorum, id, members.flatMap(reportOf));
   // A silent quorum port is a fault of the ensemble. A client port may be closed only to this host.
@@ -96,7 +100,7 @@ function stopVerdictOf({ members, quorum }: Survey, presences: Presences, id: nu
   return { ...verdict, message: `voters that must remain cannot be checked from here: ${names}` };
 }
 
-function rank({ code, reason = code, severity, message }: Finding): number {
+function rank({ code, reason = code, severity, message }: HealthFinding): number {
   if (severity === 'error') return 0;
   if (reason === 'cluster-key-mismatch') return 1;
   if (REJECTED.includes(reason)) return 2;
@@ -118,7 +122,7 @@ function summaryOf(
   return `the ensemble survives ${count} more voter ${count === 1 ? 'failure' : 'failures'}`;
 }
 
-function reportOf({ id, lag, service, followers = null, votesWith }: Member): VoterReport[] {
+function reportOf({ id, lag, service, followers = null, votesWith }: PolledMember): VoterReport[] {
   if (id === undefined || service === undefined) return [];
   return [{ id, service, followers, isCaughtUp: lag !== undefined && lag <= LAG_MAX, votesWith }];
 }

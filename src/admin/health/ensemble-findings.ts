@@ -1,9 +1,9 @@
-import { isActive, type Survey, shortVersion } from './facts.ts';
+import { type EnsemblePoll, isActive, shortVersion } from './facts.ts';
 import { featureLevelOf } from './feature-level.ts';
-import { type Finding, finding, isReplicated, reasonFinding } from './finding.ts';
+import { finding, type HealthFinding, isReplicated, reasonFinding } from './finding.ts';
 
 /** What only a comparison of the servers shows, and the reasons that all of them share. */
-export function* ensembleFindings({ members, quorum }: Survey): Generator<Finding> {
+export function* ensembleFindings({ members, quorum }: EnsemblePoll): Generator<HealthFinding> {
   // A leader without an id can be a second address of a listed member.
   const leaders = members.filter(
     ({ mode, id }) => mode === 'standalone' || (mode === 'leader' && id !== undefined),
@@ -43,7 +43,7 @@ export function* ensembleFindings({ members, quorum }: Survey): Generator<Findin
 }
 
 /** An observer with a server line receives the log from the leader, which any voter can become. */
-export function* observerFindings({ members, quorum }: Survey): Generator<Finding> {
+export function* observerFindings({ members, quorum }: EnsemblePoll): Generator<HealthFinding> {
   const voters = quorum?.voters.filter(({ id }) => members.some((one) => one.id === id)) ?? [];
   for (const { id, mode, votesWith } of members) {
     const peers = mode === 'observer' ? votesWith : undefined;

@@ -1,11 +1,11 @@
 import type { Peer } from '../../io/network.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
 import type { Reason, ServiceState } from '../../server/service/state.ts';
-import type { Health } from '../four-letter/health.ts';
+import type { HealthReport } from '../four-letter/health.ts';
 import type { FollowerStatus } from '../status.ts';
 
 /** What one server reports about itself. A field is undefined if no enabled word reports it. */
-export interface Probe {
+export interface ProbeResult {
   readonly peer?: Peer;
   /** Why there is no answer. */
   readonly error?: string;
@@ -25,14 +25,14 @@ export interface Probe {
   readonly usedBytes?: number | undefined;
   /** Undefined if there is no answer. */
   readonly service?: ServiceState;
-  readonly health?: Health | undefined;
+  readonly health?: HealthReport | undefined;
   /** Null unless it leads. */
   readonly followers?: readonly FollowerStatus[] | null | undefined;
   /** See `AdmissionStatus`. */
   readonly votesWith?: readonly number[] | undefined;
 }
 
-export interface Member extends Probe {
+export interface PolledMember extends ProbeResult {
   /** Transactions behind the leader. */
   readonly lag?: number;
   /** Known only through gossip, which reports it alive. */
@@ -41,25 +41,27 @@ export interface Member extends Probe {
   readonly foreignReasons?: readonly Reason[];
 }
 
-/** The facts for `assess`. Commands collect them on the client ports, servers on the quorum ports. */
-export interface Survey {
-  readonly members: readonly Member[];
+/**
+ * The facts for `assess`. Commands collect them on the client ports, servers on the quorum ports.
+ */
+export interface EnsemblePoll {
+  readonly members: readonly PolledMember[];
   /** Null for a standalone server, or if no server reported the membership. */
   readonly quorum: QuorumSpec | null;
 }
 
 /** It follows or is a leader, whatever the state of its disk. */
-export function isActive({ mode }: Member): boolean {
+export function isActive({ mode }: PolledMember): boolean {
   return mode !== undefined && mode !== 'read-only';
 }
 
-export function shortVersion({ version }: Member): string | null {
+export function shortVersion({ version }: PolledMember): string | null {
   if (version === undefined) return null;
   const quoll = /-quoll-([^,]+)/.exec(version);
   return quoll ? `Quoll ${quoll[1]}` : `ZooKeeper ${version.replace(/[-,].*/, '')}`;
 }
 
-export function hasAny({ service }: Member, codes: readonly string[]): boolean {
+export function hasAny({ service }: PolledMember, codes: readonly string[]): boolean {
   return service?.reasons.some(({ code }) => codes.includes(code)) === true;
 }
 

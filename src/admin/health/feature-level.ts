@@ -1,4 +1,4 @@
-import type { Member } from './facts.ts';
+import type { PolledMember } from './facts.ts';
 
 export interface FeatureLevel {
   readonly level: number;
@@ -11,7 +11,7 @@ export interface FeatureLevel {
 }
 
 /** Null if no server reports its level, as ZooKeeper and Quoll up to 0.2.0 do not. */
-export function featureLevelOf(members: readonly Member[]): FeatureLevel | null {
+export function featureLevelOf(members: readonly PolledMember[]): FeatureLevel | null {
   const known = members.flatMap(({ health }) => health?.featureLevels ?? []);
   if (known.length === 0) return null;
   const level = Math.max(...known.map(({ current }) => current));

@@ -2,7 +2,7 @@ import { FINDINGS } from '../../problems/findings.ts';
 import { REASONS } from '../../server/service/reasons.ts';
 import { type Reason, reasonText } from '../../server/service/state.ts';
 
-export interface Finding {
+export interface HealthFinding {
   /** A key of `FINDINGS`, or the finding of a reason that a server reports. */
   readonly code: string;
   /** The code of that reason. */
@@ -12,7 +12,7 @@ export interface Finding {
   readonly advice: string;
 }
 
-export function finding(code: keyof typeof FINDINGS, message: string): Finding {
+export function finding(code: keyof typeof FINDINGS, message: string): HealthFinding {
   const [severity, advice] = FINDINGS[code];
   return { code, severity, message, advice };
 }
@@ -22,7 +22,7 @@ export function isReplicated({ code }: Reason): boolean {
   return Object.hasOwn(REASONS, code) && REASONS[code].isReplicated === true;
 }
 
-export function reasonFinding(name: string | null, reason: Reason): Finding {
+export function reasonFinding(name: string | null, reason: Reason): HealthFinding {
   const { finding: code, advice } = reason;
   const subject = code === 'not-serving' ? `${name} is not serving` : name;
   return {
@@ -34,7 +34,7 @@ export function reasonFinding(name: string | null, reason: Reason): Finding {
   };
 }
 
-function severityOf({ code, severity }: Reason): Finding['severity'] {
+function severityOf({ code, severity }: Reason): HealthFinding['severity'] {
   // The leader reports it, and it stops the writes of the whole ensemble.
   if (code === 'digest-mismatch') return 'error';
   // An ensemble can run near a limit for months, and restart scripts wait for exit code 0.

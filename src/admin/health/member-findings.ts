@@ -1,9 +1,9 @@
 import { addressText } from '../../cluster/gossip/address.ts';
 import type { Reason } from '../../server/service/state.ts';
 import { LAG_SLOTS_MAX } from '../safe-to-stop.ts';
-import { hasAny, isActive, type Member, REJECTED } from './facts.ts';
-import { type Finding, finding, isReplicated, reasonFinding } from './finding.ts';
-import type { Presence, Presences } from './presence.ts';
+import { hasAny, isActive, type PolledMember, REJECTED } from './facts.ts';
+import { finding, type HealthFinding, isReplicated, reasonFinding } from './finding.ts';
+import type { MemberReachability, Reachability } from './presence.ts';
 
 export const LAG_MAX = 10_000;
 
@@ -17,10 +17,10 @@ const ISOLATED: readonly string[] = [
 ];
 
 export function* memberFindings(
-  member: Member,
-  members: readonly Member[],
-  presences: Presences,
-): Generator<Finding> {
+  member: PolledMember,
+  members: readonly PolledMember[],
+  presences: MemberReachability,
+): Generator<HealthFinding> {
   const { error, service, lag = 0 } = member;
   const name = nameOf(member);
   const presence = presences.of(member);
@@ -50,12 +50,15 @@ export function* memberFindings(
   }
 }
 
-function nameOf({ id, peer }: Member): string {
+function nameOf({ id, peer }: PolledMember): string {
   if (id !== undefined) return `server ${id}`;
   return peer === undefined ? 'this server' : `server ${addressText(peer)}`;
 }
 
-function* unansweredFindings(member: Member, presence: Presence): Generator<Finding> {
+function* unansweredFindings(
+  member: PolledMember,
+  presence: Reachability,
+): Generator<HealthFinding> {
   const { error, obstacle, foreignReasons = [] } = member;
   const name = nameOf(member);
   // Its peers do not notice that a server turns clients away. Other errors may be ours alone.
@@ -84,7 +87,7 @@ function* unansweredFindings(member: Member, presence: Presence): Generator<Find
  * Both ends report rejected credentials, and the one that does not serve has to change. Over TLS, a
  * peer without a cluster key looks like one that rejects the certificate.
  */
-function isMirrored({ code, servers = [] }: Reason, members: readonly Member[]): boolean {
+function isMirrored({ code, servers = [] }: Reason, members: readonly PolledMember[]): boolean {
   const reportsIt = (id: number): boolean =>
     members.some(
       (one) => one.id === id && !isActive(one) && hasAny(one, [code, 'cluster-key-mismatch']),
@@ -93,7 +96,7 @@ function isMirrored({ code, servers = [] }: Reason, members: readonly Member[]):
 }
 
 /** The leader reports such a voter as out of sync, although it has the whole log. */
-function followsWithoutVote({ id }: Member, members: readonly Member[]): boolean {
+function followsWithoutVote({ id }: PolledMember, members: readonly PolledMember[]): boolean {
   const { reasons = [] } = members.find(({ mode }) => mode === 'leader')?.service ?? {};
   return reasons
     .filter(({ code }) => code === 'voter-without-vote' || code === 'voter-unreachable')

@@ -1,7 +1,14 @@
 import { REASONS } from '../../server/service/reasons.ts';
-import { BLOCKED_DISK, hasAny, isActive, type Member, REJECTED, type Survey } from './facts.ts';
-import { type Finding, finding } from './finding.ts';
-import { idsOf, type Presences } from './presence.ts';
+import {
+  BLOCKED_DISK,
+  type EnsemblePoll,
+  hasAny,
+  isActive,
+  type PolledMember,
+  REJECTED,
+} from './facts.ts';
+import { finding, type HealthFinding } from './finding.ts';
+import { type MemberReachability, memberIdsOf } from './presence.ts';
 import { withRecovery } from './recovery-advice.ts';
 import { rejectionsOfQuorum } from './rejections.ts';
 
@@ -11,11 +18,11 @@ const NO_WRITES = finding('no-writes', 'too few servers have a disk that accepts
 
 /** Why the ensemble accepts no writes, with the advice for the cause. Null if it does. */
 export function outageOf(
-  survey: Survey,
-  presences: Presences,
+  poll: EnsemblePoll,
+  presences: MemberReachability,
   recovery: string | null,
-): Finding | null {
-  const { members, quorum } = survey;
+): HealthFinding | null {
+  const { members, quorum } = poll;
   const up = presences.all('up');
   if (quorum === null) {
     if (up.length > 0) return up.some(hasUsableDisk) ? null : NO_WRITES;
@@ -28,11 +35,11 @@ export function outageOf(
   if (presences.isQuorum(up)) return presences.isQuorum(up.filter(stillWrites)) ? null : NO_WRITES;
   if (recovery === null && lacksDisks(presences)) return NO_WRITES;
   if (presences.hasWorkingLeader) return null;
-  const reasons = rejectionsOfQuorum(survey);
+  const reasons = rejectionsOfQuorum(poll);
   const [rejection] = REJECTED.flatMap((code) => reasons.filter((one) => one.code === code));
   if (presences.isQuorum(presences.all('up', 'unchecked')))
     return { ...NO_SERVICE, advice: rejection?.advice ?? SEE_BELOW };
-  const count = quorum.voters.filter(({ id }) => idsOf(up).has(id)).length;
+  const count = quorum.voters.filter(({ id }) => memberIdsOf(up).has(id)).length;
   const message = `no quorum: ${count} of ${quorum.voters.length} voters are known to be serving`;
   const general = finding('no-quorum', message);
   if (rejection !== undefined) return { ...general, advice: rejection.advice };
@@ -42,7 +49,7 @@ export function outageOf(
 }
 
 /** Enough voters are running, but not without those whose disks are full or hung. */
-function lacksDisks(presences: Presences): boolean {
+function lacksDisks(presences: MemberReachability): boolean {
   const running = presences.all('up', 'behind', 'unchecked');
   if (!presences.isQuorum(running)) return false;
   if (running.some((one) => isActive(one) && hasAny(one, ['quorum-disks-full']))) return true;
@@ -50,14 +57,14 @@ function lacksDisks(presences: Presences): boolean {
 }
 
 /** Without the membership, an observer that serves shows that a quorum exists. */
-function hasUsableDisk(member: Member): boolean {
+function hasUsableDisk(member: PolledMember): boolean {
   return member.mode === 'observer'
     ? member.service?.acceptsSessions === true
     : stillWrites(member);
 }
 
 /** A server with an unwritable directory is not relied on, but appends to its open files. */
-function stillWrites({ service }: Member): boolean {
+function stillWrites({ service }: PolledMember): boolean {
   if (service?.countsForQuorum !== false) return true;
   // The code of a later version has no row.
   const causes = service.reasons.filter(({ code }) => REASONS[code]?.countsForQuorum !== true);

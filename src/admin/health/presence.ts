@@ -1,11 +1,11 @@
 import { Quorums } from '../../paxos/quorum.ts';
 import { REASONS } from '../../server/service/reasons.ts';
 import type { FollowerStatus } from '../status.ts';
-import { hasAny, isActive, type Member, REJECTED, type Survey } from './facts.ts';
+import { type EnsemblePoll, hasAny, isActive, type PolledMember, REJECTED } from './facts.ts';
 import { rejectionsByVoters } from './rejections.ts';
 
 /** What the answers of all servers show about one of them. */
-export type Presence =
+export type Reachability =
   /** It leads, or is in sync with the leader. */
   | 'up'
   /** It has answered, but is not up. */
@@ -21,39 +21,39 @@ export type Presence =
 const FOLLOWING: readonly string[] = ['catching-up', 'leader-unreachable', 'cannot-apply'];
 
 /** Combines what each server says about itself with what its peers say about it. */
-export class Presences {
+export class MemberReachability {
   /** A server that has answered is in touch with a leader that has a quorum. */
   readonly hasWorkingLeader: boolean;
-  private readonly survey: Survey;
+  private readonly poll: EnsemblePoll;
   private readonly links: readonly FollowerStatus[];
 
-  constructor(survey: Survey) {
-    this.survey = survey;
-    this.links = survey.members.flatMap(({ followers }) => followers ?? []);
+  constructor(poll: EnsemblePoll) {
+    this.poll = poll;
+    this.links = poll.members.flatMap(({ followers }) => followers ?? []);
     this.hasWorkingLeader = this.findsWorkingLeader();
   }
 
   /** The leader's view of a member. */
-  linkOf(member: Member): FollowerStatus | undefined {
+  linkOf(member: PolledMember): FollowerStatus | undefined {
     return this.links.find(({ id }) => id === member.id);
   }
 
-  isQuorum(some: readonly Pick<Member, 'id'>[]): boolean {
-    const { quorum } = this.survey;
-    return quorum !== null && new Quorums(quorum).isWriteQuorum(idsOf(some));
+  isQuorum(some: readonly Pick<PolledMember, 'id'>[]): boolean {
+    const { quorum } = this.poll;
+    return quorum !== null && new Quorums(quorum).isWriteQuorum(memberIdsOf(some));
   }
 
-  all(...wanted: Presence[]): Member[] {
-    return this.survey.members.filter((member) => wanted.includes(this.of(member)));
+  all(...wanted: Reachability[]): PolledMember[] {
+    return this.poll.members.filter((member) => wanted.includes(this.of(member)));
   }
 
-  of(member: Member): Presence {
+  of(member: PolledMember): Reachability {
     const link = this.linkOf(member);
     const isInSync = link?.isConnected && link.isSynced;
     if (member.error === undefined) return isActive(member) && isInSync !== false ? 'up' : 'behind';
     if (isInSync ?? member.isDynamic) return 'up';
     if (this.isRunning(member)) return 'unchecked';
-    const { members, quorum } = this.survey;
+    const { members, quorum } = this.poll;
     if (link !== undefined) return link.isConnected ? 'silent' : 'down';
     const isVoter = quorum?.voters.some(({ id }) => id === member.id) === true;
     if (!isVoter || !this.hasWorkingLeader) return 'silent';
@@ -64,14 +64,14 @@ export class Presences {
   }
 
   /** Whether a member reports a failed handshake with a voter. */
-  isRejectedByVoter(member: Member): boolean {
-    return rejectionsByVoters(member, this.survey).length > 0;
+  isRejectedByVoter(member: PolledMember): boolean {
+    return rejectionsByVoters(member, this.poll).length > 0;
   }
 
-  private isRunning({ id, obstacle }: Member): boolean {
+  private isRunning({ id, obstacle }: PolledMember): boolean {
     if (obstacle === 'refused') return true;
     if (id === undefined) return false;
-    return this.survey.members.some(
+    return this.poll.members.some(
       ({ votesWith, service }) =>
         // The leader's view, if it is known, overrules that of a follower.
         (this.links.length === 0 && votesWith?.includes(id)) ||
@@ -82,10 +82,10 @@ export class Presences {
   }
 
   private findsWorkingLeader(): boolean {
-    const { members } = this.survey;
+    const { members } = this.poll;
     if (!members.some(hearsLeader)) return false;
     // A leader that has just lost its quorum still leads for a moment.
-    const hasQuorum = ({ id, followers }: Member): boolean =>
+    const hasQuorum = ({ id, followers }: PolledMember): boolean =>
       this.isQuorum([
         { id },
         ...(followers ?? []).filter((one) => one.isConnected && one.isSynced),
@@ -97,11 +97,11 @@ export class Presences {
   }
 }
 
-export function idsOf(members: readonly Pick<Member, 'id'>[]): Set<number> {
+export function memberIdsOf(members: readonly Pick<PolledMember, 'id'>[]): Set<number> {
   return new Set(members.flatMap(({ id }) => id ?? []));
 }
 
-function hearsLeader(member: Member): boolean {
+function hearsLeader(member: PolledMember): boolean {
   if (member.mode === 'standalone' || hasAny(member, ['writes-delayed', 'no-leader', 'read-only']))
     return false;
   // The code of a later version has no row.

@@ -1,5 +1,5 @@
 import { Quorums } from '../../paxos/quorum.ts';
-import { hasAny, isActive, type Member, type Survey } from './facts.ts';
+import { type EnsemblePoll, hasAny, isActive, type PolledMember } from './facts.ts';
 import { rejectionsOfQuorum } from './rejections.ts';
 
 const COMMANDS =
@@ -21,10 +21,10 @@ const ADVISED: readonly string[] = [...LOST, 'no-quorum', 'no-election'];
  * The sentence that suggests `quoll recover`, or null. That command can lose writes, so it is
  * suggested only if no server serves, and the voters with intact data may be too few.
  */
-export function recoveryAdvice(survey: Survey): string | null {
-  const { members, quorum } = survey;
+export function recoveryAdvice(poll: EnsemblePoll): string | null {
+  const { members, quorum } = poll;
   if (members.some(isActive)) return null;
-  const isQuorum = (isCounted: (member?: Member) => boolean): boolean => {
+  const isQuorum = (isCounted: (member?: PolledMember) => boolean): boolean => {
     if (quorum === null) return false;
     const ids = quorum.voters.map(({ id }) => id);
     const counted = new Set(ids.filter((id) => isCounted(members.find((one) => one.id === id))));
@@ -34,7 +34,7 @@ export function recoveryAdvice(survey: Survey): string | null {
   if (quorum !== null && !isQuorum((member) => member === undefined || !hasAny(member, LOST)))
     return `Too many voters report lost or corrupt data. Unless their volumes can be brought back, ${COMMANDS}.`;
   if (members.some((member) => hasAny(member, PASSING))) return null;
-  if (rejectionsOfQuorum(survey).length > 0) return null;
+  if (rejectionsOfQuorum(poll).length > 0) return null;
   if (isQuorum((member) => member?.service !== undefined && !hasAny(member, LOST))) return null;
   return `Only if a majority of the voters has permanently lost its data, ${COMMANDS}.`;
 }

@@ -1,11 +1,11 @@
 import type { Reason } from '../../server/service/state.ts';
-import { type Member, REJECTED, type Survey } from './facts.ts';
+import { type EnsemblePoll, type PolledMember, REJECTED } from './facts.ts';
 
 /** The reasons with which a member names running voters that it cannot connect to. */
-export function rejectionsByVoters({ service }: Member, survey: Survey): Reason[] {
+export function rejectionsByVoters({ service }: PolledMember, poll: EnsemblePoll): Reason[] {
   return (service?.reasons ?? []).filter(
     ({ code, servers }) =>
-      REJECTED.includes(code) && (servers?.some((id) => mayVote(id, survey)) ?? true),
+      REJECTED.includes(code) && (servers?.some((id) => mayVote(id, poll)) ?? true),
   );
 }
 
@@ -13,17 +13,17 @@ export function rejectionsByVoters({ service }: Member, survey: Survey): Reason[
  * The rejections that may explain why no quorum is seen. Those of an observer do so only if they
  * name a voter that has not answered for itself.
  */
-export function rejectionsOfQuorum(survey: Survey): Reason[] {
-  const { members } = survey;
+export function rejectionsOfQuorum(poll: EnsemblePoll): Reason[] {
+  const { members } = poll;
   const isUnseenVoter = (id: number): boolean =>
-    mayVote(id, survey) && !members.some((one) => one.id === id && one.error === undefined);
+    mayVote(id, poll) && !members.some((one) => one.id === id && one.error === undefined);
   return members.flatMap((member) =>
-    rejectionsByVoters(member, survey).filter(
-      ({ servers }) => mayVote(member.id, survey) || servers?.some(isUnseenVoter),
+    rejectionsByVoters(member, poll).filter(
+      ({ servers }) => mayVote(member.id, poll) || servers?.some(isUnseenVoter),
     ),
   );
 }
 
-function mayVote(id: number | undefined, { quorum }: Survey): boolean {
+function mayVote(id: number | undefined, { quorum }: EnsemblePoll): boolean {
   return quorum?.voters.some((voter) => voter.id === id) ?? true;
 }

@@ -14,7 +14,7 @@ export interface Page<T> {
   next: string | null;
 }
 
-export interface Member {
+export interface ApiMember {
   /** Unique within the response. */
   id: string;
   /** Null for a dynamic observer. */
@@ -28,7 +28,7 @@ export interface Member {
 }
 
 /** GET /ensemble. Also answers without a leader. */
-export interface Ensemble {
+export interface ApiEnsemble {
   version: string;
   phase: string;
   serving: boolean;
@@ -45,11 +45,11 @@ export interface Ensemble {
   diagnosis: string | null;
   /** Voters needed both to elect a leader and to write. */
   quorum: number;
-  members: Member[];
+  members: ApiMember[];
 }
 
 /** GET /status. Asks the other members, which takes up to four seconds. */
-export interface Status {
+export interface ApiStatus {
   status: 'healthy' | 'degraded' | 'unavailable';
   summary: string;
   failuresTolerated: number | null;
@@ -96,7 +96,7 @@ export interface WhoAmI {
   grants?: boolean | undefined;
 }
 
-export interface Usage {
+export interface ApiUsage {
   used: number;
   limit: number | null;
 }
@@ -108,18 +108,18 @@ export interface PolicyUsage {
   tenant: string | null;
   tenants: {
     name: string;
-    sessions: Usage;
-    watches: Usage;
-    readsPerSecond: Usage | null;
-    writesPerSecond: Usage | null;
+    sessions: ApiUsage;
+    watches: ApiUsage;
+    readsPerSecond: ApiUsage | null;
+    writesPerSecond: ApiUsage | null;
     dryRun: boolean;
   }[];
   paths: {
     path: string;
     /** The caller's, as letters of `cdrwa`. */
     perms: string;
-    znodes: Usage;
-    bytes: Usage;
+    znodes: ApiUsage;
+    bytes: ApiUsage;
     /** The share of the limits beyond which growth is delayed. */
     slowFrom: number | null;
     protect: boolean;
@@ -179,7 +179,7 @@ export interface Written {
 }
 
 /** GET /node?path. */
-export interface Znode extends Written {
+export interface ApiZnode extends Written {
   data: string | null;
 }
 
@@ -191,12 +191,12 @@ export interface AclItem {
 }
 
 /** GET /acl?path. */
-export interface NodeAcl extends Written {
+export interface ApiNodeAcl extends Written {
   acl: AclItem[];
 }
 
 /** An item of GET /search?path&q&cursor&limit, which matches names without regard to case. */
-export interface Entry {
+export interface ChildEntry {
   name: string;
   path: string;
   /** Null if the caller may not read the znode. */
@@ -204,7 +204,7 @@ export interface Entry {
 }
 
 /** Where a page lies in a sorted list. */
-export interface Placement {
+export interface PagePosition {
   /** The cursor of the preceding page. */
   previous: string | null;
   /** The number of matches before the page. */
@@ -213,7 +213,7 @@ export interface Placement {
 }
 
 /** GET /children?path&q&cursor&limit&order&around. Only `order=name` gives a placement. */
-export interface Children extends Page<Entry>, Partial<Placement> {
+export interface Children extends Page<ChildEntry>, Partial<PagePosition> {
   total: number;
 }
 
@@ -263,7 +263,7 @@ export interface AclChanges {
 }
 
 /** The data of the unnamed events of GET /watch?path&recursive, after one named `ready`. */
-export interface WatchEvent {
+export interface ApiWatchEvent {
   type: 'created' | 'deleted' | 'dataChanged' | 'childrenChanged';
   path: string;
 }
@@ -345,7 +345,7 @@ export interface Contender {
 }
 
 /** A parent of ephemeral sequential znodes: a lock or an election. */
-export interface Lock {
+export interface ApiLock {
   path: string;
   /** The first 100. */
   holders: Contender[];
@@ -357,7 +357,7 @@ export interface Lock {
 
 /** GET /locks. */
 export interface Locks {
-  items: Lock[];
+  items: ApiLock[];
   truncated: boolean;
 }
 

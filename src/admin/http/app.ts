@@ -6,7 +6,7 @@ import { STANDALONE, unknownVerdict } from '../safe-to-stop.ts';
 import { openApiDocument } from './api/openapi.ts';
 import { API_PREFIX, ROUTES } from './api/routes.ts';
 import { retryLater, WATCH_ROUTE } from './api/watch.ts';
-import { type AdminPort, Call } from './call.ts';
+import { type AdminPort, HttpCall } from './call.ts';
 import { listCommands, runCommand } from './commands/dispatch.ts';
 import { createCommands } from './commands/table.ts';
 import { consoleFile } from './console-files.ts';
@@ -21,8 +21,8 @@ export type App = Hono<{ Bindings: HttpBindings }>;
 interface Endpoint {
   /** `METHOD /path`: the row in the access table. */
   readonly name: string;
-  readonly guard?: (call: Call) => void;
-  readonly handle: (call: Call, parameter: string) => Response | Promise<Response>;
+  readonly guard?: (call: HttpCall) => void;
+  readonly handle: (call: HttpCall, parameter: string) => Response | Promise<Response>;
 }
 
 export function metricsApp(host: HttpHost): App {
@@ -53,7 +53,7 @@ export function adminApp(port: AdminPort, consoleDirectory: URL): App {
     const mounted = path.replace(/^\/commands/, () => port.admin.commandPath) || '/';
     const access = accessOf('route', name);
     app.on(method, mounted, async ({ req, env }) => {
-      const call = new Call(port, req.raw, env.outgoing);
+      const call = new HttpCall(port, req.raw, env.outgoing);
       guard?.(call);
       try {
         return await call.authorize(access, () => handle(call, req.param('name') ?? ''));
@@ -99,23 +99,23 @@ export function endpoints(consoleDirectory: URL): Endpoint[] {
   ];
 }
 
-function readiness({ port: { status }, outgoing }: Call): Response {
+function readiness({ port: { status }, outgoing }: HttpCall): Response {
   const service = status.service();
   if (!service.acceptsSessions) throw notServing(service);
   return sendJson(outgoing, { mode: status.mode() });
 }
 
-async function safeToStop({ port: { status }, outgoing }: Call): Promise<Response> {
+async function safeToStop({ port: { status }, outgoing }: HttpCall): Promise<Response> {
   const { clients, phase } = status;
   const verdict =
     clients !== null && phase === 'running'
-      ? ((await clients.peerSurvey?.verdict()) ?? STANDALONE)
+      ? ((await clients.peerStatusPoll?.verdict()) ?? STANDALONE)
       : unknownVerdict(`the server is ${phase}`);
   return sendJson(outgoing, verdict, verdict.safe ? 200 : 503);
 }
 
 /** Other sites may link to the console, so only the API checks the origin. */
-function guardConsole({ port, request }: Call): void {
+function guardConsole({ port, request }: HttpCall): void {
   if (!port.admin.hasApi) {
     throw new HttpError(
       403,
@@ -126,7 +126,7 @@ function guardConsole({ port, request }: Call): void {
   checkHost(request, port.config);
 }
 
-function guardApi(call: Call): void {
+function guardApi(call: HttpCall): void {
   guardConsole(call);
   checkOrigin(call.request);
 }

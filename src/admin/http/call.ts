@@ -1,14 +1,14 @@
 import type { ServerResponse } from 'node:http';
 import type { AdminConfig } from '../../config/http-config.ts';
 import { Err, Op } from '../../protocol/constants.ts';
-import type { Access } from '../../security/access.ts';
+import type { AccessRequirement } from '../../security/access.ts';
 import { reportAuthFailure } from '../../server/auth-requests.ts';
-import { failureOf, HttpError } from './errors.ts';
+import { HttpError, httpFailureOf } from './errors.ts';
 import { checkHost, checkOrigin, principalOf } from './guards.ts';
 import type { HttpHost } from './host.ts';
-import type { LocalSession, Principal } from './session.ts';
+import type { InProcessSession, Principal } from './session.ts';
 import type { SessionPool } from './session-pool.ts';
-import type { Slots } from './slots.ts';
+import type { ConcurrencyLimit } from './slots.ts';
 import type { HttpSocket } from './socket.ts';
 
 /** Limits the memory of bodies, scans and unsent responses. Probes and metrics do not count. */
@@ -20,18 +20,18 @@ export const SMALL_BODY_BYTES = 65_536;
 export interface AdminPort extends HttpHost {
   readonly admin: AdminConfig;
   readonly pool: SessionPool;
-  readonly inFlight: Slots<Call>;
+  readonly inFlight: ConcurrencyLimit<HttpCall>;
 }
 
 /** One HTTP request. */
-export class Call {
+export class HttpCall {
   readonly port: AdminPort;
   readonly request: Request;
   readonly outgoing: ServerResponse;
   readonly socket: HttpSocket;
   /** Of its body, so far. */
   private bodyBytes = 0;
-  private authorized: LocalSession | null = null;
+  private authorized: InProcessSession | null = null;
 
   constructor(port: AdminPort, request: Request, outgoing: ServerResponse) {
     this.port = port;
@@ -44,13 +44,13 @@ export class Call {
     return principalOf(this.request, this.socket.stream, this.port);
   }
 
-  get session(): LocalSession {
+  get session(): InProcessSession {
     if (this.authorized === null) throw new Error('an open route has no session');
     return this.authorized;
   }
 
   /** Runs the handler if the caller has the access that the default-deny table requires. */
-  async authorize<T>(access: Access, handler: () => T | Promise<T>): Promise<T> {
+  async authorize<T>(access: AccessRequirement, handler: () => T | Promise<T>): Promise<T> {
     if (access === 'denied') throw new HttpError(403, 'denied', 'this route is disabled');
     if (access !== 'open') this.admit();
     if (access === 'open' || access === 'whitelist') return handler();
@@ -81,7 +81,7 @@ export class Call {
 
   private admit(): void {
     const { inFlight } = this.port;
-    if (this.socket.destroyed) throw failureOf(Err.connectionLoss);
+    if (this.socket.destroyed) throw httpFailureOf(Err.connectionLoss);
     if (!inFlight.add(this, this.socket.stream.remoteAddress)) {
       throw new HttpError(429, 'tooManyRequests', `${IN_FLIGHT_MAX} requests are in flight`);
     }

@@ -45,7 +45,7 @@ export const FAILURES: Partial<Record<keyof typeof Err, [status: number, message
 };
 
 /** The response for a ZooKeeper error code. */
-export function failureOf(err: number): HttpError {
+export function httpFailureOf(err: number): HttpError {
   const names = Object.keys(Err) as (keyof typeof Err)[];
   const name = names.find((one) => Err[one] === err) ?? 'apiError';
   const [status, message] = FAILURES[name] ?? [503, `the request failed with ${name}`];

@@ -1,5 +1,5 @@
 import type { Obstacle, OperatorFields } from '../operator-actions.ts';
-import type { Call } from './call.ts';
+import type { HttpCall } from './call.ts';
 import { HttpError } from './errors.ts';
 
 /** How a route reports the refusals of an operator's action. */
@@ -14,7 +14,7 @@ interface Responses {
 
 /** Performs the action of a `quoll` command for a caller that the route has authorized. */
 export async function operate<T>(
-  { port, session }: Call,
+  { port, session }: HttpCall,
   request: OperatorFields,
   { rejections, waived, refusalCode }: Responses,
 ): Promise<T> {

@@ -8,12 +8,12 @@ import {
 import type { Duplex } from 'node:stream';
 import { getRequestListener } from '@hono/node-server';
 import { type App, adminApp, jmxApp, metricsApp } from './app.ts';
-import { type Call, IN_FLIGHT_MAX } from './call.ts';
+import { type HttpCall, IN_FLIGHT_MAX } from './call.ts';
 import { badRequest, HttpError } from './errors.ts';
 import type { HttpHost, HttpService } from './host.ts';
 import { sendJson } from './send.ts';
 import { SessionPool } from './session-pool.ts';
-import { Slots } from './slots.ts';
+import { ConcurrencyLimit } from './slots.ts';
 import { HttpSocket } from './socket.ts';
 
 /** Requests of one connection that await their response. Node.js sets no limit. */
@@ -22,7 +22,7 @@ export const PIPELINED_MAX = 8;
 export function createService(host: HttpHost, consoleDirectory: URL): HttpService {
   const { admin, idleTimeoutMs } = host.config.http;
   const pool = new SessionPool(host.status);
-  const inFlight = new Slots<Call>(host.status, 'http-requests', IN_FLIGHT_MAX);
+  const inFlight = new ConcurrencyLimit<HttpCall>(host.status, 'http-requests', IN_FLIGHT_MAX);
   const servers = {
     metrics: serverOf(metricsApp(host)),
     jmx: host.scrapeJmx && serverOf(jmxApp(host, host.scrapeJmx)),

@@ -1,11 +1,11 @@
 import type { Connection } from '../../server/connection.ts';
 import type { Session } from '../../state/sessions.ts';
 import type { Row } from '../../state/tree/layout.ts';
-import type { TreeView } from './tree-view.ts';
+import type { AuthorizedTreeView } from './tree-view.ts';
 
 /** Visits those of the first `limit` ephemerals of a live session that the caller may list. */
 export async function visitEphemerals(
-  view: TreeView,
+  view: AuthorizedTreeView,
   session: Session,
   limit: number,
   visit: (row: Row) => void,
@@ -24,7 +24,7 @@ export async function visitEphemerals(
 }
 
 export async function ephemeralPaths(
-  view: TreeView,
+  view: AuthorizedTreeView,
   session: Session,
   limit: number,
 ): Promise<string[]> {
@@ -35,7 +35,7 @@ export async function ephemeralPaths(
 
 /** Those of the first `limit` watches that the caller may list, with their `WatchMode` bits. */
 export async function watchedPaths(
-  view: TreeView,
+  view: AuthorizedTreeView,
   connection: Connection,
   limit: number,
 ): Promise<{ path: string; bits: number }[]> {

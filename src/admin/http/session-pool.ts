@@ -1,13 +1,13 @@
 import type { ProcessStatus } from '../process-status.ts';
 import { HttpError, notServing } from './errors.ts';
-import { LocalSession, type Principal } from './session.ts';
-import { Slots } from './slots.ts';
+import { InProcessSession, type Principal } from './session.ts';
+import { ConcurrencyLimit } from './slots.ts';
 
-export const SESSIONS_MAX = 128;
+export const POOLED_SESSIONS_MAX = 128;
 const IDLE_MS = 10_000;
 
 interface Shared {
-  readonly session: Promise<LocalSession>;
+  readonly session: Promise<InProcessSession>;
   users: number;
   idleTimer?: NodeJS.Timeout;
 }
@@ -16,25 +16,25 @@ interface Shared {
 export class SessionPool {
   private readonly status: ProcessStatus;
   private readonly shared = new Map<string, Shared>();
-  private readonly slots: Slots<object>;
+  private readonly slots: ConcurrencyLimit<object>;
 
   constructor(status: ProcessStatus) {
     this.status = status;
-    this.slots = new Slots(status, 'http-sessions', SESSIONS_MAX);
+    this.slots = new ConcurrencyLimit(status, 'http-sessions', POOLED_SESSIONS_MAX);
   }
 
   /** An unshared session, which the caller closes. */
-  async open(principal: Principal): Promise<LocalSession> {
+  async open(principal: Principal): Promise<InProcessSession> {
     const { clients } = this.status;
     if (clients === null || !this.status.serving()) throw notServing(this.status.service());
     const slot = {};
     const release = (): void => this.slots.delete(slot);
     if (!this.slots.add(slot, principal.address)) {
-      throw new HttpError(429, 'tooManySessions', `${SESSIONS_MAX} HTTP sessions are open`);
+      throw new HttpError(429, 'tooManySessions', `${POOLED_SESSIONS_MAX} HTTP sessions are open`);
     }
-    let session: LocalSession | undefined;
+    let session: InProcessSession | undefined;
     try {
-      session = new LocalSession(clients, principal);
+      session = new InProcessSession(clients, principal);
       void session.closed.then(release);
       await session.open(principal);
       return session;
@@ -45,7 +45,7 @@ export class SessionPool {
     }
   }
 
-  async use<T>(principal: Principal, run: (session: LocalSession) => Promise<T>): Promise<T> {
+  async use<T>(principal: Principal, run: (session: InProcessSession) => Promise<T>): Promise<T> {
     const key = JSON.stringify(principal);
     const entry = this.shared.get(key) ?? this.share(key, principal);
     const session = await entry.session;

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { Op } from '../../protocol/constants.ts';
 import { TestServer } from '../../server/test-server.test-helper.ts';
-import { LocalSession } from './session.ts';
+import { InProcessSession } from './session.ts';
 
 const ANYONE = { address: '127.0.0.1', subject: undefined, uris: [], auth: null };
 
@@ -9,7 +9,7 @@ it("does not take a ping's early reply for that of a slow write", async () => {
   const server = new TestServer();
   const turns = setInterval(() => server.clock.settle());
   onTestFinished(() => clearInterval(turns));
-  const session = new LocalSession(server.port, ANYONE);
+  const session = new InProcessSession(server.port, ANYONE);
   onTestFinished(() => session.connection.stream.destroy());
   await session.open(ANYONE);
 

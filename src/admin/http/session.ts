@@ -14,7 +14,7 @@ import {
 import type { RecordOf } from '../../protocol/records.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ClientAccess } from '../process-status.ts';
-import { failureOf, HttpError } from './errors.ts';
+import { HttpError, httpFailureOf } from './errors.ts';
 
 const TIMEOUT_MS = 10_000;
 const LENGTH_BYTES = 4;
@@ -39,7 +39,7 @@ interface Waiter {
  * A ZooKeeper session on an in-memory connection to the client port. HTTP requests thereby pass the
  * same authentication, ACL checks, limits and audit log as any client's.
  */
-export class LocalSession {
+export class InProcessSession {
   readonly connection: Connection;
   readonly closed: Promise<void>;
   onEvent: (event: RecordOf<'WatcherEvent'>) => void = () => {};
@@ -109,8 +109,8 @@ export class LocalSession {
     const waiters = type === Op.ping ? this.pingWaiters : this.waiters;
     const reply = decodeReply(await this.exchange(writer, waiters), type);
     // The client port refuses a watch with the code that otherwise means a full disk.
-    if (type === Op.addWatch && reply.err === Err.systemError) throw failureOf(Err.throttledOp);
-    if (reply.err !== Err.ok) throw failureOf(reply.err);
+    if (type === Op.addWatch && reply.err === Err.systemError) throw httpFailureOf(Err.throttledOp);
+    if (reply.err !== Err.ok) throw httpFailureOf(reply.err);
     return reply.body as T;
   }
 
@@ -124,7 +124,7 @@ export class LocalSession {
     writer.raw(body);
     endFrame(writer, at);
     const err = (await this.exchange(writer)).readInt32BE(ERR_AT);
-    if (err !== Err.ok) throw failureOf(err);
+    if (err !== Err.ok) throw httpFailureOf(err);
   }
 
   close(): void {
@@ -141,7 +141,7 @@ export class LocalSession {
     if (writer.at - LENGTH_BYTES > limit) {
       throw new HttpError(413, 'tooLarge', `the request exceeds jute.maxbuffer (${limit} bytes)`);
     }
-    if (this.isClosed) return Promise.reject(failureOf(Err.connectionLoss));
+    if (this.isClosed) return Promise.reject(httpFailureOf(Err.connectionLoss));
     return new Promise((resolve, reject) => {
       waiters.push({ resolve, reject });
       this.connection.onData(writer.written());
@@ -168,7 +168,7 @@ export class LocalSession {
     this.isClosed = true;
     this.connection.onClose();
     const unanswered = [...this.waiters.splice(0), ...this.pingWaiters.splice(0)];
-    for (const waiter of unanswered) waiter.reject(failureOf(Err.connectionLoss));
+    for (const waiter of unanswered) waiter.reject(httpFailureOf(Err.connectionLoss));
     this.markClosed();
   }
 }

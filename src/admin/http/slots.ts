@@ -7,7 +7,7 @@ export const FEW = 4;
 const REJECTED = 'HTTP request rejected: too many requests or sessions';
 
 /** A limited set of requests or sessions, which the clients of the HTTP port share. */
-export class Slots<T> {
+export class ConcurrencyLimit<T> {
   private readonly status: ProcessStatus;
   private readonly name: LimitName;
   private readonly max: number;

@@ -13,8 +13,8 @@ import { visibleCount } from '../../state/policy/children.ts';
 import { SEE } from '../../state/policy/place.ts';
 import type { Row } from '../../state/tree/layout.ts';
 import type { Tree } from '../../state/tree/tree.ts';
-import type { Call } from './call.ts';
-import { failureOf, HttpError } from './errors.ts';
+import type { HttpCall } from './call.ts';
+import { HttpError, httpFailureOf } from './errors.ts';
 
 const SLICE_MS = 1;
 const TEXT_BYTES_MAX = 4 * 2 ** 20;
@@ -40,10 +40,10 @@ function nextTurn(): Promise<void> {
  * Reads the tree directly under the ACLs and the tenant of a session, for queries that the client
  * protocol cannot answer in bounded steps. After `pause`, any row may have been freed or reused.
  */
-export class TreeView {
+export class AuthorizedTreeView {
   readonly context: ServerContext;
   readonly tree: Tree;
-  private readonly call: Call;
+  private readonly call: HttpCall;
   private readonly connection: Connection;
   private readonly writer: Writer;
   /** By ACL id, for the current slice. */
@@ -52,7 +52,7 @@ export class TreeView {
   private readonly slice = new TimeSlice(SLICE_MS, nextTurn);
   private textBytes = 0;
 
-  constructor(call: Call) {
+  constructor(call: HttpCall) {
     this.call = call;
     this.connection = call.session.connection;
     this.context = this.connection.context;
@@ -61,9 +61,9 @@ export class TreeView {
   }
 
   /** Reads `path` through the session first, which gives the view the consistency of a read. */
-  static async at(call: Call, path: string): Promise<TreeView> {
+  static async at(call: HttpCall, path: string): Promise<AuthorizedTreeView> {
     await call.session.call(Op.exists, { path, watch: false });
-    return new TreeView(call);
+    return new AuthorizedTreeView(call);
   }
 
   /** True once a response holds enough text: one path can be as long as a request. */
@@ -98,7 +98,7 @@ export class TreeView {
   async pauseWithoutRows(): Promise<void> {
     await this.slice.pause();
     if (this.call.socket.destroyed || this.connection.phase !== 'ready') {
-      throw failureOf(Err.connectionLoss);
+      throw httpFailureOf(Err.connectionLoss);
     }
     this.readable.clear();
   }
@@ -106,10 +106,10 @@ export class TreeView {
   /** Throws unless the znode exists, and the caller may read its stat and list it. */
   find(path: string): Row {
     const bytes = utf8Encode(path);
-    if (!this.maySeePath(bytes)) throw failureOf(Err.noAuth);
+    if (!this.maySeePath(bytes)) throw httpFailureOf(Err.noAuth);
     const row = this.tree.find(bytes, 0, bytes.length);
-    if (row === 0) throw failureOf(Err.noNode);
-    if (!this.aclAllows(row)) throw failureOf(Err.noAuth);
+    if (row === 0) throw httpFailureOf(Err.noNode);
+    if (!this.aclAllows(row)) throw httpFailureOf(Err.noAuth);
     return row;
   }
 

@@ -6,7 +6,7 @@ import type { ServerContext } from '../../server/context.ts';
  * Prometheus recognizes a reset series by series, when a value falls. If the totals began again
  * with each instance, it would miss the reset of every bucket that has regained its former value.
  */
-export class Latencies {
+export class LatencyHistograms {
   readMs: Histogram = new Histogram(LATENCY_RESOLUTION_MS);
   writeMs: Histogram = new Histogram(LATENCY_RESOLUTION_MS);
   fsyncMs: Histogram = new Histogram(LATENCY_RESOLUTION_MS);

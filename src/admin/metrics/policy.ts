@@ -67,7 +67,7 @@ export function emitPolicyEntries(
   for (const { entry, reason, isDryRun, count } of context.policyMonitor.refusals)
     sink.labelled('quoll_policy_refusals', 'counter', labelsOf(entry, isDryRun, { reason }), count);
   for (const { entry, resource, isDryRun, threshold, delayedRequests, delayMs } of context.accounts
-    .brakes.all) {
+    .throttles.all) {
     const labels = labelsOf(entry, isDryRun, { resource });
     sink.labelled('quoll_policy_slow_from', 'gauge', labels, threshold);
     sink.labelled('quoll_policy_delayed_requests', 'counter', labels, delayedRequests);

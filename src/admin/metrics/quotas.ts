@@ -1,4 +1,4 @@
-import { QUOTA_NODES_TOLD_MAX } from '../../base/limits.ts';
+import { QUOTA_NODES_REPORTED_MAX } from '../../base/limits.ts';
 import { nameOf } from '../../base/path.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
@@ -26,7 +26,7 @@ interface Namespace {
 /** Quotas by the first component of their path. */
 export function emitQuotas(tree: Tree, sink: MetricsSink): void {
   const top = tree.find(ROOT_OF_QUOTAS, 0, ROOT_OF_QUOTAS.length);
-  const budget = { left: QUOTA_NODES_TOLD_MAX };
+  const budget = { left: QUOTA_NODES_REPORTED_MAX };
   const children = top === 0 ? 0 : tree.firstChild(top);
   for (let row = children; row !== 0 && budget.left > 0; row = tree.nextSibling(row)) {
     if (tree.nameLength(row) > NAMESPACE_BYTES_MAX) continue;

@@ -32,7 +32,7 @@ export interface Ages {
  * The second source is the store's clock, or else the neighbouring objects. An object is also as
  * old as the monotonic time for which this server has seen it, which ends every doubt.
  */
-export class AgeCheck {
+export class RetentionClockCheck {
   private readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
   private readonly confirmationMs: number;
   /** The wall clock minus the monotonic clock at the last listing. */
@@ -42,7 +42,7 @@ export class AgeCheck {
   /** Monotonic times, by key, for the objects whose age was needed after the last listing. */
   private firstSeenMs = new Map<string, number>();
 
-  constructor(clock: AgeCheck['clock'], retentionMs: number) {
+  constructor(clock: RetentionClockCheck['clock'], retentionMs: number) {
     this.clock = clock;
     this.confirmationMs = Math.min(CONFIRMATION_MS, retentionMs);
     this.steadySinceMs = clock.monotonicMs();

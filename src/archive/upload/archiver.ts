@@ -2,16 +2,16 @@ import { hexOf } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { sleep } from '../../io/clock.ts';
 import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
-import { Seldom } from '../../io/seldom.ts';
+import { LogRateLimiter } from '../../io/seldom.ts';
 import { GENESIS, pointOf } from '../names.ts';
-import { Follower } from './follower.ts';
+import { ArchiveTipTracker } from './follower.ts';
 import { LogUpload } from './log-upload.ts';
-import { Marks } from './marks.ts';
-import { OutageNote } from './outage-note.ts';
-import { Presence } from './presence.ts';
+import { LivenessMarkWriter } from './marks.ts';
+import { ResumePointFile } from './outage-note.ts';
+import { MissingArchiveDetector } from './presence.ts';
 import type { UploadOptions } from './source.ts';
-import { Trail } from './trail.ts';
-import { Upkeep } from './upkeep.ts';
+import { UploadProgress } from './trail.ts';
+import { UploadTaskScheduler } from './upkeep.ts';
 import { ObjectWriter } from './writer.ts';
 
 /** How much longer than the interval the first standby waits, and each further one. */
@@ -70,15 +70,15 @@ export class Archiver implements ArchiveStatus {
   isUploader = false;
   failures = 0;
   private readonly options: UploadOptions;
-  private readonly trail: Trail;
+  private readonly progress: UploadProgress;
   private readonly writer: ObjectWriter;
-  private readonly follower: Follower;
+  private readonly follower: ArchiveTipTracker;
   private readonly log: LogUpload;
-  private readonly upkeep: Upkeep;
-  private readonly note: OutageNote;
-  private readonly presence: Presence;
-  private readonly marks: Marks;
-  private readonly warnings: Seldom;
+  private readonly tasks: UploadTaskScheduler;
+  private readonly note: ResumePointFile;
+  private readonly presence: MissingArchiveDetector;
+  private readonly marks: LivenessMarkWriter;
+  private readonly warnings: LogRateLimiter;
   private task: PeriodicTask | null = null;
   private isRunning = false;
   private isBusy = false;
@@ -103,22 +103,32 @@ export class Archiver implements ArchiveStatus {
 
   constructor(options: UploadOptions) {
     this.options = options;
-    this.trail = new Trail(options.source.storage);
+    this.progress = new UploadProgress(options.source.storage);
     const report = (error: Error): void => this.report(error);
-    this.presence = new Presence(options, hexOf(options.source.storage.identity.clusterId), report);
-    this.writer = new ObjectWriter(options, this.trail, this.presence);
-    this.follower = new Follower(options, this.trail, this.writer, this.presence);
-    this.marks = new Marks(options, this.trail, this.writer, report);
-    this.log = new LogUpload(options, this.trail, this.writer);
-    this.upkeep = new Upkeep(options, this.trail, this.writer, this.presence, report);
-    this.note = new OutageNote(options, this.trail, report);
-    this.warnings = new Seldom(options.clock, WARN_EVERY_MS);
+    this.presence = new MissingArchiveDetector(
+      options,
+      hexOf(options.source.storage.identity.clusterId),
+      report,
+    );
+    this.writer = new ObjectWriter(options, this.progress, this.presence);
+    this.follower = new ArchiveTipTracker(options, this.progress, this.writer, this.presence);
+    this.marks = new LivenessMarkWriter(options, this.progress, this.writer, report);
+    this.log = new LogUpload(options, this.progress, this.writer);
+    this.tasks = new UploadTaskScheduler(
+      options,
+      this.progress,
+      this.writer,
+      this.presence,
+      report,
+    );
+    this.note = new ResumePointFile(options, this.progress, report);
+    this.warnings = new LogRateLimiter(options.clock, WARN_EVERY_MS);
   }
 
   get lagMs(): number {
     const { nowMs } = this;
-    const sinceMs = this.upkeep.unprotectedSinceMs ?? this.presence.missingSinceMs ?? nowMs;
-    return Math.round(nowMs - Math.min(sinceMs, this.trail.pendingSinceMs ?? nowMs));
+    const sinceMs = this.tasks.unprotectedSinceMs ?? this.presence.missingSinceMs ?? nowMs;
+    return Math.round(nowMs - Math.min(sinceMs, this.progress.pendingSinceMs ?? nowMs));
   }
 
   get isBehind(): boolean {
@@ -127,7 +137,7 @@ export class Archiver implements ArchiveStatus {
 
   get error(): string | null {
     const { nowMs } = this;
-    if (this.failuresInRow > 0 || this.upkeep.unprotectedSinceMs !== null) return this.lastError;
+    if (this.failuresInRow > 0 || this.tasks.unprotectedSinceMs !== null) return this.lastError;
     const isSilent = nowMs - (this.unansweredSinceMs ?? nowMs) > UNANSWERED_MS;
     return isSilent ? 'the store has not answered since the server started' : null;
   }
@@ -146,15 +156,15 @@ export class Archiver implements ArchiveStatus {
     if (!this.isUploader)
       return unknownKeyId === null ? null : `quoll.archive.keyFile lacks key ${unknownKeyId}`;
     if (this.marks.isUnreadable) return 'the store forbids reading objects';
-    return this.upkeep.maintenance.restoreCheck.obstacle;
+    return this.tasks.maintenance.restoreCheck.obstacle;
   }
 
   get undeleted(): number {
-    return this.isUploader ? this.upkeep.maintenance.cleanup.undeleted : 0;
+    return this.isUploader ? this.tasks.maintenance.cleanup.undeleted : 0;
   }
 
   get overdueMs(): number {
-    return this.isUploader ? this.upkeep.maintenance.cleanup.overdueMs : 0;
+    return this.isUploader ? this.tasks.maintenance.cleanup.overdueMs : 0;
   }
 
   get isRetentionOverdue(): boolean {
@@ -162,16 +172,16 @@ export class Archiver implements ArchiveStatus {
   }
 
   get hasUndeletable(): boolean {
-    const { undeletedMs } = this.upkeep.maintenance.cleanup;
+    const { undeletedMs } = this.tasks.maintenance.cleanup;
     return this.isUploader && undeletedMs > OVERDUE_PERIODS * this.options.tuning.maintenanceMs;
   }
 
   get isMaintenanceSuspended(): boolean {
-    return this.isUploader && this.upkeep.maintenance.isSuspended;
+    return this.isUploader && this.tasks.maintenance.isSuspended;
   }
 
   get isDateInDoubt(): boolean {
-    return this.isUploader && this.upkeep.maintenance.cleanup.isDateInDoubt;
+    return this.isUploader && this.tasks.maintenance.cleanup.isDateInDoubt;
   }
 
   get uploads(): number {
@@ -194,7 +204,7 @@ export class Archiver implements ArchiveStatus {
 
   /** Call it after each slot. */
   applied(slot: number, hash: Uint8Array): void {
-    this.trail.applied(slot, hash);
+    this.progress.applied(slot, hash);
     if (this.task?.isAsleep === true) {
       this.checkpointMs = this.nowMs;
       this.task.wake();
@@ -211,10 +221,10 @@ export class Archiver implements ArchiveStatus {
   begin(): string {
     const url = this.options.objects.store.name;
     this.options.logger.warn({ url }, 'beginning a new archive');
-    this.upkeep.unprotectedSinceMs ??= this.presence.missingSinceMs;
+    this.tasks.unprotectedSinceMs ??= this.presence.missingSinceMs;
     this.presence.forget();
-    this.upkeep.maintenance.restsUntilMs = 0;
-    this.upkeep.checkSoon();
+    this.tasks.maintenance.restsUntilMs = 0;
+    this.tasks.checkSoon();
     this.lastError = null;
     this.retryMs = 0;
     return url;
@@ -228,7 +238,7 @@ export class Archiver implements ArchiveStatus {
     while (this.isRunning && this.failuresInRow === 0 && this.nowMs < deadlineMs) {
       this.tick();
       const isRestorable =
-        this.trail.pendingSinceMs === null && this.upkeep.unprotectedSinceMs === null;
+        this.progress.pendingSinceMs === null && this.tasks.unprotectedSinceMs === null;
       if (isRestorable && !this.presence.isSaving) return;
       await sleep(clock, FLUSH_POLL_MS);
     }
@@ -240,7 +250,7 @@ export class Archiver implements ArchiveStatus {
     this.isRunning = false;
     this.isUploader = false;
     this.task?.stop();
-    this.upkeep.stop();
+    this.tasks.stop();
     this.note.stop();
     this.presence.stop();
     this.options.objects.store.close();
@@ -252,7 +262,7 @@ export class Archiver implements ArchiveStatus {
 
   private takeCheckpoint(): void {
     this.wantsCheckpoint = false;
-    this.trail.add(this.options.source.checkpoint(), this.checkpointMs);
+    this.progress.add(this.options.source.checkpoint(), this.checkpointMs);
     this.checkpointMs = this.nowMs;
   }
 
@@ -261,8 +271,8 @@ export class Archiver implements ArchiveStatus {
     else this.takeCheckpoint();
     this.note.tick();
     // Maintenance would find the archive incomplete before the first mark.
-    this.upkeep.tick(this.isUploader && this.marks.last !== null && !this.isFlushing);
-    if (this.isBusy || this.trail.newest === null || this.nowMs < this.retryMs) return;
+    this.tasks.tick(this.isUploader && this.marks.last !== null && !this.isFlushing);
+    if (this.isBusy || this.progress.newest === null || this.nowMs < this.retryMs) return;
     this.isBusy = true;
     this.step()
       .catch((error: unknown) => this.fail(errorOf(error)))
@@ -304,12 +314,12 @@ export class Archiver implements ArchiveStatus {
   }
 
   private get isCaughtUp(): boolean {
-    return this.lookedMs !== null && this.trail.pendingSinceMs === null;
+    return this.lookedMs !== null && this.progress.pendingSinceMs === null;
   }
 
   private get canContinue(): boolean {
     const { firstSlot } = this.options.source.storage.log;
-    return (this.trail.tip?.slot ?? 0) + 1 >= firstSlot;
+    return (this.progress.tip?.slot ?? 0) + 1 >= firstSlot;
   }
 
   /** How long a standby waits for the others, beyond the time in which they should upload. */
@@ -326,7 +336,7 @@ export class Archiver implements ArchiveStatus {
 
   private get isOverdue(): boolean {
     const { intervalMs, tuning } = this.options;
-    const { pendingSinceMs, tip } = this.trail;
+    const { pendingSinceMs, tip } = this.progress;
     const waitMs = this.isFlushing || tip === null ? 0 : intervalMs;
     const dueMs =
       pendingSinceMs === null
@@ -348,7 +358,7 @@ export class Archiver implements ArchiveStatus {
     if (!this.canContinue) this.deferredMs = this.nowMs;
     this.isUploader = true;
     this.marks.reset();
-    this.upkeep.checkSoon();
+    this.tasks.checkSoon();
     const level = this.failuresInRow === 0 && !this.isFlushing ? 'info' : 'debug';
     this.options.logger[level](
       { url: this.options.objects.store.name },
@@ -358,10 +368,10 @@ export class Archiver implements ArchiveStatus {
 
   /** An uploader that cannot read its log still writes marks, which must not delay a takeover. */
   private onRival(): void {
-    const progress = `${this.follower.confirmedWriter} ${this.trail.tip?.slot}`;
-    if (progress !== this.rivalProgress || this.trail.pendingSinceMs === null)
+    const position = `${this.follower.confirmedWriter} ${this.progress.tip?.slot}`;
+    if (position !== this.rivalProgress || this.progress.pendingSinceMs === null)
       this.quietMs = this.nowMs;
-    this.rivalProgress = progress;
+    this.rivalProgress = position;
     this.recover();
   }
 
@@ -374,12 +384,12 @@ export class Archiver implements ArchiveStatus {
     const { rival, hasObjects, isOvertaken, hasManyMarks } = await this.look();
     // Every listing begins at the last slot, so an idle ensemble must leave those marks behind.
     if (hasManyMarks) source.requestEntry();
-    if (!hasObjects || isOvertaken) this.upkeep.checkSoon();
+    if (!hasObjects || isOvertaken) this.tasks.checkSoon();
     if (rival !== null && source.preferred()?.includes(rival.serverId))
       this.standBy(`server ${rival.serverId} uploads`);
   }
 
-  private async look(): ReturnType<Follower['look']> {
+  private async look(): ReturnType<ArchiveTipTracker['look']> {
     this.lookedMs = null;
     const news = await this.follower.look();
     this.unansweredSinceMs = null;
@@ -398,13 +408,13 @@ export class Archiver implements ArchiveStatus {
 
   /** At most one log object, so that a long backlog does not keep the other checks waiting. */
   private async upload(): Promise<void> {
-    const { trail, options } = this;
-    if (trail.tip === null && this.canContinue) trail.advance(GENESIS);
+    const { progress, options } = this;
+    if (progress.tip === null && this.canContinue) progress.advance(GENESIS);
     const waitMs = this.isFlushing || this.marks.last === null ? 0 : options.intervalMs;
-    const isDue = this.nowMs >= (trail.pendingSinceMs ?? Number.POSITIVE_INFINITY) + waitMs;
+    const isDue = this.nowMs >= (progress.pendingSinceMs ?? Number.POSITIVE_INFINITY) + waitMs;
     if (isDue) await this.follower.recordHandover();
     const result =
-      trail.tip === null ? 'unavailable' : isDue && (await this.log.uploadAfter(trail.tip));
+      progress.tip === null ? 'unavailable' : isDue && (await this.log.uploadAfter(progress.tip));
     if (result === 'unavailable') {
       if (await this.avoidGap()) return;
       await this.restartFromSnapshot();
@@ -419,7 +429,7 @@ export class Archiver implements ArchiveStatus {
     if (await this.marks.isLastGone()) {
       await this.look();
       this.marks.reset();
-      this.upkeep.checkSoon();
+      this.tasks.checkSoon();
     }
     if (await this.marks.renew(this.logUploadedMs)) this.hasUploadFailed = false;
   }
@@ -430,11 +440,11 @@ export class Archiver implements ArchiveStatus {
    * is needed all the same.
    */
   private async avoidGap(): Promise<boolean> {
-    const { tip } = this.trail;
+    const { tip } = this.progress;
     const { source, tuning } = this.options;
     if (tip === null || source.preferred() === null) return false;
     await this.look();
-    if (this.trail.tip?.slot !== tip.slot) return true;
+    if (this.progress.tip?.slot !== tip.slot) return true;
     // If all servers trim their logs too soon, waiting for them only makes each gap longer.
     const hasDeferred = this.nowMs - this.deferredMs < tuning.maintenanceMs;
     if (hasDeferred && !(await this.isLagging())) return false;
@@ -450,7 +460,7 @@ export class Archiver implements ArchiveStatus {
 
   private async restartFromSnapshot(): Promise<void> {
     const { source, logger } = this.options;
-    const { tip, pendingSinceMs } = this.trail;
+    const { tip, pendingSinceMs } = this.progress;
     const snapshot = source.storage.snapshots.list().at(-1);
     if (snapshot === undefined || snapshot.slot <= (tip?.slot ?? 0)) {
       source.requestSnapshot(true);
@@ -466,8 +476,8 @@ export class Archiver implements ArchiveStatus {
       // If another server continues from a later snapshot, a look must find this start and link it.
       await this.writer.putIndex({ kind: 'mark', from: start, to: start });
     }
-    this.trail.advance(start);
-    this.upkeep.restartAt(start.slot, pendingSinceMs ?? this.nowMs);
+    this.progress.advance(start);
+    this.tasks.restartAt(start.slot, pendingSinceMs ?? this.nowMs);
   }
 
   private recover(): void {
@@ -475,7 +485,7 @@ export class Archiver implements ArchiveStatus {
     if (this.failuresInRow === 0) return;
     this.options.logger.info({ lagMs: this.lagMs }, 'the archive is reachable again');
     this.failuresInRow = 0;
-    this.upkeep.checkSoon();
+    this.tasks.checkSoon();
   }
 
   private fail(error: Error): void {

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { Catalog } from '../catalog.ts';
 import { historiesOf } from '../history.ts';
 import { GENESIS, type IndexObject, indexObject, partKeys } from '../names.ts';
-import type { Objects } from '../objects.ts';
-import { TUNING } from '../tuning.ts';
-import { AgeCheck } from './ages.ts';
+import type { ArchiveObjects } from '../objects.ts';
+import { ARCHIVE_TUNING } from '../tuning.ts';
+import { RetentionClockCheck } from './ages.ts';
 import { planCleanup } from './cleanup-plan.ts';
 
 const CLUSTER = 'c0ffee';
@@ -57,16 +57,21 @@ function catalogWithout(removed: readonly string[], objects = OBJECTS): Promise<
     const below = keys.filter((key) => key.startsWith(`${directory}/`));
     yield { names: below.map((key) => key.slice(directory.length + 1)).sort() };
   }
-  return Catalog.read({ store: { list }, io: {} } as unknown as Objects, CLUSTER);
+  return Catalog.read({ store: { list }, io: {} } as unknown as ArchiveObjects, CLUSTER);
 }
 
 async function planAt(nowMs: number, objects = OBJECTS) {
   const catalog = await catalogWithout([], objects);
   const [chain] = catalog.chains();
   if (chain === undefined) throw new Error('no chain');
-  const settings = { writer: WRITER, keyId: KEY_ID, retentionMs: RETENTION_MS, tuning: TUNING };
+  const settings = {
+    writer: WRITER,
+    keyId: KEY_ID,
+    retentionMs: RETENTION_MS,
+    tuning: ARCHIVE_TUNING,
+  };
   const clock = { wallMs: () => nowMs, monotonicMs: () => 0 };
-  const ages = new AgeCheck(clock, RETENTION_MS).measure([], nowMs);
+  const ages = new RetentionClockCheck(clock, RETENTION_MS).measure([], nowMs);
   const plan = planCleanup({ catalog, chain, ages, ...settings });
   return { ...plan, remove: plan.remove.flatMap(keysOf) };
 }

@@ -2,7 +2,7 @@ import type { Catalog, Chain } from '../catalog.ts';
 import { type IndexObject, pointText, samePoint } from '../names.ts';
 import { rangesOf } from '../ranges.ts';
 import type { IndexEntry } from '../span.ts';
-import type { Tuning } from '../tuning.ts';
+import type { ArchiveTuning } from '../tuning.ts';
 import type { Ages, Dated } from './ages.ts';
 
 /** No upload that is still running began this long ago. */
@@ -23,7 +23,7 @@ export interface CleanupInput {
   readonly keyId: string;
   readonly ages: Ages;
   readonly retentionMs: number;
-  readonly tuning: Tuning;
+  readonly tuning: ArchiveTuning;
 }
 
 export interface CleanupPlan {

@@ -1,11 +1,11 @@
 import { ObjectStoreError } from '../../io/object-store.ts';
-import { Seldom } from '../../io/seldom.ts';
+import { LogRateLimiter } from '../../io/seldom.ts';
 import { StorageError } from '../../storage/errors.ts';
 import type { Catalog, Chain } from '../catalog.ts';
-import { encodeLog, type LogContent, NO_DIGEST, readLog } from '../log-object.ts';
+import { encodeLog, type LogObjectContent, NO_DIGEST, readLog } from '../log-object.ts';
 import { type IndexObject, partKeys, pointText } from '../names.ts';
-import { type IndexEntry, keyCount, listSpan, SpanChanged } from '../span.ts';
-import { AgeCheck } from './ages.ts';
+import { type IndexEntry, keyCount, listSpan, StaleListingError } from '../span.ts';
+import { RetentionClockCheck } from './ages.ts';
 import { type CleanupInput, type CleanupPlan, planBatch, planCleanup } from './cleanup-plan.ts';
 import type { UploadOptions } from './source.ts';
 import type { ObjectWriter } from './writer.ts';
@@ -18,10 +18,10 @@ const BATCH_OBJECTS = 1_024;
 
 type OnUnreadable = (run: readonly IndexObject[]) => void;
 
-class PlanExpired extends Error {}
+class CleanupPlanExpiredError extends Error {}
 
 /** Deletes the obsolete objects of this server's history, and merges the small ones. */
-export class Cleanup {
+export class ArchiveCleanup {
   /** What the last run would have deleted, had the store allowed it. */
   undeleted = 0;
   /** For how long the first of those objects had been past the retention. */
@@ -37,15 +37,15 @@ export class Cleanup {
   cutPoints: ReadonlySet<string> = new Set();
   private readonly options: UploadOptions;
   private readonly writer: ObjectWriter;
-  private readonly ageCheck: AgeCheck;
-  private readonly warnings: Seldom;
+  private readonly ageCheck: RetentionClockCheck;
+  private readonly warnings: LogRateLimiter;
   private deadlineMs = 0;
 
   constructor(options: UploadOptions, writer: ObjectWriter) {
     this.options = options;
     this.writer = writer;
-    this.ageCheck = new AgeCheck(options.clock, options.retentionMs);
-    this.warnings = new Seldom(options.clock, WARN_EVERY_MS);
+    this.ageCheck = new RetentionClockCheck(options.clock, options.retentionMs);
+    this.warnings = new LogRateLimiter(options.clock, WARN_EVERY_MS);
   }
 
   /** False if work remains that needs a new listing. */
@@ -66,7 +66,8 @@ export class Cleanup {
       await this.mergeAll(plan.merge, onUnreadable);
       for (const span of plan.fragmented) await this.compact(span, input, onUnreadable);
     } catch (error) {
-      if (error instanceof PlanExpired || error instanceof SpanChanged) return false;
+      if (error instanceof CleanupPlanExpiredError || error instanceof StaleListingError)
+        return false;
       throw error;
     }
     logger.debug({ removed: plan.remove.length, merged: plan.merge.length }, 'archive maintained');
@@ -144,10 +145,10 @@ export class Cleanup {
 
   private async merge(run: readonly IndexObject[]): Promise<void> {
     const { objects } = this.options;
-    const contents: LogContent[] = [];
+    const contents: LogObjectContent[] = [];
     for (const object of run) contents.push(await readLog(objects, object));
     const content = encodeLog({
-      previous: (contents[0] as LogContent).previous,
+      previous: (contents[0] as LogObjectContent).previous,
       digest: contents.findLast(({ digest }) => digest.slot > 0)?.digest ?? NO_DIGEST,
       entries: contents.flatMap(({ entries }) => entries),
     });
@@ -159,6 +160,6 @@ export class Cleanup {
   }
 
   private requireFreshPlan(): void {
-    if (this.options.clock.monotonicMs() > this.deadlineMs) throw new PlanExpired();
+    if (this.options.clock.monotonicMs() > this.deadlineMs) throw new CleanupPlanExpiredError();
   }
 }

@@ -4,18 +4,18 @@ import { IndexSummary } from '../index-summary.ts';
 import { hasEntry } from '../log-object.ts';
 import {
   type IndexObject,
+  type LogPoint,
   listIndex,
-  type Point,
   parseIndexName,
   pointOf,
   pointText,
   samePoint,
 } from '../names.ts';
 import { type IndexEntry, objectCount } from '../span.ts';
-import { TUNING } from '../tuning.ts';
-import type { Presence } from './presence.ts';
+import { ARCHIVE_TUNING } from '../tuning.ts';
+import type { MissingArchiveDetector } from './presence.ts';
 import type { UploadOptions } from './source.ts';
-import type { Trail } from './trail.ts';
+import type { UploadProgress } from './trail.ts';
 import type { ObjectWriter } from './writer.ts';
 
 /** A replica that lags by more announcements than this lists the store instead. */
@@ -23,7 +23,7 @@ const ANNOUNCED_MAX = 64;
 /** One page of a listing. */
 const PAGE_NAMES = 1_000;
 
-export interface News {
+export interface TipUpdate {
   /** The newest object of this history that another server has uploaded since the last look. */
   readonly rival: IndexObject | null;
   /** The listing had objects. If it had none, the store has lost the last upload. */
@@ -41,15 +41,15 @@ interface Listed {
 }
 
 /** Learns from the store and from peers how much of this history has been archived, and by whom. */
-export class Follower {
+export class ArchiveTipTracker {
   /** A peer has announced an upload since the last look. */
   hasHeard = false;
   /** The key of the peer's last upload, if this server cannot decrypt it. */
   unknownKeyId: string | null = null;
   private readonly options: UploadOptions;
-  private readonly trail: Trail;
+  private readonly progress: UploadProgress;
   private readonly writer: ObjectWriter;
-  private readonly presence: Presence;
+  private readonly presence: MissingArchiveDetector;
   private announced: IndexObject[] = [];
   /** The last other writer that a listing has shown. Other peers may have another archive. */
   confirmedWriter: string | null = null;
@@ -61,9 +61,14 @@ export class Follower {
   /** The object of another run that ended at the tip in the last look. */
   private predecessor: IndexObject | null = null;
 
-  constructor(options: UploadOptions, trail: Trail, writer: ObjectWriter, presence: Presence) {
+  constructor(
+    options: UploadOptions,
+    progress: UploadProgress,
+    writer: ObjectWriter,
+    presence: MissingArchiveDetector,
+  ) {
     this.options = options;
-    this.trail = trail;
+    this.progress = progress;
     this.writer = writer;
     this.presence = presence;
   }
@@ -80,15 +85,15 @@ export class Follower {
    * any. Everything else is left to a listing, because it may need a link.
    */
   async follow(): Promise<boolean> {
-    const { trail, announced } = this;
+    const { progress, announced } = this;
     let hasFollowed = false;
-    while (announced[0] !== undefined && announced[0].to.slot <= (trail.newest?.slot ?? 0)) {
+    while (announced[0] !== undefined && announced[0].to.slot <= (progress.newest?.slot ?? 0)) {
       const { key, kind, from, to, writer, keyId } = announced.shift() as IndexObject;
-      const { tip } = trail;
+      const { tip } = progress;
       if (tip === null || writer !== this.confirmedWriter || this.seen.has(key)) continue;
       if (!samePoint(to, tip)) {
-        if (kind !== 'log' || !samePoint(from, tip) || !(await trail.has(to))) continue;
-        trail.advance(to);
+        if (kind !== 'log' || !samePoint(from, tip) || !(await progress.has(to))) continue;
+        progress.advance(to);
         this.seen.clear();
       }
       this.seen.add(key);
@@ -100,37 +105,37 @@ export class Follower {
   }
 
   /** Advances the tip, after linking every earlier object of this history to it. */
-  async look(): Promise<News> {
-    const { trail, writer, presence, confirmedWriter } = this;
+  async look(): Promise<TipUpdate> {
+    const { progress, writer, presence, confirmedWriter } = this;
     // Announcements say nothing about a store that cannot be listed, or has lost the archive.
     this.confirmedWriter = null;
     this.hasHeard = false;
-    const appliedSlot = trail.newest?.slot ?? 0;
+    const appliedSlot = progress.newest?.slot ?? 0;
     const { listed, ahead } = await this.listNewest(appliedSlot);
     await presence.check(listed);
     let rival: IndexObject | null = null;
-    let { tip } = trail;
+    let { tip } = progress;
     const news = listed.filter(
       ({ key, to }) => to.slot >= this.followedSlot && !this.seen.has(key),
     );
     for (const object of news.reverse()) {
       const isRival = object.writer !== writer.id && showsUploader(object);
       const isLater = object.to.slot > (tip?.slot ?? 0);
-      if (!(isRival || isLater) || !(await trail.has(object.to))) continue;
+      if (!(isRival || isLater) || !(await progress.has(object.to))) continue;
       if (isLater) tip = object.to;
       if (!isRival) continue;
       rival = object;
       break;
     }
     if (tip !== null) await this.advance(tip, listed);
-    const tipSlot = trail.tip?.slot ?? null;
+    const tipSlot = progress.tip?.slot ?? null;
     this.fromSlot = tipSlot;
     this.seen = new Set(listed.filter(({ to }) => to.slot === tipSlot).map(({ key }) => key));
     this.confirmedWriter = rival?.writer ?? (this.seen.size > 0 ? confirmedWriter : null);
     if (rival !== null) this.noteKey(rival.keyId);
     presence.advance(listed, tipSlot ?? 0);
     const isOvertaken =
-      ahead !== null && tipSlot === appliedSlot && continues(ahead, trail.tip as Point);
+      ahead !== null && tipSlot === appliedSlot && continues(ahead, progress.tip as LogPoint);
     const marks = listed.filter(({ kind, to }) => kind === 'mark' && to.slot === appliedSlot);
     const hasManyMarks = marks.reduce((sum, one) => sum + objectCount(one), 0) >= PAGE_NAMES;
     return { rival, hasObjects: listed.length > 0, isOvertaken, hasManyMarks };
@@ -139,7 +144,7 @@ export class Follower {
   /** Whether the archive has this replica's last slot inside an object that ends later. */
   async isInsideArchive(): Promise<boolean> {
     const { objects } = this.options;
-    const { newest } = this.trail;
+    const { newest } = this.progress;
     if (newest === null) return false;
     for await (const object of listIndex(objects.store, this.writer.cluster, newest.slot + 1)) {
       if (object.kind !== 'log') continue;
@@ -149,7 +154,7 @@ export class Follower {
         if (isForbidden || error instanceof StorageError) return false;
         throw error;
       });
-      if (isInside) this.trail.archivedInside(newest.slot);
+      if (isInside) this.progress.archivedInside(newest.slot);
       return isInside;
     }
     return false;
@@ -169,21 +174,21 @@ export class Follower {
   }
 
   private async listNewest(appliedSlot: number): Promise<Listed> {
-    const { trail, presence, options } = this;
-    const knownSlot = this.fromSlot ?? trail.tip?.slot;
+    const { progress, presence, options } = this;
+    const knownSlot = this.fromSlot ?? progress.tip?.slot;
     if (knownSlot !== undefined) return this.list(knownSlot, appliedSlot);
     // The local log may reach back for months, so first try where the previous run saw the archive.
-    const oldestSlot = Math.min(trail.floorSlot, options.source.storage.log.firstSlot - 1);
+    const oldestSlot = Math.min(progress.floorSlot, options.source.storage.log.firstSlot - 1);
     const recentSlot = presence.slot - PAGE_NAMES;
     if (recentSlot > oldestSlot) {
       const recent = await this.list(recentSlot, appliedSlot);
-      for (const { to } of recent.listed.toReversed()) if (await trail.has(to)) return recent;
+      for (const { to } of recent.listed.toReversed()) if (await progress.has(to)) return recent;
     }
     return this.list(oldestSlot, appliedSlot);
   }
 
   private async list(fromSlot: number, toSlot: number): Promise<Listed> {
-    const summary = new IndexSummary(TUNING.windowNames);
+    const summary = new IndexSummary(ARCHIVE_TUNING.windowNames);
     for await (const object of listIndex(
       this.options.objects.store,
       this.writer.cluster,
@@ -203,17 +208,17 @@ export class Follower {
    * The server that continued after a gap may never have had the slot at which the archive ended,
    * so each server that has it writes the link. Advancing gives up the hashes that prove it.
    */
-  private async advance(tip: Point, listed: readonly IndexObject[]): Promise<void> {
-    const { writer, trail } = this;
+  private async advance(tip: LogPoint, listed: readonly IndexObject[]): Promise<void> {
+    const { writer, progress } = this;
     const reached = new Set([pointText(tip)]);
     for (const { from, to } of listed.toReversed()) {
       if (!reached.has(pointText(to))) {
-        if (to.slot >= tip.slot || !(await trail.has(to))) continue;
+        if (to.slot >= tip.slot || !(await progress.has(to))) continue;
         await writer.putIndex({ kind: 'link', from: to, to: tip });
       }
       reached.add(pointText(to)).add(pointText(from));
     }
-    trail.advance(tip);
+    progress.advance(tip);
     const atTip = listed.filter(({ to }) => samePoint(to, tip));
     const isOwn = atTip.some((one) => one.writer === writer.id && one.kind !== 'mark');
     const last = atTip.find(({ kind }) => kind === 'log') ?? atTip[0];
@@ -226,6 +231,6 @@ function showsUploader({ kind }: IndexObject): boolean {
   return kind !== 'link' && kind !== 'handover';
 }
 
-function continues({ from, to }: IndexObject, point: Point): boolean {
+function continues({ from, to }: IndexObject, point: LogPoint): boolean {
   return samePoint(from, point) && to.slot > point.slot;
 }

@@ -1,6 +1,6 @@
 import type { Catalog } from '../catalog.ts';
-import { type Point, pointText } from '../names.ts';
-import type { Trail } from './trail.ts';
+import { type LogPoint, pointText } from '../names.ts';
+import type { UploadProgress } from './trail.ts';
 import type { ObjectWriter } from './writer.ts';
 
 /**
@@ -9,13 +9,13 @@ import type { ObjectWriter } from './writer.ts';
  */
 export async function linkStrayHeads(
   catalog: Catalog,
-  trail: Trail,
+  progress: UploadProgress,
   writer: ObjectWriter,
   ancestors: ReadonlySet<string>,
 ): Promise<void> {
-  const own: Point[] = [];
+  const own: LogPoint[] = [];
   for (const head of catalog.heads)
-    if (ancestors.has(pointText(head)) || (await trail.has(head))) own.push(head);
+    if (ancestors.has(pointText(head)) || (await progress.has(head))) own.push(head);
   const last = own.sort((a, b) => a.slot - b.slot).pop();
   if (last === undefined) return;
   const links = [...catalog.overlaps, ...own.map((from) => ({ from, to: last }))];

@@ -1,9 +1,9 @@
 import type { Anchor } from '../../base/anchor.ts';
 import type { LogEntry } from '../../storage/types.ts';
 import { encodeLog, entryBytes, NO_DIGEST } from '../log-object.ts';
-import { type Point, pointOf, samePoint } from '../names.ts';
+import { type LogPoint, pointOf, samePoint } from '../names.ts';
 import type { UploadOptions } from './source.ts';
-import type { Trail } from './trail.ts';
+import type { UploadProgress } from './trail.ts';
 import type { ObjectWriter } from './writer.ts';
 
 /** Bounds the hashing between two turns of the event loop. */
@@ -19,31 +19,31 @@ export type LogResult =
 /** Copies entries from the local log to the archive, one object at a time. */
 export class LogUpload {
   private readonly options: UploadOptions;
-  private readonly trail: Trail;
+  private readonly progress: UploadProgress;
   private readonly writer: ObjectWriter;
   /** The tip's full hash, which the log may no longer have. */
   private last: Anchor | null = null;
 
-  constructor(options: UploadOptions, trail: Trail, writer: ObjectWriter) {
+  constructor(options: UploadOptions, progress: UploadProgress, writer: ObjectWriter) {
     this.options = options;
-    this.trail = trail;
+    this.progress = progress;
     this.writer = writer;
   }
 
-  async uploadAfter(tip: Point): Promise<LogResult> {
-    const { trail, last } = this;
+  async uploadAfter(tip: LogPoint): Promise<LogResult> {
+    const { progress, last } = this;
     const isKnown = last !== null && samePoint(pointOf(last), tip);
-    const previous = isKnown ? last : await trail.storedAt(tip.slot);
+    const previous = isKnown ? last : await progress.storedAt(tip.slot);
     if (tip.slot + 1 < this.options.source.storage.log.firstSlot) return 'unavailable';
-    const toSlot = await trail.readableSlot();
-    if (toSlot <= tip.slot && trail.isLogCorrupt)
+    const toSlot = await progress.readableSlot();
+    if (toSlot <= tip.slot && progress.isLogCorrupt)
       throw new Error('cannot read the end of the local transaction log');
     if (toSlot <= tip.slot) return 'waiting';
     if (previous === null || !samePoint(pointOf(previous), tip)) return 'unavailable';
     const entries = await this.read(tip.slot + 1, toSlot);
     if (entries.length === 0) return 'unavailable';
     // The zxid is known only at a checkpoint, so end there unless that makes the object short.
-    const checkpoint = trail.checkpointUpTo(tip.slot + entries.length);
+    const checkpoint = progress.checkpointUpTo(tip.slot + entries.length);
     const count = (checkpoint?.slot ?? 0) - tip.slot;
     if (2 * count >= entries.length) entries.length = count;
     const digest = checkpoint !== null && count > 0 ? checkpoint : NO_DIGEST;
@@ -53,7 +53,7 @@ export class LogUpload {
     const content = encodeLog({ previous, digest, entries });
     await this.writer.putIndex({ kind: 'log', from: tip, to, zxid, timeMs }, content);
     this.last = { slot: end.slot, hash: end.hash.slice() };
-    trail.advance(to);
+    progress.advance(to);
     return 'uploaded';
   }
 

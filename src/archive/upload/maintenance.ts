@@ -2,18 +2,18 @@ import { hexOf } from '../../base/bytes.ts';
 import { readAncestors } from '../../datadir/ancestors.ts';
 import { Catalog, type Chain } from '../catalog.ts';
 import { hostKey } from '../hosts.ts';
-import { OverBudget } from '../listing.ts';
-import { type IndexObject, listOrigins, originKey, type Point } from '../names.ts';
+import { ListingTooLargeError } from '../listing.ts';
+import { type IndexObject, type LogPoint, listOrigins, originKey } from '../names.ts';
 import { type Range, rangesOf } from '../ranges.ts';
 import { currentSightingKey } from '../sighting.ts';
 import type { IndexEntry } from '../span.ts';
 import { restAfterListingMs } from '../tuning.ts';
-import { Cleanup } from './cleanup.ts';
+import { ArchiveCleanup } from './cleanup.ts';
 import { linkStrayHeads } from './links.ts';
-import type { Presence } from './presence.ts';
+import type { MissingArchiveDetector } from './presence.ts';
 import { RestoreCheck } from './restore-check.ts';
 import type { UploadOptions } from './source.ts';
-import type { Trail } from './trail.ts';
+import type { UploadProgress } from './trail.ts';
 import type { ObjectWriter } from './writer.ts';
 
 /** Fewer snapshots would keep much more log than the retention asks for. */
@@ -35,38 +35,43 @@ type OnNeed = (need: SnapshotNeed | null) => void;
  * Checks that the tip can be restored, applies the retention, and merges small objects. Deleting
  * needs every name, so a long archive gets that full run seldom, and `checkTip` in between.
  */
-export class Maintenance {
+export class ArchiveMaintenance {
   /** The last full run needed more memory than its budget. */
   isSuspended = false;
   /** A snapshot of this slot or a later one is archived; 0 if none is known. */
   snapshotSlot = 0;
   /** Monotonic time before which no full run begins; 0 while the archive is short. */
   restsUntilMs = 0;
-  readonly cleanup: Cleanup;
+  readonly cleanup: ArchiveCleanup;
   readonly restoreCheck: RestoreCheck;
   private readonly options: UploadOptions;
-  private readonly trail: Trail;
+  private readonly progress: UploadProgress;
   private readonly writer: ObjectWriter;
-  private readonly presence: Presence;
+  private readonly presence: MissingArchiveDetector;
   private hasOrigins = false;
   /** Monotonic time at which `checkTip` last requested a snapshot because it was over budget. */
   private uncheckedSnapshotMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: UploadOptions, trail: Trail, writer: ObjectWriter, presence: Presence) {
+  constructor(
+    options: UploadOptions,
+    progress: UploadProgress,
+    writer: ObjectWriter,
+    presence: MissingArchiveDetector,
+  ) {
     this.options = options;
-    this.trail = trail;
+    this.progress = progress;
     this.writer = writer;
     this.presence = presence;
-    this.cleanup = new Cleanup(options, writer);
+    this.cleanup = new ArchiveCleanup(options, writer);
     this.restoreCheck = new RestoreCheck(options);
   }
 
-  async run(tip: Point, onNeed: OnNeed): Promise<void> {
+  async run(tip: LogPoint, onNeed: OnNeed): Promise<void> {
     const { clock, tuning } = this.options;
     try {
       await this.runWithinBudget(tip, onNeed);
     } catch (error) {
-      if (!(error instanceof OverBudget)) throw error;
+      if (!(error instanceof ListingTooLargeError)) throw error;
       const restMs = restAfterListingMs(error.nameCount, tuning);
       const suspensionMs = SUSPENSION_PERIODS * tuning.maintenanceMs;
       this.restsUntilMs = clock.monotonicMs() + Math.max(restMs, suspensionMs);
@@ -75,7 +80,7 @@ export class Maintenance {
   }
 
   /** Lists only what follows the newest snapshot. Returns the number of names that it has read. */
-  async checkTip(tip: Point, onNeed: OnNeed): Promise<number> {
+  async checkTip(tip: LogPoint, onNeed: OnNeed): Promise<number> {
     try {
       if (!this.isSuspended || this.snapshotSlot > 0) {
         const catalog = await this.list(tip, this.snapshotSlot);
@@ -83,7 +88,7 @@ export class Maintenance {
         return catalog.listing.nameCount;
       }
     } catch (error) {
-      if (!(error instanceof OverBudget)) throw error;
+      if (!(error instanceof ListingTooLargeError)) throw error;
       // The excess may be a clone's, and another snapshot would then not shorten the listing.
       const { clock, tuning } = this.options;
       if (clock.monotonicMs() - this.uncheckedSnapshotMs < tuning.snapshotMs)
@@ -94,13 +99,13 @@ export class Maintenance {
     return 0;
   }
 
-  private async runWithinBudget(tip: Point, onNeed: OnNeed): Promise<void> {
+  private async runWithinBudget(tip: LogPoint, onNeed: OnNeed): Promise<void> {
     const { clock, tuning } = this.options;
     const catalog = await this.list(tip, 0);
     const restMs = restAfterListingMs(catalog.listing.nameCount, tuning);
     this.restsUntilMs = restMs === 0 ? 0 : clock.monotonicMs() + restMs;
     this.isSuspended = false;
-    await linkStrayHeads(catalog, this.trail, this.writer, this.cleanup.cutPoints);
+    await linkStrayHeads(catalog, this.progress, this.writer, this.cleanup.cutPoints);
     const chain = await this.ownChain(catalog, tip);
     const need = this.needOf(catalog, chain, tip);
     onNeed(need);
@@ -115,7 +120,7 @@ export class Maintenance {
     if (check.status === 'rejected') throw check.reason;
   }
 
-  private async list(tip: Point, fromSlot: number): Promise<Catalog> {
+  private async list(tip: LogPoint, fromSlot: number): Promise<Catalog> {
     const { objects, tuning } = this.options;
     const options = { fromSlot, tipSlot: tip.slot, entriesMax: tuning.entriesMax };
     const catalog = await Catalog.read(objects, this.writer.cluster, options);
@@ -126,17 +131,17 @@ export class Maintenance {
   }
 
   /** Null if the archive continues beyond this replica: it lags, or a clone has written that. */
-  private async ownChain(catalog: Catalog, tip: Point): Promise<Chain | null> {
+  private async ownChain(catalog: Catalog, tip: LogPoint): Promise<Chain | null> {
     await catalog.traceChains(this.options.objects);
     for (const chain of catalog.chains()) {
-      if (chain.head.slot >= tip.slot && (await this.trail.has(chain.head))) return chain;
+      if (chain.head.slot >= tip.slot && (await this.progress.has(chain.head))) return chain;
     }
     // A clone's log looks like the continuation of an idle source, until that has another entry.
-    if (tip.slot === this.trail.newest?.slot) this.options.source.requestEntry();
+    if (tip.slot === this.progress.newest?.slot) this.options.source.requestEntry();
     return null;
   }
 
-  private needOf(catalog: Catalog, own: Chain | null, tip: Point): SnapshotNeed | null {
+  private needOf(catalog: Catalog, own: Chain | null, tip: LogPoint): SnapshotNeed | null {
     const { objects, clock, retentionMs, tuning, source } = this.options;
     const chain = own ?? { head: tip, objects: catalog.leadingTo(tip) };
     const range = rangesOf(catalog, chain).at(-1);
@@ -164,7 +169,7 @@ export class Maintenance {
   private needAfterLoss(
     chain: Chain,
     run: readonly IndexObject[],
-    tip: Point,
+    tip: LogPoint,
   ): SnapshotNeed | null {
     const { to } = run.at(-1) as IndexObject;
     const isCovered = chain.objects.some((o) => o.kind === 'snapshot' && o.from.slot >= to.slot);

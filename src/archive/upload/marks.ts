@@ -2,17 +2,17 @@ import { errorOf } from '../../base/error-of.ts';
 import { ObjectStoreError } from '../../io/object-store.ts';
 import type { IndexObject } from '../names.ts';
 import type { UploadOptions } from './source.ts';
-import type { Trail } from './trail.ts';
+import type { UploadProgress } from './trail.ts';
 import type { ObjectWriter } from './writer.ts';
 
 /** The uploader's marks, which show that its ensemble is running. */
-export class Marks {
+export class LivenessMarkWriter {
   /** Null until this server has written one since it began to upload. */
   last: IndexObject | null = null;
   /** The store has forbidden reading the last one. */
   isUnreadable = false;
   private readonly options: UploadOptions;
-  private readonly trail: Trail;
+  private readonly progress: UploadProgress;
   private readonly writer: ObjectWriter;
   private readonly onFailure: (error: Error) => void;
   private writtenMs = Number.NEGATIVE_INFINITY;
@@ -20,18 +20,18 @@ export class Marks {
 
   constructor(
     options: UploadOptions,
-    trail: Trail,
+    progress: UploadProgress,
     writer: ObjectWriter,
     onFailure: (error: Error) => void,
   ) {
     this.options = options;
-    this.trail = trail;
+    this.progress = progress;
     this.writer = writer;
     this.onFailure = onFailure;
   }
 
   get isDue(): boolean {
-    return this.options.clock.monotonicMs() >= this.dueMs && (this.trail.tip?.slot ?? 0) > 0;
+    return this.options.clock.monotonicMs() >= this.dueMs && (this.progress.tip?.slot ?? 0) > 0;
   }
 
   reset(): void {
@@ -58,7 +58,7 @@ export class Marks {
   /** False if a recent log object has made the mark unnecessary. */
   async renew(logUploadedMs: number): Promise<boolean> {
     const { clock, tuning, objects } = this.options;
-    const { tip, archived } = this.trail;
+    const { tip, archived } = this.progress;
     const nowMs = clock.monotonicMs();
     const isActive = nowMs - logUploadedMs < tuning.markMs / 4;
     // A clone's retention respects a mark only for one period of maintenance.

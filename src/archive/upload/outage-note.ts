@@ -5,10 +5,16 @@ import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { takeBytes } from '../../cluster/transport/fields.ts';
 import { isDiskError } from '../../io/disk.ts';
-import { createWhole, pathsOf, removeIfThere, withFile, writeAll } from '../../storage/files.ts';
-import { POINT_HASH_BYTES, type Point, pointOf, samePoint } from '../names.ts';
+import {
+  createAtomically,
+  pathsOf,
+  removeIfThere,
+  withFile,
+  writeAll,
+} from '../../storage/files.ts';
+import { type LogPoint, POINT_HASH_BYTES, pointOf, samePoint } from '../names.ts';
 import type { UploadOptions } from './source.ts';
-import type { Trail } from './trail.ts';
+import type { UploadProgress } from './trail.ts';
 
 /**
  * `crc32:i32 version:u8 clusterId:16 replicaId:16 floorSlot:i64 tipHash:ustring
@@ -22,7 +28,7 @@ const SETTLE_MS = 1_000;
 
 interface Content {
   readonly floorSlot: number;
-  readonly tip: Point | null;
+  readonly tip: LogPoint | null;
   readonly hashes: readonly Anchor[];
 }
 
@@ -31,13 +37,13 @@ interface Content {
  * be trimmed past them. After a restart, only they prove that the archived history is this
  * replica's own, and may be continued and expired.
  */
-export class OutageNote {
+export class ResumePointFile {
   isLoaded = false;
   private readonly options: UploadOptions;
-  private readonly trail: Trail;
+  private readonly progress: UploadProgress;
   private readonly onFailure: (error: Error) => void;
   /** What the file has; null if there is none. */
-  private saved: { readonly tip: Point | null; readonly count: number } | null = null;
+  private saved: { readonly tip: LogPoint | null; readonly count: number } | null = null;
   private snapshotSlot: number;
   private isWanted = false;
   private isBusy = false;
@@ -45,25 +51,25 @@ export class OutageNote {
   /** Monotonic time of the start, or of the last change of the file. */
   private changedMs: number;
 
-  constructor(options: UploadOptions, trail: Trail, onFailure: (error: Error) => void) {
+  constructor(options: UploadOptions, progress: UploadProgress, onFailure: (error: Error) => void) {
     this.options = options;
-    this.trail = trail;
+    this.progress = progress;
     this.onFailure = onFailure;
     this.snapshotSlot = options.source.storage.snapshots.newestSlot;
     this.changedMs = options.clock.monotonicMs();
   }
 
-  /** Gives the trail what the file has. Call it after the trail's first checkpoint. */
+  /** Gives `progress` what the file has. Call it after the first checkpoint of `progress`. */
   async load(): Promise<void> {
-    const { trail } = this;
+    const { progress } = this;
     const bytes = await this.read();
     const content = bytes === null ? null : this.decode(bytes);
     if (content !== null && (await this.isOfThisLog(content))) {
-      const appliedSlot = trail.newest?.slot ?? 0;
-      trail.startSlot = content.floorSlot;
-      if (content.tip !== null) trail.advance(content.tip);
+      const appliedSlot = progress.newest?.slot ?? 0;
+      progress.startSlot = content.floorSlot;
+      if (content.tip !== null) progress.advance(content.tip);
       for (const { slot, hash } of content.hashes) {
-        if (slot <= appliedSlot && trail.hashAt(slot) === null) trail.applied(slot, hash);
+        if (slot <= appliedSlot && progress.hashAt(slot) === null) progress.applied(slot, hash);
       }
     }
     // What was ignored must not be believed after the next restart, when the log is longer.
@@ -84,16 +90,16 @@ export class OutageNote {
   tick(): void {
     if (!this.isLoaded || this.isBusy) return;
     const { source, clock } = this.options;
-    const { saved, trail } = this;
+    const { saved, progress } = this;
     const { newestSlot } = source.storage.snapshots;
-    const isAtRisk = trail.floorSlot < newestSlot;
+    const isAtRisk = progress.floorSlot < newestSlot;
     // Trimming follows a snapshot, but keeps the log after the earlier ones.
     if (newestSlot !== this.snapshotSlot && isAtRisk) this.isWanted = true;
     this.snapshotSlot = newestSlot;
-    const isOutdated = saved === null ? trail.tip === null : !sameTip(saved.tip, trail.tip);
+    const isOutdated = saved === null ? progress.tip === null : !sameTip(saved.tip, progress.tip);
     const isSettled = clock.monotonicMs() - this.changedMs >= SETTLE_MS;
     if (!this.isWanted && !(isOutdated && isSettled)) return;
-    const keeps = this.isWanted || isAtRisk || trail.tip === null;
+    const keeps = this.isWanted || isAtRisk || progress.tip === null;
     this.isWanted = false;
     this.isBusy = true;
     (keeps ? this.save() : this.remove())
@@ -105,12 +111,12 @@ export class OutageNote {
   }
 
   private async save(): Promise<void> {
-    const { options, trail, saved } = this;
-    await trail.readMissingHashes();
+    const { options, progress, saved } = this;
+    await progress.readMissingHashes();
     // The directory may belong to the next instance by now.
     if (this.isStopped) return;
-    const { tip, floorSlot } = trail;
-    const hashes = trail.hashesFromFloor();
+    const { tip, floorSlot } = progress;
+    const hashes = progress.hashesFromFloor();
     if (saved !== null && sameTip(saved.tip, tip) && saved.count === hashes.length) return;
     const writer = new Writer();
     writer.i32(0);
@@ -123,7 +129,9 @@ export class OutageNote {
     }
     writer.patchI32(0, this.crcOf(writer.written()));
     const { own } = pathsOf(options.dataDir);
-    await createWhole(options.disk, own, NAME, (file) => writeAll(file, [writer.written()], 0));
+    await createAtomically(options.disk, own, NAME, (file) =>
+      writeAll(file, [writer.written()], 0),
+    );
     this.saved = { tip, count: hashes.length };
   }
 
@@ -167,11 +175,11 @@ export class OutageNote {
 
   /** In a copy of a running server's directory, the file may be newer than the log. */
   private async isOfThisLog({ floorSlot, tip, hashes }: Content): Promise<boolean> {
-    const appliedSlot = this.trail.newest?.slot ?? 0;
+    const appliedSlot = this.progress.newest?.slot ?? 0;
     if (floorSlot > appliedSlot) return false;
     const known = hashes.findLast(({ slot }) => slot <= appliedSlot);
     const last = known === undefined ? tip : pointOf(known);
-    const stored = last === null ? null : await this.trail.storedAt(last.slot);
+    const stored = last === null ? null : await this.progress.storedAt(last.slot);
     return last === null || stored === null || samePoint(pointOf(stored), last);
   }
 
@@ -189,6 +197,6 @@ export class OutageNote {
   }
 }
 
-function sameTip(a: Point | null, b: Point | null): boolean {
+function sameTip(a: LogPoint | null, b: LogPoint | null): boolean {
   return a === null || b === null ? a === b : samePoint(a, b);
 }

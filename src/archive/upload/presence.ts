@@ -3,7 +3,7 @@ import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { isDiskError } from '../../io/disk.ts';
 import { ObjectStoreError } from '../../io/object-store.ts';
-import { createWhole, pathsOf, withFile, writeAll } from '../../storage/files.ts';
+import { createAtomically, pathsOf, withFile, writeAll } from '../../storage/files.ts';
 import { type IndexObject, listIndex } from '../names.ts';
 import type { UploadOptions } from './source.ts';
 
@@ -13,7 +13,7 @@ const VERSION = 1;
 const CHECKSUM_BYTES = 4;
 const FILE_BYTES_MAX = 8_192;
 
-export class ArchiveMissing extends ObjectStoreError {}
+export class ArchiveMissingError extends ObjectStoreError {}
 
 /**
  * Notices that the URL no longer leads to the archive that this server has seen there, as when a
@@ -21,7 +21,7 @@ export class ArchiveMissing extends ObjectStoreError {}
  * retention always leave a log object that covers it, or a later snapshot. Objects that were
  * uploaded after the loss do neither, so they cannot hide it.
  */
-export class Presence {
+export class MissingArchiveDetector {
   /** Monotonic time since which the archive is missing. */
   missingSinceMs: number | null = null;
   /** The archived slot; 0 until this server has seen an archive at this URL. */
@@ -50,7 +50,7 @@ export class Presence {
     else logger.warn({ url, previous: record.url }, 'the archive URL has changed');
   }
 
-  /** Throws an `ArchiveMissing` unless the archive is there. `listed` saves a request. */
+  /** Throws an `ArchiveMissingError` unless the archive is there. `listed` saves a request. */
   async check(listed: readonly IndexObject[]): Promise<void> {
     const { slot } = this;
     const { clock, logger, objects } = this.options;
@@ -67,7 +67,7 @@ export class Presence {
 
   throwIfMissing(): void {
     if (this.missingSinceMs === null) return;
-    throw new ArchiveMissing(
+    throw new ArchiveMissingError(
       `${this.options.objects.store.name} lacks the objects that this server has seen there; mount its volume or check the bucket, or run "quoll archive begin"`,
     );
   }
@@ -132,7 +132,7 @@ export class Presence {
     writer.i64(slot);
     writer.patchI32(0, this.crcOf(writer.written()));
     const { own } = pathsOf(dataDir);
-    return createWhole(disk, own, NAME, (file) => writeAll(file, [writer.written()], 0));
+    return createAtomically(disk, own, NAME, (file) => writeAll(file, [writer.written()], 0));
   }
 
   /** Null if the file is missing or corrupt. */

@@ -1,7 +1,7 @@
 import { StorageError } from '../../storage/errors.ts';
 import { Archive } from '../archive.ts';
 import type { Catalog } from '../catalog.ts';
-import { OverBudget } from '../listing.ts';
+import { ListingTooLargeError } from '../listing.ts';
 import { listNames, ROOT } from '../names.ts';
 import { restAfterListingMs } from '../tuning.ts';
 import type { UploadOptions } from './source.ts';
@@ -38,9 +38,9 @@ export class RestoreCheck {
       obstacle = obstacleIn(archive, cluster);
       nameCount = archive.objectCount;
     } catch (error) {
-      if (!(error instanceof StorageError || error instanceof OverBudget)) throw error;
+      if (!(error instanceof StorageError || error instanceof ListingTooLargeError)) throw error;
       obstacle = error instanceof StorageError ? error.what : error.message;
-      if (error instanceof OverBudget) nameCount = error.nameCount;
+      if (error instanceof ListingTooLargeError) nameCount = error.nameCount;
     }
     this.restsUntilMs = clock.monotonicMs() + restAfterListingMs(nameCount, tuning);
     const url = objects.store.name;

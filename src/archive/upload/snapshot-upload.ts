@@ -7,7 +7,7 @@ import { StorageError } from '../../storage/errors.ts';
 import type { SnapshotInfo } from '../../storage/types.ts';
 import { partKey, pointOf } from '../names.ts';
 import type { UploadOptions } from './source.ts';
-import type { Trail } from './trail.ts';
+import type { UploadProgress } from './trail.ts';
 import type { ObjectWriter } from './writer.ts';
 
 const POLL_MS = 100;
@@ -15,7 +15,7 @@ const RETRY_MS = 2_000;
 /** A part that takes this long must not keep a purged snapshot's disk space in use. */
 const STALL_MS = 30_000;
 
-export class UploadCancelled extends Error {}
+export class UploadCancelledError extends Error {}
 
 /**
  * Uploads one local snapshot in parts, beside the log. The snapshot is not pinned, because that
@@ -24,7 +24,7 @@ export class UploadCancelled extends Error {}
  */
 export class SnapshotUpload {
   private readonly options: UploadOptions;
-  private readonly trail: Trail;
+  private readonly progress: UploadProgress;
   private readonly writer: ObjectWriter;
   private readonly onFailure: (error: Error) => void;
   private open: { info: SnapshotInfo; file: DiskFile } | null = null;
@@ -33,12 +33,12 @@ export class SnapshotUpload {
 
   constructor(
     options: UploadOptions,
-    trail: Trail,
+    progress: UploadProgress,
     writer: ObjectWriter,
     onFailure: (error: Error) => void,
   ) {
     this.options = options;
-    this.trail = trail;
+    this.progress = progress;
     this.writer = writer;
     this.onFailure = onFailure;
   }
@@ -70,7 +70,7 @@ export class SnapshotUpload {
     const { log, snapshots } = source.storage;
     const path = this.open?.info.file;
     if (path === undefined || snapshots.list().some(({ file }) => file === path)) return;
-    if (!log.hasRoom || clock.monotonicMs() - this.progressMs > STALL_MS) this.cancel();
+    if (!log.hasDiskSpace || clock.monotonicMs() - this.progressMs > STALL_MS) this.cancel();
   }
 
   cancel(): void {
@@ -80,15 +80,15 @@ export class SnapshotUpload {
 
   private async upload(info: SnapshotInfo, file: DiskFile): Promise<void> {
     const { objects, tuning, clock } = this.options;
-    const { writer, trail } = this;
+    const { writer, progress } = this;
     const upload = {
       from: pointOf(info),
       writtenMs: Math.floor(clock.wallMs()),
       writer: writer.id,
     };
     const { keyId } = objects;
-    await this.until(() => (trail.newest?.slot ?? 0) >= info.slot);
-    const timeMs = trail.newest?.timeMs ?? 0;
+    await this.until(() => (progress.newest?.slot ?? 0) >= info.slot);
+    const timeMs = progress.newest?.timeMs ?? 0;
     const part = new Uint8Array(Math.min(tuning.objectBytes, info.bytes));
     let done = 0;
     const write = async (bytes: Uint8Array): Promise<void> => {
@@ -106,11 +106,11 @@ export class SnapshotUpload {
     await copySnapshot(file, objects.io.checksums, write, () => this.throwIfCancelled());
     this.release();
     // The object names a point of the archived log after the snapshot, which ties the two together.
-    await this.until(() => (trail.tip?.slot ?? -1) >= info.slot);
+    await this.until(() => (progress.tip?.slot ?? -1) >= info.slot);
     const fields = { ...upload, zxid: info.zxid, timeMs, keyId };
     const sizes = { bytes: info.bytes, partBytes: part.length };
     await this.retry(() =>
-      writer.putIndex({ kind: 'snapshot', to: trail.tip ?? upload.from, ...fields, ...sizes }),
+      writer.putIndex({ kind: 'snapshot', to: progress.tip ?? upload.from, ...fields, ...sizes }),
     );
   }
 
@@ -136,7 +136,7 @@ export class SnapshotUpload {
   }
 
   private throwIfCancelled(): void {
-    if (this.isCancelled) throw new UploadCancelled();
+    if (this.isCancelled) throw new UploadCancelledError();
   }
 
   private release(): void {

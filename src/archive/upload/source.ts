@@ -3,12 +3,12 @@ import type { Clock } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { Digest } from '../log-object.ts';
-import type { Objects } from '../objects.ts';
-import type { Tuning } from '../tuning.ts';
+import type { ArchivedDigest } from '../log-object.ts';
+import type { ArchiveObjects } from '../objects.ts';
+import type { ArchiveTuning } from '../tuning.ts';
 
 /** The state at a slot boundary. */
-export interface Checkpoint extends Anchor, Digest {
+export interface Checkpoint extends Anchor, ArchivedDigest {
   readonly zxid: number;
   readonly timeMs: number;
 }
@@ -35,7 +35,7 @@ export interface UploadSource {
 
 export interface UploadOptions {
   readonly source: UploadSource;
-  readonly objects: Objects;
+  readonly objects: ArchiveObjects;
   readonly clock: Clock;
   readonly disk: Disk;
   readonly logger: Logger;
@@ -44,5 +44,5 @@ export interface UploadOptions {
   readonly retentionMs: number;
   readonly restoresAtBootstrap: boolean;
   readonly hostName: string;
-  readonly tuning: Tuning;
+  readonly tuning: ArchiveTuning;
 }

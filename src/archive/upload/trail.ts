@@ -2,7 +2,7 @@ import type { Anchor } from '../../base/anchor.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { GENESIS_HASH } from '../../storage/record.ts';
 import type { Storage } from '../../storage/storage.ts';
-import { POINT_HASH_BYTES, type Point, pointOf, samePoint } from '../names.ts';
+import { type LogPoint, POINT_HASH_BYTES, pointOf, samePoint } from '../names.ts';
 import type { Checkpoint } from './source.ts';
 
 /** More slots than the objects have that a peer may have uploaded since this server last looked. */
@@ -19,9 +19,9 @@ interface Pending extends Checkpoint {
  * What this replica has applied, and how much of it is in the archive. Its memory is bounded,
  * however long the backlog: the entries stay in the log.
  */
-export class Trail {
+export class UploadProgress {
   /** The last point of this replica's history that is known to be in the archive. */
-  tip: Point | null = null;
+  tip: LogPoint | null = null;
   /** The last checkpoint. */
   newest: Checkpoint | null = null;
   /** The last checkpoint at or before the tip. */
@@ -74,7 +74,7 @@ export class Trail {
     );
   }
 
-  advance(tip: Point): void {
+  advance(tip: LogPoint): void {
     if (tip.slot < (this.tip?.slot ?? 0)) return;
     this.tip = tip;
     this.archived = this.checkpointUpTo(tip.slot);
@@ -108,7 +108,7 @@ export class Trail {
   }
 
   /** Whether `point` is known to be in this replica's history. */
-  async has(point: Point): Promise<boolean> {
+  async has(point: LogPoint): Promise<boolean> {
     if (point.slot > (this.newest?.slot ?? 0)) return false;
     if (point.slot === this.tip?.slot) return samePoint(point, this.tip);
     const hash = this.hashAt(point.slot);
@@ -157,7 +157,7 @@ export class Trail {
     return Math.min(this.newest?.slot ?? 0, this.floorSlot + HASHES_MAX - 1);
   }
 
-  private async isStored(point: Point): Promise<boolean> {
+  private async isStored(point: LogPoint): Promise<boolean> {
     const stored = await this.storedAt(point.slot);
     return stored !== null && samePoint(pointOf(stored), point);
   }

@@ -1,21 +1,21 @@
 import { errorOf } from '../../base/error-of.ts';
 import { restAfterListingMs } from '../tuning.ts';
-import { Maintenance, type SnapshotNeed } from './maintenance.ts';
-import type { Presence } from './presence.ts';
-import { SnapshotUpload, UploadCancelled } from './snapshot-upload.ts';
+import { ArchiveMaintenance, type SnapshotNeed } from './maintenance.ts';
+import type { MissingArchiveDetector } from './presence.ts';
+import { SnapshotUpload, UploadCancelledError } from './snapshot-upload.ts';
 import type { UploadOptions } from './source.ts';
-import type { Trail } from './trail.ts';
+import type { UploadProgress } from './trail.ts';
 import type { ObjectWriter } from './writer.ts';
 
 const RETRY_MS = 5_000;
 
 /** The uploader's work beside the log: snapshots and maintenance, one of each at a time. */
-export class Upkeep {
+export class UploadTaskScheduler {
   /** Monotonic time since which the tip cannot be restored for want of a snapshot. */
   unprotectedSinceMs: number | null = null;
-  readonly maintenance: Maintenance;
+  readonly maintenance: ArchiveMaintenance;
   private readonly options: UploadOptions;
-  private readonly trail: Trail;
+  private readonly progress: UploadProgress;
   private readonly writer: ObjectWriter;
   private readonly onFailure: (error: Error) => void;
   private snapshot: SnapshotUpload | null = null;
@@ -29,16 +29,16 @@ export class Upkeep {
 
   constructor(
     options: UploadOptions,
-    trail: Trail,
+    progress: UploadProgress,
     writer: ObjectWriter,
-    presence: Presence,
+    presence: MissingArchiveDetector,
     onFailure: (error: Error) => void,
   ) {
     this.options = options;
-    this.trail = trail;
+    this.progress = progress;
     this.writer = writer;
     this.onFailure = onFailure;
-    this.maintenance = new Maintenance(options, trail, writer, presence);
+    this.maintenance = new ArchiveMaintenance(options, progress, writer, presence);
   }
 
   /** A server that has stopped uploading still sees its own snapshot through. */
@@ -71,7 +71,7 @@ export class Upkeep {
 
   private async maintain(isFull: boolean): Promise<void> {
     const { clock, tuning } = this.options;
-    const { tip } = this.trail;
+    const { tip } = this.progress;
     if (tip === null || tip.slot === 0 || this.isStopped) return;
     if (isFull) this.isMaintaining = true;
     else this.isCheckingTip = true;
@@ -108,7 +108,7 @@ export class Upkeep {
 
   private async upload(minSlot: number): Promise<void> {
     if (this.isStopped) return;
-    const upload = new SnapshotUpload(this.options, this.trail, this.writer, this.onFailure);
+    const upload = new SnapshotUpload(this.options, this.progress, this.writer, this.onFailure);
     this.snapshot = upload;
     this.snapshotEvents++;
     try {
@@ -130,6 +130,6 @@ export class Upkeep {
     const { clock, tuning } = this.options;
     const delayMs = Math.min(tuning.maintenanceMs, RETRY_MS * 2 ** this.failures++);
     this.dueMs = clock.monotonicMs() + delayMs;
-    if (!(error instanceof UploadCancelled)) this.onFailure(errorOf(error));
+    if (!(error instanceof UploadCancelledError)) this.onFailure(errorOf(error));
   }
 }

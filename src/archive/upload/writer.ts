@@ -1,9 +1,9 @@
 import { hexOf } from '../../base/bytes.ts';
 import { nameOf } from '../../base/path.ts';
 import { type IndexObject, indexObject, type ObjectFields, WRITER_ID_BYTES } from '../names.ts';
-import type { Presence } from './presence.ts';
+import type { MissingArchiveDetector } from './presence.ts';
 import type { UploadOptions } from './source.ts';
-import type { Trail } from './trail.ts';
+import type { UploadProgress } from './trail.ts';
 
 const EMPTY = new Uint8Array(0);
 
@@ -18,12 +18,12 @@ export class ObjectWriter {
   /** How long the last upload took, and when it ended. */
   last: { tookMs: number; endedMs: number } = { tookMs: 0, endedMs: 0 };
   private readonly options: UploadOptions;
-  private readonly trail: Trail;
-  private readonly presence: Presence;
+  private readonly progress: UploadProgress;
+  private readonly presence: MissingArchiveDetector;
 
-  constructor(options: UploadOptions, trail: Trail, presence: Presence) {
+  constructor(options: UploadOptions, progress: UploadProgress, presence: MissingArchiveDetector) {
     this.options = options;
-    this.trail = trail;
+    this.progress = progress;
     this.presence = presence;
     this.id = hexOf(options.objects.io.secrets.randomBytes(WRITER_ID_BYTES));
     this.cluster = hexOf(options.source.storage.identity.clusterId);
@@ -34,7 +34,7 @@ export class ObjectWriter {
     const object = indexObject(this.cluster, {
       zxid: 0,
       timeMs: 0,
-      epoch: Math.floor((this.trail.newest?.zxid ?? 0) / 2 ** 32),
+      epoch: Math.floor((this.progress.newest?.zxid ?? 0) / 2 ** 32),
       writtenMs: Math.floor(clock.wallMs()),
       writer: this.id,
       serverId: source.serverId,

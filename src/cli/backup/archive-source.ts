@@ -10,7 +10,7 @@ import {
   reveal,
 } from '../../archive/hidden.ts';
 import { NEXT_ROOT, ROOT } from '../../archive/names.ts';
-import { type ArchiveKeys, NO_ENCRYPTION, Objects } from '../../archive/objects.ts';
+import { type ArchiveKeys, ArchiveObjects, NO_ENCRYPTION } from '../../archive/objects.ts';
 import { RetryingStore } from '../../archive/retrying-store.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { parseKeyLines } from '../../base/key-lines.ts';
@@ -108,7 +108,10 @@ export async function withArchive<T>(
     onProgress({ step: `listing ${store.name}: ${names} names`, done: 0, total: 0 });
   try {
     onListed(0);
-    const visible = await Archive.read(new Objects(store, keys, { ...io, onListed }), Date.now());
+    const visible = await Archive.read(
+      new ArchiveObjects(store, keys, { ...io, onListed }),
+      Date.now(),
+    );
     if (options.hidden) return await use(await withHidden(visible));
     // A warning is not worth two minutes of retries.
     await warnOfHidden(visible.over(direct), warn);

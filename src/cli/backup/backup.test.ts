@@ -14,7 +14,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { escapePath, expectMode, skipOnWindows } from '../../base/testing/platform.test-helper.ts';
 import type { Client } from '../../client/client.ts';
 import { restore } from '../../datadir/restore.ts';
-import { History } from '../../datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder } from '../../datadir/zookeeper/testing/history.ts';
 import { connect } from '../../entry/client.ts';
 import { Dialer } from '../../io/node/dialer.ts';
 import { readFile } from '../../io/node/machine.ts';
@@ -122,7 +122,7 @@ it('restores above a given zxid, unless the epochs run out', async () => {
 
 it('prints no time for a restored state that has none', async () => {
   const [source, imported] = [`${run.directory}/zookeeper`, `${run.directory}/imported`];
-  const history = new History();
+  const history = new TransactionLogBuilder();
   history.create('/app');
   mkdirSync(`${source}/version-2`, { recursive: true });
   writeFileSync(`${source}/version-2/log.100000001`, history.log());

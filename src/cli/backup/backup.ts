@@ -9,7 +9,7 @@ import { NodeDisk } from '../../io/node/disk.ts';
 import { Err } from '../../protocol/constants.ts';
 import { adviceOn } from '../../runtime/system-errors.ts';
 import { BackgroundSync } from '../../storage/background-sync.ts';
-import { createWhole, writeAll } from '../../storage/files.ts';
+import { createAtomically, writeAll } from '../../storage/files.ts';
 import { readSnapshotInfo } from '../../storage/snapshot-file.ts';
 import { verifySnapshot } from '../../storage/snapshot-reader.ts';
 import type { SnapshotInfo } from '../../storage/types.ts';
@@ -140,7 +140,7 @@ async function copyToFile(
 ): Promise<SnapshotInfo> {
   const checksums = new NodeChecksums();
   const info = await readSnapshotInfo(source, checksums, null);
-  await createWhole(new NodeDisk(), dirname(path), basename(path), async (file) => {
+  await createAtomically(new NodeDisk(), dirname(path), basename(path), async (file) => {
     const syncs = new BackgroundSync(file);
     let at = 0;
     const write = async (bytes: Uint8Array): Promise<void> => {

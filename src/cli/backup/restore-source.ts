@@ -2,14 +2,14 @@ import { createReadStream, createWriteStream, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import type { History } from '../../archive/history.ts';
+import type { ArchivedHistory } from '../../archive/history.ts';
 import { indexAt, lineageOf } from '../../archive/lineage.ts';
 import { type LaterObserver, visitLater } from '../../datadir/later.ts';
 import type { LogPosition } from '../../datadir/log/record.ts';
 import type { Directories } from '../../datadir/offline.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
 import { type Restored, type RestoreOptions, restore } from '../../datadir/restore.ts';
-import { type ReplayLog, StoredLog } from '../../datadir/stored-log.ts';
+import { type ReplayLog, StoredLogReader } from '../../datadir/stored-log.ts';
 import {
   listFiles,
   locateDirectories,
@@ -17,7 +17,7 @@ import {
   type ZooKeeperDirectories,
 } from '../../datadir/zookeeper/directory.ts';
 import { epochOf } from '../../datadir/zookeeper/format.ts';
-import { ZooKeeperPast } from '../../datadir/zookeeper/past.ts';
+import { ZooKeeperRestoreSource } from '../../datadir/zookeeper/past.ts';
 import { nodeGunzip } from '../../io/node/gunzip.ts';
 import { listIfThere } from '../../storage/files.ts';
 import { FENCE_NAME } from '../../storage/zookeeper-fence.ts';
@@ -91,7 +91,7 @@ export async function withSource<T>(
         const lineage = lineageOf(archive, options.history);
         const histories = lineage.slice(until === undefined ? -1 : indexAt(lineage, until));
         return use({
-          from: archive.source(histories[0] as History, until, onProgress),
+          from: archive.source(histories[0] as ArchivedHistory, until, onProgress),
           onProgress,
           highestEpoch: archive.highestEpoch,
           laterLogs: async () => histories.map((history) => later(archive.source(history).log)),
@@ -111,7 +111,7 @@ export async function withSource<T>(
       const io = { ...offlineIo(), gunzip: nodeGunzip, maxTreeBytes: offlineTreeBytes() };
       const epoch = await readEpoch(io.disk, `${directories.snapshots}/acceptedEpoch`);
       return await withProgress((onProgress) => {
-        const past = new ZooKeeperPast({ ...io, directories, onProgress });
+        const past = new ZooKeeperRestoreSource({ ...io, directories, onProgress });
         return use({
           from: { dataDir: found.dataDir, past, until },
           onProgress,
@@ -121,7 +121,7 @@ export async function withSource<T>(
       });
     }
     return await run({ ...found, until }, async () => [
-      later(await StoredLog.open(offlineIo(), found.dataDir, found.dataLogDir)),
+      later(await StoredLogReader.open(offlineIo(), found.dataDir, found.dataLogDir)),
     ]);
   }
   if (until !== undefined || dataLogDir !== undefined) {

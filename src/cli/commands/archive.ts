@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Archive } from '../../archive/archive.ts';
-import type { History } from '../../archive/history.ts';
+import type { ArchivedHistory } from '../../archive/history.ts';
 import { breakText, gapOf, type RestorePoint } from '../../archive/ranges.ts';
 import { removeHistory } from '../../archive/remove.ts';
 import { verifyHistory } from '../../archive/verify.ts';
@@ -18,7 +18,7 @@ import {
   AUTHORIZATION,
   addTargetOptions,
   clientOf,
-  type Target,
+  type OperatorTarget,
 } from '../connection/operator-options.ts';
 import { withProgress } from '../progress.ts';
 import { bytesText, columns, printFailure, printWarning, type Terminal } from '../terminal.ts';
@@ -80,7 +80,7 @@ export function registerArchive(program: Command, { terminal }: CommandContext):
   addTargetOptions(archive.command('begin'))
     .description('let a server whose archive is missing begin a new one')
     .addHelpText('after', BEGIN_HELP)
-    .action(async (options: Target) => {
+    .action(async (options: OperatorTarget) => {
       const { url } = await (await clientOf(options)).send({ command: 'begin-archive' });
       terminal.out(`Beginning a new archive in ${printable(url)}. "quoll status" shows its lag.\n`);
     });
@@ -104,7 +104,7 @@ async function runList(url: string, options: ReportArguments, terminal: Terminal
   }
 }
 
-function describe(archive: Archive, history: History) {
+function describe(archive: Archive, history: ArchivedHistory) {
   const point = ({ zxid, timeMs }: RestorePoint) => ({
     zxid: zxidText(zxid),
     time: timeMs === 0 ? null : new Date(timeMs).toISOString(),
@@ -128,7 +128,7 @@ function describe(archive: Archive, history: History) {
   };
 }
 
-function historyText(archive: Archive, history: History): string {
+function historyText(archive: Archive, history: ArchivedHistory): string {
   const facts = describe(archive, history);
   const { id, active, replacedBy, hosts, lastUpload, bytes, keys, ranges } = facts;
   const running = active ? 'active' : 'inactive';

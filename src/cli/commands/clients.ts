@@ -15,7 +15,7 @@ import {
   AUTHORIZATION,
   addTargetOptions,
   clientOf,
-  type Target,
+  type OperatorTarget,
 } from '../connection/operator-options.ts';
 import { integerParser } from '../connection/servers.ts';
 import { CommandError, ExitCode } from '../exit-code.ts';
@@ -42,7 +42,7 @@ The session expires: its ephemerals are deleted at once, so another client may t
 its own client has noticed. That client may open a new session, unless a tenant policy stops it.
 ${AUTHORIZATION}`;
 
-interface TopArguments extends Target {
+interface TopArguments extends OperatorTarget {
   readonly by?: Dimension;
   readonly limit: number;
   readonly watch?: boolean;
@@ -90,7 +90,7 @@ export function registerSessions(program: Command, context: CommandContext): voi
     .option('--match <text>', 'only those whose id, tenant, identity or address contains it')
     .option('--json', 'print them as JSON')
     .addHelpText('after', AUTHORIZATION)
-    .action(async (args: Target & { match?: string; json?: boolean }) => {
+    .action(async (args: OperatorTarget & { match?: string; json?: boolean }) => {
       const client = await clientOf(args);
       const list = await client.send({ command: 'sessions', match: args.match ?? '' });
       if (args.json) printJson(terminal, list);
@@ -103,7 +103,7 @@ export function registerSessions(program: Command, context: CommandContext): voi
     .argument('<id>', 'as the list shows it', parseSessionId)
     .option('-y, --yes', 'do not ask')
     .addHelpText('after', END_HELP)
-    .action(async (id: string, args: Target & { yes?: boolean }) => {
+    .action(async (id: string, args: OperatorTarget & { yes?: boolean }) => {
       const client = await clientOf(args);
       if (!args.yes) {
         const list = await client.send({ command: 'sessions', match: id });

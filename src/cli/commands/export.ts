@@ -60,7 +60,7 @@ async function runExport(
   const zxid = zxidText(result.zxid);
   if (json) {
     const position = positionFields(result);
-    const found = { requiredFlags, guarded, isLogCorrupt: result.isDamaged };
+    const found = { requiredFlags, guarded, isLogCorrupt: result.isCorrupt };
     printJson(terminal, { into, zxid, position, znodes, sessions, ...found });
   } else {
     terminal.out(
@@ -77,7 +77,7 @@ async function runExport(
     printWarning(terminal, `this data needs ZooKeeper to run with ${requiredFlags.join(' ')}`);
   for (const path of guarded)
     printWarning(terminal, printable(`an interrupted undo, copy or move left ${path} incomplete`));
-  if (result.isDamaged)
+  if (result.isCorrupt)
     printWarning(
       terminal,
       'the source log is corrupt: acknowledged writes may be missing; prefer another server',

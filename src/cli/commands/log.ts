@@ -10,7 +10,7 @@ import {
 } from '../../datadir/log/record.ts';
 import { visitZooKeeperLog } from '../../datadir/log/zookeeper-records.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
-import { StoredLog } from '../../datadir/stored-log.ts';
+import { StoredLogReader } from '../../datadir/stored-log.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { listFiles, locateDirectories } from '../../datadir/zookeeper/directory.ts';
 import { isFormatted } from '../../storage/superblock.ts';
@@ -28,7 +28,7 @@ import { formatRecord, type RecordFormat } from '../data-files/log-records.ts';
 import { offlineIo } from '../data-files/offline.ts';
 import { InvocationError } from '../exit-code.ts';
 import { withProgress } from '../progress.ts';
-import { Output } from '../stdio.ts';
+import { StandardOutput } from '../stdio.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
 
 const OUTPUT_CHARS = 16_384;
@@ -73,7 +73,7 @@ export function registerLog(program: Command, context: CommandContext): void {
 }
 
 /** The reader of the output has exited, as `head` does. */
-class OutputClosed extends Error {}
+class OutputClosedError extends Error {}
 
 async function runLog(
   source: string,
@@ -81,7 +81,7 @@ async function runLog(
   { terminal, stdio = process }: CommandContext,
   onProgress: OnProgress,
 ): Promise<void> {
-  const output = new Output(stdio.stdout);
+  const output = new StandardOutput(stdio.stdout);
   let lines = '';
   const write = (): void => {
     // Erases the status line.
@@ -104,11 +104,11 @@ async function runLog(
       },
       drain: async () => {
         if (lines !== '') write();
-        if (!(await output.flush())) throw new OutputClosed();
+        if (!(await output.flush())) throw new OutputClosedError();
       },
     });
   } catch (error) {
-    if (!(error instanceof OutputClosed)) throw error;
+    if (!(error instanceof OutputClosedError)) throw error;
   } finally {
     write();
     await output.flush();
@@ -136,7 +136,7 @@ async function visit(
     );
   const { dataDir, dataLogDir } = sourceDirectories(source, options.dataLogDir);
   if (await isFormatted(disk, `${dataDir}/quoll`))
-    return visitQuollLog(await StoredLog.open(io, dataDir, dataLogDir), visitor);
+    return visitQuollLog(await StoredLogReader.open(io, dataDir, dataLogDir), visitor);
   const { logs: directory } = await locateDirectories(disk, dataDir, dataLogDir);
   const logs = await listFiles(disk, directory, 'log');
   if (logs.length > 0) return visitZooKeeperLog(io, logs, visitor);

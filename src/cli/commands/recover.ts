@@ -5,7 +5,7 @@ import {
   AUTHORIZATION,
   addTargetOptions,
   clientOf,
-  type Target,
+  type OperatorTarget,
 } from '../connection/operator-options.ts';
 import { InvocationError } from '../exit-code.ts';
 import { adviseOnStopped, type RecoverArguments, recoverQuorum } from '../recovery/recover.ts';
@@ -53,7 +53,7 @@ Examples:
   quoll resolve --keep other --data-dir /var/lib/quoll    give up the ensemble of this server
 ${AUTHORIZATION}`;
 
-type Arguments = RecoverArguments & Target & Partial<RescueArguments>;
+type Arguments = RecoverArguments & OperatorTarget & Partial<RescueArguments>;
 
 export function registerRecover(program: Command, { terminal, stdio }: CommandContext): void {
   const keep = new Option('--keep <side>', "of conflicting logs, keep this server's");
@@ -95,7 +95,7 @@ export function registerResolve(program: Command, { terminal, stdio }: CommandCo
     .addOption(keep.choices(KEEP_CHOICES).makeOptionMandatory());
   addTargetOptions(command.option('-y, --yes', 'do not ask for confirmation'))
     .addHelpText('after', RESOLVE_HELP)
-    .action(async (options: ResolveArguments & Target) => {
+    .action(async (options: ResolveArguments & OperatorTarget) => {
       await resolveConflict(options, await clientOf(options), terminal, (stdio ?? process).stdin);
     });
 }

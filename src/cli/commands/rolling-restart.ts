@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import type { Health } from '../../admin/four-letter/health.ts';
+import type { HealthReport } from '../../admin/four-letter/health.ts';
 import type { StopVerdict } from '../../admin/safe-to-stop.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { parseBoundedJson } from '../../base/json-size.ts';
@@ -10,7 +10,11 @@ import type { Peer } from '../../io/network.ts';
 import { hasReason, reasonText } from '../../server/service/state.ts';
 import type { CommandContext } from '../command.ts';
 import { askWord } from '../connection/ask-word.ts';
-import { type Connection, loadConnection, loadEnsembleConnection } from '../connection/load.ts';
+import {
+  type ConnectionSettings,
+  loadConnection,
+  loadEnsembleConnection,
+} from '../connection/load.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
 import { environmentServer, parseServer } from '../connection/server-address.ts';
 import { DEFAULT_SERVER, integerParser } from '../connection/servers.ts';
@@ -145,7 +149,7 @@ async function poll<T>(
 
 /** `text` is the server's mode, or why it is not serving. */
 async function servingState(
-  network: Connection['network'],
+  network: ConnectionSettings['network'],
   peer: Peer,
   isDelegatingLeader: () => Promise<boolean>,
 ): Promise<{ isServing: boolean; text: string }> {
@@ -165,20 +169,26 @@ async function servingState(
 }
 
 /** Only `hlth` shows a leader with `leaderServes=no`. */
-function delegatingLeaderCheck({ network }: Connection, peer: Peer): () => Promise<boolean> {
+function delegatingLeaderCheck(
+  { network }: ConnectionSettings,
+  peer: Peer,
+): () => Promise<boolean> {
   let misses = 0;
   return async () => {
     if (misses >= HEALTH_MISSES_MAX) return false;
     const text = await askWord(network, peer, 'hlth').catch(() => '');
     misses = text.startsWith('{') ? 0 : misses + 1;
     if (misses > 0) return false;
-    const { service } = parseBoundedJson(text) as Health;
+    const { service } = parseBoundedJson(text) as HealthReport;
     return service?.countsForQuorum === true && hasReason(service, 'leader-serves-no');
   };
 }
 
 /** Asked only once, because ZooKeeper logs each word that it does not know. */
-async function whyNotServing(connection: Connection, peer: Peer): Promise<string | undefined> {
+async function whyNotServing(
+  connection: ConnectionSettings,
+  peer: Peer,
+): Promise<string | undefined> {
   const { error, health } = await probe(statusHost(connection), peer);
   const [reason] = health?.service?.acceptsSessions === false ? health.service.reasons : [];
   return reason === undefined ? error : reasonText(reason);

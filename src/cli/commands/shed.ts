@@ -6,7 +6,7 @@ import {
   AUTHORIZATION,
   addTargetOptions,
   clientOf,
-  type Target,
+  type OperatorTarget,
 } from '../connection/operator-options.ts';
 import { integerParser } from '../connection/servers.ts';
 import { durationOption } from '../durations.ts';
@@ -39,7 +39,7 @@ export function registerShed(program: Command, { terminal }: CommandContext): vo
     );
   addTargetOptions(command)
     .addHelpText('after', HELP)
-    .action(async (options: Target & { percent: number; over: number }) => {
+    .action(async (options: OperatorTarget & { percent: number; over: number }) => {
       const client = await clientOf(options);
       const { percent, over: overSeconds } = options;
       let progress = await client.send({ command: 'shed', percent, overSeconds });

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { parseConnectString } from '../../client/connect-string.ts';
 import type { CommandContext } from '../command.ts';
 import { connectOnce } from '../connection/connect-once.ts';
-import type { Connection } from '../connection/load.ts';
+import type { ConnectionSettings } from '../connection/load.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
 import { maxRequestOption, REPLY_BYTES_MAX, serversOption } from '../connection/servers.ts';
 import { durationOption } from '../durations.ts';
@@ -14,7 +14,7 @@ import { scriptLines } from '../shell/script.ts';
 import { Shell } from '../shell/shell.ts';
 import { statusHost } from '../status/host.ts';
 import { probe } from '../status/probe.ts';
-import { Output } from '../stdio.ts';
+import { StandardOutput } from '../stdio.ts';
 
 const HELP = `
 Also accepts zkCli's -server, -timeout, -waitforconnection and -client-configuration.
@@ -65,7 +65,7 @@ export function registerShell(program: Command, context: CommandContext): void {
 async function runShell(
   words: readonly string[],
   args: ShellArguments,
-  connection: Connection,
+  connection: ConnectionSettings,
   { terminal, stdio = process }: CommandContext,
 ): Promise<number> {
   const options = {
@@ -77,7 +77,7 @@ async function runShell(
     maxRequestBytes: args.maxRequestBytes,
     maxFrameBytes: REPLY_BYTES_MAX,
   };
-  const output = new Output(stdio.stdout);
+  const output = new StandardOutput(stdio.stdout);
   const shell = new Shell(args.server, {
     output,
     terminal,

@@ -10,7 +10,7 @@ import { serversOption } from '../connection/servers.ts';
 import { guardsText, hasHiddenGuard, readGuards } from '../status/guards.ts';
 import { statusHost } from '../status/host.ts';
 import { reportOf, reportText } from '../status/report.ts';
-import { survey } from '../status/survey.ts';
+import { pollEnsemble } from '../status/survey.ts';
 
 const EXIT_CODES = { healthy: 0, unavailable: 1, degraded: 4 } as const;
 
@@ -42,7 +42,7 @@ export function registerStatus(program: Command, { terminal, setExitCode }: Comm
         const servers = isNamed ? args.server : target.server;
         const { hosts } = parseConnectString(servers);
         const host = statusHost(await loadEnsembleConnection(args, hosts));
-        const report = reportOf(await survey(host, hosts));
+        const report = reportOf(await pollEnsemble(host, hosts));
         const guards = await readGuards(report, target, connection, { ...args, ...given });
         const hasHiddenGuards = hasHiddenGuard(report, guards);
         terminal.out(

@@ -5,7 +5,7 @@ import {
   AUTHORIZATION,
   addTargetOptions,
   clientOf,
-  type Target,
+  type OperatorTarget,
 } from '../connection/operator-options.ts';
 
 const HELP = `
@@ -26,7 +26,7 @@ export function registerTransferLeadership(program: Command, { terminal }: Comma
     .argument('[N]', 'server id of the new leader, as in server.N', parseServerId);
   addTargetOptions(command)
     .addHelpText('after', HELP)
-    .action(async (to: number | undefined, options: Target) => {
+    .action(async (to: number | undefined, options: OperatorTarget) => {
       const client = await clientOf(options);
       terminal.out(describe(await client.send({ command: 'transfer-leadership', to: to ?? null })));
     });

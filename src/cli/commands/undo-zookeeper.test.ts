@@ -1,6 +1,6 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { connect } from '../../entry/client.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
 import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
@@ -15,7 +15,7 @@ const GOOD_TIME = new Date(1_700_000_004_500).toISOString();
 
 /** The newest snapshot is named before the good point, but has the bad write that follows it. */
 async function site(hasDigests = true) {
-  const history = new History();
+  const history = new TransactionLogBuilder();
   history.hasDigests = hasDigests;
   const owner = history.openSession();
   history.create('/app');

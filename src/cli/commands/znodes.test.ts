@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { connect } from '../../entry/client.ts';
 import { startServer } from '../../entry/testing.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
-import { Output } from '../stdio.ts';
+import { StandardOutput } from '../stdio.ts';
 import { Kept } from '../terminal.test-helper.ts';
 
 const server = await startServer();
@@ -143,7 +143,7 @@ it('ignores a closed pipe, but reports a full disk', async () => {
     const stream = new Writable({
       write: (_data, _encoding, done) => done(Object.assign(new Error(code), { code })),
     });
-    const output = new Output(stream.on('error', () => {}));
+    const output = new StandardOutput(stream.on('error', () => {}));
     output.line('x');
     return output.flush();
   };

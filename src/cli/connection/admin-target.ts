@@ -1,6 +1,6 @@
 import { type LocalAccess, localAccessPath, parseLocalAccess } from '../../runtime/local-access.ts';
 import { InvocationError } from '../exit-code.ts';
-import type { Connection } from './load.ts';
+import type { ConnectionSettings } from './load.ts';
 import { addressesOf } from './server-address.ts';
 
 /** The server to which a privileged command connects. */
@@ -11,7 +11,7 @@ export interface AdminTarget {
   readonly dataDir: string | undefined;
 }
 
-export interface AdminHost extends Connection {
+export interface AdminHost extends ConnectionSettings {
   readFile(path: string): string;
 }
 

@@ -6,7 +6,7 @@ import { type ClientOptions, openClient, type World } from '../../client/open.ts
 import { NodeClock } from '../../io/node/clock.ts';
 import { Dialer } from '../../io/node/dialer.ts';
 import type { Terminal } from '../terminal.ts';
-import type { Connection } from './load.ts';
+import type { ConnectionSettings } from './load.ts';
 import { credentialAdder, tlsFailurePrinter } from './reconnects.ts';
 
 /** Long enough for a leader election. */
@@ -27,7 +27,7 @@ interface ConnectOptions extends ClientOptions {
 /** Opens a session. Tries each server of the connect string once, unless `retry` is set. */
 export async function connectOnce(
   server: string,
-  connection: Connection,
+  connection: ConnectionSettings,
   { retry = false, terminal, ...overrides }: ConnectOptions = {},
 ): Promise<Client> {
   let attemptsMax = retry ? Number.POSITIVE_INFINITY : parseConnectString(server).hosts.length;

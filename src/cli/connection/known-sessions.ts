@@ -1,13 +1,17 @@
 import type { SessionList } from '../../admin/activity/report.ts';
 import type { Client } from '../../client/client.ts';
 import { CommandError } from '../exit-code.ts';
-import { clientOf, type Target } from './operator-options.ts';
+import { clientOf, type OperatorTarget } from './operator-options.ts';
 
 /**
  * The ensemble's sessions, for a command that can do without them. Null if the server does not
- * answer, or if `zk` is no operator's session: a refused request would be audited as a failed login.
+ * answer, or if `zk` is no operator's session: a refused request would be audited as a failed
+ * login.
  */
-export async function knownSessions(zk: Client, target: Target): Promise<SessionList | null> {
+export async function knownSessions(
+  zk: Client,
+  target: OperatorTarget,
+): Promise<SessionList | null> {
   const identities = await zk.whoAmI().catch(() => []);
   const { server } = zk;
   if (server === null || !identities.some(({ scheme }) => scheme === 'super' || scheme === 'local'))

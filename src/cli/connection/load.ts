@@ -7,7 +7,7 @@ import type { ConnectionArguments } from './options.ts';
 import { loadTls } from './tls.ts';
 
 /** How a command reaches servers: pass it to `connectOnce`, or its network to `askWord`. */
-export interface Connection {
+export interface ConnectionSettings {
   readonly network: Pick<Dialer, 'connect'>;
   readonly authentication: Authentication;
 }
@@ -16,7 +16,7 @@ export interface Connection {
 export async function loadConnection(
   args: ConnectionArguments,
   env: Environment = process.env,
-): Promise<Connection> {
+): Promise<ConnectionSettings> {
   const authentication = loadAuthentication(args, env, readFile);
   return { network: await dialerOf(args, env, () => false), authentication };
 }
@@ -28,7 +28,7 @@ export async function loadConnection(
 export async function loadEnsembleConnection(
   args: ConnectionArguments,
   given: readonly Peer[],
-): Promise<Connection> {
+): Promise<ConnectionSettings> {
   const authentication = loadAuthentication(args, process.env, readFile);
   const isFound = (host: string): boolean => given.every((peer) => peer.host !== host);
   return { network: await dialerOf(args, process.env, isFound), authentication };

@@ -11,7 +11,7 @@ Locally, read access to the server's data directory authorizes the command. Remo
 the super user, by digest or by certificate. SASL needs a session, so it cannot be used.
 Exit codes: 0 done, 1 refused, cancelled or failed, 2 invalid arguments.`;
 
-export type Target = AdminTarget & ConnectionArguments;
+export type OperatorTarget = AdminTarget & ConnectionArguments;
 
 export function addTargetOptions(command: Command): Command {
   command
@@ -23,6 +23,6 @@ export function addTargetOptions(command: Command): Command {
   return addConnectionOptions(command);
 }
 
-export async function clientOf(options: Target): Promise<OperatorClient> {
+export async function clientOf(options: OperatorTarget): Promise<OperatorClient> {
   return new OperatorClient(options, { ...(await loadConnection(options)), readFile });
 }

@@ -17,7 +17,7 @@ const LOG_MESSAGES = /(^Log messages:\n(?:.+\n)*)/m;
 const POINTER = /More: quoll explain [\w-]+/g;
 
 /** Adds the running command's `--config` to the commands that its advice names. */
-export class PrintedCommands {
+export class SuggestedCommandRewriter {
   /** What the command writes to. */
   readonly terminal: Terminal;
   private file = '';

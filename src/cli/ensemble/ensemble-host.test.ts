@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import type { ServerProcess } from './ensemble.ts';
+import type { ChildServer } from './ensemble.ts';
 import { processEnsembleHost } from './ensemble-host.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quoll-ensemble-'));
@@ -11,13 +11,13 @@ const terminal = { out: () => {}, err: () => {}, outColours: false, errColours: 
 afterAll(() => rmSync(directory, { recursive: true }));
 
 /** A server as a script, so that the test needs no build. */
-function start(script: string): ServerProcess {
+function start(script: string): ChildServer {
   const path = join(directory, 'server.mjs');
   writeFileSync(path, script);
   return processEnsembleHost(terminal, [path]).startServer('zoo.cfg');
 }
 
-function exitOf(server: ServerProcess): Promise<number | null> {
+function exitOf(server: ChildServer): Promise<number | null> {
   return new Promise((resolve) => server.onExit(resolve));
 }
 

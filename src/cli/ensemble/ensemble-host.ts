@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { SHUTDOWN_MESSAGE } from '../signals.ts';
 import type { Terminal } from '../terminal.ts';
-import type { EnsembleHost, ServerProcess } from './ensemble.ts';
+import type { ChildServer, EnsembleHost } from './ensemble.ts';
 import type { EnsembleFiles } from './ensemble-files.ts';
 
 /** Servers as children of this process, by the very program that runs it. */
@@ -44,7 +44,7 @@ const files: EnsembleFiles = {
  * would take the forwarded one for a second signal and exit at once. Should this process be killed,
  * the channel between the two closes, which shuts the server down gracefully.
  */
-function startServer(args: readonly string[]): ServerProcess {
+function startServer(args: readonly string[]): ChildServer {
   const child = spawn(process.execPath, args, {
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
-import { CommandError, ExitCode, type Failure } from '../exit-code.ts';
+import { CommandError, type CommandFailure, ExitCode } from '../exit-code.ts';
 import {
   type EnsembleArguments,
   type EnsembleFiles,
@@ -41,7 +41,7 @@ export async function freePortBase(
 export async function findTakenPort(
   wanted: EnsembleArguments,
   files: EnsembleFiles,
-): Promise<Failure | null> {
+): Promise<CommandFailure | null> {
   const { clientPorts, quorumPorts, isNew } = plannedPorts(wanted, files);
   for (const port of [...clientPorts, ...quorumPorts]) {
     const error = await listenError(port);

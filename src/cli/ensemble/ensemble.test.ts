@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { loadConfig } from '../../config/load.ts';
 import { InvocationError } from '../exit-code.ts';
 import { Kept } from '../terminal.test-helper.ts';
-import { type EnsembleHost, runEnsemble, type ServerProcess } from './ensemble.ts';
+import { type ChildServer, type EnsembleHost, runEnsemble } from './ensemble.ts';
 import { freePortBase } from './ensemble-ports.ts';
 
 const PIDS = 'Process ids: server.1 4241, server.2 4242, server.3 4243\n';
 
-class FakeServer implements ServerProcess {
+class FakeServer implements ChildServer {
   pid = 0;
   stops = 0;
   output: (line: string) => void = () => {};

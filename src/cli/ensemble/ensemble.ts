@@ -11,7 +11,7 @@ import {
 import { readableLine } from './ensemble-log.ts';
 
 /** A server in a process of its own. */
-export interface ServerProcess {
+export interface ChildServer {
   /** Undefined if the process could not be started. */
   readonly pid: number | undefined;
   /** `quoll serve` prints a line on its standard output once it serves. */
@@ -26,7 +26,7 @@ export interface ServerProcess {
 export interface EnsembleHost {
   readonly terminal: Terminal;
   readonly files: EnsembleFiles;
-  startServer(configFile: string): ServerProcess;
+  startServer(configFile: string): ChildServer;
   /** Calls back on each request to stop. */
   onSignal(callback: (signal: string) => void): void;
 }
@@ -47,7 +47,7 @@ export function runEnsemble(
 ): Promise<number> {
   const ensemble = layOut(wanted, host.files);
   const run = (): Promise<number> =>
-    new Promise((resolve) => new Runner(ensemble, wanted, host, resolve).start());
+    new Promise((resolve) => new LocalEnsembleRunner(ensemble, wanted, host, resolve).start());
   const dir = ensemble.certsDir;
   if (dir === undefined) return run();
   const servers = ensemble.servers.map(() => ['localhost', '127.0.0.1']);
@@ -55,12 +55,12 @@ export function runEnsemble(
   return createCertificates(request, () => {}).then(run);
 }
 
-class Runner {
+class LocalEnsembleRunner {
   private readonly ensemble: LocalEnsemble;
   private readonly output: EnsembleOutput;
   private readonly host: EnsembleHost;
   private readonly resolve: (code: number) => void;
-  private readonly running = new Map<number, ServerProcess>();
+  private readonly running = new Map<number, ChildServer>();
   private readonly serving = new Set<number>();
   /** What has been logged during the start. */
   private readonly shown = new Set<string>();

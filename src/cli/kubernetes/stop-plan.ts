@@ -26,7 +26,7 @@ export interface Observation {
   readonly notCountedBy?: readonly number[];
 }
 
-export interface Step {
+export interface StopStep {
   readonly stop: boolean;
   readonly reason: string;
 }
@@ -60,7 +60,7 @@ export class StopPlan {
     this.ordinal = ordinal;
   }
 
-  next(observation: Observation): Step {
+  next(observation: Observation): StopStep {
     this.hasServed ||= observation.isServing;
     const { rounds, reason } = this.judge(observation);
     this.rounds = reason === this.reason ? this.rounds + 1 : 1;

@@ -5,7 +5,7 @@ import { propertyLine } from '../../base/properties.ts';
 import { collect } from '../../config/collect.ts';
 import type { ConfigKey } from '../../config/key.ts';
 import { keyByName } from '../../config/keys.ts';
-import { formatSource, type Problem } from '../../config/problem.ts';
+import { type ConfigProblem, formatSource } from '../../config/problem.ts';
 import { controlsAccess, isSecurityKey } from '../../config/security-keys.ts';
 import type { Setting, Settings } from '../../config/settings.ts';
 import { pathOfUrl } from '../../security/jaas-logins.ts';
@@ -33,7 +33,7 @@ export function compareSettings(running: ZooKeeperProcess, quoll: Settings): Fin
   const { jvm, properties } = running;
   // In ZooKeeper, the file overrides a system property.
   const lines = running.lines.filter(({ name }) => keyByName(name)?.jvmOnly !== true);
-  const problems: Problem[] = [];
+  const problems: ConfigProblem[] = [];
   const zooKeeper = collect([...properties, ...lines], problems);
   const differences = pairsOf(zooKeeper, quoll).filter(
     (pair) => !isEqual(pair, jvm) && !isRenumbered(pair, zooKeeper, quoll),

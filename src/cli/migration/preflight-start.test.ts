@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { escapePath } from '../../base/testing/platform.test-helper.ts';
-import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { startServer } from '../../entry/server.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
@@ -17,7 +17,7 @@ import { loadProcessConfig } from '../configuration/load-config.ts';
 import { ran } from '../terminal.test-helper.ts';
 import { runPreflight } from './preflight.ts';
 
-const history = new History();
+const history = new TransactionLogBuilder();
 history.create('/app');
 const weak = (name: string) =>
   readFileSync(new URL(`../../security/tls/testdata/${name}.pem`, import.meta.url), 'utf8');

@@ -2,13 +2,13 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
 import { escapePath } from '../../base/testing/platform.test-helper.ts';
-import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { ran } from '../terminal.test-helper.ts';
 import { runPreflight } from './preflight.ts';
 
-const history = new History();
+const history = new TransactionLogBuilder();
 history.openSession(6_000);
 history.create('/secret', '', { acl: [{ perms: 31, scheme: 'sasl', id: 'bob' }] });
 

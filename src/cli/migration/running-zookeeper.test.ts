@@ -10,7 +10,7 @@ import { tmpdir, uptime } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { skipUnlessLinux } from '../../base/testing/platform.test-helper.ts';
-import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { ran } from '../terminal.test-helper.ts';
@@ -33,7 +33,7 @@ async function machine(value = '') {
     writeFileSync(join(root, name), text);
     return join(root, name);
   };
-  const history = new History();
+  const history = new TransactionLogBuilder();
   history.create('/app', value);
   await writeFiles(new NodeDisk(), `${root}/version-2`, history.files());
   const file = write('zoo.cfg', `dataDir=${root}\nclientPort=2181\nclientPortAddress=127.0.0.1\n`);

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync, readlinkSync, statSync } from 'n
 import { uptime } from 'node:os';
 import { basename, resolve } from 'node:path';
 import { parseProperties } from '../../base/properties.ts';
-import type { Entry } from '../../config/collect.ts';
+import type { ConfigEntry } from '../../config/collect.ts';
 import { splitDefine, splitWords } from '../../config/jvm-flags.ts';
 import { readFile } from '../../io/node/machine.ts';
 
@@ -92,9 +92,9 @@ export class JavaProcess {
 export interface ZooKeeperProcess {
   readonly jvm: JavaProcess;
   /** Its system properties, in rising precedence. */
-  readonly properties: readonly Entry[];
+  readonly properties: readonly ConfigEntry[];
   /** The lines that its configuration file has now. */
-  readonly lines: readonly Entry[];
+  readonly lines: readonly ConfigEntry[];
 }
 
 /** The ZooKeeper servers that use `dataDir`. A machine may run others, which are left out. */
@@ -118,7 +118,7 @@ export function findZooKeepers(dataDir: string, procDirectory: string): ZooKeepe
   });
 }
 
-function configurationOf(jvm: JavaProcess, operands: readonly string[]): Entry[] {
+function configurationOf(jvm: JavaProcess, operands: readonly string[]): ConfigEntry[] {
   const [path = ''] = operands;
   if (operands.length !== 1) {
     const source = { kind: 'property' } as const;

@@ -4,7 +4,7 @@ import { silentLogger } from '../../io/logger.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
-import { type CheckReport, check, type Problem } from '../../storage/check.ts';
+import { type CheckReport, checkStorage, type StorageProblem } from '../../storage/check.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { openStorage } from '../../storage/storage.ts';
 import type { RecoveryReport } from '../../storage/types.ts';
@@ -44,7 +44,7 @@ export async function runCheck(
       printFailure(terminal, noLogAdvice(dataDir));
       return ExitCode.invocation;
     }
-    loss = await cutAtDamage(place);
+    loss = await cutAtCorruption(place);
     report = await checkAlone(place);
   }
   if (options.json === true) terminal.out(asJson(reportAsJson(dataDir, report, loss)));
@@ -68,20 +68,20 @@ async function checkAlone(place: Directories): Promise<CheckReport> {
     return null;
   });
   try {
-    return await check(disk, { ...place, checksums: new NodeChecksums() });
+    return await checkStorage(disk, { ...place, checksums: new NodeChecksums() });
   } finally {
     await lock?.release();
   }
 }
 
 /** Opens the storage as a server that accepts the loss would, and closes it. */
-async function cutAtDamage(place: Directories): Promise<RecoveryReport> {
+async function cutAtCorruption(place: Directories): Promise<RecoveryReport> {
   const storage = await openStorage(new NodeDisk(), {
     ...place,
     checksums: new NodeChecksums(),
     clock: new NodeClock(),
     logger: silentLogger,
-    identityIfBlank: null,
+    identityIfEmpty: null,
     acceptLoss: true,
   });
   try {
@@ -96,7 +96,7 @@ async function cutAtDamage(place: Directories): Promise<RecoveryReport> {
 }
 
 function isWhole(report: CheckReport): boolean {
-  return !report.isDamaged && !report.problems.some((problem) => problem.isFatal);
+  return !report.isCorrupt && !report.problems.some((problem) => problem.isFatal);
 }
 
 function asJson(value: unknown): string {
@@ -120,7 +120,7 @@ function reportAsJson(
     entries: report.entries,
     firstSlot: report.firstSlot,
     lastSlot: report.lastSlot,
-    entriesMissing: report.isDamaged,
+    entriesMissing: report.isCorrupt,
     snapshots: report.snapshots.map(({ slot, zxid, hash, file, bytes }) => ({
       slot,
       zxid: `0x${zxid.toString(16)}`,
@@ -168,7 +168,7 @@ function summary(report: CheckReport): [string, string][] {
   ];
 }
 
-function problemLine(problem: Problem, colours: boolean): string {
+function problemLine(problem: StorageProblem, colours: boolean): string {
   const label = problem.isFatal
     ? paint(colours, 'red', 'corruption')
     : paint(colours, 'yellow', 'note');

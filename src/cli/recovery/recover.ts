@@ -2,7 +2,7 @@ import { printable } from '../../base/printable.ts';
 import { positionText } from '../../cluster/lineage/position.ts';
 import type { SurvivorState } from '../../cluster/lineage/recovery-plan.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
-import type { RecoveryChoices, RecoveryReport } from '../../runtime/operator/messages.ts';
+import type { QuorumRecoveryReport, RecoveryChoices } from '../../runtime/operator/messages.ts';
 import { NoLocalAccessError } from '../connection/admin-target.ts';
 import { confirm, NoAnswerError, type OperatorClient } from '../connection/operator.ts';
 import { CommandError } from '../exit-code.ts';
@@ -96,7 +96,7 @@ async function planOf(
   client: OperatorClient,
   choices: RecoveryChoices,
   terminal: Terminal,
-): Promise<RecoveryReport> {
+): Promise<QuorumRecoveryReport> {
   const request = { command: 'plan-recovery', ...choices } as const;
   let report = await client.send(request).catch(adviseOnStopped);
   if (report.archive?.comparison === null) terminal.err('Reading the archive.\n');
@@ -104,7 +104,7 @@ async function planOf(
   return report;
 }
 
-function archiveAdviceOf({ archive, refusal }: RecoveryReport): string {
+function archiveAdviceOf({ archive, refusal }: QuorumRecoveryReport): string {
   if (archive === undefined)
     return 'This server is too old to compare its archive. If it has one, check where it ends with "quoll archive list URL".\n';
   if (archive?.comparison == null) return '';
@@ -129,7 +129,7 @@ function reportFields({
   uncompared,
   servers,
   archive,
-}: RecoveryReport): object {
+}: QuorumRecoveryReport): object {
   return {
     refusal,
     zxid: zxidText(zxid),
@@ -146,7 +146,7 @@ function reportFields({
   };
 }
 
-function comparisonOf({ servers }: RecoveryReport): string {
+function comparisonOf({ servers }: QuorumRecoveryReport): string {
   const rows = servers.map(({ serverId, isVoter, state, position }, i) => [
     `${serverId}${i === 0 ? ' (this server)' : ''}`,
     isVoter ? 'yes' : 'no',
@@ -157,7 +157,13 @@ function comparisonOf({ servers }: RecoveryReport): string {
   return columns([['SERVER', 'VOTER', 'STATE', 'POSITION'], ...printed]);
 }
 
-function lossOf({ mayLoseWrites, uncompared, zxid, timeMs, servers }: RecoveryReport): string {
+function lossOf({
+  mayLoseWrites,
+  uncompared,
+  zxid,
+  timeMs,
+  servers,
+}: QuorumRecoveryReport): string {
   const time = timeMs > 0 ? ` (${new Date(timeMs).toISOString()})` : '';
   const unreachable = servers.filter(({ state, isVoter }) => isVoter && state === 'unreachable');
   const lines = [

@@ -3,7 +3,7 @@ import { Err } from '../../protocol/constants.ts';
 import { SERVER_ID_MAX } from '../../protocol/server-id.ts';
 import { type AdminHost, type AdminTarget, resolveTarget } from '../connection/admin-target.ts';
 import { ConnectError, connectOnce } from '../connection/connect-once.ts';
-import type { Connection } from '../connection/load.ts';
+import type { ConnectionSettings } from '../connection/load.ts';
 import { ExitCode, InvocationError } from '../exit-code.ts';
 import { printFailure, type Terminal } from '../terminal.ts';
 
@@ -43,7 +43,10 @@ export async function replaceMember(
   }
 }
 
-function describeCredentials({ authentication }: Connection, dataDir: string | undefined): string {
+function describeCredentials(
+  { authentication }: ConnectionSettings,
+  dataDir: string | undefined,
+): string {
   const used = [
     authentication.sasl && 'the SASL credentials',
     authentication.auth?.length && 'the --auth credentials',

@@ -3,7 +3,7 @@ import { errorOf } from '../../base/error-of.ts';
 import { printable } from '../../base/printable.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { loadPeerNotes } from '../../cluster/admission/peer-notes.ts';
-import type { Position, SurvivingLog } from '../../cluster/lineage/position.ts';
+import type { ReplicaPosition, SurvivingLog } from '../../cluster/lineage/position.ts';
 import { rescue } from '../../datadir/rescue.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { type NamedArchive, withArchive } from '../backup/archive-source.ts';
@@ -23,7 +23,7 @@ export interface RescueArguments {
 }
 
 /** An array, so that a script can rank positions by comparing them, as jq's `max_by` does. */
-export function positionFields({ configurationId, ballot, slot }: Position): number[] {
+export function positionFields({ configurationId, ballot, slot }: ReplicaPosition): number[] {
   return [configurationId, ballot.round, ballot.replica, slot];
 }
 
@@ -37,7 +37,7 @@ export async function runRescue(
   // An unset shell variable would put the data in the root directory.
   if (into === '') throw new InvocationError('--into needs a directory');
   const io = offlineIo();
-  const { configurationId, ballot, slot, isDamaged, znodes, zxid, timeMs } = await rescue({
+  const { configurationId, ballot, slot, isCorrupt, znodes, zxid, timeMs } = await rescue({
     ...io,
     from: dataLogDir === undefined ? { dataDir } : { dataDir, dataLogDir },
     into,
@@ -54,7 +54,7 @@ export async function runRescue(
       zxid: zxidText(zxid),
       time,
       addresses,
-      isLogCorrupt: isDamaged,
+      isLogCorrupt: isCorrupt,
     });
     return ExitCode.ok;
   }
@@ -72,7 +72,7 @@ export async function runRescue(
       'No archive was compared. If the ensemble has one, and "quoll archive list URL" shows a later zxid, restore that instead.\n',
     );
   }
-  if (isDamaged) {
+  if (isCorrupt) {
     terminal.out(
       'The source log is corrupt: acknowledged writes may be missing. Prefer another server or a backup at the same position or higher.\n',
     );

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { loadConfig } from '../../config/load.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { RunningServer } from '../../entry/server.ts';
-import { BehaviourLevelError } from '../../state/ensemble.ts';
+import { FeatureLevelError } from '../../state/ensemble.ts';
 import { Kept } from '../terminal.test-helper.ts';
 import type { ProcessLogger } from './logging.ts';
 import { type ServeHost, serve, servingLine } from './serve.ts';
@@ -257,7 +257,7 @@ describe('serving', () => {
     void serve(load(), stage.host);
     await settled();
     expect(() =>
-      stage.uncaught(new BehaviourLevelError('the ensemble uses feature level 3')),
+      stage.uncaught(new FeatureLevelError('the ensemble uses feature level 3')),
     ).toThrow(ProcessEnded);
     expect(stage.exitCode).toBe(3);
   });

@@ -1,5 +1,5 @@
 import type { LoadedConfig } from '../../config/load.ts';
-import { formatSource, type Problem } from '../../config/problem.ts';
+import { type ConfigProblem, formatSource } from '../../config/problem.ts';
 import { hasSecretFiles } from '../../config/secret-files.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { RunningServer } from '../../entry/server.ts';
@@ -70,7 +70,7 @@ async function run(config: ServerConfig, logger: ProcessLogger, host: ServeHost)
     if (isExplained) printFailure(host.terminal, message);
     host.exit(code);
   });
-  const stop = new Stopper(logger, host);
+  const stop = new ShutdownSignalHandler(logger, host);
   // Otherwise a terminal that is closed ends the server, as it ends everything.
   if (hasSecretFiles(config) || host.isDetached) host.onReload(() => stop.reload());
   void logger.open(LOG_DURING_START_MS);
@@ -94,7 +94,7 @@ class StoppedError extends Error {
 }
 
 /** The first signal starts a graceful shutdown, even during the start. */
-class Stopper {
+class ShutdownSignalHandler {
   private server: RunningServer | null = null;
   private readonly asked = new AbortController();
 
@@ -126,7 +126,7 @@ class Stopper {
   }
 }
 
-function logProblem(logger: Logger, problem: Problem): void {
+function logProblem(logger: Logger, problem: ConfigProblem): void {
   const fields = {
     key: problem.key ?? undefined,
     from: formatSource(problem.source),

@@ -1,17 +1,17 @@
 import type { Client } from '../../client/client.ts';
 import type { ReadOptions } from '../../client/operations.ts';
 import type { Stat } from '../../protocol/records.ts';
-import type { Output } from '../stdio.ts';
+import type { StandardOutput } from '../stdio.ts';
 import { statText } from '../znodes/format.ts';
 import { type ParsedWords, parseInteger } from './syntax.ts';
-import type { Watches } from './watches.ts';
+import type { ShellWatches } from './watches.ts';
 
 export interface Invocation extends ParsedWords {
   readonly zk: Client;
   /** The first operand. */
   readonly path: string;
-  readonly watches: Watches;
-  readonly output: Output;
+  readonly watches: ShellWatches;
+  readonly output: StandardOutput;
   /** Prints a line on standard error. */
   readonly note: (text: string) => void;
   /** The `enforceQuota` of the connected server; undefined if it does not tell. */

@@ -4,7 +4,7 @@ import { readFile } from '../../io/node/machine.ts';
 import { pathOfUrl } from '../../security/jaas-logins.ts';
 import { type Authentication, loadAuthentication } from '../connection/authentication.ts';
 import { JavaClientProperties, javaClientTls } from '../connection/java-client.ts';
-import { type Connection, loadConnection } from '../connection/load.ts';
+import { type ConnectionSettings, loadConnection } from '../connection/load.ts';
 import type { ConnectionArguments } from '../connection/options.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
 import { readProperties } from './properties-file.ts';
@@ -12,7 +12,7 @@ import { readProperties } from './properties-file.ts';
 const JAAS_FILE = 'java.security.auth.login.config';
 
 export interface ShellSettings {
-  readonly connection: Connection;
+  readonly connection: ConnectionSettings;
   readonly juteMaxbuffer: number | undefined;
 }
 

@@ -4,7 +4,7 @@ import type { Client } from '../../client/client.ts';
 import type { SessionState } from '../../client/core/deliveries.ts';
 import { withoutPasswords } from '../../subtree/digest.ts';
 import { CommandError, ExitCode } from '../exit-code.ts';
-import { escapeForTerminal, type Output } from '../stdio.ts';
+import { escapeForTerminal, type StandardOutput } from '../stdio.ts';
 import type { Terminal } from '../terminal.ts';
 import { CONFIG_COMMANDS } from './config-commands.ts';
 import { failureText } from './errors.ts';
@@ -12,7 +12,7 @@ import { ONE_SHOT_NAMES, oneShotHelp } from './one-shots.ts';
 import { QUOTA_COMMANDS } from './quota-commands.ts';
 import { SESSION_COMMANDS } from './session-commands.ts';
 import { parseWords, splitWords } from './syntax.ts';
-import { eventText, Watches } from './watches.ts';
+import { eventText, ShellWatches } from './watches.ts';
 import { ZNODE_COMMANDS } from './znode-commands.ts';
 
 const COMMANDS = new Map(
@@ -41,7 +41,7 @@ export const COMMAND_NAMES: readonly string[] = [
 ].sort();
 
 export interface ShellHost {
-  readonly output: Output;
+  readonly output: StandardOutput;
   readonly terminal: Terminal;
   connect(servers: string): Promise<Client>;
   enforcesQuota?(server: string): Promise<boolean | undefined>;
@@ -63,7 +63,7 @@ export class Shell {
   private readonly history: string[] = [];
   private servers: string;
   private printsWatches = true;
-  private watches: Watches = new Watches((text) => this.report(text));
+  private watches: ShellWatches = new ShellWatches((text) => this.report(text));
 
   constructor(servers: string, host: ShellHost) {
     this.servers = servers;
@@ -182,7 +182,7 @@ export class Shell {
     this.servers = servers;
     const zk = await this.host.connect(servers);
     this.zk = zk;
-    this.watches = new Watches((text) => this.report(text));
+    this.watches = new ShellWatches((text) => this.report(text));
     zk.onState(({ state }) => this.stateChanged(zk, state));
     this.stateChanged(zk, zk.state);
   }

@@ -21,7 +21,7 @@ export function eventText(state: string, type = 'None', path = 'null', zxid = -1
 }
 
 /** The watches of one session, reported as zkCli's single watcher reports them. */
-export class Watches {
+export class ShellWatches {
   private readonly print: (text: string) => void;
   /** `kind path`, to name the kinds that `remove` ends. */
   private readonly active = new Set<string>();

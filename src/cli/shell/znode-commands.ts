@@ -2,7 +2,7 @@ import { childPath } from '../../base/path.ts';
 import { errorOf, InvalidACLError } from '../../client/errors.ts';
 import type { NodeOptions } from '../../client/node-options.ts';
 import { Err } from '../../protocol/constants.ts';
-import { type Acl, parseAcl, permsText } from '../../subtree/acl.ts';
+import { type AclList, parseAcl, permsText } from '../../subtree/acl.ts';
 import { hashPasswords, lacksHash } from '../../subtree/digest.ts';
 import { CommandError } from '../exit-code.ts';
 import { hexDump, statText } from '../znodes/format.ts';
@@ -88,7 +88,7 @@ function createMode({ options }: Invocation): NodeOptions {
 }
 
 /** zkCli would store a password as if it were its hash, which locks that user out. */
-function shellAcl(text: string, note: Invocation['note']): Acl {
+function shellAcl(text: string, note: Invocation['note']): AclList {
   return parseAcl(text, note).flatMap((entry) => {
     // The server rejects an id without a colon, with the message that scripts expect.
     if (!lacksHash(entry) || !entry.id.includes(':')) return entry;

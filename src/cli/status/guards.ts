@@ -3,26 +3,26 @@ import { printable } from '../../base/printable.ts';
 import type { GuardInfo } from '../../protocol/exact.ts';
 import { connectOnce } from '../connection/connect-once.ts';
 import { knownSessions } from '../connection/known-sessions.ts';
-import type { Connection } from '../connection/load.ts';
-import type { Target } from '../connection/operator-options.ts';
+import type { ConnectionSettings } from '../connection/load.ts';
+import type { OperatorTarget } from '../connection/operator-options.ts';
 import { clientTree } from '../znodes/client-tree.ts';
-import type { Report } from './report.ts';
+import type { StatusReport } from './report.ts';
 
 const CODES: readonly string[] = ['subtree-guarded', 'guard-abandoned'];
 const TIMEOUTS = { connectTimeoutMs: 5_000, requestTimeoutMs: 5_000 };
 
-export interface Guard extends GuardInfo {
+export interface GuardStatus extends GuardInfo {
   /** Whether its command has a connection to a server. Null if that is unknown. */
   readonly isConnected: boolean | null;
 }
 
 /** `hlth` is open to anyone and has no paths, so this opens a session if there are guards. */
 export async function readGuards(
-  { findings }: Report,
+  { findings }: StatusReport,
   { server, token }: { readonly server: string; readonly token: string | null },
-  connection: Connection,
-  target: Target,
-): Promise<readonly Guard[]> {
+  connection: ConnectionSettings,
+  target: OperatorTarget,
+): Promise<readonly GuardStatus[]> {
   if (!findings.some(({ code }) => CODES.includes(code))) return [];
   // The finding stands without the names.
   const zk = await connectOnce(server, connection, TIMEOUTS).catch(() => null);
@@ -51,7 +51,7 @@ function isConnected(
 }
 
 /** Whether the findings show a guard whose path the ACLs or the tenant policy hide. */
-export function hasHiddenGuard({ findings }: Report, guards: readonly GuardInfo[]): boolean {
+export function hasHiddenGuard({ findings }: StatusReport, guards: readonly GuardInfo[]): boolean {
   return findings.some(({ code }) =>
     code === 'guard-abandoned'
       ? guards.every(({ isSessionOpen }) => isSessionOpen)
@@ -59,7 +59,7 @@ export function hasHiddenGuard({ findings }: Report, guards: readonly GuardInfo[
   );
 }
 
-function holderText({ path, session, isSessionOpen, isConnected }: Guard): string {
+function holderText({ path, session, isSessionOpen, isConnected }: GuardStatus): string {
   const cure = `Run it again, or "quoll undo --release ${path}".`;
   if (!isSessionOpen) return `Abandoned: the command has ended. ${cure}`;
   if (isConnected === false) return `Abandoned, unless the command is reconnecting. ${cure}`;
@@ -67,7 +67,7 @@ function holderText({ path, session, isSessionOpen, isConnected }: Guard): strin
   return `Running, or killed in the last 30 s: its session ${session} is open.`;
 }
 
-export function guardsText(guards: readonly Guard[], hasHidden: boolean): string {
+export function guardsText(guards: readonly GuardStatus[], hasHidden: boolean): string {
   const lines = guards.flatMap((guard) => [
     `guard: ${guard.path}, since ${new Date(guard.sinceMs).toISOString()}, by ${guard.label}`,
     `  ${holderText(guard)}`,

@@ -2,12 +2,12 @@ import { formatAddress } from '../../client/connect-string.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { closesAtOnce } from '../connection/closes-at-once.ts';
 import { connectOnce } from '../connection/connect-once.ts';
-import type { Connection } from '../connection/load.ts';
+import type { ConnectionSettings } from '../connection/load.ts';
 import type { StatusHost } from './probe.ts';
 
 const TIMEOUTS = { connectTimeoutMs: 5_000, requestTimeoutMs: 5_000 };
 
-export function statusHost(connection: Connection): StatusHost {
+export function statusHost(connection: ConnectionSettings): StatusHost {
   return {
     ask: (server, word) => askWord(connection.network, server, word),
     closesAtOnce,

@@ -1,5 +1,5 @@
-import type { Health } from '../../admin/four-letter/health.ts';
-import type { Probe } from '../../admin/health/facts.ts';
+import type { HealthReport } from '../../admin/four-letter/health.ts';
+import type { ProbeResult } from '../../admin/health/facts.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { parseBoundedJson } from '../../base/json-size.ts';
 import type { Peer } from '../../io/network.ts';
@@ -20,7 +20,7 @@ export function field(text: string, name: string): string | undefined {
   return new RegExp(`^${name}(?:: |=|\t)(.*)$`, 'm').exec(text)?.[1];
 }
 
-export async function probe(host: StatusHost, peer: Peer): Promise<Probe> {
+export async function probe(host: StatusHost, peer: Peer): Promise<ProbeResult> {
   let srvr: string;
   try {
     srvr = await host.ask(peer, 'srvr');
@@ -49,7 +49,7 @@ export async function probe(host: StatusHost, peer: Peer): Promise<Probe> {
   return { peer, mode, id, version, usedBytes, service, membership, health, followers, votesWith };
 }
 
-async function explainClosed(host: StatusHost, peer: Peer, error: string): Promise<Probe> {
+async function explainClosed(host: StatusHost, peer: Peer, error: string): Promise<ProbeResult> {
   if (!(await host.closesAtOnce?.(peer))) return { peer, error, obstacle: 'tls-mismatch' };
   return {
     peer,
@@ -61,7 +61,7 @@ async function explainClosed(host: StatusHost, peer: Peer, error: string): Promi
 /** The service state of ZooKeeper, or of a Quoll server that does not report its own. */
 function olderService(
   mode: string | undefined,
-  health: Partial<Health>,
+  health: Partial<HealthReport>,
   hasMembershipMismatch: boolean,
 ): ServiceState {
   const { phase = 'running', refusesWrites = false, isDiskStalled = false, diagnosis } = health;
@@ -83,9 +83,9 @@ function olderService(
   });
 }
 
-async function askHealth(host: StatusHost, peer: Peer): Promise<Health | null> {
+async function askHealth(host: StatusHost, peer: Peer): Promise<HealthReport | null> {
   try {
-    return parseBoundedJson(await host.ask(peer, 'hlth')) as Health;
+    return parseBoundedJson(await host.ask(peer, 'hlth')) as HealthReport;
   } catch {
     return null;
   }
@@ -95,7 +95,7 @@ async function askStandardWords(
   host: StatusHost,
   peer: Peer,
   mode: string | undefined,
-): Promise<Probe> {
+): Promise<ProbeResult> {
   const words = ['mntr', 'conf', 'isro'].map((word) => host.ask(peer, word).catch(() => ''));
   const [mntr = '', conf = '', isro] = await Promise.all(words);
   const membership = conf.split('membership: \n')[1];
@@ -114,7 +114,7 @@ async function askStandardWords(
 }
 
 /** Like `probe`, but opens a session if no word reports the membership. */
-export async function probeSeed(host: StatusHost, peer: Peer): Promise<Probe> {
+export async function probeSeed(host: StatusHost, peer: Peer): Promise<ProbeResult> {
   const found = await probe(host, peer);
   if (found.membership !== undefined || (found.mode ?? 'standalone') === 'standalone') return found;
   const config = await host.readConfig(peer).catch(() => null);

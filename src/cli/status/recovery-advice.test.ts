@@ -4,7 +4,7 @@ import { STATUS, statusWith } from '../../admin/four-letter/words.test-helper.ts
 import { withRecovery } from '../../admin/health/recovery-advice.ts';
 import { REASONS } from '../../server/service/reasons.ts';
 import { reportOf } from './report.ts';
-import { survey } from './survey.ts';
+import { pollEnsemble } from './survey.ts';
 
 const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`).join('\n');
 
@@ -37,7 +37,7 @@ async function findingsOf(servers: string[], ids = [1, 2, 3, 4]) {
     });
   };
   const readConfig = () => Promise.reject(new Error('not needed'));
-  return reportOf(await survey({ ask, readConfig }, [{ host: 'zk1', port: 2181 }])).findings;
+  return reportOf(await pollEnsemble({ ask, readConfig }, [{ host: 'zk1', port: 2181 }])).findings;
 }
 
 const CONDITIONAL =

@@ -8,7 +8,7 @@ import { failureTolerance } from '../../admin/health/tolerance.ts';
 import type { EnsembleStatus } from '../../admin/status.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import { reportOf } from './report.ts';
-import { survey } from './survey.ts';
+import { pollEnsemble } from './survey.ts';
 
 const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`).join('\n');
 
@@ -86,7 +86,7 @@ async function check(
   const readConfig = async () => ({ text: LINES, sessionId: 2n << 56n });
   const closesAtOnce = async () => faults.includes('crowded');
   const report = reportOf(
-    await survey({ ask, readConfig, closesAtOnce }, [{ host: 'zk2', port: 2181 }]),
+    await pollEnsemble({ ask, readConfig, closesAtOnce }, [{ host: 'zk2', port: 2181 }]),
   );
   return [report.status, report.failuresTolerated, ...report.findings.map(({ code }) => code)];
 }

@@ -1,5 +1,5 @@
 import { type Assessment, assess } from '../../admin/health/assess.ts';
-import { type Survey, shortVersion } from '../../admin/health/facts.ts';
+import { type EnsemblePoll, shortVersion } from '../../admin/health/facts.ts';
 import { type FeatureLevel, featureLevelOf } from '../../admin/health/feature-level.ts';
 import { printable } from '../../base/printable.ts';
 import { formatAddress } from '../../client/connect-string.ts';
@@ -15,7 +15,7 @@ const COLOURS = {
 } as const;
 
 /** The output of `quoll status --json`. Null means unknown. */
-export interface Report extends Assessment {
+export interface StatusReport extends Assessment {
   readonly members: readonly {
     readonly id: number | null;
     readonly address: string | null;
@@ -35,8 +35,8 @@ export interface Report extends Assessment {
   } | null;
 }
 
-export function reportOf(survey: Survey): Report {
-  const members = survey.members.map((member) => ({
+export function reportOf(poll: EnsemblePoll): StatusReport {
+  const members = poll.members.map((member) => ({
     id: member.id ?? null,
     address: member.peer ? formatAddress(member.peer) : null,
     role: member.mode ?? (member.error === undefined ? 'not-serving' : 'unreachable'),
@@ -45,17 +45,17 @@ export function reportOf(survey: Survey): Report {
     diskUsedBytes: member.usedBytes ?? null,
     diskFreeBytes: member.health?.volume?.freeBytes ?? null,
   }));
-  const { stopVerdict: _, ...assessment } = assess(survey);
+  const { stopVerdict: _, ...assessment } = assess(poll);
   return {
     ...assessment,
     members,
-    archive: archiveOf(survey),
-    featureLevel: featureLevelOf(survey.members),
+    archive: archiveOf(poll),
+    featureLevel: featureLevelOf(poll.members),
   };
 }
 
 /** The uploader knows the lag exactly. The others learn of each upload afterwards. */
-function archiveOf({ members }: Survey): Report['archive'] {
+function archiveOf({ members }: EnsemblePoll): StatusReport['archive'] {
   const views = members.flatMap(({ id, health }) =>
     health?.archive === undefined ? [] : { ...health.archive, id: id ?? null },
   );
@@ -67,7 +67,7 @@ function archiveOf({ members }: Survey): Report['archive'] {
   return { lagMs: best.lagMs, uploader: best.isUploader ? best.id : null, failing };
 }
 
-function archiveLine({ archive }: Report): string {
+function archiveLine({ archive }: StatusReport): string {
   if (archive === null) return '';
   const { lagMs, uploader, failing } = archive;
   if (failing && lagMs === 0) return 'archive: requests are failing\n';
@@ -76,7 +76,7 @@ function archiveLine({ archive }: Report): string {
   return `archive: ${printable(lag + (failing ? ', requests are failing' : by))}\n`;
 }
 
-export function reportText(report: Report, colours: boolean): string {
+export function reportText(report: StatusReport, colours: boolean): string {
   const head = ['server', 'address', 'role', 'lag', 'version', 'disk used', 'disk free'];
   const rows = report.members.map(({ id, address, role, lag, version, ...disk }) => [
     ...[id, address, role, lag, version].map((cell) => printable(`${cell ?? '-'}`)),

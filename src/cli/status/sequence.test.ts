@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { connect } from '../../entry/client.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
 import { Op } from '../../protocol/constants.ts';
@@ -11,7 +11,7 @@ const COUNTER = 2_000_000_000;
 
 /** ZooKeeper's log records the parent's counter with each create. */
 async function importBusyParent(): Promise<string> {
-  const history = new History();
+  const history = new TransactionLogBuilder();
   history.create('/queue');
   history.add(Op.create, (record) => {
     record.ustring('/queue/job');

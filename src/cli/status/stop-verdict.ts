@@ -8,11 +8,11 @@ import {
 import { formatAddress } from '../../client/connect-string.ts';
 import type { Peer } from '../../io/network.ts';
 import type { StatusHost } from './probe.ts';
-import { survey } from './survey.ts';
+import { pollEnsemble } from './survey.ts';
 
 /** Whether it is safe to stop the server at `peer`, or its fellow member `id`. */
 export async function stopVerdict(host: StatusHost, peer: Peer, id?: number): Promise<StopVerdict> {
-  const { members, quorum } = await survey(host, [peer]);
+  const { members, quorum } = await pollEnsemble(host, [peer]);
   const asked = members.find((member) => member.peer === peer);
   const address = formatAddress(peer);
   if (asked?.error !== undefined) return unknownVerdict(`${address}: ${asked.error}`);

@@ -9,7 +9,7 @@ import {
 } from '../../admin/four-letter/words.test-helper.ts';
 import { assessmentOf } from '../../admin/http/api/status.ts';
 import { endpoints } from '../../admin/http/app.ts';
-import { Latencies } from '../../admin/metrics/latencies.ts';
+import { LatencyHistograms } from '../../admin/metrics/latencies.ts';
 import { load } from '../../config/load.test-helper.ts';
 import { healthOf } from '../../console/ensemble/health.ts';
 import { problemsNamed } from '../../problems/catalogue.ts';
@@ -17,7 +17,7 @@ import { connectRequest } from '../../server/server.test-helper.ts';
 import { REASONS, type ReasonCode } from '../../server/service/reasons.ts';
 import { reportOf } from './report.ts';
 import { stopVerdict } from './stop-verdict.ts';
-import { survey } from './survey.ts';
+import { pollEnsemble } from './survey.ts';
 
 const { config } = load({ file: 'dataDir=/d' });
 const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`).join('\n');
@@ -30,7 +30,7 @@ const ALERTS = readFileSync(
 function statusOf(codes: ReasonCode[], more = {}) {
   const facts = { conditions: codes.map((code) => ({ code })) };
   const whitelist = [...WORDS, 'hlth'];
-  const process = { volume: () => null, clients: null, latencies: new Latencies() };
+  const process = { volume: () => null, clients: null, latencies: new LatencyHistograms() };
   return { ...STATUS, whitelist, ...statusWith(facts), ...process, ...more };
 }
 
@@ -123,7 +123,7 @@ describe.each(Object.entries(REASONS))('the reason %s', (name, row) => {
   it('decides status and safe-to-stop', async () => {
     const host = ensembleWith(code);
     const second = { host: 'zk2', port: 2181 };
-    const report = reportOf(await survey(host, [second]));
+    const report = reportOf(await pollEnsemble(host, [second]));
     const usual = isDegraded ? 'degraded' : 'healthy';
     expect(report.status).toBe(code === 'digest-mismatch' ? 'unavailable' : usual);
     expect(report.failuresTolerated).toBe(Number(row.countsForQuorum));

@@ -1,4 +1,4 @@
-import type { Member, Probe, Survey } from '../../admin/health/facts.ts';
+import type { EnsemblePoll, PolledMember, ProbeResult } from '../../admin/health/facts.ts';
 import { parseProperties } from '../../base/properties.ts';
 import { formatAddress } from '../../client/connect-string.ts';
 import { joinedIn } from '../../client/member-list.ts';
@@ -18,7 +18,10 @@ const PARALLEL_MAX = 64;
 type GossipRows = ReturnType<typeof parseMembers>;
 
 /** Finds the ensemble of the given servers, and asks each of its members. */
-export async function survey(host: StatusHost, servers: readonly Peer[]): Promise<Survey> {
+export async function pollEnsemble(
+  host: StatusHost,
+  servers: readonly Peer[],
+): Promise<EnsemblePoll> {
   const seeds = await mapInBatches(servers, (peer) => probeSeed(host, peer));
   const source = bestSource(seeds);
   let found = await expand(host, seeds, source);
@@ -30,7 +33,7 @@ export async function survey(host: StatusHost, servers: readonly Peer[]): Promis
   return { ...found, members: await measureLag(host, found.members) };
 }
 
-function bestSource(probes: readonly Probe[]): Probe | undefined {
+function bestSource(probes: readonly ProbeResult[]): ProbeResult | undefined {
   const known = probes.filter(({ membership }) => membership);
   return known.find(({ mode }) => mode === 'leader') ?? known.find(({ mode }) => mode) ?? known[0];
 }
@@ -40,7 +43,11 @@ function parseMembership(text = ''): EnsembleText | null {
   return 'key' in parsed || parsed.servers.length === 0 ? null : parsed;
 }
 
-async function expand(host: StatusHost, seeds: readonly Probe[], source?: Probe): Promise<Survey> {
+async function expand(
+  host: StatusHost,
+  seeds: readonly ProbeResult[],
+  source?: ProbeResult,
+): Promise<EnsemblePoll> {
   const ensemble = parseMembership(source?.membership);
   if (ensemble === null || source?.peer === undefined) return { members: seeds, quorum: null };
   const { peer: origin, health } = source;
@@ -51,7 +58,7 @@ async function expand(host: StatusHost, seeds: readonly Probe[], source?: Probe)
   const rows = mbrs.startsWith('status\t') ? parseMembers(mbrs) : [];
   const hereId = Number(rows.find(({ here }) => here === 'here')?.server);
   const unmatched = new Set(seeds);
-  const ask = async (peer: Peer | undefined, id?: number): Promise<Probe> => {
+  const ask = async (peer: Peer | undefined, id?: number): Promise<ProbeResult> => {
     const seed =
       seeds.find(
         (one) =>
@@ -66,7 +73,7 @@ async function expand(host: StatusHost, seeds: readonly Probe[], source?: Probe)
   const isSecure = health?.securePort === origin.port;
   const addressOf = (server: NamedServer): Peer | undefined =>
     clientAddress(server, { servers, rows, origin, isSecure });
-  const named = await mapInBatches(servers, async (server): Promise<Member> => {
+  const named = await mapInBatches(servers, async (server): Promise<PolledMember> => {
     const { id } = server;
     const address = addressOf(server);
     const found = await ask(address, id);
@@ -81,7 +88,7 @@ async function expand(host: StatusHost, seeds: readonly Probe[], source?: Probe)
     const other = found.id === undefined ? 'a standalone server' : `server ${found.id}`;
     return { id, error: `${other} answers at its client address`, obstacle: 'other-member' };
   });
-  const dynamic = await mapInBatches(joinedIn(mbrs), async (peer): Promise<Member> => {
+  const dynamic = await mapInBatches(joinedIn(mbrs), async (peer): Promise<PolledMember> => {
     const found = await ask(isSecure ? { ...peer, port: origin.port } : peer);
     return { ...found, id: undefined, isDynamic: true };
   });
@@ -100,14 +107,14 @@ function isSameAddress(a: Peer | undefined, b: Peer | undefined): boolean {
   return a !== undefined && b !== undefined && formatAddress(a) === formatAddress(b);
 }
 
-function isOtherEnsemble({ health }: Probe, source: Probe): boolean {
+function isOtherEnsemble({ health }: ProbeResult, source: ProbeResult): boolean {
   const own = health?.ensembleId;
   const expected = source.health?.ensembleId;
   return own !== undefined && expected !== undefined && own !== expected;
 }
 
 /** Nothing that it reports may count for this ensemble, even if it has a member's id. */
-function asOtherEnsemble({ peer, service }: Probe): Member {
+function asOtherEnsemble({ peer, service }: ProbeResult): PolledMember {
   const error = `a server of another ensemble answers${peer ? ` at ${formatAddress(peer)}` : ''}`;
   const foreignReasons = service?.reasons ?? [];
   return { ...(peer && { peer }), error, obstacle: 'other-ensemble', foreignReasons };
@@ -146,9 +153,9 @@ function clientAddress(server: NamedServer, hints: AddressHints): Peer | undefin
 /** Asks the leader first, so that writes between the two samples do not count as lag. */
 async function measureLag(
   host: StatusHost,
-  members: readonly Member[],
-): Promise<readonly Member[]> {
-  const zxidOf = async (member?: Member): Promise<bigint | null> => {
+  members: readonly PolledMember[],
+): Promise<readonly PolledMember[]> {
+  const zxidOf = async (member?: PolledMember): Promise<bigint | null> => {
     const text =
       member?.peer && member.mode ? await host.ask(member.peer, 'srvr').catch(() => '') : '';
     const zxid = field(text, 'Zxid') ?? '';

@@ -11,7 +11,7 @@ import { resolveTarget } from '../connection/admin-target.ts';
 import { needsFeatureLevel } from '../connection/feature-level.ts';
 import { loadConnection } from '../connection/load.ts';
 import { confirm } from '../connection/operator.ts';
-import type { Target } from '../connection/operator-options.ts';
+import type { OperatorTarget } from '../connection/operator-options.ts';
 import { CommandError, ExitCode, InvocationError } from '../exit-code.ts';
 import type { Stdio } from '../stdio.ts';
 import { printJson, printWarning, type Terminal } from '../terminal.ts';
@@ -25,7 +25,7 @@ import { recordWarnings } from './use-report.ts';
 
 const FILE_LIMIT = { bytes: 4_194_304, problem: 'a policy file has at most 4 MiB' };
 
-export interface TenantsArguments extends Target {
+export interface TenantsArguments extends OperatorTarget {
   readonly json?: boolean;
   readonly yes?: boolean;
   readonly previous?: boolean;
@@ -38,7 +38,10 @@ export interface Streams {
   readonly stdin: Stdio['stdin'];
 }
 
-async function asOperator<T>(args: Target, use: (client: PolicyClient) => Promise<T>): Promise<T> {
+async function asOperator<T>(
+  args: OperatorTarget,
+  use: (client: PolicyClient) => Promise<T>,
+): Promise<T> {
   const connection = await loadConnection(args);
   const { server, token } = resolveTarget(args, { ...connection, readFile });
   return PolicyClient.with(server, token, connection, use);

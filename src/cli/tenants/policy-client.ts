@@ -9,13 +9,13 @@ import {
   OP_CHECK_POLICY,
   OP_GET_POLICY,
   type PolicyDocument,
+  type PolicyPoll,
   type PolicyStatus,
-  type PolicySurvey,
 } from '../../protocol/policy.ts';
 import type { UseDetail } from '../../protocol/use.ts';
 import { ConnectError, connectOnce } from '../connection/connect-once.ts';
 import { needsFeatureLevel } from '../connection/feature-level.ts';
-import type { Connection } from '../connection/load.ts';
+import type { ConnectionSettings } from '../connection/load.ts';
 import { REPLY_BYTES_MAX } from '../connection/servers.ts';
 import { CommandError } from '../exit-code.ts';
 
@@ -33,7 +33,7 @@ export class PolicyClient {
   static async with<T>(
     server: string,
     token: string | null,
-    connection: Connection,
+    connection: ConnectionSettings,
     use: (client: PolicyClient) => Promise<T>,
   ): Promise<T> {
     try {
@@ -61,8 +61,10 @@ export class PolicyClient {
     return this.ask(OP_GET_POLICY, body);
   }
 
-  /** `level` is the ensemble's. A server of 0.3.0, which does not report it, has at most level 4. */
-  check(document: PolicyDocument, level: number = POLICY_LEVEL): Promise<PolicySurvey> {
+  /**
+   * `level` is the ensemble's. A server of 0.3.0, which does not report it, has at most level 4.
+   */
+  check(document: PolicyDocument, level: number = POLICY_LEVEL): Promise<PolicyPoll> {
     const needed = levelOfPolicy(document);
     if (needed > Math.max(level, POLICY_LEVEL))
       throw new CommandError(needsFeatureLevel('slowFrom', needed));

@@ -29,7 +29,7 @@ const QUOTED = { number: /^\s*\d{1,20}(\.\d{1,20})?\s*$/, boolean: /^\s*(true|fa
 const PERCENT = /^\s*(\d{1,2}(?:\.\d{1,6})?)\s*%\s*$/;
 const SIZE = /^(\d+(?:\.\d+)?) ?([kmgt])(ib|i|b|)$/i;
 
-class ShapeError extends Error implements Mistake {
+class PolicyFormatError extends Error implements Mistake {
   readonly at: At;
 
   constructor(at: At, message: string) {
@@ -59,7 +59,7 @@ export async function parsePolicyFile(name: string, bytes: Uint8Array): Promise<
   try {
     return documentOf(parsed.toJS({ maxAliasCount: 100_000 }));
   } catch (mistake) {
-    if (!(mistake instanceof ShapeError)) throw failure(0, errorOf(mistake).message);
+    if (!(mistake instanceof PolicyFormatError)) throw failure(0, errorOf(mistake).message);
     const key = mistake.at.findLast((step) => typeof step === 'string');
     const subject = key === undefined ? '' : `${key.slice(0, 100)}: `;
     throw failure(offsetOf(yaml, parsed, mistake.at), subject + mistake.message);
@@ -106,7 +106,8 @@ function offsetOf(yaml: Yaml, parsed: Document, at: At): number {
 }
 
 function documentOf(value: unknown): PolicyDocument {
-  if (value === null) throw new ShapeError([], 'the file is empty; "tenants off" removes a policy');
+  if (value === null)
+    throw new PolicyFormatError([], 'the file is empty; "tenants off" removes a policy');
   const top = fieldsOf(value, [], ['tenants', 'paths']);
   const tenants = listOf(top.tenants, ['tenants']);
   const paths = fieldsOf(top.paths ?? {}, ['paths'], null);
@@ -114,14 +115,17 @@ function documentOf(value: unknown): PolicyDocument {
   for (const [path, entry] of Object.entries(paths)) checkPath(entry, ['paths', path]);
   const document = { tenants, paths } as PolicyDocument;
   const mistake = findMistake(document) ?? findUnprotected(document);
-  if (mistake !== null) throw new ShapeError(mistake.at, mistake.message);
+  if (mistake !== null) throw new PolicyFormatError(mistake.at, mistake.message);
   if (encodePolicy(document).length <= POLICY_BYTES_MAX) return document;
-  throw new ShapeError([], `the policy exceeds ${POLICY_BYTES_MAX} bytes in its binary form`);
+  throw new PolicyFormatError(
+    [],
+    `the policy exceeds ${POLICY_BYTES_MAX} bytes in its binary form`,
+  );
 }
 
 function checkTenant(value: unknown, at: At): void {
   const tenant = fieldsOf(value, at, ['name', 'members', ...TENANT_LIMITS, ...TENANT_FLAGS]);
-  if (tenant.name === undefined) throw new ShapeError(at, 'a tenant needs a name');
+  if (tenant.name === undefined) throw new PolicyFormatError(at, 'a tenant needs a name');
   expectType(tenant.name, [...at, 'name'], 'string');
   // That is a list whose items are all commented out.
   if (tenant.members === null) Object.assign(tenant, { members: [] });
@@ -131,7 +135,7 @@ function checkTenant(value: unknown, at: At): void {
     const { scheme, id } = parseMember(member as string);
     // Subjects are compared as text, and OpenSSL prints them with spaces.
     if (scheme === 'x509' && /(?<!\\), | =|= /.test(id)) {
-      throw new ShapeError(where, 'write the subject without spaces around "," and "="');
+      throw new PolicyFormatError(where, 'write the subject without spaces around "," and "="');
     }
   }
   checkScalars(tenant, at, TENANT_LIMITS, TENANT_FLAGS);
@@ -150,10 +154,13 @@ function checkPath(value: unknown, at: At): void {
   checkScalars(entry, at, PATH_NUMBERS, PATH_FLAGS);
 }
 
-/** `512m` is binary, as in the server's settings and for Java. Only `kB`, `MB` and `GB` are decimal. */
+/**
+ * `512m` is binary, as in the server's settings and for Java. Only `kB`, `MB` and `GB` are decimal.
+ */
 function parseSize(text: string, at: At): number {
   const [, number, prefix = '', suffix = ''] = SIZE.exec(text) ?? [];
-  if (number === undefined) throw new ShapeError(at, 'expected a size such as 256MiB or 512m');
+  if (number === undefined)
+    throw new PolicyFormatError(at, 'expected a size such as 256MiB or 512m');
   const base = suffix.toLowerCase() === 'b' ? 1_000 : 1_024;
   return Math.round(Number(number) * base ** (1 + 'kmgt'.indexOf(prefix.toLowerCase())));
 }
@@ -192,9 +199,9 @@ function expectType(value: unknown, at: At, type: keyof typeof EXPECTED): void {
   if (typeof value === type) return;
   const text = typeof value === 'string' ? value : '';
   if (type !== 'string' && QUOTED[type].test(text))
-    throw new ShapeError(at, `expected a ${type}; write ${text.trim()} without quotes`);
+    throw new PolicyFormatError(at, `expected a ${type}; write ${text.trim()} without quotes`);
   const isShare = type === 'number' && at.at(-1) === 'slowFrom';
-  throw new ShapeError(at, isShare ? shareAdvice(text) : `expected ${EXPECTED[type]}`);
+  throw new PolicyFormatError(at, isShare ? shareAdvice(text) : `expected ${EXPECTED[type]}`);
 }
 
 function shareAdvice(text: string): string {
@@ -206,15 +213,18 @@ function shareAdvice(text: string): string {
 function listOf(value: unknown, at: At): unknown[] {
   if (value === undefined || value === null) return [];
   if (Array.isArray(value)) return value;
-  throw new ShapeError(at, 'expected a list');
+  throw new PolicyFormatError(at, 'expected a list');
 }
 
 /** A misspelt key must not silently leave a path open. `keys` null allows any. */
 function fieldsOf(value: unknown, at: At, keys: readonly string[] | null): Fields {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new ShapeError(at, `expected ${keys === null ? 'keys and values' : keys.join(', ')}`);
+    throw new PolicyFormatError(
+      at,
+      `expected ${keys === null ? 'keys and values' : keys.join(', ')}`,
+    );
   }
   const unknown = Object.keys(value).find((key) => keys?.includes(key) === false);
   if (unknown === undefined) return value as Fields;
-  throw new ShapeError([...at, unknown], `unknown key; expected ${keys?.join(', ')}`);
+  throw new PolicyFormatError([...at, unknown], `unknown key; expected ${keys?.join(', ')}`);
 }

@@ -6,7 +6,7 @@ import { lettersOfPerms } from '../../protocol/policy.ts';
 import type { ClientUse, PathUse } from '../../protocol/use.ts';
 import { Identities } from '../../state/identities.ts';
 import { parseMember } from '../../state/policy/members.ts';
-import { type Place, SEE, TRAVERSE } from '../../state/policy/place.ts';
+import { type PolicyTrieNode, SEE, TRAVERSE } from '../../state/policy/place.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
 
 const PERMS = [Perm.read, Perm.write, Perm.create, Perm.delete, Perm.admin, TRAVERSE];
@@ -18,7 +18,9 @@ export interface RecentLoss {
   readonly address: string;
   /** Under the new policy. */
   readonly tenant: string;
-  /** The latest first. `/a/...` stands for znodes below `/a` that the record does not tell apart. */
+  /**
+   * The latest first. `/a/...` stands for znodes below `/a` that the record does not tell apart.
+   */
   readonly paths: readonly string[];
   readonly perms: string;
   readonly agoMs: number;
@@ -86,7 +88,7 @@ function allows(tenant: Tenant, path: string, perm: number): boolean {
   return place.allows(tenant, perm === TRAVERSE ? SEE : perm);
 }
 
-function pathsBelow(place: Place, path: string): string[] {
+function pathsBelow(place: PolicyTrieNode, path: string): string[] {
   if (place.path !== path) return [];
   return place.children
     .filter(({ isSystem }) => !isSystem)

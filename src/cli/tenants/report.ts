@@ -6,8 +6,8 @@ import {
   DEFAULT_TENANT,
   type PathEntry,
   type PolicyDocument,
+  type PolicyPoll,
   type PolicyStatus,
-  type PolicySurvey,
 } from '../../protocol/policy.ts';
 import type { EnsembleUse } from '../../protocol/use.ts';
 import { bytesText } from '../terminal.ts';
@@ -95,7 +95,7 @@ function sizeShare(used: number, max: number): string {
 }
 
 /** A server that is down has no clients, so it matters only while some sessions are not found. */
-function isIncomplete({ missing, uncheckedSessions }: PolicySurvey): boolean {
+function isIncomplete({ missing, uncheckedSessions }: PolicyPoll): boolean {
   return missing.length > 0 && uncheckedSessions > 0;
 }
 

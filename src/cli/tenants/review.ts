@@ -1,8 +1,8 @@
 import {
   encodePolicy,
   type PolicyDocument,
+  type PolicyPoll,
   type PolicyStatus,
-  type PolicySurvey,
 } from '../../protocol/policy.ts';
 import { Policy } from '../../state/policy/policy.ts';
 import { differences, type Opening, openings } from './changes.ts';
@@ -10,7 +10,7 @@ import { type RecentLoss, recentLosses } from './recent-use.ts';
 import type { RecordCoverage } from './use-report.ts';
 
 /** All that `check` and `apply` find out about a new policy. It has no password hash. */
-export interface Review extends PolicySurvey {
+export interface Review extends PolicyPoll {
   readonly differences: readonly string[];
   readonly openings: readonly Opening[];
   readonly recent: readonly RecentLoss[];
@@ -21,7 +21,7 @@ export interface Review extends PolicySurvey {
 export function reviewOf(
   document: PolicyDocument,
   { document: current, use }: PolicyStatus,
-  survey: PolicySurvey,
+  survey: PolicyPoll,
 ): Review {
   const before = current && new Policy(0, encodePolicy(current));
   const after = new Policy(0, encodePolicy(document));

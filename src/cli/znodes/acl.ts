@@ -1,6 +1,6 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { printable } from '../../base/printable.ts';
-import { type Acl, entryText, parseAcl } from '../../subtree/acl.ts';
+import { type AclList, entryText, parseAcl } from '../../subtree/acl.ts';
 import { changeAcls, listAcls } from '../../subtree/change-acl.ts';
 import { hashPasswords, lacksHash } from '../../subtree/digest.ts';
 import { hasCode } from '../../subtree/errors.ts';
@@ -37,7 +37,11 @@ export function digestOption(): Option {
 }
 
 /** Hashes the passwords in an ACL that a user typed. */
-export function usableAcl(acl: Acl, { digestAlg }: DigestArguments, terminal: Terminal): Acl {
+export function usableAcl(
+  acl: AclList,
+  { digestAlg }: DigestArguments,
+  terminal: Terminal,
+): AclList {
   try {
     return hashPasswords(acl, digestAlg).map((hashed, i) => {
       const entry = acl[i] ?? hashed;
@@ -53,15 +57,15 @@ export function usableAcl(acl: Acl, { digestAlg }: DigestArguments, terminal: Te
 }
 
 export interface AclArguments extends DigestArguments {
-  readonly set?: Acl;
-  readonly add?: Acl;
-  readonly remove?: Acl;
+  readonly set?: AclList;
+  readonly add?: AclList;
+  readonly remove?: AclList;
   readonly recursive?: boolean;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
 
-export function aclText(acl: Acl): string {
+export function aclText(acl: AclList): string {
   return printable(acl.map(entryText).join(','));
 }
 

@@ -5,13 +5,13 @@ import { Err } from '../../protocol/constants.ts';
 import type { Body } from '../../protocol/frames.ts';
 import { codeOf } from '../../subtree/errors.ts';
 import { type ProtocolSession, protocolTree } from '../../subtree/protocol-tree.ts';
-import type { Tree } from '../../subtree/tree.ts';
+import type { TreeClient } from '../../subtree/tree.ts';
 
 /** A listing fails if more is written meanwhile than the server's history holds. */
 const LISTING_ATTEMPTS = 3;
 
 /** Gives the subtree operations a client's session. */
-export function clientTree(zk: Client, requestBytesMax: number): Tree {
+export function clientTree(zk: Client, requestBytesMax: number): TreeClient {
   const raw = new RawSession(zk);
   const send = async <T extends Body>(type: number, body: Body, isRetry = false): Promise<T> => {
     const call = raw.newCall(type, body);

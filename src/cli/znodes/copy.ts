@@ -1,11 +1,11 @@
 import { printable } from '../../base/printable.ts';
 import { isExactDump } from '../../subtree/dump-file.ts';
-import { RaceError, SubtreeError, type SubtreeErrorCode } from '../../subtree/errors.ts';
+import { ConcurrentWriteError, SubtreeError, type SubtreeErrorCode } from '../../subtree/errors.ts';
 import { releaseGuards } from '../../subtree/guard.ts';
 import { moveSubtree } from '../../subtree/move.ts';
 import { somePaths } from '../../subtree/paths.ts';
 import type { StepOptions } from '../../subtree/steps.ts';
-import type { Place } from '../../subtree/tree.ts';
+import type { SubtreeLocation } from '../../subtree/tree.ts';
 import {
   copySubtree,
   type WriteOptions,
@@ -66,7 +66,10 @@ export function warner({ terminal }: Run): (note: string) => void {
 }
 
 /** Gives up an interrupted run. */
-export async function release({ output, json }: Run, { tree, path }: Place): Promise<void> {
+export async function release(
+  { output, json }: Run,
+  { tree, path }: SubtreeLocation,
+): Promise<void> {
   const released = await releaseGuards(tree, path);
   if (json) output.json({ released });
   else if (released.length === 0) output.line(`${path} has no guard`);
@@ -142,7 +145,7 @@ async function transfer<R extends WriteReport>(
     (steps) => work({ ...steps, onNote: warner(run) }),
     dryRun ? '' : ifPartial,
   ).catch((error: unknown) => {
-    const isRefusal = error instanceof SubtreeError && !(error instanceof RaceError);
+    const isRefusal = error instanceof SubtreeError && !(error instanceof ConcurrentWriteError);
     const advice = isRefusal && ADVICE[error.code];
     throw advice ? new CommandError(`${error.message}; ${advice}`, { cause: error }) : error;
   });

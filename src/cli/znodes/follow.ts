@@ -10,13 +10,13 @@ import { Level } from '../../state/ensemble.ts';
 import { fullLimitNotes } from '../../subtree/check.ts';
 import { isInDoubt, unless } from '../../subtree/errors.ts';
 import { type FirstCopy, planFirstCopy } from '../../subtree/first-copy.ts';
-import { Mirror } from '../../subtree/mirror.ts';
+import { SubtreeMirror } from '../../subtree/mirror.ts';
 import { checkSeparatePaths } from '../../subtree/overlap.ts';
 import { somePaths } from '../../subtree/paths.ts';
 import { refusedTtls } from '../../subtree/plan.ts';
 import { QuotaTransfer } from '../../subtree/quotas.ts';
 import { type ReadOptions, readSubtree, type Subtree } from '../../subtree/read.ts';
-import type { LiveZnode, Place } from '../../subtree/tree.ts';
+import type { LiveZnode, SubtreeLocation } from '../../subtree/tree.ts';
 import { announce, applyPlan, reportOf } from '../../subtree/write.ts';
 import { needsFeatureLevel } from '../connection/feature-level.ts';
 import { CommandError, type FailureCode } from '../exit-code.ts';
@@ -42,7 +42,7 @@ const TRANSIENT: readonly number[] = [
   Err.sessionMoved,
 ];
 
-export interface Side extends Place {
+export interface CopySide extends SubtreeLocation {
   readonly zk: Client;
 }
 
@@ -64,8 +64,8 @@ interface Start extends FirstCopy {
 
 export async function follow(
   run: Run,
-  from: Side,
-  to: Side,
+  from: CopySide,
+  to: CopySide,
   options: FollowOptions,
 ): Promise<void> {
   checkSeparatePaths(from, to);
@@ -75,7 +75,7 @@ export async function follow(
   if (!announcement.writes)
     throw new CommandError(needsFeatureLevel('--follow', Level.exactWrites));
   const abort = new AbortController();
-  const follower = new Follower(run, from, to, options, abort.signal);
+  const follower = new ContinuousCopy(run, from, to, options, abort.signal);
   let isAsking = false;
   const stop = (why: string): void =>
     abort.abort(new CommandError(`${why}; the copy is not current`, { code: 'interrupted' }));
@@ -87,7 +87,7 @@ export async function follow(
     follower.isEnding = true;
   };
   // In a function of its own, so that the plan is freed while the command follows.
-  const copy = async (): Promise<Mirror | null> => {
+  const copy = async (): Promise<SubtreeMirror | null> => {
     const start = await follower.plan();
     abort.signal.throwIfAborted();
     announce(start.plan, options);
@@ -113,11 +113,11 @@ export async function follow(
   }
 }
 
-class Follower {
+class ContinuousCopy {
   isEnding = false;
   private readonly output: Run;
-  private readonly from: Side;
-  private readonly to: Side;
+  private readonly from: CopySide;
+  private readonly to: CopySide;
   private readonly options: FollowOptions;
   private readonly reading: ReadOptions;
   private readonly source: ChangedPaths;
@@ -130,7 +130,7 @@ class Follower {
   private reported = { text: '', atMs: 0 };
   private timer: NodeJS.Timeout | undefined;
 
-  constructor(run: Run, from: Side, to: Side, options: FollowOptions, signal: AbortSignal) {
+  constructor(run: Run, from: CopySide, to: CopySide, options: FollowOptions, signal: AbortSignal) {
     this.output = run;
     this.from = from;
     this.to = to;
@@ -141,7 +141,7 @@ class Follower {
     this.destination = new ChangedPaths(to.zk, to.path);
   }
 
-  async follow(mirror: Mirror): Promise<void> {
+  async follow(mirror: SubtreeMirror): Promise<void> {
     this.say(
       { state: 'copied', znodes: mirror.size },
       `copied ${count(mirror.size, 'znode')}; following until Ctrl-C or SIGTERM`,
@@ -189,7 +189,7 @@ class Follower {
     return { ...first, source, wasInUse: isInUse(existing) };
   }
 
-  async copy({ source, plan, surplus, wasInUse }: Start): Promise<Mirror> {
+  async copy({ source, plan, surplus, wasInUse }: Start): Promise<SubtreeMirror> {
     const { from, to, reading } = this;
     const { onNote } = this.options;
     const subtrees = subtreeTexts(surplus);
@@ -202,7 +202,7 @@ class Follower {
         subtrees.map((text) => `deleted ${text}`).join('\n'),
       );
     const timed = { path: '/', data: null, acl: null, isEphemeral: false, lifetime: { ttlMs: 1 } };
-    const mirror = new Mirror(from, to, {
+    const mirror = new SubtreeMirror(from, to, {
       ...reading,
       isSourceExact: !source.hidesKinds,
       keepsTtls: source.hidesKinds || (await refusedTtls(to.tree, [timed], new Map())).size === 0,
@@ -219,7 +219,7 @@ class Follower {
     return mirror;
   }
 
-  private async round(mirror: Mirror): Promise<void> {
+  private async round(mirror: SubtreeMirror): Promise<void> {
     const isDone = await this.attempt(() => this.catchUp(mirror));
     await delay(isDone ? ROUND_MS : RETRY_MS);
   }
@@ -241,7 +241,7 @@ class Follower {
   }
 
   /** Checks the destination's changes, and copies the source's. Returns the znodes written. */
-  private async catchUp(mirror: Mirror): Promise<number> {
+  private async catchUp(mirror: SubtreeMirror): Promise<number> {
     const { source, destination } = this;
     const echoed = await destination.take();
     try {
@@ -272,7 +272,7 @@ class Follower {
    * Succeeds after a comparison that finds no difference, with no change while it ran. An ephemeral
    * znode shows a client that may still write, so until those are gone it keeps following.
    */
-  private async finish(mirror: Mirror): Promise<void> {
+  private async finish(mirror: SubtreeMirror): Promise<void> {
     const { leaveEphemerals, finishTimeoutMs, onNote } = this.options;
     const deadlineMs = performance.now() + finishTimeoutMs;
     const isHeld = (): boolean => mirror.ephemerals.size > 0 && !leaveEphemerals;

@@ -3,14 +3,14 @@ import type { Client } from '../../client/client.ts';
 import { PositionError, UnimplementedError } from '../../client/errors.ts';
 import type { LogPosition } from '../../datadir/log/record.ts';
 import { isReserved } from '../../subtree/paths.ts';
-import type { LiveZnode, Tree } from '../../subtree/tree.ts';
+import type { LiveZnode, TreeClient } from '../../subtree/tree.ts';
 import type { Earlier } from '../../subtree/undo.ts';
 
 /** The path of a write between the source's end and the limit; null if there is none. */
 export type Overshoot = { readonly path: string } | 'unknown' | null;
 
 export async function findOvershoot(
-  { zk, tree }: { readonly zk: Client; readonly tree: Tree },
+  { zk, tree }: { readonly zk: Client; readonly tree: TreeClient },
   { root, zxid: from }: Earlier,
   live: readonly LiveZnode[],
   limit: LogPosition,

@@ -11,20 +11,20 @@ import { ConnectError } from '../connection/connect-once.ts';
 import { addConnectionOptions } from '../connection/options.ts';
 import { serversOption } from '../connection/servers.ts';
 import { CommandError, ExitCode, explain } from '../exit-code.ts';
-import { Output, type Stdio } from '../stdio.ts';
+import { StandardOutput, type Stdio } from '../stdio.ts';
 import { printFailure, type Terminal } from '../terminal.ts';
-import { type SessionArguments, Sessions } from './sessions.ts';
+import { CommandSessions, type SessionArguments } from './sessions.ts';
 
 /** The commands whose arguments are znode paths, for completion. */
 export const ZNODE_COMMANDS: WeakSet<Command> = new WeakSet();
 
 /** What a one-shot znode command works with. */
 export interface Run {
-  readonly sessions: Sessions;
+  readonly sessions: CommandSessions;
   readonly operands: readonly string[];
   readonly json: boolean;
   readonly stdin: Stdio['stdin'];
-  readonly output: Output;
+  readonly output: StandardOutput;
   readonly terminal: Terminal;
   /** Reports an error and sets the exit code, without ending the command. */
   readonly fail: (error: Error) => void;
@@ -75,8 +75,8 @@ export function sessionsAction<A>(
   command.action(async () => {
     const args = command.opts<A & SessionArguments & { json?: boolean }>();
     const { json = false } = args;
-    const output = new Output(stdio.stdout);
-    const sessions = new Sessions(args, session, terminal);
+    const output = new StandardOutput(stdio.stdout);
+    const sessions = new CommandSessions(args, session, terminal);
     const streams = { stdin: stdio.stdin, output, terminal };
     try {
       await action(

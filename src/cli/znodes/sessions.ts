@@ -3,7 +3,7 @@ import { errorOf } from '../../base/error-of.ts';
 import { JUTE_MAXBUFFER_DEFAULT } from '../../base/limits.ts';
 import type { Client } from '../../client/client.ts';
 import { parseConnectString } from '../../client/connect-string.ts';
-import type { Place, Tree } from '../../subtree/tree.ts';
+import type { SubtreeLocation, TreeClient } from '../../subtree/tree.ts';
 import { connectOnce } from '../connection/connect-once.ts';
 import { knownSessions } from '../connection/known-sessions.ts';
 import { loadConnection } from '../connection/load.ts';
@@ -46,11 +46,11 @@ export function requireLocation(text: string): Location {
 
 interface Session {
   readonly zk: Client;
-  readonly tree: Tree;
+  readonly tree: TreeClient;
 }
 
 /** The sessions of one command: one for each ensemble and set of credentials. */
-export class Sessions {
+export class CommandSessions {
   private readonly args: SessionArguments;
   private readonly borrowed: Client | undefined;
   private readonly terminal: Terminal;
@@ -71,14 +71,14 @@ export class Sessions {
     return (await this.open(undefined, 'source')).zk;
   }
 
-  async tree(): Promise<Tree> {
+  async tree(): Promise<TreeClient> {
     return (await this.open(undefined, 'source')).tree;
   }
 
   async place(
     { servers, path }: Location,
     side: 'source' | 'destination',
-  ): Promise<Place & Session> {
+  ): Promise<SubtreeLocation & Session> {
     return { ...(await this.open(servers, side)), path };
   }
 

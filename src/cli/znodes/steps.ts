@@ -4,12 +4,12 @@ import type { OnProgress } from '../../datadir/progress.ts';
 import { processMemory } from '../../io/node/process-facts.ts';
 import { isInDoubt } from '../../subtree/errors.ts';
 import type { ListOptions } from '../../subtree/read.ts';
-import type { Progress } from '../../subtree/steps.ts';
+import type { PhaseProgress } from '../../subtree/steps.ts';
 import { CommandError } from '../exit-code.ts';
 import { withProgress } from '../progress.ts';
 import { interruptible } from '../signals.ts';
 
-const LABELS: Readonly<Record<Progress['phase'], string>> = {
+const LABELS: Readonly<Record<PhaseProgress['phase'], string>> = {
   read: 'reading',
   compare: 'comparing',
   write: 'writing',
@@ -31,7 +31,7 @@ export async function withSteps<T>(
 ): Promise<T> {
   let hasWritten = false;
   const run = (signal: AbortSignal, show: OnProgress): Promise<T> => {
-    const onProgress = ({ phase, done, total }: Progress): void => {
+    const onProgress = ({ phase, done, total }: PhaseProgress): void => {
       hasWritten ||= phase !== 'read' && phase !== 'compare';
       // A new text is drawn at once, so the count changes in steps.
       const soFar = total === null && done >= 1_000 ? `: ${done - (done % 1_000)} znodes` : '';

@@ -1,21 +1,21 @@
 /** A transaction file has one operation per line, in the shell's syntax, but drops no word. */
 
 import { VERSION_MAX, VERSION_MIN } from '../../base/znode-version.ts';
-import { type Acl, parseAcl } from '../../subtree/acl.ts';
+import { type AclList, parseAcl } from '../../subtree/acl.ts';
 import { decodeBase64, decodeDataFile } from '../../subtree/encoding.ts';
 import { SubtreeError } from '../../subtree/errors.ts';
 import { isPath } from '../../subtree/paths.ts';
 import { CommandError } from '../exit-code.ts';
 import { parseInteger, parseWords } from '../shell/syntax.ts';
 
-export interface Operation {
+export interface TransactionOperation {
   readonly line: number;
   readonly kind: 'check' | 'create' | 'set' | 'delete';
   readonly path: string;
   /** The bytes, or the name of a file that holds them. */
   readonly data: Buffer | string;
   readonly version: number;
-  readonly acl: Acl | null;
+  readonly acl: AclList | null;
   readonly isSequential: boolean;
   readonly isContainer: boolean;
 }
@@ -28,7 +28,7 @@ const SYNTAX = {
 } as const;
 
 /** Throws `badFile` with the number of the first wrong line. */
-export function parseTransaction(bytes: Uint8Array): Operation[] {
+export function parseTransaction(bytes: Uint8Array): TransactionOperation[] {
   const operations = decodeDataFile(bytes)
     .split('\n')
     .flatMap((text, index) => {
@@ -60,10 +60,10 @@ function wordsOf(text: string): string[] {
   );
 }
 
-function parseOperation(text: string, line: number): Operation {
+function parseOperation(text: string, line: number): TransactionOperation {
   const [name = '', ...words] = wordsOf(text);
   if (!Object.hasOwn(SYNTAX, name)) refuse(`"${name}" is not check, create, set or delete`);
-  const kind = name as Operation['kind'];
+  const kind = name as TransactionOperation['kind'];
   const { options: spec, min, max, usage } = SYNTAX[kind];
   const { options, operands } = parseWords(words, spec);
   const [path = '', second, acl] = operands.map((word) => word.replace(/^\0/, ''));
@@ -89,7 +89,7 @@ function parseOperation(text: string, line: number): Operation {
   };
 }
 
-function dataOf(text: string, options: ReadonlyMap<string, string>): Operation['data'] {
+function dataOf(text: string, options: ReadonlyMap<string, string>): TransactionOperation['data'] {
   if (options.has('f')) return text;
   if (!options.has('b')) return Buffer.from(text);
   return decodeBase64(text) ?? refuse('the data is not valid base64');

@@ -9,7 +9,7 @@ import { type DigestArguments, usableAcl } from './acl.ts';
 import { count } from './format.ts';
 import { parseInput, readInput, requestLimit } from './input.ts';
 import type { Run } from './run.ts';
-import { type Operation, parseTransaction } from './transaction-file.ts';
+import { parseTransaction, type TransactionOperation } from './transaction-file.ts';
 
 /** A file is larger than its request if it has base64, comments or UTF-16. */
 const FILE_FACTOR = 4;
@@ -49,7 +49,7 @@ export async function transact(run: Run, args: TransactionArguments): Promise<vo
 
 async function add(
   multi: Multi,
-  { kind, path, version, acl, isSequential, isContainer, data: given }: Operation,
+  { kind, path, version, acl, isSequential, isContainer, data: given }: TransactionOperation,
   { operands: [file = '-'], stdin, terminal }: Run,
   args: TransactionArguments,
 ): Promise<void> {

@@ -3,7 +3,7 @@ import type { LogPosition } from '../../datadir/log/record.ts';
 import { OLD_POLICY, restore } from '../../datadir/restore.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import type { State } from '../../state/state.ts';
-import { RaceError } from '../../subtree/errors.ts';
+import { ConcurrentWriteError } from '../../subtree/errors.ts';
 import { checkPath, checkWritable, somePaths } from '../../subtree/paths.ts';
 import {
   applyUndo,
@@ -93,7 +93,7 @@ export async function undo(run: Run, args: UndoArguments): Promise<void> {
     if (plan.onlyMissing) return recreateMissing(earlier, tree, plan, all);
     return { ...(await applyUndo(tree, plan, all)), created: counts.create };
   }, 'it is partly done; run the command again').catch((error: unknown) => {
-    if (!(error instanceof RaceError) || plan.onlyMissing) throw error;
+    if (!(error instanceof ConcurrentWriteError) || plan.onlyMissing) throw error;
     const advice = 'stop that client, or use --only-missing to leave existing znodes alone';
     throw new CommandError(`${error.message}; ${advice}`, { cause: error });
   });

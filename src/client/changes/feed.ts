@@ -1,6 +1,6 @@
 import type { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
-import { PageAssembler, type WireBatch } from '../../protocol/change-pages.ts';
+import { ChangePageAssembler, type WireBatch } from '../../protocol/change-pages.ts';
 import {
   AdjustFlag,
   CHANGES_PATH,
@@ -10,21 +10,21 @@ import {
   NO_CHECK,
   OP_ADJUST_SUBSCRIPTION,
   OP_SUBSCRIBE,
-  type Position,
   PositionErr,
   parsePosition,
+  type StreamPosition,
   SubscribeFlag,
 } from '../../protocol/changes.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { Call, ERR_CLOSING } from '../core/call.ts';
-import type { StateChange } from '../core/deliveries.ts';
+import type { StateDelivery } from '../core/deliveries.ts';
 import { absolutePath } from '../core/request.ts';
-import type { CallOptions, Engine } from '../engine.ts';
+import type { CallOptions, SessionDriver } from '../engine.ts';
 import { errorOf, NoAuthError, NoNodeError, ZooKeeperError } from '../errors.ts';
 import { nothing, readStat } from '../reply.ts';
 
 const NO_TIMEOUT: CallOptions = { timeoutMs: Number.POSITIVE_INFINITY };
-const NOWHERE: Position = { zxid: 0, check: NO_CHECK };
+const NOWHERE: StreamPosition = { zxid: 0, check: NO_CHECK };
 const UNSUPPORTED =
   'the server has no change streams: it is ZooKeeper or an older Quoll, or quoll.historyBytes is 0';
 /** After these, the next connection tries again. */
@@ -36,30 +36,30 @@ const TRANSIENT: ReadonlySet<number> = new Set([
   ERR_CLOSING,
 ]);
 
-export interface FeedOptions {
+export interface ChangeFeedOptions {
   readonly path: string;
   readonly scope: number;
   readonly withData: boolean;
   /** The server sends this much ahead of the consumer. */
   readonly bufferBytes: number;
-  readonly from: Position | 'now' | 'listing';
+  readonly from: StreamPosition | 'now' | 'listing';
   /** Subscribes with these flags, and leaves each connection's pages to a function from `start`. */
   readonly raw?: { readonly flags: number; start(): (page: Reader) => void };
 }
 
 export interface FeedConsumer {
   /** `start` is the position before the first batch, or null if that is a listing. */
-  onPage(batches: readonly WireBatch[], start: Position | null): void;
+  onPage(batches: readonly WireBatch[], start: StreamPosition | null): void;
   /** The feed has failed, or with undefined, the client was closed. */
   onEnd(error: unknown): void;
 }
 
 /** The server's current position, or null if it has no change streams. */
 export async function probe(
-  engine: Engine,
+  engine: SessionDriver,
   options: CallOptions | undefined,
   onReply: () => void = () => {},
-): Promise<Position | null> {
+): Promise<StreamPosition | null> {
   const call = new Call(Op.getData, CHANGES_PATH, (reader) => {
     onReply();
     const text = reader.ustring() ?? '';
@@ -76,18 +76,18 @@ export async function probe(
 }
 
 /** The feeds of each client, for `RawSession`. The package does not export this. */
-export const FEEDS: WeakMap<object, Feeds> = new WeakMap();
+export const FEEDS: WeakMap<object, ChangeFeeds> = new WeakMap();
 
 /** A client's feeds. It routes their pages, and subscribes them again on each connection. */
-export class Feeds {
-  readonly engine: Engine;
-  readonly open: Set<Feed> = new Set();
-  readonly byId: Map<number, Feed> = new Map();
+export class ChangeFeeds {
+  readonly engine: SessionDriver;
+  readonly open: Set<ChangeFeed> = new Set();
+  readonly byId: Map<number, ChangeFeed> = new Map();
   /** Counts the changes of the session's state, so it differs for each connection. */
   epoch = 0;
   private lastId = 0;
 
-  constructor(engine: Engine) {
+  constructor(engine: SessionDriver) {
     this.engine = engine;
     engine.session.replies.onPage = (id, code, reader) => this.byId.get(id)?.receive(code, reader);
   }
@@ -97,7 +97,7 @@ export class Feeds {
     return this.lastId;
   }
 
-  changed({ state }: StateChange, closeReason: ZooKeeperError | null): void {
+  changed({ state }: StateDelivery, closeReason: ZooKeeperError | null): void {
     this.epoch++;
     for (const feed of this.open) {
       if (state === 'closed') feed.end(closeReason ?? undefined);
@@ -108,14 +108,14 @@ export class Feeds {
 }
 
 /** One subscription, kept across connections. It resumes after the last whole batch received. */
-export class Feed {
-  private readonly feeds: Feeds;
-  private readonly options: FeedOptions;
+export class ChangeFeed {
+  private readonly feeds: ChangeFeeds;
+  private readonly options: ChangeFeedOptions;
   private readonly consumer: FeedConsumer;
-  private from: FeedOptions['from'];
+  private from: ChangeFeedOptions['from'];
   private id = 0;
   /** Null while there is no subscription. */
-  private assembler: PageAssembler | null = null;
+  private assembler: ChangePageAssembler | null = null;
   private readRaw: ((page: Reader) => void) | undefined;
   private isConnecting = false;
   /** Withdraws the requests that still wait for a connection when the feed ends. */
@@ -124,7 +124,7 @@ export class Feed {
   /** Bytes received, and not yet returned as credit. */
   private owedBytes = 0;
 
-  constructor(feeds: Feeds, options: FeedOptions, consumer: FeedConsumer) {
+  constructor(feeds: ChangeFeeds, options: ChangeFeedOptions, consumer: FeedConsumer) {
     this.feeds = feeds;
     this.options = options;
     this.consumer = consumer;
@@ -182,7 +182,7 @@ export class Feed {
     const start = typeof this.from === 'string' ? null : this.from;
     this.owedBytes += reader.remaining;
     this.readRaw?.(reader);
-    const batches = this.readRaw ? [] : (this.assembler as PageAssembler).add(reader);
+    const batches = this.readRaw ? [] : (this.assembler as ChangePageAssembler).add(reader);
     const last = batches.at(-1);
     if (last !== undefined) this.from = { zxid: last.zxid, check: last.check };
     this.consumer.onPage(batches, start);
@@ -230,7 +230,7 @@ export class Feed {
     const path = absolutePath(feeds.engine.session.options.chroot, this.options.path);
     const isListing = typeof from === 'string';
     this.id = feeds.newId();
-    this.assembler = new PageAssembler(readStat, isListing ? path : null);
+    this.assembler = new ChangePageAssembler(readStat, isListing ? path : null);
     this.readRaw = raw?.start();
     this.owedBytes = 0;
     feeds.byId.set(this.id, this);

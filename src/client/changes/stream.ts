@@ -1,13 +1,18 @@
 import { utf8Encode } from '../../base/utf8.ts';
 import type { WireBatch } from '../../protocol/change-pages.ts';
-import { formatPosition, type Position, parsePosition, Scope } from '../../protocol/changes.ts';
+import {
+  formatPosition,
+  parsePosition,
+  Scope,
+  type StreamPosition,
+} from '../../protocol/changes.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { isValidPath } from '../../protocol/paths.ts';
 import { onAbort } from '../abort.ts';
 import { timeoutOf } from '../call-errors.ts';
 import { Call, ERR_CLOSING } from '../core/call.ts';
 import type { As } from '../data.ts';
-import type { Engine } from '../engine.ts';
+import type { SessionDriver } from '../engine.ts';
 import { errorOf } from '../errors.ts';
 import {
   CALL_RULES,
@@ -21,7 +26,7 @@ import {
 import { nothing } from '../reply.ts';
 import { within, withOneDeadline } from '../within.ts';
 import { type Decoding, decodeBatch } from './decode.ts';
-import { Feed, type Feeds } from './feed.ts';
+import { ChangeFeed, type ChangeFeeds } from './feed.ts';
 import type { ChangeBatch, ChangesOptions, ZnodeChange } from './types.ts';
 
 const BUFFER_BYTES = 1_048_576;
@@ -45,8 +50,8 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
   position: string | null = null;
   /** The zxid of `position`, or -1. */
   zxid = -1;
-  private readonly engine: Engine;
-  private readonly feed: Feed;
+  private readonly engine: SessionDriver;
+  private readonly feed: ChangeFeed;
   private readonly decoding: Decoding;
   private readonly stopListening: () => void;
   private queue: WireBatch[] = [];
@@ -62,7 +67,7 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
   private readonly waiters = new Set<() => void>();
 
   /** Use `Client.changes`. */
-  constructor(feeds: Feeds, path: string, options: ChangesOptions<As> | undefined) {
+  constructor(feeds: ChangeFeeds, path: string, options: ChangesOptions<As> | undefined) {
     const checked = checkOptions('changes', options, RULES);
     const {
       scope = 'subtree',
@@ -77,7 +82,7 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
     const from = startOf(checked);
     if (typeof from !== 'string') this.moveTo(from);
     signal?.throwIfAborted();
-    this.feed = new Feed(
+    this.feed = new ChangeFeed(
       feeds,
       { path, scope: Scope[scope], withData, bufferBytes, from },
       { onPage: (batches, start) => this.add(batches, start), onEnd: (error) => this.end(error) },
@@ -185,12 +190,12 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
     if (this.waiters.size > 0) this.notify();
   }
 
-  private moveTo(position: Position): void {
+  private moveTo(position: StreamPosition): void {
     this.position = formatPosition(position);
     this.zxid = position.zxid;
   }
 
-  private add(batches: readonly WireBatch[], start: Position | null): void {
+  private add(batches: readonly WireBatch[], start: StreamPosition | null): void {
     if (!this.isAccepted && start !== null) this.moveTo(start);
     this.isAccepted = true;
     for (const batch of batches) {
@@ -256,8 +261,8 @@ function checkPath(path: string): string {
   throw errorOf({ code: Err.badArguments, operation: 'changes', path, note: 'invalid path' });
 }
 
-function startOf({ from, initial }: ChangesOptions<As>): Position | 'now' | 'listing' {
+function startOf({ from, initial }: ChangesOptions<As>): StreamPosition | 'now' | 'listing' {
   if (from === undefined || from === null) return initial === true ? 'listing' : 'now';
   if (initial === true) throw new TypeError('changes: set either from or initial, not both');
-  return parsePosition(String(from)) as Position;
+  return parsePosition(String(from)) as StreamPosition;
 }

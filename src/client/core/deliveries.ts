@@ -26,7 +26,7 @@ export type DropReason =
   | 'authentication'
   | 'preference';
 
-export class StateChange {
+export class StateDelivery {
   readonly kind = 'state';
   readonly state: SessionState;
   readonly sessionId: bigint;
@@ -40,7 +40,7 @@ export class StateChange {
   }
 }
 
-export class Firing {
+export class WatchDelivery {
   readonly kind = 'event';
   readonly targets: Iterable<WatchTarget>;
   readonly event: WatchEvent;
@@ -51,7 +51,7 @@ export class Firing {
   }
 }
 
-export class Ending {
+export class WatchEndDelivery {
   readonly kind = 'end';
   readonly targets: Iterable<WatchTarget>;
 
@@ -61,4 +61,4 @@ export class Ending {
 }
 
 /** An item that a session passes to its driver. The order of delivery matters. */
-export type Delivery = Call | StateChange | Firing | Ending;
+export type Delivery = Call | StateDelivery | WatchDelivery | WatchEndDelivery;

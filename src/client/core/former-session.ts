@@ -17,7 +17,7 @@ interface Ticket {
  * So no new session starts until a server has answered for this one. Either it has expired, or it
  * moves to this connection, which cancels its requests on older ones, and is then closed.
  */
-export class FormerSession {
+export class TimedOutSession {
   private ticket: Ticket | null = null;
   private isNamed = false;
 

@@ -2,10 +2,10 @@ import { DecodeError, type Reader } from '../../base/reader.ts';
 import { decodeRecord } from '../../protocol/codec.ts';
 import { Op } from '../../protocol/constants.ts';
 import { type Body, encodeRequest } from '../../protocol/frames.ts';
-import { FormerSession } from './former-session.ts';
-import type { Pipeline } from './pipeline.ts';
+import { TimedOutSession } from './former-session.ts';
+import type { RequestPipeline } from './pipeline.ts';
 import type { SessionOptions } from './session-options.ts';
-import { judge, type SessionExchange } from './sign-in.ts';
+import { judgeSaslReply, type SessionExchange } from './sign-in.ts';
 
 export type HandshakeResult =
   | 'accepted'
@@ -20,18 +20,18 @@ const NO_PASSWORD = new Uint8Array(16);
 const CONNECT_RESPONSE_BYTES_MIN = 36;
 
 /** The session's identity, and the connect and SASL exchanges that begin each connection. */
-export class Handshake {
+export class ClientHandshake {
   /** Unsigned, as logs show it; 0 while there is no session. */
   sessionId = 0n;
   isReadOnly = false;
   grantedTimeoutMs = 0;
   private password: Uint8Array = NO_PASSWORD;
   private sasl: SessionExchange | null = null;
-  private readonly former = new FormerSession();
+  private readonly former = new TimedOutSession();
   private readonly options: SessionOptions;
-  private readonly pipeline: Pipeline;
+  private readonly pipeline: RequestPipeline;
 
-  constructor(options: SessionOptions, pipeline: Pipeline) {
+  constructor(options: SessionOptions, pipeline: RequestPipeline) {
     this.options = options;
     this.pipeline = pipeline;
   }
@@ -71,7 +71,7 @@ export class Handshake {
   }
 
   continueSasl(reader: Reader): 'proved' | 'refused' | 'retry' | 'pending' {
-    const next = this.sasl === null ? 'refused' : judge(this.sasl, reader);
+    const next = this.sasl === null ? 'refused' : judgeSaslReply(this.sasl, reader);
     if (next === 'refused' && this.sasl?.mayRetry?.() === true) return 'retry';
     if (next === 'proved' || next === 'refused') return next;
     if (next !== 'later') this.sendSasl(next);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../base/prng.ts';
 import type { Peer } from '../../io/network.ts';
-import { Hosts } from './hosts.ts';
+import { HostProvider } from './hosts.ts';
 
 const TIMEOUT_MS = 10_000;
 
@@ -9,9 +9,9 @@ function peers(...names: readonly string[]): readonly Peer[] {
   return names.map((host) => ({ host, port: 2181 }));
 }
 
-function hostsOf(count: number): Hosts {
+function hostsOf(count: number): HostProvider {
   const names = Array.from({ length: count }, (_, i) => `${i}`);
-  return new Hosts(peers(...names), new Prng(1), { minMs: 20, maxMs: 1_000 });
+  return new HostProvider(peers(...names), new Prng(1), { minMs: 20, maxMs: 1_000 });
 }
 
 describe('the hosts of a client', () => {

@@ -17,7 +17,7 @@ const ATTEMPT_AMPLE_MS = 3_000;
  * Chooses the next host, the timeout of each attempt, and the backoff. Each client shuffles the
  * hosts, so that the clients of a crashed server do not all move to the same one.
  */
-export class Hosts {
+export class HostProvider {
   /** The hosts of the connect string, which are never removed. */
   private readonly named: readonly Peer[];
   private hosts: readonly Peer[];

@@ -8,7 +8,7 @@ const LAST_LOOK_MS = 20;
  * 2t/3. After 4t/3 it considers the session lost, since the server has expired it unless its clock
  * is slow.
  */
-export class Liveness {
+export class SessionTimeouts {
   timeoutMs: number;
   /** When bytes were last received. */
   heardMs = 0;

@@ -23,7 +23,7 @@ const ENDS_WITH_CONNECTION: ReadonlySet<number> = new Set([
  * It encodes each call directly into the output buffer, and settles those that a connection loss
  * leaves unanswered.
  */
-export class Pipeline {
+export class RequestPipeline {
   /** The unanswered calls, in the order of their replies. */
   readonly inFlight: CallList = new CallList();
   /** A lower bound for all deadlines. The call that set it may have settled. */

@@ -1,18 +1,18 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import { XID_CHANGES } from '../../protocol/changes.ts';
 import { Err, KEEP_ALIVE_ZXID, Op, Xid } from '../../protocol/constants.ts';
-import type { Liveness } from './liveness.ts';
-import type { Pipeline } from './pipeline.ts';
+import type { SessionTimeouts } from './liveness.ts';
+import type { RequestPipeline } from './pipeline.ts';
 import type { Credentials } from './sign-in.ts';
-import type { Watching } from './watching.ts';
+import type { ClientWatchManager } from './watching.ts';
 
 /** What a frame means for the session as a whole; null for most frames. */
 export type SessionEffect = 'closed' | 'moved' | 'expired' | 'watchesRefused' | 'authFailed' | null;
 
 interface Recipients {
-  readonly pipeline: Pipeline;
-  readonly watching: Watching;
-  readonly liveness: Liveness;
+  readonly pipeline: RequestPipeline;
+  readonly watching: ClientWatchManager;
+  readonly liveness: SessionTimeouts;
   readonly credentials: Credentials;
 }
 

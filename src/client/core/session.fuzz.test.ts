@@ -6,7 +6,7 @@ import { Op } from '../../protocol/constants.ts';
 import { Call } from './call.ts';
 import type { Delivery } from './deliveries.ts';
 import { ModelConnection, ModelServer } from './model-server.test-helper.ts';
-import { Session } from './session.ts';
+import { ClientSession } from './session.ts';
 import type { WatchEvent, WatchTarget } from './watch-table.ts';
 
 const RUNS = fuzzCount(300);
@@ -26,7 +26,7 @@ interface Watched extends WatchTarget {
 /** A session, a model server, and a faulty network between them. */
 class World {
   readonly prng: Prng;
-  readonly session: Session;
+  readonly session: ClientSession;
   readonly server = new ModelServer(PATHS);
   readonly writes = new Map<string, Call>();
   readonly watches: Watched[] = [];
@@ -44,7 +44,7 @@ class World {
 
   constructor(seed: number) {
     this.prng = new Prng(seed);
-    this.session = new Session({
+    this.session = new ClientSession({
       hosts: ['a', 'b'].map((host) => ({ host, port: 1 })),
       chroot: '',
       prng: this.prng.fork(),

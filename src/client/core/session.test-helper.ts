@@ -14,7 +14,7 @@ import {
 import type { RecordOf } from '../../protocol/records.ts';
 import { Call } from './call.ts';
 import type { Delivery } from './deliveries.ts';
-import { Session } from './session.ts';
+import { ClientSession } from './session.ts';
 import type { SessionOptions } from './session-options.ts';
 import type { WatchEvent, WatchTarget } from './watch-table.ts';
 
@@ -22,7 +22,7 @@ export const TIMEOUT_MS = 9_000;
 
 /** A session with a manual clock. The test plays the server. */
 export class Rig {
-  readonly session: Session;
+  readonly session: ClientSession;
   readonly dialled: string[] = [];
   /** The session's deliveries, as text. */
   readonly told: string[] = [];
@@ -34,7 +34,7 @@ export class Rig {
   private unread: Uint8Array[] = [];
 
   constructor(options: Partial<SessionOptions> = {}) {
-    this.session = new Session({
+    this.session = new ClientSession({
       hosts: ['a', 'b', 'c'].map((host) => ({ host, port: 2181 })),
       chroot: '',
       prng: new Prng(7),

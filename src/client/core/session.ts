@@ -8,21 +8,21 @@ import { type Call, ERR_CLOSING } from './call.ts';
 import {
   type Delivery,
   type DropReason,
-  Ending,
   type SessionState,
-  StateChange,
+  StateDelivery,
+  WatchEndDelivery,
 } from './deliveries.ts';
 import { FrameInput } from './frame-input.ts';
-import { Handshake } from './handshake.ts';
-import { Hosts, isAmong } from './hosts.ts';
-import { Liveness } from './liveness.ts';
-import { Pipeline } from './pipeline.ts';
+import { ClientHandshake } from './handshake.ts';
+import { HostProvider, isAmong } from './hosts.ts';
+import { SessionTimeouts } from './liveness.ts';
+import { RequestPipeline } from './pipeline.ts';
 import { ReplyRouter } from './reply-router.ts';
 import { encodeCall } from './request.ts';
 import type { SessionOptions } from './session-options.ts';
 import { Credentials } from './sign-in.ts';
 import type { WatchKind } from './watch-table.ts';
-import { Watching } from './watching.ts';
+import { ClientWatchManager } from './watching.ts';
 
 type Phase =
   /** Waiting for the next connection attempt. */
@@ -45,7 +45,7 @@ const GOOD_AFTER_MS = 1_000;
  * A client's session as a pure state machine, with no clock, socket or promise. After each event
  * the driver acts on `hangsUp`, `deliveries`, `dial`, `hasOutput` and `wakeAtMs`, in this order.
  */
-export class Session {
+export class ClientSession {
   readonly options: SessionOptions;
   readonly credentials: Credentials = new Credentials();
   /** Results, events and state changes, oldest first. The driver empties it. */
@@ -61,18 +61,18 @@ export class Session {
   state: SessionState = 'connecting';
   /** The server of the current connection or attempt. */
   server: Peer | null = null;
-  readonly liveness: Liveness;
-  readonly watching: Watching;
+  readonly liveness: SessionTimeouts;
+  readonly watching: ClientWatchManager;
   /** Points at the body of a call's reply while that call is delivered. */
   readonly reader: Reader = new Reader();
   readonly replies: ReplyRouter;
   /** The servers that it may dial. */
-  readonly hosts: Hosts;
+  readonly hosts: HostProvider;
 
   private readonly input: FrameInput;
-  private readonly pipeline: Pipeline;
+  private readonly pipeline: RequestPipeline;
   private phase: Phase = 'waiting';
-  private readonly handshake: Handshake;
+  private readonly handshake: ClientHandshake;
   private dialAtMs = 0;
   private attemptUntilMs = 0;
   private attachedMs: number | null = null;
@@ -81,12 +81,12 @@ export class Session {
 
   constructor(options: SessionOptions) {
     this.options = options;
-    this.hosts = new Hosts(options.hosts, options.prng, options.backOff);
+    this.hosts = new HostProvider(options.hosts, options.prng, options.backOff);
     this.input = new FrameInput(options.frameBytesMax);
-    this.liveness = new Liveness(options.timeoutMs);
-    this.pipeline = new Pipeline(options.chroot, options.requestBytesMax, this.deliveries);
-    this.watching = new Watching(options.chroot, this.deliveries);
-    this.handshake = new Handshake(options, this.pipeline);
+    this.liveness = new SessionTimeouts(options.timeoutMs);
+    this.pipeline = new RequestPipeline(options.chroot, options.requestBytesMax, this.deliveries);
+    this.watching = new ClientWatchManager(options.chroot, this.deliveries);
+    this.handshake = new ClientHandshake(options, this.pipeline);
     const { pipeline, watching, liveness, credentials } = this;
     this.replies = new ReplyRouter({ pipeline, watching, liveness, credentials });
   }
@@ -426,7 +426,7 @@ export class Session {
   private enter(state: SessionState, code: number): void {
     if (this.state === state) return;
     this.state = state;
-    this.deliveries.push(new StateChange(state, this.sessionId, code));
+    this.deliveries.push(new StateDelivery(state, this.sessionId, code));
   }
 
   /** Closes the client permanently. `code` is 0 if the caller asked for it. */
@@ -446,6 +446,6 @@ export class Session {
     for (const call of this.credentials.fresh.takeAll()) pipeline.fail(call, reason, 'notSent');
     pipeline.failAll(reason);
     this.enter('closed', code);
-    this.deliveries.push(new Ending(this.watching.table.takeAll()));
+    this.deliveries.push(new WatchEndDelivery(this.watching.table.takeAll()));
   }
 }

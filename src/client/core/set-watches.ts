@@ -1,7 +1,7 @@
 import { CLIENT_SET_WATCHES_BYTES } from '../../base/limits.ts';
 import { utf8Length } from '../../base/utf8.ts';
 import type { RecordOf } from '../../protocol/records.ts';
-import type { WatchKind, WatchTable } from './watch-table.ts';
+import type { ClientWatchTable, WatchKind } from './watch-table.ts';
 
 const LENGTH_BYTES = 4;
 
@@ -11,7 +11,7 @@ const KINDS: readonly WatchKind[] = ['data', 'exist', 'child', 'persistent', 're
 export type WatchBatch = Readonly<Record<WatchKind, readonly string[]>>;
 
 /** All watches of the table, in batches that each fit in one frame. */
-export function watchBatches(table: WatchTable, chroot: string): WatchBatch[] {
+export function watchBatches(table: ClientWatchTable, chroot: string): WatchBatch[] {
   const batches: Record<WatchKind, string[]>[] = [];
   let room = 0;
   for (const kind of KINDS) {
@@ -30,7 +30,7 @@ export function watchBatches(table: WatchTable, chroot: string): WatchBatch[] {
 }
 
 /** Whether the batch has persistent watches. They need setWatches2, which came in ZooKeeper 3.6. */
-export function isLasting(batch: WatchBatch): boolean {
+export function isPersistentWatch(batch: WatchBatch): boolean {
   return batch.persistent.length + batch.recursive.length > 0;
 }
 

@@ -16,7 +16,7 @@ export type SaslMechanism = () => SaslExchange;
 
 export type SaslResult = ReturnType<SaslExchange['step']>;
 
-/** An exchange as the session sees it. After `later`, the driver calls `Session.sendSasl`. */
+/** An exchange as the session sees it. After `later`, the driver calls `ClientSession.sendSasl`. */
 export interface SessionExchange {
   start(): Uint8Array;
   step(challenge: Uint8Array): SaslResult | 'later';
@@ -27,7 +27,7 @@ export interface SessionExchange {
 }
 
 /** Passes the server's reply, which `reader` points at, to the exchange. */
-export function judge(exchange: SessionExchange, reader: Reader): SaslResult | 'later' {
+export function judgeSaslReply(exchange: SessionExchange, reader: Reader): SaslResult | 'later' {
   if (decodeRecord(reader, 'ReplyHeader').err !== 0) return 'refused';
   const { token } = decodeRecord(reader, 'SetSASLResponse');
   // A server without SASL also replies with no token.

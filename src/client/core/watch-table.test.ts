@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import type { WatchKind, WatchTarget } from './watch-table.ts';
-import { WatchTable } from './watch-table.ts';
+import { ClientWatchTable } from './watch-table.ts';
 
 const KINDS: readonly WatchKind[] = ['data', 'exist', 'child', 'persistent', 'recursive'];
 
 /** A table with one watch of each kind on the path. */
 function table(path: string): {
-  table: WatchTable;
-  fire: WatchTable['fire'];
+  table: ClientWatchTable;
+  fire: ClientWatchTable['fire'];
   left: () => string[];
 } {
-  const made = new WatchTable();
+  const made = new ClientWatchTable();
   for (const kind of KINDS) made.add(kind, path, targetOf(kind));
   return {
     table: made,
@@ -56,7 +56,7 @@ describe('an event', () => {
   });
 
   it('is delivered once to a target with several watches', () => {
-    const made = new WatchTable();
+    const made = new ClientWatchTable();
     for (const kind of KINDS) made.add(kind, '/a', targetOf('one'));
     made.add('recursive', '/', targetOf('one'));
     expect(made.fire('deleted', '/a').size).toBe(1);
@@ -65,7 +65,7 @@ describe('an event', () => {
 
 describe('a watch', () => {
   it('that is renewed beside quiet ones reuses its entry', () => {
-    const made = new WatchTable();
+    const made = new ClientWatchTable();
     for (let i = 0; i < 100; i++) made.add('data', `/quiet/${i}`, targetOf('one'));
     for (let round = 0; round < 300; round++) {
       made.add('data', '/busy', targetOf('one'));
@@ -75,7 +75,7 @@ describe('a watch', () => {
   });
 
   it('reports on removal whether it was the last of its kind on its path', () => {
-    const made = new WatchTable();
+    const made = new ClientWatchTable();
     made.add('persistent', '/a', targetOf('one'));
     made.add('persistent', '/a', targetOf('two'));
     expect(made.remove('persistent', '/a', targetOf('one'))).toBe(false);

@@ -45,7 +45,7 @@ export function eventTypeOf(type: number): WatchEventType | null {
 }
 
 /** A client's watches, by path relative to the chroot. They outlive connections. */
-export class WatchTable {
+export class ClientWatchTable {
   readonly tables: Readonly<Record<WatchKind, Table>> = {
     data: new ChurnMap(),
     exist: new ChurnMap(),

@@ -6,14 +6,19 @@ import { decodeRecord } from '../../protocol/codec.ts';
 import { AddWatchMode, Err, Op, Xid } from '../../protocol/constants.ts';
 import { encodeRequest } from '../../protocol/frames.ts';
 import type { Call } from './call.ts';
-import { type Delivery, Ending, Firing } from './deliveries.ts';
+import { type Delivery, WatchDelivery, WatchEndDelivery } from './deliveries.ts';
 import { absolutePath, relativePath } from './request.ts';
-import { isLasting, setWatchesBody, type WatchBatch, watchBatches } from './set-watches.ts';
-import { eventTypeOf, type WatchEventType, type WatchKind, WatchTable } from './watch-table.ts';
+import { isPersistentWatch, setWatchesBody, type WatchBatch, watchBatches } from './set-watches.ts';
+import {
+  ClientWatchTable,
+  eventTypeOf,
+  type WatchEventType,
+  type WatchKind,
+} from './watch-table.ts';
 
 /** Keeps a session's watches consistent with those on its server. */
-export class Watching {
-  readonly table: WatchTable = new WatchTable();
+export class ClientWatchManager {
+  readonly table: ClientWatchTable = new ClientWatchTable();
   /** The server's events carry a zxid, as from ZooKeeper 3.9, which keeps watch modes apart. */
   hasSeparateModes = false;
   /** Paths in recursive mode on the server. Before 3.9 that can outlast the client's watch. */
@@ -92,12 +97,12 @@ export class Watching {
   private fire(type: WatchEventType, path: string, zxid: number): void {
     const targets = this.table.fire(type, path);
     if (targets.size === 0) return;
-    this.deliveries.push(new Firing(targets, { type, path, zxid: zxid > 0 ? zxid : null }));
+    this.deliveries.push(new WatchDelivery(targets, { type, path, zxid: zxid > 0 ? zxid : null }));
   }
 
   drop(path: string, kinds: readonly WatchKind[]): void {
     const targets = kinds.flatMap((kind) => [...this.table.take(kind, path)]);
-    if (targets.length > 0) this.deliveries.push(new Ending(targets));
+    if (targets.length > 0) this.deliveries.push(new WatchEndDelivery(targets));
   }
 
   connectionLost(): void {
@@ -114,7 +119,7 @@ export class Watching {
     for (const path of this.table.tables.recursive.keys()) this.recursiveOnServer.set(path, true);
     this.resets = watchBatches(this.table, this.chroot);
     for (const batch of this.resets) {
-      const type = isLasting(batch) ? Op.setWatches2 : Op.setWatches;
+      const type = isPersistentWatch(batch) ? Op.setWatches2 : Op.setWatches;
       const body = setWatchesBody(batch, relativeZxid);
       encodeRequest(writer, { xid: Xid.setWatches, type, body });
     }
@@ -134,7 +139,7 @@ export class Watching {
       const path = relativePath(this.chroot, absolute);
       const targets = this.table.tables[kind].get(path);
       if (targets === undefined) continue;
-      this.deliveries.push(new Firing([...targets], { type: 'resync', path, zxid: null }));
+      this.deliveries.push(new WatchDelivery([...targets], { type: 'resync', path, zxid: null }));
     }
   }
 }

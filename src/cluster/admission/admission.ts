@@ -2,16 +2,16 @@ import { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { Peer } from '../../io/network.ts';
-import { isVoter } from '../../paxos/configuration.ts';
+import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Accepted } from '../../paxos/messages.ts';
 import type { Watermark } from '../../paxos/watermark.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Candidacy } from '../leadership/candidacy.ts';
-import type { Gate, Welcome } from '../transport/gate.ts';
+import type { AdmissionGate, Welcome } from '../transport/gate.ts';
 import type { Greeting, Hello } from '../transport/hello.ts';
 import { announcedBy } from './addresses.ts';
-import type { PeerMemory } from './peer-memory.ts';
-import { Processes, type ProcessesOptions, processName } from './processes.ts';
+import type { PeerNotesStore } from './peer-memory.ts';
+import { DuplicateIdDetector, type DuplicateIdDetectorOptions, processName } from './processes.ts';
 import {
   decodeReport,
   decodeWelcomeNote,
@@ -20,8 +20,8 @@ import {
   type PeerReport,
   type WelcomeNote,
 } from './report.ts';
-import { Rollbacks } from './rollbacks.ts';
-import type { StartState } from './start-state.ts';
+import { RollbackDetector } from './rollbacks.ts';
+import type { StartupWatermarks } from './start-state.ts';
 import type { AdmissionStatus } from './status.ts';
 import { areDisjoint } from './used-addresses.ts';
 
@@ -36,10 +36,10 @@ const POLLS_BEFORE_UNLISTED = 6;
 /** The peers have saved their new addresses by then. */
 const POLLS_AFTER_MOVE = 20;
 
-export interface AdmissionOptions
-  extends Pick<ProcessesOptions, 'clock' | 'connections' | 'directory' | 'survey'> {
-  readonly memory: PeerMemory;
-  readonly startState: StartState;
+export interface PeerAdmissionOptions
+  extends Pick<DuplicateIdDetectorOptions, 'clock' | 'connections' | 'directory' | 'peerPoll'> {
+  readonly memory: PeerNotesStore;
+  readonly startState: StartupWatermarks;
   readonly logger: Logger;
   /** Checks the cluster id and the replica id. */
   readonly refuse: (hello: Hello) => string | null;
@@ -70,29 +70,30 @@ interface CheckedWelcome extends WelcomeNote {
 
 /**
  * Decides whether a caller on the peer port is refused, follows without a vote, or counts. It
- * counts if it is the verified process (`Processes`), its volume was last used in this ensemble,
- * and its history does not conflict with this one.
+ * counts if it is the verified process (`DuplicateIdDetector`), its volume was last used in this
+ * ensemble, and its history does not conflict with this one.
  */
-export class Admission implements Gate {
-  private readonly options: AdmissionOptions;
-  private readonly processes: Processes;
+export class PeerAdmission implements AdmissionGate {
+  private readonly options: PeerAdmissionOptions;
+  private readonly processes: DuplicateIdDetector;
   /** The peers that are connected to this server, by server id. */
   private readonly callers = new Map<number, Caller>();
   /** The result of checking each welcome that a dialled peer has sent. */
   private readonly welcomes = new WeakMap<Welcome, CheckedWelcome>();
   private comparisons = 0;
   private pollsAfterMove = 0;
-  private running: { readonly replica: Replica; readonly rollbacks: Rollbacks } | null = null;
+  private running: { readonly replica: Replica; readonly rollbacks: RollbackDetector } | null =
+    null;
 
-  constructor(options: AdmissionOptions) {
+  constructor(options: PeerAdmissionOptions) {
     this.options = options;
-    this.processes = new Processes({ ...options, onVerified: (id) => this.changed(id) });
+    this.processes = new DuplicateIdDetector({ ...options, onVerified: (id) => this.changed(id) });
   }
 
   start(replica: Replica, forceSync: boolean): void {
     const { memory, logger, startState } = this.options;
     startState.begin(replica.paxos.extent);
-    const rollbacks = new Rollbacks({ paxos: replica.paxos, memory, logger, forceSync });
+    const rollbacks = new RollbackDetector({ paxos: replica.paxos, memory, logger, forceSync });
     this.running = { replica, rollbacks };
   }
 
@@ -123,7 +124,7 @@ export class Admission implements Gate {
 
   isExcluded(id: number): boolean {
     const configuration = this.running?.replica.paxos.configuration;
-    return configuration !== undefined && isVoter(configuration, id) && !this.counts(id);
+    return configuration !== undefined && isVoterIn(configuration, id) && !this.counts(id);
   }
 
   get status(): Omit<AdmissionStatus, 'isRolledBack' | 'awaited' | 'serverAhead' | 'trustsLog'> {
@@ -283,7 +284,12 @@ export class Admission implements Gate {
     this.running?.rollbacks.onAccepted(id, message);
   }
 
-  private checkClaim(id: number, welcome: Welcome, rollbacks: Rollbacks, had: Watermark): void {
+  private checkClaim(
+    id: number,
+    welcome: Welcome,
+    rollbacks: RollbackDetector,
+    had: Watermark,
+  ): void {
     const { directory, conflictsAt, logger } = this.options;
     const note: CheckedWelcome = { ...decodeWelcomeNote(new Reader(welcome.extra)), claim: 'none' };
     this.welcomes.set(welcome, note);

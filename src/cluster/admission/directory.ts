@@ -7,7 +7,7 @@ import { type Membership, membershipText } from '../../state/membership.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { peerAddresses } from '../voters.ts';
 import { addressesOf, isAloneAtOwnAddress, pointsAtLog, sameAddress } from './addresses.ts';
-import type { PeerMemory } from './peer-memory.ts';
+import type { PeerNotesStore } from './peer-memory.ts';
 import {
   addressesOfAll,
   addressTexts,
@@ -18,12 +18,12 @@ import {
   usedWith,
 } from './used-addresses.ts';
 
-export interface DirectoryOptions {
+export interface PeerAddressBookOptions {
   readonly serverId: number;
   /** The server lines of the configuration files. */
   readonly files: readonly NamedServer[];
   readonly membership: () => Membership | null;
-  readonly memory: Pick<PeerMemory, 'trustsLog' | 'trustLog' | 'used' | 'knownVoters'>;
+  readonly memory: Pick<PeerNotesStore, 'trustsLog' | 'trustLog' | 'used' | 'knownVoters'>;
   readonly checksums: Checksums;
   /** The addresses in the log may be dialled from now on. */
   readonly onTrust: () => void;
@@ -41,15 +41,15 @@ interface DerivedAddresses {
  * it was copied from, so after a change of the server lines those are not dialled until there is
  * evidence that the operator means that ensemble.
  */
-export class Directory {
-  private readonly options: DirectoryOptions;
+export class PeerAddressBook {
+  private readonly options: PeerAddressBookOptions;
   /** The cached checksum of the latest membership. */
   private summed: { readonly membership: Membership; readonly checksum: number } | null = null;
   private cache: DerivedAddresses | null = null;
   /** The server lines as they are on disk now, which an operator edits before a rolling restart. */
   edited: readonly NamedServer[] = [];
 
-  constructor(options: DirectoryOptions) {
+  constructor(options: PeerAddressBookOptions) {
     this.options = options;
   }
 

@@ -1,8 +1,8 @@
 import type { Timeouts } from '../../config/timeouts.ts';
-import { type Configuration, isVoter } from '../../paxos/configuration.ts';
+import { type Configuration, isVoterIn } from '../../paxos/configuration.ts';
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
 import type { ProbeReply } from '../reconciler/probe.ts';
-import { answering, idsOf, type Sighting } from '../survey.ts';
+import { answering, type PollResult, serverIdsOf } from '../survey.ts';
 import { sameId } from '../transport/hello.ts';
 
 export interface Voters {
@@ -37,10 +37,12 @@ export interface ElectionPlan {
   readonly serverAhead: number | null;
 }
 
-/** Whether a voter may take part in elections. A check that `before` has passed stays passed. Pure. */
+/**
+ * Whether a voter may take part in elections. A check that `before` has passed stays passed. Pure.
+ */
 export function planElection(
   facts: ElectionFacts,
-  probes: readonly Sighting<ProbeReply>[],
+  probes: readonly PollResult<ProbeReply>[],
   before: ElectionPlan | null,
 ): ElectionPlan {
   const { configuration, clusterId, waitedMs, timeouts } = facts;
@@ -55,7 +57,7 @@ export function planElection(
   );
   return {
     unheard: voters.map(({ id }) => id).filter(isUnheard),
-    awaited: before?.awaited === null ? null : missingAnswers(facts, probes, idsOf(ours)),
+    awaited: before?.awaited === null ? null : missingAnswers(facts, probes, serverIdsOf(ours)),
     serverAhead:
       ours.find(({ reply }) => reply.configurationId > configuration.id)?.serverId ?? null,
   };
@@ -73,13 +75,13 @@ export function votersToAsk(facts: Voters): number[] {
   const { serverId, configuration } = facts;
   const ids = listedVoters(facts).map(({ id }) => id);
   const isSettled =
-    !isVoter(configuration, serverId) || ids.every((id) => isVoter(configuration, id));
+    !isVoterIn(configuration, serverId) || ids.every((id) => isVoterIn(configuration, id));
   return isSettled ? [] : ids.filter((id) => id !== serverId);
 }
 
 function missingAnswers(
   facts: ElectionFacts,
-  probes: readonly Sighting<ProbeReply>[],
+  probes: readonly PollResult<ProbeReply>[],
   answered: readonly number[],
 ): number[] | null {
   const { serverId, listed, waitedMs, hasLeader, counts } = facts;
@@ -98,5 +100,7 @@ function missingAnswers(
 }
 
 function listedVoters({ listed, knownVoters, configuration }: Voters): QuorumSpec['voters'] {
-  return listed.voters.filter(({ id }) => isVoter(configuration, id) || !knownVoters.includes(id));
+  return listed.voters.filter(
+    ({ id }) => isVoterIn(configuration, id) || !knownVoters.includes(id),
+  );
 }

@@ -4,11 +4,11 @@ import { rangesConflict } from '../../paxos/ballot-ranges.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
 import type { PeerHistory } from '../catch-up/fetcher.ts';
-import type { PeerMemory } from './peer-memory.ts';
+import type { PeerNotesStore } from './peer-memory.ts';
 
 export interface HistoryOptions {
   readonly paxos: Pick<Paxos, 'storedSlot' | 'hashAt'>;
-  readonly memory: Pick<PeerMemory, 'openingUpTo' | 'ballots'>;
+  readonly memory: Pick<PeerNotesStore, 'openingUpTo' | 'ballots'>;
   readonly readLog: (fromSlot: number, maxBytes: number) => Promise<Entry[] | null>;
 }
 

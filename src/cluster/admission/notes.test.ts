@@ -7,7 +7,7 @@ import { SimDisk } from '../../io/memory/disk.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { addressLines, pointsAtLog } from './addresses.ts';
 import { initialNotes } from './initial-notes.ts';
-import { PeerMemory } from './peer-memory.ts';
+import { PeerNotesStore } from './peer-memory.ts';
 import { loadPeerNotes, type PeerNotes, readPeerNotes, writePeerNotes } from './peer-notes.ts';
 import { NEVER_USED } from './used-addresses.ts';
 
@@ -67,7 +67,10 @@ describe('the notes at a start', () => {
   it("lack the first entries of a history that a peer's snapshot has replaced", async () => {
     const place = { disk: new SimDisk(), checksums, dataDir: '/d' };
     await place.disk.makeDirectory('/d/quoll');
-    const memory = new PeerMemory({ ...place, clock: new SimClock(), logger: silentLogger }, saved);
+    const memory = new PeerNotesStore(
+      { ...place, clock: new SimClock(), logger: silentLogger },
+      saved,
+    );
     const theirs = [{ first: 7, last: 20, round: 5, replica: 1 }];
     await memory.adoptBallots(theirs, 20);
     expect(memory.openingUpTo(20)).toBeNull();

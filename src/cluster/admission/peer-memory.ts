@@ -19,7 +19,7 @@ import type { UsedAddresses } from './used-addresses.ts';
 const SAVE_INTERVAL_MS = 10_000;
 const OWN_SOCKETS_MAX = 256;
 
-export interface PeerMemoryOptions extends NotesPlace {
+export interface PeerNotesStoreOptions extends NotesPlace {
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -30,8 +30,8 @@ interface Replay extends Pick<PeerNotes, 'ballots' | 'openings'> {
 }
 
 /** Keeps the `PeerNotes` of a running server, and saves them in the background. */
-export class PeerMemory {
-  private readonly options: PeerMemoryOptions;
+export class PeerNotesStore {
+  private readonly options: PeerNotesStoreOptions;
   private notes: PeerNotes;
   /**
    * The slots of the latest leaders. Changed in place for each entry, and put into the notes when
@@ -46,7 +46,7 @@ export class PeerMemory {
   private saving: Promise<void> | null = null;
   private hasFailed = false;
 
-  constructor(options: PeerMemoryOptions, notes: PeerNotes) {
+  constructor(options: PeerNotesStoreOptions, notes: PeerNotes) {
     this.options = options;
     this.notes = notes;
     this.ranges = [...notes.ballots];

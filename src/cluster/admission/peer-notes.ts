@@ -7,7 +7,7 @@ import { type Disk, isDiskError } from '../../io/disk.ts';
 import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import type { Watermark } from '../../paxos/watermark.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
-import { createWhole, pathsOf, withFile, writeAll } from '../../storage/files.ts';
+import { createAtomically, pathsOf, withFile, writeAll } from '../../storage/files.ts';
 import {
   putAnchor,
   putBallotRanges,
@@ -63,7 +63,10 @@ export interface PeerNotes {
    * is its own. A copy's file has others, until reconfig changes its logged line.
    */
   readonly ownSockets: readonly string[];
-  /** What this server had before it fetched, by the peers that had not answered (`StartState`). */
+  /**
+   * What this server had before it fetched, by the peers that had not answered
+   * (`StartupWatermarks`).
+   */
   readonly unconfirmed: ReadonlyMap<number, Watermark>;
 }
 
@@ -124,7 +127,7 @@ export function writePeerNotes(place: NotesPlace, notes: PeerNotes): Promise<voi
   encodeNotes(writer, notes);
   writer.patchI32(0, checksums.crc32(writer.bytes, 4, writer.at, 0) | 0);
   const bytes = writer.written();
-  return createWhole(disk, pathsOf(dataDir).own, NAME, (file) => writeAll(file, [bytes], 0));
+  return createAtomically(disk, pathsOf(dataDir).own, NAME, (file) => writeAll(file, [bytes], 0));
 }
 
 /**

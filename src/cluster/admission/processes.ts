@@ -1,9 +1,9 @@
 import { hexOf } from '../../base/bytes.ts';
 import type { Clock } from '../../io/clock.ts';
-import type { Survey } from '../survey.ts';
+import type { PeerPoll } from '../survey.ts';
 import type { Connections, Welcome } from '../transport/gate.ts';
 import { type Greeting, sameId } from '../transport/hello.ts';
-import type { Directory } from './directory.ts';
+import type { PeerAddressBook } from './directory.ts';
 
 export const DUPLICATE_ID =
   'duplicate server id: another process runs under this id; stop the copy, or correct its myid';
@@ -20,11 +20,11 @@ export function processName({ process }: Sender): string {
   return process === undefined ? 'released' : hexOf(process);
 }
 
-export interface ProcessesOptions {
+export interface DuplicateIdDetectorOptions {
   readonly clock: Clock;
   readonly connections: () => Connections;
-  readonly directory: Directory;
-  readonly survey: Survey;
+  readonly directory: PeerAddressBook;
+  readonly peerPoll: PeerPoll;
   readonly onVerified: (id: number) => void;
 }
 
@@ -33,8 +33,8 @@ export interface ProcessesOptions {
  * identity, so a process is *verified* only once this server has itself reached it at an address
  * from its own files or log.
  */
-export class Processes {
-  private readonly options: ProcessesOptions;
+export class DuplicateIdDetector {
+  private readonly options: DuplicateIdDetectorOptions;
   /** The name of the verified process, by server id. */
   private readonly verified = new Map<number, string>();
   /** When each server id was last probed. */
@@ -43,7 +43,7 @@ export class Processes {
   private readonly refusedMs = new Map<number, number>();
   private isStopped = false;
 
-  constructor(options: ProcessesOptions) {
+  constructor(options: DuplicateIdDetectorOptions) {
     this.options = options;
   }
 
@@ -119,12 +119,12 @@ export class Processes {
    * process is there, that one is verified: it may never call, being connected to a copy too.
    */
   private probe(hello: Greeting): void {
-    const { clock, directory, survey, connections, onVerified } = this.options;
+    const { clock, directory, peerPoll, connections, onVerified } = this.options;
     const id = hello.serverId;
     const nowMs = clock.monotonicMs();
     if (nowMs - (this.probedMs.get(id) ?? Number.NEGATIVE_INFINITY) < PROBE_INTERVAL_MS) return;
     this.probedMs.set(id, nowMs);
-    void survey.probe(id, directory.configured(id)).then((replies) => {
+    void peerPoll.probe(id, directory.configured(id)).then((replies) => {
       const found = replies.filter((reply) => sameId(reply.identity, hello.identity));
       const process = found.find((reply) => processName(reply) === processName(hello)) ?? found[0];
       if (this.isStopped || process === undefined || !this.verify(id, process)) return;

@@ -3,15 +3,15 @@ import type { Logger } from '../../io/logger.ts';
 import type { Accepted } from '../../paxos/messages.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
 import { compareAccepted, hasGoneBack, type Watermark } from '../../paxos/watermark.ts';
-import type { PeerMemory } from './peer-memory.ts';
+import type { PeerNotesStore } from './peer-memory.ts';
 import type { PeerReport, Remembered } from './report.ts';
 
-export const ROLLED_BACK =
+export const ROLLED_BACK_MESSAGE =
   'data directory was rolled back: a peer remembers votes that it lacks; this server does not count in elections until a leader has repaired it';
 
-export interface RollbacksOptions {
+export interface RollbackDetectorOptions {
   readonly paxos: Paxos;
-  readonly memory: PeerMemory;
+  readonly memory: PeerNotesStore;
   readonly logger: Logger;
   /**
    * Whether the log is synced. Without fsync a power failure shortens every log, which would
@@ -25,14 +25,14 @@ export interface RollbacksOptions {
  * Each server judges only itself: its state never goes back while it runs, so a delayed message
  * cannot cause a false alarm.
  */
-export class Rollbacks {
-  private readonly options: RollbacksOptions;
+export class RollbackDetector {
+  private readonly options: RollbackDetectorOptions;
   /** The latest acknowledgement of each voter. They are frequent, so they are examined later. */
   private readonly acknowledged = new Map<number, Accepted>();
   /** The latest configuration of a peer whose claim this process has believed. */
   believedConfigurationId = 0;
 
-  constructor(options: RollbacksOptions) {
+  constructor(options: RollbackDetectorOptions) {
     this.options = options;
   }
 
@@ -85,7 +85,7 @@ export class Rollbacks {
     const wasKnown = paxos.isRolledBack;
     const remembered = this.comparable(watermark);
     if (paxos.recall(remembered, configurationId, had) && !wasKnown)
-      logger.error(fields, ROLLED_BACK);
+      logger.error(fields, ROLLED_BACK_MESSAGE);
     this.believedConfigurationId = Math.max(this.believedConfigurationId, configurationId);
   }
 

@@ -1,8 +1,8 @@
 import { type Ballot, sameBallot } from '../../paxos/ballot.ts';
 import { hasGoneBack, type Watermark } from '../../paxos/watermark.ts';
-import type { PeerMemory } from './peer-memory.ts';
+import type { PeerNotesStore } from './peer-memory.ts';
 
-type Memory = Pick<PeerMemory, 'unconfirmed' | 'flush'>;
+type Memory = Pick<PeerNotesStore, 'unconfirmed' | 'flush'>;
 
 /**
  * What a server had on disk when it started, for each peer that has not confirmed it. A rolled-back
@@ -12,7 +12,7 @@ type Memory = Pick<PeerMemory, 'unconfirmed' | 'flush'>;
  *
  * If a save fails, the server continues: a full disk must not keep it from catching up.
  */
-export class StartState {
+export class StartupWatermarks {
   private readonly getMemory: () => Memory;
   /** The watermark that was on disk when this process started. */
   private atStart: Watermark | null = null;

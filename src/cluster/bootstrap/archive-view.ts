@@ -16,7 +16,11 @@ export type ArchiveView = readonly ArchivedEnd[] | 'unread';
  * Whether the creator has considered everything that a peer's archive has. Voters may differ in
  * their settings, or in the directory behind the same path.
  */
-export function covers(own: ArchiveView, peer: ArchiveView, comparesSlots: boolean): boolean {
+export function coversArchive(
+  own: ArchiveView,
+  peer: ArchiveView,
+  comparesSlots: boolean,
+): boolean {
   if (own === 'unread' || peer === 'unread') return false;
   return peer.every(({ cluster, slot }) =>
     own.some((one) => one.cluster === cluster && (!comparesSlots || one.slot >= slot)),

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import type { Ancestor } from '../lineage/ancestor.ts';
-import type { LineageNote, Live } from '../lineage/note.ts';
-import type { Sighting } from '../survey.ts';
+import type { LineageNote, LiveStatus } from '../lineage/note.ts';
+import type { PollResult } from '../survey.ts';
 import { chooseEnsemble } from './choose-ensemble.ts';
 import type { BootstrapNote } from './note.ts';
 
 const idOf = (letter: string) => new Uint8Array(16).fill(letter.charCodeAt(0));
 
-function seen<T>(serverId: number, reply: unknown): Sighting<T> {
+function seen<T>(serverId: number, reply: unknown): PollResult<T> {
   const address = { host: `s${serverId}`, port: 2888 };
   return { serverId, address, state: 'reply', refusal: null, reply: reply as T, ageMs: 0 };
 }
@@ -25,7 +25,9 @@ function lineageOf(letter: string): Partial<LineageNote> {
   return {
     ancestors,
     hasLeader: letter === 'l',
-    live: { addresses: letter === 'k' ? ['10.0.0.1:2888', 'staging:2888'] : [] } as unknown as Live,
+    live: {
+      addresses: letter === 'k' ? ['10.0.0.1:2888', 'staging:2888'] : [],
+    } as unknown as LiveStatus,
     details: { used, isAtHome: host !== 'staging' } as unknown as LineageNote['details'],
   };
 }

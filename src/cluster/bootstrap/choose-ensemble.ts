@@ -2,7 +2,7 @@ import { hexOf } from '../../base/bytes.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import { addressTexts, areDisjoint } from '../admission/used-addresses.ts';
 import type { LineageNote } from '../lineage/note.ts';
-import { idsOf, latest, type Sighting } from '../survey.ts';
+import { latest, type PollResult, serverIdsOf } from '../survey.ts';
 import type { BootstrapNote } from './note.ts';
 
 interface Seen {
@@ -14,7 +14,7 @@ interface Seen {
   readonly isStray: boolean;
 }
 
-export interface Choice {
+export interface EnsembleChoice {
   /** The listed servers of the ensemble to join; null if they differ and none has a quorum. */
   readonly members: readonly number[] | null;
   readonly hasQuorum: boolean;
@@ -28,19 +28,19 @@ export interface Choice {
  */
 export function chooseEnsemble(
   voters: readonly number[],
-  notes: readonly Sighting<BootstrapNote>[],
-  lineages: readonly Sighting<LineageNote>[],
+  notes: readonly PollResult<BootstrapNote>[],
+  lineages: readonly PollResult<LineageNote>[],
   { noteAgeMs }: Timeouts,
-): Choice {
+): EnsembleChoice {
   const addresses = addressTexts(notes.map(({ address }) => address));
-  const recent = <T>(all: readonly Sighting<T>[], id: number): T | undefined =>
+  const recent = <T>(all: readonly PollResult<T>[], id: number): T | undefined =>
     latest(all).find(({ serverId, ageMs }) => serverId === id && ageMs < noteAgeMs)?.reply;
   const usedAt = (id: number) => recent(lineages, id)?.details?.used.current ?? [];
   // A server of this file's spelling has the other spellings of its members in its log.
-  const spellings = idsOf(notes)
+  const spellings = serverIdsOf(notes)
     .filter((id) => usedAt(id).some((one) => addresses.includes(one)))
     .flatMap((id) => recent(lineages, id)?.live?.addresses ?? []);
-  const seen = idsOf(notes).flatMap((serverId): Seen[] => {
+  const seen = serverIdsOf(notes).flatMap((serverId): Seen[] => {
     const note = recent(notes, serverId);
     const lineage = recent(lineages, serverId);
     // A server that is still loading answers only about its lineage.
@@ -49,7 +49,7 @@ export function chooseEnsemble(
     const known = lineage?.details?.isAtHome ? [...addresses, ...spellings] : addresses;
     const isElsewhere = areDisjoint(usedAt(serverId), known);
     // The file may spell the addresses differently, so such servers are compared with each other.
-    const site = idsOf(notes).find((id) =>
+    const site = serverIdsOf(notes).find((id) =>
       usedAt(id).some((one) => usedAt(serverId).includes(one)),
     );
     const isStray = isElsewhere && lineage?.details?.isAtHome === false;
@@ -62,7 +62,9 @@ export function chooseEnsemble(
     old.lineage?.hasLeader !== true &&
     !!lineage?.ancestors.some(({ clusterId }) => old.key.startsWith(hexOf(clusterId)));
   const quorate = seen.filter((one) => {
-    const backers = idsOf(seen.filter((other) => other.key === one.key || isLeftBy(other, one)));
+    const backers = serverIdsOf(
+      seen.filter((other) => other.key === one.key || isLeftBy(other, one)),
+    );
     return 2 * backers.filter((id) => voters.includes(id)).length > voters.length;
   });
   const winners = quorate.filter((one) => !quorate.some((other) => isLeftBy(one, other)));
@@ -70,5 +72,9 @@ export function chooseEnsemble(
   const key = winners.length > 0 && isOne(winners) ? winners[0]?.key : undefined;
   const members =
     key === undefined ? (isOne(seen) ? seen : null) : seen.filter((one) => one.key === key);
-  return { members: members && idsOf(members), hasQuorum: key !== undefined, servers: idsOf(seen) };
+  return {
+    members: members && serverIdsOf(members),
+    hasQuorum: key !== undefined,
+    servers: serverIdsOf(seen),
+  };
 }

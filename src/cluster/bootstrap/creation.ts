@@ -14,10 +14,10 @@ export interface CreationPolicy {
  * What a new ensemble would begin with: nothing, data that `quoll restore` has written, or nothing
  * although it is known to have had data.
  */
-export type Origin = 'empty' | 'restore' | 'lost';
+export type CreationOrigin = 'empty' | 'restore' | 'lost';
 
 export interface ArchiveRequest {
-  readonly origin: Origin;
+  readonly origin: CreationOrigin;
   readonly isCreator: boolean;
   /** The lowest epoch that a restored directory may begin with. */
   readonly epoch: number;
@@ -27,16 +27,16 @@ export interface ArchiveRequest {
   readonly ranStandalone?: boolean;
 }
 
-export interface ArchiveFacts {
+export interface CreationArchiveFacts {
   /** It may provide data in place of what was lost. */
   readonly mayRestore: boolean;
   /** What a recent listing allows to be created, and what that listing had. */
-  readonly cleared: { readonly origin: Origin; readonly view: ArchiveView } | null;
+  readonly cleared: { readonly origin: CreationOrigin; readonly view: ArchiveView } | null;
 }
 
 /** The archive of a server that may create an ensemble. */
 export interface CreationGate {
-  readonly facts: ArchiveFacts;
+  readonly facts: CreationArchiveFacts;
   /** Starts a check if one is due. Its result appears in `facts`. */
   request(request: ArchiveRequest): void;
   /** Polling it keeps it current. */

@@ -5,13 +5,13 @@ import type { Peer } from '../../io/network.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { NodeNetwork } from '../../io/node/network.ts';
-import { Turn } from '../../replica/turn.ts';
-import { Survey } from '../survey.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
+import { PeerPoll } from '../survey.ts';
 import { PeerListener } from '../transport/listener.ts';
 import { NamedNetwork, NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { EnsembleBootstrap, ReplacedError } from './ensemble-bootstrap.ts';
-import { type Ensemble, serveBootstrap } from './note.ts';
+import { type ReportedEnsemble, serveBootstrap } from './note.ts';
 
 const stops: (() => Promise<void> | void)[] = [];
 
@@ -40,7 +40,7 @@ class Blank {
     this.io = {
       network: new NodeNetwork(),
       checksums: new NodeChecksums(),
-      turn: new Turn(clock),
+      turn: new EventLoopTurn(clock),
       logger: { ...silentLogger, info: note, warn: note },
       ...peerTime(() => clock.monotonicMs()),
     };
@@ -70,9 +70,9 @@ class Blank {
     observers: readonly Blank[] = [],
   ): EnsembleBootstrap {
     const self = { peerIo: this.io, serverId: this.id, identity: identityOf(this.id) };
-    const survey = new Survey(self, this.clock);
+    const peerPoll = new PeerPoll(self, this.clock);
     const bootstrap = new EnsembleBootstrap({
-      survey,
+      peerPoll,
       voterSpec: { ...SIZES, voters: [this, ...others].map(({ id }) => ({ id, ...ONE_VOTE })) },
       io: this.io,
       clock: this.clock,
@@ -89,7 +89,7 @@ class Blank {
     });
     stops.push(
       () => bootstrap.stop(),
-      () => survey.stop(),
+      () => peerPoll.stop(),
     );
     return bootstrap;
   }
@@ -98,11 +98,13 @@ class Blank {
 const ONE_VOTE = { weight: 1, group: 0 };
 const SIZES = { electionSize: 0, writeSize: 0, hierarchical: false };
 
-function ensembleOf(...members: [id: number, identity: number, isVoter: boolean][]): Ensemble {
+function ensembleOf(
+  ...members: [id: number, identity: number, isVoter: boolean][]
+): ReportedEnsemble {
   const voters = members.filter(([, , isVoter]) => isVoter).map(([id]) => ({ id, ...ONE_VOTE }));
   return {
     clusterId: identityOf(99),
-    founder: 1,
+    creatorId: 1,
     genesis: null,
     configuration: { id: 1, quorums: { ...SIZES, voters }, observers: [] },
     members: members.map(([serverId, identity, isVoter]) => ({
@@ -181,12 +183,12 @@ describe('empty replicas', () => {
     const io = {
       network,
       checksums: NO_CHECKSUMS,
-      turn: new Turn(clock),
+      turn: new EventLoopTurn(clock),
       logger,
       ...peerTime(nowMs),
     };
     const bootstrap = new EnsembleBootstrap({
-      survey: new Survey({ peerIo: io, serverId: 1, identity: identityOf(1) }, clock),
+      peerPoll: new PeerPoll({ peerIo: io, serverId: 1, identity: identityOf(1) }, clock),
       voterSpec: { ...SIZES, voters: [1, 2].map((id) => ({ id, ...ONE_VOTE })) },
       io,
       clock,

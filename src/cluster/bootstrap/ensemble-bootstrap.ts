@@ -4,7 +4,7 @@ import { SCHEDULE } from '../../io/schedule.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { SERVERS_MAX } from '../../protocol/server-id.ts';
 import { announcedBy } from '../admission/addresses.ts';
-import { latest, type Sighting, type Survey } from '../survey.ts';
+import { latest, type PeerPoll, type PollResult } from '../survey.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import { NOT_READY, type PeerIo, type PeerListener } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
@@ -12,17 +12,17 @@ import { Commitment } from './commitment.ts';
 import type { CreationGate } from './creation.ts';
 import { type BootstrapNote, serveBootstrap } from './note.ts';
 import {
-  type Creation,
+  type BootstrapObstacle,
+  type BootstrapWait,
+  type CreateDecision,
   type EmptyServer,
-  type Entrance,
   isAbsent,
+  type JoinDecision,
   type JoinFacts,
   leastCommitment,
-  type Obstacle,
   obstacleOf,
   planJoin,
   unheard,
-  type Wait,
 } from './plan.ts';
 import { sameBootstrapText } from './texts.ts';
 
@@ -31,7 +31,7 @@ const ASK_EVERY_MS = SCHEDULE.bootstrap.periodMs;
 const LOG_EVERY_ROUNDS = 10;
 
 /** How an empty replica gets its ensemble. */
-export type BootstrapResult = Creation | Entrance;
+export type BootstrapDecision = CreateDecision | JoinDecision;
 
 /** Another replica has this server's id: its disk was wiped, or its myid is wrong. */
 export class ReplacedError extends Error {
@@ -42,7 +42,7 @@ export interface EnsembleBootstrapOptions extends EmptyServer {
   readonly io: PeerIo;
   readonly clock: Clock;
   readonly listener: PeerListener;
-  readonly survey: Survey;
+  readonly peerPoll: PeerPoll;
   readonly line: string;
   readonly others: readonly PeerAddress[];
   /** Durably gives up the right to cancel a take-over. Absent: there is none. */
@@ -52,10 +52,10 @@ export interface EnsembleBootstrapOptions extends EmptyServer {
   readonly isFormatted?: boolean;
 }
 
-/** Surveys the peers of an empty server, and carries out `planJoin`. */
+/** Polls the peers of an empty server, and carries out `planJoin`. */
 export class EnsembleBootstrap {
   /** Why it has been waiting for longer than servers take to start together. */
-  obstacle: Obstacle | null = null;
+  obstacle: BootstrapObstacle | null = null;
   private readonly options: EnsembleBootstrapOptions;
   private readonly startedMs: number;
   /** Members of an existing ensemble that have dialled this server, and are not in its files. */
@@ -73,7 +73,7 @@ export class EnsembleBootstrap {
   private isOver = false;
   private stopAsking: () => void = () => {};
   /** Ends the bootstrap with its result or an error. */
-  private settle: (result: BootstrapResult | Error) => void = () => {};
+  private settle: (result: BootstrapDecision | Error) => void = () => {};
 
   constructor(options: EnsembleBootstrapOptions) {
     this.options = options;
@@ -82,7 +82,7 @@ export class EnsembleBootstrap {
   }
 
   /** Polls all peers until this server can create an ensemble or join one. */
-  enter(): Promise<BootstrapResult> {
+  enter(): Promise<BootstrapDecision> {
     const { listener, clock } = this.options;
     // A peer that asks has just started, and one that opens a consensus connection has an ensemble
     // by now. Both are asked at once, and so is a peer whose progress this server waits for.
@@ -117,11 +117,11 @@ export class EnsembleBootstrap {
   }
 
   /** The addresses of the chosen ensemble. A volume from elsewhere may be a stray clone's. */
-  async addressesOf({ from }: Entrance): Promise<string[]> {
-    const { survey } = this.options;
+  async addressesOf({ from }: JoinDecision): Promise<string[]> {
+    const { peerPoll } = this.options;
     const peers = this.peers().filter(({ serverId }) => serverId === from);
-    if (this.unlisted.has(from)) await survey.ask('lineage', peers);
-    const { details, live } = latest(survey.read('lineage', peers))[0]?.reply ?? {};
+    if (this.unlisted.has(from)) await peerPoll.ask('lineage', peers);
+    const { details, live } = latest(peerPoll.read('lineage', peers))[0]?.reply ?? {};
     if (!details?.isAtHome) return [];
     // It records the addresses of new server lines only once it has a leader.
     return [...details.used.current, ...details.used.former, ...(live?.addresses ?? [])];
@@ -154,15 +154,15 @@ export class EnsembleBootstrap {
     return [...this.options.others, ...this.unlisted.values()];
   }
 
-  private notes(): Sighting<BootstrapNote>[] {
-    return this.options.survey.read('bootstrap', this.peers());
+  private notes(): PollResult<BootstrapNote>[] {
+    return this.options.peerPoll.read('bootstrap', this.peers());
   }
 
   private ask(): void {
     if (this.isOver) return;
-    const { survey, line } = this.options;
+    const { peerPoll, line } = this.options;
     if (++this.rounds % LOG_EVERY_ROUNDS === 0) this.logMissingPeers();
-    survey.poll('bootstrap', this.peers(), 0, () => this.decide(), { line });
+    peerPoll.poll('bootstrap', this.peers(), 0, () => this.decide(), { line });
     this.decide();
   }
 
@@ -173,13 +173,13 @@ export class EnsembleBootstrap {
     const notes = this.notes();
     if (notes.some(({ reply }) => reply?.ensemble)) {
       this.ensembleSeenMs ??= nowMs;
-      options.survey.poll('lineage', options.others, ASK_EVERY_MS, () => this.decide());
+      options.peerPoll.poll('lineage', options.others, ASK_EVERY_MS, () => this.decide());
     }
     const facts = {
       ...options,
       commitment,
       askedBy,
-      lineages: options.survey.read('lineage', options.others),
+      lineages: options.peerPoll.read('lineage', options.others),
       timeouts: options.io.timeouts.configured,
       waitedMs: nowMs - this.startedMs,
       contactAgeMs: nowMs - this.contactedMs,
@@ -191,7 +191,7 @@ export class EnsembleBootstrap {
     else this.settle(plan.kind === 'refuse' ? new ReplacedError(plan.reason) : plan);
   }
 
-  private wait({ reason, request, servers, detail }: Wait, facts: JoinFacts): void {
+  private wait({ reason, request, servers, detail }: BootstrapWait, facts: JoinFacts): void {
     const { gate, serverId: server, isFormatted = false } = this.options;
     if (request !== undefined) gate?.request({ ...request, isFormatted });
     if (reason === 'commitment') this.advanceCommitment(facts);

@@ -3,15 +3,15 @@ import { silentLogger } from '../../io/logger.ts';
 import { NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
 import { ProcessClock } from '../../io/memory/process-clock.ts';
-import { World } from '../../io/memory/world.ts';
+import { SimWorld } from '../../io/memory/world.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
-import { Turn } from '../../replica/turn.ts';
-import { Survey } from '../survey.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
+import { PeerPoll } from '../survey.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { findEnsemble } from './find-ensemble.ts';
 
 it('an observer that finds no ensemble logs that once, and keeps polling', async () => {
-  const world = new World(1);
+  const world = new SimWorld(1);
   const process = new SimProcess(world, 'blank');
   const host = new NetworkWorld(world).addHost('localhost');
   const clock = new ProcessClock(process, { wallAheadMs: 0, rate: 1 });
@@ -19,14 +19,14 @@ it('an observer that finds no ensemble logs that once, and keeps polling', async
   const io = {
     network: new SimNetwork(process, host),
     checksums: new NodeChecksums(),
-    turn: new Turn(clock),
+    turn: new EventLoopTurn(clock),
     ...peerTime(() => clock.monotonicMs()),
     logger: { ...silentLogger, warn: (fields: object) => void said.push(fields) },
   };
-  const survey = new Survey({ peerIo: io, serverId: 1, identity: new Uint8Array(16) }, clock);
+  const peerPoll = new PeerPoll({ peerIo: io, serverId: 1, identity: new Uint8Array(16) }, clock);
   const addresses = [{ host: 'localhost', port: 7 }];
-  void findEnsemble(survey, addresses, io.logger);
+  void findEnsemble(peerPoll, addresses, io.logger);
   await world.run(60_000_000);
   expect(said).toEqual([{ asked: { 'localhost:7': 'does not answer' } }]);
-  survey.stop();
+  peerPoll.stop();
 });

@@ -1,7 +1,7 @@
 import type { Logger } from '../../io/logger.ts';
 import type { Peer } from '../../io/network.ts';
-import type { Survey } from '../survey.ts';
-import { ANYBODY } from '../transport/hello.ts';
+import type { PeerPoll } from '../survey.ts';
+import { ANY_SERVER } from '../transport/hello.ts';
 import type { FoundEnsemble } from './joining.ts';
 
 const LOG_EVERY_ROUNDS = 4;
@@ -10,15 +10,15 @@ const NOT_FOUND =
 
 /** Polls an observer's join addresses until a member answers. */
 export function findEnsemble(
-  survey: Survey,
+  peerPoll: PeerPoll,
   addresses: readonly Peer[],
   logger: Logger,
 ): Promise<FoundEnsemble> {
-  const peers = [{ serverId: ANYBODY, addresses, identity: null }];
+  const peers = [{ serverId: ANY_SERVER, addresses, identity: null }];
   let rounds = 0;
   let logged = '';
   const logReasons = (): void => {
-    const reasons = survey
+    const reasons = peerPoll
       .read('joining', peers)
       .map(({ address, state, refusal }) => [
         `${address.host}:${address.port}`,
@@ -30,13 +30,13 @@ export function findEnsemble(
   return new Promise((resolve) => {
     const ask = (): void => {
       if (++rounds % LOG_EVERY_ROUNDS === 0) logReasons();
-      survey.poll('joining', peers, 0, (found) => {
+      peerPoll.poll('joining', peers, 0, (found) => {
         if (found === null) return;
         stop();
         resolve(found);
       });
     };
-    const stop = survey.repeat(ask);
+    const stop = peerPoll.repeat(ask);
     ask();
   });
 }

@@ -86,8 +86,8 @@ function putGenesis(writer: Writer, ...[ensemble, clusterId, identities]: Genesi
 }
 
 /** No leader has round 0: slot 1 is agreed on before the first election. */
-export function genesisEntry(chain: ChainHash, founder: number, body: Uint8Array): Entry {
-  const entry = { slot: 1, round: 0, replica: founder, kind: EntryKind.configuration, body };
+export function genesisEntry(chain: ChainHash, creatorId: number, body: Uint8Array): Entry {
+  const entry = { slot: 1, round: 0, replica: creatorId, kind: EntryKind.configuration, body };
   const hash = chain(GENESIS_HASH, 1, entry.round, entry.kind, entry.replica, body);
   return { ...entry, hash };
 }

@@ -11,7 +11,7 @@ import type { PeerListener } from '../transport/listener.ts';
 export interface JoiningNote {
   readonly clusterId: Uint8Array;
   /** The server that wrote slot 1. */
-  readonly founder: number;
+  readonly creatorId: number;
   /** The members, as /zookeeper/config has them. */
   readonly membershipText: string;
   /** The body of slot 1; null once it has been trimmed. */
@@ -32,19 +32,19 @@ export function serveJoining(listener: PeerListener, note: () => JoiningNote): v
   });
 }
 
-/** `clusterId:16 founder:i32 members:ustring genesis:buffer` */
+/** `clusterId:16 creatorId:i32 members:ustring genesis:buffer` */
 function encodeNote(writer: Writer, note: JoiningNote): void {
   writer.raw(note.clusterId);
-  writer.i32(note.founder);
+  writer.i32(note.creatorId);
   writer.ustring(note.membershipText);
   writer.buffer(note.genesis);
 }
 
 export function decodeJoiningNote(reader: Reader): FoundEnsemble {
   const clusterId = takeBytes(reader, ID_BYTES).slice();
-  const founder = reader.i32();
+  const creatorId = reader.i32();
   const servers = serversIn(reader.ustring() ?? '');
-  return { clusterId, founder, servers, genesis: reader.buffer() };
+  return { clusterId, creatorId, servers, genesis: reader.buffer() };
 }
 
 function serversIn(membershipText: string): readonly NamedServer[] {

@@ -33,7 +33,7 @@ export interface BootstrapNote {
   /** Its server lines, groups, weights and quorum sizes. */
   readonly text: string;
   /** The ensemble that the sender belongs to, or null while it has none. */
-  readonly ensemble: Ensemble | null;
+  readonly ensemble: ReportedEnsemble | null;
   readonly seed?: Seed | undefined;
   /** The sender has set aside an unused standalone history; see `EmptyServer`. */
   readonly ranStandalone?: boolean | undefined;
@@ -43,12 +43,12 @@ export interface BootstrapNote {
   readonly archive?: ArchiveView | undefined;
 }
 
-export interface Ensemble {
+export interface ReportedEnsemble {
   readonly clusterId: Uint8Array;
   readonly members: readonly KnownMember[];
   /** The body of slot 1; null once it has been trimmed. */
   readonly genesis: Uint8Array | null;
-  readonly founder: number;
+  readonly creatorId: number;
   /**
    * The voters, as far as the sender knows. A joining server starts with these: by its own files
    * it would be a voter, and several new servers could elect a leader among themselves.
@@ -77,7 +77,7 @@ export function serveBootstrap(
 /**
  * ```
  * note := identity:16 text:ustring isThere:bool
- *         [clusterId:16 founder:i32 members:i32 (id:i32 identity:16 isVoter:bool)* genesis:buffer
+ *         [clusterId:16 creatorId:i32 members:i32 (id:i32 identity:16 isVoter:bool)* genesis:buffer
  *          configuration [handoff:buffer]]
  *         [0xa0:u8 archive] [0xa1:u8 | [0x80+commitment:u8] seed]  (only without an ensemble)
  * ```
@@ -98,9 +98,9 @@ function encodeNote(writer: Writer, note: BootstrapNote): void {
     encodeSeed(writer, seed);
     return;
   }
-  const { clusterId, founder, members, genesis, configuration, handoff } = note.ensemble;
+  const { clusterId, creatorId, members, genesis, configuration, handoff } = note.ensemble;
   writer.raw(clusterId);
-  writer.i32(founder);
+  writer.i32(creatorId);
   putList(writer, members, ({ serverId, identity, isVoter }) => {
     writer.i32(serverId);
     writer.raw(identity);
@@ -135,7 +135,7 @@ export function decodeNote(reader: Reader): BootstrapNote {
   if (!reader.bool())
     return { identity, text, ensemble: null, ...decodeArchive(reader), ...decodeOffer(reader) };
   const clusterId = takeId(reader);
-  const founder = reader.i32();
+  const creatorId = reader.i32();
   const members = takeList(reader, () => ({
     serverId: reader.i32(),
     identity: takeId(reader),
@@ -147,6 +147,6 @@ export function decodeNote(reader: Reader): BootstrapNote {
   return {
     identity,
     text,
-    ensemble: { clusterId, founder, members, genesis, configuration, handoff },
+    ensemble: { clusterId, creatorId, members, genesis, configuration, handoff },
   };
 }

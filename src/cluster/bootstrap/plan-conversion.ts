@@ -1,6 +1,6 @@
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
 import type { ProbeReply } from '../reconciler/probe.ts';
-import { answering, idsOf, latest, type Sighting } from '../survey.ts';
+import { answering, latest, type PollResult, serverIdsOf } from '../survey.ts';
 import { sameId } from '../transport/hello.ts';
 
 export interface ConversionFacts {
@@ -16,12 +16,12 @@ export interface ConversionFacts {
 /** Whether standalone or rescued data may start an ensemble of the listed servers. Pure. */
 export function planConversion(
   { serverId, clusterId: own, listed, needsAllVoters, isRelative }: ConversionFacts,
-  probes: readonly Sighting<ProbeReply>[],
+  probes: readonly PollResult<ProbeReply>[],
 ): { readonly kind: 'convert' | 'wait' | 'refuse'; readonly missing: readonly number[] } {
   const replies = needsAllVoters ? answering(probes) : latest(probes);
   const heard = replies.filter(({ reply }) => !isRelative(reply.clusterId ?? own));
-  const empty = new Set([serverId, ...idsOf(heard)]);
-  const missing = idsOf(probes).filter((id) => !empty.has(id));
+  const empty = new Set([serverId, ...serverIdsOf(heard)]);
+  const missing = serverIdsOf(probes).filter((id) => !empty.has(id));
   if (heard.some(({ reply }) => !sameId(reply.clusterId ?? own, own)))
     return { kind: 'refuse', missing };
   if (needsAllVoters) {

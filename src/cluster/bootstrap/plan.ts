@@ -3,19 +3,19 @@ import type { QuorumSpec } from '../../paxos/quorum.ts';
 import { isBound } from '../../state/membership.ts';
 import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import type { LineageNote } from '../lineage/note.ts';
-import { answering, type Heard, idsOf, latest, type Sighting } from '../survey.ts';
+import { type AnsweredPoll, answering, latest, type PollResult, serverIdsOf } from '../survey.ts';
 import { sameId } from '../transport/hello.ts';
 import { NOT_READY } from '../transport/listener.ts';
-import { covers } from './archive-view.ts';
+import { coversArchive } from './archive-view.ts';
 import { chooseEnsemble } from './choose-ensemble.ts';
 import { Commitment } from './commitment.ts';
 import {
-  type ArchiveFacts,
   type ArchiveRequest,
+  type CreationArchiveFacts,
   type CreationPolicy,
   mayCreate,
 } from './creation.ts';
-import type { BootstrapNote, Ensemble } from './note.ts';
+import type { BootstrapNote, ReportedEnsemble } from './note.ts';
 import { chooseSeed, epochAfter, type Seed } from './seeds.ts';
 import { type OwnText, sameBootstrapText } from './texts.ts';
 
@@ -47,24 +47,24 @@ export interface JoinFacts extends EmptyServer {
   /** Peers that have reached this server at the address that their files have for its id. */
   readonly askedBy: ReadonlySet<number>;
   /** From the listed addresses, once a peer has reported an ensemble. */
-  readonly lineages: readonly Sighting<LineageNote>[];
+  readonly lineages: readonly PollResult<LineageNote>[];
 }
 
 /** It creates the ensemble with these voters, itself included. */
-export interface Creation {
+export interface CreateDecision {
   readonly kind: 'create';
   readonly identities: ReadonlyMap<number, Uint8Array>;
   readonly texts: readonly OwnText[];
   readonly seeds: readonly Seed[];
 }
 
-export interface Entrance {
+export interface JoinDecision {
   readonly kind: 'enter';
-  readonly ensemble: Ensemble;
+  readonly ensemble: ReportedEnsemble;
   readonly from: number;
 }
 
-export interface Wait {
+export interface BootstrapWait {
   readonly kind: 'wait';
   readonly reason:
     | 'peers'
@@ -81,19 +81,24 @@ export interface Wait {
 }
 
 export type JoinPlan =
-  | Creation
-  | Entrance
-  | Wait
+  | CreateDecision
+  | JoinDecision
+  | BootstrapWait
   | { readonly kind: 'refuse'; readonly reason: string };
 
-type Notes = readonly Sighting<BootstrapNote>[];
+type Notes = readonly PollResult<BootstrapNote>[];
 
-const FOR_PEERS: Wait = { kind: 'wait', reason: 'peers' };
+const FOR_PEERS: BootstrapWait = { kind: 'wait', reason: 'peers' };
 
 /** Whether a server without an ensemble creates one, joins one, waits or gives up. Pure. */
-export function planJoin(facts: JoinFacts, notes: Notes, archive: ArchiveFacts | null): JoinPlan {
-  const ensembles = latest(notes).flatMap(({ serverId: from, reply: { ensemble } }): Entrance[] =>
-    ensemble === null ? [] : [{ kind: 'enter', ensemble, from }],
+export function planJoin(
+  facts: JoinFacts,
+  notes: Notes,
+  archive: CreationArchiveFacts | null,
+): JoinPlan {
+  const ensembles = latest(notes).flatMap(
+    ({ serverId: from, reply: { ensemble } }): JoinDecision[] =>
+      ensemble === null ? [] : [{ kind: 'enter', ensemble, from }],
   );
   if (ensembles.length > 0) return planChoice(facts, notes, ensembles);
   if (facts.contactAgeMs < facts.timeouts.contactMs) return FOR_PEERS;
@@ -102,14 +107,14 @@ export function planJoin(facts: JoinFacts, notes: Notes, archive: ArchiveFacts |
   return planCreation(facts, notes, archive);
 }
 
-function planChoice(facts: JoinFacts, notes: Notes, ensembles: readonly Entrance[]): JoinPlan {
+function planChoice(facts: JoinFacts, notes: Notes, ensembles: readonly JoinDecision[]): JoinPlan {
   const { serverId, identity, lineages, voterSpec } = facts;
   const voters = voterSpec.voters.map(({ id }) => id).filter((id) => id !== serverId);
-  const listed = notes.filter((one) => idsOf(lineages).includes(one.serverId));
+  const listed = notes.filter((one) => serverIdsOf(lineages).includes(one.serverId));
   const { members, hasQuorum, servers } = chooseEnsemble(voters, listed, lineages, facts.timeouts);
   if (members === null) return { kind: 'wait', reason: 'ensembles', servers };
   const chosen = ensembles.filter(({ from }) => members.includes(from));
-  const callers = ensembles.filter(({ from }) => !idsOf(listed).includes(from));
+  const callers = ensembles.filter(({ from }) => !serverIdsOf(listed).includes(from));
   // A lagging peer may not know of this replica's admission.
   const [newest] = (chosen.length > 0 ? chosen : callers).sort(
     (a, b) => b.ensemble.configuration.id - a.ensemble.configuration.id,
@@ -127,7 +132,7 @@ function planChoice(facts: JoinFacts, notes: Notes, ensembles: readonly Entrance
 }
 
 /** If another replica has this server's id, its promises are not on this disk. */
-function planEntrance(facts: JoinFacts, entrance: Entrance, hasUnheard: boolean): JoinPlan {
+function planEntrance(facts: JoinFacts, entrance: JoinDecision, hasUnheard: boolean): JoinPlan {
   const { serverId, identity, seed, voterSpec } = facts;
   const known = entrance.ensemble.members.find((member) => member.serverId === serverId);
   const isKnown = known !== undefined && sameId(known.identity, identity);
@@ -153,7 +158,11 @@ function planEntrance(facts: JoinFacts, entrance: Entrance, hasUnheard: boolean)
 }
 
 /** Only the creator acts. The other servers wait for its ensemble, and join it. */
-function planCreation(facts: JoinFacts, notes: Notes, archive: ArchiveFacts | null): JoinPlan {
+function planCreation(
+  facts: JoinFacts,
+  notes: Notes,
+  archive: CreationArchiveFacts | null,
+): JoinPlan {
   const { serverId, identity, seed, voterSpec, waitedMs, timeouts } = facts;
   const voters = voterSpec.voters.map(({ id }) => id);
   const heard = latest(notes);
@@ -166,7 +175,12 @@ function planCreation(facts: JoinFacts, notes: Notes, archive: ArchiveFacts | nu
   const seeds = new Map(seed === undefined ? [] : [[serverId, seed]]);
   for (const one of heard) if (one.reply.seed) seeds.set(one.serverId, one.reply.seed);
   const texts = alike.map((one) => ({ serverId: one.serverId, text: one.reply.text }));
-  const creation: Creation = { kind: 'create', identities, texts, seeds: [...seeds.values()] };
+  const creation: CreateDecision = {
+    kind: 'create',
+    identities,
+    texts,
+    seeds: [...seeds.values()],
+  };
   const areAllPresent = voters.every((id) => identities.has(id));
   const hasData = creation.seeds.some(({ kind }) => kind !== 'spent');
   if (hasData || (seeds.size > 0 && archive?.mayRestore !== true)) {
@@ -179,10 +193,10 @@ function planCreation(facts: JoinFacts, notes: Notes, archive: ArchiveFacts | nu
     const epoch = epochAfter(creation.seeds);
     return archiveWait({ origin: 'restore', isCreator: true, epoch }, archive, present) ?? creation;
   }
-  const isGone = (id: number): boolean => isAbsent(notes, id) && !idsOf(fresh).includes(id);
-  const unreachable = new Set(idsOf(notes).filter(isGone));
+  const isGone = (id: number): boolean => isAbsent(notes, id) && !serverIdsOf(fresh).includes(id);
+  const unreachable = new Set(serverIdsOf(notes).filter(isGone));
   const view = { serverId, voters, empty: new Set(identities.keys()), unreachable, waitedMs };
-  const uncounted = idsOf(present.filter(({ reply }) => reply.ranStandalone));
+  const uncounted = serverIdsOf(present.filter(({ reply }) => reply.ranStandalone));
   if (facts.ranStandalone) uncounted.push(serverId);
   const isCreator = mayCreate(
     { ...view, uncounted, timeouts, wasContacted: facts.contactAgeMs < Infinity },
@@ -203,43 +217,44 @@ function planCreation(facts: JoinFacts, notes: Notes, archive: ArchiveFacts | nu
  * Another address for this id is a port mapping only if it leads here. Otherwise this server has a
  * wrong myid, and would take the place of the one that is there.
  */
-function hasSameLines(facts: JoinFacts, { serverId, reply }: Heard<BootstrapNote>): boolean {
+function hasSameLines(facts: JoinFacts, { serverId, reply }: AnsweredPoll<BootstrapNote>): boolean {
   const owners = facts.askedBy.has(serverId) ? [serverId, facts.serverId] : [serverId];
   return sameBootstrapText(reply.text, facts.text, owners);
 }
 
 function archiveWait(
   request: ArchiveRequest,
-  archive: ArchiveFacts | null,
-  peers: readonly Heard<BootstrapNote>[],
-): Wait | null {
+  archive: CreationArchiveFacts | null,
+  peers: readonly AnsweredPoll<BootstrapNote>[],
+): BootstrapWait | null {
   const { origin, isCreator } = request;
   if (archive !== null && archive.cleared?.origin !== origin)
     return { kind: 'wait', reason: 'archive', request };
   // In a restore by hand, the operator has chosen the point.
   const others = peers.filter(
-    ({ reply }) => !covers(archive?.cleared?.view ?? [], reply.archive ?? [], origin !== 'restore'),
+    ({ reply }) =>
+      !coversArchive(archive?.cleared?.view ?? [], reply.archive ?? [], origin !== 'restore'),
   );
   if (!isCreator || others.length === 0) return null;
-  return { kind: 'wait', reason: 'other-archives', servers: idsOf(others) };
+  return { kind: 'wait', reason: 'other-archives', servers: serverIdsOf(others) };
 }
 
-export interface Obstacle {
+export interface BootstrapObstacle {
   readonly code: 'several-ensembles' | 'awaiting-admission' | 'bootstrap-blocked';
   readonly servers: readonly number[];
 }
 
 /** The reason of a lasting wait, for the service state. The archive reports its own. */
 export function obstacleOf(
-  { reason, servers = [] }: Wait,
+  { reason, servers = [] }: BootstrapWait,
   facts: JoinFacts,
   notes: Notes,
-): Obstacle | null {
+): BootstrapObstacle | null {
   if (reason === 'ensembles') return { code: 'several-ensembles', servers };
   if (facts.waitedMs < LASTING_MS || reason === 'archive') return null;
   if (reason === 'admission') return { code: 'awaiting-admission', servers };
-  const ready = idsOf(answering(notes).filter((one) => hasSameLines(facts, one)));
-  const missing = idsOf(notes).filter((id) => !ready.includes(id));
+  const ready = serverIdsOf(answering(notes).filter((one) => hasSameLines(facts, one)));
+  const missing = serverIdsOf(notes).filter((id) => !ready.includes(id));
   return { code: 'bootstrap-blocked', servers: [...servers, ...missing] };
 }
 
@@ -250,8 +265,8 @@ export function leastCommitment({ commitment, voterSpec }: JoinFacts, notes: Not
 }
 
 export function unheard(notes: Notes): number[] {
-  const heard = idsOf(latest(notes));
-  return idsOf(notes).filter((id) => !heard.includes(id));
+  const heard = serverIdsOf(latest(notes));
+  return serverIdsOf(notes).filter((id) => !heard.includes(id));
 }
 
 /** Waits for all addresses: a dead one may fail sooner than the server answers at another. */

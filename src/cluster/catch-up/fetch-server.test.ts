@@ -58,8 +58,8 @@ class Bench {
       openNewestSnapshot: async () => {
         this.opened++;
         const close = async () => void this.opened--;
-        const isWhole = async () => ++this.verified > 0;
-        return { slot: snapshotSlot, hash: HASH, zxid: 1, bytes: 10, read, isWhole, close };
+        const isIntact = async () => ++this.verified > 0;
+        return { slot: snapshotSlot, hash: HASH, zxid: 1, bytes: 10, read, isIntact, close };
       },
       writeSnapshot: () => void this.written++,
       anchorUpTo: () => this.anchor,

@@ -5,7 +5,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import { putEntries } from '../../paxos/codec.ts';
 import type { Entry } from '../../paxos/entry.ts';
-import type { PeerMemory } from '../admission/peer-memory.ts';
+import type { PeerNotesStore } from '../admission/peer-memory.ts';
 import { takeAddresses } from '../admission/used-addresses.ts';
 import { isDynamicObserver } from '../observers/origin.ts';
 import { putAnchor, putBallotRanges } from '../transport/fields.ts';
@@ -30,22 +30,22 @@ export interface FetchSource {
   /** The latest decided entry at or before `slot` whose hash is known without reading the log. */
   anchorUpTo(slot: number): Anchor | null;
   /** Lets a peer compare histories where the hashes have been trimmed. */
-  readonly notes?: Pick<PeerMemory, 'ballots' | 'openingUpTo'> | undefined;
+  readonly notes?: Pick<PeerNotesStore, 'ballots' | 'openingUpTo'> | undefined;
   /** True if this volume was last used with none of a peer's addresses; null: it has named none. */
   isForeignTo?(addresses: readonly string[] | null): boolean;
-  openNewestSnapshot(): Promise<SnapshotSource | null>;
+  openNewestSnapshot(): Promise<ServedSnapshot | null>;
   /** Requests a new snapshot, when neither the log nor the last snapshot can serve a peer. */
   writeSnapshot(): void;
   /** A snapshot transfer begins. */
   onSnapshot?(): void;
 }
 
-export interface SnapshotSource extends Anchor {
+export interface ServedSnapshot extends Anchor {
   readonly zxid: number;
   readonly bytes: number;
   read(target: Uint8Array, at: number): Promise<number>;
   /** Verifies the snapshot. A corrupt one is no longer offered as the newest. */
-  isWhole(): Promise<boolean>;
+  isIntact(): Promise<boolean>;
   close(): Promise<void>;
 }
 
@@ -77,28 +77,28 @@ export function serveFetches(
         doubtedSlot = slot;
         return true;
       };
-      return new Fetch(frames, source, logger, () => {}, isDoubtful);
+      return new FetchRequestHandler(frames, source, logger, () => {}, isDoubtful);
     }
     // A thousand observers may ask at once. Limit them, because decisions depend on the members.
     if (forObservers >= OBSERVER_FETCHES_MAX)
       return 'too many observers are catching up from this server';
     forObservers++;
-    return new Fetch(frames, source, logger, () => forObservers--);
+    return new FetchRequestHandler(frames, source, logger, () => forObservers--);
   });
 }
 
 /** Answers one peer's catch-up request with decided entries or a snapshot. */
-class Fetch implements FrameHandler {
+class FetchRequestHandler implements FrameHandler {
   private readonly frames: FrameStream;
   private readonly source: FetchSource;
   private readonly logger: Logger;
   private readonly onClosed: () => void;
-  /** Whether the snapshot of that slot, about to be sent, may be damaged. */
+  /** Whether the snapshot of that slot, about to be sent, may be corrupt. */
   private readonly isDoubtful: (slot: number) => boolean;
   private isBusy = false;
   private isClosed = false;
   /** Resumes the transfer when the connection's output has drained. */
-  private room: () => void = () => {};
+  private onDrained: () => void = () => {};
   private stopWaiting: () => void = () => {};
 
   constructor(
@@ -113,7 +113,7 @@ class Fetch implements FrameHandler {
     this.onClosed = onClosed;
     this.source = source;
     this.logger = logger;
-    frames.onRoom = () => this.room();
+    frames.onOutputDrained = () => this.onDrained();
     this.resetTimeout();
   }
 
@@ -136,7 +136,7 @@ class Fetch implements FrameHandler {
     this.isClosed = true;
     this.stopWaiting();
     this.onClosed();
-    this.room();
+    this.onDrained();
   }
 
   private async serve(fromSlot: number, isForeign: boolean): Promise<void> {
@@ -161,7 +161,7 @@ class Fetch implements FrameHandler {
       if (last === undefined) break;
       this.sendEntries(after, decided, last);
       slot = last.slot + 1;
-      await this.hasRoom();
+      await this.hasCapacity();
     }
     this.frames.begin(FrameType.fetchEnd);
     this.frames.end();
@@ -227,20 +227,20 @@ class Fetch implements FrameHandler {
         this.frames.begin(FrameType.snapshotChunk).raw(chunk, 0, count);
         this.frames.end();
         at += count;
-        await this.hasRoom();
+        await this.hasCapacity();
       }
     } finally {
       // A peer that asks for the same snapshot again could not use it, so verify it. If no other
       // peer has one, the retries would otherwise continue until the scrubber finds the corruption.
-      if (isDoubtful && !(await snapshot.isWhole())) this.source.writeSnapshot();
+      if (isDoubtful && !(await snapshot.isIntact())) this.source.writeSnapshot();
       await snapshot.close();
     }
   }
 
-  private async hasRoom(): Promise<void> {
+  private async hasCapacity(): Promise<void> {
     while (!this.isClosed && this.frames.bufferedBytes > AHEAD_BYTES) {
       await new Promise<void>((resolve) => {
-        this.room = resolve;
+        this.onDrained = resolve;
       });
     }
     this.resetTimeout();

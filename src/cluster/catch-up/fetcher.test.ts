@@ -3,7 +3,7 @@ import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import { FrameType } from '../transport/frames.ts';
 import { decodeHello, Purpose } from '../transport/hello.ts';
 import { joined, NamedNetwork, NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
@@ -25,7 +25,7 @@ function fetcherInto(sink: SnapshotSink | null, ...hosts: readonly (readonly str
     io: {
       network,
       checksums: NO_CHECKSUMS,
-      turn: new Turn(clock),
+      turn: new EventLoopTurn(clock),
       logger: silentLogger,
       ...peerTime(() => clock.monotonicMs()),
     },

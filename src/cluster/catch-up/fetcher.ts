@@ -14,7 +14,7 @@ import { type FrameHandler, type FrameStream, FrameType } from '../transport/fra
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
-import { RoundPause } from './round-pause.ts';
+import { FetchBackoff } from './round-pause.ts';
 
 const HASH_BYTES = 32;
 
@@ -90,15 +90,15 @@ function historyAfter(anchor: Anchor | null, trailer: Reader): PeerHistory {
 /** Fetches decided entries, or a snapshot, from one peer after the other until one has helped. */
 export class Fetcher {
   private readonly options: FetcherOptions;
-  private current: Transfer | null = null;
+  private current: IncomingTransfer | null = null;
   /** The index of the first peer to try; `next` counts attempts since the last success. */
   private first = 0;
   private next = 0;
-  private readonly pause: RoundPause;
+  private readonly pause: FetchBackoff;
 
   constructor(options: FetcherOptions) {
     this.options = options;
-    this.pause = new RoundPause(options.io);
+    this.pause = new FetchBackoff(options.io);
   }
 
   get isBusy(): boolean {
@@ -127,7 +127,7 @@ export class Fetcher {
       this.pause.beginRound();
     }
     this.next++;
-    const transfer = new Transfer(this.options, peer, (helped) => {
+    const transfer = new IncomingTransfer(this.options, peer, (helped) => {
       if (this.current === transfer) this.current = null;
       if (helped) this.next = 0;
       if (transfer.spaceError !== null) this.pause.onNoSpace(transfer.spaceError);
@@ -152,7 +152,7 @@ export class Fetcher {
 }
 
 /** One attempt to fetch entries or a snapshot from one peer. */
-class Transfer implements FrameHandler {
+class IncomingTransfer implements FrameHandler {
   readonly peer: PeerAddress;
   /** Until the peer sends something after this time, a short silence ends the transfer. */
   doubtedMs = Number.NEGATIVE_INFINITY;

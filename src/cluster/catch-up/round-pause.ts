@@ -12,7 +12,7 @@ const SPACE_CHECK_MS = 250;
  * The time between two rounds over all peers in which none has helped. It doubles while snapshots
  * do not fit on the disk, and ends as soon as the volume has space.
  */
-export class RoundPause {
+export class FetchBackoff {
   private readonly io: Pick<PeerIo, 'nowMs' | 'logger'>;
   private pauseMs = PAUSE_MS_MIN;
   /** When the current pause began. */

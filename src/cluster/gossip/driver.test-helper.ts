@@ -1,19 +1,19 @@
 import type { Anchor } from '../../base/anchor.ts';
 import { Prng } from '../../base/prng.ts';
 import type { Meta } from '../../gossip/member.ts';
-import type { Change } from '../../gossip/output.ts';
+import type { MemberChange } from '../../gossip/output.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { SimDatagrams } from '../../io/memory/datagrams.ts';
-import { type Host, NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
+import { NetworkWorld, type SimHost, SimNetwork } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
 import { ProcessClock } from '../../io/memory/process-clock.ts';
 import { SimSecrets } from '../../io/memory/secrets.ts';
-import { World } from '../../io/memory/world.ts';
+import { SimWorld } from '../../io/memory/world.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import type { Entry } from '../../paxos/entry.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import { chainHash, GENESIS_HASH } from '../../storage/record.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { GossipDriver } from './driver.ts';
@@ -51,12 +51,12 @@ interface MachineOptions {
 /** A machine with a driver on it, which can be killed and started again. */
 export class Machine {
   readonly name: string;
-  readonly host: Host;
+  readonly host: SimHost;
   readonly options: MachineOptions;
   readonly delivered: Entry[] = [];
   readonly afters: number[] = [];
   readonly fetches: string[] = [];
-  readonly changes: Change[] = [];
+  readonly changes: MemberChange[] = [];
   readonly failures: Error[] = [];
   process!: SimProcess;
   driver!: GossipDriver;
@@ -64,11 +64,11 @@ export class Machine {
   incarnation = 0;
   /** Saving the incarnation takes this long. */
   saveMs = 0;
-  private readonly world: World;
+  private readonly world: SimWorld;
   private readonly index: number;
   private readonly prng: Prng;
 
-  constructor(world: World, network: NetworkWorld, index: number, options: MachineOptions) {
+  constructor(world: SimWorld, network: NetworkWorld, index: number, options: MachineOptions) {
     this.world = world;
     this.index = index;
     this.name = `m${index}`;
@@ -109,7 +109,7 @@ export class Machine {
     const clock = new ProcessClock(this.process, { wallAheadMs: 0, rate: 1 });
     const network = new SimNetwork(this.process, host);
     const nowMs = () => clock.monotonicMs();
-    const turn = new Turn(clock);
+    const turn = new EventLoopTurn(clock);
     const datagrams = new SimDatagrams(this.process, host);
     this.driver = new GossipDriver({
       io: { network, checksums, turn, logger: silentLogger, ...peerTime(nowMs) },
@@ -171,12 +171,12 @@ export class Machine {
 
 /** Machines on one simulated network. */
 export class Machines {
-  readonly world: World;
+  readonly world: SimWorld;
   readonly network: NetworkWorld;
   readonly all: Machine[] = [];
 
   constructor(seed = 1) {
-    this.world = new World(seed);
+    this.world = new SimWorld(seed);
     this.network = new NetworkWorld(this.world);
   }
 

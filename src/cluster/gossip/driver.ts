@@ -1,11 +1,11 @@
 import type { Anchor } from '../../base/anchor.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { Prng } from '../../base/prng.ts';
-import type { Entry as Carried } from '../../gossip/entry.ts';
+import type { BroadcastEntry } from '../../gossip/entry.ts';
 import { Gossip } from '../../gossip/gossip.ts';
-import { isRoot, type Member, type MemberId, type Meta } from '../../gossip/member.ts';
-import type { Envelope } from '../../gossip/messages.ts';
-import type { Change, MemberRow, Output } from '../../gossip/output.ts';
+import { type GossipMember, isRoot, type MemberId, type Meta } from '../../gossip/member.ts';
+import type { GossipEnvelope } from '../../gossip/messages.ts';
+import type { GossipOutput, MemberChange, MemberRow } from '../../gossip/output.ts';
 import type { Ciphers } from '../../io/ciphers.ts';
 import { type Clock, sleep } from '../../io/clock.ts';
 import type { DatagramSocket, Datagrams } from '../../io/datagrams.ts';
@@ -17,11 +17,11 @@ import type { ChainHash, Entry } from '../../paxos/entry.ts';
 import type { Flushable } from '../../replica/turn.ts';
 import type { PeerIo } from '../transport/listener.ts';
 import { addressText, parseAddress } from './address.ts';
-import { Encryption } from './encryption.ts';
-import { fromCarried, isGenuine } from './entries.ts';
-import { Frames } from './frames.ts';
+import { GossipEncryption } from './encryption.ts';
+import { fromCarried, hasValidHash } from './entries.ts';
+import { GossipFrameCodec } from './frames.ts';
 import { LogPublisher } from './log-publisher.ts';
-import { Streams } from './streams.ts';
+import { GossipStreams } from './streams.ts';
 
 export const GOSSIP_TICK_MS: number = SCHEDULE.gossip.periodMs;
 /** How many ephemeral ports to try. */
@@ -64,9 +64,9 @@ export interface DriverOptions {
 /** The parts that exist only while the driver runs. */
 interface Running {
   readonly gossip: Gossip;
-  readonly frames: Frames;
-  readonly encryption: Encryption;
-  readonly streams: Streams;
+  readonly frames: GossipFrameCodec;
+  readonly encryption: GossipEncryption;
+  readonly streams: GossipStreams;
   readonly socket: DatagramSocket;
 }
 
@@ -76,8 +76,8 @@ interface Running {
  */
 export class GossipDriver implements Flushable {
   onDeliveries: (entries: readonly Entry[], after: Anchor) => void = () => {};
-  onFetchFrom: (member: Member) => void = () => {};
-  onChange: (change: Change) => void = () => {};
+  onFetchFrom: (member: GossipMember) => void = () => {};
+  onChange: (change: MemberChange) => void = () => {};
   packetsReceived = 0;
   packetsSent = 0;
   private readonly options: DriverOptions;
@@ -106,10 +106,10 @@ export class GossipDriver implements Flushable {
     const incarnation = await options.incarnations.next();
     this.saved = incarnation;
     const { checksums } = io;
-    const encryption = new Encryption({ ciphers, checksums, secrets, incarnation });
+    const encryption = new GossipEncryption({ ciphers, checksums, secrets, incarnation });
     encryption.setKeys(this.keys);
-    const frames = new Frames({ id, clusterId, checksums, encryption });
-    const streams = new Streams({
+    const frames = new GossipFrameCodec({ id, clusterId, checksums, encryption });
+    const streams = new GossipStreams({
       io,
       clock,
       secrets,
@@ -197,7 +197,7 @@ export class GossipDriver implements Flushable {
     return this.running?.gossip.rows ?? [];
   }
 
-  find(id: MemberId): Member | undefined {
+  find(id: MemberId): GossipMember | undefined {
     return this.running?.gossip.find(id);
   }
 
@@ -205,7 +205,7 @@ export class GossipDriver implements Flushable {
     return this.running?.gossip ?? null;
   }
 
-  get frames(): Frames | null {
+  get frames(): GossipFrameCodec | null {
     return this.running?.frames ?? null;
   }
 
@@ -230,7 +230,7 @@ export class GossipDriver implements Flushable {
 
   /** Packets and streams have the same port. */
   private async open(
-    streams: Streams,
+    streams: GossipStreams,
     host: string | undefined,
     wanted: number,
   ): Promise<DatagramSocket> {
@@ -260,7 +260,7 @@ export class GossipDriver implements Flushable {
       incarnation,
       meta: metaAt(port),
       anchor,
-      isGenuine: (entry) => isGenuine(chain, entry),
+      hasValidHash: (entry) => hasValidHash(chain, entry),
       random: () => prng.fraction(),
       probeBase: this.options.probeBase,
     });
@@ -302,7 +302,7 @@ export class GossipDriver implements Flushable {
     const { running } = this;
     if (running === null) return;
     const { gossip } = running;
-    let output: Output;
+    let output: GossipOutput;
     try {
       gossip.skip(this.ticks?.takeSkipped() ?? 0);
       act(gossip);
@@ -335,7 +335,7 @@ export class GossipDriver implements Flushable {
     );
   }
 
-  private send(running: Running, { address, message, stream }: Envelope): void {
+  private send(running: Running, { address, message, stream }: GossipEnvelope): void {
     if (stream) {
       running.streams.send(address, message);
       return;
@@ -347,7 +347,7 @@ export class GossipDriver implements Flushable {
     running.socket.send(to, packet);
   }
 
-  private emit(gossip: Gossip, { changes, deliveries, fetchFrom }: Output): void {
+  private emit(gossip: Gossip, { changes, deliveries, fetchFrom }: GossipOutput): void {
     // A new member may be a candidate for a link.
     if (changes.length > 0) this.ticks?.wake();
     if (changes.length > 0 && this.publisher.setReaders(hasReaders(gossip))) {
@@ -360,7 +360,7 @@ export class GossipDriver implements Flushable {
   }
 
   /** Delivers each contiguous run separately. The slots in a gap arrived by another route. */
-  private deliver(deliveries: readonly Carried[]): void {
+  private deliver(deliveries: readonly BroadcastEntry[]): void {
     let run: Entry[] = [];
     let after: Anchor | null = null;
     for (const carried of deliveries) {

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { GOSSIP_SEAL_BYTES } from '../../base/limits.ts';
+import { GOSSIP_ENCRYPTION_BYTES } from '../../base/limits.ts';
 import type { Ciphers } from '../../io/ciphers.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
-import { Encryption } from './encryption.ts';
+import { GossipEncryption } from './encryption.ts';
 
 const checksums = new NodeChecksums();
 const secrets = new NodeSecrets();
@@ -17,13 +17,13 @@ function newSeal(
   keys: readonly Uint8Array[],
   incarnation = 1,
   ciphers: Ciphers = new NodeCiphers(),
-): Encryption {
-  const encryption = new Encryption({ ciphers, checksums, secrets, incarnation });
+): GossipEncryption {
+  const encryption = new GossipEncryption({ ciphers, checksums, secrets, incarnation });
   encryption.setKeys(keys);
   return encryption;
 }
 
-function contentOf(opened: ReturnType<Encryption['open']>): number[] | string {
+function contentOf(opened: ReturnType<GossipEncryption['open']>): number[] | string {
   return typeof opened === 'string' ? opened : [...opened.content];
 }
 
@@ -36,7 +36,7 @@ describe('gossip encryption', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 1_360 }), (content) => {
         const ciphertext = one.seal(content, NONE);
-        expect(ciphertext.length - content.length).toBeLessThanOrEqual(GOSSIP_SEAL_BYTES);
+        expect(ciphertext.length - content.length).toBeLessThanOrEqual(GOSSIP_ENCRYPTION_BYTES);
         expect(contentOf(other.open(ciphertext, NONE))).toEqual([...content]);
       }),
     );
@@ -85,9 +85,9 @@ describe('gossip encryption', () => {
     const [keyed, plain] = [newSeal([key(1)]), newSeal([])];
     expect(keyed.open(plain.seal(CONTENT, NONE), NONE)).toBe('noKey');
     expect(plain.open(keyed.seal(CONTENT, NONE), NONE)).toBe('unexpectedKey');
-    const damaged = plain.seal(CONTENT, NONE);
-    damaged[damaged.length - 1] = 0;
-    expect(plain.open(damaged, NONE)).toBe('malformed');
+    const isCorrupt = plain.seal(CONTENT, NONE);
+    isCorrupt[isCorrupt.length - 1] = 0;
+    expect(plain.open(isCorrupt, NONE)).toBe('malformed');
     for (const bytes of [[], [0x10], [0x11], [0x12, 1, 2], [0x11, ...new Uint8Array(38)]]) {
       expect(keyed.open(new Uint8Array(bytes), NONE)).toBe(
         bytes[0] === 0x10 ? 'noKey' : 'malformed',
@@ -138,7 +138,7 @@ describe('gossip encryption', () => {
   });
 
   it('refuses keys if no cipher is available', () => {
-    const encryption = new Encryption({ ciphers: null, checksums, secrets, incarnation: 1 });
+    const encryption = new GossipEncryption({ ciphers: null, checksums, secrets, incarnation: 1 });
     expect(() => encryption.setKeys([key(1)])).toThrow(/encryption is not available/);
   });
 });

@@ -19,16 +19,16 @@ const KEYS_KNOWN_MAX = 8_192;
 const PURPOSE = new Uint8Array([...'quoll gossip 1'].map((letter) => letter.charCodeAt(0)));
 
 /** Why incoming data could not be opened. */
-export type Refusal = 'malformed' | 'noKey' | 'unexpectedKey' | 'wrongKey';
+export type DecryptionFailure = 'malformed' | 'noKey' | 'unexpectedKey' | 'wrongKey';
 
-export interface Opened {
+export interface Decrypted {
   readonly content: Uint8Array;
   /** The sender's incarnation, and its counter of encrypted messages. Both are 0 for plaintext. */
   readonly incarnation: number;
   readonly number: number;
 }
 
-export interface EncryptionOptions {
+export interface GossipEncryptionOptions {
   /** Null if encryption is unavailable, in which case no keys may be set. */
   readonly ciphers: Ciphers | null;
   readonly checksums: Checksums;
@@ -49,13 +49,13 @@ export interface EncryptionOptions {
  * cluster key. Random nonces are safe for only 2^32 messages per key, which a thousand members send
  * in five days.
  */
-export class Encryption {
+export class GossipEncryption {
   /**
    * The incarnation in outgoing messages. Raised when the member learns of a higher earlier one,
    * for example after a disk restore.
    */
   incarnation: number;
-  private readonly options: EncryptionOptions;
+  private readonly options: GossipEncryptionOptions;
   private readonly salt: Uint8Array;
   private keys: readonly Uint8Array[] = [];
   /** Whether plaintext messages are accepted. */
@@ -67,7 +67,7 @@ export class Encryption {
   /** A cache of the keys that were derived for other senders. */
   private readonly known = new Map<string, Uint8Array>();
 
-  constructor(options: EncryptionOptions) {
+  constructor(options: GossipEncryptionOptions) {
     this.options = options;
     this.incarnation = options.incarnation;
     this.salt = options.secrets.randomBytes(SALT_BYTES);
@@ -106,7 +106,7 @@ export class Encryption {
     return ciphertext;
   }
 
-  open(bytes: Uint8Array, associatedData: Uint8Array): Opened | Refusal {
+  open(bytes: Uint8Array, associatedData: Uint8Array): Decrypted | DecryptionFailure {
     if (bytes[0] === PLAIN) return this.opensPlain ? this.openPlain(bytes) : 'noKey';
     if (bytes[0] !== ENCRYPTED || bytes.length < ENCRYPTED_BYTES_MIN) return 'malformed';
     if (this.keys.length === 0) return 'unexpectedKey';
@@ -126,7 +126,7 @@ export class Encryption {
     return bytes;
   }
 
-  private openPlain(bytes: Uint8Array): Opened | Refusal {
+  private openPlain(bytes: Uint8Array): Decrypted | DecryptionFailure {
     if (bytes.length < 1 + CRC_BYTES) return 'malformed';
     const crc = this.options.checksums.crc32(bytes, 1 + CRC_BYTES, bytes.length, 0);
     if (crc !== viewOf(bytes).getUint32(1)) return 'malformed';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { chainHash, GENESIS_HASH } from '../../storage/record.ts';
-import { fromCarried, isGenuine, toCarried } from './entries.ts';
+import { fromCarried, hasValidHash, toCarried } from './entries.ts';
 
 const chain = chainHash(new NodeChecksums());
 
@@ -29,7 +29,7 @@ describe('an entry that gossip carries', () => {
       fc.property(entries, (entry) => {
         const carried = toCarried(entry, GENESIS_HASH);
         expect(fromCarried(carried)).toEqual(entry);
-        expect(isGenuine(chain, carried)).toBe(true);
+        expect(hasValidHash(chain, carried)).toBe(true);
       }),
     );
   });
@@ -40,9 +40,9 @@ describe('an entry that gossip carries', () => {
         const carried = toCarried(entry, GENESIS_HASH);
         const body = carried.body.slice();
         body[at % body.length] = (body[at % body.length] ?? 0) ^ 1;
-        expect(isGenuine(chain, { ...carried, body })).toBe(false);
-        expect(isGenuine(chain, { ...carried, slot: carried.slot + 1 })).toBe(false);
-        expect(isGenuine(chain, { ...carried, previous: carried.hash })).toBe(false);
+        expect(hasValidHash(chain, { ...carried, body })).toBe(false);
+        expect(hasValidHash(chain, { ...carried, slot: carried.slot + 1 })).toBe(false);
+        expect(hasValidHash(chain, { ...carried, previous: carried.hash })).toBe(false);
       }),
     );
   });
@@ -53,13 +53,13 @@ describe('an entry that gossip carries', () => {
     const carried = toCarried({ slot: 1, round: 1, replica: 1, kind: 0, body, hash }, GENESIS_HASH);
     body.fill(9);
     hash.fill(9);
-    expect(isGenuine(chain, carried)).toBe(true);
+    expect(hasValidHash(chain, carried)).toBe(true);
   });
 
   it('is rejected if it is too short, or has an invalid round', () => {
     const carried = { slot: 1, previous: GENESIS_HASH, hash: GENESIS_HASH };
     expect(fromCarried({ ...carried, body: new Uint8Array(12) })).toBeNull();
-    expect(isGenuine(chain, { ...carried, body: new Uint8Array(12) })).toBe(false);
+    expect(hasValidHash(chain, { ...carried, body: new Uint8Array(12) })).toBe(false);
     expect(fromCarried({ ...carried, body: new Uint8Array(13).fill(255) })).toBeNull();
   });
 });

@@ -1,5 +1,5 @@
 import { equalBytes, viewOf } from '../../base/bytes.ts';
-import type { Entry as Carried } from '../../gossip/entry.ts';
+import type { BroadcastEntry } from '../../gossip/entry.ts';
 import type { ChainHash, Entry } from '../../paxos/entry.ts';
 
 /** `kind:u8 replica:u32 round:f64 body` */
@@ -9,7 +9,7 @@ const HEAD_BYTES = 13;
  * Converts a log entry to gossip's form, copying its body and hash. The hash is not copied with
  * `slice`, which on a Node.js Buffer returns a view.
  */
-export function toCarried(entry: Entry, previous: Uint8Array): Carried {
+export function toCarried(entry: Entry, previous: Uint8Array): BroadcastEntry {
   const body = new Uint8Array(HEAD_BYTES + entry.body.length);
   const view = viewOf(body);
   view.setUint8(0, entry.kind);
@@ -20,7 +20,7 @@ export function toCarried(entry: Entry, previous: Uint8Array): Carried {
 }
 
 /** Returns null if the body is not a valid log entry. */
-export function fromCarried({ slot, hash, body }: Carried): Entry | null {
+export function fromCarried({ slot, hash, body }: BroadcastEntry): Entry | null {
   if (body.length < HEAD_BYTES) return null;
   const view = viewOf(body);
   const round = view.getFloat64(5);
@@ -31,7 +31,7 @@ export function fromCarried({ slot, hash, body }: Carried): Entry | null {
 }
 
 /** Whether an entry's hash matches its content and its predecessor's hash. */
-export function isGenuine(chain: ChainHash, carried: Carried): boolean {
+export function hasValidHash(chain: ChainHash, carried: BroadcastEntry): boolean {
   const entry = fromCarried(carried);
   if (entry === null) return false;
   const { slot, round, kind, replica, body } = entry;

@@ -6,8 +6,8 @@ import { message as messages } from '../../gossip/testing/arbitraries.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
-import { Encryption } from './encryption.ts';
-import { Frames } from './frames.ts';
+import { GossipEncryption } from './encryption.ts';
+import { GossipFrameCodec } from './frames.ts';
 
 const RUNS = fuzzCount(500);
 const KEY = new Uint8Array(32).fill(1);
@@ -15,22 +15,26 @@ const OURS = new Uint8Array(16).fill(1);
 const THEIRS = new Uint8Array(16).fill(2);
 const COMPANY = new Uint8Array(24);
 
-function newFrames({ keys = [KEY], clusterId = OURS, id = 'aa'.repeat(16) } = {}): Frames {
+function newFrames({
+  keys = [KEY],
+  clusterId = OURS,
+  id = 'aa'.repeat(16),
+} = {}): GossipFrameCodec {
   const checksums = new NodeChecksums();
   const secrets = new NodeSecrets();
-  const encryption = new Encryption({
+  const encryption = new GossipEncryption({
     ciphers: new NodeCiphers(),
     checksums,
     secrets,
     incarnation: 1,
   });
   encryption.setKeys(keys);
-  return new Frames({ id, clusterId, checksums, encryption });
+  return new GossipFrameCodec({ id, clusterId, checksums, encryption });
 }
 
 const plain = { keys: [] };
 
-function droppedBy(frames: Frames): Record<string, number> {
+function droppedBy(frames: GossipFrameCodec): Record<string, number> {
   return Object.fromEntries(Object.entries(frames.dropped).filter(([, count]) => count > 0));
 }
 
@@ -79,7 +83,7 @@ it('are dropped if their content is invalid, even with a valid tag or checksum',
   const checksums = new NodeChecksums();
   const secrets = new NodeSecrets();
   const makers = [[KEY], []].map((keys) => {
-    const encryption = new Encryption({
+    const encryption = new GossipEncryption({
       ciphers: new NodeCiphers(),
       checksums,
       secrets,
@@ -109,7 +113,7 @@ it('are dropped if their content is invalid, even with a valid tag or checksum',
 
 describe('what is dropped is counted by its reason', () => {
   const rumours = { type: 'rumours', facts: [] } as const;
-  const packetOf = (frames: Frames): Uint8Array => frames.packet(rumours) as Uint8Array;
+  const packetOf = (frames: GossipFrameCodec): Uint8Array => frames.packet(rumours) as Uint8Array;
 
   it.each([
     ['a packet without a key', newFrames(plain), newFrames(), 'noKey'],

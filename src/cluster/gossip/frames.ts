@@ -4,15 +4,15 @@ import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { decodeFrame, encodeFrame, type Frame } from '../../gossip/codec.ts';
 import type { MemberId } from '../../gossip/member.ts';
-import type { Message } from '../../gossip/messages.ts';
+import type { GossipMessage } from '../../gossip/messages.ts';
 import type { Checksums } from '../../io/checksums.ts';
-import type { Encryption, Refusal } from './encryption.ts';
-import { Replays } from './replays.ts';
+import type { DecryptionFailure, GossipEncryption } from './encryption.ts';
+import { ReplayDetector } from './replays.ts';
 
-export type DropReason = Refusal | 'otherCluster' | 'oversized' | 'replayed';
+export type FrameDropReason = DecryptionFailure | 'otherCluster' | 'oversized' | 'replayed';
 
 /** The reasons for dropping incoming data. Each has a counter. */
-export const DROP_REASONS: readonly DropReason[] = [
+export const DROP_REASONS: readonly FrameDropReason[] = [
   'noKey',
   'unexpectedKey',
   'wrongKey',
@@ -27,16 +27,16 @@ const NO_ASSOCIATED_DATA = new Uint8Array(0);
 /** The offset of the cluster field, after the format byte. */
 const CLUSTER_AT = 1;
 
-export interface FramesOptions {
+export interface GossipFrameCodecOptions {
   readonly id: MemberId;
   readonly clusterId: Uint8Array;
   readonly checksums: Checksums;
-  readonly encryption: Encryption;
+  readonly encryption: GossipEncryption;
 }
 
 /** Encodes and decodes messages, and counts the incoming data that is dropped. */
-export class Frames {
-  readonly dropped: Record<DropReason, number> = {
+export class GossipFrameCodec {
+  readonly dropped: Record<FrameDropReason, number> = {
     noKey: 0,
     unexpectedKey: 0,
     wrongKey: 0,
@@ -45,13 +45,13 @@ export class Frames {
     malformed: 0,
     replayed: 0,
   };
-  private readonly options: FramesOptions;
+  private readonly options: GossipFrameCodecOptions;
   private readonly cluster: number;
-  private readonly replays = new Replays();
+  private readonly replays = new ReplayDetector();
   private writer = new Writer();
   private readonly reader = new Reader();
 
-  constructor(options: FramesOptions) {
+  constructor(options: GossipFrameCodecOptions) {
     const { checksums, clusterId } = options;
     this.options = options;
     this.cluster = checksums.crc32(clusterId, 0, clusterId.length, 0) | 0;
@@ -63,12 +63,12 @@ export class Frames {
   }
 
   /** Null if it would not fit a packet. */
-  packet(message: Message): Uint8Array | null {
+  packet(message: GossipMessage): Uint8Array | null {
     const ciphertext = this.options.encryption.seal(this.encoded(message), NO_ASSOCIATED_DATA);
     return ciphertext.length > GOSSIP_PACKET_BYTES_MAX ? null : ciphertext;
   }
 
-  streamed(message: Message, associatedData: Uint8Array): Uint8Array {
+  streamed(message: GossipMessage, associatedData: Uint8Array): Uint8Array {
     return this.options.encryption.seal(this.encoded(message), associatedData);
   }
 
@@ -108,12 +108,12 @@ export class Frames {
     return isOurs;
   }
 
-  drop(reason: DropReason): null {
+  drop(reason: FrameDropReason): null {
     this.dropped[reason] += 1;
     return null;
   }
 
-  private encoded(message: Message): Uint8Array {
+  private encoded(message: GossipMessage): Uint8Array {
     // Do not keep a buffer that a long entry enlarged.
     if (this.writer.bytes.length > WRITER_BYTES_MAX) this.writer = new Writer();
     const { writer } = this;

@@ -1,6 +1,6 @@
 import type { Anchor } from '../../base/anchor.ts';
 import { equalBytes } from '../../base/bytes.ts';
-import type { Entry as Carried } from '../../gossip/entry.ts';
+import type { BroadcastEntry } from '../../gossip/entry.ts';
 import type { Gossip } from '../../gossip/gossip.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { toCarried } from './entries.ts';
@@ -19,7 +19,7 @@ export class LogPublisher {
   /** The tree retains entries for other members. */
   private isHolding = false;
   private isWrong = false;
-  private batch: Carried[] = [];
+  private batch: BroadcastEntry[] = [];
   private isWaiting = false;
 
   constructor({ slot, hash }: Anchor, isRoot: boolean) {

@@ -2,12 +2,12 @@ import { viewOf } from '../../base/bytes.ts';
 import { GOSSIP_STREAM_BYTES_MAX } from '../../base/limits.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import { frameBytes } from '../../gossip/codec.ts';
-import type { Message } from '../../gossip/messages.ts';
+import type { GossipMessage } from '../../gossip/messages.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
 import { type FrameHandler, FrameStream, FrameType } from '../transport/frames.ts';
 import type { PeerIo } from '../transport/listener.ts';
-import type { Frames } from './frames.ts';
+import type { GossipFrameCodec } from './frames.ts';
 
 /** The size of the random challenge that the accepting side sends on each connection. */
 export const CHALLENGE_BYTES = 16;
@@ -28,7 +28,7 @@ export function associatedDataOf(challenge: Uint8Array, index: number): Uint8Arr
 export interface OutStreamOptions {
   readonly io: PeerIo;
   readonly clock: Clock;
-  readonly frames: Frames;
+  readonly frames: GossipFrameCodec;
   readonly address: Peer;
   /** Called exactly once. `wasOpen` says whether the peer had sent its challenge. */
   readonly onClosed: (wasOpen: boolean) => void;
@@ -44,7 +44,7 @@ export class OutStream implements FrameHandler {
   private challenge: Uint8Array | null = null;
   /** The number of the next frame, which is part of its associated data. */
   private index = 0;
-  private queue: Message[] = [];
+  private queue: GossipMessage[] = [];
   private queuedBytes = 0;
   /** When the latest long pushes were sent, by their slots, oldest first. */
   private readonly longPushes = new Map<string, number>();
@@ -85,7 +85,7 @@ export class OutStream implements FrameHandler {
     return this.queuedBytes + (this.stream?.bufferedBytes ?? 0);
   }
 
-  send(message: Message): void {
+  send(message: GossipMessage): void {
     if (this.isClosed) return;
     this.usedMs = this.options.io.nowMs();
     if (this.isInTransit(message)) return;
@@ -131,7 +131,7 @@ export class OutStream implements FrameHandler {
    * A receiver repeats its request several times a second. On a slow link, a copy of a long entry
    * for each request would leave no bandwidth for consensus.
    */
-  private isInTransit(message: Message): boolean {
+  private isInTransit(message: GossipMessage): boolean {
     if (message.type !== 'push' || frameBytes(message) < LONG_PUSH_BYTES) return false;
     const { longPushes, usedMs } = this;
     const { syncLimitMs } = this.options.io.timeouts.configured;
@@ -147,7 +147,7 @@ export class OutStream implements FrameHandler {
     return false;
   }
 
-  private write(message: Message): void {
+  private write(message: GossipMessage): void {
     if (this.challenge === null) return;
     this.put(this.options.frames.streamed(message, this.nextAssociatedData(this.challenge)));
   }

@@ -18,7 +18,7 @@ interface Sender {
  * packets, so that outsiders cannot fill it. After a restart it may accept an old packet, which is
  * harmless: facts are ordered by incarnation, and entries by slot.
  */
-export class Replays {
+export class ReplayDetector {
   private readonly senders = new Map<MemberId, Sender>();
 
   get size(): number {

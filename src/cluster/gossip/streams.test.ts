@@ -1,36 +1,36 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { GOSSIP_STREAM_BYTES_MAX } from '../../base/limits.ts';
 import type { Frame } from '../../gossip/codec.ts';
-import type { Message } from '../../gossip/messages.ts';
+import type { GossipMessage } from '../../gossip/messages.ts';
 import { silentLogger } from '../../io/logger.ts';
-import { type Host, NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
+import { NetworkWorld, type SimHost, SimNetwork } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
 import { ProcessClock } from '../../io/memory/process-clock.ts';
-import { World } from '../../io/memory/world.ts';
+import { SimWorld } from '../../io/memory/world.ts';
 import type { Stream, StreamHandler } from '../../io/network.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
-import { Encryption } from './encryption.ts';
-import { Frames } from './frames.ts';
-import { Streams } from './streams.ts';
+import { GossipEncryption } from './encryption.ts';
+import { GossipFrameCodec } from './frames.ts';
+import { GossipStreams } from './streams.ts';
 
 const PORT = 3888;
 const KEY = new Uint8Array(32).fill(1);
 const checksums = new NodeChecksums();
 const secrets = new NodeSecrets();
 
-let world: World;
+let world: SimWorld;
 let network: NetworkWorld;
 
 class End {
-  readonly got: Message[] = [];
-  readonly host: Host;
+  readonly got: GossipMessage[] = [];
+  readonly host: SimHost;
   readonly process: SimProcess;
-  readonly frames: Frames;
-  readonly streams: Streams;
+  readonly frames: GossipFrameCodec;
+  readonly streams: GossipStreams;
   readonly network: SimNetwork;
 
   constructor(name: string, keys: readonly Uint8Array[] = [KEY]) {
@@ -39,17 +39,22 @@ class End {
     this.process = process;
     const clock = new ProcessClock(process, { wallAheadMs: 0, rate: 1 });
     this.network = new SimNetwork(process, this.host);
-    const encryption = new Encryption({
+    const encryption = new GossipEncryption({
       ciphers: new NodeCiphers(),
       checksums,
       secrets,
       incarnation: 1,
     });
     encryption.setKeys(keys);
-    this.frames = new Frames({ id: 'aa'.repeat(16), clusterId: KEY, checksums, encryption });
+    this.frames = new GossipFrameCodec({
+      id: 'aa'.repeat(16),
+      clusterId: KEY,
+      checksums,
+      encryption,
+    });
     const nowMs = () => clock.monotonicMs();
-    const turn = new Turn(clock);
-    this.streams = new Streams({
+    const turn = new EventLoopTurn(clock);
+    this.streams = new GossipStreams({
       io: { network: this.network, checksums, turn, logger: silentLogger, ...peerTime(nowMs) },
       clock,
       secrets,
@@ -64,18 +69,18 @@ class End {
   }
 }
 
-const rumours: Message = { type: 'rumours', facts: [] };
-const want = (slot: number): Message => ({ type: 'want', slot, feed: false });
+const rumours: GossipMessage = { type: 'rumours', facts: [] };
+const want = (slot: number): GossipMessage => ({ type: 'want', slot, feed: false });
 const run = (ms: number): Promise<void> => world.run(ms * 1_000);
 
-function push(bytes: number, slot = 1): Message {
+function push(bytes: number, slot = 1): GossipMessage {
   const hash = new Uint8Array(32);
   const entries = [{ slot, previous: hash, hash, body: new Uint8Array(bytes) }];
   return { type: 'push', round: 0, isFeed: true, entries };
 }
 
 beforeEach(() => {
-  world = new World(1);
+  world = new SimWorld(1);
   network = new NetworkWorld(world);
 });
 

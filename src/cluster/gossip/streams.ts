@@ -1,7 +1,7 @@
 import { Prng } from '../../base/prng.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Frame } from '../../gossip/codec.ts';
-import type { Message } from '../../gossip/messages.ts';
+import type { GossipMessage } from '../../gossip/messages.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Listener, Stream } from '../../io/network.ts';
 import { startTask } from '../../io/scheduler.ts';
@@ -9,7 +9,7 @@ import type { Secrets } from '../../io/secrets.ts';
 import { type FrameHandler, FrameStream, FrameType } from '../transport/frames.ts';
 import type { PeerIo } from '../transport/listener.ts';
 import { parseAddress } from './address.ts';
-import type { Frames } from './frames.ts';
+import type { GossipFrameCodec } from './frames.ts';
 import { associatedDataOf, CHALLENGE_BYTES, OutStream } from './out-stream.ts';
 
 /** Limits of incoming connections before and after authentication, and of outgoing ones. */
@@ -19,28 +19,28 @@ export const OUTGOING_MAX = 256;
 /** How long to wait before dialling an address that did not answer. */
 const RETRY_MS = 1_000;
 
-export interface StreamsOptions {
+export interface GossipStreamsOptions {
   readonly io: PeerIo;
   readonly clock: Clock;
   readonly secrets: Secrets;
-  readonly frames: Frames;
+  readonly frames: GossipFrameCodec;
   readonly receive: (frame: Frame) => void;
 }
 
 /** Gossip's TCP streams: one per peer and direction, opened on demand. */
-export class Streams {
-  private readonly options: StreamsOptions;
+export class GossipStreams {
+  private readonly options: GossipStreamsOptions;
   private readonly outgoing = new Map<string, OutStream>();
   /** When an address may be tried again. */
   private readonly refused = new Map<string, number>();
   private readonly unauthenticated = new Set<FrameStream>();
   /** The incoming connections that have authenticated. */
   private readonly known = new Set<FrameStream>();
-  private readonly lots = new Prng(1);
+  private readonly prng = new Prng(1);
   private listener: Listener | null = null;
   private stopSweep: () => void = () => {};
 
-  constructor(options: StreamsOptions) {
+  constructor(options: GossipStreamsOptions) {
     this.options = options;
   }
 
@@ -55,7 +55,7 @@ export class Streams {
     return this.outgoing.size + this.known.size;
   }
 
-  send(address: string, message: Message): void {
+  send(address: string, message: GossipMessage): void {
     const open = this.outgoing.get(address) ?? this.dial(address);
     open?.send(message);
   }
@@ -103,7 +103,7 @@ export class Streams {
     // random: evicting the oldest would leave a distant peer no time to authenticate during a
     // flood.
     if (this.unauthenticated.size >= UNAUTHENTICATED_MAX)
-      this.lots.pick([...this.unauthenticated]).destroy();
+      this.prng.pick([...this.unauthenticated]).destroy();
     const { io, secrets, frames, receive } = this.options;
     const challenge = secrets.randomBytes(CHALLENGE_BYTES);
     const opened: FrameStream = new FrameStream(stream, io, {
@@ -114,7 +114,7 @@ export class Streams {
       },
     });
     const { handler } = opened;
-    opened.handler = new Incoming(challenge, frames, {
+    opened.handler = new IncomingStreamHandler(challenge, frames, {
       onGreeted: () => {
         this.unauthenticated.delete(opened);
         this.known.add(opened);
@@ -160,14 +160,14 @@ interface IncomingHooks {
 }
 
 /** Handles the frames of an incoming connection. */
-class Incoming implements FrameHandler {
+class IncomingStreamHandler implements FrameHandler {
   private readonly challenge: Uint8Array;
-  private readonly frames: Frames;
+  private readonly frames: GossipFrameCodec;
   private readonly hooks: IncomingHooks;
   /** The number of the next frame, which is part of its associated data. */
   private index = 0;
 
-  constructor(challenge: Uint8Array, frames: Frames, hooks: IncomingHooks) {
+  constructor(challenge: Uint8Array, frames: GossipFrameCodec, hooks: IncomingHooks) {
     this.challenge = challenge;
     this.frames = frames;
     this.hooks = hooks;

@@ -12,7 +12,7 @@ const DOUBLINGS_MAX = 6;
 /** A voter's failures are forgotten after this long without another one. */
 const MEMORY_MS = 1_800_000;
 
-export interface PlacementOptions {
+export interface LeaderPlacementOptions {
   readonly serverId: number;
   readonly replica: {
     readonly paxos: Pick<Paxos, 'leaderId' | 'successors' | 'ranks' | 'canElectSuccessor'>;
@@ -32,10 +32,10 @@ export interface PlacementOptions {
  * survives both a leader change and a voter that keeps restarting. Time is counted in checks, so
  * that a stall of this process shortens no probation.
  */
-export class Placement {
+export class LeaderPlacement {
   /** At the last check, this server led and a successor had a higher priority. */
   hasPreferredVoter = false;
-  private readonly options: PlacementOptions;
+  private readonly options: LeaderPlacementOptions;
   /** The failed handovers to each voter, and the time of the last one. */
   private readonly failures = new Map<number, { readonly count: number; readonly atMs: number }>();
   /** On the leader: since when each successor has been healthy. */
@@ -45,7 +45,7 @@ export class Placement {
   /** The voter that was asked last, until it is seen to lead. */
   private asked: number | null = null;
 
-  constructor(options: PlacementOptions) {
+  constructor(options: LeaderPlacementOptions) {
     this.options = options;
   }
 

@@ -2,9 +2,9 @@ import type { Reader } from '../../base/reader.ts';
 import { type Clock, sleep } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { Peer } from '../../io/network.ts';
-import { isVoter } from '../../paxos/configuration.ts';
+import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { Asker } from '../transport/ask.ts';
+import { PeerRpcClient } from '../transport/ask.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
@@ -53,11 +53,11 @@ export interface TransferOptions {
  */
 export class LeaderTransfer {
   private readonly options: TransferOptions;
-  private readonly asker: Asker;
+  private readonly asker: PeerRpcClient;
 
   constructor(options: TransferOptions) {
     this.options = options;
-    this.asker = new Asker(options.self.peerIo, options.clock);
+    this.asker = new PeerRpcClient(options.self.peerIo, options.clock);
   }
 
   start(): void {
@@ -122,7 +122,7 @@ export class LeaderTransfer {
 
   private objection(id: number): string | null {
     const { paxos } = this.options.replica;
-    if (!isVoter(paxos.configuration, id)) return 'is not a voter';
+    if (!isVoterIn(paxos.configuration, id)) return 'is not a voter';
     const successor = paxos.successors.find((one) => one.id === id);
     if (successor === undefined) return 'does not follow the leader';
     const { priority, isHealthy } = this.options.candidacyOf(id);

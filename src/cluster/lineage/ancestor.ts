@@ -6,7 +6,7 @@ import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { addressesOfAll, putAddresses, takeAddresses } from '../admission/used-addresses.ts';
 import { putAnchor, takeAnchor } from '../transport/fields.ts';
 import { sameId, takeId } from '../transport/hello.ts';
-import { type Position, putPosition, takePosition } from './position.ts';
+import { putPosition, type ReplicaPosition, takePosition } from './position.ts';
 
 /** Older ones are forgotten. */
 const ANCESTORS_MAX = 32;
@@ -28,7 +28,7 @@ export interface Ancestor {
   /** Up to this slot, the entries are the same on all members of the ancestor. */
   readonly decidedSlot: number;
   /** The position of the member whose whole log was used; null for a backup, or a part of a log. */
-  readonly position: Position | null;
+  readonly position: ReplicaPosition | null;
   /** An ensemble has been formed in its place. Until then the successor is only data. */
   readonly hasFormed: boolean;
   /** The first entries of its last leaders up to `end`. They show where another log branches. */

@@ -6,7 +6,7 @@ import { openEntry } from '../../replica/pipeline/applier.ts';
 import { CommandHeader, CommandKind } from '../../state/command.ts';
 import { sameId } from '../transport/hello.ts';
 import type { Ancestor } from './ancestor.ts';
-import { comparePositions, type Position, type ReadableLog } from './position.ts';
+import { comparePositions, type PositionSource, type ReplicaPosition } from './position.ts';
 
 export const READ_BYTES = 1_048_576;
 const HAS_ALL = 'the new ensemble has all writes of this server';
@@ -14,7 +14,7 @@ const ENDS_EARLIER =
   'the new ensemble was made from a later point, which cannot be compared with this log';
 
 export interface OwnLog {
-  readonly storage: ReadableLog;
+  readonly storage: PositionSource;
   readonly decidedSlot: number;
   /** The known first entries of leaders, oldest first. */
   readonly openings: readonly Anchor[];
@@ -25,7 +25,7 @@ export interface OwnLog {
  * count, because a leader may have acknowledged them. Elections and sessions do not.
  */
 export async function whyToGiveWay(
-  own: OwnLog & { readonly position: Position | null },
+  own: OwnLog & { readonly position: ReplicaPosition | null },
   ancestor: Ancestor,
 ): Promise<string | null> {
   const { storage, position } = own;
@@ -70,7 +70,7 @@ export function branchBound(own: OwnLog, { openings = [], end }: Ancestor): numb
   return unshared === undefined ? null : Math.min(end.slot, unshared.slot - 1);
 }
 
-async function hasWritesAfter(storage: ReadableLog, after: number): Promise<boolean> {
+async function hasWritesAfter(storage: PositionSource, after: number): Promise<boolean> {
   for (let slot = after; slot < storage.log.tail.slot; ) {
     const entries = await storage.readLog(slot + 1, READ_BYTES);
     const last = entries?.at(-1);

@@ -9,7 +9,7 @@ import {
   takeAncestors,
   withDetails,
 } from './ancestor.ts';
-import { type LineageNote, type Live, putNote, takeNote } from './note.ts';
+import { type LineageNote, type LiveStatus, putNote, takeNote } from './note.ts';
 import { type PeerAnswer, planRecovery } from './recovery-plan.ts';
 
 const id = (byte: number) => new Uint8Array(16).fill(byte);
@@ -31,7 +31,7 @@ const NOTE: LineageNote = {
   listed: [1, 2, 3],
   ancestors: [],
   hasLeader: false,
-  isDamaged: false,
+  isCorrupt: false,
   isRecovering: false,
   position: at(10),
   details: null,
@@ -83,7 +83,7 @@ describe('a note', () => {
     znodes: 6,
   };
   const ancestors = [{ ...ancestor(2), openings: [], addresses: ['s1:2888'] }];
-  const live: Live = {
+  const live: LiveStatus = {
     runId: -7,
     leaderlessMs: Infinity,
     addresses: ['s2:2888'],
@@ -95,7 +95,7 @@ describe('a note', () => {
   };
 
   it.each<[string, Partial<LineageNote>]>([
-    ['0.2.0', { isDamaged: true, ancestors: [{ ...ancestor(2), position: null }] }],
+    ['0.2.0', { isCorrupt: true, ancestors: [{ ...ancestor(2), position: null }] }],
     ['0.3.0', { hasLeader: true, details, ancestors }],
     ['this version', { isRecovering: true, details, ancestors, live }],
   ])('with the fields of %s survives the wire', (_, fields) => {
@@ -119,13 +119,13 @@ describe('recovering server 1', () => {
   it.each<[number, Parameters<typeof plan>[1], string | null]>([
     [3, 'silent', null],
     [3, { clusterId: null }, null],
-    [3, { isDamaged: true }, null],
+    [3, { isCorrupt: true }, null],
     [5, {}, null],
     [5, { position: at(99, 0) }, null],
     [3, {}, 'a quorum is alive'],
     [5, { position: at(11) }, 'server 2 has a more complete log'],
     [5, { position: at(9, 2) }, 'server 2 has a more complete log'],
-    [3, { position: at(11), isDamaged: true }, 'server 2 has a more complete log'],
+    [3, { position: at(11), isCorrupt: true }, 'server 2 has a more complete log'],
     [5, { hasLeader: true }, 'has a leader'],
     [5, { position: null }, 'still loading'],
     [5, { isRecovering: true }, 'being recovered'],

@@ -1,5 +1,5 @@
 import type { Ancestor } from './ancestor.ts';
-import type { Details, LineageNote, Live, Rival } from './note.ts';
+import type { LineageDetails, LineageNote, LiveStatus, Rival } from './note.ts';
 import type { Relation } from './relatives.ts';
 import type { Neighbor } from './service-plan.ts';
 
@@ -14,7 +14,9 @@ export const rival = (clusterId: Uint8Array, isFirstHand = true): Rival => ({
   isFirstHand,
 });
 
-export type Change = Partial<Neighbor & LineageNote & Live & Details & Pick<Ancestor, 'hasFormed'>>;
+export type Change = Partial<
+  Neighbor & LineageNote & LiveStatus & LineageDetails & Pick<Ancestor, 'hasFormed'>
+>;
 
 export function noteOf(clusterId: Uint8Array, change: Change): LineageNote {
   const { hasLeader = false, hasFormed = true, rank = 1, hasQuorum = true } = change;

@@ -17,11 +17,11 @@ import {
   withDetails,
 } from './ancestor.ts';
 import { type Dispute, putDispute, takeDispute } from './dispute.ts';
-import { type Position, putPosition, takePosition } from './position.ts';
+import { putPosition, type ReplicaPosition, takePosition } from './position.ts';
 
 /** Version 0.3.0 reads the second bit as "it has had clients", and then keeps its data. */
 const HAS_LEADER = 0b11;
-const IS_DAMAGED = 0b100;
+const IS_CORRUPT = 0b100;
 const IS_RECOVERING = 0b1000;
 
 /** What a server tells about the history that it holds. */
@@ -35,15 +35,15 @@ export interface LineageNote {
   /** It has a leader, or had one so recently that it may only be electing the next. */
   readonly hasLeader: boolean;
   /** Its log may lack entries that it has acknowledged, so it does not vote. */
-  readonly isDamaged: boolean;
+  readonly isCorrupt: boolean;
   /** `quoll recover` has run on this process, and the new ensemble has not formed yet. */
   readonly isRecovering: boolean;
   /** How far its log has advanced. Null while it has a leader, and until it has loaded its data. */
-  readonly position: Position | null;
+  readonly position: ReplicaPosition | null;
   /** Facts about its volume, quorum and tree. Null from version 0.2.0. */
-  readonly details: Details | null;
+  readonly details: LineageDetails | null;
   /** Facts about its running process. Null from versions before 0.4.0. */
-  readonly live: Live | null;
+  readonly live: LiveStatus | null;
   /**
    * What it reports to `quoll resolve`. Absent unless it knows of another ensemble, and up to
    * version 0.4.0.
@@ -51,7 +51,7 @@ export interface LineageNote {
   readonly dispute?: Dispute | undefined;
 }
 
-export interface Details {
+export interface LineageDetails {
   readonly used: UsedAddresses;
   /** It serves under its present server lines, or its volume was last used with them. */
   readonly isAtHome: boolean;
@@ -66,7 +66,7 @@ export interface Details {
 }
 
 /** What a running server has in memory only. */
-export interface Live {
+export interface LiveStatus {
   /** Random for each start, so that `quoll resolve` acts only on the servers that it has shown. */
   readonly runId: number;
   /** Since it last had a leader; infinite if it has had none since it started. */
@@ -101,9 +101,9 @@ export function isOfEnsemble(one: Pick<LineageNote, 'clusterId'>, id: Uint8Array
  * ancestorDetails [runId:i32 leaderlessMs:f64 addresses heldBy setsAside releases [dispute]]]`
  */
 export function putNote(writer: Writer, note: LineageNote): void {
-  const { hasLeader, isDamaged, isRecovering, details, live } = note;
+  const { hasLeader, isCorrupt, isRecovering, details, live } = note;
   writer.i32(note.serverId);
-  writer.u8(+hasLeader * HAS_LEADER + +isDamaged * IS_DAMAGED + +isRecovering * IS_RECOVERING);
+  writer.u8(+hasLeader * HAS_LEADER + +isCorrupt * IS_CORRUPT + +isRecovering * IS_RECOVERING);
   writer.bool(note.clusterId !== null);
   if (note.clusterId !== null) writer.raw(note.clusterId);
   putList(writer, note.listed, (id) => writer.i32(id));
@@ -142,7 +142,7 @@ export function takeNote(reader: Reader): LineageNote {
     listed,
     position,
     hasLeader: (flags & 1) !== 0,
-    isDamaged: (flags & IS_DAMAGED) !== 0,
+    isCorrupt: (flags & IS_CORRUPT) !== 0,
     isRecovering: (flags & IS_RECOVERING) !== 0,
     details: reader.remaining > 0 ? takeDetails(reader) : null,
     ancestors: withDetails(reader, ancestors),
@@ -151,7 +151,7 @@ export function takeNote(reader: Reader): LineageNote {
   };
 }
 
-function takeDetails(reader: Reader): Details {
+function takeDetails(reader: Reader): LineageDetails {
   const used = takeUsed(reader);
   const isAtHome = reader.bool();
   const hasQuorum = reader.bool();
@@ -161,7 +161,7 @@ function takeDetails(reader: Reader): Details {
   return { used, isAtHome, hasQuorum, rank, zxid, timeMs: reader.f64(), znodes: reader.f64() };
 }
 
-function takeLive(reader: Reader): Live {
+function takeLive(reader: Reader): LiveStatus {
   return {
     runId: reader.i32(),
     leaderlessMs: reader.f64(),

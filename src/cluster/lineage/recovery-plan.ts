@@ -2,7 +2,7 @@ import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
 import { sameId } from '../transport/hello.ts';
 import { findAncestor } from './ancestor.ts';
 import type { LineageNote } from './note.ts';
-import { comparePositions, type Position } from './position.ts';
+import { comparePositions, type ReplicaPosition } from './position.ts';
 
 export type SurvivorState =
   | 'intact'
@@ -29,7 +29,7 @@ export interface Survivor {
   readonly serverId: number;
   readonly isVoter: boolean;
   readonly state: SurvivorState;
-  readonly position: Position | null;
+  readonly position: ReplicaPosition | null;
 }
 
 /** What a server answered; `refused` if it runs but gave no note. */
@@ -103,7 +103,7 @@ function stateOf(
   if (answer.isRecovering) return 'recovering';
   if (conflicts || isClone) return 'conflicting';
   if (answer.position === null) return 'starting';
-  return answer.isDamaged ? 'corrupt' : 'intact';
+  return answer.isCorrupt ? 'corrupt' : 'intact';
 }
 
 const REFUSALS: readonly (readonly [SurvivorState, string])[] = [

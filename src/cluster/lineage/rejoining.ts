@@ -2,7 +2,7 @@ import { hasWildcard, withHost } from '../../protocol/server-line.ts';
 import { addressTexts } from '../admission/used-addresses.ts';
 import type { NumberedLine } from './dispute.ts';
 import type { LineageNote } from './note.ts';
-import type { Member } from './sides.ts';
+import type { SideMember } from './sides.ts';
 
 /** What becomes of a server that has set its data aside, with the server lines as they are. */
 export type Prospect =
@@ -19,7 +19,7 @@ export type Prospect =
   | 'unknown';
 
 /** A server that gives way. Addresses may be spelled differently, so calls are evidence too. */
-export interface Loser extends Member {
+export interface Loser extends SideMember {
   /** It has called a server of the kept ensemble, or has been called by one under its id. */
   readonly listsKept: boolean;
   readonly isListedByKept: boolean;
@@ -34,7 +34,7 @@ export interface Rejoining {
 }
 
 /** Predicts `planJoin` for the servers that `quoll resolve` would empty. Pure. */
-export function planRejoining(kept: readonly Member[], losers: readonly Loser[]): Rejoining {
+export function planRejoining(kept: readonly SideMember[], losers: readonly Loser[]): Rejoining {
   const direct = losers.map((loser) => ({ ...loser, prospect: prospectOf(kept, loser) }));
   const joining = direct.filter(({ prospect }) => prospect === 'joins' || prospect === 'follows');
   const servers = direct.map(({ serverId, prospect, reply }) => {
@@ -59,7 +59,7 @@ export function planRejoining(kept: readonly Member[], losers: readonly Loser[])
   };
 }
 
-function prospectOf(kept: readonly Member[], loser: Loser): Prospect {
+function prospectOf(kept: readonly SideMember[], loser: Loser): Prospect {
   const { serverId, reply } = loser;
   const dispute = disputeOf(kept);
   const keptIds = dispute?.lines.length ? idsOfLines(dispute.lines) : (kept[0]?.reply.listed ?? []);
@@ -83,18 +83,21 @@ function prospectOf(kept: readonly Member[], loser: Loser): Prospect {
 }
 
 /** The latest edit of the lines has usually added servers. */
-function disputeOf(side: readonly Member[]): LineageNote['dispute'] {
+function disputeOf(side: readonly SideMember[]): LineageNote['dispute'] {
   const disputes = side.flatMap(({ reply }) => reply.dispute ?? []);
   return disputes.toSorted((a, b) => b.lines.length - a.lines.length)[0];
 }
 
-function listsAny({ live }: LineageNote, servers: readonly Member[]): boolean {
+function listsAny({ live }: LineageNote, servers: readonly SideMember[]): boolean {
   const addresses = addressTexts(servers.map(({ address }) => address));
   return addresses.some((address) => live?.addresses.includes(address));
 }
 
 /** A server's own line may only say where it binds. */
-function lineOf({ serverId, address }: Member, side: readonly Member[]): NumberedLine | undefined {
+function lineOf(
+  { serverId, address }: SideMember,
+  side: readonly SideMember[],
+): NumberedLine | undefined {
   const lines = side
     .flatMap(({ reply }) => reply.dispute?.lines ?? [])
     .filter(({ id }) => id === serverId);

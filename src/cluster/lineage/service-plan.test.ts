@@ -3,11 +3,11 @@ import { DEFAULT_TIMEOUTS, DEFAULT_TIMING, deriveTimeouts } from '../../config/t
 import { answer, type Change, id, noteOf, OTHER, OWN, rival } from './neighbors.test-helper.ts';
 import type { Relation } from './relatives.ts';
 import {
-  type Hold,
+  type LineageFacts,
   type Neighbor,
   ordersToLeave,
   planService,
-  type ServiceFacts,
+  type ServiceHold,
 } from './service-plan.ts';
 
 // The titles in capitals are rules of spec/lineage.pml. Those tests check the decision at which
@@ -17,9 +17,9 @@ import {
 function planOf(
   steps: (Neighbor | Neighbor[] | number)[],
   own: Change = {},
-  more: Partial<ServiceFacts> = {},
+  more: Partial<LineageFacts> = {},
 ) {
-  let [nowMs, neighbors, holds] = [0, [] as Neighbor[], [] as readonly Hold[]];
+  let [nowMs, neighbors, holds] = [0, [] as Neighbor[], [] as readonly ServiceHold[]];
   const plans = steps.map((step) => {
     nowMs += 1_000 * (typeof step === 'number' ? step : 1);
     neighbors =

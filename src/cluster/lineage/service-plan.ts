@@ -1,11 +1,11 @@
 import type { Timeouts } from '../../config/timeouts.ts';
-import { type Heard, idsOf } from '../survey.ts';
+import { type AnsweredPoll, serverIdsOf } from '../survey.ts';
 import { findAncestor } from './ancestor.ts';
 import { isOfEnsemble, type LineageNote, type Rival } from './note.ts';
 import { hasQuorum, isStronger, type Relation } from './relatives.ts';
 
 /** The latest note from an address, which may have fallen silent since. */
-export interface Neighbor extends Heard<LineageNote> {
+export interface Neighbor extends AnsweredPoll<LineageNote> {
   /** The address, as `host:port`. */
   readonly text: string;
   readonly relation: Relation;
@@ -22,7 +22,7 @@ export interface Neighbor extends Heard<LineageNote> {
   readonly seenForMs: number;
 }
 
-export interface ServiceFacts {
+export interface LineageFacts {
   readonly note: LineageNote;
   readonly neighbors: readonly Neighbor[];
   readonly nowMs: number;
@@ -36,7 +36,7 @@ export interface ServiceFacts {
 }
 
 /** A reason to refuse clients or, if `by` is a successor, to stay out of elections. */
-export interface Hold extends Rival {
+export interface ServiceHold extends Rival {
   readonly by: Relation;
   /** The address whose answer is the reason: the rival's, or that of a member that reached it. */
   readonly source: string;
@@ -51,7 +51,7 @@ const CONFLICTS = {
 } as const;
 type Row = (typeof CONFLICTS)[keyof typeof CONFLICTS];
 
-export interface Finding {
+export interface LineageFinding {
   readonly code: Row['held'] | NonNullable<Row['seen']> | 'foreign-volume' | 'foreign-server';
   readonly servers: readonly number[];
   /** Their addresses. */
@@ -59,18 +59,20 @@ export interface Finding {
 }
 
 export interface ServicePlan {
-  readonly holds: readonly Hold[];
+  readonly holds: readonly ServiceHold[];
   readonly holdsElections: boolean;
   /** What `quoll resolve` can settle: `side` is this server's, and `rival` the other. */
-  readonly conflict: (Finding & { readonly side: Row['side']; readonly rival: Relation }) | null;
+  readonly conflict:
+    | (LineageFinding & { readonly side: Row['side']; readonly rival: Relation })
+    | null;
   /** Volumes that are in the wrong place. */
-  readonly misplaced: Finding | null;
+  readonly misplaced: LineageFinding | null;
   /** This server sets its data aside for it, unless it has a later write. */
   readonly successor?: Neighbor | undefined;
 }
 
 /** Whether a server elects and serves, given what other servers have answered. Pure. */
-export function planService(facts: ServiceFacts, before: readonly Hold[]): ServicePlan {
+export function planService(facts: LineageFacts, before: readonly ServiceHold[]): ServicePlan {
   const holds = facts.neighbors.flatMap((one) => {
     const held = before.find(({ source }) => source === one.text);
     const cause = causeOf(facts, one, held);
@@ -89,10 +91,10 @@ export function planService(facts: ServiceFacts, before: readonly Hold[]): Servi
 
 /** The table of states in `runtime/lineage/README.md`: what one answer does to a hold. */
 function causeOf(
-  facts: ServiceFacts,
+  facts: LineageFacts,
   one: Neighbor,
-  held: Hold | undefined,
-): (Rival & Pick<Hold, 'by'>) | 'stays' | 'ends' {
+  held: ServiceHold | undefined,
+): (Rival & Pick<ServiceHold, 'by'>) | 'stays' | 'ends' {
   const { reply, relation: by, serverId, text: address, isNamed } = one;
   const { clusterId, hasLeader } = reply;
   if (clusterId === null) return 'ends';
@@ -114,20 +116,20 @@ function causeOf(
 }
 
 /** A successor counts once it has formed. `quoll recover` may need the other survivors for that. */
-function replaces({ note }: ServiceFacts, { relation, isListed, reply }: Neighbor): boolean {
+function replaces({ note }: LineageFacts, { relation, isListed, reply }: Neighbor): boolean {
   if (relation !== 'successor' || !isListed) return false;
   const hasFormed = findAncestor(reply.ancestors, note.clusterId)?.hasFormed === true;
   return hasFormed || (reply.isRecovering && !note.hasLeader);
 }
 
-function isLeaderless({ note, neighbors, timeouts }: ServiceFacts): boolean {
+function isLeaderless({ note, neighbors, timeouts }: LineageFacts): boolean {
   const members = neighbors.filter((one) => one.relation === 'member' && one.isListed);
   const notes = [note, ...members.filter((one) => one.isInContact).map(({ reply }) => reply)];
   const sinceMs = notes.map((one) => one.live?.leaderlessMs ?? (one.hasLeader ? 0 : Infinity));
   return Math.min(...sinceMs) >= timeouts.abandonedMs;
 }
 
-function successorToJoin(facts: ServiceFacts): Neighbor | undefined {
+function successorToJoin(facts: LineageFacts): Neighbor | undefined {
   const wants = (one: Neighbor) => one.isInContact && one.hasDialled && hasQuorum(one.reply);
   const found = facts.neighbors.filter((one) => replaces(facts, one) && wants(one));
   return found.find(({ isNamed }) => isNamed || isLeaderless(facts));
@@ -141,8 +143,8 @@ export function ordersToLeave(one: Neighbor, runId: number): boolean {
 }
 
 function conflictOf(
-  { neighbors, timeouts }: ServiceFacts,
-  holds: readonly Hold[],
+  { neighbors, timeouts }: LineageFacts,
+  holds: readonly ServiceHold[],
 ): ServicePlan['conflict'] {
   const rivals = Object.keys(CONFLICTS) as (keyof typeof CONFLICTS)[];
   const lasting = neighbors.filter(({ seenForMs }) => seenForMs >= timeouts.givesWayMs);
@@ -160,7 +162,7 @@ function conflictOf(
   return null;
 }
 
-function misplacedOf(facts: ServiceFacts, holds: readonly Hold[]): Finding | null {
+function misplacedOf(facts: LineageFacts, holds: readonly ServiceHold[]): LineageFinding | null {
   const { note, neighbors, conflicts, isSoleCreator } = facts;
   const residents = neighbors.filter((one) => one.isListed && one.relation === 'resident');
   if (residents.length > 0 && !note.hasLeader) return findingOf('foreign-volume', residents);
@@ -172,7 +174,10 @@ function misplacedOf(facts: ServiceFacts, holds: readonly Hold[]): Finding | nul
   return foreign.length > 0 ? findingOf('foreign-server', foreign) : null;
 }
 
-function findingOf(code: Finding['code'], servers: readonly (Neighbor | Hold)[]): Finding {
+function findingOf(
+  code: LineageFinding['code'],
+  servers: readonly (Neighbor | ServiceHold)[],
+): LineageFinding {
   const addresses = new Set(servers.map((one) => ('text' in one ? one.text : one.address)));
-  return { code, servers: idsOf(servers), detail: [...addresses].join(', ') };
+  return { code, servers: serverIdsOf(servers), detail: [...addresses].join(', ') };
 }

@@ -1,10 +1,10 @@
-import { type Heard, idsOf } from '../survey.ts';
+import { type AnsweredPoll, serverIdsOf } from '../survey.ts';
 import type { LineageNote } from './note.ts';
 import { hasQuorum } from './relatives.ts';
 import type { WritesAnswer } from './side-writes.ts';
 
 /** One of the histories between which an operator chooses. */
-export interface Side {
+export interface ConflictSide {
   readonly name: string;
   readonly servers: readonly number[];
   readonly addresses: readonly string[];
@@ -18,14 +18,14 @@ export interface Side {
   readonly writesSinceSplit?: WritesAnswer;
 }
 
-export type Member = Pick<Heard<LineageNote>, 'serverId' | 'address' | 'reply'>;
+export type SideMember = Pick<AnsweredPoll<LineageNote>, 'serverId' | 'address' | 'reply'>;
 
-export function sideOf(name: string, members: readonly Member[]): Side {
+export function sideOf(name: string, members: readonly SideMember[]): ConflictSide {
   const details = members.flatMap(({ reply }) => reply.details ?? []);
   const [best] = details.toSorted((a, b) => b.zxid - a.zxid);
   return {
     name,
-    servers: idsOf(members),
+    servers: serverIdsOf(members),
     addresses: [...new Set(members.map(({ address }) => `${address.host}:${address.port}`))],
     hasQuorum: members.some(({ reply }) => hasQuorum(reply)),
     last: best ? { zxid: best.zxid, timeMs: best.timeMs, znodes: best.znodes } : null,

@@ -35,7 +35,7 @@ export interface SearchedLog extends OwnLog {
  * Searches a growing log for a client write after the split. `record` is what a successor says of
  * this ensemble; without one, the split is this ensemble's own start.
  */
-export class WriteSearch {
+export class DivergentWriteSearch {
   /** The evidence from the latest search, or null until the first one has ended. */
   result: Omit<WriteEvidence, 'tailSlot'> | null = null;
   readonly splitSlot: number;

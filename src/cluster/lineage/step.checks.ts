@@ -1,7 +1,7 @@
 import { check } from '../../base/check.ts';
 import { isOfEnsemble } from './note.ts';
 import { hasQuorum, isStronger } from './relatives.ts';
-import type { Hold, Neighbor, ServicePlan } from './service-plan.ts';
+import type { Neighbor, ServiceHold, ServicePlan } from './service-plan.ts';
 import type { LineageAction, LineageState, LineageStep, StepFacts } from './step.ts';
 
 /** Compares a step with the rules in `runtime/lineage/README.md`. */
@@ -25,7 +25,12 @@ export function checkStep(before: LineageState, facts: StepFacts, step: LineageS
   checkEffects(state.plan);
 }
 
-function checkHold(before: LineageState, facts: StepFacts, state: LineageState, hold: Hold): void {
+function checkHold(
+  before: LineageState,
+  facts: StepFacts,
+  state: LineageState,
+  hold: ServiceHold,
+): void {
   check(hold.contactMs > state.releasedMs, 'resolve ends the holds of earlier contacts');
   check(isRecent(facts, hold), 'a hold expires unless the two ensembles name each other');
   // Two server ids may be listed or announced at one address.
@@ -86,7 +91,7 @@ function canHold({ note }: StepFacts, { reply }: Neighbor): boolean {
   return reply.clusterId !== null && !isHeldByUs;
 }
 
-function isRecent({ nowMs, timeouts }: StepFacts, contact: Hold | Neighbor): boolean {
+function isRecent({ nowMs, timeouts }: StepFacts, contact: ServiceHold | Neighbor): boolean {
   return contact.isNamed || nowMs - contact.contactMs < timeouts.noteAgeMs;
 }
 

@@ -1,11 +1,11 @@
-import type { Sighting } from '../survey.ts';
+import type { PollResult } from '../survey.ts';
 import type { NumberedLine } from './dispute.ts';
 import type { LineageNote } from './note.ts';
 import {
-  type Finding,
+  type LineageFacts,
+  type LineageFinding,
   ordersToLeave,
   planService,
-  type ServiceFacts,
   type ServicePlan,
 } from './service-plan.ts';
 
@@ -23,11 +23,11 @@ export interface LineageState {
   readonly look: 'waiting' | 'answered' | 'over';
 }
 
-export interface StepFacts extends Omit<ServiceFacts, 'releasedMs'> {
+export interface StepFacts extends Omit<LineageFacts, 'releasedMs'> {
   /** By which `quoll resolve` names this process. */
   readonly runId: number;
   /** The outcome of the latest question at each listed address. */
-  readonly listed: readonly Sighting<LineageNote>['state'][];
+  readonly listed: readonly PollResult<LineageNote>['state'][];
   /** A replica instance runs, so `listed` includes the addresses in the log. */
   readonly isRunning: boolean;
 }
@@ -38,7 +38,7 @@ export type LineageAction =
   /** Set the data aside for a successor, unless the log has a later write. */
   | { readonly kind: 'giveWay'; readonly successor: LineageNote }
   /** Log a new finding. It `isClaimed` if an unrelated ensemble lists this server. */
-  | { readonly kind: 'report'; readonly finding: Finding; readonly isClaimed: boolean };
+  | { readonly kind: 'report'; readonly finding: LineageFinding; readonly isClaimed: boolean };
 
 export interface LineageStep {
   readonly state: LineageState;

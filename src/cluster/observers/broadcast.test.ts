@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Broadcast } from './broadcast.ts';
+import { LogSourceSelector } from './broadcast.ts';
 
 let nowMs = 0;
 const tree = { isThere: true };
@@ -10,8 +10,8 @@ beforeEach(() => {
 });
 
 /** An observer that receives the log from the broadcast tree. */
-function used(): Broadcast {
-  const broadcast = new Broadcast(tree, () => nowMs, 1_000);
+function used(): LogSourceSelector {
+  const broadcast = new LogSourceSelector(tree, () => nowMs, 1_000);
   nowMs = 2_000;
   broadcast.changes(5, true);
   expect(broadcast.isUsed).toBe(true);
@@ -20,14 +20,14 @@ function used(): Broadcast {
 
 describe('an observer', () => {
   it('is fed by its voter at first, and tries the tree after a while', () => {
-    const broadcast = new Broadcast(tree, () => nowMs, 1_000);
+    const broadcast = new LogSourceSelector(tree, () => nowMs, 1_000);
     expect(broadcast.changes(5, true)).toBe(false);
     nowMs = 2_000;
     expect([broadcast.changes(5, true), broadcast.isUsed]).toEqual([true, true]);
   });
 
   it('does not try the tree without neighbours, or before it has caught up', () => {
-    const broadcast = new Broadcast(tree, () => nowMs, 1_000);
+    const broadcast = new LogSourceSelector(tree, () => nowMs, 1_000);
     nowMs = 10_000;
     expect(broadcast.changes(5, false)).toBe(false);
     tree.isThere = false;

@@ -3,7 +3,7 @@ const TRIAL_MS_MIN = 2_000;
 const TRIAL_MS_MAX = 64_000;
 
 /** The broadcast tree, as one observer sees it. */
-export interface Tree {
+export interface BroadcastTreeStatus {
   /** The observer has neighbours in the tree, and the tree continues from the local log. */
   readonly isThere: boolean;
 }
@@ -13,10 +13,10 @@ export interface Tree {
  * sends it at first, without gossip, and whenever a decided slot is `lagMsMax` late. While the tree
  * works, additional observers cost the voters nothing.
  */
-export class Broadcast {
+export class LogSourceSelector {
   /** Whether the log currently comes from the broadcast tree. */
   isUsed = false;
-  private readonly tree: Tree;
+  private readonly tree: BroadcastTreeStatus;
   private readonly nowMs: () => number;
   private readonly lagMsMax: number;
   /** When the broadcast tree may next be tried. */
@@ -26,7 +26,7 @@ export class Broadcast {
   /** The slot that is missing, and since when; null: none is. */
   private missing: { readonly slot: number; readonly sinceMs: number } | null = null;
 
-  constructor(tree: Tree, nowMs: () => number, lagMsMax: number) {
+  constructor(tree: BroadcastTreeStatus, nowMs: () => number, lagMsMax: number) {
     this.lagMsMax = lagMsMax;
     this.tree = tree;
     this.nowMs = nowMs;

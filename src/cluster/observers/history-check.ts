@@ -8,7 +8,7 @@ import { ObserverDigestCheck } from './observer-digest-check.ts';
  * back: all were restored from an old copy, or lost synced data in a power failure. No further
  * entry then fits the observer's log, so it never reaches the next slot with a state digest.
  */
-export class HistoryCheck {
+export class LogDivergenceCheck {
   private readonly digestCheck = new ObserverDigestCheck();
 
   /**

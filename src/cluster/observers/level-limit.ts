@@ -3,7 +3,7 @@ import type { PeerIo } from '../transport/listener.ts';
 const WARN_EVERY_MS = 60_000;
 
 /** Keeps the feature level from rising above what a member's dynamic observers support. */
-export class LevelLimit {
+export class FeatureLevelLimit {
   private readonly io: PeerIo;
   /** For each level, when the hold on it ends. */
   private readonly untilMs = new Map<number, number>();

@@ -13,13 +13,13 @@ import { putBallot, putDigests, putWithheld, takeReport, takeRest } from '../tra
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import type { Greeting } from '../transport/hello.ts';
 import type { PeerTimeouts } from '../transport/peer-timeouts.ts';
-import type { Tail } from './tail.ts';
+import type { ObserverLogTail } from './tail.ts';
 
 export interface ObserverLinkOptions {
   readonly hello: Greeting;
   readonly frames: FrameStream;
   readonly replica: Replica;
-  readonly tail: Tail;
+  readonly tail: ObserverLogTail;
   readonly nowMs: () => number;
   readonly timeouts: PeerTimeouts;
   readonly isQuorumFull: () => boolean;
@@ -58,7 +58,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     this.identity = options.hello.identity;
     this.level = options.hello.level;
     this.address = options.frames.stream.remoteAddress;
-    options.frames.onRoom = () => this.push();
+    options.frames.onOutputDrained = () => this.push();
   }
 
   /** Call after the welcome frame has been sent. */

@@ -9,16 +9,16 @@ import type { Replica } from '../../replica/replica.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Greeting, type Hello, Purpose, sameId } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
-import { LevelLimit } from './level-limit.ts';
+import { FeatureLevelLimit } from './level-limit.ts';
 import { ObserverLink } from './observer-link.ts';
-import { Tail } from './tail.ts';
+import { ObserverLogTail } from './tail.ts';
 
 const CHECK_EVERY_MS = SCHEDULE.observerKeepalives.periodMs;
 const DISK_HUNG = 'disk is hung; the observer must use another server';
 const LAGGING = 'server is catching up; the observer must use another server';
 const UNREACHED = 'leader is unreachable; the observer must use another server';
 
-export interface ObserversOptions {
+export interface ObserverMasterOptions {
   readonly io: PeerIo;
   readonly clock: Clock;
   readonly listener: PeerListener;
@@ -36,21 +36,21 @@ export interface ObserversOptions {
 }
 
 /** A member's side of the dynamic observers that are connected to it. */
-export class Observers {
-  readonly levelLimit: LevelLimit;
-  private readonly options: ObserversOptions;
+export class ObserverMaster {
+  readonly levelLimit: FeatureLevelLimit;
+  private readonly options: ObserverMasterOptions;
   private readonly links = new Map<number, ObserverLink>();
-  private readonly tail: Tail;
+  private readonly tail: ObserverLogTail;
   private stopChecks: () => void = () => {};
   /** Consecutive checks at which this server could not send to the leader. */
   private unreachedChecks = 0;
   /** Why observers should use another server, because this one is not making progress. */
   private unavailableReason: string | null = null;
 
-  constructor(options: ObserversOptions) {
+  constructor(options: ObserverMasterOptions) {
     this.options = options;
-    this.levelLimit = new LevelLimit(options.io);
-    this.tail = new Tail(options.applied);
+    this.levelLimit = new FeatureLevelLimit(options.io);
+    this.tail = new ObserverLogTail(options.applied);
   }
 
   get count(): number {

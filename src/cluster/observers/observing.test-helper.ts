@@ -7,9 +7,9 @@ import type { Entry, Unchained } from '../../paxos/entry.ts';
 import type { DigestCheck } from '../../replica/digests/digest-check.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import { areSubmittable } from '../../replica/pipeline/proposal-queue.ts';
-import { Relay } from '../../replica/pipeline/relay.ts';
+import { ObserverRelay } from '../../replica/pipeline/relay.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import { dial } from '../transport/dial.ts';
 import { FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
@@ -18,7 +18,7 @@ import { MemoryNetwork } from '../transport/memory-network.test-helper.ts';
 import { NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import type { PeerAddress } from '../transport/peers.ts';
-import { Observers } from './observers.ts';
+import { ObserverMaster } from './observers.ts';
 import { Upstream } from './upstream.ts';
 
 export const CLUSTER: Uint8Array = new Uint8Array(16).fill(9);
@@ -31,16 +31,16 @@ export function testEntry(slot: number): Entry {
 /** The parts of a voter that observers interact with. */
 export class TestVoter {
   readonly id: number;
-  readonly relay: Relay = new Relay();
+  readonly relay: ObserverRelay = new ObserverRelay();
   readonly timer = { review: (): void => {} };
   readonly chunks: string[] = [];
-  readonly observers: Observers;
+  readonly observers: ObserverMaster;
   readonly state: unknown = {
     level: 1,
     zxid: 3 * 2 ** 32,
     sessions: { get: (high: number) => (high === 1 ? {} : undefined) },
   };
-  readonly turn: Turn;
+  readonly turn: EventLoopTurn;
   readonly digests: {
     readonly own: StateDigest[];
     readonly listeners: Set<(digest: StateDigest) => void>;
@@ -55,7 +55,7 @@ export class TestVoter {
   constructor(world: TestWorld, id: number) {
     const { clock, network } = world;
     this.id = id;
-    this.turn = new Turn(clock);
+    this.turn = new EventLoopTurn(clock);
     const io = { ...world.io, network, turn: this.turn };
     this.listener = new PeerListener(io, id);
     const identity = new Uint8Array(16).fill(id);
@@ -66,7 +66,7 @@ export class TestVoter {
     const isCatchingUp = () => this.isCatchingUp;
     const reachesLeader = () => this.reachesLeader;
     const options = { io, clock, listener, identity, refuse, applied, isCatchingUp };
-    this.observers = new Observers({
+    this.observers = new ObserverMaster({
       ...options,
       reachesLeader,
       isQuorumFull: () => this.isQuorumFull,
@@ -111,7 +111,7 @@ export class TestObserver {
 
   constructor(world: TestWorld, number: number, identity: number = number) {
     const { clock, network } = world;
-    const io = { ...world.io, network, turn: new Turn(clock) };
+    const io = { ...world.io, network, turn: new EventLoopTurn(clock) };
     this.upstream = new Upstream({
       io,
       clock,
@@ -211,7 +211,7 @@ export class TestWorld {
       },
       onClose: () => {},
     };
-    const io = { ...this.io, network, turn: new Turn(clock) };
+    const io = { ...this.io, network, turn: new EventLoopTurn(clock) };
     const hello = { ...about, toServerId: voter };
     const address = { host: `zk${voter}`, port: 2888 };
     dial(

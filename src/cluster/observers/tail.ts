@@ -3,13 +3,13 @@ import { OBSERVER_TAIL_BYTES, OBSERVER_TAIL_SLOTS } from '../../base/limits.ts';
 import type { Entry } from '../../paxos/entry.ts';
 
 /** Contiguous entries, and the entry that they follow. */
-export interface Piece {
+export interface TailPiece {
   readonly after: Anchor;
   readonly entries: readonly Entry[];
 }
 
 /** The newest decided entries, for connected observers. Empty while there are none. */
-export class Tail {
+export class ObserverLogTail {
   /** The entry before the first one that is kept. */
   private base: Anchor;
   private entries: Entry[] = [];
@@ -41,7 +41,7 @@ export class Tail {
   }
 
   /** The entries after `slot`, at least one if any exist. Null if they are no longer retained. */
-  after(slot: number, bytesMax: number): Piece | null {
+  after(slot: number, bytesMax: number): TailPiece | null {
     const { base, entries } = this;
     if (slot < base.slot) return null;
     const from = slot - base.slot;

@@ -9,7 +9,7 @@ import { inFrames, putReport, takeBallot } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import { logRefusal, type PeerIo } from '../transport/listener.ts';
-import { OutageWatch } from '../transport/outage.ts';
+import { OutageEndDetector } from '../transport/outage.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 
 /** Events of an observer's link. */
@@ -46,7 +46,7 @@ export class UpstreamLink implements FrameHandler {
   private readonly listener: UpstreamListener;
   private refusal: string | null = null;
   private isOver = false;
-  private outages: OutageWatch | null = null;
+  private outages: OutageEndDetector | null = null;
   private readonly end: () => void;
 
   constructor(options: {
@@ -69,7 +69,15 @@ export class UpstreamLink implements FrameHandler {
       this.frames = frames;
       const silenceMs = io.timeouts.configured.upstreamSilence.normalMs;
       const onReturned = (): void => listener.onOutageEnded(this);
-      this.outages = new OutageWatch({ io, clock, address, hello, frames, silenceMs, onReturned });
+      this.outages = new OutageEndDetector({
+        io,
+        clock,
+        address,
+        hello,
+        frames,
+        silenceMs,
+        onReturned,
+      });
       return this;
     };
     this.end = dialLink(io, clock, address, hello, taken, () => this.over());

@@ -15,8 +15,8 @@ import { type FrameStream, FrameType } from '../transport/frames.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerIo } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
-import { Broadcast, type Tree } from './broadcast.ts';
-import { HistoryCheck } from './history-check.ts';
+import { type BroadcastTreeStatus, LogSourceSelector } from './broadcast.ts';
+import { LogDivergenceCheck } from './history-check.ts';
 import { ObserverDigestCheck } from './observer-digest-check.ts';
 import { UpstreamLink, type UpstreamListener } from './upstream-link.ts';
 
@@ -43,7 +43,7 @@ export interface UpstreamOptions {
   readonly random: (below: number) => number;
   readonly fetch: (from: number) => void;
   readonly isFetching: () => boolean;
-  readonly tree: Tree;
+  readonly tree: BroadcastTreeStatus;
   /** Called for each retry at the maximum backoff, when no voter has accepted this observer. */
   readonly onLost: () => void;
 }
@@ -59,9 +59,9 @@ export class Upstream implements PeerPort, UpstreamListener {
    */
   reportedSlot = 0;
   private readonly options: UpstreamOptions;
-  private readonly broadcast: Broadcast;
+  private readonly broadcast: LogSourceSelector;
   private readonly digestCheck = new ObserverDigestCheck();
-  private readonly histories = new HistoryCheck();
+  private readonly histories = new LogDivergenceCheck();
   /** The last voter whose state was found to differ. */
   private doubted: number | null = null;
   private replica: Replica | null = null;
@@ -94,7 +94,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.options = options;
     this.nextVoter = options.random(1_000_000);
     const { nowMs, timeouts } = options.io;
-    this.broadcast = new Broadcast(options.tree, nowMs, timeouts.configured.treeLagMs);
+    this.broadcast = new LogSourceSelector(options.tree, nowMs, timeouts.configured.treeLagMs);
   }
 
   start(replica: Replica): void {

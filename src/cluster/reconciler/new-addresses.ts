@@ -1,7 +1,7 @@
 import type { Member } from '../../state/membership.ts';
 import { sameId } from '../transport/hello.ts';
 import { peerAddresses } from '../voters.ts';
-import type { Probe } from './probe.ts';
+import type { SendProbe } from './probe.ts';
 import { sameLine } from './server-lines.ts';
 
 interface Check {
@@ -12,11 +12,11 @@ interface Check {
 }
 
 /** Checks that servers answer at addresses that only the other servers' files have for them. */
-export class NewAddresses {
-  private readonly ask: Probe;
+export class NewAddressVerifier {
+  private readonly ask: SendProbe;
   private checks: Check[] = [];
 
-  constructor(ask: Probe) {
+  constructor(ask: SendProbe) {
     this.ask = ask;
   }
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { UNBOUND } from '../../state/membership.ts';
 import { genesisMembership, identityOf } from '../../state/testing/commands.ts';
-import { plan, type ServerView, type View } from './plan.ts';
+import { plan, type ReconcilerServer, type ReconcilerView } from './plan.ts';
 import { decodeServerLines, encodeServerLines } from './server-lines.ts';
 
 /** Voters 1 to 3, and observer 4. */
@@ -12,7 +12,7 @@ function lines(ids: number[], isForced = false) {
   return { desired: { ...membership, members }, isInherited: false, isForced };
 }
 
-function server(id: number, more: Partial<ServerView> = {}): [number, ServerView] {
+function server(id: number, more: Partial<ReconcilerServer> = {}): [number, ReconcilerServer] {
   return [id, { identity: identityOf(id), isSynced: true, lines: lines([1, 2, 3, 4]), ...more }];
 }
 
@@ -20,7 +20,7 @@ const REPLACE_AFTER_MS = 2_000;
 const responder = (identity: Uint8Array, seenForMs = REPLACE_AFTER_MS) =>
   new Map([[3, { identity, seenForMs }]]);
 
-const VIEW: View = {
+const VIEW: ReconcilerView = {
   membership,
   servers: new Map([server(1), server(2)]),
   responders: responder(identityOf(99)),
@@ -53,7 +53,7 @@ describe('replacement', () => {
     });
   });
 
-  it.each<[string, Partial<View>]>([
+  it.each<[string, Partial<ReconcilerView>]>([
     ['it is disabled', { autoReplace: false }],
     ['another one is in progress', { isReplacing: true }],
     ['the voter is connected', { servers: new Map([server(1), server(2), server(3)]) }],
@@ -125,7 +125,7 @@ describe("a server's own line", () => {
     });
     return server(id, { lines: { ...lines([]), desired: { ...membership, members } } });
   }
-  const planOf = (servers: [number, ServerView][], more: Partial<View> = {}) =>
+  const planOf = (servers: [number, ReconcilerServer][], more: Partial<ReconcilerView> = {}) =>
     plan({ ...VIEW, servers: new Map(servers), responders: new Map(), ...more });
   const moved = [mapped(1, { 3: 'new' }), mapped(2, { 3: 'new' })];
 

@@ -14,7 +14,7 @@ import { sameId } from '../transport/hello.ts';
 import { type ServerLines, sameLine, sameLines, withHosts, withPublished } from './server-lines.ts';
 
 /** A connected server, or the leader itself. */
-export interface ServerView {
+export interface ReconcilerServer {
   readonly identity: Uint8Array;
   /** It follows this leader and has the recently decided slots on disk. */
   readonly isSynced: boolean;
@@ -29,9 +29,9 @@ export interface Responder {
 }
 
 /** What the leader knows. Maps are keyed by server id. */
-export interface View {
+export interface ReconcilerView {
   readonly membership: Membership;
-  readonly servers: ReadonlyMap<number, ServerView>;
+  readonly servers: ReadonlyMap<number, ReconcilerServer>;
   readonly responders: ReadonlyMap<number, Responder>;
   /** Voters that have been disconnected for `Timeouts.voterStoppedMs`. */
   readonly stopped: ReadonlySet<number>;
@@ -46,7 +46,7 @@ export interface View {
   readonly level: number;
 }
 
-export type Step =
+export type ReconcilerStep =
   | { readonly kind: 'none' }
   | { readonly kind: 'wait'; readonly reason: string; readonly toConfirm?: readonly Member[] }
   | { readonly kind: 'replace'; readonly next: Membership; readonly serverId: number }
@@ -56,12 +56,12 @@ export type Step =
  * The leader's next step towards the desired membership. Every change is a stop-sign that the
  * current voters decide, so a stale view can cost availability but never consistency.
  */
-export function plan(view: View): Step {
+export function plan(view: ReconcilerView): ReconcilerStep {
   const step = planLines(withAgreedClients(view));
   return step.kind === 'applyLines' ? step : (planReplacement(view) ?? step);
 }
 
-function planReplacement(view: View): Step | null {
+function planReplacement(view: ReconcilerView): ReconcilerStep | null {
   const { membership } = view;
   if (view.isReplacing) return null;
   const quorums = new Quorums(membershipToQuorumSpec(membership));
@@ -81,7 +81,7 @@ function planReplacement(view: View): Step | null {
  * Silence does not show that a voter is gone; another replica at its address does. A server with a
  * wrong myid runs elsewhere, so it cannot evict a voter that is merely restarting or partitioned.
  */
-function successorOf(voter: Member, view: View): Uint8Array | null {
+function successorOf(voter: Member, view: ReconcilerView): Uint8Array | null {
   const responder = view.responders.get(voter.id);
   if (responder === undefined || view.servers.has(voter.id)) return null;
   const { identity, seenForMs } = responder;
@@ -91,7 +91,7 @@ function successorOf(voter: Member, view: View): Uint8Array | null {
 }
 
 /** The view in which all files have the same client addresses for each server. */
-function withAgreedClients(view: View): View {
+function withAgreedClients(view: ReconcilerView): ReconcilerView {
   const { membership } = view;
   const lineOf = (id: number, lines?: Membership) => lines?.members.find((one) => one.id === id);
   // Observers come and go, and the membership must not change when they do.
@@ -112,7 +112,7 @@ function withAgreedClients(view: View): View {
     parts.set(member.id, part);
     return { ...member, ...part };
   };
-  const servers = [...view.servers].map(([id, server]): [number, ServerView] => {
+  const servers = [...view.servers].map(([id, server]): [number, ReconcilerServer] => {
     const { lines } = server;
     if (lines === null) return [id, server];
     const desired = { ...lines.desired, members: lines.desired.members.map(choose) };
@@ -122,7 +122,7 @@ function withAgreedClients(view: View): View {
 }
 
 /** Any voter's files can ask for a change: the leader may be a server that they remove. */
-function planLines(view: View): Step {
+function planLines(view: ReconcilerView): ReconcilerStep {
   const { membership, servers } = view;
   const voters = votersOf(membership).filter((id) => servers.has(id));
   const files = filesOf(voters, view);
@@ -136,13 +136,14 @@ function planLines(view: View): Step {
   const steps = changed.map(({ id, desired }) => planChange(id, desired, view));
   const ready = steps.filter((step) => step.kind === 'applyLines');
   const [first] = ready;
-  if (first === undefined) return steps.find((step) => 'toConfirm' in step) ?? (steps[0] as Step);
+  if (first === undefined)
+    return steps.find((step) => 'toConfirm' in step) ?? (steps[0] as ReconcilerStep);
   if (ready.every(({ next }) => sameLines(next, first.next))) return first;
   return wait('the server lines describe separate ensembles');
 }
 
 /** All future voters and all remaining current voters must agree. */
-function planChange(owner: number, desired: Membership, view: View): Step {
+function planChange(owner: number, desired: Membership, view: ReconcilerView): ReconcilerStep {
   const { membership, servers } = view;
   const current = votersOf(membership);
   const required = desired.members.filter((one) => isVoter(one) || current.includes(one.id));
@@ -185,7 +186,7 @@ function planChange(owner: number, desired: Membership, view: View): Step {
  * A voter whose own line differs from its new address may be behind a port mapping. Or it has not
  * moved yet, or the address is wrong, and the change would cut it off. So it must answer there.
  */
-function confirmAddresses(target: Membership, view: View): Step | null {
+function confirmAddresses(target: Membership, view: ReconcilerView): ReconcilerStep | null {
   const { membership, servers, confirmed = [] } = view;
   const [sole, ...more] = votersOf(membership);
   const toConfirm = target.members.filter(isVoter).flatMap((member) => {
@@ -204,7 +205,10 @@ function confirmAddresses(target: Membership, view: View): Step | null {
   return { kind: 'wait', reason, toConfirm };
 }
 
-function filesOf(ids: readonly number[], view: View): { id: number; desired: Membership }[] {
+function filesOf(
+  ids: readonly number[],
+  view: ReconcilerView,
+): { id: number; desired: Membership }[] {
   return ids.flatMap((id) => {
     const desired = view.servers.get(id)?.lines?.desired;
     return desired === undefined ? [] : [{ id, desired }];
@@ -215,7 +219,7 @@ function filesOf(ids: readonly number[], view: View): { id: number; desired: Mem
  * Removed voters usually keep their old files, so they need not agree. But while a quorum runs
  * with other lines, the edit may be a mistake in one file.
  */
-function isOutvoted(target: Membership, { membership, servers, stopped }: View): boolean {
+function isOutvoted(target: Membership, { membership, servers, stopped }: ReconcilerView): boolean {
   const opposed = new Set(
     votersOf(membership).filter((id) => {
       const desired = servers.get(id)?.lines?.desired;
@@ -230,6 +234,6 @@ export function votersOf({ members }: Membership): number[] {
   return members.filter(isVoter).map(({ id }) => id);
 }
 
-function wait(reason: string): Step {
+function wait(reason: string): ReconcilerStep {
   return { kind: 'wait', reason };
 }

@@ -6,7 +6,7 @@ import { FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose, takeId } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
 
-export interface Prober {
+export interface ProbeSender {
   readonly peerIo: PeerIo;
   readonly listener: PeerListener;
   readonly serverId: number;
@@ -37,7 +37,7 @@ export interface ProbeHooks {
 }
 
 export function serveProbes(
-  self: Prober,
+  self: ProbeSender,
   clusterId: Uint8Array | null,
   { onLeader, configurationId, used }: ProbeHooks = {},
 ): void {
@@ -57,7 +57,7 @@ export function serveProbes(
 }
 
 /** Asks which replicas run under a server id at the given addresses. */
-export type Probe = (serverId: number, addresses: readonly Peer[]) => Promise<ProbeReply[]>;
+export type SendProbe = (serverId: number, addresses: readonly Peer[]) => Promise<ProbeReply[]>;
 
 export function decodeProbeReply(reader: Reader): ProbeReply {
   return {

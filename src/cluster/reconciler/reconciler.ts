@@ -2,21 +2,21 @@ import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { Level } from '../../state/ensemble.ts';
 import { isBound, type Membership } from '../../state/membership.ts';
-import type { Survey, Surveyor } from '../survey.ts';
+import type { PeerPoll, PeerPoller } from '../survey.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
-import { NewAddresses } from './new-addresses.ts';
-import { plan, type ServerView, type Step, votersOf } from './plan.ts';
-import type { Probe } from './probe.ts';
-import { Responders } from './responders.ts';
+import { NewAddressVerifier } from './new-addresses.ts';
+import { plan, type ReconcilerServer, type ReconcilerStep, votersOf } from './plan.ts';
+import type { SendProbe } from './probe.ts';
+import { AbsentVoterProber } from './responders.ts';
 import { decodeServerLines, type ServerLines, samePeerLines } from './server-lines.ts';
 
 /** A mismatch is normal during a rolling restart. */
 const WARN_EVERY_MS = 60_000;
 const APPLYING = 'applying the edited server lines';
 
-export interface ReconcilerOptions {
-  readonly self: Surveyor & { readonly survey: Survey };
+export interface MembershipReconcilerOptions {
+  readonly self: PeerPoller & { readonly peerPoll: PeerPoll };
   readonly replica: Replica;
   readonly clusterId: Uint8Array;
   readonly lines: ServerLines | null;
@@ -27,14 +27,14 @@ export interface ReconcilerOptions {
   readonly isExcluded: (id: number) => boolean;
   /** The other members, at the addresses in this server's files and log. */
   readonly members: () => readonly PeerAddress[];
-  readonly hasRoom: () => boolean;
+  readonly hasDiskSpace: () => boolean;
 }
 
 /** Gathers the leader's view, and proposes what `plan` makes of it. */
-export class Reconciler {
-  private readonly options: ReconcilerOptions;
-  private readonly responders: Responders;
-  private readonly newAddresses: NewAddresses;
+export class MembershipReconciler {
+  private readonly options: MembershipReconcilerOptions;
+  private readonly responders: AbsentVoterProber;
+  private readonly newAddresses: NewAddressVerifier;
   private readonly task: PeriodicTask;
   /** A cache of the server lines in each peer's hello. */
   private readonly decoded = new WeakMap<Hello, ServerLines | null>();
@@ -48,12 +48,12 @@ export class Reconciler {
   private recentSlot = 0;
   private quietSinceMs: number;
 
-  constructor(options: ReconcilerOptions) {
+  constructor(options: MembershipReconcilerOptions) {
     const { clock } = options.replica;
     this.options = options;
-    const probe: Probe = (id, at) => options.self.survey.probe(id, at, options.clusterId);
-    this.responders = new Responders(probe, clock, options.clusterId);
-    this.newAddresses = new NewAddresses(probe);
+    const probe: SendProbe = (id, at) => options.self.peerPoll.probe(id, at, options.clusterId);
+    this.responders = new AbsentVoterProber(probe, clock, options.clusterId);
+    this.newAddresses = new NewAddressVerifier(probe);
     this.quietSinceMs = clock.monotonicMs();
     this.task = schedulerOf(clock).start('membership', () => this.tick());
   }
@@ -75,11 +75,11 @@ export class Reconciler {
   }
 
   private tick(): void {
-    const { replica, hasRoom } = this.options;
+    const { replica, hasDiskSpace } = this.options;
     const { state, paxos } = replica;
     const { membership } = state;
-    const canPropose = replica.isLeading && hasRoom();
-    let step: Step = { kind: 'none' };
+    const canPropose = replica.isLeading && hasDiskSpace();
+    let step: ReconcilerStep = { kind: 'none' };
     if (canPropose && membership?.number === paxos.configuration.id) {
       step = this.reconcile(membership);
     } else {
@@ -92,7 +92,7 @@ export class Reconciler {
     if (step.kind === 'none' && this.absentSinceMs.size === 0) this.task.rest();
   }
 
-  private reconcile(membership: Membership): Step {
+  private reconcile(membership: Membership): ReconcilerStep {
     const { replica, autoReplace, members } = this.options;
     if (replica.state.levelSupported < Level.reconciler) return { kind: 'none' };
     const servers = this.servers();
@@ -151,12 +151,12 @@ export class Reconciler {
     if (isMoving || replica.waitingBytes === 0) replica.upgradeLog(exempt);
   }
 
-  private servers(): Map<number, ServerView> {
+  private servers(): Map<number, ReconcilerServer> {
     const { self, lines, connected, replica } = this.options;
     const { paxos } = replica;
     const slot = Math.max(this.recentSlot, 1);
     const synced = [...paxos.progress]
-      .filter((one) => one.isSynced && !one.isDamaged && one.match >= slot && !paxos.isSilent(one))
+      .filter((one) => one.isSynced && !one.isCorrupt && one.match >= slot && !paxos.isSilent(one))
       .map(({ id }) => id);
     const own = { identity: self.identity, isSynced: paxos.storedSlot >= slot, lines };
     const servers = new Map([[self.serverId, own]]);
@@ -173,7 +173,7 @@ export class Reconciler {
     return servers;
   }
 
-  private isReplacing(servers: ReadonlyMap<number, ServerView>): boolean {
+  private isReplacing(servers: ReadonlyMap<number, ReconcilerServer>): boolean {
     const id = this.catchingUp;
     if (id === null) return false;
     const server = servers.get(id);
@@ -184,7 +184,7 @@ export class Reconciler {
     return this.catchingUp !== null;
   }
 
-  private proposed(step: Extract<Step, { next: Membership }>): void {
+  private proposed(step: Extract<ReconcilerStep, { next: Membership }>): void {
     const { self, replica } = this.options;
     const { logger } = self.peerIo;
     if (step.kind === 'applyLines') {
@@ -199,7 +199,7 @@ export class Reconciler {
     logger.warn({ server: step.serverId }, 'admitting a voter with a new data directory');
   }
 
-  private warnOfMismatch(step: Step): void {
+  private warnOfMismatch(step: ReconcilerStep): void {
     const { self, replica } = this.options;
     const nowMs = replica.clock.monotonicMs();
     if (step.kind !== 'wait' && !this.hasMismatch) this.quietSinceMs = nowMs;

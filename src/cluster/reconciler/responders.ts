@@ -2,7 +2,7 @@ import type { Clock } from '../../io/clock.ts';
 import { sameId } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import type { Responder } from './plan.ts';
-import type { Probe, ProbeReply } from './probe.ts';
+import type { ProbeReply, SendProbe } from './probe.ts';
 
 interface Watch {
   isProbing: boolean;
@@ -10,13 +10,13 @@ interface Watch {
 }
 
 /** Tracks which replica answers at the address of each disconnected voter. */
-export class Responders {
-  private readonly ask: Probe;
+export class AbsentVoterProber {
+  private readonly ask: SendProbe;
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly clusterId: Uint8Array;
   private watches = new Map<number, Watch>();
 
-  constructor(ask: Probe, clock: Pick<Clock, 'monotonicMs'>, clusterId: Uint8Array) {
+  constructor(ask: SendProbe, clock: Pick<Clock, 'monotonicMs'>, clusterId: Uint8Array) {
     this.ask = ask;
     this.clock = clock;
     this.clusterId = clusterId;

@@ -5,8 +5,8 @@ import type { Secrets } from '../../io/secrets.ts';
 import type { HandshakeChannel, PeerHandshake } from '../../io/transport-security.ts';
 import type { Rollout } from '../../security/peers/config.ts';
 import { EncryptedStream } from '../transport/encrypted-stream.ts';
-import { SaslRejection } from '../transport/rejections.ts';
-import { AUTH_MESSAGE, MessageChannel } from './message-channel.ts';
+import { SaslRejectedError } from '../transport/rejections.ts';
+import { AUTH_MESSAGE, AuthMessageChannel } from './message-channel.ts';
 
 export interface AuthenticationOptions extends Rollout {
   readonly handshake: PeerHandshake;
@@ -39,7 +39,9 @@ export function authenticatedNetwork(network: Network, options: AuthenticationOp
           pending = null;
           if (error === null) stream.handler = open(stream);
           else
-            failed(stream.hasReceived ? new SaslRejection(error.message, { cause: error }) : error);
+            failed(
+              stream.hasReceived ? new SaslRejectedError(error.message, { cause: error }) : error,
+            );
         });
         return stream;
       };
@@ -63,7 +65,7 @@ class AuthenticatedStream implements Stream, StreamHandler {
   readonly remotePort: number;
   private readonly raw: Stream;
   private readonly options: AuthenticationOptions;
-  private channel: MessageChannel | null = null;
+  private channel: AuthMessageChannel | null = null;
   private encrypted: EncryptedStream | null = null;
   /** The caller skipped the handshake, and may. */
   private isPlain = false;
@@ -143,7 +145,7 @@ class AuthenticatedStream implements Stream, StreamHandler {
     run: (channel: HandshakeChannel) => Promise<Uint8Array>,
     done?: (error: Error | null) => void,
   ): void {
-    this.channel = new MessageChannel(this.raw);
+    this.channel = new AuthMessageChannel(this.raw);
     const agreed = (key: Uint8Array): void => {
       if (this.isClosed) {
         done?.(new Error(CLOSED));

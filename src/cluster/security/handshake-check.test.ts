@@ -2,12 +2,12 @@ import { expect, it } from 'vitest';
 import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import { PeerListener } from '../transport/listener.ts';
 import { MemoryNetwork } from '../transport/memory-network.test-helper.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
-import { HOST_REFUSAL, Rejections } from '../transport/rejections.ts';
-import { HandshakeCheck } from './handshake-check.ts';
+import { AuthFailureTracker, HOST_REFUSAL } from '../transport/rejections.ts';
+import { NewCredentialsCheck } from './handshake-check.ts';
 
 const addressOf = (serverId: number) => ({ serverId, host: `zk${serverId}`, port: 1 });
 
@@ -17,14 +17,14 @@ async function pair({ isSecondOld = false } = {}) {
   const network = new MemoryNetwork(clock);
   const nowMs = () => clock.monotonicMs();
   const peers = { hellos: 0, refusal: null as string | null };
-  const checks: HandshakeCheck[] = [];
+  const checks: NewCredentialsCheck[] = [];
   for (const serverId of [1, 2]) {
     const io = {
       network,
       checksums: new NodeChecksums(),
-      turn: new Turn(clock),
+      turn: new EventLoopTurn(clock),
       logger: silentLogger,
-      rejections: new Rejections(nowMs),
+      rejections: new AuthFailureTracker(nowMs),
       ...peerTime(nowMs),
     };
     const listener = new PeerListener(io, serverId);
@@ -34,7 +34,7 @@ async function pair({ isSecondOld = false } = {}) {
     };
     await listener.open(addressOf(serverId).host, 1);
     if (serverId === 1 || !isSecondOld)
-      checks.push(new HandshakeCheck({ io, clock, listener, serverId, isDynamic: false }));
+      checks.push(new NewCredentialsCheck({ io, clock, listener, serverId, isDynamic: false }));
   }
   const keepalives = async (count: number) => {
     for (let round = 0; round < count; round++) {

@@ -1,15 +1,15 @@
 import type { Clock } from '../../io/clock.ts';
 import { ID_BYTES } from '../../state/membership.ts';
-import { Asker } from '../transport/ask.ts';
+import { PeerRpcClient } from '../transport/ask.ts';
 import { FrameType } from '../transport/frames.ts';
 import { Purpose } from '../transport/hello.ts';
 import type { Acceptance, PeerIo, PeerListener } from '../transport/listener.ts';
-import { type MemberAddress, nameOf } from './key-exchange.ts';
+import { addressKeyOf, type MemberAddress } from './key-exchange.ts';
 
 /** One failure proves nothing: the peer may be exiting. A second follows only if it still sends. */
 const FAILURES_REPORTED = 2;
 
-export interface HandshakeCheckOptions {
+export interface NewCredentialsCheckOptions {
   /** Its network must authenticate the servers that it dials. */
   readonly io: PeerIo;
   readonly clock: Clock;
@@ -36,15 +36,15 @@ interface Link {
  * outlive their credentials, so unusable new credentials would otherwise show only after a restart.
  * It has no timer: each keepalive on the open connection repeats a failed attempt.
  */
-export class HandshakeCheck {
-  private readonly options: HandshakeCheckOptions;
-  private readonly asker: Asker;
+export class NewCredentialsCheck {
+  private readonly options: NewCredentialsCheckOptions;
+  private readonly asker: PeerRpcClient;
   private readonly links = new Map<string, Link>();
   private hasChanged = false;
 
-  constructor(options: HandshakeCheckOptions) {
+  constructor(options: NewCredentialsCheckOptions) {
     this.options = options;
-    this.asker = new Asker(options.io, options.clock);
+    this.asker = new PeerRpcClient(options.io, options.clock);
     const accept: Acceptance = (hello, frames) => {
       if (hello.purpose === Purpose.credentialsChanged) this.checkWayBack(hello.serverId);
       frames.begin(FrameType.welcome);
@@ -73,20 +73,20 @@ export class HandshakeCheck {
   /** The open connection to `member` has delivered a message. */
   received(member: MemberAddress): void {
     // The handshake of a new connection may have begun before the last change.
-    const link = this.links.get(nameOf(member)) ?? {
+    const link = this.links.get(addressKeyOf(member)) ?? {
       member,
       isCheckDue: this.hasChanged,
       isNoticeDue: this.hasChanged,
       failures: 0,
       isAttempting: false,
     };
-    this.links.set(nameOf(member), link);
+    this.links.set(addressKeyOf(member), link);
     void this.attempt(link);
   }
 
   /** That connection has closed. Its replacement needs a new handshake anyway. */
   disconnected(member: MemberAddress): void {
-    this.links.delete(nameOf(member));
+    this.links.delete(addressKeyOf(member));
   }
 
   stop(): void {

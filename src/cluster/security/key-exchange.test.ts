@@ -7,11 +7,11 @@ import { SimSecrets } from '../../io/memory/secrets.ts';
 import type { Network } from '../../io/network.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import { PeerListener } from '../transport/listener.ts';
 import { MemoryNetwork } from '../transport/memory-network.test-helper.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
-import { KeyExchange } from './key-exchange.ts';
+import { GossipKeyExchange } from './key-exchange.ts';
 import { KEY_LIFETIME_MS, KEY_OVERLAP_MS, KeyRing } from './key-ring.ts';
 
 const MEMBERS = [1, 2, 3];
@@ -31,7 +31,7 @@ function cluster(isSecure = true) {
   const io = {
     network,
     checksums: new NodeChecksums(),
-    turn: new Turn(clock),
+    turn: new EventLoopTurn(clock),
     logger: silentLogger,
     ...peerTime(nowMs),
   };
@@ -48,7 +48,7 @@ function cluster(isSecure = true) {
         ring.keys.map((key) => hexOf(key)),
       );
     const isDynamic = serverId === OBSERVER;
-    const exchange = new KeyExchange({
+    const exchange = new GossipKeyExchange({
       io,
       clock,
       ring,

@@ -18,7 +18,7 @@ export interface MemberAddress extends Peer {
   readonly serverId: number;
 }
 
-export interface KeyExchangeOptions {
+export interface GossipKeyExchangeOptions {
   /** Its network must authenticate the servers that it dials. */
   readonly io: PeerIo;
   readonly clock: Clock;
@@ -45,15 +45,15 @@ interface Subscription {
  * Distributes gossip keys over authenticated quorum connections, since TLS and SASL cannot protect
  * UDP. A member subscribes to every other member, and a dynamic observer to one.
  */
-export class KeyExchange {
-  private readonly options: KeyExchangeOptions;
+export class GossipKeyExchange {
+  private readonly options: GossipKeyExchangeOptions;
   private readonly subscribers = new Set<FrameStream>();
   private readonly subscriptions = new Map<string, Subscription>();
   private readonly stopTicks: () => void;
   private announced = '';
   private ticks = 0;
 
-  constructor(options: KeyExchangeOptions) {
+  constructor(options: GossipKeyExchangeOptions) {
     this.options = options;
     const { listener, clock, isDynamic } = options;
     if (!isDynamic) listener.serve(Purpose.gossipKeys, (_, frames) => this.accept(frames));
@@ -65,7 +65,7 @@ export class KeyExchange {
   subscribe(): void {
     const { members, serverId, isDynamic, clock } = this.options;
     const others = members().filter((member) => isDynamic || member.serverId !== serverId);
-    const names = others.map(nameOf);
+    const names = others.map(addressKeyOf);
     for (const [name, { heardMs, member, close }] of this.subscriptions) {
       const silentMs = clock.monotonicMs() - heardMs;
       const { timeouts } = this.options.io;
@@ -74,7 +74,7 @@ export class KeyExchange {
     if (isDynamic && this.subscriptions.size > 0) return;
     const next = Math.abs(serverId + this.ticks) % others.length;
     for (const member of isDynamic ? others.slice(next, next + 1) : others) {
-      if (!this.subscriptions.has(nameOf(member))) this.connect(member);
+      if (!this.subscriptions.has(addressKeyOf(member))) this.connect(member);
     }
   }
 
@@ -92,7 +92,7 @@ export class KeyExchange {
 
   private connect(member: MemberAddress): void {
     const { io, clock, ring, serverId, isDynamic, monitor } = this.options;
-    const name = nameOf(member);
+    const name = addressKeyOf(member);
     const onClose = (): void => {
       this.subscriptions.delete(name);
       monitor.disconnected(member);
@@ -145,6 +145,6 @@ export class KeyExchange {
   }
 }
 
-export function nameOf({ serverId, host, port }: MemberAddress): string {
+export function addressKeyOf({ serverId, host, port }: MemberAddress): string {
   return `${serverId} ${host} ${port}`;
 }

@@ -6,8 +6,10 @@ export const AUTH_MESSAGE = 0x41;
 const HEADER_BYTES = 3;
 const MESSAGE_BYTES_MAX = 65_535;
 
-/** Handshake messages, `0x41 length:u16 bytes`. The sides take turns, so one is buffered at most. */
-export class MessageChannel implements HandshakeChannel {
+/**
+ * Handshake messages, `0x41 length:u16 bytes`. The sides take turns, so one is buffered at most.
+ */
+export class AuthMessageChannel implements HandshakeChannel {
   private readonly stream: Stream;
   private readonly input: number[] = [];
   private failure: Error | null = null;

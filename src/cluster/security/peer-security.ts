@@ -4,7 +4,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { Network, Stream } from '../../io/network.ts';
 import type { Secrets } from '../../io/secrets.ts';
-import { Seldom } from '../../io/seldom.ts';
+import { LogRateLimiter } from '../../io/seldom.ts';
 import type { PeerHandshake, TransportSecurity } from '../../io/transport-security.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { isWildcardHost } from '../../protocol/server-line.ts';
@@ -13,8 +13,12 @@ import { type Hello, Purpose } from '../transport/hello.ts';
 import type { KeyFile } from '../transport/key-file.ts';
 import { HOST_REFUSAL } from '../transport/rejections.ts';
 import { authenticatedNetwork } from './authenticated-network.ts';
-import { HandshakeCheck } from './handshake-check.ts';
-import { KeyExchange, type KeyExchangeOptions, type MemberAddress } from './key-exchange.ts';
+import { NewCredentialsCheck } from './handshake-check.ts';
+import {
+  GossipKeyExchange,
+  type GossipKeyExchangeOptions,
+  type MemberAddress,
+} from './key-exchange.ts';
 import { KeyRing } from './key-ring.ts';
 
 const LOG_EVERY_MS = 10_000;
@@ -47,19 +51,19 @@ export class PeerSecurity {
   private readonly io: PeerSecurityIo;
   private readonly isDialled: boolean;
   private readonly ring: KeyRing;
-  private readonly warnings: Seldom;
+  private readonly warnings: LogRateLimiter;
   private readonly listeners = new Set<KeyListener>();
   private servers: () => readonly NamedServer[] = () => [];
   private membership: () => Membership | null = () => null;
-  private exchange: KeyExchange | null = null;
-  private check: HandshakeCheck | null = null;
+  private exchange: GossipKeyExchange | null = null;
+  private check: NewCredentialsCheck | null = null;
 
   constructor(config: Config, io: PeerSecurityIo) {
     this.config = config;
     this.io = io;
     this.isDialled = [config.quorumTls, config.quorumAuth].some((layer) => layer?.isDialled);
     this.ring = new KeyRing(io.clock, io.secrets);
-    this.warnings = new Seldom(io.clock, LOG_EVERY_MS);
+    this.warnings = new LogRateLimiter(io.clock, LOG_EVERY_MS);
     io.security.memberHosts = () => this.members().map(({ host }) => host);
     io.security.failingPeers = () => this.check?.failingPeers ?? [];
     io.security.onPeerCredentialsChanged = () => this.check?.credentialsChanged();
@@ -116,14 +120,14 @@ export class PeerSecurity {
 
   /** Call before the listener opens. */
   start(
-    role: Pick<KeyExchangeOptions, 'io' | 'listener' | 'serverId' | 'isDynamic'>,
+    role: Pick<GossipKeyExchangeOptions, 'io' | 'listener' | 'serverId' | 'isDynamic'>,
     servers: () => readonly NamedServer[],
     trustsLog: () => boolean = () => true,
   ): void {
     this.servers = servers;
     role.listener.authorize = (hello, stream) => this.authorize(hello, stream);
-    this.check = new HandshakeCheck({ ...role, clock: this.io.clock });
-    this.exchange = new KeyExchange({
+    this.check = new NewCredentialsCheck({ ...role, clock: this.io.clock });
+    this.exchange = new GossipKeyExchange({
       ...role,
       clock: this.io.clock,
       ring: this.ring,

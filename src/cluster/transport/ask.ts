@@ -7,7 +7,7 @@ import type { Hello } from './hello.ts';
 import type { PeerIo } from './listener.ts';
 
 /** A request that consists of a hello and is answered with one frame. */
-export interface Question<T> {
+export interface RpcRequest<T> {
   readonly hello: Hello;
   readonly replyType: number;
   /** Decodes the reply. A `DecodeError` makes the peer count as silent. */
@@ -30,14 +30,14 @@ export interface Question<T> {
   readonly onWelcome?: (frames: FrameStream) => void;
 }
 
-export type Answer<T> =
+export type RpcResult<T> =
   | { readonly kind: 'reply'; readonly reply: T }
   | { readonly kind: 'refused'; readonly reason: string }
   /** No connection, or no valid reply in time. */
   | { readonly kind: 'silent' };
 
 /** Asks servers one question per connection. */
-export class Asker {
+export class PeerRpcClient {
   private readonly io: PeerIo;
   private readonly clock: Clock;
   private readonly inFlight = new Set<() => void>();
@@ -48,7 +48,7 @@ export class Asker {
   }
 
   /** Never rejects. */
-  ask<T>(address: Peer, question: Question<T>): Promise<Answer<T>> {
+  ask<T>(address: Peer, question: RpcRequest<T>): Promise<RpcResult<T>> {
     const { hello, replyType, decode, timeoutMs, limit = 'question', isLong = false } = question;
     const { onWelcome, request, onLateReply } = question;
     const { timeouts, nowMs } = this.io;

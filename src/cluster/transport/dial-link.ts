@@ -1,6 +1,6 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
-import { dial, type Manner } from './dial.ts';
+import { type DialOptions, dial } from './dial.ts';
 import type { FrameHandler, FrameStream } from './frames.ts';
 import type { Hello } from './hello.ts';
 import type { PeerIo } from './listener.ts';
@@ -17,7 +17,7 @@ export function dialLink(
   hello: Hello,
   handler: (frames: FrameStream) => FrameHandler,
   failed: () => void,
-  manner: Omit<Manner, 'isEager'> = {},
+  dialOptions: Omit<DialOptions, 'isEager'> = {},
 ): () => void {
   let isOpen = false;
   let stopProbe: (() => void) | null = null;
@@ -50,9 +50,9 @@ export function dialLink(
   };
   const onHandshake = (): void => {
     startProbe();
-    manner.onHandshake?.();
+    dialOptions.onHandshake?.();
   };
-  const eager = { ...manner, isEager: true, onHandshake };
+  const eager = { ...dialOptions, isEager: true, onHandshake };
   const end = dial(io, clock, address, hello, open, fail, eager);
   return () => {
     stopProbe?.();

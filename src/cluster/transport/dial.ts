@@ -8,7 +8,7 @@ import { PROBE_EVERY_MS, probeNetwork } from './outage.ts';
 import { failedCredential, refusedCredential } from './rejections.ts';
 import { isRunningAt } from './running-check.ts';
 
-export interface Manner {
+export interface DialOptions {
   /** An untrusted peer may send only short frames. */
   readonly isTrusted?: boolean;
   /** Waits for the TCP connection no longer than the normal limit, even if that is raised. */
@@ -30,7 +30,7 @@ export function dial(
   hello: Hello,
   handler: (frames: FrameStream) => FrameHandler,
   failed: () => void,
-  { isTrusted = true, isBrief = false, isEager = false, onHandshake }: Manner = {},
+  { isTrusted = true, isBrief = false, isEager = false, onHandshake }: DialOptions = {},
 ): () => void {
   let frames: FrameStream | null = null;
   let phase: 'connect' | 'handshake' = 'connect';

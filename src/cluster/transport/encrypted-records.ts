@@ -16,7 +16,7 @@ export function recordBytes(header: Uint8Array): number | null {
 }
 
 /** One direction of a connection: a key, and how many records it has processed. */
-export class Direction {
+export class RecordCipher {
   private readonly ciphers: Ciphers;
   private readonly key: Uint8Array;
   private readonly nonce = new Uint8Array(CIPHER_NONCE_BYTES);

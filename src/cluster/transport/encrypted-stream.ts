@@ -2,7 +2,7 @@ import { copyBytes } from '../../base/bytes.ts';
 import type { Ciphers } from '../../io/ciphers.ts';
 import type { Stream, StreamHandler } from '../../io/network.ts';
 import type { Secrets } from '../../io/secrets.ts';
-import { Direction, HEADER_BYTES, recordBytes } from './encrypted-records.ts';
+import { HEADER_BYTES, RecordCipher, recordBytes } from './encrypted-records.ts';
 
 /** First byte of a greeting; a plain frame begins with its length, and so with a zero. */
 const GREETING = 0x51;
@@ -60,8 +60,8 @@ export class EncryptedStream implements Stream, StreamHandler {
   private readonly isDialler: boolean;
   private readonly salt: Uint8Array;
   private theirSalt: Uint8Array | null = null;
-  private sending: Direction | null = null;
-  private receiving: Direction | null = null;
+  private sending: RecordCipher | null = null;
+  private receiving: RecordCipher | null = null;
   /** What is arriving: a greeting, a record's header, its body. */
   private readonly greeting = new Uint8Array(GREETING_BYTES);
   private readonly header = new Uint8Array(HEADER_BYTES);
@@ -236,14 +236,14 @@ export class EncryptedStream implements Stream, StreamHandler {
     const { isDialler, salt, theirSalt, context } = this;
     if (theirSalt === null) return;
     const salts = isDialler ? [salt, theirSalt] : [theirSalt, salt];
-    const directed = (direction: number): Direction => {
+    const directed = (direction: number): RecordCipher => {
       const purpose = new Uint8Array(PURPOSE.length + 1 + 2 * SALT_BYTES);
       purpose.set(PURPOSE);
       purpose[PURPOSE.length] = direction;
       for (const [i, each] of salts.entries()) {
         purpose.set(each, PURPOSE.length + 1 + i * SALT_BYTES);
       }
-      return new Direction(context.ciphers, context.ciphers.deriveKey(key, purpose));
+      return new RecordCipher(context.ciphers, context.ciphers.deriveKey(key, purpose));
     };
     this.sending = directed(isDialler ? FROM_DIALLER : FROM_LISTENER);
     this.receiving = directed(isDialler ? FROM_LISTENER : FROM_DIALLER);

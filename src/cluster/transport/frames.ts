@@ -6,11 +6,11 @@ import {
   PEER_OUTPUT_BYTES_MAX,
 } from '../../base/limits.ts';
 import { DecodeError, Reader } from '../../base/reader.ts';
-import { Slab } from '../../base/slab.ts';
+import { SlabAllocator } from '../../base/slab.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Checksums } from '../../io/checksums.ts';
 import type { Stream, StreamHandler } from '../../io/network.ts';
-import type { Flushable, Turn } from '../../replica/turn.ts';
+import type { EventLoopTurn, Flushable } from '../../replica/turn.ts';
 
 /**
  * The types of frames between replicas. Never reuse a number: 21 and 28 were used for session ids.
@@ -82,7 +82,7 @@ const KEPT_BYTES_MAX = 4_194_304;
  * would pin the slab.
  */
 export const PASSING_BYTES_MAX = 128;
-const passing = new Slab();
+const passing = new SlabAllocator();
 
 /** A standalone `refused` frame, for a peer whose handshake has failed. */
 export function refusalFrame(checksums: Checksums, reason: string): Uint8Array {
@@ -120,11 +120,11 @@ export class FrameStream implements StreamHandler, Flushable {
   /** Counts the reads that ended inside a frame. Keepalives alone do not raise it. */
   partialReads = 0;
   /** Called when all buffered output has been sent. */
-  onRoom: () => void = () => {};
+  onOutputDrained: () => void = () => {};
   /** This side has closed the connection. */
   isDestroyed = false;
   private readonly checksums: Checksums;
-  private readonly turn: Turn;
+  private readonly turn: EventLoopTurn;
   private frameBytesMax = GREETING_BYTES_MAX;
   private writer = new Writer(BUFFER_BYTES);
   /** The output buffer that the socket is still sending. */
@@ -155,7 +155,7 @@ export class FrameStream implements StreamHandler, Flushable {
 
   constructor(
     stream: Stream,
-    options: { checksums: Checksums; turn: Turn; nowMs: () => number },
+    options: { checksums: Checksums; turn: EventLoopTurn; nowMs: () => number },
     handler: FrameHandler,
   ) {
     this.stream = stream;
@@ -246,7 +246,7 @@ export class FrameStream implements StreamHandler, Flushable {
   private hasLeft(): void {
     if (this.isAwaited) this.turn.wake();
     this.isAwaited = false;
-    this.onRoom();
+    this.onOutputDrained();
   }
 
   onClose(): void {

@@ -11,12 +11,14 @@ export interface Welcome {
   readonly identity: Uint8Array;
   /** See `Hello.process`. */
   readonly process: Uint8Array | undefined;
-  /** What the peer's `Gate.welcome` wrote. */
+  /** What the peer's `AdmissionGate.welcome` wrote. */
   readonly extra: Uint8Array;
 }
 
-/** The decisions about members' connections that `Peers` leaves to `cluster/admission`. */
-export interface Gate {
+/**
+ * The decisions about members' connections that `PeerConnections` leaves to `cluster/admission`.
+ */
+export interface AdmissionGate {
   /** The reason for refusing a caller; null accepts it, in place of any earlier connection. */
   checkCaller(hello: Greeting): string | null;
   /** The reason for closing this server's own connection; null keeps it. */
@@ -34,7 +36,7 @@ export interface Gate {
   isExcluded(id: number): boolean;
 }
 
-/** What a `Gate` sees of the connections, and can do to them. */
+/** What an `AdmissionGate` sees of the connections, and can do to them. */
 export interface Connections {
   callerOf(id: number): Greeting | null;
   /** The caller has sent something as recently as a running process does. */

@@ -49,7 +49,7 @@ export const Purpose = {
 } as const;
 
 /** The `toServerId` of a joining observer that knows an address but no server id. */
-export const ANYBODY = 0;
+export const ANY_SERVER = 0;
 
 const MAGIC = 0x51504552;
 /** The version of the peer protocol. Each side refuses a version that it does not know. */

@@ -3,10 +3,10 @@ import { type Logger, silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import type { Network, Stream, StreamHandler } from '../../io/network.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import { serveJoining } from '../bootstrap/joining.ts';
 import { FrameStream, FrameType } from './frames.ts';
-import { ANYBODY, encodeHello, type Hello, Purpose } from './hello.ts';
+import { ANY_SERVER, encodeHello, type Hello, Purpose } from './hello.ts';
 import { PeerListener } from './listener.ts';
 import { peerTime } from './peer-timeouts.test-helper.ts';
 
@@ -43,16 +43,16 @@ async function listening(greeting: Partial<Hello> = {}, logger: Logger = silentL
     },
     connect: () => () => {},
   };
-  const turn = new Turn(clock);
+  const turn = new EventLoopTurn(clock);
   const nowMs = (): number => clock.monotonicMs();
   const io = { network, checksums: new NodeChecksums(), turn, logger, ...peerTime(nowMs) };
   const listener = new PeerListener(io, 1);
   await listener.open(undefined, 1);
-  const note = { clusterId: new Uint8Array(16), founder: 1, membershipText: '', genesis: null };
+  const note = { clusterId: new Uint8Array(16), creatorId: 1, membershipText: '', genesis: null };
   serveJoining(listener, () => note);
   const asker = new Held();
   const frames = new FrameStream(asker, io, { onFrame: () => {}, onClose: () => {} });
-  const hello = { serverId: 7, identity: new Uint8Array(16), line: '', toServerId: ANYBODY };
+  const hello = { serverId: 7, identity: new Uint8Array(16), line: '', toServerId: ANY_SERVER };
   encodeHello(frames.begin(FrameType.hello), {
     ...hello,
     purpose: Purpose.joining,

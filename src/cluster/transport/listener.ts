@@ -4,11 +4,11 @@ import type { Checksums } from '../../io/checksums.ts';
 import { ListenerSet } from '../../io/listener-set.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { ListenOptions, Network, Stream } from '../../io/network.ts';
-import type { Turn } from '../../replica/turn.ts';
+import type { EventLoopTurn } from '../../replica/turn.ts';
 import { type FrameHandler, FrameStream, FrameType } from './frames.ts';
-import { ANYBODY, decodeHello, type Greeting, Purpose, reachableAt } from './hello.ts';
+import { ANY_SERVER, decodeHello, type Greeting, Purpose, reachableAt } from './hello.ts';
 import type { PeerTimeouts } from './peer-timeouts.ts';
-import type { Rejections } from './rejections.ts';
+import type { AuthFailureTracker } from './rejections.ts';
 
 /** Handles a hello. Returns a handler, a reason for refusal, or null if it has already replied. */
 export type Acceptance = (hello: Greeting, frames: FrameStream) => FrameHandler | string | null;
@@ -20,11 +20,11 @@ export interface PeerIo {
   /** The connections that `network` opens begin with a TLS handshake. */
   readonly dialsTls?: boolean;
   readonly checksums: Checksums;
-  readonly turn: Turn;
+  readonly turn: EventLoopTurn;
   readonly logger: Logger;
   readonly nowMs: () => number;
   readonly timeouts: PeerTimeouts;
-  readonly rejections?: Rejections;
+  readonly rejections?: AuthFailureTracker;
   /** The feature level to report to peers. Defaults to the highest that this version supports. */
   readonly level?: number | undefined;
 }
@@ -49,7 +49,7 @@ const LOG_EVERY_MS = 60_000;
 const LOGGED_REASONS_MAX = 64;
 
 /** The most connections that may be open without an accepted hello. */
-const STRANGERS_MAX = 64;
+const UNIDENTIFIED_MAX = 64;
 
 /** The peer port. Dispatches each connection by the purpose in its hello. */
 export class PeerListener {
@@ -65,7 +65,7 @@ export class PeerListener {
   private readonly unidentified = new Set<FrameStream>();
   /** The other connections, each with its hello. */
   private readonly known = new Map<FrameStream, Greeting>();
-  private readonly lots = new Prng(1);
+  private readonly prng = new Prng(1);
   /** When each recently logged refusal may be logged again. */
   private readonly quietUntilMs = new Map<string, number>();
   private readonly sockets: ListenerSet;
@@ -126,7 +126,8 @@ export class PeerListener {
     this.sweep();
     // Evict one, so that silent connections cannot lock out real peers. Pick at random: if a
     // thousand distant observers keep reconnecting, evicting the oldest lets none finish its hello.
-    if (this.unidentified.size >= STRANGERS_MAX) this.lots.pick([...this.unidentified]).destroy();
+    if (this.unidentified.size >= UNIDENTIFIED_MAX)
+      this.prng.pick([...this.unidentified]).destroy();
     const frames: FrameStream = new FrameStream(stream, this.io, {
       onFrame: (type, payload) => this.greet(frames, type, payload),
       onClose: () => this.unidentified.delete(frames),
@@ -184,10 +185,10 @@ export class PeerListener {
   }
 
   private decide(hello: Greeting, frames: FrameStream): FrameHandler | string | null {
-    const isAnybody = hello.purpose === Purpose.joining && hello.toServerId === ANYBODY;
+    const isForAnyServer = hello.purpose === Purpose.joining && hello.toServerId === ANY_SERVER;
     // A restored ensemble may have other ids at the same addresses.
     const isLineage = hello.purpose >= Purpose.lineage && hello.purpose <= Purpose.lineageNews;
-    if (hello.toServerId !== this.serverId && !isAnybody && !isLineage) {
+    if (hello.toServerId !== this.serverId && !isForAnyServer && !isLineage) {
       return `${OTHER_SERVER} ${this.serverId}, not ${hello.toServerId}: check the addresses of the server lines`;
     }
     const denial = this.authorize(hello, frames.stream);

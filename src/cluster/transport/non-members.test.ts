@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type Hello, Purpose } from './hello.ts';
-import { NonMembers } from './non-members.ts';
+import { NonMemberIdentities } from './non-members.ts';
 
 const [lost, first, second] = [1, 2, 3].map((byte) => new Uint8Array(16).fill(byte)) as [
   Uint8Array,
@@ -15,7 +15,7 @@ function hello(identity: Uint8Array): Hello {
 
 describe('non-members', () => {
   it('are looked up by server id, and the latest one wins', () => {
-    const nonMembers = new NonMembers();
+    const nonMembers = new NonMemberIdentities();
     expect(nonMembers.identityOf(1, lost)).toBeUndefined();
     nonMembers.note(hello(first));
     expect(nonMembers.identityOf(1, lost)).toBe(first);
@@ -25,7 +25,7 @@ describe('non-members', () => {
   });
 
   it('are not returned once they have become members', () => {
-    const nonMembers = new NonMembers();
+    const nonMembers = new NonMemberIdentities();
     nonMembers.note(hello(first));
     expect(nonMembers.identityOf(1, first)).toBeUndefined();
     nonMembers.note(hello(second));

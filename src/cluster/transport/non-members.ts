@@ -2,7 +2,7 @@ import { SERVERS_MAX } from '../../protocol/server-id.ts';
 import { type Hello, sameId } from './hello.ts';
 
 /** The identities of non-members that have connected, by server id. */
-export class NonMembers {
+export class NonMemberIdentities {
   private readonly identities = new Map<number, Uint8Array>();
 
   /** Any peer can claim any id, so only the most recent ones are kept. */

@@ -3,7 +3,7 @@ import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import { FrameType } from './frames.ts';
 import { decodeHello, Purpose } from './hello.ts';
 import { NamedNetwork, NO_CHECKSUMS } from './named-network.test-helper.ts';
@@ -21,7 +21,7 @@ function linkTo(hosts: readonly string[]) {
     io: {
       network,
       checksums: NO_CHECKSUMS,
-      turn: new Turn(clock),
+      turn: new EventLoopTurn(clock),
       logger: { ...silentLogger, warn: ({ reason }) => warned.push(reason) },
       ...peerTime(() => clock.monotonicMs()),
     },

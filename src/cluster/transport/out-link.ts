@@ -8,7 +8,7 @@ import { type FrameHandler, type FrameStream, FrameType } from './frames.ts';
 import type { Welcome } from './gate.ts';
 import { type Hello, sameId, takeId } from './hello.ts';
 import { logRefusal, type PeerIo } from './listener.ts';
-import { OutageWatch } from './outage.ts';
+import { OutageEndDetector } from './outage.ts';
 
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 500;
@@ -69,7 +69,7 @@ export class OutLink {
   private latest: Welcome | null = null;
   /** Where the current attempt has begun a TLS or SASL handshake. */
   private handshakeAt: Peer | null = null;
-  private outages: OutageWatch | null = null;
+  private outages: OutageEndDetector | null = null;
   private dialledMs = 0;
   private nextAddress = 0;
   private failures = 0;
@@ -239,7 +239,7 @@ export class OutLink {
     this.loggedReasons.clear();
     this.retryMs = RETRY_MS_MIN;
     this.frames = frames;
-    this.outages = new OutageWatch({
+    this.outages = new OutageEndDetector({
       io,
       clock,
       address: welcome.address,
@@ -301,8 +301,16 @@ export class OutLink {
       this.handshakeAt = address;
     };
     this.handshakeAt = null;
-    const manner = { isTrusted: false, isBrief, onHandshake };
-    this.giveUp = dialLink(io, clock, address, hello, begin, () => this.attemptFailed(), manner);
+    const dialOptions = { isTrusted: false, isBrief, onHandshake };
+    this.giveUp = dialLink(
+      io,
+      clock,
+      address,
+      hello,
+      begin,
+      () => this.attemptFailed(),
+      dialOptions,
+    );
   }
 
   private retry(): void {

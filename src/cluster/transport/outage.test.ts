@@ -2,13 +2,13 @@ import { expect, it } from 'vitest';
 import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { DECODE_ERROR_ALERT, EMPTY_CLIENT_HELLO } from '../../io/tls-probe.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import { FrameType } from './frames.ts';
 import { Purpose } from './hello.ts';
 import { NamedNetwork, NO_CHECKSUMS } from './named-network.test-helper.ts';
 import { OutLink } from './out-link.ts';
 import { peerTime } from './peer-timeouts.test-helper.ts';
-import { Rejections } from './rejections.ts';
+import { AuthFailureTracker } from './rejections.ts';
 
 const IDENTITY = new Uint8Array(16).fill(3);
 const ADDRESS = '10.0.0.3';
@@ -20,7 +20,7 @@ function opened(dialsTls = false) {
   const clock = new SimClock();
   const network = new NamedNetwork(clock);
   const probes = new NamedNetwork(clock);
-  const rejections = new Rejections(() => clock.monotonicMs());
+  const rejections = new AuthFailureTracker(() => clock.monotonicMs());
   const events: string[] = [];
   const setCut = (isCut: boolean): void => {
     for (const { names, listening, silent } of [network, probes]) {
@@ -38,7 +38,7 @@ function opened(dialsTls = false) {
       dialsTls,
       rejections,
       checksums: NO_CHECKSUMS,
-      turn: new Turn(clock),
+      turn: new EventLoopTurn(clock),
       logger: silentLogger,
       ...peerTime(() => clock.monotonicMs()),
     },

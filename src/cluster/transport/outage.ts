@@ -59,7 +59,7 @@ export function probeNetwork(
   return stop;
 }
 
-export interface OutageWatchOptions {
+export interface OutageEndDetectorOptions {
   readonly io: PeerIo;
   readonly clock: Clock;
   readonly address: Peer;
@@ -75,13 +75,13 @@ export interface OutageWatchOptions {
  * retransmission for as long as the outage has lasted. A connection that is merely slow is not
  * reported, because replacing it would discard a transfer in progress.
  */
-export class OutageWatch {
-  private readonly options: OutageWatchOptions;
+export class OutageEndDetector {
+  private readonly options: OutageEndDetectorOptions;
   private stopProbe: () => void = () => {};
   /** `frames.heardMs` when the last probe began. Each silence is probed once. */
   private probedMs: number | null = null;
 
-  constructor(options: OutageWatchOptions) {
+  constructor(options: OutageEndDetectorOptions) {
     this.options = options;
   }
 

@@ -1,7 +1,7 @@
-import { CALM_MS, type ConnectionLimits, type Timeouts } from '../../config/timeouts.ts';
+import { type ConnectionLimits, RESET_INTERVAL_MS, type Timeouts } from '../../config/timeouts.ts';
 import type { Peer } from '../../io/network.ts';
 
-export type LimitName = keyof ConnectionLimits;
+export type TimeoutName = keyof ConnectionLimits;
 /** A server id or an address. */
 type Subject = number | Peer;
 
@@ -33,15 +33,17 @@ export class PeerTimeouts {
   /** True while any limit is longer than normal. */
   get isBackedOff(): boolean {
     const nowMs = this.nowMs();
-    return [...this.backoffs.values()].some((one) => one.isRaised && nowMs - one.notedMs < CALM_MS);
+    return [...this.backoffs.values()].some(
+      (one) => one.isRaised && nowMs - one.notedMs < RESET_INTERVAL_MS,
+    );
   }
 
-  limitMs(name: LimitName, subject: Subject): number {
+  limitMs(name: TimeoutName, subject: Subject): number {
     return this.find(name, subject)?.limitMs ?? this.configured[name].normalMs;
   }
 
   /** Records that the limit of `limitMs` has expired. */
-  timedOut(name: LimitName, subject: Subject, limitMs: number): void {
+  timedOut(name: TimeoutName, subject: Subject, limitMs: number): void {
     const { normalMs, maxMs } = this.configured[name];
     const known = this.find(name, subject);
     const notedMs = this.nowMs();
@@ -58,14 +60,14 @@ export class PeerTimeouts {
   }
 
   /** Records a wait that stayed within the limit. A long one keeps a raised limit in force. */
-  waited(name: LimitName, subject: Subject, waitedMs: number): void {
+  waited(name: TimeoutName, subject: Subject, waitedMs: number): void {
     if (waitedMs <= this.configured[name].normalMs / 2) return;
     const known = this.find(name, subject);
     if (known?.isRaised === true) known.notedMs = this.nowMs();
   }
 
   /** For waits that are checked periodically. True, and recorded, if the limit has expired. */
-  hasExpired(name: LimitName, subject: Subject, waitedMs: number, leastMs = 0): boolean {
+  hasExpired(name: TimeoutName, subject: Subject, waitedMs: number, leastMs = 0): boolean {
     this.waited(name, subject, waitedMs);
     const limitMs = this.limitMs(name, subject);
     if (waitedMs <= Math.max(limitMs, leastMs)) return false;
@@ -73,21 +75,23 @@ export class PeerTimeouts {
     return true;
   }
 
-  private find(name: LimitName, subject: Subject): Backoff | undefined {
+  private find(name: TimeoutName, subject: Subject): Backoff | undefined {
     if (this.backoffs.size === 0) return undefined;
     const known = this.backoffs.get(keyOf(name, subject));
-    return known !== undefined && this.nowMs() - known.notedMs < CALM_MS ? known : undefined;
+    return known !== undefined && this.nowMs() - known.notedMs < RESET_INTERVAL_MS
+      ? known
+      : undefined;
   }
 
   private prune(): void {
     const nowMs = this.nowMs();
     for (const [key, { notedMs }] of this.backoffs) {
-      if (nowMs - notedMs >= CALM_MS) this.backoffs.delete(key);
+      if (nowMs - notedMs >= RESET_INTERVAL_MS) this.backoffs.delete(key);
     }
   }
 }
 
-function keyOf(name: LimitName, subject: Subject): string {
+function keyOf(name: TimeoutName, subject: Subject): string {
   return typeof subject === 'number'
     ? `${name} ${subject}`
     : `${name} ${subject.host} ${subject.port}`;

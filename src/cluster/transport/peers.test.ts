@@ -14,7 +14,7 @@ import type { SessionReport } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import { peerHandshake } from '../../security/peers/handshake.ts';
 import { passwordMechanism } from '../../security/peers/mechanisms.ts';
 import { TestCa } from '../../security/tls/certificates.test-helper.ts';
@@ -22,10 +22,10 @@ import { TlsContext } from '../../security/tls/tls-context.ts';
 import { TlsService } from '../../security/tls/tls-service.ts';
 import { authenticatedNetwork } from '../security/authenticated-network.ts';
 import { EncryptedNetwork } from './encrypted-network.ts';
-import type { Gate } from './gate.ts';
+import type { AdmissionGate } from './gate.ts';
 import { PeerListener } from './listener.ts';
 import { peerTime } from './peer-timeouts.test-helper.ts';
-import { Peers } from './peers.ts';
+import { PeerConnections } from './peers.ts';
 
 const CONFIRMATION = {
   number: 5,
@@ -35,7 +35,7 @@ const CONFIRMATION = {
 };
 const BALLOT: Ballot = { round: 2 ** 40, replica: 2 };
 const LAST_REPORT = 77;
-const OPEN_GATE: Gate = {
+const OPEN_GATE: AdmissionGate = {
   checkCaller: () => null,
   checkWelcome: () => null,
   beforeSending: () => null,
@@ -105,7 +105,7 @@ async function side(
   level?: number,
 ) {
   const room = { isThere: true };
-  const turn = new Turn(clock);
+  const turn = new EventLoopTurn(clock);
   const io = {
     network,
     checksums: new NodeChecksums(),
@@ -117,7 +117,7 @@ async function side(
   const listener = new PeerListener(io, id);
   await listener.open('127.0.0.1', 0);
   const identity = new Uint8Array(16).fill(id);
-  const peers = new Peers({
+  const peers = new PeerConnections({
     io,
     clock,
     listener,
@@ -129,7 +129,7 @@ async function side(
     gate: OPEN_GATE,
     onCaller: () => {},
     fetch: () => {},
-    hasRoom: () => room.isThere,
+    hasDiskSpace: () => room.isThere,
   });
   const ears = new Ears();
   peers.start({ inbox: ears } as unknown as Replica);
@@ -172,12 +172,12 @@ it('messages arrive unchanged, and a long report is split into bounded frames', 
 it('members report whether they have disk space for the log', async () => {
   const [one, two] = [await side(1), await side(2)];
   const addresses = [{ host: '127.0.0.1', port: two.listener.port }];
-  expect(two.peers.hasRoom(1)).toBe(false);
+  expect(two.peers.hasDiskSpace(1)).toBe(false);
   expect(two.peers.isFull(1)).toBe(false);
   one.peers.setMembers([{ serverId: 2, addresses, identity: two.identity }]);
-  await expect.poll(() => two.peers.hasRoom(1), { timeout: 10_000 }).toBe(true);
+  await expect.poll(() => two.peers.hasDiskSpace(1), { timeout: 10_000 }).toBe(true);
   one.room.isThere = false;
-  await expect.poll(() => two.peers.hasRoom(1), { timeout: 10_000 }).toBe(false);
+  await expect.poll(() => two.peers.hasDiskSpace(1), { timeout: 10_000 }).toBe(false);
   expect(two.peers.isFull(1)).toBe(true);
   for (const { peers, listener } of [one, two]) {
     peers.stop();

@@ -22,7 +22,7 @@ import {
   takeRest,
 } from './fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from './frames.ts';
-import type { Connections, Gate, Welcome } from './gate.ts';
+import type { AdmissionGate, Connections, Welcome } from './gate.ts';
 import { type Greeting, type Hello, Purpose, sameId } from './hello.ts';
 import type { PeerIo, PeerListener } from './listener.ts';
 import { OutLink } from './out-link.ts';
@@ -40,7 +40,7 @@ export interface PeerAddress {
   readonly identity: Uint8Array | null;
 }
 
-export interface PeersOptions {
+export interface PeerConnectionsOptions {
   readonly io: PeerIo;
   readonly clock: Clock;
   readonly listener: PeerListener;
@@ -51,12 +51,12 @@ export interface PeersOptions {
   /** Where others reach this replica, as `Hello.line` has it. */
   readonly line: string;
   readonly serverLines?: Hello['serverLines'];
-  readonly gate: Gate;
+  readonly gate: AdmissionGate;
   /** A replica has connected, or its connection has closed. */
   readonly onCaller: (hello: Hello, isHere: boolean) => void;
   readonly fetch: (from: number) => void;
   /** False while the disk of this replica's log is full. */
-  readonly hasRoom: () => boolean;
+  readonly hasDiskSpace: () => boolean;
   /** The highest feature level that this member's configuration and dynamic observers allow. */
   readonly levelLimit?: () => number;
   /** By how much the election timeout has grown. A link must not time out before it. */
@@ -74,10 +74,10 @@ interface Caller {
 }
 
 /** The connections to and from the other replicas of the ensemble. */
-export class Peers implements PeerPort, Connections {
+export class PeerConnections implements PeerPort, Connections {
   /** Receives the name of each object that a peer has added to its archive. */
   onArchived: (name: string) => void = () => {};
-  private readonly options: PeersOptions;
+  private readonly options: PeerConnectionsOptions;
   private readonly outgoing = new Map<number, OutLink>();
   private readonly incoming = new Map<number, Caller>();
   /** Whether each peer's last keepalive on its current connection reported space for the log. */
@@ -87,7 +87,7 @@ export class Peers implements PeerPort, Connections {
   private replica: Replica | null = null;
   private stopChecks: () => void = () => {};
 
-  constructor(options: PeersOptions) {
+  constructor(options: PeerConnectionsOptions) {
     this.options = options;
   }
 
@@ -199,7 +199,7 @@ export class Peers implements PeerPort, Connections {
   }
 
   /** True if the peer has reported free disk space; false before its first report. */
-  hasRoom(id: number): boolean {
+  hasDiskSpace(id: number): boolean {
     return this.diskSpace.get(id) === true;
   }
 
@@ -350,7 +350,7 @@ export class Peers implements PeerPort, Connections {
       check: (welcome) => gate.checkWelcome(id, welcome),
       beforeOpen: (welcome) => gate.beforeSending(id, welcome),
       keepalive: (writer) => {
-        writer.bool(this.options.hasRoom());
+        writer.bool(this.options.hasDiskSpace());
         writer.i32(this.ownLevel);
         gate.report(writer, id);
       },

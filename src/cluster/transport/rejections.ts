@@ -4,7 +4,7 @@ import type { Peer } from '../../io/network.ts';
  * What two servers must accept from each other before they exchange a frame. It is `unknown` if a
  * running peer gives no reason.
  */
-export type Credential = 'cluster-key' | 'certificate' | 'sasl' | 'unknown';
+export type CredentialKind = 'cluster-key' | 'certificate' | 'sasl' | 'unknown';
 
 /** Peers compare these refusals, so they are part of the wire protocol. */
 export const KEY_REFUSAL = 'encryption is required; use the same gossip.keyFile on all servers';
@@ -20,10 +20,10 @@ const CHECK_EVERY_MS = 10_000;
 const ADDRESSES_MAX = 1_024;
 
 /** The peer has taken part in a SASL handshake, which has then failed. */
-export class SaslRejection extends Error {}
+export class SaslRejectedError extends Error {}
 
 interface Rejection {
-  readonly credential: Credential | null;
+  readonly credential: CredentialKind | null;
   readonly firstMs: number;
   readonly lastMs: number;
   /** Shared by consecutive unanswered attempts. */
@@ -34,7 +34,7 @@ interface Rejection {
  * The addresses at which a server is running, but rejects this server's credentials or presents
  * some that this server rejects. To everything else, such a server looks like a stopped one.
  */
-export class Rejections {
+export class AuthFailureTracker {
   private readonly byAddress = new Map<string, Rejection>();
   private readonly nowMs: () => number;
 
@@ -43,7 +43,7 @@ export class Rejections {
   }
 
   /** Records how an attempt to connect has ended. Null stands for every other outcome. */
-  note(address: Peer, credential: Credential | null): void {
+  note(address: Peer, credential: CredentialKind | null): void {
     const lastMs = this.nowMs();
     const known = this.find(address);
     const firstMs = known?.credential ? known.firstMs : lastMs;
@@ -73,12 +73,12 @@ export class Rejections {
   }
 
   /** The credential on which the latest attempt has failed. */
-  at(address: Peer): Credential | null {
+  at(address: Peer): CredentialKind | null {
     return this.find(address)?.credential ?? null;
   }
 
   /** Like `at`, but only once the attempts have failed for seconds. */
-  lastingAt(address: Peer): Credential | null {
+  lastingAt(address: Peer): CredentialKind | null {
     const found = this.find(address);
     return found && found.lastMs - found.firstMs >= LASTING_MS ? found.credential : null;
   }
@@ -98,13 +98,13 @@ function keyOf({ host, port }: Peer): string {
 }
 
 /** The credential that the text of a `refused` frame objects to. */
-export function refusedCredential(reason: string): Credential | null {
+export function refusedCredential(reason: string): CredentialKind | null {
   if (reason === KEY_REFUSAL) return 'cluster-key';
   return reason.startsWith(HOST_REFUSAL) ? 'certificate' : null;
 }
 
 /** A mere reset proves nothing, because a proxy in front of a stopped server causes one too. */
-export function failedCredential(error: Error & { code?: string }): Credential | null {
-  if (error instanceof SaslRejection) return 'sasl';
+export function failedCredential(error: Error & { code?: string }): CredentialKind | null {
+  if (error instanceof SaslRejectedError) return 'sasl';
   return /cert|alert/i.test(`${error.code} ${error.message}`) ? 'certificate' : null;
 }

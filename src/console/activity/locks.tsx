@@ -1,11 +1,11 @@
 import type { VNode } from 'preact';
-import type { Contender, Lock, Locks } from '../../admin/http/api-types.ts';
+import type { ApiLock, Contender, Locks } from '../../admin/http/api-types.ts';
 import { formatCount, formatTime, printable } from '../format.ts';
 import { useApi } from '../resource.ts';
 import { linkTo } from '../route.ts';
 import { Badge, Button, Card, Loaded, Note, PageHeader, SessionLink, Table } from '../ui/parts.tsx';
 
-function LockCard({ path, holders, holderCount, waiters, waiterCount }: Lock): VNode {
+function LockCard({ path, holders, holderCount, waiters, waiterCount }: ApiLock): VNode {
   const row = ({ name, label, session, sinceMs }: Contender, state: VNode): VNode => (
     <tr key={name}>
       <td>{state}</td>

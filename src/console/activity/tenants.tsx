@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { PolicyUsage, Restrictions, Usage } from '../../admin/http/api-types.ts';
+import type { ApiUsage, PolicyUsage, Restrictions } from '../../admin/http/api-types.ts';
 import { sizeLimitText, sizeUsedText } from '../../base/size-units.ts';
 import { formatBytes, formatCount, formatDuration, printable } from '../format.ts';
 import { useApi } from '../resource.ts';
@@ -10,11 +10,11 @@ const WARNING_SHARE = 0.8;
 /** Rendering thousands of rows at each refresh would make the page unresponsive. */
 const ROWS_MAX = 500;
 
-function shareOf({ used, limit }: Usage): number {
+function shareOf({ used, limit }: ApiUsage): number {
   return limit === null ? 0 : limit === 0 ? 1 : used / limit;
 }
 
-function Meter({ of, isSize = false }: { of: Usage; isSize?: boolean }): VNode {
+function Meter({ of, isSize = false }: { of: ApiUsage; isSize?: boolean }): VNode {
   const { used, limit } = of;
   if (limit === null) return <td>{isSize ? formatBytes(used) : formatCount(used)}</td>;
   const text = isSize
@@ -29,7 +29,7 @@ function Meter({ of, isSize = false }: { of: Usage; isSize?: boolean }): VNode {
   );
 }
 
-function Rate({ of }: { of: Usage | null }): VNode {
+function Rate({ of }: { of: ApiUsage | null }): VNode {
   return of === null ? <td>no limit</td> : <Meter of={of} />;
 }
 

@@ -1,4 +1,4 @@
-import type { Member, Status } from '../../admin/http/api-types.ts';
+import type { ApiMember, ApiStatus } from '../../admin/http/api-types.ts';
 import type { Tone } from '../ui/parts.tsx';
 
 export interface Health {
@@ -7,7 +7,7 @@ export interface Health {
   detail: string;
 }
 
-export const MEMBER_TONES: Record<Member['health'], Tone> = {
+export const MEMBER_TONES: Record<ApiMember['health'], Tone> = {
   alive: 'good',
   suspect: 'warning',
   dead: 'bad',
@@ -15,7 +15,7 @@ export const MEMBER_TONES: Record<Member['health'], Tone> = {
   unknown: 'neutral',
 };
 
-export function nameOf({ role, serverId, id }: Member): string {
+export function nameOf({ role, serverId, id }: ApiMember): string {
   if (role === 'standalone') return 'Server';
   return serverId === null ? `Observer ${id.slice(-4)}` : `Server ${serverId}`;
 }
@@ -27,7 +27,7 @@ function capitalized(text: string): string {
 }
 
 /** The server's assessment, with the first finding that needs an operator. */
-export function healthOf({ status, summary, findings }: Status): Health {
+export function healthOf({ status, summary, findings }: ApiStatus): Health {
   const first = findings.find(({ severity }) => severity !== 'note');
   const cause = first === undefined ? '' : ` ${capitalized(first.message)}. ${first.advice}`;
   return {

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Ensemble, Stats, Status } from '../../admin/http/api-types.ts';
+import type { ApiEnsemble, ApiStatus, Stats } from '../../admin/http/api-types.ts';
 import { get, hasCode, withTimeout } from '../api.ts';
 import { useApi, useResource } from '../resource.ts';
 import { type Health, healthOf } from './health.ts';
@@ -12,11 +12,11 @@ const REFRESH = { everyMs: 1000 };
 const STATUS_REFRESH = { everyMs: 3000 };
 
 export interface Monitor {
-  ensemble: Ensemble | null;
+  ensemble: ApiEnsemble | null;
   /** True if the last request for `ensemble` failed. */
   isStale: boolean;
   health: Health;
-  findings: Status['findings'];
+  findings: ApiStatus['findings'];
   stats: Stats | null;
   samples: Sample[];
 }
@@ -36,7 +36,7 @@ function useSamples(stats: Stats | null): Sample[] {
   return samples;
 }
 
-function describe(status: Status | null, error: Error | null): Health {
+function describe(status: ApiStatus | null, error: Error | null): Health {
   if (error !== null) {
     return {
       tone: 'bad',
@@ -52,12 +52,12 @@ function describe(status: Status | null, error: Error | null): Health {
 export function useMonitor(): Monitor {
   const { value: ensemble, error } = useResource(
     'ensemble',
-    (signal) => get<Ensemble>('ensemble', {}, withTimeout(signal, UNREACHABLE_AFTER_MS)),
+    (signal) => get<ApiEnsemble>('ensemble', {}, withTimeout(signal, UNREACHABLE_AFTER_MS)),
     REFRESH,
   );
   const status = useResource(
     'status',
-    (signal) => get<Status>('status', {}, withTimeout(signal, 2 * UNREACHABLE_AFTER_MS)),
+    (signal) => get<ApiStatus>('status', {}, withTimeout(signal, 2 * UNREACHABLE_AFTER_MS)),
     STATUS_REFRESH,
   );
   const stats = useApi<Stats>('stats', {}, REFRESH).value;

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { Member, Stats } from '../../admin/http/api-types.ts';
+import type { ApiMember, Stats } from '../../admin/http/api-types.ts';
 import { formatBytes, formatCount, formatDuration, formatShort, plural } from '../format.ts';
 import { Badge, Card, Facts, Note, PageHeader, Table } from '../ui/parts.tsx';
 import { Chart, type ChartSpec } from './chart.tsx';
@@ -48,7 +48,7 @@ function ServerTotals({ stats, uptimeMs }: { stats: Stats; uptimeMs: number }): 
   return <Facts kind="tiles" of={totals} />;
 }
 
-function ServerHeading({ members }: { members: readonly Member[] }): VNode {
+function ServerHeading({ members }: { members: readonly ApiMember[] }): VNode {
   const self = members.find(({ isSelf }) => isSelf);
   return (
     <header>
@@ -63,7 +63,7 @@ function ServerHeading({ members }: { members: readonly Member[] }): VNode {
   );
 }
 
-function MemberRow({ member }: { member: Member }): VNode {
+function MemberRow({ member }: { member: ApiMember }): VNode {
   return (
     <tr>
       <td>

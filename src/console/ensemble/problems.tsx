@@ -1,5 +1,5 @@
 import type { ComponentChildren, VNode } from 'preact';
-import type { Status } from '../../admin/http/api-types.ts';
+import type { ApiStatus } from '../../admin/http/api-types.ts';
 import type { Problem } from '../../problems/problem.ts';
 import { useResource } from '../resource.ts';
 import { Badge, Card } from '../ui/parts.tsx';
@@ -39,7 +39,7 @@ function Entry({ problem }: { problem: Problem }): VNode {
 }
 
 /** The ensemble's findings, each with its entry in the catalogue. */
-export function Problems({ findings }: Pick<Status, 'findings'>): VNode {
+export function Problems({ findings }: Pick<ApiStatus, 'findings'>): VNode {
   const catalogue = useResource('problems', () => import('../../problems/catalogue.ts'), {}).value;
   return (
     <Card title="Problems">

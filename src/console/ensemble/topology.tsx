@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { Member } from '../../admin/http/api-types.ts';
+import type { ApiMember } from '../../admin/http/api-types.ts';
 import { formatShort } from '../format.ts';
 import { MEMBER_TONES, nameOf } from './health.ts';
 
@@ -9,7 +9,7 @@ interface Ring {
 }
 
 interface Placed {
-  member: Member;
+  member: ApiMember;
   x: number;
   y: number;
   radius: number;
@@ -20,7 +20,12 @@ const OUTER: Ring = { rx: 228, ry: 122 };
 /** The members of a fuller ring are drawn as dots. */
 const LABELLED_MAX = 8;
 
-function place(members: Member[], { rx, ry }: Ring, radius: number, startAngle: number): Placed[] {
+function place(
+  members: ApiMember[],
+  { rx, ry }: Ring,
+  radius: number,
+  startAngle: number,
+): Placed[] {
   return members.map((member, index) => {
     const angle = startAngle + (2 * Math.PI * index) / members.length;
     return {
@@ -61,8 +66,8 @@ function Server({ member, x, y, radius }: Placed): VNode {
 }
 
 /** The leader in the centre, the servers it replicates to around it, and gossip on the outside. */
-export function Topology({ members }: { members: Member[] }): VNode {
-  const withRole = (...roles: Member['role'][]): Member[] =>
+export function Topology({ members }: { members: ApiMember[] }): VNode {
+  const withRole = (...roles: ApiMember['role'][]): ApiMember[] =>
     members.filter(({ role }) => roles.includes(role));
   const centre = place(withRole('leader', 'standalone'), { rx: 0, ry: 0 }, 29, 0);
   const replicas = withRole('follower', 'observer');

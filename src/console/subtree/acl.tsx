@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { AclChanges, NodeAcl } from '../../admin/http/api-types.ts';
+import type { AclChanges, ApiNodeAcl } from '../../admin/http/api-types.ts';
 import { plural, shortPath } from '../format.ts';
 import { AclFields, NoAdminWarning } from '../tree/acl.tsx';
 import type { EditProps } from '../tree/dialogs.tsx';
@@ -14,7 +14,7 @@ const MODES = {
   remove: 'Revoke these permissions',
 };
 
-export function SubtreeAcl({ node, onClose }: EditProps<NodeAcl>): VNode {
+export function SubtreeAcl({ node, onClose }: EditProps<ApiNodeAcl>): VNode {
   const { path } = node;
   const [acl, setAcl] = useState(node.acl);
   const [mode, setMode] = useState('set');

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { AclItem, NodeAcl } from '../../admin/http/api-types.ts';
+import type { AclItem, ApiNodeAcl } from '../../admin/http/api-types.ts';
 import { write } from '../api.ts';
 import { printable, shortPath } from '../format.ts';
 import { Dialog } from '../ui/dialog.tsx';
@@ -114,7 +114,7 @@ export function NoAdminWarning({ acl }: { acl: AclItem[] }): VNode | null {
   );
 }
 
-export function EditAcl({ node, onClose }: EditProps<NodeAcl>): VNode {
+export function EditAcl({ node, onClose }: EditProps<ApiNodeAcl>): VNode {
   const [acl, setAcl] = useState(node.acl);
   const save = (): Promise<void> =>
     write('PUT', 'acl', { path: node.path }, { acl, version: node.stat.aversion });

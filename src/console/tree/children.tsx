@@ -1,18 +1,18 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { Children, Entry, Placement } from '../../admin/http/api-types.ts';
+import type { ChildEntry, Children, PagePosition } from '../../admin/http/api-types.ts';
 import { get } from '../api.ts';
 import { formatCount } from '../format.ts';
 import { type Refresh, useResource } from '../resource.ts';
 import { PAGE_SIZE } from '../ui/paging.tsx';
 import { Button } from '../ui/parts.tsx';
 
-type SortedPage = Children & Placement;
+type SortedPage = Children & PagePosition;
 type Position = { cursor: string | null } | { around: string };
 
 interface Listing {
   /** Null until the first page has loaded. */
-  entries: Entry[] | null;
+  entries: ChildEntry[] | null;
   error: Error | null;
   pager: VNode | null;
 }

@@ -1,9 +1,9 @@
-import type { Znode } from '../../admin/http/api-types.ts';
+import type { ApiZnode } from '../../admin/http/api-types.ts';
 import { get } from '../api.ts';
 import { fromBase64 } from '../data.ts';
 import { gunzip } from '../gzip.ts';
 
-export interface Content extends Znode {
+export interface Content extends ApiZnode {
   stored: Uint8Array;
   /** Null unless the data is gzip. */
   expanded: Uint8Array | null;
@@ -17,7 +17,7 @@ export interface Notation {
 }
 
 export async function loadContent(path: string, signal?: AbortSignal): Promise<Content> {
-  const node = await get<Znode>('node', { path }, signal);
+  const node = await get<ApiZnode>('node', { path }, signal);
   const stored = fromBase64(node.data ?? '');
   return { ...node, stored, expanded: await gunzip(stored) };
 }

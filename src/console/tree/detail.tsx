@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { NodeAcl, NodeStat, PathRights, Znode } from '../../admin/http/api-types.ts';
+import type { ApiNodeAcl, ApiZnode, NodeStat, PathRights } from '../../admin/http/api-types.ts';
 import { hasCode } from '../api.ts';
 import { formatBytes, formatCount, formatTime, shortName } from '../format.ts';
 import { useApi, useResource } from '../resource.ts';
@@ -57,7 +57,7 @@ function StatCard({ stat }: { stat: NodeStat }): VNode {
 function Actions(props: {
   path: string;
   /** Null unless the znode is readable. */
-  node: Znode | null;
+  node: ApiZnode | null;
   isMissing: boolean;
   rights: PathRights;
   open: (dialog: VNode) => void;
@@ -103,7 +103,7 @@ function AclCard({
   open,
   mayEdit,
   ...props
-}: EditProps<NodeAcl> & { open: (dialog: VNode) => void; mayEdit: boolean }): VNode {
+}: EditProps<ApiNodeAcl> & { open: (dialog: VNode) => void; mayEdit: boolean }): VNode {
   const actions = mayEdit && (
     <>
       {props.node.stat.numChildren > 0 && (
@@ -129,7 +129,7 @@ export function Detail({ path, revision, onChange }: DetailProps): VNode {
   // Also polls, because a change of the ACL triggers no watch.
   const refresh = { revision, everyMs: 10_000 };
   const znode = useResource(path, (signal) => loadContent(path, signal), refresh);
-  const acl = useApi<NodeAcl>('acl', { path }, refresh);
+  const acl = useApi<ApiNodeAcl>('acl', { path }, refresh);
   // Only a hint: the server decides, so the buttons stay enabled until it has answered.
   const rights = useApi<PathRights>('rights', { path }, refresh).value ?? ALL_RIGHTS;
   // Holding the element fixes its props, so live updates cannot advance the expected version.

@@ -1,6 +1,6 @@
 import { Fragment, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { NodeHistory, PastChange, Znode } from '../../admin/http/api-types.ts';
+import type { ApiZnode, NodeHistory, PastChange } from '../../admin/http/api-types.ts';
 import { versionAfter } from '../../base/znode-version.ts';
 import { hasCode } from '../api.ts';
 import { formatBytes, formatTime } from '../format.ts';
@@ -21,7 +21,7 @@ const LABELS: Record<PastChange['type'], string> = {
 interface Props {
   path: string;
   /** Null unless the znode is readable. */
-  node: Znode | null;
+  node: ApiZnode | null;
   isMissing: boolean;
   mayWrite: boolean;
   revision: number;

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Entry, NodeAcl } from '../../admin/http/api-types.ts';
+import type { ApiNodeAcl, ChildEntry } from '../../admin/http/api-types.ts';
 import { decodeName } from '../../admin/http/names.ts';
 import { childPath, isWithin, nameOf, parentPath } from '../../base/path.ts';
 import { hasCode } from '../api.ts';
@@ -56,7 +56,7 @@ function Branch({ path, ...selection }: Selection & { path: string }): VNode {
 
 /** Keeps the selection in the tree while its parent shows another page, or cannot be listed. */
 function Pinned({ path, ...selection }: Selection & { path: string }): VNode | null {
-  const { value, error } = useApi<NodeAcl>('acl', { path }, { revision: selection.revision });
+  const { value, error } = useApi<ApiNodeAcl>('acl', { path }, { revision: selection.revision });
   if (error === null ? value === null : !hasCode(error, 'noAuth')) return null;
   return (
     <ul class="pinned">
@@ -80,7 +80,10 @@ function moveFocus(link: HTMLElement, key: string): boolean {
   return Boolean(target);
 }
 
-function Item({ entry: { name, path, stat }, ...selection }: Selection & { entry: Entry }): VNode {
+function Item({
+  entry: { name, path, stat },
+  ...selection
+}: Selection & { entry: ChildEntry }): VNode {
   const { selected } = selection;
   const isRoot = path === '/';
   const containsSelection = isWithin(selected, path);

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { PastChange, Znode } from '../../admin/http/api-types.ts';
+import type { ApiZnode, PastChange } from '../../admin/http/api-types.ts';
 import { write } from '../api.ts';
 import { formatTime, shortPath } from '../format.ts';
 import { Dialog, type Fields } from '../ui/dialog.tsx';
@@ -8,7 +8,7 @@ import { DataDifference } from './difference.tsx';
 
 /** Writes an earlier value. `node` is null for a deleted znode, which is created again. */
 export function RestoreValue(
-  props: EditProps<Znode | null> & { path: string; change: PastChange },
+  props: EditProps<ApiZnode | null> & { path: string; change: PastChange },
 ): VNode {
   const { path, node, change, onClose } = props;
   const { data } = change;

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { Entry } from '../../admin/http/api-types.ts';
+import type { ChildEntry } from '../../admin/http/api-types.ts';
 import { usePages } from '../ui/paging.tsx';
 import { Loaded, Note, PathLink } from '../ui/parts.tsx';
 
@@ -24,7 +24,7 @@ export function SearchBox({
 }
 
 export function SearchResults({ text, selected }: { text: string; selected: string }): VNode {
-  const { page, pager } = usePages<Entry>('search', { path: '/', q: text }, {});
+  const { page, pager } = usePages<ChildEntry>('search', { path: '/', q: text }, {});
   return (
     <>
       {pager}

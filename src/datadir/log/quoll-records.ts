@@ -6,7 +6,7 @@ import { isNodeWrite, traitsOf } from '../../protocol/traits.ts';
 import { openEntry } from '../../replica/pipeline/applier.ts';
 import { CommandHeader, CommandKind } from '../../state/command.ts';
 import { Identities } from '../../state/identities.ts';
-import type { Outcome } from '../../state/outcome.ts';
+import type { ApplyOutcome } from '../../state/outcome.ts';
 import type { State } from '../../state/state.ts';
 import { WriteRequest } from '../../state/write-request.ts';
 import type { ReplayLog } from '../stored-log.ts';
@@ -81,7 +81,7 @@ function visitCommand(state: State, command: Reader, visitor: RecordVisitor): vo
   for (const part of partsOf(outcome, command)) visitor.onRecord({ ...common, ...part });
 }
 
-function partsOf(outcome: Outcome, body: Reader): Part[] {
+function partsOf(outcome: ApplyOutcome, body: Reader): Part[] {
   const { kind, opcode, changes, closedSession } = outcome;
   const name = COMMAND_NAMES[kind] ?? operationName(opcode);
   const requests = kind === CommandKind.write ? decodeRequests(opcode, body) : [];
@@ -107,7 +107,7 @@ function partsOf(outcome: Outcome, body: Reader): Part[] {
 }
 
 /** One part per changed znode, and one for each operation that changed none. Checks are omitted. */
-function requestParts({ changes, error }: Outcome, requests: readonly Request[]): Part[] {
+function requestParts({ changes, error }: ApplyOutcome, requests: readonly Request[]): Part[] {
   let next = 0;
   return requests.flatMap(({ part, isCheck, opcode }, index): Part | Part[] => {
     if (isCheck) return [];
@@ -154,7 +154,11 @@ function decodeRequests(opcode: number, body: Reader): Request[] {
 }
 
 /** A failed multi has its error in the results, not in the reply header. */
-function multiFailure({ opcode, error, body }: Outcome): { index: number; error: number } | null {
+function multiFailure({
+  opcode,
+  error,
+  body,
+}: ApplyOutcome): { index: number; error: number } | null {
   if (opcode !== Op.multi || error !== 0) return null;
   const results = new Reader(body.written());
   for (let index = 0; results.i32() === Op.error && !results.bool(); index++) {

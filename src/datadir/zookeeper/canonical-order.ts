@@ -33,10 +33,10 @@ export function* sortChildren(tree: Tree): Generator<void> {
 }
 
 export function sortList(tree: Tree, list: number): void {
-  for (const row of sortRows(tree, takeList(tree, list))) tree.listAdd(list, row);
+  for (const row of sortRows(tree, takeRowList(tree, list))) tree.listAdd(list, row);
 }
 
-export function takeList(tree: Tree, list: number): Row[] {
+export function takeRowList(tree: Tree, list: number): Row[] {
   const rows: Row[] = [];
   for (let row = tree.listFirst(list); row !== 0; row = tree.listFirst(list)) {
     tree.listRemove(list, row);

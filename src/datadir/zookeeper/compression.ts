@@ -3,7 +3,7 @@ import { errorOf } from '../../base/error-of.ts';
 import { DecodeError } from '../../base/reader.ts';
 import type { Gunzip } from '../../io/gunzip.ts';
 import { unusable } from '../unusable.ts';
-import { type ByteSource, Input } from './input.ts';
+import { BufferedInput, type ByteSource } from './input.ts';
 
 /** 0x82, "SNAPPY", 0: the stream format of snappy-java. */
 const SNAPPY_MAGIC_HIGH = 0x8253_4e41 | 0;
@@ -13,14 +13,16 @@ const SNAPPY_HEADER_BYTES = 16;
 const SNAPPY_BLOCK_BYTES_MAX = 1_048_576;
 const GZIP_READ_BYTES = 65_536;
 
-/** Runs `use` on a snapshot's uncompressed bytes. As in ZooKeeper, the extension names the codec. */
+/**
+ * Runs `use` on a snapshot's uncompressed bytes. As in ZooKeeper, the extension names the codec.
+ */
 export async function withDecompression<T>(
   path: string,
   raw: ByteSource,
   gunzip: Gunzip | null,
   use: (source: ByteSource) => Promise<T>,
 ): Promise<T> {
-  if (path.endsWith('.snappy')) return await withChunks(snappyBlocks(new Input(raw)), use);
+  if (path.endsWith('.snappy')) return await withChunks(snappyBlocks(new BufferedInput(raw)), use);
   if (!path.endsWith('.gz')) return await use(raw);
   if (gunzip === null) throw unusable(path, 'gzip is not available here', 'Decompress the file');
   return await withChunks(gunzip(chunksOf(raw)), use);
@@ -58,7 +60,7 @@ async function* chunksOf(source: ByteSource): AsyncIterable<Uint8Array> {
   }
 }
 
-async function* snappyBlocks(input: Input): AsyncIterable<Uint8Array> {
+async function* snappyBlocks(input: BufferedInput): AsyncIterable<Uint8Array> {
   const reader = await input.require(SNAPPY_HEADER_BYTES);
   if (reader.i32() !== SNAPPY_MAGIC_HIGH || reader.i32() !== SNAPPY_MAGIC_LOW) {
     throw new DecodeError('invalid snappy stream: bad magic number');

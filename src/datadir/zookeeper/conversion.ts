@@ -3,7 +3,7 @@ import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Secrets } from '../../io/secrets.ts';
 import { sessionPassword } from '../../protocol/session-password.ts';
-import type { Context } from '../../state/context.ts';
+import type { ApplyContext } from '../../state/context.ts';
 import { Level } from '../../state/ensemble.ts';
 import { CONTAINER_HIGH, kindOf, NodeKind, ttlOwnerHigh } from '../../state/node-kind.ts';
 import type { State } from '../../state/state.ts';
@@ -11,7 +11,7 @@ import type { Row } from '../../state/tree/layout.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
 import type { Tree } from '../../state/tree/tree.ts';
 import { unusable } from '../unusable.ts';
-import { takeList } from './canonical-order.ts';
+import { takeRowList } from './canonical-order.ts';
 import { corruption, longText } from './format.ts';
 import type { Owner, TreeBuilder } from './tree-builder.ts';
 
@@ -85,15 +85,15 @@ export function configText(tree: Tree): string {
 }
 
 /** ZooKeeper 3.5.3 stored a TTL under the top bit, where it looks like a closed session. */
-function convertLegacyTtls({ tree, lists }: Context, { high, low, list }: Owner): void {
-  for (const row of takeList(tree, list)) {
+function convertLegacyTtls({ tree, lists }: ApplyContext, { high, low, list }: Owner): void {
+  for (const row of takeRowList(tree, list)) {
     tree.setOwner(row, ttlOwnerHigh(0) | high, low);
     tree.listAdd(lists.ttls, row);
   }
 }
 
 /** ZooKeeper does not log usage, and recounts it at startup too. */
-function recountQuotas({ tree, quota, path }: Context): void {
+function recountQuotas({ tree, quota, path }: ApplyContext): void {
   const top = find(tree, '/zookeeper/quota');
   for (let row = top; row !== 0; row = nextInPreorder(tree, row, top)) {
     path.clear();

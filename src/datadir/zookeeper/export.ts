@@ -3,7 +3,7 @@ import type { Disk } from '../../io/disk.ts';
 import { kindOf, NodeKind } from '../../state/node-kind.ts';
 import type { State } from '../../state/state.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
-import { createWhole, listIfThere, writeAll } from '../../storage/files.ts';
+import { createAtomically, listIfThere, writeAll } from '../../storage/files.ts';
 import { writeMarker } from '../../storage/marker.ts';
 import { refuseUnfinished } from '../../storage/unfinished.ts';
 import { markExported } from '../export-fence.ts';
@@ -64,7 +64,7 @@ export async function exportZooKeeper(options: ExportOptions): Promise<Exported>
   const { zxid } = state;
   if (state.membership !== null) state.disband();
   state.zxid = zxid;
-  await createWhole(disk, directory, `snapshot.${zxid.toString(16)}`, async (file) => {
+  await createAtomically(disk, directory, `snapshot.${zxid.toString(16)}`, async (file) => {
     let offset = 0;
     for (const { bytes, znodes } of snapshotBlocks(state)) {
       await writeAll(file, [bytes], offset);

@@ -29,7 +29,7 @@ export function fileSource(
 }
 
 /** A reused buffer over a stream: records are decoded in place, with one await per block. */
-export class Input {
+export class BufferedInput {
   readonly reader: Reader = new Reader();
   private readonly source: ByteSource;
   /** The stream offset of the buffer's first byte. */
@@ -76,7 +76,7 @@ export class Input {
   }
 }
 
-export class ChecksummedInput extends Input {
+export class ChecksummedInput extends BufferedInput {
   private sum = 1;
   private summedTo = 0;
 

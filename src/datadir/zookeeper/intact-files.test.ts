@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { RECORD_BYTES_MAX } from './format.ts';
 import { read } from './reader.test-helper.ts';
-import { History } from './testing/history.ts';
+import { TransactionLogBuilder } from './testing/history.ts';
 
 const inCharset = (limit: number) => (path: string) =>
   Buffer.from([...path].map((one) => (one.charCodeAt(0) > limit ? 0x3f : one.charCodeAt(0))));
 
 function nonAsciiHistory(limit: number) {
-  const history = new History();
+  const history = new TransactionLogBuilder();
   history.pathBytes = inCharset(limit);
   const session = history.openSession();
   history.create('/café', 'x'.repeat(5_000));
@@ -50,7 +50,7 @@ describe("a digest in Java's default charset", () => {
 });
 
 describe('a log entry above the limit', () => {
-  const history = new History();
+  const history = new TransactionLogBuilder();
   history.create('/small');
   const start = history.log().length;
   history.create('/large', 'x'.repeat(RECORD_BYTES_MAX));

@@ -12,7 +12,7 @@ import {
   readFileHeader,
 } from './format.ts';
 import type { HeapLimit } from './heap.ts';
-import { fileSource, Input } from './input.ts';
+import { BufferedInput, fileSource } from './input.ts';
 import { Transaction } from './transaction.ts';
 
 /** The checksum as a long, and the length. */
@@ -55,7 +55,7 @@ export class LogCursor {
 
   /** Visits entries up to the first that is not valid, or not valid yet. */
   async read(file: DiskFile, visitor: LogVisitor): Promise<void> {
-    const input = new Input(fileSource(file, this.offset), this.offset);
+    const input = new BufferedInput(fileSource(file, this.offset), this.offset);
     this.transaction.file = file.path;
     this.hasBadChecksum = false;
     try {
@@ -122,7 +122,10 @@ function entryBytes({ view, at }: Reader): number {
  * A write that a crash has torn lacks its last byte. An entry that has it may have been
  * acknowledged, whether or not its checksum is right, and must not be dropped.
  */
-async function refuseOversizedEntry(file: DiskFile, { reader, offset }: Input): Promise<void> {
+async function refuseOversizedEntry(
+  file: DiskFile,
+  { reader, offset }: BufferedInput,
+): Promise<void> {
   const length = reader.view.getInt32(reader.at + 8);
   if (length <= RECORD_BYTES_MAX || reader.view.getInt32(reader.at) !== 0) return;
   const last = new Uint8Array(1);
@@ -147,7 +150,7 @@ function checksumMatches({ view, at }: Reader, size: number): boolean {
 }
 
 async function classifyTail(file: DiskFile, offset: number): Promise<Tail> {
-  const input = new Input(fileSource(file, offset), offset);
+  const input = new BufferedInput(fileSource(file, offset), offset);
   const { reader } = input;
   const terminator = new Uint8Array(1);
   let tail: Tail = 'clean';

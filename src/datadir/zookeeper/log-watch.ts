@@ -12,7 +12,7 @@ export interface LogEnd {
 }
 
 /** Finds entries after a position. File sizes show nothing, because logs are preallocated. */
-export class LogWatch {
+export class LogAppendDetector {
   hasGrown = false;
   /** A client has changed a znode. An idle ZooKeeper only expires sessions and containers. */
   hasClientWrites = false;

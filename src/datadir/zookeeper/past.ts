@@ -12,7 +12,7 @@ import { listFiles, logsFrom, type ZooKeeperFile } from './directory.ts';
 import { corruption, gapText, isCorruption, opensEpoch, zxidText } from './format.ts';
 import { LogCursor } from './log-cursor.ts';
 import { ZooKeeperReader, type ZooKeeperReaderOptions } from './reader.ts';
-import type { Replay } from './replay.ts';
+import type { TransactionReplayer } from './replay.ts';
 import type { Transaction } from './transaction.ts';
 
 export interface PastState {
@@ -23,7 +23,7 @@ export interface PastState {
   readonly endsEarly: boolean;
 }
 
-export class ZooKeeperPast {
+export class ZooKeeperRestoreSource {
   private readonly options: ZooKeeperReaderOptions;
   private readonly reader: ZooKeeperReader;
   /** The snapshot that `stateAt` has used. */
@@ -120,7 +120,7 @@ export class ZooKeeperPast {
 
   /** Visits the transactions from the snapshot on, until `visit` returns false. */
   private async readLogs(
-    { builder, zxid }: Replay,
+    { builder, zxid }: TransactionReplayer,
     visit: (transaction: Transaction) => boolean,
   ): Promise<void> {
     const { disk, directories, onProgress } = this.options;

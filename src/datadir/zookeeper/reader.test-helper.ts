@@ -8,15 +8,15 @@ import type { State } from '../../state/state.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
 import { zooKeeperDirectories } from './directory.ts';
 import { type ZooKeeperData, ZooKeeperReader } from './reader.ts';
-import { History, writeFiles } from './testing/history.ts';
+import { TransactionLogBuilder, writeFiles } from './testing/history.ts';
 
 export type Files = Record<string, Uint8Array>;
 
 export const DIRECTORY = '/zk/version-2';
 
 /** Two epochs with sessions, a quota, an ACL, and a subtree that is deleted and created again. */
-export function sample(): History {
-  const history = new History();
+export function sample(): TransactionLogBuilder {
+  const history = new TransactionLogBuilder();
   const first = history.openSession();
   history.create('/a', 'first');
   history.create('/a/b');
@@ -66,7 +66,7 @@ export function contents(state: State): {
   znodes: string[];
 } {
   const loader = new StateLoader({ seed: [3, 4] });
-  const image = state.beginImage();
+  const image = state.beginSnapshot();
   for (let slice = image.next(65_536); slice !== null; slice = image.next(65_536))
     loader.accept(slice);
   image.end();

@@ -16,7 +16,7 @@ import {
   sample,
   snappy,
 } from './reader.test-helper.ts';
-import { History, writeFiles } from './testing/history.ts';
+import { TransactionLogBuilder, writeFiles } from './testing/history.ts';
 
 const hex = (zxid: number) => zxid.toString(16);
 const LOG = 'log.100000001';
@@ -115,7 +115,7 @@ describe('reading a stopped ZooKeeper', () => {
   });
 
   it('reads records that are larger than its buffer, within the memory limit', async () => {
-    const large = new History();
+    const large = new TransactionLogBuilder();
     const snapshotAt = large.create('/a', 'x'.repeat(3_000_000));
     large.create('/b', 'y'.repeat(3_000_000));
     const files = large.files({ snapshotAt });
@@ -187,7 +187,7 @@ describe('reading a stopped ZooKeeper', () => {
   );
 
   it('refuses a digest mismatch unless told to ignore it', async () => {
-    const other = new History();
+    const other = new TransactionLogBuilder();
     other.create('/other');
     const files = { [LOG]: history.log(), 'snapshot.100000001': other.snapshot() };
     await expect(read(files)).rejects.toThrow(
@@ -197,7 +197,7 @@ describe('reading a stopped ZooKeeper', () => {
   });
 
   it('takes an ACL that the snapshot lacks from the log, or fails', async () => {
-    const guarded = new History();
+    const guarded = new TransactionLogBuilder();
     guarded.create('/secret', '', { acl: [{ perms: 1, scheme: 'ip', id: '10.0.0.1' }] });
     const bytes = Buffer.from(guarded.snapshot().subarray(0, -33));
     bytes.writeInt32BE(99, bytes.indexOf('/secret') + 15);
@@ -208,7 +208,7 @@ describe('reading a stopped ZooKeeper', () => {
   });
 
   it('deletes ephemerals without a session, but keeps the TTL znodes of 3.5.3', async () => {
-    const old = new History();
+    const old = new TransactionLogBuilder();
     old.create('/orphan', '', { owner: { high: 5, low: 5 } });
     old.create('/ttl', '', { owner: { high: 1 << 31, low: 60_000 } });
     const { state, warnings } = await read(old.files({ snapshotAt: old.zxid }));
@@ -220,7 +220,7 @@ describe('reading a stopped ZooKeeper', () => {
   });
 
   it('never gives a new session the id of an imported one', async () => {
-    const source = new History();
+    const source = new TransactionLogBuilder();
     const imported = source.openSession(5000, 0x0100_0002);
     const { state } = await read(source.files());
     state.zxid = 2 * 2 ** 32;
@@ -233,14 +233,16 @@ describe('reading a stopped ZooKeeper', () => {
   });
 
   it('refuses session ids and epochs that Quoll cannot represent', async () => {
-    const wide = new History();
+    const wide = new TransactionLogBuilder();
     wide.create('/lock', '', { owner: wide.openSession(5000, 0xff001234 | 0) });
     await expect(read(wide.files())).rejects.toThrow('server 255');
     expect(await read(wide.files(), { dropSessions: true })).toMatchObject({
       sessions: 0,
       znodes: 4,
     });
-    await expect(read(new History(2_050_000).files())).rejects.toThrow('epoch 2050000 exceeds');
+    await expect(read(new TransactionLogBuilder(2_050_000).files())).rejects.toThrow(
+      'epoch 2050000 exceeds',
+    );
   });
 });
 
@@ -266,7 +268,7 @@ describe('following a live ZooKeeper', () => {
   it.each(['truncation', 'snapshot'])(
     'forgets a proposal that a new leader drops by %s',
     async (way) => {
-      const [deposed, elected] = [new History(), new History()];
+      const [deposed, elected] = [new TransactionLogBuilder(), new TransactionLogBuilder()];
       for (const history of [deposed, elected]) {
         history.hasDigests = false;
         history.create('/kept');

@@ -7,7 +7,7 @@ import type { State, StateOptions } from '../../state/state.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { withFile } from '../../storage/files.ts';
 import type { OnProgress } from '../progress.ts';
-import { seedOf } from '../recover.ts';
+import { randomSeedOf } from '../recover.ts';
 import { unusable } from '../unusable.ts';
 import { withDecompression } from './compression.ts';
 import { checkAcls, checkSessions, configText, convert } from './conversion.ts';
@@ -23,7 +23,7 @@ import { HeapLimit } from './heap.ts';
 import { fileSource, TRUNCATED } from './input.ts';
 import { LogCursor, type LogVisitor } from './log-cursor.ts';
 import type { LogEnd } from './log-watch.ts';
-import { Replay } from './replay.ts';
+import { TransactionReplayer } from './replay.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TreeBuilder } from './tree-builder.ts';
 
@@ -76,7 +76,7 @@ export interface ZooKeeperData extends ZooKeeperStatus {
 
 /** What has been read since a snapshot was chosen. */
 interface Load {
-  readonly replay: Replay;
+  readonly replay: TransactionReplayer;
   /** The name and size of the newest snapshot at that time. */
   readonly newestSnapshot: string;
   readonly skipped: readonly StorageError[];
@@ -106,7 +106,7 @@ export class ZooKeeperReader {
     this.heap = new HeapLimit(options.memory);
     this.directories = options.directories;
     this.stateOptions = {
-      seed: seedOf(secrets),
+      seed: randomSeedOf(secrets),
       maxBytes: maxTreeBytes,
       ...(levelSupported === undefined ? {} : { levelSupported }),
     };
@@ -123,7 +123,7 @@ export class ZooKeeperReader {
   }
 
   /** What has been read so far; another object once the reader has started over. */
-  get replay(): Replay | null {
+  get replay(): TransactionReplayer | null {
     return this.load?.replay ?? null;
   }
 
@@ -150,7 +150,7 @@ export class ZooKeeperReader {
   }
 
   /** Loads one snapshot, for a caller that reads the logs itself. */
-  open({ path, zxid }: ZooKeeperFile): Promise<Replay> {
+  open({ path, zxid }: ZooKeeperFile): Promise<TransactionReplayer> {
     return withFile(this.options.disk, path, (file) => this.readSnapshot(file, zxid));
   }
 
@@ -192,12 +192,15 @@ export class ZooKeeperReader {
       }
     }
     return {
-      replay: new Replay(new TreeBuilder({ ...this.stateOptions, heap: this.heap }), null),
+      replay: new TransactionReplayer(
+        new TreeBuilder({ ...this.stateOptions, heap: this.heap }),
+        null,
+      ),
       ...rest,
     };
   }
 
-  private async readSnapshot(file: DiskFile, zxid: number): Promise<Replay> {
+  private async readSnapshot(file: DiskFile, zxid: number): Promise<TransactionReplayer> {
     const { gunzip, onProgress } = this.options;
     const { path } = file;
     const total = await file.size();
@@ -208,7 +211,7 @@ export class ZooKeeperReader {
     const summary = await withDecompression(path, raw, gunzip, (source) =>
       new SnapshotReader(path, source, builder).read(),
     );
-    return new Replay(builder, { path, zxid, ...summary });
+    return new TransactionReplayer(builder, { path, zxid, ...summary });
   }
 
   private async signatureOf(snapshot: ZooKeeperFile | undefined): Promise<string> {

@@ -24,7 +24,7 @@ const MISMATCH_ADVICE =
   'Use the directory of another ZooKeeper server. If all fail alike, accept the data with --ignore-digest (quoll.ignoreDigest=true)';
 
 /** Applies transactions after a snapshot, checking that none is missing and that digests match. */
-export class Replay {
+export class TransactionReplayer {
   readonly builder: TreeBuilder;
   readonly snapshot: LoadedSnapshot | null;
   zxid: number;

@@ -15,7 +15,7 @@ import {
   type ZxidDigest,
 } from './format.ts';
 import { type ByteSource, ChecksummedInput } from './input.ts';
-import { Operation } from './transaction.ts';
+import { LoggedOperation } from './transaction.ts';
 import { parentEnd, type TreeBuilder } from './tree-builder.ts';
 
 const SLASH = 0x2f;
@@ -38,7 +38,7 @@ export class SnapshotReader {
   private readonly input: ChecksummedInput;
   private readonly builder: TreeBuilder;
   private readonly acls = new Map<number, Acl>();
-  private readonly node = new Operation();
+  private readonly node = new LoggedOperation();
   private highestZxid = 0;
   private systemZnodes = 0;
   /** The previous znode's parent, and where its path is in the buffer: siblings are adjacent. */

@@ -4,8 +4,8 @@ import { Writer } from '../../base/writer.ts';
 import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
 import type { Secrets } from '../../io/secrets.ts';
 import { replay } from '../../replica/replay.ts';
-import { Context } from '../../state/context.ts';
-import { Ensemble } from '../../state/ensemble.ts';
+import { ApplyContext } from '../../state/context.ts';
+import { EnsembleState } from '../../state/ensemble.ts';
 import type { State, StateOptions } from '../../state/state.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
 import { GENESIS_HASH } from '../../storage/record.ts';
@@ -30,7 +30,7 @@ const START_BYTES = 16;
 const OWNER_BYTES = 17;
 
 /** What turns ZooKeeper's last state into Quoll's first. */
-export interface Completion {
+export interface TrailerCompletion {
   readonly lastZxid: number;
   readonly firstZxid: number;
   /** The body of the genesis entry; null for a standalone server. */
@@ -69,7 +69,7 @@ export function encodeTransaction(writer: Writer, { bytes, from, to }: Transacti
 /** Takes time in proportion to the sessions and quotas. The builder is unusable afterwards. */
 export function complete(
   builder: TreeBuilder,
-  { lastZxid, firstZxid, genesis }: Completion,
+  { lastZxid, firstZxid, genesis }: TrailerCompletion,
   secrets: Secrets,
 ): Completed {
   const { state, warnings } = convert(builder, lastZxid, secrets, false);
@@ -116,7 +116,7 @@ function applyBuffered(reader: Reader, apply: (transaction: Transaction) => void
 }
 
 /** Applies a trailer slice by slice, because it may hold millions of transactions. */
-export class TrailerLoader {
+export class SnapshotTrailerLoader {
   private readonly base: State;
   private readonly options: StateOptions;
   private readonly secrets: Secrets;
@@ -162,7 +162,13 @@ function decodeTrailerStart(
   const lists = { containers: reader.i32(), ttls: reader.i32() };
   const owners = reader.i32();
   if (reader.remaining < owners * OWNER_BYTES) return null;
-  const context = new Context(tree, lists, acls, sessions, new Ensemble(options.levelSupported));
+  const context = new ApplyContext(
+    tree,
+    lists,
+    acls,
+    sessions,
+    new EnsembleState(options.levelSupported),
+  );
   const builder = new TreeBuilder(options, context);
   builder.isSorted = true;
   for (let count = owners; count > 0; count--) {

@@ -7,7 +7,7 @@ import { HeapLimit, ITEM_HEAP_BYTES } from './heap.ts';
 const DIGEST_BYTES = 12;
 
 /** One result that a transaction records. Offsets refer to the transaction's `bytes`. */
-export class Operation {
+export class LoggedOperation {
   type = 0;
   pathFrom = 0;
   pathTo = 0;
@@ -41,7 +41,7 @@ export class Transaction {
   /** Which operation failed a multi, from 1. Otherwise 0. */
   failedOperation = 0;
   /** Empty if it failed. For closeSession, the deletes that ZooKeeper 3.6 and later record. */
-  operations: Operation[] = [];
+  operations: LoggedOperation[] = [];
   digest: ZxidDigest | null = null;
   private readonly part = new Reader();
   private readonly heap: HeapLimit;
@@ -101,7 +101,7 @@ export class Transaction {
       this.error ||= error;
       return;
     }
-    const operation = new Operation();
+    const operation = new LoggedOperation();
     operation.type = type;
     operation.pathFrom = body.span();
     operation.pathTo = body.at;
@@ -121,7 +121,7 @@ export class Transaction {
     if (type !== Op.check) this.operations.push(operation);
   }
 
-  private decodeOwner(operation: Operation, body: Reader): void {
+  private decodeOwner(operation: LoggedOperation, body: Reader): void {
     if (operation.type === Op.createContainer) operation.ownerHigh = CONTAINER_HIGH;
     else if (operation.type !== Op.createTTL && body.bool()) {
       operation.ownerHigh = this.sessionHigh;

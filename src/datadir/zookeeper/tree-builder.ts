@@ -4,7 +4,7 @@ import { DecodeError } from '../../base/reader.ts';
 import { Op } from '../../protocol/constants.ts';
 import { lastSlash } from '../../protocol/paths.ts';
 import { Acl, decodeAcl } from '../../state/acl.ts';
-import type { Context } from '../../state/context.ts';
+import type { ApplyContext } from '../../state/context.ts';
 import { kindOf, NodeKind, ttlOwnerHigh } from '../../state/node-kind.ts';
 import { freshContext, State, type StateOptions } from '../../state/state.ts';
 import { isSystemPath } from '../../state/system-nodes.ts';
@@ -13,7 +13,7 @@ import type { Tree } from '../../state/tree/tree.ts';
 import { unusable } from '../unusable.ts';
 import { sortList, sortRows } from './canonical-order.ts';
 import { HeapLimit, ITEM_HEAP_BYTES } from './heap.ts';
-import { isCreate, isDelete, type Operation, type Transaction } from './transaction.ts';
+import { isCreate, isDelete, type LoggedOperation, type Transaction } from './transaction.ts';
 
 const OWNER_HEAP_BYTES = 384;
 
@@ -38,7 +38,7 @@ export interface RowWatcher {
  * and they may meet a fuzzy snapshot that already contains them or later ones.
  */
 export class TreeBuilder {
-  readonly context: Context;
+  readonly context: ApplyContext;
   /** Has no sessions before `convert`. */
   readonly state: State;
   readonly tree: Tree;
@@ -55,7 +55,7 @@ export class TreeBuilder {
 
   constructor(
     options: StateOptions & { readonly heap?: HeapLimit },
-    context: Context = freshContext(options),
+    context: ApplyContext = freshContext(options),
   ) {
     this.heap = options.heap ?? new HeapLimit();
     this.context = context;
@@ -106,7 +106,7 @@ export class TreeBuilder {
     parent: Row,
     bytes: Uint8Array,
     slash: number,
-    node: Operation,
+    node: LoggedOperation,
     zxid: number,
     timeMs: number,
     acl: Acl,
@@ -188,7 +188,7 @@ export class TreeBuilder {
     }
   }
 
-  private changeChild({ bytes, zxid, timeMs }: Transaction, operation: Operation): void {
+  private changeChild({ bytes, zxid, timeMs }: Transaction, operation: LoggedOperation): void {
     const { tree } = this;
     const { pathFrom, pathTo, version } = operation;
     if (isSystemPath(bytes, pathFrom, pathTo)) return;
@@ -219,7 +219,7 @@ export class TreeBuilder {
     this.insert(parent, bytes, slash, operation, zxid, timeMs, acl);
   }
 
-  private update({ bytes, zxid, timeMs }: Transaction, operation: Operation): void {
+  private update({ bytes, zxid, timeMs }: Transaction, operation: LoggedOperation): void {
     const { tree } = this;
     const row = tree.find(bytes, operation.pathFrom, operation.pathTo);
     if (row !== 0) this.watcher?.changing(row);
@@ -267,7 +267,7 @@ export class TreeBuilder {
 }
 
 /** The offset of the slash before the znode's name. */
-export function parentEnd(bytes: Uint8Array, { pathFrom, pathTo }: Operation): number {
+export function parentEnd(bytes: Uint8Array, { pathFrom, pathTo }: LoggedOperation): number {
   const slash = lastSlash(bytes, pathFrom, pathTo);
   if (slash < 0 || slash === pathTo - 1 || slash === pathFrom + 1)
     throw new DecodeError('invalid path');

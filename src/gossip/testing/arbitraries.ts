@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import type { Fact, Meta } from '../member.ts';
 import { ROLES, STATUSES } from '../member.ts';
-import type { Message } from '../messages.ts';
+import type { GossipMessage } from '../messages.ts';
 
 const count: fc.Arbitrary<number> = fc.oneof(
   fc.integer({ min: 0, max: 300 }),
@@ -52,7 +52,7 @@ export const fact: fc.Arbitrary<Fact> = fc
 
 const facts: fc.Arbitrary<Fact[]> = fc.array(fact, { maxLength: 5 });
 
-const push: fc.Arbitrary<Message> = fc
+const push: fc.Arbitrary<GossipMessage> = fc
   .record({
     round: count,
     isFeed: fc.boolean(),
@@ -75,7 +75,7 @@ const push: fc.Arbitrary<Message> = fc
     })),
   }));
 
-const have: fc.Arbitrary<Message> = fc
+const have: fc.Arbitrary<GossipMessage> = fc
   .record({
     first: fc.integer({ min: 0, max: 2 ** 50 }),
     more: fc.integer({ min: -1, max: 1000 }),
@@ -90,7 +90,7 @@ const have: fc.Arbitrary<Message> = fc
     last: Math.max(first, 1) + more,
   }));
 
-export const message: fc.Arbitrary<Message> = fc.oneof(
+export const message: fc.Arbitrary<GossipMessage> = fc.oneof(
   fc.record({ type: fc.constant('ping' as const), number: count, target: id, facts }),
   fc.record({ type: fc.constantFrom('ack' as const, 'nack' as const), number: count, facts }),
   fc.record({
@@ -113,4 +113,4 @@ export const message: fc.Arbitrary<Message> = fc.oneof(
   push,
   have,
   fc.record({ type: fc.constant('want' as const), slot: count, feed: fc.boolean() }),
-) as fc.Arbitrary<Message>;
+) as fc.Arbitrary<GossipMessage>;

@@ -1,15 +1,15 @@
 import { Prng } from '../../base/prng.ts';
-import type { Tuning } from '../options.ts';
+import type { GossipTuning } from '../options.ts';
 import { Violation } from './checks.ts';
-import { Cluster, type ClusterOptions } from './cluster.ts';
-import type { Node } from './node.ts';
+import { GossipCluster, type GossipClusterOptions } from './cluster.ts';
+import type { GossipNode } from './node.ts';
 
 export interface RunOptions {
   /** Bounds of the number of members. */
   readonly membersMin?: number;
   readonly membersMax?: number;
   readonly faultsMs?: number;
-  readonly tuning?: Partial<Tuning>;
+  readonly tuning?: Partial<GossipTuning>;
 }
 
 export interface RunResult {
@@ -24,7 +24,7 @@ export interface RunResult {
 }
 
 /** Exchanges come often, so that a run need not be long to see what only they repair. */
-const TUNING: Partial<Tuning> = { exchangeTicks: 100 };
+const TUNING: Partial<GossipTuning> = { exchangeTicks: 100 };
 
 /** The limit for convergence: a death needs a suspicion timeout, and a partition an exchange. */
 const VIEW_MS_MAX = 180_000;
@@ -48,12 +48,12 @@ type Fault = 'crash' | 'restart' | 'leave' | 'join' | 'pause' | 'cut' | 'heal' |
  */
 export function run(seed: number, options: RunOptions = {}): RunResult {
   // The first number of a generator is the same for all small seeds; a fork's is not.
-  return new Chaos(new Prng(seed).fork(), options).run();
+  return new ChaosRun(new Prng(seed).fork(), options).run();
 }
 
-class Chaos {
+class ChaosRun {
   private readonly prng: Prng;
-  private readonly cluster: Cluster;
+  private readonly cluster: GossipCluster;
   private readonly faultsMs: number;
   private readonly weights: readonly (readonly [Fault, number])[];
   private readonly faultEveryMs: number;
@@ -66,7 +66,7 @@ class Chaos {
     this.prng = prng;
     const members = prng.magnitude(options.membersMin ?? 2, options.membersMax ?? 40);
     const drawn = drawOptions(prng, members);
-    this.cluster = new Cluster(prng, {
+    this.cluster = new GossipCluster(prng, {
       ...drawn,
       tuning: { ...TUNING, ...drawn.tuning, ...options.tuning },
     });
@@ -136,13 +136,13 @@ class Chaos {
     }
   }
 
-  private restart(node: Node): void {
+  private restart(node: GossipNode): void {
     const { cluster, prng } = this;
     const others = cluster.running.filter((each) => each !== node);
     cluster.joinSoon(node, others.length > 0 ? prng.pick(others) : cluster.leader);
   }
 
-  private pause(node: Node): void {
+  private pause(node: GossipNode): void {
     const { cluster, prng } = this;
     node.pause();
     cluster.events.at(cluster.now + prng.magnitude(100, 20_000), () => node.resume());
@@ -193,7 +193,7 @@ class Chaos {
   }
 }
 
-function drawOptions(prng: Prng, members: number): ClusterOptions {
+function drawOptions(prng: Prng, members: number): GossipClusterOptions {
   const voters = Math.min(prng.pick([1, 3, 5]), members - 1);
   const delayMsMax = prng.magnitude(1, 60);
   return {
@@ -217,7 +217,7 @@ function drawWeights(prng: Prng): (readonly [Fault, number])[] {
   return [...drawn, ['restart', 1], ['heal', 0.5]];
 }
 
-function describe(cluster: Cluster): string {
+function describe(cluster: GossipCluster): string {
   const { running } = cluster;
   const lines = running.map(({ id, gossip, slot }) => {
     const alive = [...(gossip?.members ?? [])].filter(({ status }) => status === 'alive').length;

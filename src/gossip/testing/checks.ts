@@ -1,9 +1,9 @@
 import { equalBytes } from '../../base/bytes.ts';
-import { GOSSIP_PACKET_BYTES_MAX, GOSSIP_SEAL_BYTES } from '../../base/limits.ts';
-import type { Entry } from '../entry.ts';
+import { GOSSIP_ENCRYPTION_BYTES, GOSSIP_PACKET_BYTES_MAX } from '../../base/limits.ts';
+import type { BroadcastEntry } from '../entry.ts';
 import type { MemberId } from '../member.ts';
-import type { Message } from '../messages.ts';
-import type { Change } from '../output.ts';
+import type { GossipMessage } from '../messages.ts';
+import type { MemberChange } from '../output.ts';
 
 /** A violated invariant. The message says which and where. */
 export class Violation extends Error {
@@ -16,7 +16,7 @@ export function check(condition: boolean, invariant: string, detail: string): as
 
 /** Only a member itself raises its incarnation; `truth` is the member's own. */
 export function checkIncarnations(
-  message: Message,
+  message: GossipMessage,
   truth: (id: MemberId) => number | undefined,
 ): void {
   if (!('facts' in message)) return;
@@ -29,15 +29,15 @@ export function checkIncarnations(
 
 /** A packet must fit the size limit, including encryption. */
 export function checkSize(bytes: number, stream: boolean): void {
-  const isShort = bytes <= GOSSIP_PACKET_BYTES_MAX - GOSSIP_SEAL_BYTES;
+  const isShort = bytes <= GOSSIP_PACKET_BYTES_MAX - GOSSIP_ENCRYPTION_BYTES;
   check(stream || isShort, 'packets fit', `${bytes} bytes`);
 }
 
 /** SWIM 4.2: a dead incarnation stays dead, until its tombstone is reaped. One per observer. */
-export class Graves {
+export class TombstoneChecker {
   private readonly dead = new Map<MemberId, number>();
 
-  changed({ kind, id, incarnation }: Change): void {
+  changed({ kind, id, incarnation }: MemberChange): void {
     if (kind === 'died' || kind === 'left') this.dead.set(id, incarnation);
     else if (kind === 'forgotten') this.dead.delete(id);
     else {
@@ -53,7 +53,11 @@ export class Graves {
 }
 
 /** What is delivered is a prefix of what was committed. */
-export function checkDelivery(entry: Entry, last: number, log: readonly Entry[]): void {
+export function checkDelivery(
+  entry: BroadcastEntry,
+  last: number,
+  log: readonly BroadcastEntry[],
+): void {
   check(entry.slot === last + 1, 'no slot is left out', `${entry.slot} after ${last}`);
   const committed = log[entry.slot - 1];
   check(committed !== undefined, 'nothing uncommitted is delivered', `slot ${entry.slot}`);

@@ -4,15 +4,15 @@ import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { NO_HASH } from '../../paxos/testing/chain.ts';
 import { decodeFrame, encodeFrame, frameBytes } from '../codec.ts';
-import type { Entry } from '../entry.ts';
-import type { Fact, MemberId, Role } from '../member.ts';
-import type { Envelope, Message } from '../messages.ts';
-import type { Tuning } from '../options.ts';
-import type { Change } from '../output.ts';
+import type { BroadcastEntry } from '../entry.ts';
+import type { Fact, GossipMemberRole, MemberId } from '../member.ts';
+import type { GossipEnvelope, GossipMessage } from '../messages.ts';
+import type { GossipTuning } from '../options.ts';
+import type { MemberChange } from '../output.ts';
 import { check, checkDelivery, checkIncarnations, checkSize } from './checks.ts';
-import { Events } from './events.ts';
-import { Network, type NetworkFaults } from './network.ts';
-import { Node } from './node.ts';
+import { EventSchedule } from './events.ts';
+import { GossipNetwork, type NetworkFaults } from './network.ts';
+import { GossipNode } from './node.ts';
 import { hashOf, metaOf, TICK_MS, type World } from './world.ts';
 
 const CLUSTER = 7;
@@ -20,11 +20,11 @@ const CLUSTER = 7;
 /** Without other voters the leader is the only root. */
 const LONE_FANOUT = 4;
 
-export interface ClusterOptions {
+export interface GossipClusterOptions {
   readonly voters: number;
   readonly observers: number;
   readonly faults: NetworkFaults;
-  readonly tuning?: Partial<Tuning>;
+  readonly tuning?: Partial<GossipTuning>;
   /**
    * One in this many messages has its facts checked and goes through the codec; the others are
    * passed as objects. Facts are retransmitted, so a wrong one is still caught.
@@ -35,26 +35,26 @@ export interface ClusterOptions {
 }
 
 /** Members, their network and the decided log. Nothing happens except through its methods. */
-export class Cluster implements World<Node> {
+export class GossipCluster implements World<GossipNode> {
   readonly prng: Prng;
-  readonly options: ClusterOptions;
-  readonly events: Events = new Events();
-  readonly network: Network;
-  readonly nodes: Node[] = [];
-  readonly log: Entry[] = [];
+  readonly options: GossipClusterOptions;
+  readonly events: EventSchedule = new EventSchedule();
+  readonly network: GossipNetwork;
+  readonly nodes: GossipNode[] = [];
+  readonly log: BroadcastEntry[] = [];
   readonly committedAt: number[] = [];
-  onChange: (observer: Node, change: Change) => void = () => {};
-  onDelivery: (node: Node, entry: Entry) => void = () => {};
-  onSend: (from: Node, envelope: Envelope) => void = () => {};
-  private readonly byId = new Map<MemberId, Node>();
-  private readonly byAddress = new Map<string, Node>();
+  onChange: (observer: GossipNode, change: MemberChange) => void = () => {};
+  onDelivery: (node: GossipNode, entry: BroadcastEntry) => void = () => {};
+  onSend: (from: GossipNode, envelope: GossipEnvelope) => void = () => {};
+  private readonly byId = new Map<MemberId, GossipNode>();
+  private readonly byAddress = new Map<string, GossipNode>();
   private readonly writer = new Writer();
   private sent = 0;
 
-  constructor(prng: Prng, options: ClusterOptions) {
+  constructor(prng: Prng, options: GossipClusterOptions) {
     this.prng = prng;
     this.options = options;
-    this.network = new Network(prng.fork(), this.events, options.faults);
+    this.network = new GossipNetwork(prng.fork(), this.events, options.faults);
     for (let i = 0; i < options.voters; i++) this.add('voter');
     for (let i = 0; i < options.observers; i++) this.add('observer');
   }
@@ -63,16 +63,16 @@ export class Cluster implements World<Node> {
     return this.events.now;
   }
 
-  get running(): Node[] {
+  get running(): GossipNode[] {
     return this.nodes.filter(({ isUp }) => isUp);
   }
 
-  get observers(): Node[] {
+  get observers(): GossipNode[] {
     return this.running.filter(({ meta }) => meta.role === 'observer');
   }
 
-  get leader(): Node {
-    return this.nodes[0] as Node;
+  get leader(): GossipNode {
+    return this.nodes[0] as GossipNode;
   }
 
   /** Their addresses, which every member has from the configuration. */
@@ -81,13 +81,13 @@ export class Cluster implements World<Node> {
     return voters.map(({ meta }) => meta.address);
   }
 
-  nodeOf(id: MemberId): Node | undefined {
+  nodeOf(id: MemberId): GossipNode | undefined {
     return this.byId.get(id);
   }
 
-  add(role: Role): Node {
+  add(role: GossipMemberRole): GossipNode {
     const index = this.nodes.length;
-    const node = new Node(index, metaOf(index, role), this);
+    const node = new GossipNode(index, metaOf(index, role), this);
     this.nodes.push(node);
     this.byId.set(node.id, node);
     this.byAddress.set(node.meta.address, node);
@@ -115,7 +115,7 @@ export class Cluster implements World<Node> {
   }
 
   /** Starts the member within a second, with two seeds. */
-  joinSoon(node: Node, seed: Node): void {
+  joinSoon(node: GossipNode, seed: GossipNode): void {
     this.events.at(this.now + this.prng.fraction() * 1000, () => {
       if (node.isUp) return;
       node.start();
@@ -125,7 +125,7 @@ export class Cluster implements World<Node> {
   }
 
   /** Voters have the log from Paxos. */
-  catchUp(node: Node): void {
+  catchUp(node: GossipNode): void {
     if (node.meta.role === 'voter') node.decide(this.log.length);
   }
 
@@ -208,17 +208,17 @@ export class Cluster implements World<Node> {
 
   // The `World` interface.
 
-  changed(observer: Node, change: Change): void {
+  changed(observer: GossipNode, change: MemberChange): void {
     observer.graves.changed(change);
     this.onChange(observer, change);
   }
 
-  delivered(node: Node, entry: Entry): void {
+  delivered(node: GossipNode, entry: BroadcastEntry): void {
     checkDelivery(entry, node.slot, this.log);
     this.onDelivery(node, entry);
   }
 
-  send(from: Node, envelope: Envelope): void {
+  send(from: GossipNode, envelope: GossipEnvelope): void {
     const bytes = frameBytes(envelope.message);
     const { message, stream } = envelope;
     checkSize(bytes, stream);
@@ -234,7 +234,7 @@ export class Cluster implements World<Node> {
     else this.network.packet(from.index, to.index, deliver);
   }
 
-  private throughCodec(from: Node, message: Message, bytes: number): Message {
+  private throughCodec(from: GossipNode, message: GossipMessage, bytes: number): GossipMessage {
     checkIncarnations(message, (id) => this.byId.get(id)?.gossip?.incarnation ?? Infinity);
     const { writer } = this;
     writer.clear();
@@ -244,7 +244,7 @@ export class Cluster implements World<Node> {
   }
 }
 
-function factOf({ id, meta, incarnation }: Node): Fact {
+function factOf({ id, meta, incarnation }: GossipNode): Fact {
   return {
     id,
     status: 'alive',

@@ -6,7 +6,7 @@ interface Event {
 }
 
 /** A queue of future events, ordered by time and then by insertion. */
-export class Events {
+export class EventSchedule {
   private readonly heap: Event[] = [];
   private planned = 0;
   now = 0;

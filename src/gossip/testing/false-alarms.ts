@@ -1,7 +1,7 @@
 import { Prng } from '../../base/prng.ts';
-import { Cluster } from './cluster.ts';
+import { GossipCluster } from './cluster.ts';
 import { LAN } from './network.ts';
-import type { Node } from './node.ts';
+import type { GossipNode } from './node.ts';
 
 /** The range of the time for which a slow member runs between two stalls. */
 const RUNS_MS = [10, 1000] as const;
@@ -37,7 +37,7 @@ export interface FalseAlarms extends Slowness, Defence {
 export function measureFalseAlarms(slowness: Slowness, defence: Defence): FalseAlarms {
   const { members, slowShare, stallsMs, seconds, seed } = slowness;
   const { lifeguard, tellsStalls } = defence;
-  const cluster = new Cluster(new Prng(seed).fork(), {
+  const cluster = new GossipCluster(new Prng(seed).fork(), {
     voters: 3,
     observers: members - 3,
     faults: LAN,
@@ -50,7 +50,7 @@ export function measureFalseAlarms(slowness: Slowness, defence: Defence): FalseA
   const slow = new Set(cluster.observers.slice(0, Math.round(members * slowShare)));
   let [suspicions, deaths] = [0, 0];
   cluster.onChange = (_, { kind, id }) => {
-    if (slow.has(cluster.nodeOf(id) as Node)) return;
+    if (slow.has(cluster.nodeOf(id) as GossipNode)) return;
     if (kind === 'suspected') suspicions += 1;
     if (kind === 'died') deaths += 1;
   };
@@ -59,7 +59,11 @@ export function measureFalseAlarms(slowness: Slowness, defence: Defence): FalseA
   return { ...slowness, ...defence, suspicions, deaths };
 }
 
-function stumble(cluster: Cluster, node: Node, [shortest, longest]: readonly [number, number]) {
+function stumble(
+  cluster: GossipCluster,
+  node: GossipNode,
+  [shortest, longest]: readonly [number, number],
+) {
   const { prng, events } = cluster;
   const run = () => {
     node.resume();

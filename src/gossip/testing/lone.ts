@@ -1,29 +1,29 @@
 import { Prng } from '../../base/prng.ts';
 import { NO_HASH } from '../../paxos/testing/chain.ts';
-import type { Entry } from '../entry.ts';
+import type { BroadcastEntry } from '../entry.ts';
 import { Gossip } from '../gossip.ts';
 import type { Fact, MemberId, Meta } from '../member.ts';
-import type { Envelope, Message } from '../messages.ts';
-import type { Tuning } from '../options.ts';
-import type { Change, Output } from '../output.ts';
+import type { GossipEnvelope, GossipMessage } from '../messages.ts';
+import type { GossipTuning } from '../options.ts';
+import type { GossipOutput, MemberChange } from '../output.ts';
 import { hashOf, idOf, metaOf } from './world.ts';
 
 /** A single core, driven directly by a test. `said` and `changes` collect its output. */
-export class Lone {
+export class SingleNodeHarness {
   readonly gossip: Gossip;
-  readonly changes: Change[] = [];
-  readonly deliveries: Entry[] = [];
+  readonly changes: MemberChange[] = [];
+  readonly deliveries: BroadcastEntry[] = [];
   fetchFrom: MemberId | null = null;
-  private sends: Envelope[] = [];
+  private sends: GossipEnvelope[] = [];
 
-  constructor(tuning: Partial<Tuning> = {}, meta: Meta = metaOf(0, 'observer'), seed = 1) {
+  constructor(tuning: Partial<GossipTuning> = {}, meta: Meta = metaOf(0, 'observer'), seed = 1) {
     const prng = new Prng(seed).fork();
     this.gossip = new Gossip({
       id: idOf(0),
       incarnation: 1,
       meta,
       anchor: { slot: 0, hash: NO_HASH },
-      isGenuine: ({ previous, slot, hash, body }) =>
+      hasValidHash: ({ previous, slot, hash, body }) =>
         hashOf(previous, slot, body).every((byte, i) => byte === hash[i]),
       random: () => prng.fraction(),
       tuning,
@@ -41,7 +41,7 @@ export class Lone {
   }
 
   hears(
-    message: Message,
+    message: GossipMessage,
     from = 1,
     address: string | null = metaOf(from, 'observer').address,
   ): this {
@@ -65,13 +65,13 @@ export class Lone {
   }
 
   /** What it has sent since the last time, of one type or all. */
-  said<T extends Message['type']>(
+  said<T extends GossipMessage['type']>(
     type?: T,
-  ): (Envelope & { message: Extract<Message, { type: T }> })[] {
+  ): (GossipEnvelope & { message: Extract<GossipMessage, { type: T }> })[] {
     const { sends } = this;
     this.sends = [];
     const chosen = sends.filter(({ message }) => type === undefined || message.type === type);
-    return chosen as (Envelope & { message: Extract<Message, { type: T }> })[];
+    return chosen as (GossipEnvelope & { message: Extract<GossipMessage, { type: T }> })[];
   }
 
   statusOf(index: number): string {
@@ -80,7 +80,7 @@ export class Lone {
   }
 
   private take(): void {
-    const output: Output = this.gossip.drain();
+    const output: GossipOutput = this.gossip.drain();
     this.sends.push(...output.sends);
     this.changes.push(...output.changes);
     this.deliveries.push(...output.deliveries);
@@ -121,8 +121,8 @@ export function statusFact(
 }
 
 /** A log of `count` entries of a byte each. */
-export function someLog(count: number, bytes = 1): Entry[] {
-  const log: Entry[] = [];
+export function someLog(count: number, bytes = 1): BroadcastEntry[] {
+  const log: BroadcastEntry[] = [];
   let previous: Uint8Array = NO_HASH;
   for (let slot = 1; slot <= count; slot++) {
     const body = new Uint8Array(bytes).fill(slot & 255);

@@ -1,13 +1,13 @@
 import { Prng } from '../../base/prng.ts';
 import { Histogram } from '../../base/summary.ts';
 import type { MemberId } from '../member.ts';
-import { TUNING } from '../options.ts';
-import { Cluster } from './cluster.ts';
+import { GOSSIP_TUNING } from '../options.ts';
+import { GossipCluster } from './cluster.ts';
 import { LAN } from './network.ts';
-import type { Node } from './node.ts';
+import type { GossipNode } from './node.ts';
 import { TICK_MS } from './world.ts';
 
-const PERIOD_MS = TUNING.probeTicks * TICK_MS;
+const PERIOD_MS = GOSSIP_TUNING.probeTicks * TICK_MS;
 const COMMIT_EVERY_MS = 50;
 const BODY_BYTES = 1000;
 /** All members exchange states in the first half minute, then 1,000 of them once in this time. */
@@ -55,8 +55,8 @@ export function measure(setting: Setting, samples: number): Figures {
   return { ...setting, ...idle, ...delivery, ...detection, ...measureCrash(cluster) };
 }
 
-function begin({ members, voters, loss, seed }: Setting): Cluster {
-  const cluster = new Cluster(new Prng(seed).fork(), {
+function begin({ members, voters, loss, seed }: Setting): GossipCluster {
+  const cluster = new GossipCluster(new Prng(seed).fork(), {
     voters,
     observers: members - voters,
     faults: { ...LAN, loss },
@@ -67,11 +67,11 @@ function begin({ members, voters, loss, seed }: Setting): Cluster {
   return cluster;
 }
 
-function sum(cluster: Cluster, of: (node: Node) => number): number {
+function sum(cluster: GossipCluster, of: (node: GossipNode) => number): number {
   return cluster.nodes.reduce((total, node) => total + of(node), 0);
 }
 
-function measureIdle(cluster: Cluster): Pick<Figures, 'messages' | 'bytes'> {
+function measureIdle(cluster: GossipCluster): Pick<Figures, 'messages' | 'bytes'> {
   const total = () => ({
     messages: sum(cluster, ({ traffic }) => traffic.messages),
     bytes: sum(cluster, ({ traffic }) => traffic.bytes),
@@ -86,7 +86,7 @@ function measureIdle(cluster: Cluster): Pick<Figures, 'messages' | 'bytes'> {
   };
 }
 
-function load(cluster: Cluster, ms: number): void {
+function load(cluster: GossipCluster, ms: number): void {
   for (let passed = 0; passed < ms; passed += COMMIT_EVERY_MS) {
     cluster.commit(BODY_BYTES);
     cluster.run(COMMIT_EVERY_MS);
@@ -94,7 +94,7 @@ function load(cluster: Cluster, ms: number): void {
 }
 
 /** Latest arrival of each slot, by slot. */
-function watchDeliveries(cluster: Cluster): { all: Histogram; last: Map<number, number> } {
+function watchDeliveries(cluster: GossipCluster): { all: Histogram; last: Map<number, number> } {
   const all = new Histogram(0.1);
   const last = new Map<number, number>();
   cluster.onDelivery = (_, { slot }) => {
@@ -106,7 +106,7 @@ function watchDeliveries(cluster: Cluster): { all: Histogram; last: Map<number, 
 }
 
 function measureDelivery(
-  cluster: Cluster,
+  cluster: GossipCluster,
   ms: number,
 ): Pick<
   Figures,
@@ -147,12 +147,12 @@ interface Death {
   readonly at: number;
   probedAt: number;
   suspectedAt: number;
-  readonly knows: Set<Node>;
+  readonly knows: Set<GossipNode>;
   knownAt: number;
 }
 
 function measureDetection(
-  cluster: Cluster,
+  cluster: GossipCluster,
   samples: number,
 ): Pick<Figures, 'probePeriods' | 'suspectedMs' | 'everyoneMs'> {
   const deaths: Death[] = [];
@@ -170,7 +170,7 @@ function measureDetection(
 }
 
 /** Kills some members at a random moment, and restarts them once all others have noticed. */
-function killAndWatch(cluster: Cluster, count: number): Death[] {
+function killAndWatch(cluster: GossipCluster, count: number): Death[] {
   const { prng } = cluster;
   cluster.run(prng.fraction() * 2 * PERIOD_MS);
   const victims = prng.shuffled(cluster.observers).slice(0, count);
@@ -202,7 +202,7 @@ function killAndWatch(cluster: Cluster, count: number): Death[] {
 
 /** A fifth of the observers die at once under load: how late is the log, and for how long? */
 function measureCrash(
-  cluster: Cluster,
+  cluster: GossipCluster,
 ): Pick<Figures, 'crashWorstMs' | 'crashRepairMs' | 'crashKnownMs'> {
   load(cluster, 3000);
   cluster.runUntil(() => cluster.isLevel(), 30_000);

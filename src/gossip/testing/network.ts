@@ -1,5 +1,5 @@
 import type { Prng } from '../../base/prng.ts';
-import type { Events } from './events.ts';
+import type { EventSchedule } from './events.ts';
 
 export interface NetworkFaults {
   /** Share of packets lost; of a stream's messages, share that waits for a retransmission. */
@@ -18,16 +18,16 @@ const RETRANSMIT_MS = 200;
 const BYTES_PER_MS = 125_000;
 
 /** Simulates delay, loss and partitions between members, which are identified by number. */
-export class Network {
+export class GossipNetwork {
   faults: NetworkFaults;
   private readonly prng: Prng;
-  private readonly events: Events;
+  private readonly events: EventSchedule;
   /** Each member's side of the partition, or null if there is none. */
   private groups: readonly number[] | null = null;
   private readonly streamsUntil = new Map<number, number>();
   private readonly uplinksUntil = new Map<number, number>();
 
-  constructor(prng: Prng, events: Events, faults: NetworkFaults) {
+  constructor(prng: Prng, events: EventSchedule, faults: NetworkFaults) {
     this.prng = prng;
     this.events = events;
     this.faults = faults;

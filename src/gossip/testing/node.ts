@@ -1,16 +1,16 @@
 import { equalBytes } from '../../base/bytes.ts';
-import type { Entry } from '../entry.ts';
+import type { BroadcastEntry } from '../entry.ts';
 import { Gossip } from '../gossip.ts';
 import type { MemberId, Meta } from '../member.ts';
-import type { Message } from '../messages.ts';
-import { Graves } from './checks.ts';
+import type { GossipMessage } from '../messages.ts';
+import { TombstoneChecker } from './checks.ts';
 import { hashOf, idOf, TICK_MS, type Traffic, type World } from './world.ts';
 
 /** How long it takes to fetch a snapshot. */
 const FETCH_MS = 50;
 
 /** The original entry object needs no verification; a decoded copy does. */
-function isGenuine(entry: Entry, log: readonly Entry[]): boolean {
+function hasValidHash(entry: BroadcastEntry, log: readonly BroadcastEntry[]): boolean {
   const { previous, slot, hash, body } = entry;
   if (log[slot - 1] === entry) return true;
   return equalBytes(hashOf(previous, slot, body), 0, hash, 0, hash.length);
@@ -18,17 +18,17 @@ function isGenuine(entry: Entry, log: readonly Entry[]): boolean {
 
 interface Waiting {
   readonly from: MemberId;
-  readonly message: Message;
+  readonly message: GossipMessage;
   readonly address: string | null;
 }
 
 /** One member: a core, and the loop that performs its actions. */
-export class Node {
+export class GossipNode {
   readonly index: number;
   readonly id: MemberId;
   readonly traffic: Traffic = { messages: 0, bytes: 0, copies: 0, copyBytes: 0 };
   /** Which incarnations it holds dead, since its last start. */
-  graves: Graves = new Graves();
+  graves: TombstoneChecker = new TombstoneChecker();
   meta: Meta;
   gossip: Gossip | null = null;
   /** Counts its starts, as a disk would. */
@@ -36,13 +36,13 @@ export class Node {
   /** The part of the log that is on its disk. */
   slot = 0;
   fetches = 0;
-  private readonly world: World<Node>;
+  private readonly world: World<GossipNode>;
   private life = 0;
   /** The messages received during a stall; null while it runs. */
   private waiting: Waiting[] | null = null;
   private ticksMissed = 0;
 
-  constructor(index: number, meta: Meta, world: World<Node>) {
+  constructor(index: number, meta: Meta, world: World<GossipNode>) {
     this.index = index;
     this.id = idOf(index);
     this.meta = meta;
@@ -61,14 +61,14 @@ export class Node {
       incarnation: this.incarnation,
       meta: this.meta,
       anchor: world.anchorAt(this.slot),
-      isGenuine: (entry) => isGenuine(entry, world.log),
+      hasValidHash: (entry) => hasValidHash(entry, world.log),
       random: () => prng.fraction(),
       tuning: world.options.tuning ?? {},
     });
     this.gossip.keepAsking(world.voters);
     this.life += 1;
     this.waiting = null;
-    this.graves = new Graves();
+    this.graves = new TombstoneChecker();
     this.tickFrom(prng.fraction() * TICK_MS, this.life);
     this.drain();
   }
@@ -123,12 +123,12 @@ export class Node {
     for (const { from, message, address } of waiting) this.receive(from, message, address);
   }
 
-  receive(from: MemberId, message: Message, address: string | null): void {
+  receive(from: MemberId, message: GossipMessage, address: string | null): void {
     if (this.waiting === null) this.step((gossip) => gossip.receive(from, message, address));
     else if (this.waiting.length < 10_000) this.waiting.push({ from, message, address });
   }
 
-  count(message: Message, bytes: number): void {
+  count(message: GossipMessage, bytes: number): void {
     this.traffic.messages += 1;
     this.traffic.bytes += bytes;
     if (message.type !== 'push') return;
@@ -159,7 +159,7 @@ export class Node {
     if (fetchFrom !== null) this.fetch(fetchFrom);
   }
 
-  private deliver(entry: Entry): void {
+  private deliver(entry: BroadcastEntry): void {
     this.world.delivered(this, entry);
     this.slot = entry.slot;
   }

@@ -1,11 +1,11 @@
 import { runBlocks } from '../../base/testing/script-blocks.ts';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { NO_HASH } from '../../paxos/testing/chain.ts';
-import type { Entry } from '../entry.ts';
+import type { BroadcastEntry } from '../entry.ts';
 import { Gossip } from '../gossip.ts';
 import type { Fact, MemberId } from '../member.ts';
-import type { Envelope, Message } from '../messages.ts';
-import type { Change } from '../output.ts';
+import type { GossipEnvelope, GossipMessage } from '../messages.ts';
+import type { MemberChange } from '../output.ts';
 import { hashOf, idOf, metaOf } from './world.ts';
 
 /** Keeps background activity out of a script's output. */
@@ -20,7 +20,7 @@ const TUNING = {
   degree: 0,
 };
 
-interface Packet extends Envelope {
+interface Packet extends GossipEnvelope {
   readonly from: string;
 }
 
@@ -34,15 +34,15 @@ interface Packet extends Envelope {
  * `restart B`, `leave B`, `quiet ping ack` (hides these messages), `status`.
  */
 export function runScript(text: string): string {
-  return new Script().run(text);
+  return new ScriptRunner().run(text);
 }
 
-class Script {
+class ScriptRunner {
   private readonly members = new Map<string, Gossip>();
   private readonly incarnations = new Map<string, number>();
-  private readonly logs = new Map<string, Entry[]>();
+  private readonly logs = new Map<string, BroadcastEntry[]>();
   private readonly quiet = new Set<string>();
-  private readonly log: Entry[] = [];
+  private readonly log: BroadcastEntry[] = [];
   private underWay: Packet[] = [];
   private lines: string[] = [];
 
@@ -91,7 +91,7 @@ class Script {
       incarnation,
       meta: metaOf(indexOf(name), name === 'A' ? 'voter' : 'observer'),
       anchor: log.at(-1) ?? { slot: 0, hash: NO_HASH },
-      isGenuine: () => true,
+      hasValidHash: () => true,
       random: () => 0,
       tuning: TUNING,
     });
@@ -114,7 +114,7 @@ class Script {
     for (const name of this.members.keys()) {
       const others = facts.filter(({ id }) => nameOf(id) !== name);
       const teacher = others[0]?.id ?? idOf(0);
-      const message: Message = { type: 'exchange', wantsReply: false, facts: others };
+      const message: GossipMessage = { type: 'exchange', wantsReply: false, facts: others };
       this.members.get(name)?.receive(teacher, message, null);
       this.members.get(name)?.drain();
     }
@@ -122,7 +122,7 @@ class Script {
 
   private link(one: string, other: string, feeds: boolean): void {
     const slot = this.logs.get(other)?.length ?? 0;
-    const ask: Message = { type: 'link', isUrgent: false, wantsFeed: false, slot };
+    const ask: GossipMessage = { type: 'link', isUrgent: false, wantsFeed: false, slot };
     for (const [to, from, wantsFeed] of [
       [one, other, feeds],
       [other, one, false],
@@ -175,14 +175,14 @@ class Script {
     act(gossip);
     const { sends, changes, deliveries } = gossip.drain();
     for (const { body, slot } of deliveries) {
-      this.logs.get(name)?.push(this.log[slot - 1] as Entry);
+      this.logs.get(name)?.push(this.log[slot - 1] as BroadcastEntry);
       this.lines.push(`${name} learns ${utf8Decode(body, 0, body.length)} at slot ${slot}`);
     }
     for (const change of changes) this.lines.push(`${name}: ${describeChange(change)}`);
     for (const envelope of sends) this.send(name, envelope);
   }
 
-  private send(from: string, envelope: Envelope): void {
+  private send(from: string, envelope: GossipEnvelope): void {
     this.underWay.push({ ...envelope, from });
     const { message, to } = envelope;
     if (this.quiet.has(message.type)) return;
@@ -211,11 +211,11 @@ function nameOf(id: MemberId | null): string {
   return id === null ? '?' : (LETTERS[Number(`0x${id}`) - 1] ?? '?');
 }
 
-function describeChange({ kind, id, incarnation }: Change): string {
+function describeChange({ kind, id, incarnation }: MemberChange): string {
   return `${nameOf(id)}.${incarnation} ${kind}`;
 }
 
-function describeMessage(message: Message): string {
+function describeMessage(message: GossipMessage): string {
   const { type } = message;
   switch (type) {
     case 'push': {

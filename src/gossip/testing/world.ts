@@ -1,13 +1,13 @@
 import type { Anchor } from '../../base/anchor.ts';
 import type { Prng } from '../../base/prng.ts';
 import { testChain } from '../../paxos/testing/chain.ts';
-import type { Entry } from '../entry.ts';
-import type { MemberId, Meta, Role } from '../member.ts';
-import type { Envelope } from '../messages.ts';
-import type { Tuning } from '../options.ts';
-import type { Change } from '../output.ts';
-import type { Events } from './events.ts';
-import type { Network } from './network.ts';
+import type { BroadcastEntry } from '../entry.ts';
+import type { GossipMemberRole, MemberId, Meta } from '../member.ts';
+import type { GossipEnvelope } from '../messages.ts';
+import type { GossipTuning } from '../options.ts';
+import type { MemberChange } from '../output.ts';
+import type { EventSchedule } from './events.ts';
+import type { GossipNetwork } from './network.ts';
 
 export const TICK_MS = 50;
 
@@ -22,21 +22,21 @@ export interface Traffic {
 /** What a member needs of its surroundings. */
 export interface World<Node> {
   readonly prng: Prng;
-  readonly events: Events;
-  readonly network: Network;
+  readonly events: EventSchedule;
+  readonly network: GossipNetwork;
   readonly now: number;
-  readonly log: readonly Entry[];
+  readonly log: readonly BroadcastEntry[];
   /** Addresses. */
   readonly voters: readonly string[];
   readonly options: {
-    readonly tuning?: Partial<Tuning>;
+    readonly tuning?: Partial<GossipTuning>;
     readonly tellsStalls: boolean;
   };
   nodeOf(id: MemberId): Node | undefined;
   anchorAt(slot: number): Anchor;
-  changed(observer: Node, change: Change): void;
-  delivered(node: Node, entry: Entry): void;
-  send(from: Node, envelope: Envelope): void;
+  changed(observer: Node, change: MemberChange): void;
+  delivered(node: Node, entry: BroadcastEntry): void;
+  send(from: Node, envelope: GossipEnvelope): void;
 }
 
 export function hashOf(previous: Uint8Array, slot: number, body: Uint8Array): Uint8Array {
@@ -47,7 +47,7 @@ export function idOf(index: number): MemberId {
   return (index + 1).toString(16).padStart(32, '0');
 }
 
-export function metaOf(index: number, role: Role): Meta {
+export function metaOf(index: number, role: GossipMemberRole): Meta {
   return {
     role,
     serverId: role === 'voter' ? index + 1 : 0,

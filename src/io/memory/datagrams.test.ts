@@ -1,22 +1,22 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { DatagramSocket } from '../datagrams.ts';
 import { SimDatagrams } from './datagrams.ts';
-import { type Host, NetworkWorld } from './network.ts';
+import { NetworkWorld, type SimHost } from './network.ts';
 import { SimProcess } from './process.ts';
-import { World } from './world.ts';
+import { SimWorld } from './world.ts';
 
 const PACKETS = 1_000;
 const SECOND_US = 1_000_000;
 
-let world: World;
+let world: SimWorld;
 let network: NetworkWorld;
-let hosts: [Host, Host];
+let hosts: [SimHost, SimHost];
 let processes: [SimProcess, SimProcess];
 let socket: DatagramSocket;
 let arrived: number[];
 
 beforeEach(async () => {
-  world = new World(1);
+  world = new SimWorld(1);
   network = new NetworkWorld(world);
   network.duplication = 0;
   hosts = [network.addHost('a'), network.addHost('b')];

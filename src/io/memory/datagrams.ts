@@ -1,7 +1,7 @@
 import type { Prng } from '../../base/prng.ts';
 import type { DatagramOptions, DatagramSocket, Datagrams } from '../datagrams.ts';
 import type { Peer } from '../network.ts';
-import type { BoundSocket, Host } from './host.ts';
+import type { BoundSocket, SimHost } from './host.ts';
 import type { SimProcess } from './process.ts';
 
 type Receive = (bytes: Uint8Array, from: Peer) => void;
@@ -14,9 +14,9 @@ const KERNEL_PACKETS_MAX = 1_000;
  */
 export class SimDatagrams implements Datagrams {
   private readonly process: SimProcess;
-  private readonly host: Host;
+  private readonly host: SimHost;
 
-  constructor(process: SimProcess, host: Host) {
+  constructor(process: SimProcess, host: SimHost) {
     this.process = process;
     this.host = host;
   }
@@ -36,7 +36,7 @@ export class SimDatagrams implements Datagrams {
     if (host.sockets.has(port)) {
       return Promise.reject(new Error(`EADDRINUSE: ${host.name}:${port} is already in use`));
     }
-    const socket = new Socket(process, host, port, receive);
+    const socket = new SimDatagramSocket(process, host, port, receive);
     host.sockets.set(port, socket);
     return Promise.resolve({
       address: address ?? '0.0.0.0',
@@ -50,16 +50,16 @@ export class SimDatagrams implements Datagrams {
   }
 }
 
-class Socket implements BoundSocket {
+class SimDatagramSocket implements BoundSocket {
   readonly process: SimProcess;
-  private readonly host: Host;
+  private readonly host: SimHost;
   private readonly port: number;
   private readonly receive: Receive;
   private readonly prng: Prng;
   private waiting = 0;
   private isOpen = true;
 
-  constructor(process: SimProcess, host: Host, port: number, receive: Receive) {
+  constructor(process: SimProcess, host: SimHost, port: number, receive: Receive) {
     this.process = process;
     this.host = host;
     this.port = port;
@@ -98,7 +98,7 @@ class Socket implements BoundSocket {
     if (this.host.sockets.get(this.port) === this) this.host.sockets.delete(this.port);
   }
 
-  private arrive(target: Host, port: number, content: Uint8Array): void {
+  private arrive(target: SimHost, port: number, content: Uint8Array): void {
     const from = { host: this.host.address, port: this.port };
     target.sockets.get(port)?.deliver(content.slice(), from);
   }

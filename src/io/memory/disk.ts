@@ -10,7 +10,7 @@ import {
 import { type Choose, SimInode } from './inode.ts';
 
 /** What a process asked the disk to do, for faults that aim at one kind. */
-export type Operation =
+export type DiskOperation =
   | 'open'
   | 'list'
   | 'makeDirectory'
@@ -25,7 +25,7 @@ export type Operation =
   | 'close';
 
 /** Runs `task` when an operation of so many bytes has taken its time. */
-export type Schedule = (task: () => void, operation: Operation, bytes: number) => void;
+export type Schedule = (task: () => void, operation: DiskOperation, bytes: number) => void;
 
 /** A change of a directory: names and what they then stand for; null removes a name. */
 type EntryChange = readonly (readonly [name: string, inode: SimInode | null])[];
@@ -67,7 +67,7 @@ export class SimDisk implements Disk {
    * Called before each operation. A code makes it fail without effect. But after EIO from a durable
    * write or a sync, the data stays visible until a reboot.
    */
-  fault: (operation: Operation, path: string) => DiskErrorCode | null = () => null;
+  fault: (operation: DiskOperation, path: string) => DiskErrorCode | null = () => null;
   /** The paths that `isWritable` denies. Only `fault` makes an operation on them fail. */
   readonly unwritable: Set<string> = new Set();
   /** How many bytes of an offered write are taken. */
@@ -93,7 +93,7 @@ export class SimDisk implements Disk {
    * completion. `refuse` applies what EIO leaves behind.
    */
   perform<T>(
-    operation: Operation,
+    operation: DiskOperation,
     path: string,
     work: () => T,
     commit: () => void = () => {},
@@ -123,7 +123,7 @@ export class SimDisk implements Disk {
   }
 
   private attempt<T>(
-    operation: Operation,
+    operation: DiskOperation,
     path: string,
     work: () => T,
     refuse: () => void,

@@ -1,11 +1,11 @@
 import type { Prng } from '../../base/prng.ts';
 import type { AcceptStream, Peer } from '../network.ts';
-import type { Links } from './links.ts';
+import type { NetworkLinks } from './links.ts';
 import type { SimProcess } from './process.ts';
-import type { World } from './world.ts';
+import type { SimWorld } from './world.ts';
 
 /** A machine on the network. */
-export interface Host {
+export interface SimHost {
   readonly name: string;
   readonly address: string;
   readonly network: HostNetwork;
@@ -28,22 +28,22 @@ export interface BoundSocket {
 export interface HostNetwork {
   /** A handler with `onEnd` is told of the end of its input, and may still write. */
   readonly hasHalfClose: boolean;
-  readonly world: World;
+  readonly world: SimWorld;
   readonly prng: Prng;
   packetPrng(): Prng;
-  readonly links: Links;
+  readonly links: NetworkLinks;
   readonly giveUpUs: number;
   readonly retryUsMax: number;
   readonly fragmentation: number;
   readonly duplication: number;
-  find(nameOrAddress: string): Host | null;
-  closeAllOf(process: SimProcess, host: Host): void;
-  powerOff(host: Host): void;
+  find(nameOrAddress: string): SimHost | null;
+  closeAllOf(process: SimProcess, host: SimHost): void;
+  powerOff(host: SimHost): void;
 }
 
 /** One end of a TCP connection, as the kernel sees it. */
 export interface TcpSocket {
-  readonly host: Host;
+  readonly host: SimHost;
   readonly process: SimProcess;
   readonly isClosed: boolean;
   arrived(content: Uint8Array | 'end'): void;

@@ -1,5 +1,5 @@
 /** How packets get from one host to another, in one direction. */
-export interface Link {
+export interface NetworkLink {
   /** Packets are dropped silently. */
   isCut: boolean;
   latencyUs: number;
@@ -25,7 +25,7 @@ export interface Uplink {
 }
 
 /** A healthy link: half a millisecond of round-trip time, and 1 GB/s. */
-const GOOD: Link = {
+const GOOD: NetworkLink = {
   isCut: false,
   latencyUs: 200,
   jitterUs: 50,
@@ -37,10 +37,10 @@ const GOOD: Link = {
 };
 
 /** All links between hosts, by name; each direction is one of its own. */
-export class Links {
-  private readonly links = new Map<string, Link>();
+export class NetworkLinks {
+  private readonly links = new Map<string, NetworkLink>();
 
-  of(from: string, to: string): Link {
+  of(from: string, to: string): NetworkLink {
     const key = `${from}>${to}`;
     let link = this.links.get(key);
     if (link === undefined) {
@@ -52,7 +52,7 @@ export class Links {
   }
 
   /** Changes every link from one of `from` to one of `to`, but none of a host to itself. */
-  change(from: readonly string[], to: readonly string[], change: Partial<Link>): void {
+  change(from: readonly string[], to: readonly string[], change: Partial<NetworkLink>): void {
     for (const source of from) {
       for (const target of to) {
         if (source !== target) Object.assign(this.of(source, target), change);

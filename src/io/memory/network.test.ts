@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Stream, StreamHandler } from '../network.ts';
-import { type Host, NetworkWorld, SimNetwork } from './network.ts';
+import { NetworkWorld, type SimHost, SimNetwork } from './network.ts';
 import { SimProcess } from './process.ts';
-import { World } from './world.ts';
+import { SimWorld } from './world.ts';
 
 const SECOND_US = 1_000_000;
 
@@ -35,15 +35,15 @@ class End implements StreamHandler {
   }
 }
 
-let world: World;
+let world: SimWorld;
 let network: NetworkWorld;
-let hosts: [Host, Host];
+let hosts: [SimHost, SimHost];
 let processes: [SimProcess, SimProcess];
 let accepted: End[];
 let failed: string[];
 
 beforeEach(() => {
-  world = new World(1);
+  world = new SimWorld(1);
   network = new NetworkWorld(world);
   hosts = [network.addHost('a'), network.addHost('b')];
   processes = [new SimProcess(world, 'a'), new SimProcess(world, 'b')];

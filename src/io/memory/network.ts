@@ -8,14 +8,14 @@ import type {
   Stream,
   StreamHandler,
 } from '../network.ts';
-import type { Host, HostNetwork } from './host.ts';
-import { Links } from './links.ts';
+import type { HostNetwork, SimHost } from './host.ts';
+import { NetworkLinks } from './links.ts';
 import { DIAL_AGAIN_US } from './pipe.ts';
 import type { SimProcess } from './process.ts';
-import { Endpoint, joined } from './tcp.ts';
-import type { World } from './world.ts';
+import { joined, TcpEndpoint } from './tcp.ts';
+import type { SimWorld } from './world.ts';
 
-export type { Host };
+export type { SimHost };
 
 /** After this long without an answer a kernel gives up dialling, and sending. */
 const GIVE_UP_US = 20_000_000;
@@ -23,9 +23,9 @@ const EPHEMERAL_PORT_FIRST = 32_768;
 
 /** All hosts and the links between them. */
 export class NetworkWorld implements HostNetwork {
-  readonly world: World;
+  readonly world: SimWorld;
   readonly prng: Prng;
-  readonly links: Links = new Links();
+  readonly links: NetworkLinks = new NetworkLinks();
   readonly giveUpUs: number = GIVE_UP_US;
   /**
    * The longest retransmission delay after a partition. A real kernel backs off for minutes, and
@@ -37,16 +37,16 @@ export class NetworkWorld implements HostNetwork {
   /** Share of packets that come twice. */
   duplication = 0.01;
   hasHalfClose = false;
-  private readonly hosts = new Map<string, Host>();
+  private readonly hosts = new Map<string, SimHost>();
   private chance: Prng | null = null;
 
-  constructor(world: World) {
+  constructor(world: SimWorld) {
     this.world = world;
     this.prng = world.prng.fork();
   }
 
-  addHost(name: string): Host {
-    const host: Host = {
+  addHost(name: string): SimHost {
+    const host: SimHost = {
       name,
       address: this.hosts.get(name)?.address ?? `10.0.0.${this.hosts.size + 1}`,
       network: this,
@@ -70,14 +70,14 @@ export class NetworkWorld implements HostNetwork {
     return [...this.hosts.keys()];
   }
 
-  find(nameOrAddress: string): Host | null {
+  find(nameOrAddress: string): SimHost | null {
     const byName = this.hosts.get(nameOrAddress);
     if (byName !== undefined) return byName;
     return [...this.hosts.values()].find((host) => host.address === nameOrAddress) ?? null;
   }
 
   /** The process is dead; its kernel closes what it had open. */
-  closeAllOf(process: SimProcess, host: Host): void {
+  closeAllOf(process: SimProcess, host: SimHost): void {
     for (const [port, listening] of host.ports) {
       if (listening.process === process) host.ports.delete(port);
     }
@@ -88,7 +88,7 @@ export class NetworkWorld implements HostNetwork {
   }
 
   /** Powers off a host. Its peers are not notified. */
-  powerOff(host: Host): void {
+  powerOff(host: SimHost): void {
     host.isUp = false;
     host.ports.clear();
     host.sockets.clear();
@@ -99,9 +99,9 @@ export class NetworkWorld implements HostNetwork {
 /** The network as a process of one host sees it. */
 export class SimNetwork implements Network {
   private readonly process: SimProcess;
-  private readonly host: Host;
+  private readonly host: SimHost;
 
-  constructor(process: SimProcess, host: Host) {
+  constructor(process: SimProcess, host: SimHost) {
     this.process = process;
     this.host = host;
   }
@@ -116,11 +116,11 @@ export class SimNetwork implements Network {
         }),
       );
     }
-    const ends = new Set<Endpoint>();
+    const ends = new Set<TcpEndpoint>();
     host.ports.set(port, {
       process,
       accept: (stream) => {
-        ends.add(stream as Endpoint);
+        ends.add(stream as TcpEndpoint);
         return accept(stream);
       },
     });
@@ -137,16 +137,16 @@ export class SimNetwork implements Network {
     open: (stream: Stream) => StreamHandler,
     failed: (error: Error) => void,
   ): () => void {
-    const dial = new Dial(this.process, this.host, peer, open, failed);
+    const dial = new ConnectAttempt(this.process, this.host, peer, open, failed);
     dial.begin();
     return () => dial.giveUp();
   }
 }
 
 /** One attempt to connect: packets that are lost are sent again, until the kernel gives up. */
-class Dial {
+class ConnectAttempt {
   private readonly process: SimProcess;
-  private readonly host: Host;
+  private readonly host: SimHost;
   private readonly peer: Peer;
   private readonly open: (stream: Stream) => StreamHandler;
   private readonly failed: (error: Error) => void;
@@ -155,7 +155,7 @@ class Dial {
 
   constructor(
     process: SimProcess,
-    host: Host,
+    host: SimHost,
     peer: Peer,
     open: (stream: Stream) => StreamHandler,
     failed: (error: Error) => void,
@@ -178,7 +178,7 @@ class Dial {
     this.isOver = true;
   }
 
-  private send(target: Host): void {
+  private send(target: SimHost): void {
     if (this.isOver || !this.process.isAlive) return;
     const { world, links, giveUpUs } = this.host.network;
     const there = links.of(this.host.name, target.name);
@@ -191,7 +191,7 @@ class Dial {
     world.schedule(there.latencyUs, () => this.arrive(target, back.latencyUs));
   }
 
-  private arrive(target: Host, backUs: number): void {
+  private arrive(target: SimHost, backUs: number): void {
     if (!this.process.isAlive) return;
     const { world } = this.host.network;
     const listening = target.ports.get(this.peer.port);
@@ -199,8 +199,8 @@ class Dial {
     else if (listening === undefined) world.schedule(backUs, () => this.fail('ECONNREFUSED'));
     else {
       const port = this.host.nextPort++;
-      const near = new Endpoint(this.host, this.process, target.address, this.peer.port);
-      const far = new Endpoint(target, listening.process, this.host.address, port);
+      const near = new TcpEndpoint(this.host, this.process, target.address, this.peer.port);
+      const far = new TcpEndpoint(target, listening.process, this.host.address, port);
       joined(near, far);
       far.process.schedule(0, () => {
         const handler = far.isClosed ? null : listening.accept(far);
@@ -211,7 +211,7 @@ class Dial {
     }
   }
 
-  private established(near: Endpoint): void {
+  private established(near: TcpEndpoint): void {
     this.process.schedule(0, () => {
       if (this.isOver) near.destroy();
       else {

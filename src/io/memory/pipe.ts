@@ -1,6 +1,6 @@
-import { Slab } from '../../base/slab.ts';
+import { SlabAllocator } from '../../base/slab.ts';
 import type { TcpSocket } from './host.ts';
-import type { Link } from './links.ts';
+import type { NetworkLink } from './links.ts';
 
 /** What the kernel of the sender takes before `write` says no. */
 const SEND_BUFFER_BYTES = 65_536;
@@ -18,7 +18,7 @@ const RETRANSMISSIONS_MAX = 3;
 
 type Content = Uint8Array | 'end';
 
-const packets = new Slab();
+const packets = new SlabAllocator();
 
 /**
  * One direction of a connection: bytes arrive whole, once and in order, or the connection breaks.
@@ -29,8 +29,8 @@ export class Pipe {
   private readonly sender: TcpSocket;
   private readonly receiver: TcpSocket;
   /** The forward link, and the one that carries acknowledgements. */
-  private readonly link: Link;
-  private readonly linkBack: Link;
+  private readonly link: NetworkLink;
+  private readonly linkBack: NetworkLink;
   reverse!: Pipe;
   /** What was refused by `write`: still the writer's buffers, which it must not touch. */
   private held: Uint8Array[] = [];

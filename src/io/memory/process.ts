@@ -1,11 +1,11 @@
-import type { World } from './world.ts';
+import type { SimWorld } from './world.ts';
 
 /**
  * A running program: one event is handled at a time, in the order in which they came. It dies at
  * once; while it is paused (SIGSTOP) what comes waits for it, as it would in the kernel.
  */
 export class SimProcess {
-  readonly world: World;
+  readonly world: SimWorld;
   readonly name: string;
   isAlive = true;
   /** Time that handling an event takes: a slow machine has more of it. */
@@ -22,7 +22,7 @@ export class SimProcess {
   private isAwake = false;
   private readonly wake: () => void = () => this.handleNext();
 
-  constructor(world: World, name: string) {
+  constructor(world: SimWorld, name: string) {
     this.world = world;
     this.name = name;
   }

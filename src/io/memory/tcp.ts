@@ -1,17 +1,17 @@
 import type { Stream, StreamHandler } from '../network.ts';
-import type { Host, TcpSocket } from './host.ts';
+import type { SimHost, TcpSocket } from './host.ts';
 import { Pipe } from './pipe.ts';
 import type { SimProcess } from './process.ts';
 
 /** One end of a connection: what a process holds, and what the kernel keeps for it. */
-export class Endpoint implements Stream, TcpSocket {
-  readonly host: Host;
+export class TcpEndpoint implements Stream, TcpSocket {
+  readonly host: SimHost;
   readonly process: SimProcess;
   readonly remoteAddress: string;
   readonly remotePort: number;
   /** The other end and the way to it; set by `joined`. */
   out!: Pipe;
-  remote!: Endpoint;
+  remote!: TcpEndpoint;
   handler: StreamHandler | null = null;
   /** The process has let go of it, or has been told that it is over. */
   isClosed = false;
@@ -22,7 +22,7 @@ export class Endpoint implements Stream, TcpSocket {
   private isDelivering = false;
   private readonly deliver: () => void = () => this.deliverNext();
 
-  constructor(host: Host, process: SimProcess, remoteAddress: string, remotePort: number) {
+  constructor(host: SimHost, process: SimProcess, remoteAddress: string, remotePort: number) {
     this.host = host;
     this.process = process;
     this.remoteAddress = remoteAddress;
@@ -137,7 +137,7 @@ export class Endpoint implements Stream, TcpSocket {
 }
 
 /** Two ends, joined. */
-export function joined(one: Endpoint, other: Endpoint): void {
+export function joined(one: TcpEndpoint, other: TcpEndpoint): void {
   one.remote = other;
   other.remote = one;
   one.out = new Pipe(one, other);

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { SimProcess } from './process.ts';
 import { ProcessClock } from './process-clock.ts';
-import { World } from './world.ts';
+import { SimWorld } from './world.ts';
 
 describe('the world', () => {
   it('runs events by time, and those of one time in the order in which they were planned', async () => {
-    const world = new World(1);
+    const world = new SimWorld(1);
     const ran: string[] = [];
     for (const [delayUs, name] of [
       [30, 'c'],
@@ -22,7 +22,7 @@ describe('the world', () => {
   });
 
   it('keeps its order with many events', async () => {
-    const world = new World(1);
+    const world = new SimWorld(1);
     const times: number[] = [];
     for (let i = 0; i < 2_000; i++) {
       world.schedule(world.prng.below(500), () => times.push(world.nowUs));
@@ -33,7 +33,7 @@ describe('the world', () => {
   });
 
   it('carries on all promises that an event settled before the next event', async () => {
-    const world = new World(1);
+    const world = new SimWorld(1);
     const ran: string[] = [];
     const chain = async (): Promise<void> => {
       for (let i = 0; i < 50; i++) await null;
@@ -46,7 +46,7 @@ describe('the world', () => {
   });
 
   it('stops as soon as it is told to', async () => {
-    const world = new World(1);
+    const world = new SimWorld(1);
     let count = 0;
     for (let i = 1; i <= 5; i++) world.schedule(i, () => count++);
     await world.run(100, () => count === 2);
@@ -56,7 +56,7 @@ describe('the world', () => {
 
 describe('a process', () => {
   it('that is paused gets what came meanwhile in order, when it goes on', async () => {
-    const world = new World(1);
+    const world = new SimWorld(1);
     const process = new SimProcess(world, 'p');
     const ran: string[] = [];
     for (let i = 1; i <= 3; i++) process.schedule(i * 10, () => ran.push(`${i}@${world.nowUs}`));
@@ -68,7 +68,7 @@ describe('a process', () => {
   });
 
   it('that is dead gets nothing', async () => {
-    const world = new World(1);
+    const world = new SimWorld(1);
     const process = new SimProcess(world, 'p');
     let count = 0;
     process.schedule(10, () => count++);
@@ -79,7 +79,7 @@ describe('a process', () => {
   });
 
   it('that is slow handles one event after another, each in its time', async () => {
-    const world = new World(1);
+    const world = new SimWorld(1);
     const process = new SimProcess(world, 'p');
     process.eventCostUs = 7;
     const ran: number[] = [];
@@ -89,7 +89,7 @@ describe('a process', () => {
   });
 
   it('sees its own clock: drift in both times, steps in the one on the wall', async () => {
-    const world = new World(1);
+    const world = new SimWorld(1);
     const process = new SimProcess(world, 'p');
     const machine = { wallAheadMs: 0, rate: 2 };
     const clock = new ProcessClock(process, machine);
@@ -104,7 +104,7 @@ describe('a process', () => {
   });
 
   it('that missed several rounds of a timer gets one', async () => {
-    const world = new World(1);
+    const world = new SimWorld(1);
     const process = new SimProcess(world, 'p');
     let count = 0;
     new ProcessClock(process, { wallAheadMs: 0, rate: 1 }).every(10, () => count++);

@@ -1,5 +1,5 @@
 import { Prng } from '../../base/prng.ts';
-import { type Event, EventQueue } from './events.ts';
+import { EventQueue, type SimEvent } from './events.ts';
 import { Trace } from './trace.ts';
 
 /**
@@ -13,7 +13,7 @@ const drainMicrotasks = (process as { _tickCallback?: () => void })._tickCallbac
  * The time, randomness and order of a simulation: one queue of events, run one at a time. The seed
  * determines everything.
  */
-export class World {
+export class SimWorld {
   readonly prng: Prng;
   readonly trace: Trace;
   private readonly events = new EventQueue();
@@ -27,7 +27,7 @@ export class World {
     this.trace = trace;
   }
 
-  schedule(delayUs: number, task: () => void): Event {
+  schedule(delayUs: number, task: () => void): SimEvent {
     if (delayUs <= 0) return this.events.soon(this.nowUs, task);
     return this.events.schedule(this.nowUs + delayUs, task);
   }

@@ -63,10 +63,10 @@ export function takeHandles(server: Server, take: (handle: AcceptedHandle) => vo
 }
 
 /** A connection as Node or libuv has accepted it, or its descriptor. */
-export type Accepted = Socket | AcceptedHandle | number;
+export type AcceptedSocket = Socket | AcceptedHandle | number;
 
 /** Returns a socket that hands its bytes to `onData`; they are valid only during the call. */
-export function readInto(accepted: Accepted, onData: (bytes: Uint8Array) => void): Socket {
+export function readInto(accepted: AcceptedSocket, onData: (bytes: Uint8Array) => void): Socket {
   if (accepted instanceof Socket) return accepted.on('data', onData);
   const onread = sharedReading(onData);
   if (typeof accepted !== 'number') accepted.setNoDelay(true);

@@ -24,7 +24,7 @@ interface Entry extends Resolved {
  * Kubernetes namespace. So an entry is used only from the very file that was written, by path and
  * inode, on a machine with the same host name and the same local addresses.
  */
-export class AddressFile implements ResolverListener {
+export class DnsCacheFile implements ResolverListener {
   private readonly path: string;
   private readonly resolver: Resolver;
   private readonly logger: Logger;

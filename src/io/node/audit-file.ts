@@ -5,7 +5,7 @@ import { errorOf } from '../../base/error-of.ts';
 import type { Clock } from '../clock.ts';
 import type { LineSink } from '../line-sink.ts';
 import type { Logger } from '../logger.ts';
-import { Seldom } from '../seldom.ts';
+import { LogRateLimiter } from '../seldom.ts';
 import { pendingOutput } from './pending-output.ts';
 
 const BUFFERED_CHARACTERS_MAX = 16_777_216;
@@ -21,7 +21,7 @@ export class AuditFileError extends Error {
 export class AuditFile implements LineSink {
   private readonly path: string;
   private readonly logger: Logger;
-  private readonly reports: Seldom;
+  private readonly reports: LogRateLimiter;
   private lines: string[] = [];
   private characters = 0;
   private lost = 0;
@@ -39,7 +39,7 @@ export class AuditFile implements LineSink {
   private constructor(path: string, clock: Clock, logger: Logger) {
     this.path = path;
     this.logger = logger;
-    this.reports = new Seldom(clock, REPORT_EVERY_MS);
+    this.reports = new LogRateLimiter(clock, REPORT_EVERY_MS);
   }
 
   write(line: string): void {

@@ -4,7 +4,7 @@ import { isIP, isIPv4 } from 'node:net';
 import type { DatagramOptions, DatagramSocket, Datagrams } from '../datagrams.ts';
 import { ALL_ADDRESSES, type Peer } from '../network.ts';
 import { addressOf, peerLookup } from './lookups.ts';
-import { Names } from './names.ts';
+import { BackgroundResolver } from './names.ts';
 import { sourceAddress } from './source-address.ts';
 import { hostToBind } from './wildcard.ts';
 
@@ -61,7 +61,7 @@ class UdpSocket implements DatagramSocket {
   readonly port: number;
   private readonly socket: Socket;
   private readonly isDual: boolean;
-  private readonly names: Names;
+  private readonly names: BackgroundResolver;
   private isClosed = false;
 
   constructor(socket: Socket, type: SocketType, receive: Receive, prefersIpv4: boolean) {
@@ -71,7 +71,7 @@ class UdpSocket implements DatagramSocket {
     this.address = address;
     this.port = port;
     const family = type === 'udp4' ? 4 : 0;
-    this.names = new Names(
+    this.names = new BackgroundResolver(
       (name, done) =>
         peerLookup(name, { family, all: true }, (error, found) => {
           const all = error === null ? (found as LookupAddress[]) : [];

@@ -18,7 +18,7 @@ interface Target {
   /** The OID of the name's form; null for a principal. */
   readonly type: object | null;
   /** Null if the tickets come from the user's ticket cache. */
-  readonly tickets: Tickets | null;
+  readonly tickets: KerberosTicketCache | null;
 }
 
 /**
@@ -26,7 +26,7 @@ interface Target {
  * expires, also after the service's key has been replaced. So a refused ticket is renewed, in a
  * second cache: if the KDC is unreachable, the old ticket may still work on another server.
  */
-class Tickets {
+class KerberosTicketCache {
   /** Counts the renewals, so that many refusals of one ticket cause only one. */
   generation = 0;
   private isRefused = false;
@@ -81,7 +81,7 @@ export class NodeGssapi implements Gssapi {
   // An initiator may wait for the KDC, which must not delay acceptors.
   private readonly accepting = new SerialQueue();
   private readonly initiating = new SerialQueue();
-  private readonly tickets = new Map<string, Tickets>();
+  private readonly tickets = new Map<string, KerberosTicketCache>();
 
   constructor(krb5Config: string | null) {
     this.krb5Config = krb5Config;
@@ -90,7 +90,7 @@ export class NodeGssapi implements Gssapi {
   async acceptor(login: KerberosLogin): Promise<GssCredential> {
     const gss = await this.load();
     await checkKeyTab(gss, login);
-    return { context: () => new Context(gss, this.accepting, login, null) };
+    return { context: () => new NodeGssContext(gss, this.accepting, login, null) };
   }
 
   async initiator(login: KerberosLogin): Promise<GssCredential> {
@@ -100,7 +100,7 @@ export class NodeGssapi implements Gssapi {
       context: (name = '', form) => {
         const type = form === 'hostBased' ? gss.hostBasedName : null;
         const tickets = this.ticketsOf(login, name);
-        return new Context(gss, this.initiating, login, { name, type, tickets });
+        return new NodeGssContext(gss, this.initiating, login, { name, type, tickets });
       },
     };
   }
@@ -109,10 +109,13 @@ export class NodeGssapi implements Gssapi {
     return (await this.load()).defaultRealm();
   }
 
-  private ticketsOf({ principal, keyTab }: KerberosLogin, service: string): Tickets | null {
+  private ticketsOf(
+    { principal, keyTab }: KerberosLogin,
+    service: string,
+  ): KerberosTicketCache | null {
     if (keyTab === null) return null;
     const name = JSON.stringify([principal, keyTab, service]);
-    const tickets = this.tickets.get(name) ?? new Tickets(name);
+    const tickets = this.tickets.get(name) ?? new KerberosTicketCache(name);
     this.tickets.set(name, tickets);
     return tickets;
   }
@@ -159,7 +162,7 @@ function storeOf(login: KerberosLogin, usage: number): Record<string, string | n
 }
 
 /** Acquires its own credential, which renews expired tickets and follows keytab rotation. */
-class Context implements GssContext {
+class NodeGssContext implements GssContext {
   private readonly gss: GssLibrary;
   private readonly queue: SerialQueue;
   private readonly login: KerberosLogin;
@@ -251,7 +254,9 @@ class Context implements GssContext {
       await gss.call('import_name', inputOf(target.name), target.type, this.peerName);
   }
 
-  /** `results` are the output parameters that both calls have: mechanism, token, flags, lifetime. */
+  /**
+   * `results` are the output parameters that both calls have: mechanism, token, flags, lifetime.
+   */
   private negotiate(token: Uint8Array, results: readonly unknown[]): Promise<number> {
     const { gss, context, peerName } = this;
     const [credential] = this.credential;
@@ -274,7 +279,7 @@ class Context implements GssContext {
   }
 
   /** The library is never called with a context that has failed or is in another state. */
-  private run<T>(required: Context['state'], task: () => Promise<T>): Promise<T> {
+  private run<T>(required: NodeGssContext['state'], task: () => Promise<T>): Promise<T> {
     // In a burst, exchanges that have started finish first. Otherwise all of them could time out.
     const isUrgent = this.state === 'established';
     return this.queue.run(async () => {

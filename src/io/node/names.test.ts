@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Names } from './names.ts';
+import { BackgroundResolver } from './names.ts';
 
 interface Question {
   readonly name: string;
@@ -9,7 +9,7 @@ interface Question {
 function world() {
   const questions: Question[] = [];
   const clock = { ms: 0 };
-  const names = new Names(
+  const names = new BackgroundResolver(
     (name, done) => questions.push({ name, done }),
     () => clock.ms,
   );

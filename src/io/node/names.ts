@@ -19,7 +19,7 @@ export type Lookup = (name: string, done: (address: string | null) => void) => v
  * Resolves names in the background, one at a time. A lookup occupies a thread of the pool that the
  * disk needs too, for as long as the name server is silent.
  */
-export class Names {
+export class BackgroundResolver {
   private readonly lookup: Lookup;
   private readonly nowMs: () => number;
   private readonly known = new Map<string, Known>();

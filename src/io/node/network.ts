@@ -10,8 +10,8 @@ import {
 } from '../network.ts';
 import { AcceptBatch } from './accept-batch.ts';
 import {
-  type Accepted,
   type AcceptedHandle,
+  type AcceptedSocket,
   readInto,
   sharedReading,
   takeHandles,
@@ -35,7 +35,7 @@ export class NodeNetwork implements Network {
     options: ListenOptions,
     accept: (stream: Stream) => StreamHandler | null,
   ): Promise<Listener> {
-    const adopt = (accepted: Accepted): Socket => adoptPlaintext(accepted, accept);
+    const adopt = (accepted: AcceptedSocket): Socket => adoptPlaintext(accepted, accept);
     return listenTcp(options, this.keepsAlive, adopt, adopt);
   }
 
@@ -70,7 +70,7 @@ export class NodeNetwork implements Network {
 
 /** Offers a connection to `accept` as a stream, and returns its socket. */
 export function adoptPlaintext(
-  accepted: Accepted,
+  accepted: AcceptedSocket,
   accept: (stream: Stream) => StreamHandler | null,
 ): Socket {
   let handler: StreamHandler | null = null;

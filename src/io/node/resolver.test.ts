@@ -9,7 +9,7 @@ import {
 import { tmpdir } from 'node:os';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { silentLogger } from '../logger.ts';
-import { AddressFile } from './address-file.ts';
+import { DnsCacheFile } from './address-file.ts';
 import { Resolver } from './resolver.ts';
 
 const machine = vi.hoisted(() => ({ name: '', address: '', mac: '' }));
@@ -35,7 +35,7 @@ async function start(answer: string, path = newPath()) {
   });
   const log: string[] = [];
   const note = (_: unknown, message: string) => void log.push(message);
-  const file = new AddressFile(path, resolver, { ...silentLogger, info: note, warn: note });
+  const file = new DnsCacheFile(path, resolver, { ...silentLogger, info: note, warn: note });
   await file.load();
   await file.startSaving();
   onTestFinished(() => file.stop());

@@ -14,7 +14,7 @@ export type Use = 'dial' | 'bind';
 const HINTS = { dial: process.platform === 'win32' ? 0 : ADDRCONFIG, bind: 0 };
 
 /** A caller waits this long for a fresh answer before it takes the last one. */
-const PATIENCE_MS = 250;
+const LOOKUP_WAIT_MS = 250;
 /** A lookup counts as failed after this long, which is less than a peer's dial timeout. */
 const TIMEOUT_MS = 1_500;
 /** Peers and certificates may announce any number of names. */
@@ -90,7 +90,7 @@ export class Resolver {
           this.releaseEarly(use, name, flight);
         }, afterMs)
         .unref();
-    const timers = [enter('slow', PATIENCE_MS), enter('timedOut', TIMEOUT_MS)];
+    const timers = [enter('slow', LOOKUP_WAIT_MS), enter('timedOut', TIMEOUT_MS)];
     this.flights.set(key, flight);
     this.ask(name, { all: true, hints: HINTS[use] }, (error, found) => {
       for (const timer of timers) realTime.clearTimeout(timer);

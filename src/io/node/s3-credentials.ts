@@ -19,7 +19,7 @@ const ENDED_CREDENTIALS = [
  * An SDK client refreshes only credentials that state their expiry, which those in a file do not.
  * This replaces the client when the SDK's files have changed or the store has rejected its key.
  */
-export class RenewingClient {
+export class RenewingS3Client {
   private readonly create: (previous: S3Client | null) => S3Client;
   private client: S3Client;
   /** The state of the files at the last lookup of the credentials; null to repeat the lookup. */

@@ -1,7 +1,7 @@
 import type { GetObjectCommandOutput } from '@aws-sdk/client-s3';
 
 /** The bytes of one object that have arrived so far. It outlasts a broken connection. */
-export class Download {
+export class S3Download {
   receivedBytes = 0;
   private chunks: Uint8Array[] = [];
   private etag: string | undefined;

@@ -24,7 +24,7 @@ type Rows = Record<'Contents' | 'Version' | 'DeleteMarker', Row[]>;
  * with a page of 1,000 objects, so their rows are read here, and the SDK gets only the rest. A page
  * with an escaped name or unusual markup goes to the SDK unchanged.
  */
-export class ListingReply {
+export class S3ListingReply {
   /** The last middleware in this step sees the reply before it is parsed. */
   static readonly STEP = { step: 'deserialize', priority: 'low' } as const;
   /** The complete XML. The SDK drops the tags that it does not know. */
@@ -62,10 +62,10 @@ export async function readNamePage(
   command: ListObjectsV2Command,
   request: { readonly abortSignal: AbortSignal },
 ): Promise<NamePage & { readonly next: string | undefined }> {
-  const reply = new ListingReply();
+  const reply = new S3ListingReply();
   command.middlewareStack.add(
     (next) => async (args) => reply.intercept(await next(args)),
-    ListingReply.STEP,
+    S3ListingReply.STEP,
   );
   const output = await client.send(command, request);
   const { CommonPrefixes = [], IsTruncated, NextContinuationToken } = output;

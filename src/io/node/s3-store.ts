@@ -11,8 +11,8 @@ import {
   type VersionPosition,
 } from '../object-store.ts';
 import { proxyAgent } from './https-proxy.ts';
-import { RenewingClient } from './s3-credentials.ts';
-import { Download } from './s3-download.ts';
+import { RenewingS3Client } from './s3-credentials.ts';
+import { S3Download } from './s3-download.ts';
 import { describeS3Error, isTransient, statusOf } from './s3-errors.ts';
 import { readNamePage } from './s3-listing.ts';
 import { readVersionPage } from './s3-versions.ts';
@@ -43,7 +43,7 @@ export class S3Store implements ObjectStore {
   };
   private readonly location: S3Location;
   private readonly inFlight = new Set<AbortController>();
-  private opened: Promise<{ sdk: Sdk; clients: RenewingClient }> | null = null;
+  private opened: Promise<{ sdk: Sdk; clients: RenewingS3Client }> | null = null;
   private isClosed = false;
 
   constructor(location: S3Location) {
@@ -105,7 +105,7 @@ export class S3Store implements ObjectStore {
 
   /** Resumes for as long as each attempt gets further than the one before. */
   private async download(key: string, VersionId: string | undefined): Promise<Uint8Array | null> {
-    const download = new Download();
+    const download = new S3Download();
     const attempt: Call<Uint8Array | null> = async (sdk, client, request) => {
       for (let restarts = 0; restarts < RESTARTS_MAX; restarts++) {
         try {
@@ -187,7 +187,7 @@ export class S3Store implements ObjectStore {
   }
 }
 
-async function openClient(location: S3Location): Promise<{ sdk: Sdk; clients: RenewingClient }> {
+async function openClient(location: S3Location): Promise<{ sdk: Sdk; clients: RenewingS3Client }> {
   // The SDK is bundled, so its notice about the Node.js versions of later releases does not apply.
   process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
   const sdk = await import('@aws-sdk/client-s3');
@@ -217,7 +217,7 @@ async function openClient(location: S3Location): Promise<{ sdk: Sdk; clients: Re
       ...config,
       ...(previous && { requestHandler: previous.config.requestHandler }),
     });
-  return { sdk, clients: new RenewingClient(create) };
+  return { sdk, clients: new RenewingS3Client(create) };
 }
 
 /** Object Lock requires a checksum. Compatible stores accept MD5, which FIPS mode lacks. */

@@ -2,7 +2,7 @@ import type { ListObjectVersionsCommand, S3Client } from '@aws-sdk/client-s3';
 import { errorOf } from '../../base/error-of.ts';
 import type { VersionPage, VersionPosition } from '../object-store.ts';
 import { statusOf } from './s3-errors.ts';
-import { detached, ListingReply, storedMsOf } from './s3-listing.ts';
+import { detached, S3ListingReply, storedMsOf } from './s3-listing.ts';
 
 const BAD_REQUEST = 400;
 const UNSUPPORTED_STATUSES = [405, 501];
@@ -26,10 +26,10 @@ export async function readVersionPage(
 ): Promise<VersionPage | null> {
   const { KeyMarker, VersionIdMarker } = command.input;
   const isFirst = KeyMarker === undefined;
-  const reply = new ListingReply();
+  const reply = new S3ListingReply();
   command.middlewareStack.add(
     (next) => async (args) => reply.intercept(await next(args)),
-    ListingReply.STEP,
+    S3ListingReply.STEP,
   );
   const output = await client.send(command, request).catch((error: unknown) => {
     if (isFirst && saysUnsupported(error)) return null;

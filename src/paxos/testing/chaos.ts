@@ -1,10 +1,10 @@
 import { Prng } from '../../base/prng.ts';
 import { type Ballot, sameBallot } from '../ballot.ts';
-import { type Configuration, isVoter, quorumsOf } from '../configuration.ts';
-import { Cluster, type ClusterOptions, describeMember } from './cluster.ts';
+import { type Configuration, isVoterIn, quorumsOf } from '../configuration.ts';
+import { describeMember, PaxosCluster, type PaxosClusterOptions } from './cluster.ts';
 import { CONTROLS, type ControlName, release } from './controls.ts';
 import { check } from './ghost.ts';
-import { HONEST, type Hooks, type Member } from './member.ts';
+import { HONEST, type Hooks, type PaxosNode } from './member.ts';
 
 /** The relative frequency of each event, drawn again for each run. */
 export interface Weights extends Partial<Record<ControlName, number>> {
@@ -74,7 +74,7 @@ export const EPISODES: RunOptions = {
   },
 };
 
-const PATIENCE = { syncTicks: 3 * ELECTION_TICKS, calmTicks: 10 * ELECTION_TICKS };
+const ADAPTIVE_TIMEOUTS = { syncTicks: 3 * ELECTION_TICKS, resetTicks: 10 * ELECTION_TICKS };
 
 /** Four election timeouts, each of which can be randomized to 1.5 times its length. */
 const RECOVERY_TIMEOUTS = 4 * 1.5;
@@ -86,15 +86,15 @@ const RECOVERY_TIMEOUTS = 4 * 1.5;
 export function run(seed: number, options: RunOptions = {}): RunResult {
   // The first number of a generator is the same for all small seeds; a fork's is not.
   const prng = new Prng(seed).fork();
-  const chaos = new Chaos(prng, options);
+  const chaos = new ChaosRun(prng, options);
   const steps = options.steps ?? STEPS;
   for (let step = 0; step < steps; step++) chaos.step();
   return chaos.recover();
 }
 
-class Chaos {
+class ChaosRun {
   private readonly prng: Prng;
-  private readonly cluster: Cluster;
+  private readonly cluster: PaxosCluster;
   private readonly weights: readonly (readonly [keyof Weights, number])[];
   private readonly total: number;
   private readonly isSteered: boolean;
@@ -104,8 +104,9 @@ class Chaos {
     this.prng = prng;
     this.isSteered = isSteered;
     const options = drawOptions(prng, hooks, trace ?? null);
-    const patience = isSteered && prng.chance(0.5) ? { patience: PATIENCE } : {};
-    this.cluster = new Cluster(prng, { ...options, ...patience });
+    const adaptiveTimeouts =
+      isSteered && prng.chance(0.5) ? { adaptiveTimeouts: ADAPTIVE_TIMEOUTS } : {};
+    this.cluster = new PaxosCluster(prng, { ...options, ...adaptiveTimeouts });
     const weights = { ...drawWeights(prng), ...(isSteered && drawControls(prng)), ...focus };
     this.weights = Object.entries(weights) as [keyof Weights, number][];
     this.total = this.weights.reduce((sum, [, weight]) => sum + weight, 0);
@@ -168,7 +169,7 @@ class Chaos {
     }
   }
 
-  private rareEvent(name: keyof Weights, member: Member): void {
+  private rareEvent(name: keyof Weights, member: PaxosNode): void {
     const { prng, cluster } = this;
     switch (name) {
       case 'reconfigure':
@@ -244,7 +245,7 @@ class Chaos {
     this.resume(member);
   }
 
-  private resume(member: Member): void {
+  private resume(member: PaxosNode): void {
     if (!member.isUp) this.cluster.start(member);
     else if (member.isPaused) {
       member.isPaused = false;
@@ -275,7 +276,7 @@ class Chaos {
     }
   }
 
-  private reconfigure(member: Member): void {
+  private reconfigure(member: PaxosNode): void {
     const { prng, cluster } = this;
     if (member.paxos?.isOpen !== true) return;
     const { id, quorums } = member.paxos.configuration;
@@ -302,7 +303,7 @@ class Chaos {
     for (const member of cluster.all) this.resume(member);
     if (this.isSteered) for (const member of cluster.all) release(cluster, member);
     for (const member of cluster.all) cluster.connect(member);
-    const timeoutTicks = cluster.options.patience?.syncTicks ?? ELECTION_TICKS;
+    const timeoutTicks = cluster.options.adaptiveTimeouts?.syncTicks ?? ELECTION_TICKS;
     let goal: Goal | null = null;
     for (let ticks = 1; ticks <= RECOVERY_TIMEOUTS * timeoutTicks; ticks++) {
       this.calmTick();
@@ -313,10 +314,10 @@ class Chaos {
       }
     }
     const states = cluster.all.map((member) => {
-      const { role, decidedSlot, lastSlot, isDamaged } = member.paxos as NonNullable<
-        Member['paxos']
+      const { role, decidedSlot, lastSlot, isCorrupt } = member.paxos as NonNullable<
+        PaxosNode['paxos']
       >;
-      const sees = `${role} decided ${decidedSlot} last ${lastSlot}${isDamaged ? ' damaged' : ''}`;
+      const sees = `${role} decided ${decidedSlot} last ${lastSlot}${isCorrupt ? ' damaged' : ''}`;
       return `  ${member.id}: ${sees} | ${describeMember(member)}`;
     });
     const voters = cluster.ghost.configuration.quorums.voters.map(({ id }) => id);
@@ -354,7 +355,7 @@ class Chaos {
   private hasReached(goal: number): boolean {
     const { ghost, all } = this.cluster;
     return all
-      .filter(({ id }) => isVoter(ghost.configuration, id))
+      .filter(({ id }) => isVoterIn(ghost.configuration, id))
       .every(({ paxos, applied }) => paxos !== null && applied >= goal);
   }
 }
@@ -363,7 +364,7 @@ function drawOptions(
   prng: Prng,
   hooks: Hooks,
   trace: ((line: string) => void) | null,
-): ClusterOptions {
+): PaxosClusterOptions {
   const voters = Array.from({ length: prng.pick([1, 2, 3, 3, 3, 4, 5, 5]) }, (_, i) => i + 1);
   const genesis = { ...drawConfiguration(prng, voters), id: 1, observers: [] };
   return {

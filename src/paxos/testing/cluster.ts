@@ -5,12 +5,12 @@ import type { Ballot } from '../ballot.ts';
 import { beginStopSign, type Configuration, quorumsOf } from '../configuration.ts';
 import { type Entry, EntryKind } from '../entry.ts';
 import type { Message } from '../messages.ts';
-import { ballotKey, check, checkQuorumsIntersect, Ghost } from './ghost.ts';
-import { type LinkFaults, Links, type Packet } from './links.ts';
-import { type Hooks, Member, type MemberOptions, type World } from './member.ts';
+import { ballotKey, check, checkQuorumsIntersect, SafetyChecker } from './ghost.ts';
+import { type LinkFaults, MessageLinks, type Packet } from './links.ts';
+import { type Hooks, PaxosNode, type PaxosNodeOptions, type World } from './member.ts';
 import type { StableStorage } from './stable-storage.ts';
 
-export interface ClusterOptions extends MemberOptions {
+export interface PaxosClusterOptions extends PaxosNodeOptions {
   readonly genesis: Configuration;
   /** Replicas that run from the start, members or not. */
   readonly ids: readonly number[];
@@ -33,48 +33,48 @@ export interface Fetched {
 }
 
 /** Replicas, their disks and their network. Nothing happens except through its methods. */
-export class Cluster implements World {
+export class PaxosCluster implements World {
   readonly prng: Prng;
-  readonly options: ClusterOptions;
-  readonly ghost: Ghost;
-  readonly links: Links;
-  readonly members: Map<number, Member> = new Map();
+  readonly options: PaxosClusterOptions;
+  readonly ghost: SafetyChecker;
+  readonly links: MessageLinks;
+  readonly members: Map<number, PaxosNode> = new Map();
   readonly fetches: { readonly to: number; readonly from: number }[] = [];
   readonly fetched: Fetched[] = [];
   private readonly leaders = new Map<string, number>();
   private readonly proposed: Configuration[];
-  private readonly copies = new Map<Member, StableStorage>();
+  private readonly copies = new Map<PaxosNode, StableStorage>();
   private hasRolledBack = false;
 
-  constructor(prng: Prng, options: ClusterOptions) {
+  constructor(prng: Prng, options: PaxosClusterOptions) {
     this.prng = prng;
     this.options = options;
-    this.ghost = new Ghost(options.genesis);
-    this.links = new Links(prng.fork(), options.links);
+    this.ghost = new SafetyChecker(options.genesis);
+    this.links = new MessageLinks(prng.fork(), options.links);
     this.proposed = [options.genesis];
     checkQuorumsIntersect(options.genesis);
     for (const id of options.ids) {
-      const member = new Member(id, options.genesis, options, this, options.hooks);
+      const member = new PaxosNode(id, options.genesis, options, this, options.hooks);
       this.members.set(id, member);
     }
     for (const member of this.members.values()) member.start();
   }
 
-  get all(): Member[] {
+  get all(): PaxosNode[] {
     return [...this.members.values()];
   }
 
-  get running(): Member[] {
+  get running(): PaxosNode[] {
     return this.all.filter(({ isRunning }) => isRunning);
   }
 
-  get leader(): Member | null {
+  get leader(): PaxosNode | null {
     const leaders = this.running.filter(({ paxos }) => paxos?.role === 'leader');
     return leaders[leaders.length - 1] ?? null;
   }
 
-  member(id: number): Member {
-    return this.members.get(id) as Member;
+  member(id: number): PaxosNode {
+    return this.members.get(id) as PaxosNode;
   }
 
   trace(line: string): void {
@@ -111,21 +111,21 @@ export class Cluster implements World {
     this.member(to)?.receive(from, message);
   }
 
-  crash(member: Member): void {
+  crash(member: PaxosNode): void {
     this.trace(`crash ${member.id}`);
     member.crash();
     this.links.forgetOf(member.id);
     for (const other of this.running) other.step((paxos) => paxos.disconnected(member.id));
   }
 
-  start(member: Member): void {
+  start(member: PaxosNode): void {
     member.start();
     this.trace(`start ${member.id} ${describeMember(member)}`);
     this.connect(member);
   }
 
   /** Reconnects a replica. Messages in flight on its old connections are lost. */
-  connect(member: Member): void {
+  connect(member: PaxosNode): void {
     this.links.forgetOf(member.id);
     for (const other of this.running) {
       if (other === member) continue;
@@ -147,9 +147,9 @@ export class Cluster implements World {
    * configuration that may take effect must keep an election quorum of intact logs, and an intact
    * replica must know the latest configuration.
    */
-  damage(member: Member): boolean {
+  damage(member: PaxosNode): boolean {
     const { storage } = member;
-    const whole = new Set(this.all.filter(({ storage }) => !storage.isDamaged).map(({ id }) => id));
+    const whole = new Set(this.all.filter(({ storage }) => !storage.isCorrupt).map(({ id }) => id));
     whole.delete(member.id);
     const isEnough = this.proposed.every((proposed) => quorumsOf(proposed).isElectionQuorum(whole));
     const known = this.all.filter(({ id }) => whole.has(id)).map((other) => other.configurationId);
@@ -165,7 +165,7 @@ export class Cluster implements World {
    * `spec/` hold: there is one rollback, no write quorum of this replica alone, and a peer reports
    * the rollback before the replica takes part.
    */
-  copyOrRollBack(member: Member): void {
+  copyOrRollBack(member: PaxosNode): void {
     const { id, storage } = member;
     const copy = this.copies.get(member);
     const decidesAlone = this.proposed.some((one) => quorumsOf(one).isWriteQuorum(new Set([id])));
@@ -194,12 +194,12 @@ export class Cluster implements World {
     this.connect(member);
   }
 
-  propose(member: Member): void {
+  propose(member: PaxosNode): void {
     const slot = member.propose();
     if (slot !== null) this.trace(`propose ${member.id} slot ${slot}`);
   }
 
-  reconfigure(member: Member, next: Configuration): void {
+  reconfigure(member: PaxosNode, next: Configuration): void {
     const { paxos } = member;
     if (paxos?.isOpen !== true) return;
     checkQuorumsIntersect(next);
@@ -253,7 +253,7 @@ export class Cluster implements World {
     if (fits) this.fetch(to, from);
   }
 
-  private install(member: Member, anchor: Anchor, configuration: Configuration): boolean {
+  private install(member: PaxosNode, anchor: Anchor, configuration: Configuration): boolean {
     check(this.ghost.isChosen(anchor), 'snapshots hold what is chosen', `${member.id}`);
     let isKnown = false;
     member.step((paxos) => {
@@ -280,9 +280,9 @@ export function describe(message: Message): string {
   return `${type} ${ballotKey(ballot)} c${configurationId} ${text}`.trimEnd();
 }
 
-export function describeMember({ storage, applied }: Member): string {
-  const { state, last, decidedHint, isDamaged } = storage;
+export function describeMember({ storage, applied }: PaxosNode): string {
+  const { state, last, decidedHint, isCorrupt } = storage;
   const ballots = `promised ${ballotKey(state.promised)} accepted ${ballotKey(state.accepted)}`;
   const log = `last ${last.slot} hint ${decidedHint} applied ${applied}`;
-  return `${ballots} c${state.configuration.id} ${log}${isDamaged ? ' damaged' : ''}`;
+  return `${ballots} c${state.configuration.id} ${log}${isCorrupt ? ' damaged' : ''}`;
 }

@@ -1,9 +1,9 @@
 import type { Prng } from '../../base/prng.ts';
 import { sameBallot } from '../ballot.ts';
 import type { Paxos } from '../paxos.ts';
-import type { Cluster } from './cluster.ts';
+import type { PaxosCluster } from './cluster.ts';
 import { check } from './ghost.ts';
-import type { Member } from './member.ts';
+import type { PaxosNode } from './member.ts';
 
 export type ControlName =
   | 'bytes'
@@ -17,9 +17,9 @@ export type ControlName =
   | 'learner'
   | 'prefer';
 
-type Control = (cluster: Cluster, member: Member, prng: Prng) => void;
+type Control = (cluster: PaxosCluster, member: PaxosNode, prng: Prng) => void;
 
-const peerOf = ({ all }: Cluster, member: Member, prng: Prng): Member => {
+const peerOf = ({ all }: PaxosCluster, member: PaxosNode, prng: Prng): PaxosNode => {
   const others = all.filter((other) => other !== member);
   return others.length === 0 ? member : prng.pick(others);
 };
@@ -91,7 +91,7 @@ export const CONTROLS: Readonly<Record<ControlName, Control>> = {
 };
 
 /** Ends whatever a control has imposed on this replica. */
-export function release(cluster: Cluster, member: Member): void {
+export function release(cluster: PaxosCluster, member: PaxosNode): void {
   cluster.trace(`release ${member.id}`);
   member.step((paxos) => paxos.replaced(false));
   for (const { id } of cluster.all) {

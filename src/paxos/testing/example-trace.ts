@@ -2,7 +2,7 @@ import type { Ballot } from '../ballot.ts';
 import { type Entry, EntryKind, type Unchained } from '../entry.ts';
 import type { Message } from '../messages.ts';
 import type { Packet } from './links.ts';
-import type { Member } from './member.ts';
+import type { PaxosNode } from './member.ts';
 
 const NAMES = 'ABCDE';
 
@@ -27,7 +27,7 @@ export class ExampleTrace {
   }
 
   /** One line for each entry that the server has applied since the last call. */
-  learned({ id, applied, storage }: Member): string[] {
+  learned({ id, applied, storage }: PaxosNode): string[] {
     const printed = this.printed.get(id) ?? 0;
     if (applied <= printed) return [];
     this.printed.set(id, applied);

@@ -36,7 +36,7 @@ interface Term {
  * Ghost state: every acceptance that ever became durable on any replica. It determines what is
  * chosen, whether or not a replica knows.
  */
-export class Ghost {
+export class SafetyChecker {
   /** Chosen entries by slot. */
   readonly chosen: Entry[] = [];
   private readonly genesis: Configuration;
@@ -83,7 +83,9 @@ export class Ghost {
     this.configurations.push({ after, id: configuration.id, quorums: quorumsOf(configuration) });
   }
 
-  /** `id` has accepted these entries, and its log before them, under the state's ballot, durably. */
+  /**
+   * `id` has accepted these entries, and its log before them, under the state's ballot, durably.
+   */
   accepted(id: number, { accepted, configuration }: HardState, entries: readonly Entry[]): void {
     if (accepted.round === 0) return;
     const under = `${configuration.id}/${ballotKey(accepted)}`;
@@ -169,7 +171,7 @@ export function checkChain(id: number, storage: StableStorage, fromSlot: number)
 }
 
 /** Sequence Paxos' stop-sign: nothing follows one that may still be replaced. */
-export function checkStopSigns(id: number, storage: StableStorage, ghost: Ghost): void {
+export function checkStopSigns(id: number, storage: StableStorage, ghost: SafetyChecker): void {
   for (const entry of storage.entries) {
     if (entry.kind !== EntryKind.configuration || entry.slot === storage.last.slot) continue;
     check(ghost.isChosen(entry), 'after a stop-sign', `${id} continued after slot ${entry.slot}`);

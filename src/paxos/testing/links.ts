@@ -18,7 +18,7 @@ export interface LinkFaults {
 const PACKETS_MAX = 300;
 
 /** Messages in flight. One-way and partial partitions are sets of blocked links. */
-export class Links {
+export class MessageLinks {
   faults: LinkFaults;
   private readonly prng: Prng;
   private packets: Packet[] = [];

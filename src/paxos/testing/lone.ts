@@ -3,7 +3,7 @@ import type { PaxosOptions } from '../core.ts';
 import type { ChainHash } from '../entry.ts';
 
 /** An empty replica that is the only voter. */
-export function loneOptions(chain: ChainHash): PaxosOptions {
+export function singleNodeOptions(chain: ChainHash): PaxosOptions {
   const voters = [{ id: 1, weight: 1, group: 0 }];
   const quorums = { voters, electionSize: 0, writeSize: 0, hierarchical: false };
   return {
@@ -21,7 +21,7 @@ export function loneOptions(chain: ChainHash): PaxosOptions {
     },
     applied: { slot: 0, hash: new Uint8Array(32) },
     entries: [],
-    damaged: false,
+    isCorrupt: false,
     lacksStopSign: false,
   };
 }

@@ -5,8 +5,8 @@ import { type Configuration, configurationIn } from '../configuration.ts';
 import { type Entry, EntryKind } from '../entry.ts';
 import { stateIn } from '../hard-state.ts';
 import type { Message } from '../messages.ts';
-import type { Output, Write } from '../output.ts';
-import type { PatienceOptions } from '../patience.ts';
+import type { DiskWrite, PaxosOutput } from '../output.ts';
+import type { AdaptiveTimeoutsOptions } from '../patience.ts';
 import { Paxos, type PaxosOptions } from '../paxos.ts';
 import { hashKey, testChain } from './chain.ts';
 import {
@@ -17,14 +17,14 @@ import {
   checkNothingGoesBack,
   checkPromise,
   checkStopSigns,
-  type Ghost,
+  type SafetyChecker,
 } from './ghost.ts';
 import { StableStorage, tearAppend } from './stable-storage.ts';
 
-export interface MemberOptions {
+export interface PaxosNodeOptions {
   readonly heartbeatTicks: number;
   readonly electionTicks: number;
-  readonly patience?: PatienceOptions;
+  readonly adaptiveTimeouts?: AdaptiveTimeoutsOptions;
   readonly retainBytes: number;
   readonly chunkBytes: number;
 }
@@ -34,15 +34,15 @@ export interface Hooks {
   /** The core to run; a subclass that is broken on purpose. */
   readonly create: (options: PaxosOptions) => Paxos;
   /** Returning true reports the write to the core as durable before it is. */
-  readonly writtenEarly: (write: Write) => boolean;
+  readonly writtenEarly: (write: DiskWrite) => boolean;
   /** What reaches the disk. */
-  readonly persist: (write: Write, storage: StableStorage) => Write;
+  readonly persist: (write: DiskWrite, storage: StableStorage) => DiskWrite;
   /** What a crash leaves of the write in flight. */
-  readonly tear: (write: Write, prng: Prng, storage: StableStorage) => Write | null;
+  readonly tear: (write: DiskWrite, prng: Prng, storage: StableStorage) => DiskWrite | null;
   /** What a restart finds. */
   readonly recover: (storage: StableStorage) => void;
   /** What arrives. */
-  readonly deliver: (message: Message, member: Member) => Message | null;
+  readonly deliver: (message: Message, member: PaxosNode) => Message | null;
 }
 
 export const HONEST: Hooks = {
@@ -63,9 +63,9 @@ interface PendingRead {
   readonly index: number;
 }
 
-/** A replica's environment, which `Cluster` implements. */
+/** A replica's environment, which `PaxosCluster` implements. */
 export interface World {
-  readonly ghost: Ghost;
+  readonly ghost: SafetyChecker;
   readonly prng: Prng;
   send(from: number, to: number, message: Message): void;
   fetch(to: number, from: number): void;
@@ -75,7 +75,7 @@ export interface World {
 }
 
 /** One replica: a core, its disk, and the loop that performs the core's actions. */
-export class Member {
+export class PaxosNode {
   readonly id: number;
   readonly storage: StableStorage;
   paxos: Paxos | null = null;
@@ -86,7 +86,7 @@ export class Member {
   /** A paused process keeps its state and does nothing. */
   isPaused = false;
   private readonly world: World;
-  private readonly options: MemberOptions;
+  private readonly options: PaxosNodeOptions;
   private readonly hooks: Hooks;
   private writesDurable = 0;
   private checkedDecided = 0;
@@ -98,7 +98,7 @@ export class Member {
   constructor(
     id: number,
     genesis: Configuration,
-    options: MemberOptions,
+    options: PaxosNodeOptions,
     world: World,
     hooks: Hooks,
   ) {
@@ -153,7 +153,7 @@ export class Member {
       state: stateIn(storage.baseConfiguration, storage.state),
       applied: { slot, hash: applied.hash },
       entries: storage.behind(slot),
-      damaged: storage.isDamaged,
+      isCorrupt: storage.isCorrupt,
       lacksStopSign: this.lacksStopSign(slot),
       isHeld,
     });
@@ -177,7 +177,7 @@ export class Member {
       'a promise outlives a crash',
       `${this.id} promised ${ballotKey(this.promisedOut)}`,
     );
-    if (acknowledged === null || storage.isDamaged) return;
+    if (acknowledged === null || storage.isCorrupt) return;
     if (!sameBallot(state.accepted, acknowledged.ballot)) return;
     const { slot, hash } = acknowledged.at;
     const own = storage.at(slot);
@@ -227,7 +227,7 @@ export class Member {
     check(isThere, 'stored only what is durable', `${this.id}: slot ${slot}`);
   }
 
-  private carryOut(output: Output): void {
+  private carryOut(output: PaxosOutput): void {
     let early = 0;
     for (const write of output.writes) {
       if (this.hooks.writtenEarly(write)) early++;
@@ -294,7 +294,7 @@ export class Member {
     return { promised, accepted, configurationId: configuration.id };
   }
 
-  private becameDurable(write: Write, before: ReturnType<Member['mark']>): void {
+  private becameDurable(write: DiskWrite, before: ReturnType<PaxosNode['mark']>): void {
     const { id, storage } = this;
     const { ghost } = this.world;
     checkNothingGoesBack(id, before, storage);
@@ -314,7 +314,7 @@ export class Member {
   }
 
   /** Under one ballot, an accepted entry may be replaced only by a chosen one. */
-  private checkCut(write: Write, accepted: Ballot, from: number): void {
+  private checkCut(write: DiskWrite, accepted: Ballot, from: number): void {
     const { acknowledged, storage } = this;
     if (write.kind !== 'adopt' || acknowledged === null || acknowledged.at.slot < from) return;
     if (!sameBallot(acknowledged.ballot, accepted)) return;

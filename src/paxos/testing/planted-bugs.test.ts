@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { Paxos } from '../paxos.ts';
 import { testChain } from './chain.ts';
-import { loneOptions } from './lone.ts';
+import { singleNodeOptions } from './lone.ts';
 import { PLANTED_BUGS } from './planted-bugs.ts';
 
 describe('planted bugs of the core', () => {
   it.each(PLANTED_BUGS)('can be planted: $name', ({ hooks }) => {
-    expect(hooks.create(loneOptions(testChain))).toBeInstanceOf(Paxos);
+    expect(hooks.create(singleNodeOptions(testChain))).toBeInstanceOf(Paxos);
   });
 });

@@ -1,6 +1,6 @@
 import type { Acceptor } from '../acceptor.ts';
 import { type Ballot, compareBallots, NO_BALLOT } from '../ballot.ts';
-import type { Core } from '../core.ts';
+import type { PaxosState } from '../core.ts';
 import type { Election, Promised } from '../election.ts';
 import type { Entry } from '../entry.ts';
 import type { Leader } from '../leader.ts';
@@ -23,7 +23,7 @@ export interface PlantedBug {
 
 /** A core's private parts, accessed only to break them. */
 interface Insides {
-  core: Core;
+  core: PaxosState;
   acceptor: Acceptor;
   election: Election;
   leading: Leader | null;
@@ -279,7 +279,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     "a corrupt log must not vote; Protocol-Aware Recovery, FAST'18",
     5000,
     {
-      create: (options) => new Paxos({ ...options, damaged: false }),
+      create: (options) => new Paxos({ ...options, isCorrupt: false }),
     },
   ),
   bug(
@@ -290,9 +290,9 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       ...broken(({ acceptor, core }) => {
         replaceMethod(acceptor, 'onAcceptSync', (onAcceptSync) => (...args) => {
           const { accepted } = core;
-          if (core.damaged) core.accepted = NO_BALLOT;
+          if (core.isCorrupt) core.accepted = NO_BALLOT;
           onAcceptSync(...args);
-          if (core.damaged) core.accepted = accepted;
+          if (core.isCorrupt) core.accepted = accepted;
         });
       }),
     },
@@ -410,7 +410,9 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ),
 ];
 
-/** The first seed that shows the bug, and by which invariant; null if none up to `seedsMax` does. */
+/**
+ * The first seed that shows the bug, and by which invariant; null if none up to `seedsMax` does.
+ */
 export function findBug(
   { hooks, focus }: PlantedBug,
   seedsMax: number,

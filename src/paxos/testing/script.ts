@@ -2,14 +2,14 @@ import { Prng } from '../../base/prng.ts';
 import { runBlocks } from '../../base/testing/script-blocks.ts';
 import { EntryKind } from '../entry.ts';
 import { Paxos } from '../paxos.ts';
-import { Cluster, describeMember } from './cluster.ts';
+import { describeMember, PaxosCluster } from './cluster.ts';
 import { ExampleTrace, withIds } from './example-trace.ts';
 import { ballotKey } from './ghost.ts';
 import type { Packet } from './links.ts';
-import { HONEST, type Member } from './member.ts';
+import { HONEST, type PaxosNode } from './member.ts';
 
 /** Makes scripts deterministic: no write is torn, and every timeout has its minimum length. */
-class NoChance extends Prng {
+class FixedPrng extends Prng {
   override below(): number {
     return 0;
   }
@@ -26,19 +26,20 @@ const QUIET = new Set(['heartbeat', 'heartbeatReply']);
  * output and an empty line. Text between blocks is commentary.
  *
  * `cluster 3 [+11] [chunk=1] [retain=0]`, `tick 1 [10]`, `write 1 [1]` (completes its writes),
- * `deliver [1->2] [type] [n]` (the messages in flight, or n of them), `lose [1->2] [type]`, `settle`
- * (delivers and writes until nothing is left), `propose 1 [value]`, `reconfigure 1 1,2,11`,
- * `crash 1`, `start 1`, `damage 1 3`, `trim 1 3`, `cut 1->2 [silently]`, `heal`, `handover 1`,
- * `status`.
+ * `deliver [1->2] [type] [n]` (the messages in flight, or n of them), `lose [1->2] [type]`,
+ * `settle` (delivers and writes until nothing is left), `propose 1 [value]`,
+ * `reconfigure 1 1,2,11`, `crash 1`, `start 1`, `damage 1 3`, `trim 1 3`, `cut 1->2 [silently]`,
+ * `heal`, `handover 1`, `status`.
  *
- * The letters A to E stand for the ids 1 to 5. `cluster 3 example` selects the `ExampleTrace` output.
+ * The letters A to E stand for the ids 1 to 5. `cluster 3 example` selects the `ExampleTrace`
+ * output.
  */
 export function runScript(text: string): string {
-  return new Script().run(text);
+  return new ScriptRunner().run(text);
 }
 
-class Script {
-  private cluster: Cluster | null = null;
+class ScriptRunner {
+  private cluster: PaxosCluster | null = null;
   private example: ExampleTrace | null = null;
   private lines: string[] = [];
 
@@ -53,7 +54,7 @@ class Script {
     });
   }
 
-  private get world(): Cluster {
+  private get world(): PaxosCluster {
     if (this.cluster === null) throw new Error('a script begins with `cluster`');
     return this.cluster;
   }
@@ -80,7 +81,7 @@ class Script {
     } else throw new Error(`unknown command: ${line}`);
   }
 
-  private runOn(member: Member, name: string, words: readonly string[]): void {
+  private runOn(member: PaxosNode, name: string, words: readonly string[]): void {
     const { world } = this;
     const n = Number(words[0] ?? 0);
     const verbs: Record<string, () => void> = {
@@ -121,7 +122,7 @@ class Script {
       return word === undefined ? otherwise : Number(word.slice(name.length + 1));
     };
     if (words.includes('example')) this.example = new ExampleTrace();
-    this.cluster = new Cluster(new NoChance(1), {
+    this.cluster = new PaxosCluster(new FixedPrng(1), {
       genesis: configurationOf(1, voters),
       ids: [...voters, ...spares],
       links: { inOrder: true, loss: 0, duplication: 0 },
@@ -187,11 +188,11 @@ function configurationOf(id: number, ids: readonly number[]) {
   };
 }
 
-function statusOf(member: Member): string {
+function statusOf(member: PaxosNode): string {
   const { paxos, id } = member;
   if (paxos === null) return `${id}: down`;
-  const { role, promised, accepted, configuration, decidedSlot, lastSlot, isDamaged } = paxos;
+  const { role, promised, accepted, configuration, decidedSlot, lastSlot, isCorrupt } = paxos;
   const ballots = `promised ${ballotKey(promised)} accepted ${ballotKey(accepted)}`;
-  const log = `decided ${decidedSlot} of ${lastSlot}${isDamaged ? ' damaged' : ''}`;
+  const log = `decided ${decidedSlot} of ${lastSlot}${isCorrupt ? ' damaged' : ''}`;
   return `${id}: ${role} c${configuration.id} ${ballots} ${log}`;
 }

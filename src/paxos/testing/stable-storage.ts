@@ -4,11 +4,11 @@ import { NO_BALLOT } from '../ballot.ts';
 import type { Configuration } from '../configuration.ts';
 import type { Entry } from '../entry.ts';
 import type { HardState } from '../hard-state.ts';
-import type { Write } from '../output.ts';
+import type { DiskWrite } from '../output.ts';
 import { NO_HASH } from './chain.ts';
 
 /** Of an append any prefix may have reached the disk; other writes are atomic. */
-export function tearAppend(write: Write, prng: Prng): Write | null {
+export function tearAppend(write: DiskWrite, prng: Prng): DiskWrite | null {
   if (write.kind !== 'append') return null;
   const entries = write.entries.slice(0, prng.below(write.entries.length));
   return entries.length === 0 ? null : { ...write, entries };
@@ -26,8 +26,8 @@ export class StableStorage {
   entries: Entry[] = [];
   /** What the records say to be decided. */
   decidedHint = 0;
-  isDamaged = false;
-  readonly queue: Write[] = [];
+  isCorrupt = false;
+  readonly queue: DiskWrite[] = [];
 
   constructor(genesis: Configuration) {
     this.state = { promised: NO_BALLOT, accepted: NO_BALLOT, configuration: genesis };
@@ -56,8 +56,8 @@ export class StableStorage {
   }
 
   /** Makes the oldest write durable and returns it. */
-  complete(): Write {
-    const write = this.queue.shift() as Write;
+  complete(): DiskWrite {
+    const write = this.queue.shift() as DiskWrite;
     this.apply(write);
     return write;
   }
@@ -65,9 +65,9 @@ export class StableStorage {
   /** Persists a random prefix of the queued writes, and what `tear` leaves of the next. */
   crash(
     prng: Prng,
-    tear: (write: Write, prng: Prng, storage: StableStorage) => Write | null,
-  ): Write[] {
-    const survivors: Write[] = [];
+    tear: (write: DiskWrite, prng: Prng, storage: StableStorage) => DiskWrite | null,
+  ): DiskWrite[] {
+    const survivors: DiskWrite[] = [];
     while (this.queue.length > 0 && prng.chance(0.5)) survivors.push(this.complete());
     const [next] = this.queue;
     const torn = next === undefined ? null : tear(next, prng, this);
@@ -79,11 +79,11 @@ export class StableStorage {
     return survivors;
   }
 
-  /** Loses the log after `slot`, even if acknowledged, and marks the replica as damaged. */
+  /** Loses the log after `slot`, even if acknowledged, and marks the replica as corrupt. */
   damage(slot: number): void {
     this.entries.length = Math.max(0, slot - this.base.slot);
     this.decidedHint = Math.min(this.decidedHint, this.last.slot);
-    this.isDamaged = true;
+    this.isCorrupt = true;
   }
 
   /** A snapshot at `slot` takes the place of the log before it. */
@@ -103,12 +103,12 @@ export class StableStorage {
     this.decidedHint = anchor.slot;
   }
 
-  apply(write: Write): void {
+  apply(write: DiskWrite): void {
     if (write.kind !== 'append') this.state = write.state;
     if (write.kind === 'state') return;
     if (write.kind === 'adopt') {
       this.entries.length = write.fromSlot - this.base.slot - 1;
-      if (write.clearsDamage) this.isDamaged = false;
+      if (write.clearsCorruption) this.isCorrupt = false;
     }
     this.entries.push(...write.entries);
     this.decidedHint = Math.max(this.decidedHint, Math.min(write.decided, this.last.slot));

@@ -1,8 +1,10 @@
 import { LIMITS, type LimitName } from '../../server/service/limits.ts';
-import type { Details, Entries } from '../problem.ts';
+import type { Entries, ProblemDetails } from '../problem.ts';
 
-/** The causes hold for both reasons of a limit. The alerts and log messages belong to `NAME-full`. */
-const DETAILS: Readonly<Record<LimitName, Details>> = {
+/**
+ * The causes hold for both reasons of a limit. The alerts and log messages belong to `NAME-full`.
+ */
+const DETAILS: Readonly<Record<LimitName, ProblemDetails>> = {
   tree: {
     causes:
       'The znodes take nearly all of `quoll.maxTreeBytes`. `quoll du` shows which subtrees are large.',
@@ -71,9 +73,9 @@ const DETAILS: Readonly<Record<LimitName, Details>> = {
 
 const see = ['docs/reference/limits.md'];
 
-function entriesOf(name: LimitName): [string, Details][] {
+function entriesOf(name: LimitName): [string, ProblemDetails][] {
   const { effect, nearShare } = LIMITS[name];
-  const near: Details = {
+  const near: ProblemDetails = {
     clients: `No change yet. At the limit, ${effect}.`,
     causes: `${DETAILS[name].causes} At least ${Math.round(100 * nearShare)} % of the limit is in use.`,
     alerts: name === 'tree' ? ['QuollTreeNearLimit'] : [],

@@ -5,7 +5,7 @@ import { withOneDeadline } from '../../client/within.ts';
 import { waitWithinLimits } from '../common/deadline.ts';
 import type { EphemeralOptions } from '../common/ephemeral.ts';
 import { NODE_KEYS, recipeOptions } from '../common/options.ts';
-import { acrossSessions, isSo, UNLIMITED } from '../common/waiting.ts';
+import { checkOrAwaitChange, retryAcrossSessions, UNLIMITED } from '../common/waiting.ts';
 
 /**
  * Blocks all waiters from `set` until `remove`. The barrier is a persistent znode, so it outlives
@@ -28,7 +28,9 @@ export class Barrier {
     const limits = withOneDeadline(this.zk, options);
     const how = { parents: 'container', ...acl } as const;
     try {
-      await acrossSessions(() => this.zk.createRecursive(this.path, data, { ...how, ...limits }));
+      await retryAcrossSessions(() =>
+        this.zk.createRecursive(this.path, data, { ...how, ...limits }),
+      );
     } catch (error) {
       if (!(error instanceof NodeExistsError)) throw error;
     }
@@ -38,7 +40,7 @@ export class Barrier {
   async remove(options?: CallOptions): Promise<void> {
     const limits = withOneDeadline(this.zk, options);
     try {
-      await acrossSessions(() => this.zk.delete(this.path, limits));
+      await retryAcrossSessions(() => this.zk.delete(this.path, limits));
     } catch (error) {
       if (!(error instanceof NoNodeError)) throw error;
     }
@@ -55,8 +57,8 @@ export class Barrier {
       async (signal) => {
         do {
           // Our server may not have applied the write that set the barrier yet.
-          await acrossSessions(() => zk.sync(path, { signal, ...UNLIMITED }));
-        } while (!(await isSo(zk, question, (stat) => stat === null, signal)));
+          await retryAcrossSessions(() => zk.sync(path, { signal, ...UNLIMITED }));
+        } while (!(await checkOrAwaitChange(zk, question, (stat) => stat === null, signal)));
       },
     );
   }

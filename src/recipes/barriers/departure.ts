@@ -12,7 +12,13 @@ import type { CreatedNode } from '../../client/reply.ts';
 import type { Stat } from '../../protocol/records.ts';
 import { addDeleteIfVersion, skipAnyVersion } from '../common/conditional-writes.ts';
 import { removeEphemeral } from '../common/ephemeral.ts';
-import { acrossSessions, childrenOf, insistently, isSo, UNLIMITED } from '../common/waiting.ts';
+import {
+  checkOrAwaitChange,
+  childrenOf,
+  retryAcrossSessions,
+  retryOnTransientError,
+  UNLIMITED,
+} from '../common/waiting.ts';
 
 /** The znode that admits the members waiting to enter a double barrier. */
 export const READY = 'ready';
@@ -25,7 +31,7 @@ export const READY = 'ready';
  * It waits only for members that were inside when it began. A member that is waiting to enter,
  * perhaps for the next round, may itself be waiting for us.
  */
-export class Departure {
+export class DoubleBarrierExit {
   private readonly zk: Client;
   private readonly path: string;
   private readonly ready: string;
@@ -49,8 +55,8 @@ export class Departure {
   private async attempt(): Promise<boolean> {
     const { zk, path, ready, place, signal } = this;
     // Our server may not have applied the latest entry yet.
-    await acrossSessions(() => zk.sync(path, { signal, ...UNLIMITED }));
-    const sign = await acrossSessions(() => zk.exists(ready, { signal, ...UNLIMITED }));
+    await retryAcrossSessions(() => zk.sync(path, { signal, ...UNLIMITED }));
+    const sign = await retryAcrossSessions(() => zk.exists(ready, { signal, ...UNLIMITED }));
     if (sign === null) {
       await removeEphemeral(zk, place);
       return true;
@@ -75,7 +81,7 @@ export class Departure {
 
   private children(): Promise<string[]> {
     const { zk, path, signal } = this;
-    return acrossSessions(() => childrenOf(zk, path, { signal, ...UNLIMITED }));
+    return retryAcrossSessions(() => childrenOf(zk, path, { signal, ...UNLIMITED }));
   }
 
   /**
@@ -90,7 +96,7 @@ export class Departure {
       if (!isOut && goes) await removeEphemeral(this.zk, this.place);
       return isOut;
     };
-    return isSo(this.zk, { path, ask }, (isOut) => isOut, this.signal);
+    return checkOrAwaitChange(this.zk, { path, ask }, (isOut) => isOut, this.signal);
   }
 
   private async removeBoth({ version }: Stat): Promise<boolean> {
@@ -98,7 +104,7 @@ export class Departure {
     try {
       const removal = zk.multi().delete(place.path);
       addDeleteIfVersion(removal, ready, version);
-      await insistently(zk, () => removal.commit(UNLIMITED), place.stat.ephemeralOwner);
+      await retryOnTransientError(zk, () => removal.commit(UNLIMITED), place.stat.ephemeralOwner);
     } catch (error) {
       if (error instanceof BadVersionError) return false;
       const isGone = error instanceof NoNodeError || error instanceof SessionExpiredError;
@@ -117,17 +123,17 @@ export class Departure {
    */
   private async cleanUp(): Promise<void> {
     const { zk, path, ready } = this;
-    const parent = await acrossSessions(() => zk.exists(path, UNLIMITED));
-    const sign = await acrossSessions(() => zk.exists(ready, UNLIMITED));
+    const parent = await retryAcrossSessions(() => zk.exists(path, UNLIMITED));
+    const sign = await retryAcrossSessions(() => zk.exists(ready, UNLIMITED));
     const isOver = (await this.children()).length === 1;
     if (parent === null || sign === null || !isOver) return;
     if (parent.version === ANY_VERSION) {
-      await acrossSessions(() => unlessOvertaken(skipAnyVersion(zk, path, UNLIMITED)));
+      await retryAcrossSessions(() => unlessOvertaken(skipAnyVersion(zk, path, UNLIMITED)));
       return this.cleanUp();
     }
     const removal = zk.multi().check(path, { version: parent.version });
     addDeleteIfVersion(removal, ready, sign.version);
-    await acrossSessions(() => unlessOvertaken(removal.commit(UNLIMITED)));
+    await retryAcrossSessions(() => unlessOvertaken(removal.commit(UNLIMITED)));
   }
 }
 

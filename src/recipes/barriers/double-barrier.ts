@@ -9,9 +9,9 @@ import { addSetIfVersion, addVersionBump } from '../common/conditional-writes.ts
 import { waitWithinLimits } from '../common/deadline.ts';
 import { type EphemeralOptions, removeInBackground } from '../common/ephemeral.ts';
 import { NODE_KEYS, numberArgument, recipeOptions } from '../common/options.ts';
-import { isSo, UNLIMITED } from '../common/waiting.ts';
+import { checkOrAwaitChange, UNLIMITED } from '../common/waiting.ts';
 import { awaitTurn, type Contest, listingGate } from '../locks/contender.ts';
-import { Departure, READY, unlessOvertaken } from './departure.ts';
+import { DoubleBarrierExit, READY, unlessOvertaken } from './departure.ts';
 
 /**
  * Lets processes start and finish together: `enter` waits until `members` have entered, and `leave`
@@ -72,7 +72,7 @@ export class DoubleBarrier {
     this.place = null;
     const wait = { operation: 'leave', path, why: 'not all members have left' };
     return waitWithinLimits(zk, options, wait, (signal) =>
-      unlessAborted(new Departure(zk, path, place, signal).run(), signal),
+      unlessAborted(new DoubleBarrierExit(zk, path, place, signal).run(), signal),
     ).catch((error: unknown) => {
       removeInBackground(zk, place);
       throw error;
@@ -83,7 +83,12 @@ export class DoubleBarrier {
   private async approach(signal: AbortSignal): Promise<void> {
     const limits = { signal, ...UNLIMITED };
     const ask = (how: ReadOptions): Promise<boolean> => this.tryToEnter(how, limits);
-    this.isInside = await isSo(this.zk, { path: this.ready, ask }, (isIn) => isIn, signal);
+    this.isInside = await checkOrAwaitChange(
+      this.zk,
+      { path: this.ready, ask },
+      (isIn) => isIn,
+      signal,
+    );
   }
 
   private async tryToEnter(how: ReadOptions, limits: CallOptions): Promise<boolean> {

@@ -1,4 +1,4 @@
-import type { Guarded } from '../common/copies.ts';
+import type { ReadOnlyValue } from '../common/copies.ts';
 
 /** A change to one key of a live map. */
 export type Change<V> =
@@ -16,8 +16,8 @@ type Result<V> = IteratorResult<Change<V>, undefined>;
 /** The change between two entries; null if there is none. */
 export function changeOf<V>(
   key: string,
-  before: Guarded<V> | undefined,
-  now: Guarded<V> | undefined,
+  before: ReadOnlyValue<V> | undefined,
+  now: ReadOnlyValue<V> | undefined,
 ): Change<V> | null {
   if (before?.original === now?.original) return null;
   const type = before === undefined ? 'added' : now === undefined ? 'removed' : 'changed';
@@ -29,20 +29,23 @@ export function changeOf<V>(
  * that the reader last saw to the current one, so a slow reader costs one entry per key.
  */
 export class ChangeQueue<V> implements AsyncIterableIterator<Change<V>, undefined> {
-  private readonly map: ReadonlyMap<string, Guarded<V>>;
+  private readonly map: ReadonlyMap<string, ReadOnlyValue<V>>;
   private readonly onClose: (queue: ChangeQueue<V>) => void;
   /** The value of each key before its first pending change. */
-  private readonly pending = new Map<string, Guarded<V> | undefined>();
+  private readonly pending = new Map<string, ReadOnlyValue<V> | undefined>();
   private readonly waiting: ((result: Result<V>) => void)[] = [];
   private isEnded = false;
 
-  constructor(map: ReadonlyMap<string, Guarded<V>>, onClose: (queue: ChangeQueue<V>) => void) {
+  constructor(
+    map: ReadonlyMap<string, ReadOnlyValue<V>>,
+    onClose: (queue: ChangeQueue<V>) => void,
+  ) {
     this.map = map;
     this.onClose = onClose;
   }
 
   /** Called after the map has changed. */
-  note(key: string, before: Guarded<V> | undefined): void {
+  note(key: string, before: ReadOnlyValue<V> | undefined): void {
     if (!this.pending.has(key)) this.pending.set(key, before);
     // A key that has come and gone is no change. Otherwise every key ever used would be pending.
     if (this.pending.get(key) === undefined && !this.map.has(key)) this.pending.delete(key);

@@ -7,7 +7,7 @@ import { tooLate, withinLimits } from '../common/deadline.ts';
 import { type RecipeState, warnUnlessStarted } from '../common/lifecycle.ts';
 import { LiveMap } from './live-map.ts';
 import type { Reach } from './mirror.ts';
-import { Subscription } from './subscription.ts';
+import { CacheSubscription } from './subscription.ts';
 
 /** Which znodes are entries of a map, and how they are decoded. */
 export interface View<V> {
@@ -35,7 +35,7 @@ export class FollowedMap<V> extends LiveMap<V> {
   /** The root of the znodes that the map follows. */
   readonly path: string;
   protected readonly zk: Client;
-  protected readonly subscription: Subscription;
+  protected readonly subscription: CacheSubscription;
   /** The errors of znodes that the initial load could not read, by path. */
   private readonly loadErrors = new Map<string, unknown>();
   private isLoaded = false;
@@ -55,7 +55,7 @@ export class FollowedMap<V> extends LiveMap<V> {
       // The start will fail with a load error, or warn of it.
       else if (!this.loadErrors.has(refused)) this.warnOfEntry(refused, error);
     };
-    this.subscription = new Subscription(zk, path, view.reach, {
+    this.subscription = new CacheSubscription(zk, path, view.reach, {
       seen: (seen, node) => {
         const key = view.keyOf(seen);
         if (key === null) return;

@@ -1,18 +1,18 @@
 import type { Client } from '../../client/client.ts';
 import { unlessAborted } from '../../client/within.ts';
-import { acrossSessions, UNLIMITED } from '../common/waiting.ts';
+import { retryAcrossSessions, UNLIMITED } from '../common/waiting.ts';
 import { isInTouch } from './freshness.ts';
-import { Mirror, type MirrorOwner, type Reach } from './mirror.ts';
+import { type MirrorOwner, type Reach, WatchMirror } from './mirror.ts';
 import { StreamMirror } from './stream-mirror.ts';
 import { ZnodeIndex } from './znode-index.ts';
 
-type AnyMirror = Mirror | StreamMirror;
+type AnyMirror = WatchMirror | StreamMirror;
 
 /**
  * Follows znodes with a change stream where the server has them, and with a watch elsewhere. It
  * changes over when the client moves between such servers, and the owner sees only differences.
  */
-export class Follower {
+export class ZnodeFollower {
   private readonly zk: Client;
   private readonly path: string;
   private readonly reach: Reach;
@@ -41,13 +41,13 @@ export class Follower {
     const hasStreams = await this.hasStreams();
     if (this.closing.signal.aborted) return;
     this.stopListening = this.zk.onState(({ state }) => {
-      if (state === 'connected' && this.mirror instanceof Mirror) void this.preferStream();
+      if (state === 'connected' && this.mirror instanceof WatchMirror) void this.preferStream();
     });
-    this.use(hasStreams ? StreamMirror : Mirror);
+    this.use(hasStreams ? StreamMirror : WatchMirror);
     await this.untilDone(async () => {});
   }
 
-  /** See {@link Mirror.caughtUp}. */
+  /** See {@link WatchMirror.caughtUp}. */
   caughtUp(path: string, mzxid: number | null, signal: AbortSignal): Promise<void> {
     return this.untilDone((mirror) => mirror.caughtUp(path, mzxid, signal), signal);
   }
@@ -78,7 +78,7 @@ export class Follower {
   /** False after an error too. If the error lasts, the watch reports it. */
   private hasStreams(): Promise<boolean> {
     const limits = { signal: this.closing.signal, ...UNLIMITED };
-    return acrossSessions(() => this.zk.supportsChanges(limits)).catch(() => false);
+    return retryAcrossSessions(() => this.zk.supportsChanges(limits)).catch(() => false);
   }
 
   private async preferStream(): Promise<void> {
@@ -86,13 +86,13 @@ export class Follower {
     if ((await this.hasStreams()) && mirror === this.mirror) this.use(StreamMirror);
   }
 
-  private use(Kind: typeof Mirror | typeof StreamMirror): void {
+  private use(Kind: typeof WatchMirror | typeof StreamMirror): void {
     const ended = (error: unknown): void => {
       if (mirror !== this.mirror) return;
-      if (mirror instanceof Mirror) this.end(error);
+      if (mirror instanceof WatchMirror) this.end(error);
       else if (this.zk.state === 'closed') this.end(this.zk.closeReason);
       // A watch copes with what ends a stream: an unreadable top znode, or an oversized value.
-      else this.use(mirror.needsListing ? StreamMirror : Mirror);
+      else this.use(mirror.needsListing ? StreamMirror : WatchMirror);
     };
     const mirror = new Kind(this.zk, this.path, this.reach, { ...this.owner, ended }, this.index);
     const previous = this.mirror;

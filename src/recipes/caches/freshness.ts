@@ -5,7 +5,7 @@ import { warnOfRefusal } from '../../client/warnings.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { tooLate, withinLimits } from '../common/deadline.ts';
 import { closedError, type RecipeState } from '../common/lifecycle.ts';
-import { acrossSessions, UNLIMITED } from '../common/waiting.ts';
+import { retryAcrossSessions, UNLIMITED } from '../common/waiting.ts';
 
 interface LocalCopy {
   readonly state: RecipeState;
@@ -49,7 +49,7 @@ export async function syncCopy(
     if (copy.state !== 'started') await copy.start({ signal });
     // A new session may be on a server that lags behind the one that has answered the sync.
     for (let synced: bigint | null = null; synced !== zk.sessionId; ) {
-      await acrossSessions(() => zk.sync('/', limits));
+      await retryAcrossSessions(() => zk.sync('/', limits));
       synced = zk.sessionId;
       await catchUp(signal);
       if (copy.state !== 'started') throw closedError('sync', path);

@@ -1,6 +1,6 @@
 import { inspectAsJson } from '../../client/inspect.ts';
 import { isImmediate, Listeners, type ListenOptions, notify } from '../../client/listeners.ts';
-import { Guarded } from '../common/copies.ts';
+import { ReadOnlyValue } from '../common/copies.ts';
 import { type Change, ChangeQueue, changeOf } from './change-queue.ts';
 
 /**
@@ -8,7 +8,7 @@ import { type Change, ChangeQueue, changeOf } from './change-queue.ts';
  * keeps the copy equal to the map.
  */
 export class LiveMap<V> implements ReadonlyMap<string, V> {
-  protected readonly content: Map<string, Guarded<V>> = new Map();
+  protected readonly content: Map<string, ReadOnlyValue<V>> = new Map();
   private readonly listeners: Listeners<Change<V>> = new Listeners();
   private readonly queues = new Set<ChangeQueue<V>>();
   private isEnded = false;
@@ -92,7 +92,7 @@ export class LiveMap<V> implements ReadonlyMap<string, V> {
     const before = this.content.get(key);
     if (value === undefined) this.remove(key);
     if (value === undefined || before?.original === value) return;
-    const now = new Guarded(value);
+    const now = new ReadOnlyValue(value);
     this.content.set(key, now);
     this.tell(key, before, now);
   }
@@ -110,12 +110,16 @@ export class LiveMap<V> implements ReadonlyMap<string, V> {
     this.queues.clear();
   }
 
-  private get readable(): ReadonlyMap<string, Guarded<V>> {
+  private get readable(): ReadonlyMap<string, ReadOnlyValue<V>> {
     if (!this.isNotifying) this.checkReadable();
     return this.content;
   }
 
-  private tell(key: string, before: Guarded<V> | undefined, now: Guarded<V> | undefined): void {
+  private tell(
+    key: string,
+    before: ReadOnlyValue<V> | undefined,
+    now: ReadOnlyValue<V> | undefined,
+  ): void {
     for (const queue of this.queues) queue.note(key, before);
     this.notifying(() => this.listeners.tellEach(() => changeOf(key, before, now) as Change<V>));
   }

@@ -10,7 +10,7 @@ import {
 } from '../../client/errors.ts';
 import type { NodeData } from '../../client/reply.ts';
 import { Err } from '../../protocol/constants.ts';
-import { Mirror } from './mirror.ts';
+import { WatchMirror } from './mirror.ts';
 
 type Reply = readonly [mzxid: number, data: string, numChildren?: number, mtime?: number];
 type Answer = Reply | (new (details: never) => ZooKeeperError);
@@ -89,9 +89,9 @@ class SlowClient {
 async function follow(
   reach: 'node' | 'tree',
   zk: SlowClient = new SlowClient(),
-): Promise<{ zk: SlowClient; told: string[]; mirror: Mirror }> {
+): Promise<{ zk: SlowClient; told: string[]; mirror: WatchMirror }> {
   const told: string[] = [];
-  const mirror = new Mirror(zk as unknown as Client, '/a', reach, {
+  const mirror = new WatchMirror(zk as unknown as Client, '/a', reach, {
     seen: (path, { data }: NodeData<unknown>) => told.push(`${path} is ${data}`),
     gone: (path) => told.push(`${path} has gone`),
     unreadable: (path, error) => told.push(`${path}: ${(error as Error).constructor.name}`),

@@ -15,7 +15,7 @@ import { warnOfRefusal, warnOfRetry } from '../../client/warnings.ts';
 import type { Watch } from '../../client/watch.ts';
 import { unlessAborted } from '../../client/within.ts';
 import { sleep } from '../../io/clock.ts';
-import { isRefusedForNow, nextNotification, UNLIMITED } from '../common/waiting.ts';
+import { isTransientRefusal, nextNotification, UNLIMITED } from '../common/waiting.ts';
 import { syncServer } from './freshness.ts';
 import { type Revision, UNREADABLE, ZnodeIndex } from './znode-index.ts';
 
@@ -63,7 +63,7 @@ const LARGE_PARENT = 64;
  * After a reconnection or session loss, the mirror compares every stat and fetches only the data
  * that has changed.
  */
-export class Mirror {
+export class WatchMirror {
   readonly path: string;
   private readonly zk: Client;
   private readonly reach: Reach;
@@ -388,5 +388,5 @@ function isPassing(error: unknown): boolean {
 
 /** A limit on watches or reads may give QuotaExceeded, which says nothing about the znode. */
 function isOverLimit(error: unknown): boolean {
-  return isRefusedForNow(error) || error instanceof QuotaExceededError;
+  return isTransientRefusal(error) || error instanceof QuotaExceededError;
 }

@@ -7,7 +7,7 @@ import { errorOf, NoAuthError, NoNodeError, PositionError } from '../../client/e
 import { warnOfRefusal } from '../../client/warnings.ts';
 import { unlessAborted } from '../../client/within.ts';
 import { Err } from '../../protocol/constants.ts';
-import { acrossSessions, childrenOf, UNLIMITED } from '../common/waiting.ts';
+import { childrenOf, retryAcrossSessions, UNLIMITED } from '../common/waiting.ts';
 import { syncServer } from './freshness.ts';
 import type { MirrorOwner, Reach } from './mirror.ts';
 import { UNREADABLE, type ZnodeIndex } from './znode-index.ts';
@@ -74,11 +74,13 @@ export class StreamMirror {
     const { zk } = this;
     // The client forgets its last zxid when it loses its session.
     if (zk.lastZxid === 0) {
-      await acrossSessions(() => zk.sync('/', { signal, ...UNLIMITED })).catch((error: unknown) => {
-        signal.throwIfAborted();
-        if (!zk.isReadOnly)
-          warnOfRefusal(this.zk, this.path, error, 'the local copy may lag briefly');
-      });
+      await retryAcrossSessions(() => zk.sync('/', { signal, ...UNLIMITED })).catch(
+        (error: unknown) => {
+          signal.throwIfAborted();
+          if (!zk.isReadOnly)
+            warnOfRefusal(this.zk, this.path, error, 'the local copy may lag briefly');
+        },
+      );
     }
     this.wantedZxid = Math.max(this.wantedZxid, zk.lastZxid);
     this.nextWait ??= this.runningWait.then(() => {
@@ -131,14 +133,14 @@ export class StreamMirror {
   private async reportHidden(parent: string): Promise<void> {
     if (this.isClosed) return;
     const { zk } = this;
-    const names = await acrossSessions(() => childrenOf(zk, parent, UNLIMITED));
+    const names = await retryAcrossSessions(() => childrenOf(zk, parent, UNLIMITED));
     const hidden = names
       .map((name) => childPath(parent, name))
       .filter((path) => this.index.get(path) === undefined);
     const check = async (path: string): Promise<void> => {
       try {
         // If it is readable or missing, the znode has changed since the listing.
-        await acrossSessions(() => zk.getData(path, UNLIMITED));
+        await retryAcrossSessions(() => zk.getData(path, UNLIMITED));
       } catch (error) {
         if (error instanceof NoNodeError || this.isClosed) return;
         if (!(error instanceof NoAuthError)) throw error;

@@ -10,29 +10,29 @@ import {
   type RecipeState,
   warnUnlessStarted,
 } from '../common/lifecycle.ts';
-import { Follower } from './follower.ts';
+import { ZnodeFollower } from './follower.ts';
 import { syncCopy } from './freshness.ts';
 import type { MirrorOwner, Reach } from './mirror.ts';
 
-export interface Subscriber extends MirrorOwner {
+export interface CacheSubscriber extends MirrorOwner {
   /** The initial load has finished. Rejecting fails the start. */
   loaded(stop: AbortSignal): Promise<void>;
   /** A start has failed: discard what it loaded. */
   reset(): void;
 }
 
-/** Gives a {@link Follower} the common lifecycle, with a new one for each attempt to start. */
-export class Subscription {
+/** Gives a {@link ZnodeFollower} the common lifecycle, with a new one for each attempt to start. */
+export class CacheSubscription {
   isStarted = false;
   private readonly zk: Client;
   private readonly path: string;
   private readonly reach: Reach;
-  private readonly subscriber: Subscriber;
+  private readonly subscriber: CacheSubscriber;
   private readonly lifecycle: Lifecycle;
-  private follower: Follower | null = null;
+  private follower: ZnodeFollower | null = null;
   private unwatched: Promise<void> = Promise.resolve();
 
-  constructor(zk: Client, path: string, reach: Reach, subscriber: Subscriber) {
+  constructor(zk: Client, path: string, reach: Reach, subscriber: CacheSubscriber) {
     this.zk = zk;
     this.path = path;
     this.reach = reach;
@@ -68,7 +68,7 @@ export class Subscription {
     return this.lifecycle.start(options);
   }
 
-  /** See {@link Follower.caughtUp}. Resolves at once if it has not been started. */
+  /** See {@link ZnodeFollower.caughtUp}. Resolves at once if it has not been started. */
   async caughtUp(path: string, mzxid: number | null, options: CallOptions = {}): Promise<void> {
     const { follower } = this;
     if (follower === null) return;
@@ -114,7 +114,7 @@ export class Subscription {
       if (error !== null) warnOfFailure(zk, 'QUOLL_NOT_FOLLOWING', path, error, effect);
       this.end(error);
     };
-    const follower = new Follower(zk, path, reach, { ...subscriber, ended });
+    const follower = new ZnodeFollower(zk, path, reach, { ...subscriber, ended });
     this.follower = follower;
     stop.addEventListener('abort', () => {
       this.isStarted = false;

@@ -19,7 +19,7 @@ interface Hooks {
  * Repeats one step of a recipe from `start` to `close`. Until a step has called `up`, a failure
  * fails the start. After that, a failed step is reported, and retried after a pause.
  */
-export class Background {
+export class BackgroundLoop {
   /** Fires when the current run must end, because of `close` or a failed start. */
   closing: AbortSignal = new AbortController().signal;
   isUp = false;

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { bytesOf, codecOf } from './codecs.ts';
-import { copyOf, Guarded } from './copies.ts';
+import { copyOf, ReadOnlyValue } from './copies.ts';
 
 type Item = Record<string, unknown>;
 
@@ -92,7 +92,7 @@ describe('a guarded value', () => {
     ['a Set', ({ set }) => set.add(2)],
     ['a Buffer', ({ bytes }) => bytes.fill(0)],
   ])('keeps its identity until a reader modifies it: %s', (_, modify) => {
-    const guarded = new Guarded(make());
+    const guarded = new ReadOnlyValue(make());
     expect(guarded.read()).toBe(guarded.read());
     modify(guarded.read());
     expect(guarded.read()).toEqual(make());

@@ -1,7 +1,7 @@
 import { type As, type Codec, decodeBytes, encodeData, isJson } from '../../client/data.ts';
 import { checkValue, hasMethod, Option } from '../../client/options.ts';
 import { copyOf, isSameBytes } from './copies.ts';
-import { type JsonPath, pathOf, StoredNumbers } from './json-numbers.ts';
+import { ExactJsonNumbers, type JsonPath, pathOf } from './json-numbers.ts';
 
 export type Data = Uint8Array | string;
 
@@ -27,7 +27,7 @@ export function codecOf<T>(subject: string, format: As): RecipeCodec<T> {
   const edit = (stored: Uint8Array): Edit<T> => {
     const value = decode(stored);
     if (!isJson(as)) return { value, encode };
-    const numbers = new StoredNumbers(decoder.decode(stored), value);
+    const numbers = new ExactJsonNumbers(decoder.decode(stored), value);
     return { value, encode: (next) => encodeJson(next, numbers) };
   };
   return { encode, decode, edit };
@@ -46,7 +46,7 @@ export function encodeValue(value: unknown, as: As | undefined): Data | null {
 }
 
 /** Throws for what JSON would silently store as `null` or `{}`, at any depth. */
-export function encodeJson(value: unknown, numbers?: StoredNumbers): string {
+export function encodeJson(value: unknown, numbers?: ExactJsonNumbers): string {
   const plain = encodeData(value, 'json') as string;
   if ((numbers?.isEmpty ?? true) && !/null|\{\}/.test(plain)) return plain;
   // JSON.stringify cannot emit raw text, so a literal travels as a string with a unique prefix.

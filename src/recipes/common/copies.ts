@@ -71,7 +71,7 @@ export function isSameBytes(a: Uint8Array, b: Uint8Array): boolean {
  * modifies it. Freezing would break programs that edit a value and write it back, and a new copy
  * per read would break those that detect changes with `===`.
  */
-export class Guarded<V> {
+export class ReadOnlyValue<V> {
   /** Must not be handed to a caller. */
   readonly original: V;
   private copy: V | undefined = undefined;

@@ -12,7 +12,7 @@ import type { CreatedNode } from '../../client/reply.ts';
 import { isConnectionError } from '../../client/warnings.ts';
 import type { AclEntry } from '../../protocol/acl.ts';
 import { cleanUp } from './cleanup.ts';
-import { insistently, persistently, UNLIMITED } from './waiting.ts';
+import { retryOnConnectionLoss, retryOnTransientError, UNLIMITED } from './waiting.ts';
 
 export interface EphemeralOptions {
   /** The znode's data, which identifies its owner to operators and other clients. */
@@ -63,7 +63,7 @@ async function findOrRemove(
   name: string,
 ): Promise<CreatedNode | null> {
   const lookUp = (): Promise<CreatedNode | null> =>
-    insistently(zk, () => find(zk, directory, name));
+    retryOnTransientError(zk, () => find(zk, directory, name));
   try {
     return await lookUp();
   } catch (error) {
@@ -113,7 +113,7 @@ export async function makeDirectory(
 ): Promise<void> {
   const how = { mode, parents: mode, ...UNLIMITED, ...options };
   try {
-    await persistently(() => zk.createRecursive(directory, '', how));
+    await retryOnConnectionLoss(() => zk.createRecursive(directory, '', how));
   } catch (error) {
     if (!(error instanceof NodeExistsError)) throw error;
   }
@@ -135,7 +135,7 @@ export async function untilGone(
   remove: () => Promise<void>,
 ): Promise<void> {
   try {
-    await insistently(zk, remove, owner);
+    await retryOnTransientError(zk, remove, owner);
   } catch (error) {
     // The znode of an ended session disappears regardless of the error, even NoAuth.
     const isGone = error instanceof NoNodeError || zk.sessionId !== owner;

@@ -18,7 +18,7 @@ interface Stored {
  * The exact text of the numbers in a stored JSON document that parsing has rounded, such as 64-bit
  * ids. An update writes that text back wherever its callback left the number alone.
  */
-export class StoredNumbers {
+export class ExactJsonNumbers {
   private readonly byValue = new Map<number, Stored[]>();
   /** A short id for each JSON text of a holder, because one array can hold many numbers. */
   private readonly contents = new Map<string, number>();

@@ -19,7 +19,7 @@ export const UNLIMITED: { readonly timeoutMs: number } = { timeoutMs: Number.POS
  * Retries after connection loss; each attempt waits for a connection. Use it only for reads, and
  * for writes whose retry detects that they have been applied.
  */
-export async function persistently<T>(ask: () => Promise<T>): Promise<T> {
+export async function retryOnConnectionLoss<T>(ask: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await ask();
@@ -29,18 +29,21 @@ export async function persistently<T>(ask: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Like {@link persistently}, but also retries in a new session. For calls tied to no session. */
-export async function acrossSessions<T>(ask: () => Promise<T>): Promise<T> {
+/**
+ * Like {@link retryOnConnectionLoss}, but also retries in a new session. For calls tied to no
+ * session.
+ */
+export async function retryAcrossSessions<T>(ask: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
-      return await persistently(ask);
+      return await retryOnConnectionLoss(ask);
     } catch (error) {
       if (!(error instanceof SessionExpiredError)) throw error;
     }
   }
 }
 
-const PASSING: readonly number[] = [
+const TRANSIENT_CODES: readonly number[] = [
   Err.systemError,
   Err.throttledOp,
   Err.notReadOnly,
@@ -48,25 +51,25 @@ const PASSING: readonly number[] = [
 ];
 
 /** Whether a server's refusal is temporary, such as a full disk or throttling. */
-export function isRefusedForNow(error: unknown): error is ZooKeeperError {
-  return error instanceof ZooKeeperError && PASSING.includes(error.code);
+export function isTransientRefusal(error: unknown): error is ZooKeeperError {
+  return error instanceof ZooKeeperError && TRANSIENT_CODES.includes(error.code);
 }
 
 /**
- * Like {@link persistently}, but also retries a temporary refusal after a pause. For writes that
- * other clients wait for. Throws SessionExpiredError when the session `owner` ends. If that has
- * already ended, there is one attempt.
+ * Like {@link retryOnConnectionLoss}, but also retries a temporary refusal after a pause. For
+ * writes that other clients wait for. Throws SessionExpiredError when the session `owner` ends. If
+ * that has already ended, there is one attempt.
  */
-export async function insistently<T>(
+export async function retryOnTransientError<T>(
   zk: Client,
   ask: () => Promise<T>,
   owner: bigint = zk.sessionId,
 ): Promise<T> {
   for (;;) {
     try {
-      return await persistently(ask);
+      return await retryOnConnectionLoss(ask);
     } catch (error) {
-      if (!isRefusedForNow(error)) throw error;
+      if (!isTransientRefusal(error)) throw error;
       if (zk.sessionId === owner) await pause(zk);
       const { operation, path } = error;
       if (zk.sessionId !== owner) {
@@ -113,7 +116,7 @@ export function nextNotification(listeners: Listeners<void>, signal?: AbortSigna
 }
 
 /** A read with a one-shot watch. */
-export interface Question<T> {
+export interface WatchedRead<T> {
   readonly path: string;
   /** Reads the path with these options, which carry the watch. */
   readonly ask: (options: ReadOptions) => Promise<T>;
@@ -127,9 +130,9 @@ export interface Question<T> {
  * returns false, so that the caller reads again. Session loss also ends the wait, because it may
  * invalidate more than the result. Leaves no watch behind.
  */
-export async function isSo<T>(
+export async function checkOrAwaitChange<T>(
   zk: Client,
-  { path, ask, listen, onEvent }: Question<T>,
+  { path, ask, listen, onEvent }: WatchedRead<T>,
   isGood: (answer: T) => boolean,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -147,7 +150,7 @@ export async function isSo<T>(
     if (state === 'lost' || state === 'closed') wake();
   });
   try {
-    if (isGood(await persistently(() => ask(options)))) return true;
+    if (isGood(await retryOnConnectionLoss(() => ask(options)))) return true;
     await unlessAborted(changed, signal);
     return false;
   } catch (error) {
@@ -172,7 +175,7 @@ export async function isGoneAfterChange(
   };
   try {
     const ask = (options: ReadOptions): Promise<unknown> => zk.getData(path, options);
-    await isSo(zk, { path, ask, onEvent }, () => false, signal);
+    await checkOrAwaitChange(zk, { path, ask, onEvent }, () => false, signal);
     return isDeleted;
   } catch (error) {
     if (error instanceof NoNodeError) return true;

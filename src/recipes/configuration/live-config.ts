@@ -13,14 +13,14 @@ import { Err } from '../../protocol/constants.ts';
 import type { Stat } from '../../protocol/records.ts';
 import type { Change } from '../caches/change-queue.ts';
 import { LiveMap } from '../caches/live-map.ts';
-import { Subscription } from '../caches/subscription.ts';
+import { CacheSubscription } from '../caches/subscription.ts';
 import { bytesOf, codecOf, type Data, type Edit, type RecipeCodec } from '../common/codecs.ts';
 import { skipAnyVersion } from '../common/conditional-writes.ts';
 import { copyOf } from '../common/copies.ts';
 import { type RecipeState, warnUnlessStarted } from '../common/lifecycle.ts';
 import { type AclOptions, numberArgument, recipeOptions } from '../common/options.ts';
 import { awaitStep, queueUpdate } from '../common/update-queue.ts';
-import { acrossSessions, insistently, UNLIMITED } from '../common/waiting.ts';
+import { retryAcrossSessions, retryOnTransientError, UNLIMITED } from '../common/waiting.ts';
 import { ConfigHistory, type StoredVersion } from './config-history.ts';
 import { issueText, type SchemaIssue, type StandardSchema } from './standard-schema.ts';
 
@@ -81,8 +81,8 @@ export class LiveConfig<Input, Output = Input> {
   private readonly codec: RecipeCodec<unknown>;
   private readonly onError: ((error: Error) => void) | undefined;
   private readonly acl: AclOptions;
-  private readonly subscription: Subscription;
-  private readonly inForce: Slot<Output>;
+  private readonly subscription: CacheSubscription;
+  private readonly inForce: SingleEntryMap<Output>;
   private readonly versions: ConfigHistory;
   private versionInForce: number | null = null;
   private failure: Error | null = null;
@@ -110,11 +110,11 @@ export class LiveConfig<Input, Output = Input> {
     this.acl = acl;
     this.versions = new ConfigHistory(zk, path, history, acl);
     this.onError = onError;
-    this.inForce = new Slot(path);
+    this.inForce = new SingleEntryMap(path);
     if (fallback !== undefined) this.inForce.fill(fallback);
     let readError: unknown = null;
     let previousFailure: Error | null = null;
-    this.subscription = new Subscription(zk, path, 'node', {
+    this.subscription = new CacheSubscription(zk, path, 'node', {
       seen: (_, node) => this.take(node),
       gone: () => this.refuse(missing(path)),
       unreadable: (_, error) => {
@@ -383,7 +383,7 @@ export class LiveConfig<Input, Output = Input> {
     };
     if (this.versionInForce !== null) return;
     try {
-      await acrossSessions(() => insistently(zk, search));
+      await retryAcrossSessions(() => retryOnTransientError(zk, search));
     } catch (error) {
       signal.throwIfAborted();
       warnOfRefusal(
@@ -407,7 +407,7 @@ export class LiveConfig<Input, Output = Input> {
 }
 
 /** A live map of one entry. */
-class Slot<V> extends LiveMap<V> {
+class SingleEntryMap<V> extends LiveMap<V> {
   private readonly key: string;
 
   constructor(key: string) {

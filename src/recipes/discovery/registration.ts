@@ -5,7 +5,7 @@ import type { CallOptions } from '../../client/engine.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
 import { warnOfRetry } from '../../client/warnings.ts';
 import { unlessAborted } from '../../client/within.ts';
-import type { Subscription } from '../caches/subscription.ts';
+import type { CacheSubscription } from '../caches/subscription.ts';
 import { copyOf } from '../common/copies.ts';
 import { awaitCleanup, tooLate, withinLimits } from '../common/deadline.ts';
 import { recipeOptions } from '../common/options.ts';
@@ -33,7 +33,7 @@ export class Registration<P> implements AsyncDisposable {
   private readonly zk: Client;
   private readonly publication: Publication;
   /** The subscription of the service that it is registered with. */
-  private readonly service: Subscription;
+  private readonly service: CacheSubscription;
   /** The newest record that a server has accepted. */
   private accepted: InstanceRecord<P>;
   private isHealthy: boolean;
@@ -52,7 +52,7 @@ export class Registration<P> implements AsyncDisposable {
     publication: Publication,
     record: InstanceRecord<P>,
     isHealthy: boolean,
-    service: Subscription,
+    service: CacheSubscription,
   ) {
     this.zk = zk;
     this.service = service;

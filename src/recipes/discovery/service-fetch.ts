@@ -30,7 +30,7 @@ const REPLAYABLE = /^\[object (ArrayBuffer|Blob|File|FormData|URLSearchParams)]$
 const UNAVAILABLE = 503;
 
 /** An instance answered 503. */
-class Unavailable extends Error {
+class InstanceUnavailableError extends Error {
   readonly response: Response;
 
   constructor(response: Response) {
@@ -56,7 +56,7 @@ export function serviceFetch<P>(
     request: RequestInit,
   ): Promise<Response> => {
     const response = await fetch(instance.url.replace(/\/$/, '') + target, request);
-    if (response.status === UNAVAILABLE) throw new Unavailable(response);
+    if (response.status === UNAVAILABLE) throw new InstanceUnavailableError(response);
     return response;
   };
   return async (path, { key = '', ...request } = {}) => {
@@ -86,7 +86,7 @@ export function serviceFetch<P>(
         if (!isFailure(error) || !isRepeatable(request, error)) break;
       }
     }
-    if (failure instanceof Unavailable) return failure.response;
+    if (failure instanceof InstanceUnavailableError) return failure.response;
     throw failure;
   };
 }
@@ -101,7 +101,7 @@ function targetOf(path: string | URL): string {
 
 /** An unread response keeps its connection busy. */
 function discard(failure: unknown): void {
-  if (failure instanceof Unavailable) failure.response.body?.cancel().catch(() => {});
+  if (failure instanceof InstanceUnavailableError) failure.response.body?.cancel().catch(() => {});
 }
 
 function isRepeatable({ method = 'GET', body, signal }: RequestInit, error: unknown): boolean {
@@ -119,7 +119,8 @@ function isReplayable(body: RequestInit['body']): boolean {
 /** False if the request itself is at fault: it is malformed, or its body stream failed. */
 function isInstanceFailure(request: RequestInit, error: unknown): boolean {
   const code = codeOf(error);
-  if (error instanceof Unavailable || UNREACHED.test(code) || BROKEN.test(code)) return true;
+  if (error instanceof InstanceUnavailableError || UNREACHED.test(code) || BROKEN.test(code))
+    return true;
   if ((error as Error | null)?.name === 'TimeoutError') return true;
   if (MALFORMED.test(code) || !isReplayable(request.body)) return false;
   try {

@@ -1,6 +1,6 @@
 import type { Client } from '../../client/client.ts';
 import { warnOfRetry } from '../../client/warnings.ts';
-import { Background } from '../common/background.ts';
+import { BackgroundLoop } from '../common/background.ts';
 import { cleanUp } from '../common/cleanup.ts';
 import { awaitTurn, type Contest } from '../locks/contender.ts';
 import { HeldNode } from '../locks/grant.ts';
@@ -16,7 +16,7 @@ export function candidacy(
   contest: Contest,
   lead: (leadership: HeldNode) => Promise<void>,
   onFailure?: (error: unknown) => void,
-): Background {
+): BackgroundLoop {
   let last: HeldNode | null = null;
   const term = async (): Promise<void> => {
     const { closing } = background;
@@ -45,7 +45,9 @@ export function candidacy(
     if (onFailure !== undefined) background.up();
     return term();
   };
-  const background: Background = new Background(zk, contest.directory, step, { report: onFailure });
+  const background: BackgroundLoop = new BackgroundLoop(zk, contest.directory, step, {
+    report: onFailure,
+  });
   const placed = { ...contest, onPlace: () => background.up() };
   return background;
 }

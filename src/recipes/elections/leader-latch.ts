@@ -2,7 +2,7 @@ import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
 import { Listeners, type ListenOptions } from '../../client/listeners.ts';
-import type { Background } from '../common/background.ts';
+import type { BackgroundLoop } from '../common/background.ts';
 import { awaitCleanup, waitWithinLimits } from '../common/deadline.ts';
 import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
 import { firstOf, nextNotification } from '../common/waiting.ts';
@@ -10,7 +10,7 @@ import type { Holding } from '../locks/grant.ts';
 import { curatorName, kazooName } from '../locks/line.ts';
 import type { LockOptions } from '../locks/mutex.ts';
 import { type Participant, participantsOf } from '../locks/participants.ts';
-import { lineAt } from '../locks/shared-line.ts';
+import { contenderQueueAt } from '../locks/shared-line.ts';
 import { candidacy } from './candidacy.ts';
 
 export const LATCH_NAMES: RegExp = /(?:latch-|__lock__)(-?\d{10})$/;
@@ -24,7 +24,7 @@ const OWN = { curator: curatorName('latch-'), kazoo: kazooName('__lock__') };
 export class LeaderLatch {
   readonly path: string;
   private readonly zk: Client;
-  private readonly candidacy: Background;
+  private readonly candidacy: BackgroundLoop;
   private readonly listeners = new Listeners<boolean>();
   /** Wakes `leading` when the leadership changes or the latch stops. */
   private readonly waiters = new Listeners<void>();
@@ -34,7 +34,7 @@ export class LeaderLatch {
     const { names = 'curator', ...node } = recipeOptions('LeaderLatch', options, LOCK_KEYS);
     this.zk = zk;
     this.path = path;
-    const contest = lineAt(zk, path, { own: OWN[names], rivals: LATCH_NAMES }, node);
+    const contest = contenderQueueAt(zk, path, { own: OWN[names], rivals: LATCH_NAMES }, node);
     this.candidacy = candidacy(zk, contest, async (leadership) => {
       this.changed(leadership);
       await firstOf([leadership.signal]);

@@ -1,13 +1,13 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
-import type { Background } from '../common/background.ts';
+import type { BackgroundLoop } from '../common/background.ts';
 import { awaitCleanup } from '../common/deadline.ts';
 import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
 import type { Holding } from '../locks/grant.ts';
 import { type LockOptions, MUTEX_NAMES } from '../locks/mutex.ts';
 import { type Participant, participantsOf } from '../locks/participants.ts';
-import { lineAt } from '../locks/shared-line.ts';
+import { contenderQueueAt } from '../locks/shared-line.ts';
 import { candidacy, isAbortOf } from './candidacy.ts';
 
 /**
@@ -18,7 +18,7 @@ import { candidacy, isAbortOf } from './candidacy.ts';
 export class LeaderSelector {
   readonly path: string;
   private readonly zk: Client;
-  private readonly candidacy: Background;
+  private readonly candidacy: BackgroundLoop;
 
   /**
    * `task` must return when the leadership's signal fires, because another process may lead or
@@ -35,7 +35,7 @@ export class LeaderSelector {
       throw new TypeError('LeaderSelector: `task` must be a function');
     this.zk = zk;
     this.path = path;
-    const contest = lineAt(zk, path, MUTEX_NAMES[names], node);
+    const contest = contenderQueueAt(zk, path, MUTEX_NAMES[names], node);
     this.candidacy = candidacy(zk, contest, async (leadership) => {
       try {
         await task(leadership);

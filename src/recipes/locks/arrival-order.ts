@@ -8,7 +8,7 @@ import { childPath, nameOf, parentPath } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
 import { warnOnce } from '../../client/options.ts';
 import type { CreatedNode } from '../../client/reply.ts';
-import { persistently, UNLIMITED } from '../common/waiting.ts';
+import { retryOnConnectionLoss, UNLIMITED } from '../common/waiting.ts';
 
 const LAST_NUMBER = 2 ** 31 - 1;
 /** Our names end in a mark such as `lock-`, so a minus sign follows a hyphen or an underscore. */
@@ -56,7 +56,9 @@ export async function ranksOf(
 ): Promise<Map<string, number | null>> {
   const ranks = new Map<string, number | null>();
   const read = async (name: string): Promise<void> => {
-    const stat = await persistently(() => zk.exists(childPath(directory, name), UNLIMITED));
+    const stat = await retryOnConnectionLoss(() =>
+      zk.exists(childPath(directory, name), UNLIMITED),
+    );
     ranks.set(name, stat === null ? null : LAST_NUMBER + tokenOf(name, stat.czxid));
   };
   const reads: Promise<void>[] = [];

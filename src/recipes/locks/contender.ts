@@ -10,9 +10,11 @@ import {
   type EphemeralOptions,
   removeEphemeral,
 } from '../common/ephemeral.ts';
-import { childrenOf, persistently, UNLIMITED } from '../common/waiting.ts';
+import { childrenOf, retryOnConnectionLoss, UNLIMITED } from '../common/waiting.ts';
 
-/** `taken`: a rival is ahead, and the caller does not wait. `lost`: our znode or session is gone. */
+/**
+ * `taken`: a rival is ahead, and the caller does not wait. `lost`: our znode or session is gone.
+ */
 export type Outcome = 'first' | 'taken' | 'lost';
 
 /** Decides when one contender is granted. */
@@ -113,7 +115,7 @@ export type Decide = (
 /** A gate that lists the directory before each decision. */
 export function listingGate(zk: Client, directory: string, decide: Decide): Gate {
   const list = (): Promise<readonly string[]> =>
-    persistently(() => childrenOf(zk, directory, UNLIMITED));
+    retryOnConnectionLoss(() => childrenOf(zk, directory, UNLIMITED));
   const firstList = list();
   // It is never awaited if the create fails.
   firstList.catch(() => {});

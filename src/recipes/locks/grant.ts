@@ -8,7 +8,7 @@ import { warnOfRetry } from '../../client/warnings.ts';
 import { cleanUp } from '../common/cleanup.ts';
 import { awaitCleanup } from '../common/deadline.ts';
 import { removeEphemeral } from '../common/ephemeral.ts';
-import { persistently, UNLIMITED } from '../common/waiting.ts';
+import { retryOnConnectionLoss, UNLIMITED } from '../common/waiting.ts';
 import { SessionGuard } from './session-guard.ts';
 
 /** How often a holder without a watch checks its znode. */
@@ -126,7 +126,9 @@ export class HeldNode implements Grant {
   /** Deleting the znode consumes this watch, so a release needs no request to remove it. */
   private async watch(): Promise<void> {
     try {
-      await persistently(() => this.zk.getData(this.path, { watch: this.noticed, ...UNLIMITED }));
+      await retryOnConnectionLoss(() =>
+        this.zk.getData(this.path, { watch: this.noticed, ...UNLIMITED }),
+      );
     } catch (error) {
       if (error instanceof NoNodeError) this.noticed({ type: 'deleted' });
       // The guard detects session and client failures by itself.
@@ -142,7 +144,7 @@ export class HeldNode implements Grant {
     const { zk, path } = this;
     warnOfRetry(zk, parentPath(path), refusal);
     try {
-      const stat = await persistently(() => zk.exists(path, UNLIMITED));
+      const stat = await retryOnConnectionLoss(() => zk.exists(path, UNLIMITED));
       if (stat === null) this.noticed({ type: 'deleted' });
     } catch (error) {
       this.guard.fire(`its znode can be neither watched nor read (${error})`);

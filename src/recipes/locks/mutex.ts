@@ -3,10 +3,10 @@ import type { CallOptions } from '../../client/engine.ts';
 import type { EphemeralOptions } from '../common/ephemeral.ts';
 import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
 import { HeldNode } from './grant.ts';
-import { curatorName, kazooName, type LineNames } from './line.ts';
+import { type ContenderNames, curatorName, kazooName } from './line.ts';
 import { Lock } from './lock.ts';
 import { type Participant, participantsOf } from './participants.ts';
-import { lineAt } from './shared-line.ts';
+import { contenderQueueAt } from './shared-line.ts';
 
 export interface LockOptions extends EphemeralOptions {
   /**
@@ -18,7 +18,7 @@ export interface LockOptions extends EphemeralOptions {
 
 const RIVALS = /(?:lock-|__lock__)(-?\d{10})$/;
 
-export const MUTEX_NAMES: Readonly<Record<'curator' | 'kazoo', LineNames>> = {
+export const MUTEX_NAMES: Readonly<Record<'curator' | 'kazoo', ContenderNames>> = {
   curator: { own: curatorName('lock-'), rivals: RIVALS },
   kazoo: { own: kazooName('__lock__'), rivals: RIVALS },
 };
@@ -30,7 +30,11 @@ export const MUTEX_NAMES: Readonly<Record<'curator' | 'kazoo', LineNames>> = {
 export class Mutex extends Lock {
   constructor(zk: Client, path: string, options: LockOptions = {}) {
     const { names = 'curator', ...node } = recipeOptions('Mutex', options, LOCK_KEYS);
-    super(zk, lineAt(zk, path, MUTEX_NAMES[names], node), (turn) => new HeldNode(zk, turn));
+    super(
+      zk,
+      contenderQueueAt(zk, path, MUTEX_NAMES[names], node),
+      (turn) => new HeldNode(zk, turn),
+    );
   }
 
   /** The holder, then the waiters in order. */

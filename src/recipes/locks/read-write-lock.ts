@@ -2,26 +2,27 @@ import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
 import { type Grant, HeldNode } from './grant.ts';
-import { curatorName, kazooName, type LineNames } from './line.ts';
+import { type ContenderNames, curatorName, kazooName } from './line.ts';
 import { Lock } from './lock.ts';
 import type { LockOptions } from './mutex.ts';
 import { type Participant, participantsOf } from './participants.ts';
-import { lineAt } from './shared-line.ts';
+import { contenderQueueAt } from './shared-line.ts';
 import { HeldWriteNode, type WriteGrant } from './write-grant.ts';
 
 const WRITERS = /(?:__WRIT__|__lock__)(-?\d{10})$/;
 const ALL = /(?:__READ__|__WRIT__|__lock__|__rlock__)(-?\d{10})$/;
 
-const OWN: Readonly<Record<'curator' | 'kazoo', { read: LineNames; write: LineNames }>> = {
-  curator: {
-    read: { own: curatorName('__READ__'), rivals: WRITERS },
-    write: { own: curatorName('__WRIT__'), rivals: ALL, replaceable: WRITERS },
-  },
-  kazoo: {
-    read: { own: kazooName('__rlock__'), rivals: WRITERS },
-    write: { own: kazooName('__lock__'), rivals: ALL, replaceable: WRITERS },
-  },
-};
+const OWN: Readonly<Record<'curator' | 'kazoo', { read: ContenderNames; write: ContenderNames }>> =
+  {
+    curator: {
+      read: { own: curatorName('__READ__'), rivals: WRITERS },
+      write: { own: curatorName('__WRIT__'), rivals: ALL, replaceable: WRITERS },
+    },
+    kazoo: {
+      read: { own: kazooName('__rlock__'), rivals: WRITERS },
+      write: { own: kazooName('__lock__'), rivals: ALL, replaceable: WRITERS },
+    },
+  };
 
 /**
  * Any number of readers or one writer: Curator's InterProcessReadWriteLock. A contender waits only
@@ -38,8 +39,8 @@ export class ReadWriteLock {
     const { names = 'curator', ...node } = recipeOptions('ReadWriteLock', options, LOCK_KEYS);
     this.zk = zk;
     this.path = path;
-    const readers = lineAt(zk, path, OWN[names].read, node);
-    const writers = lineAt(zk, path, OWN[names].write, node);
+    const readers = contenderQueueAt(zk, path, OWN[names].read, node);
+    const writers = contenderQueueAt(zk, path, OWN[names].write, node);
     this.read = new Lock<Grant>(zk, readers, (turn) => new HeldNode(zk, turn));
     this.write = new Lock<WriteGrant>(zk, writers, (turn) => new HeldWriteNode(zk, turn, readers));
   }

@@ -33,7 +33,7 @@ export class ReentrantMutex {
     const late = (): Error => tooLate(this.zk, 'acquire', this.path, 'it is held by another owner');
     return withinLimits(this.zk, options, late, async (signal) => {
       const holding = await this.share(signal);
-      return new Share(holding, (limits) => this.giveBack(holding, limits));
+      return new ReentrantGrant(holding, (limits) => this.giveBack(holding, limits));
     });
   }
 
@@ -85,7 +85,7 @@ interface Shared {
 }
 
 /** One of several grants for the same lock. */
-class Share implements Grant {
+class ReentrantGrant implements Grant {
   private readonly grant: Grant;
   private readonly shared: Shared;
   private readonly giveBack: (options?: CallOptions) => Promise<void>;
@@ -125,7 +125,7 @@ class Share implements Grant {
   }
 
   static {
-    inspectAsJson(Share);
+    inspectAsJson(ReentrantGrant);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -7,7 +7,12 @@ import { withOneDeadline } from '../../client/within.ts';
 import { waitWithinLimits } from '../common/deadline.ts';
 import { type EphemeralOptions, removeInBackground } from '../common/ephemeral.ts';
 import { NODE_KEYS, numberArgument, recipeOptions } from '../common/options.ts';
-import { acrossSessions, childrenOf, isSo, UNLIMITED } from '../common/waiting.ts';
+import {
+  checkOrAwaitChange,
+  childrenOf,
+  retryAcrossSessions,
+  UNLIMITED,
+} from '../common/waiting.ts';
 import { rankOfOwn, ranksOf } from './arrival-order.ts';
 import { awaitTurn, type Contest, type Decide, listingGate, tryTurn } from './contender.ts';
 import { type Grant, HeldNode, untilHeld } from './grant.ts';
@@ -15,7 +20,7 @@ import { curatorName } from './line.ts';
 import { acquiring } from './lock.ts';
 import { contendersOf, type Participant } from './participants.ts';
 import { runWith } from './run.ts';
-import { lineAt } from './shared-line.ts';
+import { contenderQueueAt } from './shared-line.ts';
 
 const DOOR = { own: curatorName('lock-'), rivals: /lock-(-?\d{10})$/ };
 const LEASES = /lease-(-?\d{10})$/;
@@ -57,7 +62,7 @@ export class Semaphore {
     this.path = path;
     this.count = count;
     this.isFixed = count !== leases;
-    this.door = lineAt(zk, childPath(path, 'locks'), DOOR, node);
+    this.door = contenderQueueAt(zk, childPath(path, 'locks'), DOOR, node);
     this.leases = {
       directory,
       own: curatorName('lease-'),
@@ -86,7 +91,7 @@ export class Semaphore {
     return waitWithinLimits(zk, options, acquiring(this.path), (signal) =>
       untilHeld(zk, async () => {
         // A caller that is certain to fail creates no znode, which would count against others.
-        const names = await acrossSessions(async () => {
+        const names = await retryAcrossSessions(async () => {
           await zk.sync(leases.directory, { signal, ...UNLIMITED });
           return childrenOf(zk, leases.directory, { signal, ...UNLIMITED });
         });
@@ -167,6 +172,6 @@ function whenFree(zk: Client, path: string, leases: LeaseCount): Decide {
     if (isFree(await countAhead(names))) return null;
     const ask = async (options: ReadOptions): Promise<number> =>
       countAhead(await zk.getChildren(path, options));
-    return (signal) => isSo(zk, { path, ask, listen }, isFree, signal);
+    return (signal) => checkOrAwaitChange(zk, { path, ask, listen }, isFree, signal);
   };
 }

@@ -10,10 +10,15 @@ import type { CallOptions } from '../../client/engine.ts';
 import type { CreatedNode } from '../../client/reply.ts';
 import { unlessAborted } from '../../client/within.ts';
 import type { EphemeralOptions } from '../common/ephemeral.ts';
-import { childrenOf, isGoneAfterChange, persistently, UNLIMITED } from '../common/waiting.ts';
+import {
+  childrenOf,
+  isGoneAfterChange,
+  retryOnConnectionLoss,
+  UNLIMITED,
+} from '../common/waiting.ts';
 import { rankOfOwn, ranksOf } from './arrival-order.ts';
 import type { Contest, Gate, Outcome } from './contender.ts';
-import type { LineNames } from './line.ts';
+import type { ContenderNames } from './line.ts';
 
 /** A request for one znode costs about as much as this many names in a listing. */
 const NAMES_PER_REQUEST = 4;
@@ -32,16 +37,16 @@ interface Listing {
 }
 
 /** The lines that have contenders, by client and directory. */
-const LINES = new WeakMap<Client, Map<string, Set<Line>>>();
+const LINES = new WeakMap<Client, Map<string, Set<ContenderQueue>>>();
 
 /** A contest that grants a contender when no rival is ahead of it. */
-export function lineAt(
+export function contenderQueueAt(
   zk: Client,
   directory: string,
-  names: LineNames,
+  names: ContenderNames,
   options: EphemeralOptions,
 ): Contest {
-  const gate = (): Gate => new Waiter(zk, Line.join(zk, directory, names));
+  const gate = (): Gate => new QueueWaiter(zk, ContenderQueue.join(zk, directory, names));
   return { directory, own: names.own, gate, ...options };
 }
 
@@ -55,7 +60,7 @@ export function announceReplacement(zk: Client, path: string): void {
  * znode, except by replacing another. So one listing serves every contender that it shows, until a
  * replaceable rival is deleted. Rivals that have been deleted may still be on the list.
  */
-class Line {
+class ContenderQueue {
   readonly directory: string;
   /** A new session may read from a server that lags, so it starts a new line. */
   readonly session: bigint;
@@ -67,7 +72,7 @@ class Line {
    */
   survivor: Rival | null = null;
   private readonly zk: Client;
-  private readonly names: LineNames;
+  private readonly names: ContenderNames;
   /** Ordered by rank. */
   private rivals: Rival[] = [];
   private byName = new Map<string, Rival>();
@@ -77,19 +82,19 @@ class Line {
   /** The checks in flight, by the nearest rival that each covers. */
   private readonly checks = new Map<Rival, Promise<void>>();
 
-  private constructor(zk: Client, directory: string, names: LineNames) {
+  private constructor(zk: Client, directory: string, names: ContenderNames) {
     this.zk = zk;
     this.directory = directory;
     this.names = names;
     this.session = zk.sessionId;
   }
 
-  static join(zk: Client, directory: string, names: LineNames): Line {
-    const directories = LINES.get(zk) ?? new Map<string, Set<Line>>();
-    const lines = directories.get(directory) ?? new Set<Line>();
+  static join(zk: Client, directory: string, names: ContenderNames): ContenderQueue {
+    const directories = LINES.get(zk) ?? new Map<string, Set<ContenderQueue>>();
+    const lines = directories.get(directory) ?? new Set<ContenderQueue>();
     const line =
       [...lines].find((one) => one.session === zk.sessionId && one.names.rivals === names.rivals) ??
-      new Line(zk, directory, names);
+      new ContenderQueue(zk, directory, names);
     LINES.set(zk, directories.set(directory, lines.add(line)));
     line.contenders += 1;
     return line;
@@ -139,7 +144,9 @@ class Line {
   /** Whether a contender's znode exists. If not, the line forgets it. */
   async exists(name: string, limits: CallOptions = {}): Promise<boolean> {
     const path = childPath(this.directory, name);
-    const stat = await persistently(() => this.zk.exists(path, { ...limits, ...UNLIMITED }));
+    const stat = await retryOnConnectionLoss(() =>
+      this.zk.exists(path, { ...limits, ...UNLIMITED }),
+    );
     if (stat === null) this.remove(name);
     return stat !== null;
   }
@@ -188,7 +195,7 @@ class Line {
     const { zk, directory } = this;
     const serial = ++this.listingsSent;
     const older = new Set(this.rivals);
-    const children = await persistently(() => childrenOf(zk, directory, UNLIMITED));
+    const children = await retryOnConnectionLoss(() => childrenOf(zk, directory, UNLIMITED));
     const known = (name: string): number | undefined => this.byName.get(name)?.rank;
     const ranks = await ranksOf(zk, directory, children, this.names.rivals, known);
     const names = new Set(children);
@@ -221,15 +228,15 @@ class Line {
 }
 
 /** One contender's way through a line. */
-class Waiter implements Gate {
+class QueueWaiter implements Gate {
   private readonly zk: Client;
-  private readonly line: Line;
+  private readonly line: ContenderQueue;
   /** Later contenders wait for an earlier one first, and share a listing after that. */
   private readonly firstListing: Promise<Listing> | null;
   /** The name of our znode, until it is granted. */
   private waitingAs: string | null = null;
 
-  constructor(zk: Client, line: Line) {
+  constructor(zk: Client, line: ContenderQueue) {
     this.zk = zk;
     this.line = line;
     this.firstListing = line.contenders === 1 ? line.list() : null;

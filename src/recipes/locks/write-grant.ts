@@ -7,7 +7,7 @@ import { unlessAborted } from '../../client/within.ts';
 import { cleanUp } from '../common/cleanup.ts';
 import { tooLate, withinLimits } from '../common/deadline.ts';
 import { removeEphemeral } from '../common/ephemeral.ts';
-import { insistently, UNLIMITED } from '../common/waiting.ts';
+import { retryOnTransientError, UNLIMITED } from '../common/waiting.ts';
 import { withToken } from './arrival-order.ts';
 import type { Contest } from './contender.ts';
 import { discardIfLost, type Grant, HeldNode } from './grant.ts';
@@ -73,7 +73,7 @@ export class HeldWriteNode extends HeldNode implements WriteGrant {
     const how = { mode: 'ephemeral', ...(acl === undefined ? {} : { acl }) } as const;
     const multi = zk.multi().create(reader, data, how).delete(path);
     try {
-      await insistently(zk, () => multi.commit(UNLIMITED), owner);
+      await retryOnTransientError(zk, () => multi.commit(UNLIMITED), owner);
     } catch (error) {
       if (error instanceof NoNodeError) throw new LockLostError(path, 'its znode was deleted');
       // NodeExists means that an attempt whose reply was lost has succeeded.

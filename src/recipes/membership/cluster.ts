@@ -6,12 +6,12 @@ import { Listeners, type ListenOptions } from '../../client/listeners.ts';
 import type { NodeData } from '../../client/reply.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { FollowedMap } from '../caches/followed-map.ts';
-import type { Subscription } from '../caches/subscription.ts';
+import type { CacheSubscription } from '../caches/subscription.ts';
 import { cleanUp } from '../common/cleanup.ts';
 import { awaitCleanup } from '../common/deadline.ts';
 import { recipeOptions } from '../common/options.ts';
 import { singleFlight } from '../common/single-flight.ts';
-import { acrossSessions, UNLIMITED } from '../common/waiting.ts';
+import { retryAcrossSessions, UNLIMITED } from '../common/waiting.ts';
 import { LATCH_NAMES, LeaderLatch } from '../elections/leader-latch.ts';
 import { Group, type GroupOptions, Member } from './group.ts';
 
@@ -125,7 +125,7 @@ class Candidates extends FollowedMap<NodeData<string>> {
   /** Waits until the map has every candidate that this client has created. */
   async refresh(limits: CallOptions): Promise<void> {
     if (this.state === 'unstarted') return;
-    const paths = await acrossSessions(() =>
+    const paths = await retryAcrossSessions(() =>
       this.zk.getEphemerals(`${this.path}/`, { ...UNLIMITED, ...limits }),
     );
     await Promise.all(paths.map((path) => this.subscription.caughtUp(path, 0, limits)));
@@ -153,7 +153,7 @@ export class ClusterMember<A extends As> extends Member<A> {
     zk: Client,
     member: Member<A>,
     election: LeaderLatch,
-    group: Subscription,
+    group: CacheSubscription,
     line: Candidates,
   ) {
     super(zk, member.id, member.node, member.as, group);

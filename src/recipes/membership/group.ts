@@ -5,7 +5,7 @@ import type { CallOptions } from '../../client/engine.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { FollowedMap, type OnNodeError } from '../caches/followed-map.ts';
-import type { Subscription } from '../caches/subscription.ts';
+import type { CacheSubscription } from '../caches/subscription.ts';
 import { encodeValue } from '../common/codecs.ts';
 import { awaitCleanup } from '../common/deadline.ts';
 import { type AclOptions, recipeOptions } from '../common/options.ts';
@@ -64,13 +64,13 @@ export class Member<A extends As> implements AsyncDisposable {
   readonly as: A;
   protected readonly zk: Client;
   /** The subscription of the group that it joined. */
-  private readonly group: Subscription;
+  private readonly group: CacheSubscription;
   private readonly leaveGroup = singleFlight(async () => {
     await this.node.close();
     await this.group.removed(this.node.path);
   });
 
-  constructor(zk: Client, id: string, node: PersistentNode, as: A, group: Subscription) {
+  constructor(zk: Client, id: string, node: PersistentNode, as: A, group: CacheSubscription) {
     this.zk = zk;
     this.group = group;
     this.id = id;

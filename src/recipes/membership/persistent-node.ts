@@ -13,13 +13,18 @@ import { inspectAsJson } from '../../client/inspect.ts';
 import { Listeners } from '../../client/listeners.ts';
 import { warnOfRefusal } from '../../client/warnings.ts';
 import type { Stat } from '../../protocol/records.ts';
-import { Background } from '../common/background.ts';
+import { BackgroundLoop } from '../common/background.ts';
 import { encodeValue } from '../common/codecs.ts';
 import { awaitCleanup, tooLate, withinLimits } from '../common/deadline.ts';
 import { type EphemeralOptions, makeDirectory, untilGone } from '../common/ephemeral.ts';
 import { NODE_KEYS, recipeOptions } from '../common/options.ts';
 import { singleFlight } from '../common/single-flight.ts';
-import { isRefusedForNow, nextNotification, persistently, UNLIMITED } from '../common/waiting.ts';
+import {
+  isTransientRefusal,
+  nextNotification,
+  retryOnConnectionLoss,
+  UNLIMITED,
+} from '../common/waiting.ts';
 
 export interface PersistentNodeOptions extends EphemeralOptions {
   /** The mode of parents that have to be created. Default: `container`. */
@@ -53,7 +58,7 @@ export class PersistentNode {
   readonly ended: Promise<void>;
   private readonly zk: Client;
   private readonly options: PersistentNodeOptions;
-  private readonly background: Background;
+  private readonly background: BackgroundLoop;
   private stopListening: (() => void) | null = null;
   private calls = 0;
   private wanted: Content;
@@ -79,7 +84,9 @@ export class PersistentNode {
     this.options = recipeOptions('PersistentNode', options, [...NODE_KEYS, 'parents']);
     this.wanted = { data: this.options.data ?? '', number: 0, isAwaited: false, refusal: null };
     this.taken = this.wanted;
-    this.background = new Background(zk, path, () => this.tend(), { undo: () => this.cleanUp() });
+    this.background = new BackgroundLoop(zk, path, () => this.tend(), {
+      undo: () => this.cleanUp(),
+    });
     this.ended = this.background.ended;
     this.background.stops.add(() => {
       this.wake();
@@ -207,7 +214,7 @@ export class PersistentNode {
   private async look(): Promise<Stat | null> {
     const options = { watch: this.noticed, signal: this.background.closing, ...UNLIMITED };
     try {
-      return (await persistently(() => this.zk.getData(this.path, options))).stat;
+      return (await retryOnConnectionLoss(() => this.zk.getData(this.path, options))).stat;
     } catch (error) {
       if (error instanceof NoNodeError) return null;
       throw error;
@@ -258,7 +265,7 @@ export class PersistentNode {
   private failed(content: Content, error: unknown): void {
     const isShown = SHOWN_BY_A_LOOK.some((one) => error instanceof one);
     const isOver = error instanceof SessionExpiredError || this.background.closing.aborted;
-    if (isShown || isOver || isRefusedForNow(error)) {
+    if (isShown || isOver || isTransientRefusal(error)) {
       this.isInDoubt = true;
       if (!isShown) throw error;
     } else if (content !== this.taken) {

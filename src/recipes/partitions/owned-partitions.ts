@@ -1,11 +1,11 @@
 import { warnOfRetry } from '../../client/warnings.ts';
 import type { OnNodeError } from '../caches/followed-map.ts';
-import type { Background } from '../common/background.ts';
+import type { BackgroundLoop } from '../common/background.ts';
 import { firstOf, pause } from '../common/waiting.ts';
 import { candidacy, isAbortOf } from '../elections/candidacy.ts';
 import type { Holding } from '../locks/grant.ts';
 import { MUTEX_NAMES } from '../locks/mutex.ts';
-import { lineAt } from '../locks/shared-line.ts';
+import { contenderQueueAt } from '../locks/shared-line.ts';
 import type { PartitionStore } from './partition-store.ts';
 
 /** A partition, for as long as this member owns it. */
@@ -24,7 +24,7 @@ export class OwnedPartitions {
   private readonly onError: OnNodeError | undefined;
   private assigned: ReadonlySet<string> = new Set();
   /** An entry stays until its task has returned, so that a partition never has two tasks here. */
-  private readonly candidacies = new Map<string, Background>();
+  private readonly candidacies = new Map<string, BackgroundLoop>();
   private readonly stopping = new Map<string, Promise<void>>();
   private readonly running = new Map<string, Ownership>();
   /** The last result of `held`. Null after a change; earlier results stay as they were. */
@@ -81,7 +81,10 @@ export class OwnedPartitions {
     if (this.candidacies.has(partition)) return;
     const { store, id } = this;
     const path = store.lockOf(partition);
-    const contest = lineAt(store.zk, path, MUTEX_NAMES.curator, { data: id, ...store.acl });
+    const contest = contenderQueueAt(store.zk, path, MUTEX_NAMES.curator, {
+      data: id,
+      ...store.acl,
+    });
     const lead = (holding: Holding): Promise<void> => this.run(ownershipOf(partition, holding));
     const background = candidacy(store.zk, contest, lead, (error) => this.report(error, path));
     this.candidacies.set(partition, background);

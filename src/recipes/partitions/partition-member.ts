@@ -1,10 +1,10 @@
 import type { CallOptions } from '../../client/engine.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
 import type { ReadOptions } from '../../client/operations.ts';
-import { Background } from '../common/background.ts';
+import { BackgroundLoop } from '../common/background.ts';
 import { awaitCleanup } from '../common/deadline.ts';
 import { singleFlight } from '../common/single-flight.ts';
-import { isSo, UNLIMITED } from '../common/waiting.ts';
+import { checkOrAwaitChange, UNLIMITED } from '../common/waiting.ts';
 import type { PersistentNode } from '../membership/persistent-node.ts';
 import type { OwnedPartitions, Ownership } from './owned-partitions.ts';
 import type { PartitionStore, Review } from './partition-store.ts';
@@ -31,7 +31,7 @@ export class PlanFollower implements PartitionMember {
   private readonly store: PartitionStore;
   private readonly node: PersistentNode;
   private readonly partitions: OwnedPartitions;
-  private readonly background: Background;
+  private readonly background: BackgroundLoop;
   private readonly stopListening: () => void;
   private syncedSession = 0n;
   /** When this member will replace the outdated plan, if no other does. */
@@ -53,7 +53,7 @@ export class PlanFollower implements PartitionMember {
     this.node = node;
     this.partitions = partitions;
     const report = (error: unknown): void => partitions.report(error, store.plan);
-    this.background = new Background(store.zk, store.path, () => this.step(), { report });
+    this.background = new BackgroundLoop(store.zk, store.path, () => this.step(), { report });
     // The partitions of a lost session may be reassigned, so it must not queue for them again.
     this.stopListening = store.zk.onState(({ state }) => {
       if (state === 'lost' || state === 'closed') void partitions.assign([]);
@@ -99,7 +99,12 @@ export class PlanFollower implements PartitionMember {
       const delayMs = await this.follow(await this.review(how));
       if (delayMs !== null) stopTimer = zk.clock.after(delayMs, wake);
     };
-    await isSo(zk, { path: store.plan, ask, listen }, () => false, background.closing);
+    await checkOrAwaitChange(
+      zk,
+      { path: store.plan, ask, listen },
+      () => false,
+      background.closing,
+    );
   }
 
   private async review(how: ReadOptions): Promise<Review> {

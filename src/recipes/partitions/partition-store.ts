@@ -6,7 +6,7 @@ import type { ReadOptions } from '../../client/operations.ts';
 import { setDataIfVersion } from '../common/conditional-writes.ts';
 import { nameOfKey } from '../common/key-names.ts';
 import type { AclOptions } from '../common/options.ts';
-import { acrossSessions, childrenOf } from '../common/waiting.ts';
+import { childrenOf, retryAcrossSessions } from '../common/waiting.ts';
 import { balance, decodePlan, encodePlan, isSamePlan, type Plan } from './partition-plan.ts';
 
 /** The stored plan compared with the current members. */
@@ -84,7 +84,7 @@ export class PartitionStore {
       const review = await this.review(limits, partitions);
       return review.isStored || this.write(review, limits);
     };
-    while (!(await acrossSessions(attempt)));
+    while (!(await retryAcrossSessions(attempt)));
   }
 
   private async read(how: ReadOptions): Promise<{ plan: Plan; version: number } | null> {

@@ -15,13 +15,19 @@ import { awaitCleanup, waitWithinLimits } from '../common/deadline.ts';
 import { createOnce, discard, makeDirectory, removeInBackground } from '../common/ephemeral.ts';
 import { recipeOptions } from '../common/options.ts';
 import { singleFlight } from '../common/single-flight.ts';
-import { childrenOf, insistently, isSo, persistently, UNLIMITED } from '../common/waiting.ts';
+import {
+  checkOrAwaitChange,
+  childrenOf,
+  retryOnConnectionLoss,
+  retryOnTransientError,
+  UNLIMITED,
+} from '../common/waiting.ts';
 import { ranksOf } from '../locks/arrival-order.ts';
 import { awaitTurn, type Contest } from '../locks/contender.ts';
 import { discardIfLost, HeldNode, type Holding } from '../locks/grant.ts';
 import { MUTEX_NAMES } from '../locks/mutex.ts';
 import { LockLostError } from '../locks/session-guard.ts';
-import { lineAt } from '../locks/shared-line.ts';
+import { contenderQueueAt } from '../locks/shared-line.ts';
 
 export interface QueueOptions {
   /** The ACL of all the queue's znodes. Default: the client's. */
@@ -63,7 +69,7 @@ export abstract class WorkQueue<T> {
     this.options = acl;
     this.onError = onError;
     this.items = childPath(path, 'items');
-    this.door = lineAt(zk, childPath(path, 'locks'), MUTEX_NAMES.curator, acl);
+    this.door = contenderQueueAt(zk, childPath(path, 'locks'), MUTEX_NAMES.curator, acl);
   }
 
   /**
@@ -148,7 +154,7 @@ export abstract class WorkQueue<T> {
       return found !== null;
     };
     while (found === null && zk.sessionId === door.stat.ephemeralOwner) {
-      await isSo(zk, { path, ask, listen }, choose, signal);
+      await checkOrAwaitChange(zk, { path, ask, listen }, choose, signal);
     }
     return found;
   }
@@ -174,7 +180,7 @@ export abstract class WorkQueue<T> {
       const limits = { signal, ...UNLIMITED };
       const [isOurs, { data }] = await Promise.all([
         this.isBehind(door, claim, limits),
-        persistently(() => zk.getData(item, limits)),
+        retryOnConnectionLoss(() => zk.getData(item, limits)),
       ]);
       const found = isOurs ? this.decode(name, data) : null;
       if (found === null) return null;
@@ -209,7 +215,7 @@ export abstract class WorkQueue<T> {
     claim: CreatedNode,
     limits: CallOptions,
   ): Promise<boolean> {
-    const stat = await persistently(() => this.zk.exists(door.path, limits));
+    const stat = await retryOnConnectionLoss(() => this.zk.exists(door.path, limits));
     return stat?.ephemeralOwner === claim.stat.ephemeralOwner;
   }
 
@@ -307,12 +313,12 @@ export class Job<T> implements Pick<Holding, 'signal' | 'isHeld' | 'fencingToken
     await held.releaseBy(async () => {
       try {
         const removal = zk.multi().delete(item).delete(held.path);
-        await insistently(zk, () => removal.commit(UNLIMITED), held.owner);
+        await retryOnTransientError(zk, () => removal.commit(UNLIMITED), held.owner);
       } catch (error) {
         const isOver = error instanceof NoNodeError || error instanceof SessionExpiredError;
         if (!isOver) throw error;
         // If the item is gone, our earlier attempt or another consumer has completed it.
-        if ((await persistently(() => zk.exists(item, UNLIMITED))) !== null) {
+        if ((await retryOnConnectionLoss(() => zk.exists(item, UNLIMITED))) !== null) {
           throw new LockLostError(held.path, 'the session that claimed the item has ended');
         }
       }

@@ -25,7 +25,7 @@ import { copyOf, isCopyable } from '../common/copies.ts';
 import { withinLimits } from '../common/deadline.ts';
 import { numberArgument, recipeOptions } from '../common/options.ts';
 import { awaitStep, queueUpdate } from '../common/update-queue.ts';
-import { acrossSessions } from '../common/waiting.ts';
+import { retryAcrossSessions } from '../common/waiting.ts';
 
 export interface ValueOptions {
   /** The znode's ACL. Default: the client's. */
@@ -118,7 +118,7 @@ export class AtomicValue<T> {
       timeoutOf(zk, { operation: 'update', path, isOutcomeUnknown });
     const apply = async (signal: AbortSignal): Promise<Versioned<T>> => {
       for (;;) {
-        const { value: stored, version } = await acrossSessions(() => this.stored({ signal }));
+        const { value: stored, version } = await retryAcrossSessions(() => this.stored({ signal }));
         const edit: Edit<T> =
           stored === null ? { value: this.initial, encode: codec.encode } : codec.edit(stored);
         const value = await awaitStep(zk, path, change(edit.value), { signal });
@@ -194,8 +194,8 @@ export class AtomicValue<T> {
     options: CallOptions,
   ): Promise<void> {
     const { zk, path } = this;
-    await acrossSessions(() => zk.sync(path, options));
-    const now = await acrossSessions(() => this.stored(options));
+    await retryAcrossSessions(() => zk.sync(path, options));
+    const now = await retryAcrossSessions(() => this.stored(options));
     if (now.version === version) return;
     if (now.version === ((version + 1) | 0) && !isSameData(data, now.value ?? '')) return;
     throw doubt;

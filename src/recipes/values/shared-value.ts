@@ -9,13 +9,13 @@ import { warnOfRetry } from '../../client/warnings.ts';
 import { unlessAborted, within, withOneDeadline } from '../../client/within.ts';
 import type { OnNodeError } from '../caches/followed-map.ts';
 import { isInTouch, syncCopy } from '../caches/freshness.ts';
-import { Background } from '../common/background.ts';
+import { BackgroundLoop } from '../common/background.ts';
 import { isSameData } from '../common/codecs.ts';
-import { copyOf, Guarded } from '../common/copies.ts';
+import { copyOf, ReadOnlyValue } from '../common/copies.ts';
 import { awaitCleanup } from '../common/deadline.ts';
 import { notShownError, type RecipeState, warnUnlessStarted } from '../common/lifecycle.ts';
 import { numberArgument, recipeOptions } from '../common/options.ts';
-import { isSo } from '../common/waiting.ts';
+import { checkOrAwaitChange } from '../common/waiting.ts';
 import { AtomicValue, type ValueOptions, type Versioned } from './atomic-value.ts';
 import { NUMBERS } from './counter.ts';
 
@@ -34,12 +34,13 @@ export class SharedValue<T> extends AtomicValue<T> {
   private readonly listeners = new Listeners<T>();
   /** These also get the value that the start loads. */
   private readonly immediateListeners = new Listeners<T>();
-  private readonly background = new Background(this.zk, this.path, () => this.follow(), {
+  private readonly background = new BackgroundLoop(this.zk, this.path, () => this.follow(), {
     report: (error) => {
       if (this.onError === undefined) warnOfRetry(this.zk, this.path, error);
     },
   });
-  private latest: (Versioned<Guarded<T>> & { readonly data: Uint8Array | null }) | null = null;
+  private latest: (Versioned<ReadOnlyValue<T>> & { readonly data: Uint8Array | null }) | null =
+    null;
   /** Calls that wait for a read which starts after them. */
   private readonly waiters = new Set<() => void>();
   private wake: () => void = () => {};
@@ -199,7 +200,7 @@ export class SharedValue<T> extends AtomicValue<T> {
       const isSame =
         version === this.latest?.version && isSameData(data ?? '', this.latest.data ?? '');
       if (!isSame)
-        this.latest = { data: copyOf(data), value: new Guarded(this.decode(data)), version };
+        this.latest = { data: copyOf(data), value: new ReadOnlyValue(this.decode(data)), version };
       const isNews = background.isUp && !isSame;
       this.failure = null;
       this.isWatching = true;
@@ -211,7 +212,7 @@ export class SharedValue<T> extends AtomicValue<T> {
       return false;
     };
     try {
-      await isSo(this.zk, { path, ask, listen }, learn, background.closing);
+      await checkOrAwaitChange(this.zk, { path, ask, listen }, learn, background.closing);
     } catch (error) {
       this.resume(waiters);
       const isClosed = background.closing.aborted || error instanceof ClosedError;

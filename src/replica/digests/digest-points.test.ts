@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { DigestPoints } from './digest-points.ts';
+import { DigestHistory } from './digest-points.ts';
 
-function zxids(points: DigestPoints): number[] {
+function zxids(points: DigestHistory): number[] {
   const list: number[] = [];
   points.forEach((zxid) => {
     list.push(zxid);
@@ -11,7 +11,7 @@ function zxids(points: DigestPoints): number[] {
 
 describe('digest points', () => {
   it('are recorded once at every 128th zxid, even if later commands keep that zxid', () => {
-    const points = new DigestPoints();
+    const points = new DigestHistory();
     for (const zxid of [0, 127, 128, 128, 129, 256]) {
       points.note(zxid, { digestHigh: zxid, digestLow: 1 });
     }
@@ -19,7 +19,7 @@ describe('digest points', () => {
   });
 
   it('continue in the next epoch, and the oldest are dropped', () => {
-    const points = new DigestPoints();
+    const points = new DigestHistory();
     for (let i = 1; i <= 1_030; i++) {
       points.note(2 ** 32 + 128 * i, { digestHigh: i, digestLow: 0 });
     }

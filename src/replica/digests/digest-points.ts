@@ -12,7 +12,7 @@ interface Digested {
  * The tree digest at every 128th zxid, for the `hash` command. Keeps the latest 1,024. Servers that
  * applied the same writes have the same points.
  */
-export class DigestPoints {
+export class DigestHistory {
   /** zxid, high and low half of the digest. */
   private readonly points: number[] = [];
   /** The zxid of the newest point. */

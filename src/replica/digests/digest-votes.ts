@@ -10,7 +10,7 @@ export const DIGEST_EVERY_SLOTS = 128;
 /** Digests are kept for this many compared slots. A replica that lags more is checked later. */
 export const DIGESTS_MAX = 64;
 /** Comparisons to wait for a lagging voter before a disagreement counts as a dispute. */
-const PATIENCE = 2;
+const COMPARISONS_AWAITED = 2;
 
 /** A replica whose digest differs from the majority's. */
 export interface Mismatch {
@@ -75,7 +75,7 @@ export class DigestVotes {
         mismatches.push(...this.newMismatches(slot, votes, majority));
         continue;
       }
-      const isOverdue = slot <= this.newestSlot - PATIENCE * DIGEST_EVERY_SLOTS;
+      const isOverdue = slot <= this.newestSlot - COMPARISONS_AWAITED * DIGEST_EVERY_SLOTS;
       if (isOverdue && differ(votes, voters)) disputedSlot ??= slot;
     }
     return { mismatches, disputedSlot };

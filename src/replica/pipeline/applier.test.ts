@@ -3,7 +3,7 @@ import { Writer } from '../../base/writer.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { beginStopSign } from '../../paxos/configuration.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
-import { loneOptions } from '../../paxos/testing/lone.ts';
+import { singleNodeOptions } from '../../paxos/testing/lone.ts';
 import { CommandKind } from '../../state/command.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { State } from '../../state/state.ts';
@@ -14,7 +14,7 @@ import { Applier } from './applier.ts';
 function entry(slot: number, first: number, count: number, kind: number = EntryKind.batch): Entry {
   const writer = new Writer();
   if (kind === EntryKind.configuration) {
-    beginStopSign(writer, loneOptions(() => new Uint8Array(32)).state.configuration);
+    beginStopSign(writer, singleNodeOptions(() => new Uint8Array(32)).state.configuration);
   }
   for (let i = 0; i < count; i++) {
     writer.buffer(encodeCommand({ kind: CommandKind.mark, high: 1, sequence: first + i }));
@@ -129,7 +129,7 @@ describe('the applier', () => {
     bench.applier.add([entry(3, 2, 1)]);
     bench.applier.run();
     bench.clock.settle();
-    expect(bench.told).toEqual([1, 'slot 1 1', 'BehaviourLevelError']);
+    expect(bench.told).toEqual([1, 'slot 1 1', 'FeatureLevelError']);
   });
 
   it('records the approximate time of each outcome', () => {

@@ -2,8 +2,8 @@ import { viewOf } from '../../base/bytes.ts';
 import { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
-import { BehaviourLevelError } from '../../state/ensemble.ts';
-import type { Outcome } from '../../state/outcome.ts';
+import { FeatureLevelError } from '../../state/ensemble.ts';
+import type { ApplyOutcome } from '../../state/outcome.ts';
 import type { State } from '../../state/state.ts';
 
 /** Apply yields to the event loop after this long, which bounds the delay of reads and pings. */
@@ -14,8 +14,8 @@ const COMMAND_BYTES_LOG2 = 11;
 
 /** An outcome is valid until one of the two returns true. `resume` is called once a turn. */
 export interface OutcomeSink {
-  deliver(outcome: Outcome, appliedMs: number): boolean;
-  resume(outcome: Outcome, appliedMs: number): boolean;
+  deliver(outcome: ApplyOutcome, appliedMs: number): boolean;
+  resume(outcome: ApplyOutcome, appliedMs: number): boolean;
 }
 
 /** Applies decided entries in time slices. Other work can run between any two commands. */
@@ -27,7 +27,7 @@ export class Applier {
   private readonly delivery: OutcomeSink;
   private readonly onEntry: (entry: Entry) => void;
   private readonly onIdle: () => void;
-  private readonly onTooOld: (error: BehaviourLevelError) => void;
+  private readonly onTooOld: (error: FeatureLevelError) => void;
   /** The decided entries that wait to be applied, in slot order. */
   private readonly decided: Entry[] = [];
   private readonly reader = new Reader();
@@ -40,7 +40,7 @@ export class Applier {
   /** The current slice has passed its deadline. */
   private isLate = false;
   /** The outcome of an applied command whose delivery has been paused. */
-  private undelivered: Outcome | null = null;
+  private undelivered: ApplyOutcome | null = null;
 
   constructor(options: {
     state: State;
@@ -51,7 +51,7 @@ export class Applier {
     /** Everything that is decided has been applied. */
     onIdle: () => void;
     /** The log needs a higher feature level than this version supports. Applying stops. */
-    onTooOld: (error: BehaviourLevelError) => void;
+    onTooOld: (error: FeatureLevelError) => void;
   }) {
     this.state = options.state;
     this.clock = options.clock;
@@ -104,7 +104,7 @@ export class Applier {
    * The next command may hold the clients again. Before it, their requests need one turn, and their
    * change streams a second one.
    */
-  private resume(outcome: Outcome): void {
+  private resume(outcome: ApplyOutcome): void {
     const { clock, more } = this;
     if (this.delivery.resume(outcome, this.appliedMs)) {
       this.undelivered = null;
@@ -120,7 +120,7 @@ export class Applier {
     try {
       return this.apply(entry);
     } catch (error) {
-      if (!(error instanceof BehaviourLevelError)) throw error;
+      if (!(error instanceof FeatureLevelError)) throw error;
       this.onTooOld(error);
       return null;
     }

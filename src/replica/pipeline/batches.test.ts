@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { BATCH_BYTES_MAX } from '../../base/limits.ts';
 import { Reader } from '../../base/reader.ts';
-import { Batches } from './batches.ts';
+import { BatchBuilder } from './batches.ts';
 
-function put(batches: Batches, length: number, fill: number): void {
+function put(batches: BatchBuilder, length: number, fill: number): void {
   batches.open().raw(new Uint8Array(length).fill(fill));
   batches.close();
 }
 
 describe('gathering commands into batches', () => {
   it('frames each command with its length', () => {
-    const batches = new Batches();
+    const batches = new BatchBuilder();
     put(batches, 3, 7);
     put(batches, 0, 0);
     const reader = new Reader(batches.take()?.written().slice());
@@ -22,7 +22,7 @@ describe('gathering commands into batches', () => {
   });
 
   it('starts a new batch when one is full, and hands them out oldest first', () => {
-    const batches = new Batches();
+    const batches = new BatchBuilder();
     for (let i = 0; i < 5; i++) put(batches, BATCH_BYTES_MAX / 2, i);
     const firsts: number[] = [];
     for (let batch = batches.take(); batch !== null; batch = batches.take()) {
@@ -34,7 +34,7 @@ describe('gathering commands into batches', () => {
   });
 
   it('keeps what was taken untouched until it is released', () => {
-    const batches = new Batches();
+    const batches = new BatchBuilder();
     put(batches, 8, 1);
     const taken = batches.take();
     const before = taken?.written().slice();

@@ -15,7 +15,7 @@ const HEADROOM_BYTES = 256;
  * Collects commands into batches, each command as `length:i32 command`. A batch from `take` is not
  * modified until `release`, after which its buffer is reused.
  */
-export class Batches {
+export class BatchBuilder {
   /** The batch that takes the next command. */
   private filling = new Writer(4_096);
   /** The full batches, oldest first. */

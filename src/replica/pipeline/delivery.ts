@@ -1,27 +1,27 @@
 import { Err, Op } from '../../protocol/constants.ts';
 import { CommandKind } from '../../state/command.ts';
-import type { ExceededQuota, Outcome } from '../../state/outcome.ts';
+import type { ApplyOutcome, ExceededQuota } from '../../state/outcome.ts';
 import type { State } from '../../state/state.ts';
-import type { DigestPoints } from '../digests/digest-points.ts';
-import { AGES_MARK, type Leadership } from '../leadership.ts';
-import type { LocalSessions } from '../sessions/local-sessions.ts';
+import type { DigestHistory } from '../digests/digest-points.ts';
+import { AGES_MARK, type LeaderDuties } from '../leadership.ts';
+import type { ConnectedSessions } from '../sessions/local-sessions.ts';
 import { isTransaction, type ReplicaStats } from '../stats.ts';
-import type { Watches } from '../watches/watches.ts';
+import type { WatchManager } from '../watches/watches.ts';
 import type { Outbox } from './outbox.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
-import type { Relay } from './relay.ts';
+import type { ObserverRelay } from './relay.ts';
 
-export interface DeliveryOptions {
+export interface OutcomeDispatcherOptions {
   readonly serverId: number;
   readonly state: State;
   readonly stats: ReplicaStats;
-  readonly digestPoints: DigestPoints;
-  readonly watches: Watches;
-  readonly sessions: LocalSessions;
-  readonly leadership: Leadership;
+  readonly digestPoints: DigestHistory;
+  readonly watches: WatchManager;
+  readonly sessions: ConnectedSessions;
+  readonly leadership: LeaderDuties;
   readonly proposals: ProposalQueue;
   readonly outbox: Outbox;
-  readonly relay: Relay;
+  readonly relay: ObserverRelay;
   /** A chunk marker was applied, which may unblock confirmations or held-back chunks. */
   readonly onMark: () => void;
   /** A write has replaced or removed the tenant policy, or failed to. */
@@ -29,14 +29,14 @@ export interface DeliveryOptions {
   /** A soft quota is exceeded; valid during the call. */
   readonly onSoftQuota?: ((exceeded: ExceededQuota) => void) | undefined;
   /** Sees the outcome of every command; valid during the call. */
-  readonly audit?: { applied(outcome: Outcome): void } | undefined;
+  readonly audit?: { applied(outcome: ApplyOutcome): void } | undefined;
 }
 
 /** Passes each command's outcome to watches, sessions, the audit log and the outbox. */
-export class Delivery {
-  private readonly options: DeliveryOptions;
+export class OutcomeDispatcher {
+  private readonly options: OutcomeDispatcherOptions;
 
-  constructor(options: DeliveryOptions) {
+  constructor(options: OutcomeDispatcherOptions) {
     this.options = options;
   }
 
@@ -45,7 +45,7 @@ export class Delivery {
    * `appliedMs` is the approximate time at which the command was applied. False if matching the
    * watches takes further turns, in each of which the caller must call `resume`.
    */
-  deliver(outcome: Outcome, appliedMs: number): boolean {
+  deliver(outcome: ApplyOutcome, appliedMs: number): boolean {
     const { stats, digestPoints, watches, leadership, state } = this.options;
     if (outcome.kind < CommandKind.genesis) stats.commandsApplied++;
     if (leadership.hasBegun) this.countAsLeader(outcome);
@@ -57,13 +57,13 @@ export class Delivery {
   }
 
   /** True once the outcome is delivered. */
-  resume(outcome: Outcome, appliedMs: number): boolean {
+  resume(outcome: ApplyOutcome, appliedMs: number): boolean {
     if (!this.options.watches.resume()) return false;
     this.deliverMatched(outcome, appliedMs);
     return true;
   }
 
-  private deliverMatched(outcome: Outcome, appliedMs: number): void {
+  private deliverMatched(outcome: ApplyOutcome, appliedMs: number): void {
     if (outcome.exceeded.what !== '') this.options.onSoftQuota?.(outcome.exceeded);
     this.options.audit?.applied(outcome);
     if (outcome.opcode === Op.setPolicy) this.options.onPolicy();
@@ -90,7 +90,7 @@ export class Delivery {
     }
   }
 
-  private countAsLeader({ kind, sequence, closedSession, error }: Outcome): void {
+  private countAsLeader({ kind, sequence, closedSession, error }: ApplyOutcome): void {
     const { stats, sessions } = this.options;
     if (isTransaction(kind)) stats.transactionsCommitted++;
     if (kind === CommandKind.expireSession && closedSession) stats.sessionsExpired++;
@@ -99,7 +99,7 @@ export class Delivery {
     if (!sessions.isOpening(sequence)) stats.revalidations++;
   }
 
-  private deliverAttachment(outcome: Outcome, appliedMs: number): void {
+  private deliverAttachment(outcome: ApplyOutcome, appliedMs: number): void {
     const { sessions, leadership } = this.options;
     const { sessionHigh: high, sessionLow: low, timeoutMs, generation, error } = outcome;
     const timer = error === 0 ? leadership.expiry.start(high, low, timeoutMs, appliedMs) : null;
@@ -109,12 +109,12 @@ export class Delivery {
     leadership.allowForAttachment(outcome, isLocal, appliedMs);
   }
 
-  private deliverExpiry(outcome: Outcome): void {
+  private deliverExpiry(outcome: ApplyOutcome): void {
     if (!outcome.closedSession) return;
     this.options.sessions.cutOff(outcome.sessionHigh, outcome.sessionLow);
   }
 
-  private deliverMark({ sessionHigh, sessionLow, sequence }: Outcome): void {
+  private deliverMark({ sessionHigh, sessionLow, sequence }: ApplyOutcome): void {
     const { serverId, proposals, outbox, leadership, relay, state, onMark } = this.options;
     if (sessionHigh !== serverId) {
       // `state.slot` is the last completed slot, so the marker is in the next one.

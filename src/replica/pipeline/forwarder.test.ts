@@ -9,7 +9,7 @@ import { NO_PEERS } from '../peer-port.ts';
 import { Forwarder, type ForwarderOptions } from './forwarder.ts';
 import { Outbox } from './outbox.ts';
 import { ReadIndexQueue } from './read-index-queue.ts';
-import { Relay, type RelayedObserver } from './relay.ts';
+import { ObserverRelay, type RelayedObserver } from './relay.ts';
 
 const BALLOT: Ballot = { round: 7, replica: 1 };
 const MEGABYTE = 1_048_576;
@@ -29,7 +29,7 @@ function chunkOf(bytes: number): Uint8Array {
 
 /** A voter that follows server 1, with two observers. */
 function voter() {
-  const relay = new Relay();
+  const relay = new ObserverRelay();
   const observers: RelayedObserver[] = [300, 301].map((origin) => ({ origin, ...SILENT }));
   for (const observer of observers) relay.add(observer);
   const sent: string[] = [];

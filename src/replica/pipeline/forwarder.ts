@@ -3,13 +3,13 @@ import type { Clock } from '../../io/clock.ts';
 import type { Touch } from '../../liveness/messages.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
-import type { Leadership } from '../leadership.ts';
+import type { LeaderDuties } from '../leadership.ts';
 import type { PeerPort } from '../peer-port.ts';
-import type { Turn } from '../turn.ts';
+import type { EventLoopTurn } from '../turn.ts';
 import type { Chunk, Outbox } from './outbox.ts';
 import { areSubmittable, type ProposalQueue } from './proposal-queue.ts';
 import type { ReadIndexQueue } from './read-index-queue.ts';
-import type { Relay } from './relay.ts';
+import type { ObserverRelay } from './relay.ts';
 
 export interface ForwarderOptions {
   readonly serverId: number;
@@ -19,11 +19,11 @@ export interface ForwarderOptions {
   readonly outbox: Outbox;
   readonly proposals: ProposalQueue;
   readonly readIndexes: ReadIndexQueue;
-  readonly turn: Turn;
+  readonly turn: EventLoopTurn;
   /** See `SessionReport`. */
   readonly acceptsWithheld: boolean;
-  readonly leadership: Leadership;
-  readonly relay: Relay;
+  readonly leadership: LeaderDuties;
+  readonly relay: ObserverRelay;
 }
 
 /**

@@ -1,6 +1,6 @@
-import { COMMANDS_UNDER_WAY_BYTES_MAX } from '../../base/limits.ts';
+import { COMMANDS_IN_FLIGHT_BYTES_MAX } from '../../base/limits.ts';
 import type { Writer } from '../../base/writer.ts';
-import { Batches } from './batches.ts';
+import { BatchBuilder } from './batches.ts';
 
 /** The commands of one turn, sent to the leader together. */
 export interface Chunk {
@@ -19,7 +19,7 @@ export interface Chunk {
  */
 export class Outbox {
   /** The commands that are not in a chunk yet. */
-  private readonly gathering = new Batches();
+  private readonly gathering = new BatchBuilder();
   /** The chunks that have not been applied here, oldest first. */
   private readonly chunks: Chunk[] = [];
   private chunkBytes = 0;
@@ -64,7 +64,7 @@ export class Outbox {
   next(): Chunk | null {
     const chunk = this.chunks[this.sent] ?? this.gather();
     const bytes = this.sentBytes + (chunk?.commands.at ?? 0);
-    this.isHeldBack = this.sentBytes > 0 && bytes > COMMANDS_UNDER_WAY_BYTES_MAX;
+    this.isHeldBack = this.sentBytes > 0 && bytes > COMMANDS_IN_FLIGHT_BYTES_MAX;
     if (chunk === null || this.isHeldBack) return null;
     this.sent++;
     this.sentBytes = bytes;

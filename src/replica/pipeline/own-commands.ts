@@ -1,11 +1,11 @@
 import type { Writer } from '../../base/writer.ts';
 import { CommandHeader, CommandKind } from '../../state/command.ts';
 import { Identities } from '../../state/identities.ts';
-import type { Attachment } from '../sessions/attachment.ts';
+import type { SessionAttachment } from '../sessions/attachment.ts';
 import type { Outbox } from './outbox.ts';
 
 /** Encodes the commands of this replica's connections. The leader sets their time and flags. */
-export class OwnCommands {
+export class CommandEncoder {
   private readonly outbox: Outbox;
   private readonly onCommand: () => void;
   private readonly header = new CommandHeader();
@@ -29,7 +29,7 @@ export class OwnCommands {
 
   /** Submits a write. Outcomes arrive through `onOutcome`, in submission order. */
   write(
-    attachment: Attachment,
+    attachment: SessionAttachment,
     opcode: number,
     cxid: number,
     identities: Identities,
@@ -43,7 +43,7 @@ export class OwnCommands {
   }
 
   /** Submits a write that this replica refuses with `code`. */
-  reject(attachment: Attachment, opcode: number, cxid: number, code: number): void {
+  reject(attachment: SessionAttachment, opcode: number, cxid: number, code: number): void {
     this.beginOf(CommandKind.reject, attachment, opcode, cxid, Identities.none).i32(code);
     this.end();
   }
@@ -63,7 +63,7 @@ export class OwnCommands {
 
   private beginOf(
     kind: number,
-    attachment: Attachment,
+    attachment: SessionAttachment,
     opcode: number,
     cxid: number,
     identities: Identities,

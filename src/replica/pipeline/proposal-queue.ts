@@ -5,7 +5,7 @@ import type { Clock } from '../../io/clock.ts';
 import { Op } from '../../protocol/constants.ts';
 import { COMMAND_HEADER_BYTES, CommandHeader, CommandKind } from '../../state/command.ts';
 import { Identities } from '../../state/identities.ts';
-import { Batches, FULL_BATCH_BYTES } from './batches.ts';
+import { BatchBuilder, FULL_BATCH_BYTES } from './batches.ts';
 
 /** Offsets in a command's header. The leader sets the flags and the time. */
 const FLAGS_AT = 2;
@@ -41,7 +41,7 @@ export interface PendingReconfig {
 export class ProposalQueue {
   private readonly clock: Clock;
   private readonly flags: number;
-  private readonly batches = new Batches();
+  private readonly batches = new BatchBuilder();
   private readonly header = new CommandHeader();
   private arrivals: Arrival[] = [];
   private bytesWaiting = 0;

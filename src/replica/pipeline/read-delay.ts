@@ -1,6 +1,6 @@
-import type { Client } from '../sessions/attachment.ts';
+import type { AttachedClient } from '../sessions/attachment.ts';
 
-type Reader = Pick<Client, 'onBarrier' | 'isPipelining'>;
+type Reader = Pick<AttachedClient, 'onBarrier' | 'isPipelining'>;
 
 interface DelayedRead {
   readonly reader: Reader;

@@ -1,10 +1,10 @@
-import type { Client } from '../sessions/attachment.ts';
+import type { AttachedClient } from '../sessions/attachment.ts';
 
 /** The barriers requested in one turn. They share one read index request. */
 interface Group {
   /** Its request, and the repetitions of it. */
   readonly numbers: number[];
-  readonly clients: readonly Client[];
+  readonly clients: readonly AttachedClient[];
   askedMs: number;
   /** The read index, or null until the leader has answered. */
   slot: number | null;
@@ -22,7 +22,7 @@ const RETRY_MS = 1_000;
  */
 export class ReadIndexQueue {
   /** The clients that the next request will cover. */
-  private gathering: Client[] = [];
+  private gathering: AttachedClient[] = [];
   /** The requests that have been sent, each with its waiting clients. */
   private asked: Group[] = [];
   private lastNumber: number;
@@ -36,7 +36,7 @@ export class ReadIndexQueue {
     return this.gathering.length === 0 && this.asked.length === 0;
   }
 
-  request(client: Client): void {
+  request(client: AttachedClient): void {
     this.gathering.push(client);
   }
 

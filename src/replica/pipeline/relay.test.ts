@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Ballot } from '../../paxos/ballot.ts';
-import { Relay, type RelayedObserver } from './relay.ts';
+import { ObserverRelay, type RelayedObserver } from './relay.ts';
 
 const BALLOT: Ballot = { round: 7, replica: 1 };
 
@@ -33,7 +33,7 @@ class Ears implements RelayedObserver {
 }
 
 function relayWith(...origins: number[]) {
-  const relay = new Relay();
+  const relay = new ObserverRelay();
   relay.leaderIs(1, BALLOT);
   const ears = origins.map((origin) => new Ears(origin));
   for (const one of ears) {

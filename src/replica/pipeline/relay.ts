@@ -39,7 +39,7 @@ const INDEX_REQUESTS_MAX = 65_536;
  * session would miss a write. So every request carries the relay epoch, requests from an earlier
  * epoch are dropped, and observers resend from their first unapplied chunk.
  */
-export class Relay {
+export class ObserverRelay {
   readonly chunks: RelayedChunks = new RelayedChunks();
   /** True unless a report that waits here is of an observer that would ignore withheld sessions. */
   acceptsWithheld = true;

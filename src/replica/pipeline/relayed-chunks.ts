@@ -1,4 +1,4 @@
-import { COMMANDS_UNDER_WAY_BYTES_MAX } from '../../base/limits.ts';
+import { COMMANDS_IN_FLIGHT_BYTES_MAX } from '../../base/limits.ts';
 
 /** Commands of one turn of an observer. */
 export interface RelayedChunk {
@@ -36,7 +36,7 @@ export class RelayedChunks {
     const [chunk] = this.waiting;
     if (chunk === undefined) return null;
     const bytes = this.inFlightBytes + chunk.bytes.length;
-    if (this.inFlightBytes > 0 && bytes > COMMANDS_UNDER_WAY_BYTES_MAX) return null;
+    if (this.inFlightBytes > 0 && bytes > COMMANDS_IN_FLIGHT_BYTES_MAX) return null;
     this.waiting.shift();
     this.inFlight.push(chunk);
     this.inFlightBytes = bytes;

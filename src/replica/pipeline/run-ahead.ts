@@ -1,16 +1,16 @@
 import type { Paxos } from '../../paxos/paxos.ts';
-import type { Writes } from './writes.ts';
+import type { DiskWriteQueue } from './writes.ts';
 
 /** A write that takes this long points to a stalled disk. */
 const STALL_MS_MIN = 40;
 /** After this long the disk is unlikely to return, and clients are better off elsewhere. */
 const STALL_MS_MAX = 60_000;
 
-export interface RunAheadOptions {
+export interface StalledDiskRunAheadOptions {
   readonly paxos: Paxos;
-  readonly writes: Writes;
+  readonly writes: DiskWriteQueue;
   /** False while the disk is full. */
-  readonly hasRoom: () => boolean;
+  readonly hasDiskSpace: () => boolean;
 }
 
 interface Waiter {
@@ -23,12 +23,12 @@ interface Waiter {
  * Lets a replica with a stalled disk go on without it: it proposes, applies and answers whatever a
  * quorum of other replicas has made durable. `paxos/unwritten.ts` limits the memory.
  */
-export class RunAhead {
-  private readonly options: RunAheadOptions;
+export class StalledDiskRunAhead {
+  private readonly options: StalledDiskRunAheadOptions;
   private waiters: Waiter[] = [];
   private failure: Error | null = null;
 
-  constructor(options: RunAheadOptions) {
+  constructor(options: StalledDiskRunAheadOptions) {
     this.options = options;
   }
 
@@ -60,10 +60,10 @@ export class RunAhead {
    * snapshot needs a state that the log has reached.
    */
   update(): boolean {
-    const { paxos, writes, hasRoom } = this.options;
+    const { paxos, writes, hasDiskSpace } = this.options;
     const { waitedMs, lastTookMs } = writes;
     const isStalled = Math.max(waitedMs, lastTookMs) >= STALL_MS_MIN && waitedMs < STALL_MS_MAX;
-    paxos.runAhead(isStalled && this.failure === null && hasRoom());
+    paxos.runAhead(isStalled && this.failure === null && hasDiskSpace());
     if (this.waiters.length > 0) this.release();
     return paxos.runsAhead;
   }

@@ -1,26 +1,26 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../paxos/entry.ts';
 import type { HardState } from '../../paxos/hard-state.ts';
-import type { Write } from '../../paxos/output.ts';
-import { loneOptions } from '../../paxos/testing/lone.ts';
-import { Writes } from './writes.ts';
+import type { DiskWrite } from '../../paxos/output.ts';
+import { singleNodeOptions } from '../../paxos/testing/lone.ts';
+import { DiskWriteQueue } from './writes.ts';
 
 type Done = (error: Error | null) => void;
 
-const STATE: HardState = loneOptions(() => new Uint8Array(32)).state;
+const STATE: HardState = singleNodeOptions(() => new Uint8Array(32)).state;
 
 function entry(slot: number, bytes = 10): Entry {
   const body = new Uint8Array(bytes);
   return { slot, round: 1, replica: 1, kind: 0, body, hash: new Uint8Array(32) };
 }
 
-function append(slot: number, decided = 0): Write {
+function append(slot: number, decided = 0): DiskWrite {
   return { kind: 'append', entries: [entry(slot)], decided };
 }
 
-function adoption(fromSlot: number): Write {
+function adoption(fromSlot: number): DiskWrite {
   const entries = [entry(fromSlot)];
-  return { kind: 'adopt', fromSlot, entries, state: STATE, decided: 0, clearsDamage: true };
+  return { kind: 'adopt', fromSlot, entries, state: STATE, decided: 0, clearsCorruption: true };
 }
 
 /** A fake store that records calls, and completes them when the test says so. */
@@ -32,14 +32,14 @@ class Bench {
   onDurable: () => void = () => {};
   nowMs = 0;
   private done: Done[] = [];
-  readonly writes: Writes = new Writes({
+  readonly writes: DiskWriteQueue = new DiskWriteQueue({
     store: {
       append: (entries, decidedSlot, done) => {
         this.start(`append ${entries.map(({ slot }) => slot)} decided ${decidedSlot}`, done);
       },
       saveState: (_state, done) => this.start('state', done),
-      adopt: ({ fromSlot, clearsDamage }, done) => {
-        this.start(`adopt ${fromSlot} ${clearsDamage}`, done);
+      adopt: ({ fromSlot, clearsCorruption }, done) => {
+        this.start(`adopt ${fromSlot} ${clearsCorruption}`, done);
       },
     },
     nowMs: () => this.nowMs,
@@ -136,7 +136,7 @@ describe('disk writes', () => {
   it('fail an assertion if the store completes one twice', () => {
     const bench = new Bench();
     let twice: Done = () => {};
-    const writes = new Writes({
+    const writes = new DiskWriteQueue({
       store: {
         append: (_entries, _decided, done) => {
           twice = done;

@@ -1,17 +1,17 @@
 import { assert } from '../../base/assert.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import type { HardState } from '../../paxos/hard-state.ts';
-import type { Write } from '../../paxos/output.ts';
+import type { DiskWrite } from '../../paxos/output.ts';
 
 type Done = (error: Error | null) => void;
 
 /** Atomically replaces the log's suffix and the acceptor's state. */
-export interface Adoption {
+export interface PaxosAdoption {
   readonly fromSlot: number;
   readonly entries: readonly Entry[];
   readonly state: HardState;
   readonly decidedSlot: number;
-  readonly clearsDamage: boolean;
+  readonly clearsCorruption: boolean;
 }
 
 /**
@@ -20,7 +20,7 @@ export interface Adoption {
 export interface DurableStore {
   append(entries: readonly Entry[], decidedSlot: number, done: Done): void;
   saveState(state: HardState, done: Done): void;
-  adopt(adoption: Adoption, done: Done): void;
+  adopt(adoption: PaxosAdoption, done: Done): void;
 }
 
 /** The start time and size of an append, for metrics. */
@@ -33,12 +33,12 @@ export interface AppendReport {
  * Performs Paxos's disk writes in order, one at a time. Appends that accumulate while the disk is
  * busy are merged into one (group commit).
  */
-export class Writes {
+export class DiskWriteQueue {
   private readonly store: DurableStore;
   private readonly nowMs: () => number;
   private readonly onDurable: (write: number, append: AppendReport | null) => void;
   private readonly onFatal: (error: Error) => void;
-  private readonly queue: Write[] = [];
+  private readonly queue: DiskWrite[] = [];
   /** The number of writes that have completed. */
   private done = 0;
   /** The number of writes merged into the call in flight, or 0. */
@@ -97,7 +97,7 @@ export class Writes {
     return this.failed || this.isIdle;
   }
 
-  add(writes: readonly Write[]): void {
+  add(writes: readonly DiskWrite[]): void {
     for (const write of writes) {
       this.queue.push(write);
       this.pendingBytes += bytesOf(write);
@@ -199,7 +199,7 @@ export class Writes {
   }
 }
 
-function bytesOf(write: Write): number {
+function bytesOf(write: DiskWrite): number {
   if (write.kind === 'state') return 0;
   let bytes = 0;
   for (const { body } of write.entries) bytes += body.length;

@@ -1,15 +1,15 @@
-import { type Activity, Lease } from '../../liveness/lease.ts';
-import type { Outcome } from '../../state/outcome.ts';
+import { type SessionActivity, SessionLease } from '../../liveness/lease.ts';
+import type { ApplyOutcome } from '../../state/outcome.ts';
 import type { Watcher } from '../watches/watcher.ts';
 
 /** A client's connection, as the replica sees it. */
-export interface Client extends Watcher {
+export interface AttachedClient extends Watcher {
   /** Set by the replica: the number of the opening in flight, or 0. */
   opening: number;
   /** The session is attached. Null means that it is unknown or that the password is wrong. */
-  onAttached(attachment: Attachment | null): void;
+  onAttached(attachment: SessionAttachment | null): void;
   /** The next write of this connection has been applied; the outcome is valid during the call. */
-  onOutcome(outcome: Outcome): void;
+  onOutcome(outcome: ApplyOutcome): void;
   /** More than one request of this connection is waiting. */
   readonly isPipelining?: boolean;
   /** The client has closed its side of the connection, and can send no request or ping. */
@@ -23,8 +23,8 @@ export interface Client extends Watcher {
 }
 
 /** A session that is attached to a connection of this replica: one generation of it. */
-export class Attachment extends Lease {
-  readonly client: Client;
+export class SessionAttachment extends SessionLease {
+  readonly client: AttachedClient;
   /** The number of the last write submitted. */
   sequence = 0;
   /**
@@ -34,7 +34,12 @@ export class Attachment extends Lease {
    */
   hasMoved = false;
 
-  constructor(outcome: Outcome, client: Client, timer: Activity, askedMs: number) {
+  constructor(
+    outcome: ApplyOutcome,
+    client: AttachedClient,
+    timer: SessionActivity,
+    askedMs: number,
+  ) {
     const { sessionHigh: high, sessionLow: low, generation, timeoutMs } = outcome;
     super({ high, low, generation, timeoutMs }, timer, askedMs);
     this.client = client;

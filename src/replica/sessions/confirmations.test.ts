@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { NO_PEERS } from '../peer-port.ts';
-import { Confirmations, type Confirming } from './confirmations.ts';
+import { type Confirming, LeaseConfirmationQueue } from './confirmations.ts';
 
 const SELF = 1;
 /** It forms a write quorum with the leader. */
@@ -18,7 +18,7 @@ function setUp() {
     ballot: { round: 1, replica: SELF },
     configuration: { quorums: { voters: [{ id: SELF }, { id: VOTER }] } },
   };
-  const confirmations = new Confirmations(
+  const confirmations = new LeaseConfirmationQueue(
     paxos as unknown as Confirming,
     {
       ...NO_PEERS,

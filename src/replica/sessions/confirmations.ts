@@ -3,7 +3,7 @@ import type { PendingReset } from '../../liveness/session-tracker.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
 import type { PeerPort } from '../peer-port.ts';
 
-/** The part of `Paxos` that `Confirmations` uses. */
+/** The part of `Paxos` that `LeaseConfirmationQueue` uses. */
 export type Confirming = Pick<
   Paxos,
   | 'confirm'
@@ -16,7 +16,7 @@ export type Confirming = Pick<
 >;
 
 /** A session report, as the leader has received it. */
-export interface Report {
+export interface ReceivedReport {
   readonly peer: number;
   readonly number: number;
   /** See `SessionReport`. */
@@ -36,7 +36,7 @@ export interface OwnConfirmations {
   onReportConfirmed(number: number, withheld: readonly Withheld[]): void;
 }
 
-interface Waiting extends Report {
+interface Waiting extends ReceivedReport {
   /** A quorum must answer this heartbeat or this request for endorsement; 0 if it need not. */
   readonly probe: number;
   readonly request: number;
@@ -46,7 +46,7 @@ interface Waiting extends Report {
  * The reports that wait on the leader until a write quorum is known to have promised no higher
  * ballot when they were sent. The README of `liveness` lists the three kinds of evidence.
  */
-export class Confirmations {
+export class LeaseConfirmationQueue {
   private readonly paxos: Confirming;
   private readonly peers: PeerPort;
   private readonly serverId: number;
@@ -68,7 +68,7 @@ export class Confirmations {
     this.serverId = serverId;
   }
 
-  add(report: Report): void {
+  add(report: ReceivedReport): void {
     const { paxos, queues } = this;
     const hasQuorum = report.isEndorsed && paxos.decidesWith(report.peer);
     if (!hasQuorum) this.lastProbe = paxos.confirm();
@@ -119,7 +119,7 @@ export class Confirmations {
     this.lastProbe = this.probeAtTick = 0;
   }
 
-  private withheldOf(report: Report, passedMark: number): Withheld[] {
+  private withheldOf(report: ReceivedReport, passedMark: number): Withheld[] {
     const { peer, unknown, pendingResets, endedSlot } = report;
     const withheld = unknown.map(({ high, low }) => ({ high, low, untilSlot: endedSlot }));
     for (const { high, low, mark } of pendingResets) {

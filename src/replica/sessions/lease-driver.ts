@@ -1,35 +1,35 @@
 import type { Clock } from '../../io/clock.ts';
 import { each, slicesOf } from '../../io/slices.ts';
-import { LagLimit } from '../../liveness/lag-limit.ts';
-import type { Leases } from '../../liveness/leases.ts';
+import { ConfirmationLagLimit } from '../../liveness/lag-limit.ts';
+import type { SessionLeases } from '../../liveness/leases.ts';
 import { type Confirmation, RESETS_DECIDED, type Withheld } from '../../liveness/messages.ts';
-import { WritePath } from '../../liveness/write-path.ts';
+import { WritePathMonitor } from '../../liveness/write-path.ts';
 import type { State } from '../../state/state.ts';
 import type { Forwarder } from '../pipeline/forwarder.ts';
 import type { Outbox } from '../pipeline/outbox.ts';
-import type { Relay } from '../pipeline/relay.ts';
-import type { Attachment } from './attachment.ts';
-import type { LocalSessions } from './local-sessions.ts';
+import type { ObserverRelay } from '../pipeline/relay.ts';
+import type { SessionAttachment } from './attachment.ts';
+import type { ConnectedSessions } from './local-sessions.ts';
 
 /** A client that resumes handles its held request and writes to its socket. */
 export const RESUME_COST = 25;
 
 export interface LeaseDriverOptions {
-  readonly leases: Leases<Attachment>;
-  readonly sessions: LocalSessions;
+  readonly leases: SessionLeases<SessionAttachment>;
+  readonly sessions: ConnectedSessions;
   readonly state: State;
   readonly clock: Clock;
   readonly forwarder: Forwarder;
   readonly outbox: Outbox;
-  readonly relay: Relay;
+  readonly relay: ObserverRelay;
   readonly syncLimitMs: number;
 }
 
 /** Feeds the follower's side of the liveness core with events, and performs its actions. */
 export class LeaseDriver {
-  readonly lagLimit: LagLimit;
-  readonly writePath: WritePath;
-  private readonly leases: Leases<Attachment>;
+  readonly lagLimit: ConfirmationLagLimit;
+  readonly writePath: WritePathMonitor;
+  private readonly leases: SessionLeases<SessionAttachment>;
   private readonly options: LeaseDriverOptions;
   /**
    * Whether the leader runs version 0.5.0 or older. Such a leader would reset the age of a resuming
@@ -40,26 +40,26 @@ export class LeaseDriver {
   constructor(options: LeaseDriverOptions) {
     this.options = options;
     this.leases = options.leases;
-    this.writePath = new WritePath(options.syncLimitMs);
-    this.lagLimit = new LagLimit(options.syncLimitMs, ({ number, withheld }) =>
+    this.writePath = new WritePathMonitor(options.syncLimitMs);
+    this.lagLimit = new ConfirmationLagLimit(options.syncLimitMs, ({ number, withheld }) =>
       this.confirm(number, withheld),
     );
   }
 
   /** False if the request must wait. The client then gets `onFresh` when it should retry. */
-  mayAnswer(attachment: Attachment, nowMs: number): boolean {
+  mayAnswer(attachment: SessionAttachment, nowMs: number): boolean {
     if (attachment.covers(nowMs)) return true;
     this.hold(attachment);
     return false;
   }
 
-  hold(attachment: Attachment): void {
+  hold(attachment: SessionAttachment): void {
     this.leases.hold(attachment);
     this.reportIfAwaited();
   }
 
   /** The connection's output must wait. The client gets `onFresh` when it should retry. */
-  mute(attachment: Attachment): void {
+  mute(attachment: SessionAttachment): void {
     this.leases.mute(attachment);
     this.reportIfAwaited();
   }
@@ -132,7 +132,7 @@ export class LeaseDriver {
   }
 
   /** In slices, because every active client is waiting after a failover. */
-  private resume(attachments: readonly Attachment[]): void {
+  private resume(attachments: readonly SessionAttachment[]): void {
     if (attachments.length === 0) return;
     const work = each(attachments, RESUME_COST, ({ client }) => client.onFresh());
     slicesOf(this.options.clock).run(work);

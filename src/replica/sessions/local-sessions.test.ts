@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { Writer } from '../../base/writer.ts';
-import { Leases } from '../../liveness/leases.ts';
+import { SessionLeases } from '../../liveness/leases.ts';
 import { Err } from '../../protocol/constants.ts';
-import type { Outcome } from '../../state/outcome.ts';
+import type { ApplyOutcome } from '../../state/outcome.ts';
 import { State } from '../../state/state.ts';
-import type { Client } from './attachment.ts';
-import { LocalSessions } from './local-sessions.ts';
-import type { SessionIds } from './session-ids.ts';
+import type { AttachedClient } from './attachment.ts';
+import { ConnectedSessions } from './local-sessions.ts';
+import type { SessionIdGenerator } from './session-ids.ts';
 
 it.each([
   ['is repeated while its client waits', false, ['attach 0', 'attach 5']],
@@ -20,18 +20,18 @@ it.each([
     },
     end(): void {},
   };
-  const sessions = new LocalSessions(
+  const sessions = new ConnectedSessions(
     new State({ seed: [1, 2] }),
-    {} as SessionIds,
+    {} as SessionIdGenerator,
     sink,
     0,
-    new Leases(1_000, 100),
+    new SessionLeases(1_000, 100),
   );
   const client = { opening: 0, isInputEnded, onDetached: () => done.push('close') };
   const request = { timeoutMs: 6_000, passwordHash: new Uint8Array(32), askedMs: 0 };
   sessions.leaderIs(1, 0);
-  sessions.attach(client as unknown as Client, 0, 1, request);
+  sessions.attach(client as unknown as AttachedClient, 0, 1, request);
   const moved = { sequence: client.opening, error: Err.sessionMoved, generation: 5 };
-  sessions.deliverAttachment({ ...moved, sessionHigh: 0, sessionLow: 1 } as Outcome, null, 0);
+  sessions.deliverAttachment({ ...moved, sessionHigh: 0, sessionLow: 1 } as ApplyOutcome, null, 0);
   expect(done).toEqual(expected);
 });

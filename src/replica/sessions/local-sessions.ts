@@ -1,16 +1,16 @@
-import { OPENINGS_UNDER_WAY_MAX } from '../../base/limits.ts';
+import { OPENINGS_IN_FLIGHT_MAX } from '../../base/limits.ts';
 import { PairMap } from '../../base/pair-map.ts';
 import type { Writer } from '../../base/writer.ts';
-import type { Expiry, Timer } from '../../liveness/expiry.ts';
-import type { Leases } from '../../liveness/leases.ts';
+import type { SessionExpiryQueue, Timer } from '../../liveness/expiry.ts';
+import type { SessionLeases } from '../../liveness/leases.ts';
 import { PendingResumes, type Resume } from '../../liveness/pending-resumes.ts';
 import { Err } from '../../protocol/constants.ts';
 import { CommandKind } from '../../state/command.ts';
-import { type Outcome, Verdict } from '../../state/outcome.ts';
+import { type ApplyOutcome, ApplyVerdict } from '../../state/outcome.ts';
 import { isSamePasswordHash } from '../../state/session-commands.ts';
 import type { State } from '../../state/state.ts';
-import { Attachment, type Client } from './attachment.ts';
-import type { SessionId, SessionIds } from './session-ids.ts';
+import { type AttachedClient, SessionAttachment } from './attachment.ts';
+import type { SessionId, SessionIdGenerator } from './session-ids.ts';
 
 /** A connection's request to open or attach a session. */
 export interface OpeningRequest {
@@ -22,7 +22,7 @@ export interface OpeningRequest {
 
 /** Kept until its command has been applied. */
 interface Opening extends OpeningRequest {
-  readonly client: Client;
+  readonly client: AttachedClient;
   askedMs: number;
   /** Set if the session is kept alive meanwhile. */
   resume?: Resume;
@@ -35,13 +35,13 @@ export interface OpeningSink {
 }
 
 /** The sessions that are connected to this replica, and those being opened or attached. */
-export class LocalSessions {
+export class ConnectedSessions {
   readonly resumes: PendingResumes = new PendingResumes();
-  private readonly leases: Leases<Attachment>;
+  private readonly leases: SessionLeases<SessionAttachment>;
   private readonly state: State;
-  private readonly ids: SessionIds;
+  private readonly ids: SessionIdGenerator;
   private readonly sink: OpeningSink;
-  private readonly attachments = new PairMap<Attachment>();
+  private readonly attachments = new PairMap<SessionAttachment>();
   /** The sessions that are being opened or attached, by the sequence number of their command. */
   private readonly openings = new Map<number, Opening>();
   /**
@@ -58,10 +58,10 @@ export class LocalSessions {
   /** `firstNumber` must differ between replicas, and between instances of one. See `Outbox`. */
   constructor(
     state: State,
-    ids: SessionIds,
+    ids: SessionIdGenerator,
     sink: OpeningSink,
     firstNumber: number,
-    leases: Leases<Attachment>,
+    leases: SessionLeases<SessionAttachment>,
   ) {
     this.leases = leases;
     this.state = state;
@@ -70,7 +70,7 @@ export class LocalSessions {
     this.lastNumber = firstNumber;
   }
 
-  get(high: number, low: number): Attachment | undefined {
+  get(high: number, low: number): SessionAttachment | undefined {
     return this.attachments.get(high, low);
   }
 
@@ -82,13 +82,13 @@ export class LocalSessions {
   }
 
   /** Opens a new session for `client`, which gets the result through `onAttached`. */
-  open(client: Client, request: OpeningRequest): void {
+  open(client: AttachedClient, request: OpeningRequest): void {
     const { high, low } = this.newId();
     this.submit({ client, ...request }, CommandKind.openSession, high, low, 0);
   }
 
   /** Attaches a known session to `client`; an older local connection of it is closed at apply. */
-  attach(client: Client, high: number, low: number, request: OpeningRequest): void {
+  attach(client: AttachedClient, high: number, low: number, request: OpeningRequest): void {
     const session = this.state.sessions.get(high, low);
     const opening: Opening = { client, ...request };
     if (session !== undefined && isSamePasswordHash(session.passwordHash, request.passwordHash))
@@ -108,7 +108,7 @@ export class LocalSessions {
   }
 
   /** Called when a connection closes. Its session remains until it expires. */
-  detach(client: Client, attachment: Attachment | null): void {
+  detach(client: AttachedClient, attachment: SessionAttachment | null): void {
     this.takeOpening(client.opening);
     this.unsent.delete(client.opening);
     if (attachment !== null) this.remove(attachment);
@@ -120,7 +120,7 @@ export class LocalSessions {
   }
 
   /** Handles an applied open or attach command of any replica. `nowMs` is approximate. */
-  deliverAttachment(outcome: Outcome, timer: Timer | null, nowMs: number): void {
+  deliverAttachment(outcome: ApplyOutcome, timer: Timer | null, nowMs: number): void {
     if (this.inFlight.delete(outcome.sequence)) this.sendWaiting(nowMs);
     // A duplicate sent to a new leader finds no opening. The session that it creates is unused.
     const opening = this.takeOpening(outcome.sequence);
@@ -140,21 +140,21 @@ export class LocalSessions {
       return;
     }
     if (before !== undefined) this.disconnect(before);
-    const attachment = new Attachment(outcome, opening.client, timer, opening.askedMs);
+    const attachment = new SessionAttachment(outcome, opening.client, timer, opening.askedMs);
     this.leases.add(attachment);
     this.attachments.set(high, low, attachment);
     opening.client.onAttached(attachment);
   }
 
   /** Switches to the timers of a new leadership. */
-  follow(expiry: Expiry): void {
+  follow(expiry: SessionExpiryQueue): void {
     for (const attachment of this.attachments.values()) {
       const timer = expiry.get(attachment.high, attachment.low);
       if (timer !== undefined) attachment.follow(timer);
     }
   }
 
-  deliverReply(outcome: Outcome): void {
+  deliverReply(outcome: ApplyOutcome): void {
     const { sessionHigh: high, sessionLow: low, verdict, sequence } = outcome;
     const attachment = this.attachments.get(high, low);
     if (attachment === undefined) return;
@@ -163,10 +163,10 @@ export class LocalSessions {
       return;
     }
     // A duplicate sent to a new leader. The first copy has already been answered.
-    if (verdict === Verdict.repeat) return;
+    if (verdict === ApplyVerdict.repeat) return;
     // The session has moved, or a peer writes in its name, which is possible without a cluster key.
     // Outcomes can no longer be matched to this client's requests.
-    if (verdict !== Verdict.applied || sequence > attachment.sequence) {
+    if (verdict !== ApplyVerdict.applied || sequence > attachment.sequence) {
       this.cutOff(high, low);
       return;
     }
@@ -175,7 +175,7 @@ export class LocalSessions {
   }
 
   /** Closes the attachment's connection, if it still has one. Its client may resume the session. */
-  disconnect(attachment: Attachment): void {
+  disconnect(attachment: SessionAttachment): void {
     if (this.remove(attachment)) attachment.client.onDetached();
   }
 
@@ -185,7 +185,7 @@ export class LocalSessions {
     if (attachment !== undefined) this.disconnect(attachment);
   }
 
-  private remove(attachment: Attachment): boolean {
+  private remove(attachment: SessionAttachment): boolean {
     const { high, low } = attachment;
     if (this.attachments.get(high, low) !== attachment) return false;
     this.attachments.delete(high, low);
@@ -204,7 +204,7 @@ export class LocalSessions {
    * Another connection attached the session since this one asked; the later one wins. But a client
    * that has given up this handshake would lose the session on the connection that it uses now.
    */
-  private attachAgain(opening: Opening, outcome: Outcome): void {
+  private attachAgain(opening: Opening, outcome: ApplyOutcome): void {
     if (opening.client.isInputEnded === true) {
       opening.client.onDetached();
       return;
@@ -235,7 +235,7 @@ export class LocalSessions {
 
   private sendWaiting(nowMs: number): void {
     for (const [number, send] of this.unsent) {
-      if (!this.hasLeader || this.inFlight.size >= OPENINGS_UNDER_WAY_MAX) return;
+      if (!this.hasLeader || this.inFlight.size >= OPENINGS_IN_FLIGHT_MAX) return;
       // The leader cannot start its timer before the command is sent, however long it waited.
       const opening = this.openings.get(number);
       if (opening !== undefined) opening.askedMs = nowMs;

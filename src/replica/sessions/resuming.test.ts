@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { SLICE_COST, TURN_COST } from '../../io/slices.ts';
 import { TestGroup } from '../group.test-helper.ts';
-import type { Attachment } from './attachment.ts';
+import type { SessionAttachment } from './attachment.ts';
 import { RESUME_COST } from './lease-driver.ts';
 
 const TIMEOUT_MS = 16_000;
@@ -21,7 +21,9 @@ it('a replica resumes many held clients over several turns, each of them once', 
       if (inTurn === 0) clock.afterTurn(() => (inTurn = 0));
       mostInTurn = Math.max(mostInTurn, ++inTurn);
     };
-    expect(liveness.mayAnswer(client.attachment as Attachment, clock.monotonicMs())).toBe(false);
+    expect(liveness.mayAnswer(client.attachment as SessionAttachment, clock.monotonicMs())).toBe(
+      false,
+    );
   });
   clock.advance(100);
   expect(resumed).toEqual(clients.map((_, i) => i));

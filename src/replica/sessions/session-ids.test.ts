@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { SessionIds } from './session-ids.ts';
+import { SessionIdGenerator } from './session-ids.ts';
 
 function take(serverId: number, wallMs: number, count: number): string[] {
-  const ids = new SessionIds(serverId, wallMs);
+  const ids = new SessionIdGenerator(serverId, wallMs);
   return Array.from({ length: count }, () => {
     const { high, low } = ids.next();
     return `${high >>> 0}:${low >>> 0}`;
@@ -15,7 +15,7 @@ it('no two servers ever make the same session id, nor one server after a restart
 });
 
 it('an id has its server in the top byte, and carries from the lower half', () => {
-  const ids = new SessionIds(3, 1e12);
+  const ids = new SessionIdGenerator(3, 1e12);
   ids.low = -1;
   const { high } = ids;
   ids.next();
@@ -24,6 +24,6 @@ it('an id has its server in the top byte, and carries from the lower half', () =
 });
 
 it('the id that marks containers is never generated', () => {
-  const ids = new SessionIds(128, 2 ** 40);
+  const ids = new SessionIdGenerator(128, 2 ** 40);
   expect([ids.high, ids.low]).toEqual([-2_147_483_648, 1]);
 });

@@ -9,7 +9,7 @@ export interface SessionId {
  * bits of counter, incremented for each id. The clock keeps ids distinct across restarts. A logged
  * session keeps only the top byte (see `openSession` in the state machine).
  */
-export class SessionIds {
+export class SessionIdGenerator {
   high: number;
   low: number;
 

@@ -1,11 +1,11 @@
 import { CHECKS, check } from '../../base/check.ts';
-import { Slab } from '../../base/slab.ts';
+import { SlabAllocator } from '../../base/slab.ts';
 import type { Summary } from '../../base/summary.ts';
 import type { Clock } from '../../io/clock.ts';
-import { slicesOf, type Work, WorkQueue } from '../../io/slices.ts';
+import { SlicedWorkQueue, slicesOf, type Work } from '../../io/slices.ts';
 import { heapBytesOf } from '../../state/acl.ts';
 import type { Tenant } from '../../state/policy/policy.ts';
-import { recordTold, send, type WatchEvent } from './event.ts';
+import { recordNotified, sendEvent, type TriggeredWatchEvent } from './event.ts';
 import type { Watcher } from './watcher.ts';
 
 /** A waiting event without its path and ACL. */
@@ -16,8 +16,8 @@ export const NOTIFICATION_BYTES = 16;
 const STEP = 64;
 
 /** Consecutive events for the same watchers. Their inboxes share it. */
-export class Series {
-  readonly events: WatchEvent[] = [];
+export class EventSeries {
+  readonly events: TriggeredWatchEvent[] = [];
   /** The inboxes that have not finished it. */
   readers = 0;
   /**
@@ -28,9 +28,9 @@ export class Series {
 }
 
 /** The events that wait for one watcher, in order. */
-class Inbox {
+class WatcherInbox {
   readonly watcher: Watcher;
-  readonly series: Series[] = [];
+  readonly series: EventSeries[] = [];
   /** For each series, the watcher's tenant under the policy of that time. */
   readonly tenants: (Tenant | null)[] = [];
   /** The position of the next event. */
@@ -51,23 +51,23 @@ class Inbox {
 }
 
 /** The events that have been matched with their watchers, and are sent in slices. */
-export class Backlog {
+export class WatchEventBacklog {
   bytes = 0;
   /** While set, new inboxes get no slices. The owner calls `scheduleNew` when it clears this. */
   isHeld = false;
   private readonly clock: Pick<Clock, 'afterTurn'>;
   private readonly told: readonly Summary[];
-  private readonly slab = new Slab();
+  private readonly slab = new SlabAllocator();
   /** The waiting events of each watcher, by its slot. */
-  private readonly inboxes: (Inbox | null)[] = [];
+  private readonly inboxes: (WatcherInbox | null)[] = [];
   /** Where `shrinkTo` goes on. */
   private shrinkAt = 0;
-  private unscheduled: Inbox[] = [];
-  private unscheduledAwaited: Inbox[] = [];
+  private unscheduled: WatcherInbox[] = [];
+  private unscheduledAwaited: WatcherInbox[] = [];
   /** One queue for each tenant's account, so that tenants get equal shares of the slices. */
-  private readonly queues = new WeakMap<object, WorkQueue>();
+  private readonly queues = new WeakMap<object, SlicedWorkQueue>();
   /** The same for awaited inboxes. They stay in `queues` too, which keeps its share. */
-  private readonly awaitedQueues = new WeakMap<object, WorkQueue>();
+  private readonly awaitedQueues = new WeakMap<object, SlicedWorkQueue>();
 
   constructor(clock: Pick<Clock, 'afterTurn'>, told: readonly Summary[]) {
     this.clock = clock;
@@ -75,7 +75,7 @@ export class Backlog {
   }
 
   /** Puts an empty series at the end of the watcher's inbox, unless it is there already. */
-  join(series: Series, watcher: Watcher): void {
+  join(series: EventSeries, watcher: Watcher): void {
     const inbox = this.inboxOf(watcher) ?? this.createInbox(watcher);
     const last = inbox.series.at(-1);
     if (last === series) return;
@@ -86,7 +86,7 @@ export class Backlog {
   }
 
   /** Copies the event, whose path is valid only during its command. */
-  append(series: Series, event: WatchEvent): void {
+  append(series: EventSeries, event: TriggeredWatchEvent): void {
     if (series.readers === 0) return;
     if (CHECKS) check(series.isOpen, 'an event joins no series that has been read or followed');
     const { type, from, to, changedTo, zxid, acl, trigger, notified } = event;
@@ -94,7 +94,7 @@ export class Backlog {
     const ends = { to: to - from, changedTo: changedTo - from };
     const copy = { type, bytes, from: 0, ...ends, zxid, acl, trigger, notified };
     series.events.push(copy);
-    this.bytes += bytesOf(copy) + series.readers * NOTIFICATION_BYTES;
+    this.bytes += eventBytesOf(copy) + series.readers * NOTIFICATION_BYTES;
   }
 
   /** Sends all events that wait for the watcher now, or discards them if it was dropped. */
@@ -123,12 +123,12 @@ export class Backlog {
     return sent;
   }
 
-  private inboxOf({ watched }: Watcher): Inbox | null {
-    return watched.isBehind ? (this.inboxes[watched.slot] as Inbox) : null;
+  private inboxOf({ watched }: Watcher): WatcherInbox | null {
+    return watched.isBehind ? (this.inboxes[watched.slot] as WatcherInbox) : null;
   }
 
-  private createInbox(watcher: Watcher): Inbox {
-    const inbox = new Inbox(watcher);
+  private createInbox(watcher: Watcher): WatcherInbox {
+    const inbox = new WatcherInbox(watcher);
     const { watched } = watcher;
     while (this.inboxes.length <= watched.slot) this.inboxes.push(null);
     this.inboxes[watched.slot] = inbox;
@@ -149,33 +149,36 @@ export class Backlog {
     for (const inbox of inboxes) this.schedule(inbox);
   }
 
-  private schedule(inbox: Inbox): void {
+  private schedule(inbox: WatcherInbox): void {
     if (!inbox.isEmpty) this.queueOf(inbox, this.queues).add(this.deliver(inbox));
   }
 
-  private queueOf({ watcher }: Inbox, queues: WeakMap<object, WorkQueue>): WorkQueue {
+  private queueOf(
+    { watcher }: WatcherInbox,
+    queues: WeakMap<object, SlicedWorkQueue>,
+  ): SlicedWorkQueue {
     const tenant = watcher.account ?? this;
-    const queue = queues.get(tenant) ?? new WorkQueue(slicesOf(this.clock));
+    const queue = queues.get(tenant) ?? new SlicedWorkQueue(slicesOf(this.clock));
     queues.set(tenant, queue);
     return queue;
   }
 
   /** Events that arrive meanwhile go to the end of the queue, or others might wait forever. */
-  private *deliver(inbox: Inbox): Work {
+  private *deliver(inbox: WatcherInbox): Work {
     yield* this.sendPresent(inbox);
     this.schedule(inbox);
   }
 
-  private *deliverAwaited(inbox: Inbox): Work {
+  private *deliverAwaited(inbox: WatcherInbox): Work {
     yield* this.sendPresent(inbox);
     inbox.isAwaited = false;
   }
 
   /** Sends the events that the inbox has now. Both queues may run this for the same inbox. */
-  private *sendPresent(inbox: Inbox): Work {
+  private *sendPresent(inbox: WatcherInbox): Work {
     if (inbox.isEmpty) return;
     const end = inbox.finished + inbox.series.length - inbox.seriesAt;
-    (inbox.series.at(-1) as Series).isOpen = false;
+    (inbox.series.at(-1) as EventSeries).isOpen = false;
     while (!inbox.isEmpty && inbox.finished < end) yield this.advance(inbox, STEP);
     if (inbox.isEmpty) return;
     inbox.series.splice(0, inbox.seriesAt);
@@ -185,7 +188,7 @@ export class Backlog {
   }
 
   /** Sends up to `count` events, and returns how many. */
-  private advance(inbox: Inbox, count: number): number {
+  private advance(inbox: WatcherInbox, count: number): number {
     const { watcher } = inbox;
     const { watched } = watcher;
     // Sending may close a slow client, whose `settle` must not enter this loop again.
@@ -193,14 +196,14 @@ export class Backlog {
     this.inboxes[watched.slot] = null;
     let sent = 0;
     while (!inbox.isEmpty && (sent < count || watched.isDropped)) {
-      const series = inbox.series[inbox.seriesAt] as Series;
+      const series = inbox.series[inbox.seriesAt] as EventSeries;
       const tenant = inbox.tenants[inbox.seriesAt] as Tenant | null;
       const { events } = series;
       const from = inbox.eventAt;
       let at = from;
       series.isOpen = false;
       for (; at < events.length && sent < count && !watched.isDropped; at++, sent++)
-        send(events[at] as WatchEvent, watcher, tenant);
+        sendEvent(events[at] as TriggeredWatchEvent, watcher, tenant);
       if (watched.isDropped) at = events.length;
       this.bytes -= (at - from) * NOTIFICATION_BYTES;
       inbox.eventAt = at;
@@ -216,14 +219,14 @@ export class Backlog {
     return sent;
   }
 
-  private leave(inbox: Inbox, series: Series): void {
+  private leave(inbox: WatcherInbox, series: EventSeries): void {
     inbox.seriesAt++;
     inbox.finished++;
     inbox.eventAt = 0;
     if (--series.readers > 0) return;
     for (const event of series.events) {
-      this.bytes -= bytesOf(event);
-      recordTold(event, this.told);
+      this.bytes -= eventBytesOf(event);
+      recordNotified(event, this.told);
     }
     // Inboxes that are not empty yet still refer to the series.
     series.events.length = 0;
@@ -231,6 +234,6 @@ export class Backlog {
 }
 
 /** An event may hold the last reference to an ACL, which no other limit counts then. */
-export function bytesOf({ bytes, acl }: WatchEvent): number {
+export function eventBytesOf({ bytes, acl }: TriggeredWatchEvent): number {
   return EVENT_BYTES + bytes.length + (acl.open ? 0 : heapBytesOf(acl));
 }

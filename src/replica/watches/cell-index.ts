@@ -1,4 +1,4 @@
-import type { Cells } from './cells.ts';
+import type { CellAllocator } from './cells.ts';
 
 /** The words of a cell that the index owns. */
 export const HASH = 0;
@@ -14,13 +14,13 @@ const PAGE_MASK = PAGE_BUCKETS - 1;
  */
 export class CellIndex {
   size = 0;
-  private readonly cells: Cells;
+  private readonly cells: CellAllocator;
   private readonly pages: Int32Array[] = [new Int32Array(PAGE_BUCKETS)];
   private buckets = PAGE_BUCKETS;
   /** The largest power of two that is not above `buckets`. */
   private half = PAGE_BUCKETS;
 
-  constructor(cells: Cells) {
+  constructor(cells: CellAllocator) {
     this.cells = cells;
   }
 

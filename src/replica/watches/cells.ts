@@ -5,7 +5,7 @@ const PAGE_CELLS = 1 << PAGE_BITS;
 const PAGE_MASK = PAGE_CELLS - 1;
 
 /** A block of cells in one typed array, with its own free list. */
-class Page {
+class CellPage {
   readonly words = new Int32Array(PAGE_CELLS * CELL_WORDS);
   readonly bytes = new Uint8Array(this.words.buffer);
   number = 0;
@@ -20,16 +20,16 @@ class Page {
  * Records of eight 32-bit words outside the JavaScript heap. A cell keeps its number until it is
  * freed, and 0 stands for none. Any free cell fits any record, and an empty page is released.
  */
-export class Cells {
-  private readonly pages: (Page | null)[] = [null];
+export class CellAllocator {
+  private readonly pages: (CellPage | null)[] = [null];
   /** The pages that have a free cell. */
-  private readonly open: Page[] = [];
+  private readonly open: CellPage[] = [];
   private readonly vacantNumbers: number[] = [];
   private pageCount = 0;
   /**
    * An empty page that is kept, because a renewed watch could otherwise allocate a page each time.
    */
-  private spare: Page | null = null;
+  private spare: CellPage | null = null;
 
   get allocatedBytes(): number {
     return this.pageCount * PAGE_CELLS * CELL_BYTES;
@@ -68,7 +68,7 @@ export class Cells {
   allocate(): number {
     const { open } = this;
     if (open.length === 0) this.addPage();
-    const page = open[open.length - 1] as Page;
+    const page = open[open.length - 1] as CellPage;
     const cell = page.free;
     page.free = page.words[(cell & PAGE_MASK) * CELL_WORDS] as number;
     if (++page.used === PAGE_CELLS) open.pop();
@@ -85,12 +85,12 @@ export class Cells {
     else this.spare = page;
   }
 
-  private pageOf(cell: number): Page {
-    return this.pages[cell >> PAGE_BITS] as Page;
+  private pageOf(cell: number): CellPage {
+    return this.pages[cell >> PAGE_BITS] as CellPage;
   }
 
   private addPage(): void {
-    const page = new Page();
+    const page = new CellPage();
     page.number = this.vacantNumbers.pop() ?? this.pages.length;
     page.free = page.number << PAGE_BITS;
     for (let i = 0; i < PAGE_CELLS; i++) page.words[i * CELL_WORDS] = page.free + i + 1;
@@ -99,8 +99,8 @@ export class Cells {
     this.pageCount++;
   }
 
-  private removePage(page: Page): void {
-    const last = this.open.pop() as Page;
+  private removePage(page: CellPage): void {
+    const last = this.open.pop() as CellPage;
     if (last !== page) {
       this.open[page.openAt] = last;
       last.openAt = page.openAt;

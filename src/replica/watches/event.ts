@@ -6,7 +6,7 @@ import type { Tenant } from '../../state/policy/policy.ts';
 import type { Watcher } from './watcher.ts';
 
 /** What a change tells the watchers of one of ZooKeeper's two tables. */
-export interface WatchEvent {
+export interface TriggeredWatchEvent {
   type: number;
   /** The event's path is `bytes[from, to)`. */
   bytes: Uint8Array;
@@ -23,7 +23,7 @@ export interface WatchEvent {
 }
 
 /** Whether the tenant's policy hides the change. */
-export function isHidden(event: WatchEvent, tenant: Tenant | null): boolean {
+export function isHidden(event: TriggeredWatchEvent, tenant: Tenant | null): boolean {
   if (tenant === null) return false;
   const { bytes, from, to, changedTo } = event;
   if (!tenant.may(SEE, bytes, from, changedTo)) return true;
@@ -31,7 +31,11 @@ export function isHidden(event: WatchEvent, tenant: Tenant | null): boolean {
 }
 
 /** Sends the event, unless the watcher has had it through another watch or may not read it. */
-export function send(event: WatchEvent, watcher: Watcher, tenant: Tenant | null): void {
+export function sendEvent(
+  event: TriggeredWatchEvent,
+  watcher: Watcher,
+  tenant: Tenant | null,
+): void {
   const { watched } = watcher;
   if (watched.lastTrigger === event.trigger || watched.isDropped || isHidden(event, tenant)) return;
   if (CHECKS) check(event.trigger > watched.lastTrigger, 'a watcher gets its events in order');
@@ -42,6 +46,9 @@ export function send(event: WatchEvent, watcher: Watcher, tenant: Tenant | null)
 }
 
 /** For an event that has reached all of its watchers. `told` is by event type. */
-export function recordTold({ type, notified }: WatchEvent, told: readonly Summary[]): void {
+export function recordNotified(
+  { type, notified }: TriggeredWatchEvent,
+  told: readonly Summary[],
+): void {
   if (notified > 0) told[type]?.record(notified);
 }

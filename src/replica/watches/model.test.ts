@@ -4,12 +4,12 @@ import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { Event, Perm } from '../../protocol/constants.ts';
 import { Acl } from '../../state/acl.ts';
-import { ChangeKind, Changes } from '../../state/outcome.ts';
+import { ChangeKind, ChangeList } from '../../state/outcome.ts';
 import type { Tenant } from '../../state/policy/policy.ts';
 import { watchBytes } from './table.ts';
-import { CHILD_TABLE, DATA_TABLE, Watched, type Watcher, WatchMode } from './watcher.ts';
-import { checkWatches } from './watches.checks.ts';
-import { Watches } from './watches.ts';
+import { CHILD_TABLE, DATA_TABLE, type Watcher, WatcherState, WatchMode } from './watcher.ts';
+import { checkWatchInvariants } from './watches.checks.ts';
+import { WatchManager } from './watches.ts';
 
 const LONG = `/a/${'é'.repeat(40)}`;
 const PATHS = ['/', '/a', '/a/b', '/a/b/c', '/ab', '/b', LONG, `${LONG}/d`];
@@ -23,7 +23,7 @@ const LIMITED = {
 
 /** A watcher, and its part of the model, which sends every event at once. */
 class Client implements Watcher {
-  readonly watched = new Watched();
+  readonly watched = new WatcherState();
   readonly account = { watches: 0 };
   tenant: Tenant | null = null;
   readsSecrets = false;
@@ -32,9 +32,9 @@ class Client implements Watcher {
   readonly model = new Map<string, number>();
   /** It is closed by this event, as a slow client is. */
   closesAt = Number.POSITIVE_INFINITY;
-  private readonly watches: Watches;
+  private readonly watches: WatchManager;
 
-  constructor(watches: Watches) {
+  constructor(watches: WatchManager) {
     this.watches = watches;
   }
 
@@ -79,7 +79,7 @@ class Client implements Watcher {
 class Run {
   readonly clock = new SimClock();
   readonly turn = { number: 0 };
-  readonly watches = new Watches({ clock: this.clock, turn: this.turn, hashKey: [3, 4] });
+  readonly watches = new WatchManager({ clock: this.clock, turn: this.turn, hashKey: [3, 4] });
   readonly clients = Array.from({ length: 6 }, () => new Client(this.watches));
   private readonly prng: Prng;
   private readonly bytesMax: number;
@@ -154,7 +154,7 @@ class Run {
 
   private write(count: number): void {
     this.finishCommand();
-    const changes = new Changes();
+    const changes = new ChangeList();
     const paths = [this.pick(PATHS.slice(1)), this.pick(PATHS.slice(1))];
     const command = utf8Encode(`.${paths.join('')}`);
     const middle = 1 + utf8Encode(paths[0] as string).length;
@@ -181,7 +181,7 @@ it('clients hear the same as from a table that sends every event at once', () =>
     const { table } = watches;
     for (let step = 0; step < 250; step++) {
       run.step();
-      if (step % 5 === 0) checkWatches(watches);
+      if (step % 5 === 0) checkWatchInvariants(watches);
     }
     run.finishCommand();
     clock.settle();

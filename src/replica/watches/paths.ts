@@ -2,7 +2,7 @@ import { copyBytes, equalBytes } from '../../base/bytes.ts';
 import { sipHash32 } from '../../base/siphash.ts';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { CellIndex, HASH, NEXT_IN_BUCKET } from './cell-index.ts';
-import { CELL_BYTES, Cells } from './cells.ts';
+import { CELL_BYTES, CellAllocator } from './cells.ts';
 
 const LENGTH = 2;
 const TEXT = 3;
@@ -20,10 +20,10 @@ const BLOCK_BYTES = 64;
 const SCRATCH = new Uint8Array(1_024);
 
 /** The watched paths, each stored once and known by the number of its cell. */
-export class Paths {
-  readonly cells: Cells = new Cells();
+export class WatchedPaths {
+  readonly cells: CellAllocator = new CellAllocator();
   private readonly index = new CellIndex(this.cells);
-  private readonly texts = new Cells();
+  private readonly texts = new CellAllocator();
   private readonly keyLow: number;
   private readonly keyHigh: number;
 

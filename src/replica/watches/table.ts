@@ -1,7 +1,14 @@
 import { CellIndex, NEXT_IN_BUCKET } from './cell-index.ts';
-import { CELL_BYTES, Cells } from './cells.ts';
-import { DATA_WATCHERS, FIRST_WATCH, LAST_WATCH, Paths, TEXT_BYTES, WATCHERS } from './paths.ts';
-import { CHILD_TABLE, DATA_TABLE, type Watched, type Watcher, WatchMode } from './watcher.ts';
+import { CELL_BYTES, CellAllocator } from './cells.ts';
+import {
+  DATA_WATCHERS,
+  FIRST_WATCH,
+  LAST_WATCH,
+  TEXT_BYTES,
+  WATCHERS,
+  WatchedPaths,
+} from './paths.ts';
+import { CHILD_TABLE, DATA_TABLE, type Watcher, type WatcherState, WatchMode } from './watcher.ts';
 
 /** The words of a watch: one watcher of one path. It is in the lists of both. */
 export const PATH = 2;
@@ -35,7 +42,7 @@ export interface PathWatch {
 
 /** Who watches which path, in typed arrays. Adding or removing a watch takes constant time. */
 export class WatchTable {
-  readonly paths: Paths;
+  readonly paths: WatchedPaths;
   /** Watchers of each path, in ZooKeeper's two tables. */
   dataCount = 0;
   childCount = 0;
@@ -48,7 +55,7 @@ export class WatchTable {
   dataPaths = 0;
   recursiveCount = 0;
   bytes = 0;
-  private readonly cells = new Cells();
+  private readonly cells = new CellAllocator();
   /**
    * Finds a watch by its path and watcher. Lacks a watch that began as the first of its path. Most
    * paths have no other.
@@ -65,7 +72,7 @@ export class WatchTable {
   private readonly largeHolders = new Set<Watcher>();
 
   constructor(key: readonly [number, number]) {
-    this.paths = new Paths(key);
+    this.paths = new WatchedPaths(key);
     this.key = key[0] ^ key[1];
   }
 
@@ -220,7 +227,7 @@ export class WatchTable {
     return hash ^ (hash >>> 16);
   }
 
-  private find({ slot, first }: Watched, path: number): number {
+  private find({ slot, first }: WatcherState, path: number): number {
     const { cells } = this;
     let watch = first === 0 || path === 0 ? 0 : this.firstOf(path);
     if (watch === 0 || this.slotOf(watch) === slot) return watch;
@@ -302,7 +309,7 @@ export class WatchTable {
     else this.cells.set(right, PREVIOUS_OF_PATH, left);
   }
 
-  private linkOfWatcher(watched: Watched, left: number, right: number): void {
+  private linkOfWatcher(watched: WatcherState, left: number, right: number): void {
     if (left === 0) watched.first = right;
     else this.cells.set(left, NEXT_OF_WATCHER, right);
     if (right === 0) watched.last = left;

@@ -16,7 +16,7 @@ export const CHILD_TABLE: number = WatchMode.child | WatchMode.persistent;
 
 /** A client connection that holds watches. */
 export interface Watcher {
-  readonly watched: Watched;
+  readonly watched: WatcherState;
   /** Where the table counts the watched paths of its tenant. */
   readonly account?: { watches: number } | null;
   /** The tenant of the watcher's client, or null without a tenant policy. */
@@ -28,7 +28,7 @@ export interface Watcher {
 }
 
 /** What the watch table knows about one watcher. Only this folder changes it. */
-export class Watched {
+export class WatcherState {
   /** The paths that it watches, and how many of them are in each of ZooKeeper's tables. */
   size = 0;
   dataCount = 0;

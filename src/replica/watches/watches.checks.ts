@@ -1,14 +1,19 @@
 import { check } from '../../base/check.ts';
-import { type Backlog, bytesOf, NOTIFICATION_BYTES, type Series } from './backlog.ts';
+import {
+  type EventSeries,
+  eventBytesOf,
+  NOTIFICATION_BYTES,
+  type WatchEventBacklog,
+} from './backlog.ts';
 import { NEXT_OF_WATCHER, PATH, type WatchTable } from './table.ts';
 import { CHILD_TABLE, DATA_TABLE, type Watcher, WatchMode } from './watcher.ts';
-import type { Watches } from './watches.ts';
+import type { WatchManager } from './watches.ts';
 
 /** Reading a larger table each time would slow down the tests of scale. */
 const WATCHES_MAX = 2_000;
 
 /** Call it between two commands, or while one is paused. */
-export function checkWatches(watches: Watches): void {
+export function checkWatchInvariants(watches: WatchManager): void {
   const { table } = watches;
   const backlog = watches['backlog'];
   const isPaused = watches['isPaused'];
@@ -22,8 +27,8 @@ export function checkWatches(watches: Watches): void {
   if (watches.count <= WATCHES_MAX && !table.canRelease) checkTable(table, watchers);
 }
 
-function checkBacklog(backlog: Backlog, watchers: readonly Watcher[]): void {
-  const readers = new Map<Series, number>();
+function checkBacklog(backlog: WatchEventBacklog, watchers: readonly Watcher[]): void {
+  const readers = new Map<EventSeries, number>();
   let bytes = 0;
   for (const watcher of watchers) {
     const inbox = backlog['inboxes'][watcher.watched.slot] ?? null;
@@ -44,7 +49,7 @@ function checkBacklog(backlog: Backlog, watchers: readonly Watcher[]): void {
   }
   for (const [series, count] of readers) {
     check(series.readers === count, 'a series counts the inboxes that have it');
-    for (const event of series.events) bytes += bytesOf(event);
+    for (const event of series.events) bytes += eventBytesOf(event);
   }
   check(backlog.bytes === bytes, 'the backlog counts the memory of its events');
 }

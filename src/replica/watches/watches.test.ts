@@ -2,16 +2,16 @@ import { describe, expect, it } from 'vitest';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { Acl } from '../../state/acl.ts';
-import { ChangeKind, Changes } from '../../state/outcome.ts';
-import { Watched, type Watcher, WatchMode } from './watcher.ts';
-import { Watches } from './watches.ts';
+import { ChangeKind, ChangeList } from '../../state/outcome.ts';
+import { type Watcher, WatcherState, WatchMode } from './watcher.ts';
+import { WatchManager } from './watches.ts';
 
 const NAMES = ['', 'created', 'deleted', 'changed', 'children'];
 const SECRET = { id: 9 } as unknown as Acl;
 const OPEN = { id: 0 } as unknown as Acl;
 
 class Listener implements Watcher {
-  readonly watched: Watched = new Watched();
+  readonly watched: WatcherState = new WatcherState();
   readonly tenant = null;
   heard: string[] = [];
   aclAllowsRead(acl: Acl): boolean {
@@ -27,12 +27,18 @@ class Listener implements Watcher {
   }
 }
 
-function newWatches(): Watches {
-  return new Watches({ clock: new SimClock(), turn: { number: 0 }, hashKey: [1, 2] });
+function newWatches(): WatchManager {
+  return new WatchManager({ clock: new SimClock(), turn: { number: 0 }, hashKey: [1, 2] });
 }
 
-function change(watches: Watches, kind: number, path: string, acl = OPEN, parent = OPEN): void {
-  const changes = new Changes();
+function change(
+  watches: WatchManager,
+  kind: number,
+  path: string,
+  acl = OPEN,
+  parent = OPEN,
+): void {
+  const changes = new ChangeList();
   const bytes = utf8Encode(path);
   changes.add(kind, bytes, 0, bytes.length, acl, parent);
   watches.match(changes, 1);

@@ -5,9 +5,9 @@ import type { Clock } from '../../io/clock.ts';
 import { slicesOf, type Work } from '../../io/slices.ts';
 import { Event } from '../../protocol/constants.ts';
 import { Acl } from '../../state/acl.ts';
-import { ChangeKind, type Changes } from '../../state/outcome.ts';
-import { Backlog, Series } from './backlog.ts';
-import { isHidden, recordTold, send, type WatchEvent } from './event.ts';
+import { ChangeKind, type ChangeList } from '../../state/outcome.ts';
+import { EventSeries, WatchEventBacklog } from './backlog.ts';
+import { isHidden, recordNotified, sendEvent, type TriggeredWatchEvent } from './event.ts';
 import { WatchTable } from './table.ts';
 import { CHILD_TABLE, DATA_TABLE, type Watcher, WatchMode } from './watcher.ts';
 
@@ -26,9 +26,9 @@ const SLASH = 0x2f;
 const NO_ACL = new Acl([]);
 const SCRATCH = new Uint8Array(3_072);
 
-export type WatchTuning = Pick<Watches, 'directPerTurn' | 'matchesPerTurn' | 'fewWatchers'>;
+export type WatchTuning = Pick<WatchManager, 'directPerTurn' | 'matchesPerTurn' | 'fewWatchers'>;
 
-export interface WatchesOptions {
+export interface WatchManagerOptions {
   readonly clock: Pick<Clock, 'afterTurn'>;
   readonly turn: { readonly number: number };
   /** The secret key of the table's hash function. */
@@ -40,7 +40,7 @@ export interface WatchesOptions {
  * watchers when it is applied. Its events are sent at once, or through the backlog if the turn has
  * had many. `README.md` explains why clients cannot tell the difference.
  */
-export class Watches {
+export class WatchManager {
   readonly table: WatchTable;
   /** Notifications per event, by event type. Events without watchers are not recorded. */
   readonly told: readonly Summary[] = Array.from({ length: EVENT_TYPES }, () => new Summary());
@@ -50,20 +50,20 @@ export class Watches {
   /** True from when `match` returns false until `resume` returns true. */
   private isPaused = false;
   private backlogBytesMax = Number.POSITIVE_INFINITY;
-  private readonly options: WatchesOptions;
-  private readonly backlog: Backlog;
+  private readonly options: WatchManagerOptions;
+  private readonly backlog: WatchEventBacklog;
   /** Series that further events may join, by the table and the paths that they have matched. */
-  private readonly recent = new Map<string, Series>();
+  private readonly recent = new Map<string, EventSeries>();
   private turnNumber = 0;
   private directCount = 0;
   private matchCount = 0;
   /** The changes of the paused command, and the first that has not been matched. */
-  private unmatched: Changes | null = null;
+  private unmatched: ChangeList | null = null;
   private unmatchedFrom = 0;
   private readonly waiters = new Set<Watcher>();
   private isReleasing = false;
   /** The event that is being matched, its watched ancestors, and its watchers. */
-  private readonly event: WatchEvent = {
+  private readonly event: TriggeredWatchEvent = {
     type: 0,
     bytes: SCRATCH,
     from: 0,
@@ -78,10 +78,10 @@ export class Watches {
   private readonly audience: (Watcher | null)[] = [];
   private audienceSize = 0;
 
-  constructor(options: WatchesOptions) {
+  constructor(options: WatchManagerOptions) {
     this.options = options;
     this.table = new WatchTable(options.hashKey);
-    this.backlog = new Backlog(options.clock, this.told);
+    this.backlog = new WatchEventBacklog(options.clock, this.told);
   }
 
   get count(): number {
@@ -171,9 +171,10 @@ export class Watches {
 
   /**
    * Notifies watchers of the changes of one command, in order. False if the turn has matched too
-   * many watches. The caller must then keep the changes, apply nothing, and `resume` in later turns.
+   * many watches. The caller must then keep the changes, apply nothing, and `resume` in later
+   * turns.
    */
-  match(changes: Changes, zxid: number): boolean {
+  match(changes: ChangeList, zxid: number): boolean {
     if (CHECKS) check(!this.isPaused, 'a command is matched before the next is applied');
     if (this.count === 0) return true;
     if (this.options.turn.number !== this.turnNumber) {
@@ -221,7 +222,7 @@ export class Watches {
     this.directCount = this.matchCount = 0;
   }
 
-  private matchFrom(changes: Changes, from: number, matchesMax: number): void {
+  private matchFrom(changes: ChangeList, from: number, matchesMax: number): void {
     // Sending may close a client, which must not enter this loop again through `finishMatch`.
     this.unmatched = null;
     let i = from;
@@ -253,7 +254,7 @@ export class Watches {
     this.isReleasing = false;
   }
 
-  private matchOne(changes: Changes, i: number): void {
+  private matchOne(changes: ChangeList, i: number): void {
     const { event } = this;
     const kind = changes.kind(i);
     event.bytes = changes.pathBuffer(i);
@@ -312,7 +313,7 @@ export class Watches {
       this.backlog.append(known, this.event);
       return;
     }
-    const series = new Series();
+    const series = new EventSeries();
     if (this.collect(exact, modes, true)) {
       // The first one is not counted, because a pause between two commands would end its sharing.
       if (this.recent.size === 0) this.matchCount -= this.audienceSize;
@@ -329,7 +330,7 @@ export class Watches {
   private collect(exact: number, modes: number, isPostponed: boolean): boolean {
     const { table, audience } = this;
     const oneShot = modes === DATA_TABLE ? WatchMode.data : WatchMode.child;
-    let isLasting = true;
+    let isPersistent = true;
     let size = 0;
     for (let watch = exact === 0 ? 0 : table.firstOf(exact), next = 0; watch !== 0; watch = next) {
       next = table.nextOf(watch);
@@ -338,7 +339,7 @@ export class Watches {
       const watcher = table.watcherAt(watch);
       audience[size++] = watcher;
       if ((held & oneShot) === 0) continue;
-      isLasting = false;
+      isPersistent = false;
       // A change that the policy hides does not use up a watch, which would otherwise be lost.
       if (isHidden(this.event, watcher.tenant)) continue;
       if (isPostponed) table.retire(watch, oneShot);
@@ -350,11 +351,13 @@ export class Watches {
     }
     this.audienceSize = size;
     this.matchCount += size;
-    return isLasting;
+    return isPersistent;
   }
 
-  /** Passes the event to the audience: through `postponed` if given, or else as soon as possible. */
-  private dispatch(postponed: Series | null): void {
+  /**
+   * Passes the event to the audience: through `postponed` if given, or else as soon as possible.
+   */
+  private dispatch(postponed: EventSeries | null): void {
     const { audience, audienceSize, event, backlog } = this;
     let series = postponed;
     let waiting = 0;
@@ -362,15 +365,15 @@ export class Watches {
       const watcher = audience[i] as Watcher;
       audience[i] = null;
       if (postponed !== null || watcher.watched.isBehind) audience[waiting++] = watcher;
-      else send(event, watcher, watcher.tenant);
+      else sendEvent(event, watcher, watcher.tenant);
     }
     for (let i = 0; i < waiting; i++) {
       const watcher = audience[i] as Watcher;
       audience[i] = null;
-      series ??= new Series();
+      series ??= new EventSeries();
       if (!watcher.watched.isDropped) backlog.join(series, watcher);
     }
     if (series !== null && series.readers > 0) backlog.append(series, event);
-    else recordTold(event, this.told);
+    else recordNotified(event, this.told);
   }
 }

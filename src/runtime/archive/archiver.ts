@@ -1,4 +1,4 @@
-import { TUNING } from '../../archive/tuning.ts';
+import { ARCHIVE_TUNING } from '../../archive/tuning.ts';
 import { Archiver } from '../../archive/upload/archiver.ts';
 import type { Checkpoint } from '../../archive/upload/source.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -61,7 +61,7 @@ export function createArchiver(
     retentionMs: archive.retentionMs,
     restoresAtBootstrap: archive.restoresAtBootstrap,
     hostName: io.hostName ?? '',
-    tuning: io.archiveTuning ?? TUNING,
+    tuning: io.archiveTuning ?? ARCHIVE_TUNING,
   });
   if (peers !== null) peers.onArchived = (name) => archiver.onAnnounced(name);
   return archiver;

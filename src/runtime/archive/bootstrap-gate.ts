@@ -2,21 +2,21 @@ import { Archive } from '../../archive/archive.ts';
 import { planBootstrap } from '../../archive/bootstrap-plan.ts';
 import { claimKey } from '../../archive/claim.ts';
 import { findHidden, hiddenText, overwrittenText } from '../../archive/hidden.ts';
-import type { History } from '../../archive/history.ts';
+import type { ArchivedHistory } from '../../archive/history.ts';
 import { WRITER_ID_BYTES } from '../../archive/names.ts';
-import type { Objects } from '../../archive/objects.ts';
+import type { ArchiveObjects } from '../../archive/objects.ts';
 import { RetryingStore } from '../../archive/retrying-store.ts';
-import { Silence } from '../../archive/silence.ts';
-import { restAfterListingMs, TUNING } from '../../archive/tuning.ts';
+import { UploadIdleTimer } from '../../archive/silence.ts';
+import { ARCHIVE_TUNING, restAfterListingMs } from '../../archive/tuning.ts';
 import { isUnused } from '../../archive/unused.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
 import type { ArchiveView } from '../../cluster/bootstrap/archive-view.ts';
 import type {
-  ArchiveFacts,
   ArchiveRequest,
+  CreationArchiveFacts,
   CreationGate,
-  Origin,
+  CreationOrigin,
 } from '../../cluster/bootstrap/creation.ts';
 import type { ArchiveConfig } from '../../config/archive-location.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
@@ -74,7 +74,7 @@ export interface Permit {
 
 interface Watch {
   readonly writer: string;
-  readonly silence: Silence;
+  readonly silence: UploadIdleTimer;
 }
 
 /**
@@ -87,7 +87,7 @@ export class BootstrapGate implements CreationGate {
   private readonly config: ServerConfig & { readonly archive: ArchiveConfig };
   private readonly io: BootstrapGateIo;
   private watch: Watch | null = null;
-  private objects: Objects | null = null;
+  private objects: ArchiveObjects | null = null;
   private refusal: StorageError | null = null;
   private downloaded: { readonly restored: Restored; readonly version: string } | null = null;
   private claimedEpoch = 0;
@@ -95,7 +95,7 @@ export class BootstrapGate implements CreationGate {
   private listings = 0;
   /** How long the last listing took, if the archive is long; otherwise 0. */
   private longListingMs = 0;
-  private checked: (ArchiveFacts['cleared'] & { readonly atMs: number }) | null = null;
+  private checked: (CreationArchiveFacts['cleared'] & { readonly atMs: number }) | null = null;
   private nextCheckMs = Number.NEGATIVE_INFINITY;
   private hiddenUntilMs = Number.NEGATIVE_INFINITY;
   private requestedMs = Number.NEGATIVE_INFINITY;
@@ -115,7 +115,7 @@ export class BootstrapGate implements CreationGate {
     return archive == null ? null : new BootstrapGate({ ...config, archive }, io);
   }
 
-  get facts(): ArchiveFacts {
+  get facts(): CreationArchiveFacts {
     const { checked, permit, config, io } = this;
     const isRecent = io.clock.monotonicMs() - (checked?.atMs ?? 0) < PERMIT_MS_MAX;
     const cleared = permit !== null && isRecent ? checked : null;
@@ -148,7 +148,7 @@ export class BootstrapGate implements CreationGate {
   }
 
   /** For a standalone server, which has no peer to wait for: a refusal ends its start. */
-  async pass(origin: Origin, ifEmpty?: Error, epoch = 0): Promise<Permit> {
+  async pass(origin: CreationOrigin, ifEmpty?: Error, epoch = 0): Promise<Permit> {
     const { clock, stopped } = this.io;
     while (this.facts.cleared?.origin !== origin || this.permit === null) {
       this.request({ origin, isCreator: true, epoch });
@@ -201,12 +201,12 @@ export class BootstrapGate implements CreationGate {
   }
 
   private get markMs(): number {
-    return (this.io.archiveTuning ?? TUNING).markMs;
+    return (this.io.archiveTuning ?? ARCHIVE_TUNING).markMs;
   }
 
   private beginWatch(): Watch {
     const writer = hexOf(this.io.secrets.randomBytes(WRITER_ID_BYTES));
-    this.watch = { writer, silence: new Silence(writer, this.markMs) };
+    this.watch = { writer, silence: new UploadIdleTimer(writer, this.markMs) };
     return this.watch;
   }
 
@@ -220,7 +220,7 @@ export class BootstrapGate implements CreationGate {
       this.objects ??= openArchive(config.archive, config, io);
       const archive = await Archive.read(this.objects, io.clock.wallMs());
       view = archive.candidates.map(({ cluster, head }) => ({ cluster, slot: head.slot }));
-      isLong = restAfterListingMs(archive.objectCount, io.archiveTuning ?? TUNING) > 0;
+      isLong = restAfterListingMs(archive.objectCount, io.archiveTuning ?? ARCHIVE_TUNING) > 0;
       return archive;
     } finally {
       this.listings--;
@@ -295,7 +295,11 @@ export class BootstrapGate implements CreationGate {
   }
 
   /** Downloads or claims, after which the listing must be repeated. Null until both are done. */
-  private async prepare(archive: Archive, history: History, watch: Watch): Promise<Permit | null> {
+  private async prepare(
+    archive: Archive,
+    history: ArchivedHistory,
+    watch: Watch,
+  ): Promise<Permit | null> {
     const { version } = watch.silence;
     if (this.downloaded?.version !== version) {
       this.downloaded = null;
@@ -323,7 +327,7 @@ export class BootstrapGate implements CreationGate {
       : null;
   }
 
-  private async download(archive: Archive, history: History): Promise<Restored> {
+  private async download(archive: Archive, history: ArchivedHistory): Promise<Restored> {
     const { logger } = this.io;
     logger.warn({ history: history.id }, 'all voters are empty: restoring from the archive');
     // Only the download is retried: a listing that fails must restart the wait for silence.
@@ -363,7 +367,10 @@ export class BootstrapGate implements CreationGate {
 }
 
 /** An unused history counts as empty in the archive, as it did on the disk of its server. */
-async function candidatesFor(request: ArchiveRequest, archive: Archive): Promise<History[]> {
+async function candidatesFor(
+  request: ArchiveRequest,
+  archive: Archive,
+): Promise<ArchivedHistory[]> {
   const { candidates, objects } = archive;
   if (!request.ranStandalone || request.origin !== 'empty') return candidates;
   const areUnused = await Promise.all(candidates.map((history) => isUnused(objects, history)));

@@ -1,10 +1,10 @@
 import { DirectoryStore } from '../../archive/directory-store.ts';
-import { NO_ENCRYPTION, Objects } from '../../archive/objects.ts';
+import { ArchiveObjects, NO_ENCRYPTION } from '../../archive/objects.ts';
 import { KeyFile, type KeyPurpose } from '../../cluster/transport/key-file.ts';
 import type { ArchiveConfig } from '../../config/archive-location.ts';
 import { ARCHIVE_KEY_FILE } from '../../config/derive-archive.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import { Seldom } from '../../io/seldom.ts';
+import { LogRateLimiter } from '../../io/seldom.ts';
 import type { Io, Platform, StartupResults, TestSettings } from '../io.ts';
 
 type OpenArchiveIo = Platform &
@@ -33,17 +33,17 @@ export function openArchive(
   { location }: ArchiveConfig,
   { dataDir, dataLogDir }: ServerConfig,
   io: OpenArchiveIo,
-): Objects {
+): ArchiveObjects {
   const store =
     location.kind === 's3'
       ? io.openS3?.(location)
       : new DirectoryStore(io.disk, location.path, [dataDir, dataLogDir]);
   if (store === undefined) throw new Error('quoll.archive.url: S3 is not available in this server');
-  const progress = new Seldom(io.clock, PROGRESS_EVERY_MS);
+  const progress = new LogRateLimiter(io.clock, PROGRESS_EVERY_MS);
   const onListed = (names: number): void => {
     if (names >= LONG_LISTING_NAMES && progress.ask() !== null)
       io.logger.info({ url: store.name, names }, 'listing the archive');
   };
   const pause = (): Promise<void> => new Promise((resolve) => io.clock.afterTurn(resolve));
-  return new Objects(store, io.archiveKeys ?? NO_ENCRYPTION, { ...io, pause, onListed });
+  return new ArchiveObjects(store, io.archiveKeys ?? NO_ENCRYPTION, { ...io, pause, onListed });
 }

@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { silentLogger } from '../../io/logger.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { setBody } from '../../server/server.test-helper.ts';
-import type { ScrubbedDamage } from '../../storage/types.ts';
+import type { DetectedCorruption } from '../../storage/types.ts';
 import { TestRun } from '../running-server.test-helper.ts';
 import { handleCorruption } from './corruption.ts';
 
 /** The actions that a corruption report triggers. */
-function done(damage: Partial<ScrubbedDamage>): string[] {
+function done(damage: Partial<DetectedCorruption>): string[] {
   const all: string[] = [];
   handleCorruption(
     { kind: 'log', file: 'f', slot: 12, message: 'bad checksum', ...damage },

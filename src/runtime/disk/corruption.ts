@@ -1,5 +1,5 @@
 import type { Logger } from '../../io/logger.ts';
-import type { ScrubbedDamage } from '../../storage/types.ts';
+import type { DetectedCorruption } from '../../storage/types.ts';
 
 export interface CorruptionOptions {
   readonly logger: Logger;
@@ -14,9 +14,9 @@ export interface CorruptionOptions {
  * log from peers instead: a corrupt log cannot vote, so with one of three servers down no leader
  * could be elected.
  */
-export function handleCorruption(damage: ScrubbedDamage, options: CorruptionOptions): void {
+export function handleCorruption(corruption: DetectedCorruption, options: CorruptionOptions): void {
   const { logger, snapshotSlot, writeSnapshot } = options;
-  const { kind, file, slot, message } = damage;
+  const { kind, file, slot, message } = corruption;
   const fields = { file, slot, reason: message };
   if (kind === 'log' && slot >= 0 && slot <= snapshotSlot()) {
     logger.error(fields, 'corrupt transaction log, already covered by a snapshot; check the disk');

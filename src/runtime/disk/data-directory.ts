@@ -23,8 +23,8 @@ export class DataDirectory {
   }
 
   /** False while the log's disk is full. */
-  get hasRoom(): boolean {
-    return this.storage?.log.hasRoom ?? true;
+  get hasDiskSpace(): boolean {
+    return this.storage?.log.hasDiskSpace ?? true;
   }
 
   /** Formats an empty directory with `clusterId`, or with a new id if that is null. */
@@ -38,15 +38,15 @@ export class DataDirectory {
       dataDir: config.dataDir,
       ...(config.dataLogDir === config.dataDir ? {} : { dataLogDir: config.dataLogDir }),
       logger,
-      identityIfBlank: {
+      identityIfEmpty: {
         clusterId: clusterId ?? secrets.randomBytes(16),
         replicaId: role.replicaId(),
       },
       forceSync: config.forceSync,
       repair: role.isDynamic,
       snapRetainCount: config.purge ? config.snapRetainCount : Number.POSITIVE_INFINITY,
-      onRoom: (hasRoom) => {
-        if (hasRoom) logger.info({}, 'disk space available: accepting writes');
+      onDiskSpace: (hasDiskSpace) => {
+        if (hasDiskSpace) logger.info({}, 'disk space available: accepting writes');
         else logger.error({ directory: config.dataLogDir }, NO_SPACE);
       },
     });

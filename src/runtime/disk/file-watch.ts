@@ -6,7 +6,7 @@ import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { Condition } from '../../server/service/state.ts';
-import type { Losses } from '../../storage/needed-files.ts';
+import type { MissingFiles } from '../../storage/needed-files.ts';
 import type { Storage } from '../../storage/storage.ts';
 
 /** A check takes about thirty file system calls. */
@@ -21,7 +21,7 @@ const DETACHED =
 const UNWRITABLE =
   'data directory is not writable: the server will exit when it next needs a new file';
 
-export interface FileWatchOptions {
+export interface DeletedFileMonitorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly storage: Storage;
@@ -37,10 +37,10 @@ export interface FileWatchOptions {
  * log is broken it holds the replica's writes, so that none is acknowledged. To the rest of the
  * server, that looks like a stalled disk.
  */
-export class FileWatch {
-  private readonly options: FileWatchOptions;
+export class DeletedFileMonitor {
+  private readonly options: DeletedFileMonitorOptions;
   /** Null while nothing is missing. */
-  private losses: Losses | null = null;
+  private losses: MissingFiles | null = null;
   /** A snapshot was requested for the current losses. */
   private hasRequested = false;
   private hasFailed = false;
@@ -50,7 +50,7 @@ export class FileWatch {
   private task: PeriodicTask | null = null;
   private isStopped = false;
 
-  constructor(options: FileWatchOptions) {
+  constructor(options: DeletedFileMonitorOptions) {
     this.options = options;
   }
 
@@ -127,7 +127,7 @@ export class FileWatch {
   }
 
   /** Only an inspection between two writes is certain. */
-  private async inspect(): Promise<Losses> {
+  private async inspect(): Promise<MissingFiles> {
     const { storage, replica } = this.options;
     const found = await storage.neededFiles.inspect();
     if (!found.isLogBroken || replica.writes.isHeld) return found;
@@ -135,7 +135,7 @@ export class FileWatch {
     return storage.neededFiles.inspect();
   }
 
-  private isIntact({ paths, isLogBroken }: Losses): boolean {
+  private isIntact({ paths, isLogBroken }: MissingFiles): boolean {
     const { replica, snapshotter } = this.options;
     const isDue = this.losses?.needsSnapshot === true && !this.isDetached && replica.state.slot > 0;
     const awaitsSnapshot = isDue && (!this.hasRequested || snapshotter.owesRepair);
@@ -143,7 +143,7 @@ export class FileWatch {
   }
 
   /** True if the losses are new. */
-  private note(found: Losses): boolean {
+  private note(found: MissingFiles): boolean {
     const before = this.losses;
     const isNew = before === null || before.isDetached !== found.isDetached;
     // An inspection reports a missing snapshot only once.
@@ -156,7 +156,7 @@ export class FileWatch {
     return true;
   }
 
-  private async repair(found: Losses): Promise<void> {
+  private async repair(found: MissingFiles): Promise<void> {
     const { storage, replica, snapshotter, startSnapshot } = this.options;
     await storage.neededFiles.restore(found);
     if (this.wantsSnapshot(found)) {
@@ -169,7 +169,7 @@ export class FileWatch {
   }
 
   /** In a detached directory, one snapshot saves the data for `quoll restore`. */
-  private wantsSnapshot(found: Losses): boolean {
+  private wantsSnapshot(found: MissingFiles): boolean {
     const { storage, replica, snapshotter } = this.options;
     const { slot } = replica.state;
     if (slot === 0 || (found.isDetached && !found.takesSnapshots)) return false;

@@ -1,23 +1,23 @@
 import type { Anchor } from '../../base/anchor.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { discardHistory, saveHistory } from '../../datadir/history-file.ts';
-import type { History } from '../../history/history.ts';
+import type { ChangeBuffer } from '../../history/history.ts';
 import { historyBytesFor } from '../../storage/space-budget.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Platform } from '../io.ts';
 
-export interface HistoryBudgetOptions {
+export interface ChangeFileBudgetOptions {
   readonly config: Pick<ServerConfig, 'dataDir'>;
   readonly io: Pick<Platform, 'disk' | 'checksums' | 'logger'>;
   readonly storage: Storage;
 }
 
 /** Keeps the `change-history` file within the space budget of its volume. */
-export class HistoryBudget {
-  private readonly options: HistoryBudgetOptions;
+export class ChangeFileBudget {
+  private readonly options: ChangeFileBudgetOptions;
   private discarded: Promise<void> | null = null;
 
-  constructor(options: HistoryBudgetOptions) {
+  constructor(options: ChangeFileBudgetOptions) {
     this.options = options;
   }
 
@@ -29,7 +29,7 @@ export class HistoryBudget {
     return this.discarded;
   }
 
-  async save(history: History, applied: Anchor): Promise<void> {
+  async save(history: ChangeBuffer, applied: Anchor): Promise<void> {
     const { io, config, storage } = this.options;
     await this.discard();
     const bytesMax = historyBytesFor(await storage.spareBytes().catch(() => 0));

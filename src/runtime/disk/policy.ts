@@ -34,7 +34,7 @@ export interface VoterDisks {
   readonly successorWithSpace: number | null;
 }
 
-export interface DiskPolicyOptions {
+export interface DiskFaultPolicyOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly replica: Replica;
@@ -45,43 +45,43 @@ export interface DiskPolicyOptions {
   /** A disk is slow if three writes in a row take this long. */
   readonly slowWriteMs: number;
   /** False while the disk is full. */
-  readonly hasRoom: () => boolean;
+  readonly hasDiskSpace: () => boolean;
   /** True while the log's reserve is used up too. */
   readonly isExhausted: () => boolean;
   /** See `ReplicaStore.fullAtMs`. */
   readonly fullAtMs: () => number | null;
   /** True if another server leads and has disk space. */
-  readonly leaderHasRoom: () => boolean;
+  readonly leaderHasDiskSpace: () => boolean;
   /** Null on a standalone server. */
   readonly voters: () => VoterDisks | null;
 }
 
 /** Decides what a full or hung disk means for writes, leadership and clients. */
-export class DiskPolicy {
-  private readonly options: DiskPolicyOptions;
+export class DiskFaultPolicy {
+  private readonly options: DiskFaultPolicyOptions;
   private stalledChecks = 0;
   private heldUpChecks = 0;
   private fullChecks = 0;
   private lastTick: number;
   /** Sampled by `check`, because every write asks for it. */
   private isQuorumFull = false;
-  private lastFullDisk: DiskPolicy['fullDisk'] = null;
+  private lastFullDisk: DiskFaultPolicy['fullDisk'] = null;
 
-  constructor(options: DiskPolicyOptions) {
+  constructor(options: DiskFaultPolicyOptions) {
     this.options = options;
     this.lastTick = this.tick;
   }
 
   /** A full follower accepts writes while its reserve lasts, if a quorum has space for them. */
   get acceptsWrites(): boolean {
-    const { hasRoom, isExhausted, leaderHasRoom } = this.options;
-    return !this.isQuorumFull && (hasRoom() || (!isExhausted() && leaderHasRoom()));
+    const { hasDiskSpace, isExhausted, leaderHasDiskSpace } = this.options;
+    return !this.isQuorumFull && (hasDiskSpace() || (!isExhausted() && leaderHasDiskSpace()));
   }
 
   /** Whose disk makes this server refuse writes; null if it accepts them. */
   get fullDisk(): 'own' | 'quorum' | null {
     if (this.acceptsWrites) return null;
-    return this.options.hasRoom() ? 'quorum' : 'own';
+    return this.options.hasDiskSpace() ? 'quorum' : 'own';
   }
 
   get isExhausted(): boolean {
@@ -106,12 +106,12 @@ export class DiskPolicy {
   }
 
   get conditions(): Condition[] {
-    const { clock, replica, slowWriteMs, hasRoom } = this.options;
+    const { clock, replica, slowWriteMs, hasDiskSpace } = this.options;
     const { fastestRecentMs: tookMs, lastEndMs } = replica.writes;
     const conditions: Condition[] = [];
     if (this.fullDisk === 'quorum') conditions.push({ code: 'quorum-disks-full' });
     if (this.isBlocked && this.awaitsSpace) conditions.push({ code: 'awaiting-disk-space' });
-    if (!hasRoom() && this.acceptsWrites) conditions.push({ code: 'reserve-in-use' });
+    if (!hasDiskSpace() && this.acceptsWrites) conditions.push({ code: 'reserve-in-use' });
     if (tookMs >= slowWriteMs && clock.monotonicMs() - lastEndMs < SLOW_MEMORY_MS)
       conditions.push({ code: 'slow-disk', detail: `${Math.round(tookMs)} ms for a write` });
     return conditions;
@@ -124,10 +124,10 @@ export class DiskPolicy {
 
   /** Call every 100 ms on a server that has peers to fail over to. */
   check(): void {
-    const { logger, replica, hasRoom } = this.options;
+    const { logger, replica, hasDiskSpace } = this.options;
     this.checkQuorum();
     const { stalledMs } = replica.runAhead;
-    const isFull = !hasRoom();
+    const isFull = !hasDiskSpace();
     this.stalledChecks = stalledMs > this.options.stallMs ? this.stalledChecks + 1 : 0;
     if (this.stalledChecks === CHECKS_BEFORE_TRANSFER && replica.heldUpMs === 0 && this.isStalled)
       logger.warn({ stalledMs }, 'disk stalled: keeping new log entries in memory');

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { LONE_CONFIGURATION } from '../../cluster/voters.ts';
+import { STANDALONE_CONFIGURATION } from '../../cluster/voters.ts';
 import { DiskError } from '../../io/disk.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
 import { NO_BALLOT } from '../../paxos/ballot.ts';
-import type { Log } from '../../storage/log.ts';
+import type { LogWriter } from '../../storage/log.ts';
 import { entriesBehind, recover } from '../../storage/storage.test-helper.ts';
 import { ReplicaStore } from './store.ts';
 
-const state = { promised: NO_BALLOT, accepted: NO_BALLOT, configuration: LONE_CONFIGURATION };
-const adoption = { fromSlot: 2, entries: [], decidedSlot: 1, state, clearsDamage: false };
+const state = { promised: NO_BALLOT, accepted: NO_BALLOT, configuration: STANDALONE_CONFIGURATION };
+const adoption = { fromSlot: 2, entries: [], decidedSlot: 1, state, clearsCorruption: false };
 
 type Done = (error: Error | null) => void;
 
@@ -35,7 +35,7 @@ class Bench {
       storage: {
         adopt: (_, done) => answer(done),
         saveState: (_, done) => answer(done),
-        log: null as unknown as Log,
+        log: null as unknown as LogWriter,
         isLogAbsent: false,
         abandonAbsentLog: answer,
       },
@@ -65,9 +65,9 @@ describe('the store of a replica', () => {
   });
 
   it.each([
-    { decidedSlot: 1, isDamaged: false },
-    { decidedSlot: 0, isDamaged: true },
-  ])('distrusts an absent log once it votes without it: %j', async ({ decidedSlot, isDamaged }) => {
+    { decidedSlot: 1, isCorrupt: false },
+    { decidedSlot: 0, isCorrupt: true },
+  ])('distrusts an absent log once it votes without it: %j', async ({ decidedSlot, isCorrupt }) => {
     const disk = new SimDisk();
     const open = async (dataLogDir: string) =>
       (await recover(disk, { dataLogDir, repair: true })).storage;
@@ -77,7 +77,7 @@ describe('the store of a replica', () => {
     const entries = entriesBehind(storage.log.tail, [new Uint8Array(1)]);
     expect(await new Promise((done) => store.append(entries, decidedSlot, done))).toBeNull();
     await storage.close();
-    expect((await open('/mounted')).isDamaged).toBe(isDamaged);
+    expect((await open('/mounted')).isCorrupt).toBe(isCorrupt);
   });
 
   it('passes every other error on at once', () => {

@@ -3,7 +3,7 @@ import { isDiskError } from '../../io/disk.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { encodeHardState, type HardState } from '../../paxos/hard-state.ts';
-import type { Adoption, DurableStore } from '../../replica/pipeline/writes.ts';
+import type { DurableStore, PaxosAdoption } from '../../replica/pipeline/writes.ts';
 import type { Storage } from '../../storage/storage.ts';
 import { DISK_FULL_RETRY_MS } from './policy.ts';
 
@@ -38,7 +38,7 @@ export class ReplicaStore implements DurableStore {
       storage.log.append(entries, decidedSlot, done);
       return;
     }
-    // A damaged member still accepts entries under its old ballot, and its vote may decide them.
+    // A corrupt member still accepts entries under its old ballot, and its vote may decide them.
     this.retryWhileFull(
       (tried) => storage.abandonAbsentLog(tried),
       (error) => (error === null ? storage.log.append(entries, decidedSlot, done) : done(error)),
@@ -50,7 +50,7 @@ export class ReplicaStore implements DurableStore {
     this.retryWhileFull((tried) => this.options.storage.saveState(bytes, tried), done);
   }
 
-  adopt({ state, ...adoption }: Adoption, done: Done): void {
+  adopt({ state, ...adoption }: PaxosAdoption, done: Done): void {
     const bytes = encodeHardState(state);
     const run = (tried: Done): void =>
       this.options.storage.adopt({ ...adoption, state: bytes }, tried);

@@ -7,15 +7,15 @@ import type { Datagrams } from '../../io/datagrams.ts';
 import { DiskError } from '../../io/disk.ts';
 import { SimDatagrams } from '../../io/memory/datagrams.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
-import { type Host, NetworkWorld, SimNetwork } from '../../io/memory/network.ts';
+import { NetworkWorld, type SimHost, SimNetwork } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
 import { ProcessClock } from '../../io/memory/process-clock.ts';
-import { World } from '../../io/memory/world.ts';
+import { SimWorld } from '../../io/memory/world.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import { writeAll } from '../../storage/files.ts';
 import { GENESIS_HASH } from '../../storage/record.ts';
 import type { Storage } from '../../storage/storage.ts';
@@ -26,8 +26,8 @@ import { observerEndpoint } from './meta.ts';
 
 const LINES = ['dataDir=/d', 'gossip.port=7', 'gossip.address=localhost'];
 
-let world: World;
-let host: Host;
+let world: SimWorld;
+let host: SimHost;
 let process: SimProcess;
 let disk: SimDisk;
 let logged: string[];
@@ -100,7 +100,7 @@ function outside(servers: readonly unknown[]): AgentOptions['role'] {
     serverId: 999,
     isDynamic: true,
     servers,
-    turn: () => new Turn(clock),
+    turn: () => new EventLoopTurn(clock),
     canGossip: () => true,
     gossipEndpoint: (gossip: never, findHost: never) =>
       observerEndpoint(gossip, findHost, () => Promise.resolve(2_888)),
@@ -123,7 +123,7 @@ async function put(path: string, text: string): Promise<void> {
 }
 
 beforeEach(async () => {
-  world = new World(1);
+  world = new SimWorld(1);
   host = new NetworkWorld(world).addHost('localhost');
   process = new SimProcess(world, 'test');
   disk = new SimDisk();

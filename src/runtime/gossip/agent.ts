@@ -4,15 +4,15 @@ import { parseAddress } from '../../cluster/gossip/address.ts';
 import { GossipDriver, type Incarnations } from '../../cluster/gossip/driver.ts';
 import { PeerTimeouts } from '../../cluster/transport/peer-timeouts.ts';
 import type { GossipConfig, ServerConfig } from '../../config/server-config.ts';
-import { isRoot, type Member, type Meta } from '../../gossip/member.ts';
-import { TUNING } from '../../gossip/options.ts';
-import type { Change, ChangeKind } from '../../gossip/output.ts';
+import { type GossipMember, isRoot, type Meta } from '../../gossip/member.ts';
+import { GOSSIP_TUNING } from '../../gossip/options.ts';
+import type { MemberChange, MemberChangeKind } from '../../gossip/output.ts';
 import { DiskError } from '../../io/disk.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { serverOfTag } from '../../protocol/server-id.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { Turn } from '../../replica/turn.ts';
+import type { EventLoopTurn } from '../../replica/turn.ts';
 import type { Membership } from '../../state/membership.ts';
 import { loadIncarnation, saveIncarnation } from '../../storage/incarnation.ts';
 import { chainHash } from '../../storage/record.ts';
@@ -45,7 +45,7 @@ const RETRY_MS = 10_000;
  */
 const INCARNATION_MS = 10;
 
-const CHANGE_MESSAGES: Readonly<Partial<Record<ChangeKind, string>>> = {
+const CHANGE_MESSAGES: Readonly<Partial<Record<MemberChangeKind, string>>> = {
   joined: 'gossip: member joined',
   suspected: 'gossip: member suspected',
   cleared: 'gossip: member recovered',
@@ -75,15 +75,15 @@ export class GossipAgent {
   /** The next slots, each once and in order, for a replica that reads by gossip. */
   onDeliveries: (entries: readonly Entry[], after: Anchor) => void = () => {};
   /** Called when no neighbour has the next slot any more. */
-  onFetchFrom: (member: Member) => void = () => {};
+  onFetchFrom: (member: GossipMember) => void = () => {};
   /** Null until gossip has started, and after a failure. */
   driver: GossipDriver | null = null;
   private readonly options: AgentOptions;
   private readonly gossip: GossipConfig;
   private endpoint: GossipEndpoint = UNRESOLVED;
-  private readonly turn: Turn;
+  private readonly turn: EventLoopTurn;
   private meta: Meta | null = null;
-  private fanout: number = TUNING.degreeMax;
+  private fanout: number = GOSSIP_TUNING.degreeMax;
   private lastError: string | null = null;
   private isolatedChecks = 0;
   private isStopped = false;
@@ -216,7 +216,7 @@ export class GossipAgent {
     const { clock } = this.options.io;
     driver.gossip?.limitIncarnations(() => Math.floor(clock.wallMs() / INCARNATION_MS));
     this.lastError = null;
-    this.fanout = TUNING.degreeMax;
+    this.fanout = GOSSIP_TUNING.degreeMax;
     this.membersChanged();
     driver.join(this.voters);
   }
@@ -279,7 +279,7 @@ export class GossipAgent {
   }
 
   /** Operators watch the configured servers. There may be thousands of dynamic observers. */
-  private logChange({ kind, id, incarnation, member }: Change, driver: GossipDriver): void {
+  private logChange({ kind, id, incarnation, member }: MemberChange, driver: GossipDriver): void {
     const message = CHANGE_MESSAGES[kind];
     if (message === undefined) return;
     const meta = member?.meta ?? driver.members().find((row) => row.id === id)?.meta ?? null;

@@ -2,12 +2,12 @@ import { VERSION } from '../../base/build.ts';
 import { addressText } from '../../cluster/gossip/address.ts';
 import type { EnsembleConfig, GossipConfig, ServerConfig } from '../../config/server-config.ts';
 import { isPassingChange, type Meta } from '../../gossip/member.ts';
-import { TUNING } from '../../gossip/options.ts';
-import { isVoter } from '../../paxos/configuration.ts';
+import { GOSSIP_TUNING } from '../../gossip/options.ts';
+import { isVoterIn } from '../../paxos/configuration.ts';
 import { serverTag } from '../../protocol/server-id.ts';
 import { isWildcardHost, type ServerLine } from '../../protocol/server-line.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { Turn } from '../../replica/turn.ts';
+import type { EventLoopTurn } from '../../replica/turn.ts';
 import type { Membership } from '../../state/membership.ts';
 
 /** Where this server listens for gossip, and the addresses that it advertises. */
@@ -33,7 +33,7 @@ export interface GossipRole {
   /** The line at which peers reach a member behind a port mapping or NAT. */
   readonly publishedLine?: ServerLine | null;
   /** Schedules output for the end of an event loop turn; shared with peer connections, if any. */
-  turn(): Turn;
+  turn(): EventLoopTurn;
   canGossip(gossip: GossipConfig): boolean;
   /** `findHost` returns the local address from which a voter is reached. */
   gossipEndpoint(gossip: GossipConfig, findHost: () => Promise<string>): Promise<GossipEndpoint>;
@@ -120,7 +120,7 @@ export interface MetaOptions {
 export function metaOf(options: MetaOptions): Meta {
   const { endpoint, replica, serverId, clientPort, load } = options;
   const { paxos, state } = replica;
-  const isMember = isVoter(paxos.configuration, serverId);
+  const isMember = isVoterIn(paxos.configuration, serverId);
   return {
     role: isMember ? 'voter' : 'observer',
     // A dynamic observer's id is in no configuration, so it is not advertised.
@@ -152,7 +152,7 @@ const SINGLE_VOTER_FANOUT = 4;
 /** How many members this server pushes the log to. A leader saves its uplink for the voters. */
 export function fanoutOf({ paxos }: Replica, serverId: number): number {
   const { configuration, role } = paxos;
-  if (!isVoter(configuration, serverId)) return TUNING.degreeMax;
+  if (!isVoterIn(configuration, serverId)) return GOSSIP_TUNING.degreeMax;
   if (configuration.quorums.voters.length === 1) return SINGLE_VOTER_FANOUT;
-  return role === 'leader' ? 0 : TUNING.degreeMax;
+  return role === 'leader' ? 0 : GOSSIP_TUNING.degreeMax;
 }

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { parseAddress } from '../../cluster/gossip/address.ts';
 import { originOf } from '../../cluster/observers/origin.ts';
 import { decodeProbeReply } from '../../cluster/reconciler/probe.ts';
-import { Asker } from '../../cluster/transport/ask.ts';
+import { PeerRpcClient } from '../../cluster/transport/ask.ts';
 import { FrameType } from '../../cluster/transport/frames.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import { peerTime } from '../../cluster/transport/peer-timeouts.test-helper.ts';
@@ -11,16 +11,23 @@ import type { Peer } from '../../io/network.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { NodeNetwork } from '../../io/node/network.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import { ensembleOf } from '../ensemble.test-helper.ts';
 import { NOT_A_MEMBER } from '../roles/member-peering.ts';
 
 const OTHER_ID = new Uint8Array(16).fill(7);
 
-function newAsker(): Asker {
+function newAsker(): PeerRpcClient {
   const clock = new NodeClock();
-  const io = { network: new NodeNetwork(), checksums: new NodeChecksums(), turn: new Turn(clock) };
-  return new Asker({ ...io, logger: silentLogger, ...peerTime(() => clock.monotonicMs()) }, clock);
+  const io = {
+    network: new NodeNetwork(),
+    checksums: new NodeChecksums(),
+    turn: new EventLoopTurn(clock),
+  };
+  return new PeerRpcClient(
+    { ...io, logger: silentLogger, ...peerTime(() => clock.monotonicMs()) },
+    clock,
+  );
 }
 
 it("accepts operators' requests from a member, and not from its copy or an observer", async () => {

@@ -1,5 +1,5 @@
 import { processName } from '../../cluster/admission/processes.ts';
-import { ClientQuestions } from '../../cluster/client-questions.ts';
+import { ClientActivityRpc } from '../../cluster/client-questions.ts';
 import { type Hello, sameId } from '../../cluster/transport/hello.ts';
 import { MemberPeering, NOT_A_MEMBER } from '../roles/member-peering.ts';
 import type { Peering } from '../roles/peering.ts';
@@ -7,10 +7,10 @@ import { ReplicatedRole } from '../roles/replicated.ts';
 import type { ReplicaInputs } from './create-replica.ts';
 
 /** Null for a standalone server. */
-export function startClientQuestions(
+export function startClientActivityRpc(
   { role, io: { clock }, storage }: ReplicaInputs,
   peering: Peering | null,
-): ClientQuestions | null {
+): ClientActivityRpc | null {
   if (peering === null || !(role instanceof ReplicatedRole)) return null;
   const { clusterId } = storage.identity;
   const others = () => peering.others();
@@ -19,7 +19,7 @@ export function startClientQuestions(
   const refuseUnlisted = async (hello: Hello): Promise<string | null> => {
     const { serverId } = hello;
     const addresses = others().find((one) => one.serverId === serverId)?.addresses ?? [];
-    const replies = await role.survey.probe(serverId, addresses);
+    const replies = await role.peerPoll.probe(serverId, addresses);
     const isThere = replies.some(
       (reply) =>
         reply.clusterId !== null &&
@@ -31,7 +31,7 @@ export function startClientQuestions(
   };
 
   const member = peering instanceof MemberPeering ? peering : null;
-  const questions = new ClientQuestions({
+  const questions = new ClientActivityRpc({
     self: role,
     clock,
     clusterId,

@@ -1,5 +1,5 @@
 import type { Controls } from '../../admin/status.ts';
-import { isVoter } from '../../paxos/configuration.ts';
+import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Platform } from '../io.ts';
@@ -27,7 +27,7 @@ export function createControls(options: ControlsOptions): Controls {
     },
     transferLeadership: (to) => {
       const transfer = member?.leaderTransfer;
-      if (!transfer || (to !== null && !isVoter(replica.paxos.configuration, to))) return false;
+      if (!transfer || (to !== null && !isVoterIn(replica.paxos.configuration, to))) return false;
       if (isTransferring) return true;
       isTransferring = true;
       void transfer.run(to).then((result) => {

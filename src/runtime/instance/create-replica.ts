@@ -1,5 +1,5 @@
 import type { ServerConfig } from '../../config/server-config.ts';
-import { CALM_MS } from '../../config/timeouts.ts';
+import { RESET_INTERVAL_MS } from '../../config/timeouts.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Logger } from '../../io/logger.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
@@ -7,7 +7,7 @@ import { Paxos } from '../../paxos/paxos.ts';
 import { TICK_MS } from '../../replica/consensus-timer.ts';
 import { NO_PEERS } from '../../replica/peer-port.ts';
 import { Replica } from '../../replica/replica.ts';
-import { SessionIds } from '../../replica/sessions/session-ids.ts';
+import { SessionIdGenerator } from '../../replica/sessions/session-ids.ts';
 import { chainHash } from '../../storage/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import { firstNumberOf, randomFraction } from '../context.ts';
@@ -64,23 +64,23 @@ export function createReplica(
       random: (below) => Math.floor(randomFraction(secrets) * below),
       heartbeatTicks: Math.ceil(timeouts.heartbeatMs / TICK_MS),
       electionTicks: Math.ceil(timeouts.election.normalMs / TICK_MS),
-      patience: {
+      adaptiveTimeouts: {
         syncTicks: Math.ceil(timeouts.syncLimitMs / TICK_MS),
-        calmTicks: CALM_MS / TICK_MS,
+        resetTicks: RESET_INTERVAL_MS / TICK_MS,
       },
       chunkBytes: sizes.chunkBytes,
       retainBytes: role.isReplicated ? sizes.retainBytes : 0,
       state: recovered.hardState,
       applied: recovered.applied,
       entries: recovered.undecided,
-      damaged: storage.isDamaged || isIncomplete,
+      isCorrupt: storage.isCorrupt || isIncomplete,
       lacksStopSign: isIncomplete,
       isOutside: role.isDynamic,
       isHeld: member !== null,
       probeBase: io.messageNumberBase,
     }),
     store,
-    hasRoom: () => storage.log.hasRoom,
+    hasDiskSpace: () => storage.log.hasDiskSpace,
     peers: peering?.peers ?? NO_PEERS,
     identityOf: (id) => member?.identityOf(id),
     conversionCommand: role.conversionCommand(storage.identity.clusterId),
@@ -89,7 +89,7 @@ export function createReplica(
     clock,
     turn: role.turn(),
     // A dynamic observer's id does not fit in the top byte.
-    sessionIds: new SessionIds(role.isDynamic ? 0 : serverId, clock.wallMs()),
+    sessionIds: new SessionIdGenerator(role.isDynamic ? 0 : serverId, clock.wallMs()),
     tickTimeMs: config.tickTimeMs,
     heartbeatMs: timeouts.heartbeatMs,
     reconfigSyncMs: timeouts.reconfigSyncMs,

@@ -3,7 +3,7 @@ import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Io } from '../io.ts';
-import { Drain } from './drain.ts';
+import { ShutdownDrain } from './drain.ts';
 
 test.each([
   ['only the writes of peers remain', { hasOwnCommands: false, state: { slot: 2 } }, 250, true],
@@ -21,7 +21,7 @@ test.each([
   };
   const io = { clock, logger: silentLogger } as unknown as Io;
   let result: boolean | undefined;
-  void new Drain(replica as unknown as Replica, io).requests().then((value) => {
+  void new ShutdownDrain(replica as unknown as Replica, io).requests().then((value) => {
     result = value;
   });
   Object.assign(replica, change);

@@ -12,7 +12,7 @@ const DRAIN_MS_MAX_WITHOUT_LEADER = 500;
 const LEADER_LOST_MS_MAX = 2000;
 
 /** The waits of a graceful shutdown. Each has a timeout, because the disk may hang. */
-export class Drain {
+export class ShutdownDrain {
   /** Ends the wait for writes in flight, when they can no longer complete. */
   cancel: () => void = () => {};
   private readonly replica: Replica;

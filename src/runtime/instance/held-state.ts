@@ -9,7 +9,7 @@ const COLLECTED_BYTES_MIN = 8_388_608;
 const WAITS_MS = [1, 50, 250, 1_000, 2_000];
 
 /** The state of a role's current instance, for listeners that outlive the instance. */
-export class HeldState {
+export class CurrentStateHolder {
   private state: State | null = null;
   private lastMembership: Membership | null = null;
   readonly membership = (): Membership | null =>

@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { STATUS } from '../../admin/four-letter/words.test-helper.ts';
 import { assess } from '../../admin/health/assess.ts';
-import { Asker } from '../../cluster/transport/ask.ts';
+import { PeerRpcClient } from '../../cluster/transport/ask.ts';
 import { NOT_READY } from '../../cluster/transport/listener.ts';
 import { HEALTHY, serviceState } from '../../server/service/state.ts';
-import { PeerSurvey } from './peer-survey.ts';
+import { PeerStatusPoll } from './peer-survey.ts';
 
 function quorumOf(ids: number[]) {
   const voters = ids.map((id) => ({ id, weight: 1, group: 0 }));
@@ -22,7 +22,7 @@ function reply(id: number, fields = {}) {
 
 /** Server 1 of three, which takes itself for the leader of `followers`. */
 function surveyOf(followers, answers) {
-  const ask = vi.spyOn(Asker.prototype, 'ask');
+  const ask = vi.spyOn(PeerRpcClient.prototype, 'ask');
   ask.mockImplementation(async (_, { hello }) => answers[hello.toServerId]);
   onTestFinished(() => ask.mockRestore());
   const ensemble = {
@@ -30,7 +30,7 @@ function surveyOf(followers, answers) {
     membershipText: () => '',
     hasMembershipMismatch: () => false,
   };
-  return new PeerSurvey({
+  return new PeerStatusPoll({
     role: { serverId: 1 },
     clock: { after: () => () => {} },
     status: { ...STATUS, mode: () => 'leader', ensemble },
@@ -54,6 +54,6 @@ it.each([
   [NOT_READY, 'not-checked'],
 ])('reports the refusal "%s" as %s', async (reason, code) => {
   const answers = { 2: reply(2), 3: { kind: 'refused', reason } };
-  const survey = await surveyOf([link(2), link(3, false)], answers).survey('members');
-  expect(assess(survey).findings).toMatchObject([{ code }]);
+  const poll = await surveyOf([link(2), link(3, false)], answers).poll('members');
+  expect(assess(poll).findings).toMatchObject([{ code }]);
 });

@@ -1,10 +1,10 @@
-import { type Health, healthOf } from '../../admin/four-letter/health.ts';
+import { type HealthReport, healthReportOf } from '../../admin/four-letter/health.ts';
 import { assess } from '../../admin/health/assess.ts';
-import type { Member, Survey } from '../../admin/health/facts.ts';
+import type { EnsemblePoll, PolledMember } from '../../admin/health/facts.ts';
 import { NOT_A_VOTER, type StopVerdict, type VoterReport } from '../../admin/safe-to-stop.ts';
 import type { ServerStatus } from '../../admin/status.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
-import { type Answer, Asker } from '../../cluster/transport/ask.ts';
+import { PeerRpcClient, type RpcResult } from '../../cluster/transport/ask.ts';
 import { FrameType } from '../../cluster/transport/frames.ts';
 import { Purpose, sameId } from '../../cluster/transport/hello.ts';
 import { OTHER_SERVER } from '../../cluster/transport/listener.ts';
@@ -25,7 +25,7 @@ const ANSWER_MS_MAX = 4_000;
 /** Peers compare this refusal, so it is part of the wire protocol. */
 const OTHER_ENSEMBLE = 'cluster id mismatch: the peer belongs to another ensemble';
 
-interface PeerSurveyOptions {
+interface PeerStatusPollOptions {
   readonly role: Pick<
     ReplicatedRole,
     'peerIo' | 'listener' | 'serverId' | 'identity' | 'isDynamic'
@@ -45,20 +45,20 @@ interface Reply extends VoterReport {
   readonly refusesWrites: boolean;
   readonly isDiskStalled?: boolean;
   /** Without the parts that the other fields have. Absent up to version 0.5.0. */
-  readonly health?: Health;
+  readonly health?: HealthReport;
 }
 
 type Scope = 'voters' | 'members';
-type Unanswered = Pick<Member, 'id' | 'error' | 'obstacle'>;
+type Unanswered = Pick<PolledMember, 'id' | 'error' | 'obstacle'>;
 
 /** Null for a standalone server. */
-export function startPeerSurvey(
+export function startPeerStatusPoll(
   { role, io, storage, status }: ReplicaInputs & { readonly status: ServerStatus },
   replica: Replica,
   peering: Peering | null,
-): PeerSurvey | null {
+): PeerStatusPoll | null {
   if (peering === null || !(role instanceof ReplicatedRole)) return null;
-  const check = new PeerSurvey({
+  const check = new PeerStatusPoll({
     role,
     status,
     clock: io.clock,
@@ -71,14 +71,14 @@ export function startPeerSurvey(
 }
 
 /** Collects the facts for `/safe-to-stop` and the console from the other members' quorum ports. */
-export class PeerSurvey {
-  private readonly options: PeerSurveyOptions;
-  private readonly asker: Asker;
-  private readonly inFlight = new Map<Scope, Promise<Survey>>();
+export class PeerStatusPoll {
+  private readonly options: PeerStatusPollOptions;
+  private readonly asker: PeerRpcClient;
+  private readonly inFlight = new Map<Scope, Promise<EnsemblePoll>>();
 
-  constructor(options: PeerSurveyOptions) {
+  constructor(options: PeerStatusPollOptions) {
     this.options = options;
-    this.asker = new Asker(options.role.peerIo, options.clock);
+    this.asker = new PeerRpcClient(options.role.peerIo, options.clock);
   }
 
   start(): void {
@@ -103,11 +103,11 @@ export class PeerSurvey {
     const { serverId } = this.options.role;
     if (!this.isVoter(serverId)) return NOT_A_VOTER;
     // A hung observer must not delay the verdict.
-    return assess(await this.survey('voters')).stopVerdict(serverId);
+    return assess(await this.poll('voters')).stopVerdict(serverId);
   }
 
   /** The routes are open to anyone, so concurrent callers share one round of questions. */
-  survey(scope: Scope): Promise<Survey> {
+  poll(scope: Scope): Promise<EnsemblePoll> {
     const round =
       this.inFlight.get(scope) ?? this.askAll(scope).finally(() => this.inFlight.delete(scope));
     this.inFlight.set(scope, round);
@@ -118,7 +118,7 @@ export class PeerSurvey {
     return this.options.quorum().voters.some((voter) => voter.id === id);
   }
 
-  private async askAll(scope: Scope): Promise<Survey> {
+  private async askAll(scope: Scope): Promise<EnsemblePoll> {
     const { role, quorum, others } = this.options;
     const asked = others().filter(({ serverId }) => scope === 'members' || this.isVoter(serverId));
     const answers = await Promise.all(asked.map((member) => this.ask(member)));
@@ -141,7 +141,7 @@ export class PeerSurvey {
     const hello = { purpose, clusterId, serverId, identity, toServerId, line: '' };
     const question = { hello, replyType: FrameType.voterReport, decode: decodeReply };
     let cancel = (): void => {};
-    const overdue = new Promise<Answer<Reply>>((resolve) => {
+    const overdue = new Promise<RpcResult<Reply>>((resolve) => {
       cancel = clock.after(ANSWER_MS_MAX, () => resolve({ kind: 'silent' }));
     });
     const answers = await Promise.all(
@@ -158,7 +158,7 @@ export class PeerSurvey {
 
   private ownReport(): Reply {
     const { role, status, quorum } = this.options;
-    const { service = status.service(), ...health } = healthOf(status);
+    const { service = status.service(), ...health } = healthReportOf(status);
     return {
       id: role.serverId,
       service,
@@ -175,12 +175,20 @@ export class PeerSurvey {
 }
 
 /** A refusal shows that a member is running only if it comes from that member. */
-function obstacleOf(refusal: string): NonNullable<Member['obstacle']> {
+function obstacleOf(refusal: string): NonNullable<PolledMember['obstacle']> {
   if (refusal === OTHER_ENSEMBLE) return 'other-ensemble';
   return refusal.startsWith(OTHER_SERVER) ? 'other-member' : 'refused';
 }
 
-function memberOf({ id, service, followers, votesWith, health, isServing, quorum }: Reply): Member {
+function memberOf({
+  id,
+  service,
+  followers,
+  votesWith,
+  health,
+  isServing,
+  quorum,
+}: Reply): PolledMember {
   const reported = { id, service, followers, votesWith };
   if (health !== undefined)
     return {

@@ -19,7 +19,7 @@ type Watched = Pick<
  * server is not ready just because it has a leader. Time is counted in checks, so that a pause of
  * this process is not taken for a delay.
  */
-export class ProgressWatch {
+export class WriteProgressMonitor {
   private readonly replica: Watched;
   private readonly timeouts: Timeouts;
   private awaited = '';

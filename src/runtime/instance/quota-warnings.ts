@@ -1,7 +1,7 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
-import { Seldom } from '../../io/seldom.ts';
+import { LogRateLimiter } from '../../io/seldom.ts';
 import type { ExceededQuota } from '../../state/outcome.ts';
 
 /** A client that keeps exceeding a quota would otherwise fill the log. */
@@ -10,15 +10,15 @@ const LOG_INTERVAL_MS = 10_000;
 /** Logs exceeded soft quotas as ZooKeeper does, but rate-limited. */
 export class QuotaWarnings {
   private readonly logger: Logger;
-  private readonly seldom: Seldom;
+  private readonly limiter: LogRateLimiter;
 
   constructor(clock: Clock, logger: Logger) {
     this.logger = logger;
-    this.seldom = new Seldom(clock, LOG_INTERVAL_MS);
+    this.limiter = new LogRateLimiter(clock, LOG_INTERVAL_MS);
   }
 
   exceeded({ path, what, limit, use }: ExceededQuota): void {
-    const writesUnsaid = this.seldom.ask();
+    const writesUnsaid = this.limiter.ask();
     if (writesUnsaid === null) return;
     const fields = { path: utf8Decode(path.bytes, 0, path.at), of: what, limit, use };
     this.logger.warn({ ...fields, writesUnsaid }, 'soft quota exceeded');

@@ -1,24 +1,24 @@
-import { Activity } from '../../admin/activity/activity.ts';
+import { EnsembleActivity } from '../../admin/activity/activity.ts';
 import type { ProcessStatus } from '../../admin/process-status.ts';
-import { SequenceCounters } from '../../admin/sequence-counters.ts';
+import { SequenceOverflowMonitor } from '../../admin/sequence-counters.ts';
 import type { Archiver } from '../../archive/upload/archiver.ts';
 import { sleep } from '../../io/clock.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Expiring } from '../../replica/leadership.ts';
-import { Reaper } from '../../replica/reaper.ts';
+import { ContainerAndTtlReaper } from '../../replica/reaper.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { Snapshotter } from '../../replica/snapshotter.ts';
 import type { ServerContext } from '../../server/context.ts';
 import { ClientPort } from '../../server/server.ts';
-import type { ScrubbedDamage, SnapshotHandle } from '../../storage/types.ts';
+import type { DetectedCorruption, SnapshotHandle } from '../../storage/types.ts';
 import { createArchiver } from '../archive/archiver.ts';
 import type { ClientListener } from '../client-listener.ts';
 import { createContext, loadOf } from '../context.ts';
 import { handleCorruption } from '../disk/corruption.ts';
-import { FileWatch } from '../disk/file-watch.ts';
-import { HistoryBudget } from '../disk/history-budget.ts';
-import { DiskPolicy } from '../disk/policy.ts';
+import { DeletedFileMonitor } from '../disk/file-watch.ts';
+import { ChangeFileBudget } from '../disk/history-budget.ts';
+import { DiskFaultPolicy } from '../disk/policy.ts';
 import { startSnapshotRetry } from '../disk/snapshot-retry.ts';
 import { ReplicaStore } from '../disk/store.ts';
 import { GossipAgent } from '../gossip/agent.ts';
@@ -27,23 +27,23 @@ import { MemberPeering } from '../roles/member-peering.ts';
 import type { Peering } from '../roles/peering.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';
 import { openBackupSnapshot } from './backup-snapshot.ts';
-import { startClientQuestions } from './client-questions.ts';
+import { startClientActivityRpc } from './client-questions.ts';
 import { createControls } from './controls.ts';
 import { createReplica, type ReplicaInputs } from './create-replica.ts';
-import { Drain } from './drain.ts';
+import { ShutdownDrain } from './drain.ts';
 import { featureLevelMax } from './feature-level.ts';
-import { startPeerSurvey } from './peer-survey.ts';
-import { ProgressWatch } from './progress-watch.ts';
+import { startPeerStatusPoll } from './peer-survey.ts';
+import { WriteProgressMonitor } from './progress-watch.ts';
 import { startSessionLookup } from './session-lookup.ts';
 import { startSessionSweep } from './session-sweep.ts';
-import { Shrinking } from './shrinking.ts';
+import { TreeShrinkScheduler } from './shrinking.ts';
 
 const SERVING_POLL_MS = 1;
 
 export interface ReplicaInstanceOptions extends ReplicaInputs {
   readonly status: ProcessStatus;
   readonly listener: ClientListener;
-  readonly hasRoom: () => boolean;
+  readonly hasDiskSpace: () => boolean;
   readonly onFatal: (error: Error) => void;
   /** The process must start a new instance, from the snapshot of a peer. */
   readonly onRestart: () => void;
@@ -64,7 +64,7 @@ export class ReplicaInstance {
   private readonly options: ReplicaInstanceOptions;
   private readonly replica: Replica;
   private readonly snapshotter: Snapshotter;
-  private readonly reaper: Reaper;
+  private readonly reaper: ContainerAndTtlReaper;
   private readonly clientPort: ClientPort;
   private readonly context: ServerContext;
   private readonly gossip: GossipAgent | null;
@@ -73,11 +73,11 @@ export class ReplicaInstance {
   /** The same peering, if the server is a member. */
   readonly member: MemberPeering | null;
   private readonly availability: Availability;
-  private readonly drain: Drain;
-  private readonly files: FileWatch;
-  private readonly progress: ProgressWatch;
-  private readonly historyBudget: HistoryBudget;
-  private readonly shrinking: Shrinking;
+  private readonly drain: ShutdownDrain;
+  private readonly files: DeletedFileMonitor;
+  private readonly progress: WriteProgressMonitor;
+  private readonly historyBudget: ChangeFileBudget;
+  private readonly shrinking: TreeShrinkScheduler;
   /** Each ends a timer, or the answers to one kind of question from peers. */
   private readonly stops: (() => void)[] = [];
   archiver: Archiver | null = null;
@@ -114,12 +114,12 @@ export class ReplicaInstance {
     const store = new ReplicaStore({ storage, clock, logger });
     const replica = createReplica(options, store, peering, member, { onApplied, onFatal });
     this.replica = replica;
-    this.drain = new Drain(replica, io);
-    this.reaper = new Reaper(replica, config.containers);
-    this.historyBudget = new HistoryBudget(options);
+    this.drain = new ShutdownDrain(replica, io);
+    this.reaper = new ContainerAndTtlReaper(replica, config.containers);
+    this.historyBudget = new ChangeFileBudget(options);
     this.shrinking = this.createShrinking();
     this.files = this.createFileWatch();
-    this.progress = new ProgressWatch(replica, config.timeouts);
+    this.progress = new WriteProgressMonitor(replica, config.timeouts);
     const { tickTimeMs } = config;
     const disk = this.createDiskPolicy(store);
     const onLeader = (leader: number | null): void => this.onLeader(leader);
@@ -132,7 +132,7 @@ export class ReplicaInstance {
       ensemble: role.config,
       availability: this.availability,
       snapshotter: this.snapshotter,
-      sequences: new SequenceCounters(replica.state.tree, logger),
+      sequences: new SequenceOverflowMonitor(replica.state.tree, logger),
       disk,
       conditions: () => [
         ...disk.conditions,
@@ -153,10 +153,10 @@ export class ReplicaInstance {
     this.clientPort = new ClientPort(this.context);
   }
 
-  private createDiskPolicy(store: ReplicaStore): DiskPolicy {
-    const { config, io, storage, hasRoom } = this.options;
+  private createDiskPolicy(store: ReplicaStore): DiskFaultPolicy {
+    const { config, io, storage, hasDiskSpace } = this.options;
     const { replica, peering, member } = this;
-    return new DiskPolicy({
+    return new DiskFaultPolicy({
       clock: io.clock,
       logger: io.logger,
       replica,
@@ -164,19 +164,19 @@ export class ReplicaInstance {
       stallMs: config.timeouts.diskStallMs,
       longStallMs: config.timeouts.diskLongStallMs,
       slowWriteMs: config.timeouts.diskSlowMs,
-      hasRoom,
+      hasDiskSpace,
       isExhausted: () => storage.log.isExhausted,
       fullAtMs: () => store.fullAtMs,
       // A dynamic observer is not notified of this, so it refuses writes when its disk is full.
-      leaderHasRoom: () => member?.leaderHasRoom === true,
+      leaderHasDiskSpace: () => member?.leaderHasDiskSpace === true,
       voters: () => peering?.voterDisks ?? null,
     });
   }
 
-  private createShrinking(): Shrinking {
+  private createShrinking(): TreeShrinkScheduler {
     const { io, storage, recovered } = this.options;
     const { state } = recovered;
-    return new Shrinking({
+    return new TreeShrinkScheduler({
       clock: io.clock,
       logger: io.logger,
       tree: state.tree,
@@ -189,9 +189,9 @@ export class ReplicaInstance {
     });
   }
 
-  private createFileWatch(): FileWatch {
+  private createFileWatch(): DeletedFileMonitor {
     const { io, storage } = this.options;
-    return new FileWatch({
+    return new DeletedFileMonitor({
       clock: io.clock,
       logger: io.logger,
       storage,
@@ -203,7 +203,7 @@ export class ReplicaInstance {
     });
   }
 
-  private createContext(disk: DiskPolicy): ServerContext {
+  private createContext(disk: DiskFaultPolicy): ServerContext {
     const { config, io, recovered, status, listener } = this.options;
     return createContext({
       config,
@@ -216,7 +216,7 @@ export class ReplicaInstance {
       localToken: io.localToken ?? null,
       memory: io.memory,
       descriptorsMax: status.maxFileDescriptors(),
-      hasRoom: () => disk.acceptsWrites && !this.files.isDetached,
+      hasDiskSpace: () => disk.acceptsWrites && !this.files.isDetached,
       isExhausted: () => disk.isExhausted || this.files.isDetached,
       openBackup: (client) => this.openBackup(client),
       fourLetterWord: listener.fourLetterWord,
@@ -230,7 +230,7 @@ export class ReplicaInstance {
     const { config, io, listener, role } = this.options;
     this.options.storage.watchSpace({
       onMeasured: () => {
-        if (!this.options.hasRoom()) void this.historyBudget.discard();
+        if (!this.options.hasDiskSpace()) void this.historyBudget.discard();
         this.snapshotIfDue();
       },
       onFailure: (error) => this.fail(error),
@@ -242,18 +242,18 @@ export class ReplicaInstance {
     const accept = this.clientPort.accept.bind(this.clientPort);
     listener.attach(accept);
     const lookup = startSessionLookup(this.options, this.context, this.peering);
-    const questions = startClientQuestions(this.options, this.peering);
-    const peerSurvey = startPeerSurvey(this.options, this.replica, this.peering);
-    for (const task of [lookup, questions, peerSurvey]) this.stops.push(() => task?.stop());
+    const questions = startClientActivityRpc(this.options, this.peering);
+    const peerStatusPoll = startPeerStatusPoll(this.options, this.replica, this.peering);
+    for (const task of [lookup, questions, peerStatusPoll]) this.stops.push(() => task?.stop());
     const { storage, status } = this.options;
     const { context, replica, member } = this;
     const writeSnapshot = (): void => this.requestSnapshot();
     const controls = createControls({ io, storage, replica, member, writeSnapshot });
     const gossip = () => status.gossip;
-    const activity = new Activity({ context, questions, gossip, logger: io.logger });
-    context.surveyPolicy = (policy) => activity.check(policy);
-    context.surveyUse = (detail) => activity.use(detail);
-    status.clients = { context, storage, controls, lookup, activity, peerSurvey, accept };
+    const activity = new EnsembleActivity({ context, questions, gossip, logger: io.logger });
+    context.pollPolicy = (policy) => activity.check(policy);
+    context.pollUse = (detail) => activity.use(detail);
+    status.clients = { context, storage, controls, lookup, activity, peerStatusPoll, accept };
     this.peering?.start(this.replica, config, this.gossip);
     role.lineage?.attach({
       replica: this.replica,
@@ -267,7 +267,7 @@ export class ReplicaInstance {
       (which) => this.clientPort.drop(which),
       () => status.service(),
     );
-    this.options.storage.scrub((damage) => this.onCorruption(damage));
+    this.options.storage.scrub((corruption) => this.onCorruption(corruption));
     this.startChecks();
     this.reaper.start();
     this.startArchiver();
@@ -399,9 +399,9 @@ export class ReplicaInstance {
   }
 
   private async saveHistory(): Promise<void> {
-    const { recovered, hasRoom } = this.options;
+    const { recovered, hasDiskSpace } = this.options;
     const point = this.snapshotPoint();
-    if (recovered.history === null || point === null || !hasRoom()) return;
+    if (recovered.history === null || point === null || !hasDiskSpace()) return;
     await this.historyBudget.save(recovered.history, point);
   }
 
@@ -510,11 +510,11 @@ export class ReplicaInstance {
     role.local?.follow(isCurrent ? membership : null, listener, () => void this.gossip?.rebind());
   }
 
-  private onCorruption(damage: ScrubbedDamage): void {
+  private onCorruption(corruption: DetectedCorruption): void {
     if (this.ended || this.restarting !== null) return;
     const { io, storage, status } = this.options;
-    if (damage.isMissing !== true) status.corruptFiles.add(damage.file);
-    handleCorruption(damage, {
+    if (corruption.isMissing !== true) status.corruptFiles.add(corruption.file);
+    handleCorruption(corruption, {
       logger: io.logger,
       snapshotSlot: () => storage.snapshots.newestSlot,
       writeSnapshot: () => this.repairWithSnapshot(),

@@ -3,7 +3,7 @@ import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { Snapshotter } from '../../replica/snapshotter.ts';
 import { State } from '../../state/state.ts';
-import { Shrinking } from './shrinking.ts';
+import { TreeShrinkScheduler } from './shrinking.ts';
 
 const MIB = 2 ** 20;
 const DATA = new Uint8Array(4_000);
@@ -53,7 +53,7 @@ function afterDeletion() {
       await snapshotter.settled();
     }
   };
-  return { tree, clock, shrinking: new Shrinking(parts), disk, idleFor, snapshotBytes };
+  return { tree, clock, shrinking: new TreeShrinkScheduler(parts), disk, idleFor, snapshotBytes };
 }
 
 it('an idle server releases the memory, and then writes one small snapshot', async () => {
@@ -119,7 +119,7 @@ function withSize(mib: number) {
   const tree = { bytesUsed: mib * MIB, rowCursors: 0 };
   const snapshotter = { hasShrunk: false, isWriting: false };
   const returnedAtMib: number[] = [];
-  new Shrinking({
+  new TreeShrinkScheduler({
     clock,
     logger: silentLogger,
     tree,

@@ -24,7 +24,7 @@ const RETURNED_BYTES_MIN = 33_554_432;
 const RETURNED_SHARE_MIN = 1 / 8;
 const RETURN_PAUSE_MS = 60_000;
 
-export interface ShrinkingOptions {
+export interface TreeShrinkSchedulerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly tree: Pick<
@@ -43,8 +43,8 @@ export interface ShrinkingOptions {
  * Runs the tree's shrinker when it is due. Then it replaces a snapshot that is far too large, and
  * returns the free memory to the operating system.
  */
-export class Shrinking {
-  private readonly options: ShrinkingOptions;
+export class TreeShrinkScheduler {
+  private readonly options: TreeShrinkSchedulerOptions;
   private cancelStep: (() => void) | null = null;
   private cursors = 0;
   private cursorMs = Number.NEGATIVE_INFINITY;
@@ -56,7 +56,7 @@ export class Shrinking {
   /** How long the current pass has waited for scans. */
   private scansMs = 0;
 
-  constructor(options: ShrinkingOptions) {
+  constructor(options: TreeShrinkSchedulerOptions) {
     this.options = options;
     this.peakBytes = options.tree.bytesUsed;
   }

@@ -3,10 +3,10 @@ import { hexOf } from '../../base/bytes.ts';
 import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
 import { type Loser, planRejoining, type Rejoining } from '../../cluster/lineage/rejoining.ts';
 import { isSearching, tailOf, writesSinceSplit } from '../../cluster/lineage/side-writes.ts';
-import { type Member, type Side, sideOf } from '../../cluster/lineage/sides.ts';
+import { type ConflictSide, type SideMember, sideOf } from '../../cluster/lineage/sides.ts';
 import { sleep } from '../../io/clock.ts';
 import type { Keep } from '../operator/messages.ts';
-import type { Lineage } from './lineage.ts';
+import type { LineageDriver } from './lineage.ts';
 
 const OTHER_SIDE = { old: 'new', new: 'old', sibling: 'other' } as const;
 const SEARCH_POLL_MS = 100;
@@ -16,13 +16,13 @@ const SEARCH_MS_MAX = 2_000;
 /** By cluster id: the end of each side's log when the operator asked. */
 export type DueSlots = ReadonlyMap<string, number>;
 
-export function selfIn({ self, note }: Lineage): Member {
+export function selfIn({ self, note }: LineageDriver): SideMember {
   const [own] = self.servers.find(({ id }) => id === self.serverId)?.addresses ?? [];
   const address = { host: own?.host ?? '', port: own?.quorumPort ?? 0 };
   return { serverId: self.serverId, address, reply: note };
 }
 
-export function runsOf(servers: readonly Member[]): number[] {
+export function runsOf(servers: readonly SideMember[]): number[] {
   return servers.flatMap(({ reply }) => reply.live?.runId ?? []);
 }
 
@@ -32,13 +32,13 @@ export function keepsOwnSide({ side }: EnsembleConflict, keep: Keep): boolean {
 
 /** This server's side first, then each other ensemble that answers. */
 export function shownBy(
-  lineage: Lineage,
+  lineage: LineageDriver,
   conflict: EnsembleConflict,
   dueSlots: DueSlots = new Map(),
-): { sides: Side[]; fingerprint: string } {
+): { sides: ConflictSide[]; fingerprint: string } {
   const { side } = conflict;
   const groups = groupsOf(lineage, conflict);
-  const sides = groups.map((group, i): Side => {
+  const sides = groups.map((group, i): ConflictSide => {
     const name = i > 0 ? OTHER_SIDE[side] : side === 'sibling' ? 'this' : side;
     const rivals = notesOf(i > 0 ? (groups[0] ?? []) : groups.slice(1).flat());
     const writes = writesSinceSplit(notesOf(group), rivals, dueSlots.get(keyOf(group)));
@@ -48,12 +48,12 @@ export function shownBy(
 }
 
 /** Asks the servers in contact until they have searched their logs for what those hold now. */
-export async function compareWrites(lineage: Lineage): Promise<DueSlots> {
+export async function compareWrites(lineage: LineageDriver): Promise<DueSlots> {
   const { conflict } = lineage.plan;
   if (conflict === null) return new Map();
   const { clock } = lineage.io;
   const untilMs = clock.monotonicMs() + SEARCH_MS_MAX;
-  const ask = async (): Promise<Member[][]> => {
+  const ask = async (): Promise<SideMember[][]> => {
     const listed = lineage.neighbors.all.filter((one) => one.isListed && one.isInContact);
     lineage.searchWrites();
     await lineage.ask(
@@ -63,7 +63,7 @@ export async function compareWrites(lineage: Lineage): Promise<DueSlots> {
   };
   let groups = await ask();
   const dueSlots = new Map(groups.map((group) => [keyOf(group), tailOf(notesOf(group))]));
-  const isPending = (group: Member[]): boolean =>
+  const isPending = (group: SideMember[]): boolean =>
     isSearching(notesOf(group), dueSlots.get(keyOf(group)) ?? 0);
   while (groups.some(isPending) && clock.monotonicMs() < untilMs) {
     await sleep(clock, SEARCH_POLL_MS);
@@ -73,7 +73,11 @@ export async function compareWrites(lineage: Lineage): Promise<DueSlots> {
 }
 
 /** Whether the servers that this choice empties can join the ensemble that it keeps. */
-export function rejoiningOf(lineage: Lineage, conflict: EnsembleConflict, keep: Keep): Rejoining {
+export function rejoiningOf(
+  lineage: LineageDriver,
+  conflict: EnsembleConflict,
+  keep: Keep,
+): Rejoining {
   const self = selfIn(lineage);
   const members = lineage.neighbors.inContact('member');
   const rivals = lineage.neighbors.inContact(conflict.rival);
@@ -94,7 +98,7 @@ function oneEach(servers: readonly Loser[]): Loser[] {
   return servers.filter((one, i) => servers.findIndex((a) => a.serverId === one.serverId) === i);
 }
 
-function groupsOf(lineage: Lineage, { rival }: EnsembleConflict): Member[][] {
+function groupsOf(lineage: LineageDriver, { rival }: EnsembleConflict): SideMember[][] {
   const rivals = lineage.neighbors.inContact(rival);
   const others = rivals
     .map(({ reply }) => rivals.filter((one) => isOfEnsemble(one.reply, reply.clusterId)))
@@ -102,10 +106,10 @@ function groupsOf(lineage: Lineage, { rival }: EnsembleConflict): Member[][] {
   return [[selfIn(lineage), ...lineage.neighbors.inContact('member')], ...others];
 }
 
-function notesOf(group: readonly Member[]): LineageNote[] {
+function notesOf(group: readonly SideMember[]): LineageNote[] {
   return group.map(({ reply }) => reply);
 }
 
-function keyOf([first]: readonly Member[]): string {
+function keyOf([first]: readonly SideMember[]): string {
   return hexOf(first?.reply.clusterId ?? new Uint8Array());
 }

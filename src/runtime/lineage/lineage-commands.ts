@@ -9,8 +9,8 @@ import {
   planRecovery,
   type Survivor,
 } from '../../cluster/lineage/recovery-plan.ts';
-import { type Member, sideOf } from '../../cluster/lineage/sides.ts';
-import { answering, idsOf } from '../../cluster/survey.ts';
+import { type SideMember, sideOf } from '../../cluster/lineage/sides.ts';
+import { answering, serverIdsOf } from '../../cluster/survey.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { isRunningAt } from '../../cluster/transport/running-check.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
@@ -18,13 +18,17 @@ import { rescueInPlace } from '../../datadir/rescue-in-place.ts';
 import type { SetAside } from '../../datadir/set-aside.ts';
 import type { Condition } from '../../server/service/state.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
-import { type OperatorTable, Refusal } from '../operator/dispatcher.ts';
-import { KEEP_CHOICES, type OperatorStatus, type RecoveryReport } from '../operator/messages.ts';
+import { CommandRefusedError, type OperatorTable } from '../operator/dispatcher.ts';
+import {
+  KEEP_CHOICES,
+  type OperatorStatus,
+  type QuorumRecoveryReport,
+} from '../operator/messages.ts';
 import { ArchiveCheck } from './archive-check.ts';
 import { compareWrites, rejoiningOf, selfIn, shownBy } from './comparison.ts';
-import type { Lineage } from './lineage.ts';
+import type { LineageDriver } from './lineage.ts';
 import { CHANGED, resolve } from './resolve.ts';
-import { SetAsideWatch } from './set-aside-watch.ts';
+import { SetAsideDataMonitor } from './set-aside-watch.ts';
 
 type LineageCommandsIo = Platform &
   Pick<StartupResults, 'archiveKeys'> &
@@ -38,8 +42,8 @@ type Commands = Pick<OperatorTable, 'status' | 'plan-recovery' | 'recover' | 're
 /** Serves `quoll recover` and `quoll resolve`, which must work when no session can be opened. */
 export class LineageCommands implements LineageStatus {
   /** Of the current role; null unless that is a member. */
-  private current: Lineage | null = null;
-  readonly setAsideWatch: SetAsideWatch;
+  private current: LineageDriver | null = null;
+  readonly setAsideWatch: SetAsideDataMonitor;
   private readonly config: ServerConfig;
   private readonly io: LineageCommandsIo;
   private readonly isServing: () => boolean;
@@ -53,10 +57,10 @@ export class LineageCommands implements LineageStatus {
     this.io = io;
     this.isServing = isServing;
     this.archiveCheck = new ArchiveCheck(config);
-    this.setAsideWatch = new SetAsideWatch(io, config);
+    this.setAsideWatch = new SetAsideDataMonitor(io, config);
   }
 
-  attach(next: Lineage | null): void {
+  attach(next: LineageDriver | null): void {
     // `recover` restarts the role, and the other survivors must still see that it has run.
     const { isRecovering = false, departure = null } = this.current ?? {};
     if (next !== null) next.isRecovering = isRecovering && departure === null;
@@ -107,9 +111,9 @@ export class LineageCommands implements LineageStatus {
     };
   }
 
-  private member(): Lineage {
+  private member(): LineageDriver {
     if (this.current !== null) return this.current;
-    throw new Refusal('this server is standalone, a dynamic observer, or restarting');
+    throw new CommandRefusedError('this server is standalone, a dynamic observer, or restarting');
   }
 
   private async statusFor(choice: unknown): Promise<OperatorStatus> {
@@ -142,11 +146,14 @@ export class LineageCommands implements LineageStatus {
   }
 
   /** Compares this server with its peers, and then with its archive. */
-  private async plan(lineage: Lineage, request: OperatorFields): Promise<RecoveryReport> {
+  private async plan(
+    lineage: LineageDriver,
+    request: OperatorFields,
+  ): Promise<QuorumRecoveryReport> {
     const plan = await planOf(lineage, request.keep);
     if (plan.refusal !== null) return { ...plan, archive: null };
     const { instance } = lineage.own;
-    if (instance === null) throw new Refusal(CHANGED);
+    if (instance === null) throw new CommandRefusedError(CHANGED);
     const archive = await this.archiveCheck.report(
       lineage.io,
       instance,
@@ -164,14 +171,19 @@ export class LineageCommands implements LineageStatus {
     };
   }
 
-  private async recover(lineage: Lineage, request: OperatorFields, from: string): Promise<void> {
-    if (lineage.isRecovering) throw new Refusal('this server is being recovered already');
+  private async recover(
+    lineage: LineageDriver,
+    request: OperatorFields,
+    from: string,
+  ): Promise<void> {
+    if (lineage.isRecovering)
+      throw new CommandRefusedError('this server is being recovered already');
     // Before the peers are asked, so that of two concurrent commands at least one sees the other.
     lineage.isRecovering = true;
     try {
       const { refusal, fingerprint } = await this.plan(lineage, request);
-      if (refusal !== null) throw new Refusal(refusal);
-      if (fingerprint !== request.confirmed) throw new Refusal(CHANGED);
+      if (refusal !== null) throw new CommandRefusedError(refusal);
+      if (fingerprint !== request.confirmed) throw new CommandRefusedError(CHANGED);
     } catch (error) {
       lineage.isRecovering = false;
       throw error;
@@ -202,7 +214,7 @@ function joinSettingsOf({ ensemble, join }: ServerConfig): JoinSettings {
 
 /** Why a peer has sent no note. */
 async function withoutNote(
-  { self, io }: Lineage,
+  { self, io }: LineageDriver,
   { serverId, addresses }: PeerAddress,
   isRefused: boolean,
 ): Promise<PeerAnswer['answer']> {
@@ -214,23 +226,23 @@ async function withoutNote(
   return (await Promise.all(checks)).includes(true) ? 'handshake-failed' : 'silent';
 }
 
-async function planOf(lineage: Lineage, keep: unknown): Promise<RecoveryReport> {
+async function planOf(lineage: LineageDriver, keep: unknown): Promise<QuorumRecoveryReport> {
   const { own, self } = lineage;
   const peers = lineage.neighbors.peers(own.instance?.peering?.others());
   await Promise.all([lineage.ask(peers), own.refreshPosition()]);
   const { note } = lineage;
   if (own.instance === null) {
-    throw new Refusal(
+    throw new CommandRefusedError(
       note.clusterId === null
         ? 'this server has no data; run the command on a server that has'
         : 'this server is loading its data, or has been recovered and waits for empty servers',
     );
   }
   const { replica, peering } = own.instance;
-  const heard: Member[] = [selfIn(lineage)];
+  const heard: SideMember[] = [selfIn(lineage)];
   const compare = async (peer: (typeof peers)[number]): Promise<PeerAnswer> => {
     const { serverId } = peer;
-    const sightings = self.survey.read('lineage', [peer]);
+    const sightings = self.peerPoll.read('lineage', [peer]);
     const [first] = answering(sightings);
     const isRefused = sightings.some(({ state }) => state === 'refused');
     if (first === undefined)
@@ -245,8 +257,8 @@ async function planOf(lineage: Lineage, keep: unknown): Promise<RecoveryReport> 
   const answers = await Promise.all(peers.map(compare));
   const plan = planRecovery(note, answers, replica.paxos.configuration.quorums, keep === 'this');
   const { zxid, timeMs } = replica.state;
-  const having = (test: (one: Survivor) => boolean): Member[] =>
-    heard.filter(({ serverId }) => idsOf(plan.servers.filter(test)).includes(serverId));
+  const having = (test: (one: Survivor) => boolean): SideMember[] =>
+    heard.filter(({ serverId }) => serverIdsOf(plan.servers.filter(test)).includes(serverId));
   const ours = having(({ position }) => position !== null);
   const conflicting = having(({ state }) => state === 'conflicting');
   // Those that conflict with this server may conflict with each other too.

@@ -3,10 +3,15 @@ import { CHECKS } from '../../base/check.ts';
 import { Reader } from '../../base/reader.ts';
 import { loadPeerNotes } from '../../cluster/admission/peer-notes.ts';
 import { addressesOfAll, areDisjoint } from '../../cluster/admission/used-addresses.ts';
-import type { Obstacle } from '../../cluster/bootstrap/plan.ts';
+import type { BootstrapObstacle } from '../../cluster/bootstrap/plan.ts';
 import { type Ancestor, findAncestor, mergeAncestors } from '../../cluster/lineage/ancestor.ts';
 import { whyToGiveWay } from '../../cluster/lineage/later-writes.ts';
-import { isOfEnsemble, type LineageNote, type Live, putNote } from '../../cluster/lineage/note.ts';
+import {
+  isOfEnsemble,
+  type LineageNote,
+  type LiveStatus,
+  putNote,
+} from '../../cluster/lineage/note.ts';
 import { siblingRank } from '../../cluster/lineage/relatives.ts';
 import type { ServicePlan } from '../../cluster/lineage/service-plan.ts';
 import { checkStep } from '../../cluster/lineage/step.checks.ts';
@@ -17,7 +22,7 @@ import {
   type StepFacts,
   stepLineage,
 } from '../../cluster/lineage/step.ts';
-import { idsOf, type Sighting, type Survey } from '../../cluster/survey.ts';
+import { type PeerPoll, type PollResult, serverIdsOf } from '../../cluster/survey.ts';
 import { FrameType } from '../../cluster/transport/frames.ts';
 import { type Hello, Purpose, sameId } from '../../cluster/transport/hello.ts';
 import type { PeerIo, PeerListener } from '../../cluster/transport/listener.ts';
@@ -39,9 +44,9 @@ import { pathsOf } from '../../storage/files.ts';
 import { readSuperblocks } from '../../storage/superblock.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';
-import { Neighbors } from './neighbors.ts';
-import { OwnDispute } from './own-dispute.ts';
-import { type LineageInstance, type Memory, OwnHistory } from './own-history.ts';
+import { NeighborPoller } from './neighbors.ts';
+import { ConflictReporter } from './own-dispute.ts';
+import { type LineageInstance, LocalHistoryReporter, type Memory } from './own-history.ts';
 
 type LineageIo = Platform &
   Pick<StartupResults, 'archiveKeys'> &
@@ -53,7 +58,7 @@ const PURPOSES: number[] = [Purpose.lineage, Purpose.contest, Purpose.lineageNew
 const SPLIT =
   'possible split brain: another ensemble lists this server as a member; rejecting clients. To rejoin it, run "quoll resolve --keep old"';
 
-export const NO_ORDER: Pick<Live, 'setsAside' | 'releases'> = { setsAside: [], releases: [] };
+export const NO_ORDER: Pick<LiveStatus, 'setsAside' | 'releases'> = { setsAside: [], releases: [] };
 
 export interface LineageSelf {
   readonly serverId: number;
@@ -65,18 +70,18 @@ export interface LineageSelf {
   readonly firstMembership?: Membership | null;
   readonly peerIo: PeerIo;
   readonly listener: PeerListener;
-  readonly survey: Survey;
+  readonly peerPoll: PeerPoll;
   /** What keeps an empty server from joining. */
-  readonly obstacle?: Obstacle | null;
+  readonly obstacle?: BootstrapObstacle | null;
 }
 
-/** Surveys other ensembles, gives the facts to `stepLineage`, and performs its actions. */
-export class Lineage {
+/** Polls other ensembles, gives the facts to `stepLineage`, and performs its actions. */
+export class LineageDriver {
   readonly self: LineageSelf;
-  readonly own: OwnHistory;
-  readonly dispute: OwnDispute;
+  readonly own: LocalHistoryReporter;
+  readonly dispute: ConflictReporter;
   readonly directories: Directories;
-  readonly neighbors: Neighbors;
+  readonly neighbors: NeighborPoller;
   /** See `LineageNote.isRecovering`. */
   isRecovering = false;
   /** What `quoll resolve` asks of other servers, while it runs on this one. */
@@ -105,12 +110,12 @@ export class Lineage {
     this.io = io;
     this.directories = directories;
     this.runId = new Reader(io.secrets.randomBytes(4)).i32();
-    this.own = new OwnHistory(io.clock, this.timeouts);
-    this.dispute = new OwnDispute(this.own, self.servers);
-    const { survey, serverId } = self;
+    this.own = new LocalHistoryReporter(io.clock, this.timeouts);
+    this.dispute = new ConflictReporter(this.own, self.servers);
+    const { peerPoll, serverId } = self;
     const inFile = peerAddresses(self.servers, null).filter((one) => one.serverId !== serverId);
-    this.neighbors = new Neighbors({
-      survey,
+    this.neighbors = new NeighborPoller({
+      peerPoll,
       clock: io.clock,
       hello: () => ({ clusterId: this.clusterId, line: self.line }),
       noteAgeMs: this.timeouts.noteAgeMs,
@@ -219,7 +224,7 @@ export class Lineage {
     const addresses = [...new Set([...inFile, ...this.neighbors.addresses])];
     const logged = this.own.instance?.replica.paxos.configuration.quorums.voters.length ?? 0;
     // A recovered server adds its peers one by one, so those that are waiting count too.
-    const voters = Math.max(logged, 1 + idsOf(this.neighbors.inContact('member')).length);
+    const voters = Math.max(logged, 1 + serverIdsOf(this.neighbors.inContact('member')).length);
     const isAtHome = own.hasLeader || !areDisjoint(own.used.current, inFile);
     const heldBy = this.plan.holds.filter(({ by }) => by !== 'successor');
     return {
@@ -325,7 +330,7 @@ export class Lineage {
       note: this.note,
       runId: this.runId,
       neighbors: neighbors.all,
-      listed: self.survey.read('lineage', neighbors.peers()).map(({ state }) => state),
+      listed: self.peerPoll.read('lineage', neighbors.peers()).map(({ state }) => state),
       isRunning: instance !== null,
       nowMs: this.io.clock.monotonicMs(),
       timeouts: this.timeouts,
@@ -398,13 +403,13 @@ export class Lineage {
     const isMoving = own.memory.used.former.length > 0;
     if (isMoving || (plan.conflict ?? plan.misplaced ?? plan.holds[0])) return neighbors.peers();
     // Version 0.1.0 refuses the question.
-    const isLed = ({ state, reply }: Sighting<LineageNote>): boolean =>
+    const isLed = ({ state, reply }: PollResult<LineageNote>): boolean =>
       state === 'refused' ||
       (state === 'reply' && !!reply?.hasLeader && isOfEnsemble(reply, this.clusterId));
     // A server can restart on a clone's volume between two rounds.
     const isSettled = (peer: PeerAddress): boolean =>
       !!own.instance?.peering?.isMember(peer.serverId) &&
-      this.self.survey.read('lineage', [peer]).some(isLed);
+      this.self.peerPoll.read('lineage', [peer]).some(isLed);
     return neighbors.peers().filter((peer) => !isSettled(peer));
   }
 }

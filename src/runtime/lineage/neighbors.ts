@@ -3,8 +3,8 @@ import { distinct } from '../../cluster/admission/directory.ts';
 import { addressTexts } from '../../cluster/admission/used-addresses.ts';
 import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
 import { type OwnVolume, type Relation, relationOf } from '../../cluster/lineage/relatives.ts';
-import type { Hold, Neighbor } from '../../cluster/lineage/service-plan.ts';
-import { answering, idsOf, type Survey } from '../../cluster/survey.ts';
+import type { Neighbor, ServiceHold } from '../../cluster/lineage/service-plan.ts';
+import { answering, type PeerPoll, serverIdsOf } from '../../cluster/survey.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { type Clock, sleep } from '../../io/clock.ts';
@@ -18,8 +18,8 @@ interface Caller extends PeerAddress, Pick<Hello, 'clusterId' | 'toServerId'> {
   readonly calledMs: number;
 }
 
-export interface NeighborsOptions {
-  readonly survey: Survey;
+export interface NeighborPollerOptions {
+  readonly peerPoll: PeerPoll;
   readonly clock: Clock;
   /** See `Timeouts`. */
   readonly noteAgeMs: number;
@@ -28,21 +28,21 @@ export interface NeighborsOptions {
   readonly listed: () => readonly PeerAddress[];
 }
 
-/** The addresses that lineage surveys, and what their answers mean to this server. */
-export class Neighbors {
+/** The addresses that lineage polls, and what their answers mean to this server. */
+export class NeighborPoller {
   all: readonly Neighbor[] = [];
   private readonly callers: Map<string, Caller> = new Map();
-  private readonly options: NeighborsOptions;
+  private readonly options: NeighborPollerOptions;
   private sinceMs = new Map<string, number>();
 
-  constructor(options: NeighborsOptions) {
+  constructor(options: NeighborPollerOptions) {
     this.options = options;
   }
 
   /** The listed servers, and `more`, each with all of its addresses. */
   peers(more: readonly PeerAddress[] = []): PeerAddress[] {
     const all = [...this.options.listed(), ...more];
-    return idsOf(all).map((serverId) => {
+    return serverIdsOf(all).map((serverId) => {
       const addresses = all.flatMap((one) => (one.serverId === serverId ? one.addresses : []));
       return { serverId, addresses: distinct(addresses), identity: null };
     });
@@ -72,37 +72,37 @@ export class Neighbors {
 
   /** Asks these servers and the callers, and waits for all of them. */
   async ask(peers: readonly PeerAddress[]): Promise<void> {
-    const { survey } = this.options;
+    const { peerPoll } = this.options;
     await Promise.all([
-      survey.ask('lineage', peers, this.hello(true)),
-      survey.ask('lineage', this.unlisted(), this.hello(false)),
+      peerPoll.ask('lineage', peers, this.hello(true)),
+      peerPoll.ask('lineage', this.unlisted(), this.hello(false)),
     ]);
   }
 
   /** The same without waiting, and only where no question is in flight. */
   poll(peers: readonly PeerAddress[], onAnswer: () => void, purpose?: number): void {
-    const { survey } = this.options;
-    survey.poll('lineage', peers, 0, onAnswer, this.hello(true, purpose));
-    survey.poll('lineage', this.unlisted(), 0, onAnswer, this.hello(false));
+    const { peerPoll } = this.options;
+    peerPoll.poll('lineage', peers, 0, onAnswer, this.hello(true, purpose));
+    peerPoll.poll('lineage', this.unlisted(), 0, onAnswer, this.hello(false));
   }
 
   /** Has a server fetch this one's note. False if its answers do not show the effect in time. */
   async tell(one: Neighbor, hasActed: (note: LineageNote) => boolean): Promise<boolean> {
-    const { clock, survey } = this.options;
+    const { clock, peerPoll } = this.options;
     const peer = { serverId: one.serverId, addresses: [one.address], identity: null };
     const untilMs = clock.monotonicMs() + TELL_MS_MAX;
-    while (!survey.isStopped && clock.monotonicMs() < untilMs) {
+    while (!peerPoll.isStopped && clock.monotonicMs() < untilMs) {
       const hello = this.hello(one.isListed, Purpose.lineageNews);
-      const [answer] = answering(await survey.ask('lineage', [peer], hello));
+      const [answer] = answering(await peerPoll.ask('lineage', [peer], hello));
       if (answer !== undefined && hasActed(answer.reply)) return true;
       await sleep(clock, TELL_EVERY_MS);
     }
     return false;
   }
 
-  /** Classifies what the survey has now. A caller that is the source of a hold stays known. */
-  update(own: OwnVolume, holds: readonly Hold[]): void {
-    const { clock, survey, noteAgeMs } = this.options;
+  /** Classifies what the poll has now. A caller that is the source of a hold stays known. */
+  update(own: OwnVolume, holds: readonly ServiceHold[]): void {
+    const { clock, peerPoll, noteAgeMs } = this.options;
     const nowMs = clock.monotonicMs();
     const before = this.sinceMs;
     this.sinceMs = new Map();
@@ -112,7 +112,7 @@ export class Neighbors {
     }
     const recent = [...this.callers.values()].filter((one) => nowMs - one.calledMs < noteAgeMs);
     const at = (peer: PeerAddress | Caller): Neighbor[] =>
-      survey.read('lineage', [peer]).flatMap(({ reply, ...one }) => {
+      peerPoll.read('lineage', [peer]).flatMap(({ reply, ...one }) => {
         if (reply === null) return [];
         const text = `${one.address.host}:${one.address.port}`;
         const key = `${text} ${reply.clusterId}`;

@@ -1,26 +1,26 @@
 import { type Ancestor, findAncestor } from '../../cluster/lineage/ancestor.ts';
 import type { Dispute, JoinSettings, NumberedLine } from '../../cluster/lineage/dispute.ts';
 import type { Neighbor } from '../../cluster/lineage/service-plan.ts';
-import { OWN_START, WriteSearch } from '../../cluster/lineage/split-writes.ts';
+import { DivergentWriteSearch, OWN_START } from '../../cluster/lineage/split-writes.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { hasWildcard } from '../../protocol/server-line.ts';
-import type { OwnHistory } from './own-history.ts';
+import type { LocalHistoryReporter } from './own-history.ts';
 
 const RELATIVES: readonly string[] = ['ancestor', 'successor', 'sibling'];
 
 /** What this server tells `quoll resolve` while it knows of another ensemble. */
-export class OwnDispute {
+export class ConflictReporter {
   /** Of the process. Its role may differ, as while an ensemble shrinks to a standalone server. */
   settings: JoinSettings = { isStandalone: false, autoReplace: true, appliesLines: true };
   /** See `Dispute`. A server that gives way keeps those of the order that it obeys. */
   linesToSet: readonly NumberedLine[] = [];
-  private readonly own: OwnHistory;
+  private readonly own: LocalHistoryReporter;
   private readonly inFile: readonly NamedServer[];
   /** Null while there is no other ensemble. */
-  private search: WriteSearch | null = null;
+  private search: DivergentWriteSearch | null = null;
   private isSearching = false;
 
-  constructor(own: OwnHistory, inFile: readonly NamedServer[]) {
+  constructor(own: LocalHistoryReporter, inFile: readonly NamedServer[]) {
     this.own = own;
     this.inFile = inFile;
   }
@@ -35,7 +35,7 @@ export class OwnDispute {
       .find((one) => one !== undefined);
     if (relatives.length === 0 && !hasConflict) this.search = null;
     else if (this.search?.splitSlot !== (record?.end.slot ?? OWN_START))
-      this.search = new WriteSearch(record);
+      this.search = new DivergentWriteSearch(record);
   }
 
   /** Reads what has been added to the log, unless a read is in flight. */

@@ -1,8 +1,8 @@
 import type { PeerNotes } from '../../cluster/admission/peer-notes.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import { NEVER_USED } from '../../cluster/admission/used-addresses.ts';
-import type { Details, LineageNote, Live } from '../../cluster/lineage/note.ts';
-import { type Position, positionOf } from '../../cluster/lineage/position.ts';
+import type { LineageDetails, LineageNote, LiveStatus } from '../../cluster/lineage/note.ts';
+import { positionOf, type ReplicaPosition } from '../../cluster/lineage/position.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -34,12 +34,12 @@ export interface LineageInstance {
 
 export type Memory = Pick<PeerNotes, 'used' | 'openings'>;
 
-type Description = Pick<LineageNote, 'hasLeader' | 'isDamaged' | 'position'> &
-  Omit<Details, 'isAtHome' | 'rank'> &
-  Pick<Live, 'leaderlessMs'>;
+type Description = Pick<LineageNote, 'hasLeader' | 'isCorrupt' | 'position'> &
+  Omit<LineageDetails, 'isAtHome' | 'rank'> &
+  Pick<LiveStatus, 'leaderlessMs'>;
 
 /** Describes this server's log and service, across the replica instances of one role. */
-export class OwnHistory {
+export class LocalHistoryReporter {
   instance: LineageInstance | null = null;
   /** The recovered state, until the first instance runs. */
   state: State | null = null;
@@ -48,7 +48,7 @@ export class OwnHistory {
   private readonly quorumLostMs: number;
   private leaderMs = Number.NEGATIVE_INFINITY;
   /** Cached, because a peer's question is answered at once, and reading the log takes time. */
-  private position: Position | null = null;
+  private position: ReplicaPosition | null = null;
 
   constructor(clock: Clock, { quorumLostMs }: Timeouts) {
     this.clock = clock;
@@ -70,7 +70,7 @@ export class OwnHistory {
     return {
       hasLeader,
       leaderlessMs,
-      isDamaged: paxos !== undefined && (paxos.isDamaged || paxos.isRolledBack),
+      isCorrupt: paxos !== undefined && (paxos.isCorrupt || paxos.isRolledBack),
       position: hasLeader || instance === null ? null : position,
       used: this.memory.used,
       hasQuorum: hasLeader || this.reachesQuorum,
@@ -86,12 +86,12 @@ export class OwnHistory {
     return this.instance.peering?.hasQuorum ?? true;
   }
 
-  async refreshPosition(): Promise<Position | null> {
+  async refreshPosition(): Promise<ReplicaPosition | null> {
     if (this.instance === null) return null;
     const { replica, storage } = this.instance;
-    const { isDamaged, configuration, accepted } = replica.paxos;
+    const { isCorrupt, configuration, accepted } = replica.paxos;
     // A log that is corrupt or incomplete may end before the configuration that the server knows.
-    this.position = await (isDamaged
+    this.position = await (isCorrupt
       ? positionOf(storage, replica.state.membership?.number ?? 1, null)
       : positionOf(storage, configuration.id, accepted));
     return this.position;

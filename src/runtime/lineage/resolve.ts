@@ -3,26 +3,31 @@ import type { EnsembleConflict } from '../../admin/status.ts';
 import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
 import { hasQuorum } from '../../cluster/lineage/relatives.ts';
 import type { Neighbor } from '../../cluster/lineage/service-plan.ts';
-import { idsOf } from '../../cluster/survey.ts';
-import { Refusal } from '../operator/dispatcher.ts';
+import { serverIdsOf } from '../../cluster/survey.ts';
+import { CommandRefusedError } from '../operator/dispatcher.ts';
 import { KEEP_CHOICES, type Keep } from '../operator/messages.ts';
 import { keepsOwnSide, rejoiningOf, runsOf, shownBy } from './comparison.ts';
-import { type Lineage, NO_ORDER } from './lineage.ts';
+import { type LineageDriver, NO_ORDER } from './lineage.ts';
 
 export const CHANGED = 'the servers have changed since the comparison; run the command again';
 
 /** Carries out the operator's choice on the servers that are in contact now, and stores nothing. */
-export async function resolve(lineage: Lineage, args: OperatorFields, from: string): Promise<void> {
+export async function resolve(
+  lineage: LineageDriver,
+  args: OperatorFields,
+  from: string,
+): Promise<void> {
   const keep = KEEP_CHOICES.find((one) => one === args.keep);
-  if (keep === undefined) throw new Refusal(`keep must be one of ${KEEP_CHOICES.join(', ')}`);
+  if (keep === undefined)
+    throw new CommandRefusedError(`keep must be one of ${KEEP_CHOICES.join(', ')}`);
   await lineage.ask();
   const { neighbors } = lineage;
   const { conflict } = lineage.plan;
-  if (conflict === null) throw new Refusal('this server knows of no second ensemble');
+  if (conflict === null) throw new CommandRefusedError('this server knows of no second ensemble');
   const { fingerprint } = shownBy(lineage, conflict);
-  if ((args.confirmed ?? fingerprint) !== fingerprint) throw new Refusal(CHANGED);
+  if ((args.confirmed ?? fingerprint) !== fingerprint) throw new CommandRefusedError(CHANGED);
   const refusal = refusalOf(lineage, conflict, keep);
-  if (refusal !== null) throw new Refusal(refusal);
+  if (refusal !== null) throw new CommandRefusedError(refusal);
   lineage.io.logger.warn({ keep, from }, 'the operator has chosen between two ensembles');
   const members = neighbors.inContact('member');
   const rivals = neighbors.inContact(conflict.rival);
@@ -31,7 +36,10 @@ export async function resolve(lineage: Lineage, args: OperatorFields, from: stri
   const tell = async (all: Neighbor[], hasActed: (now: LineageNote, to: Neighbor) => boolean) => {
     const told = await Promise.all(all.map((to) => neighbors.tell(to, (now) => hasActed(now, to))));
     const failed = all.find((_, i) => !told[i]);
-    if (failed) throw new Refusal(`${failed.text} did not confirm the choice; see "quoll status"`);
+    if (failed)
+      throw new CommandRefusedError(
+        `${failed.text} did not confirm the choice; see "quoll status"`,
+      );
   };
   try {
     lineage.dispute.linesToSet = rejoiningOf(lineage, conflict, keep).lines;
@@ -47,7 +55,7 @@ export async function resolve(lineage: Lineage, args: OperatorFields, from: stri
   }
 }
 
-function refusalOf(lineage: Lineage, conflict: EnsembleConflict, keep: Keep): string | null {
+function refusalOf(lineage: LineageDriver, conflict: EnsembleConflict, keep: Keep): string | null {
   const { side, rival } = conflict;
   const { plan, note, neighbors, order } = lineage;
   const members = neighbors.inContact('member');
@@ -58,7 +66,7 @@ function refusalOf(lineage: Lineage, conflict: EnsembleConflict, keep: Keep): st
   if (side === 'sibling' && (keep === 'old' || keep === 'new'))
     return 'both ensembles were made from the same one, so neither is old or new; use --keep this or --keep other';
   if (rivals.length === 0 && witnesses.length > 0 && !plan.holds.some((one) => one.isFirstHand))
-    return `this server is not in contact with the other ensemble; run the command on server ${idsOf(witnesses).join(' or ')}`;
+    return `this server is not in contact with the other ensemble; run the command on server ${serverIdsOf(witnesses).join(' or ')}`;
   const isFit = ({ reply }: Neighbor) => hasQuorum(reply) || (side === 'old' && !reply.details);
   if (keepsOwn ? rivals.length > 0 && !hasQuorum(note) : !rivals.some(isFit))
     return `the ${keep === 'this' ? 'chosen' : keep} ensemble has no reachable quorum, so no server gives way to it; start its servers, or keep the other one`;

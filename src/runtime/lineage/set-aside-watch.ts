@@ -6,7 +6,7 @@ import type { Platform } from '../io.ts';
 export const SET_ASIDE = 'data has been set aside: inspect it with "quoll log", then remove it';
 
 /** Lists the data that has been set aside, until the operator has removed all of it. */
-export class SetAsideWatch {
+export class SetAsideDataMonitor {
   directories: readonly SetAside[] = [];
   private readonly io: Pick<Platform, 'disk' | 'clock' | 'logger'>;
   private readonly place: Directories;

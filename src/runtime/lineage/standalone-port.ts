@@ -1,5 +1,5 @@
 import { quorumAddresses } from '../../cluster/admission/addresses.ts';
-import { Survey } from '../../cluster/survey.ts';
+import { PeerPoll } from '../../cluster/survey.ts';
 import { Purpose } from '../../cluster/transport/hello.ts';
 import { PeerListener } from '../../cluster/transport/listener.ts';
 import { soleVoter } from '../../cluster/voters.ts';
@@ -9,14 +9,14 @@ import { startTask } from '../../io/scheduler.ts';
 import { printServerLine } from '../../protocol/server-line.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import { createPeerIo } from '../roles/peer-io.ts';
-import { Lineage } from './lineage.ts';
+import { LineageDriver } from './lineage.ts';
 
 type StandalonePortIo = Platform &
   Pick<StartupResults, 'keyFile' | 'archiveKeys' | 'peerSecurity' | 'guardListeners'> &
   Pick<TestSettings, 'archiveTuning' | 'storageSizes' | 'levelSupported'>;
 
 export interface StandalonePort {
-  readonly lineage: Lineage;
+  readonly lineage: LineageDriver;
   close(): Promise<void>;
 }
 
@@ -33,11 +33,14 @@ export async function openStandalonePort(
   const { id: serverId } = own;
   const peerIo = createPeerIo(io, config.timeouts);
   const listener = new PeerListener(peerIo, serverId);
-  const survey = new Survey({ peerIo, serverId, identity: io.secrets.randomBytes(16) }, io.clock);
+  const peerPoll = new PeerPoll(
+    { peerIo, serverId, identity: io.secrets.randomBytes(16) },
+    io.clock,
+  );
   const initialConfiguration = soleVoter(serverId);
   const self = { serverId, line: printServerLine(own), servers: [own], config: null };
-  const lineage = new Lineage(
-    { ...self, initialConfiguration, peerIo, listener, survey },
+  const lineage = new LineageDriver(
+    { ...self, initialConfiguration, peerIo, listener, peerPoll },
     io,
     config,
   );
@@ -66,7 +69,7 @@ export async function openStandalonePort(
   lineage.start();
   const close = async (): Promise<void> => {
     stopRetrying();
-    survey.stop();
+    peerPoll.stop();
     await lineage.stop();
     await listener.close();
   };

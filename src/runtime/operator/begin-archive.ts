@@ -1,5 +1,5 @@
 import type { Archiver } from '../../archive/upload/archiver.ts';
-import { type OperatorTable, Refusal } from './dispatcher.ts';
+import { CommandRefusedError, type OperatorTable } from './dispatcher.ts';
 
 /** `current` returns null unless the server runs and archives. */
 export function beginArchiveCommand(
@@ -8,11 +8,13 @@ export function beginArchiveCommand(
   const run: OperatorTable['begin-archive']['run'] = async () => {
     const archiver = current();
     if (archiver === null)
-      throw new Refusal(
+      throw new CommandRefusedError(
         'this server has no quoll.archive.url, is a dynamic observer, or is starting',
       );
     if (!archiver.isMissing)
-      throw new Refusal('this server does not report a missing archive; see "quoll status"');
+      throw new CommandRefusedError(
+        'this server does not report a missing archive; see "quoll status"',
+      );
     return { url: archiver.begin() };
   };
   return { 'begin-archive': { audit: 'beginArchive', run } };

@@ -1,9 +1,9 @@
-import type { Activity } from '../../admin/activity/activity.ts';
+import type { EnsembleActivity } from '../../admin/activity/activity.ts';
 import { summarize } from '../../admin/activity/report.ts';
 import { parseSessionId, sessionHex } from '../../admin/four-letter/format.ts';
 import type { Obstacles } from '../../admin/operator-actions.ts';
 import type { ProcessStatus } from '../../admin/process-status.ts';
-import { type OperatorTable, Refusal } from './dispatcher.ts';
+import { CommandRefusedError, type OperatorTable } from './dispatcher.ts';
 import { SESSION_ID, TOP_ROWS_MAX } from './messages.ts';
 
 const NOT_SERVING = 'the server is not serving; see "quoll status"';
@@ -13,9 +13,9 @@ const NOT_A_MEMBER = 'a dynamic observer knows only its own clients; run this on
 export function clientCommands(
   status: ProcessStatus,
 ): Pick<OperatorTable, 'top' | 'sessions' | 'end-session'> {
-  const activity = (): Activity => {
-    if (status.clients === null) throw new Refusal(NOT_SERVING);
-    if (status.clients.activity.isDynamicObserver) throw new Refusal(NOT_A_MEMBER);
+  const activity = (): EnsembleActivity => {
+    if (status.clients === null) throw new CommandRefusedError(NOT_SERVING);
+    if (status.clients.activity.isDynamicObserver) throw new CommandRefusedError(NOT_A_MEMBER);
     return status.clients.activity;
   };
   return {
@@ -33,7 +33,7 @@ export function clientCommands(
       obstacles: ({ id }) => obstaclesToEnd(status, id),
       async run({ id }) {
         const refusal = await activity().end(parseSessionId(String(id)));
-        if (refusal !== null) throw new Refusal(refusal);
+        if (refusal !== null) throw new CommandRefusedError(refusal);
         return { id: String(id) };
       },
     },

@@ -23,7 +23,7 @@ const UNAUTHORIZED =
   "only the super user or the server's local user may do this; pass --data-dir DIR on its machine, --auth digest:super:<password>, or the super user's certificate";
 
 /** A request that was understood and declined. The caller sees the message. */
-export class Refusal extends Error {}
+export class CommandRefusedError extends Error {}
 
 export type OperatorTable = {
   readonly [Name in keyof OperatorResults]: {
@@ -58,7 +58,8 @@ export class OperatorDispatcher implements OperatorActions {
       const outcome = await this.perform(fields, this.authorize(fields.credentials, caller));
       reply = 'refusal' in outcome ? { error: outcome.refusal } : outcome;
     } catch (error) {
-      if (!(error instanceof Refusal)) this.io.logger.warn({ error }, 'operator request failed');
+      if (!(error instanceof CommandRefusedError))
+        this.io.logger.warn({ error }, 'operator request failed');
       reply = { error: errorOf(error).message };
     }
     return JSON.stringify(reply);
@@ -82,7 +83,7 @@ export class OperatorDispatcher implements OperatorActions {
       succeeded = true;
       return { result };
     } catch (error) {
-      if (error instanceof Refusal) return { refusal: error.message };
+      if (error instanceof CommandRefusedError) return { refusal: error.message };
       throw error;
     } finally {
       if (row.audit !== null)
@@ -92,7 +93,7 @@ export class OperatorDispatcher implements OperatorActions {
 
   private rowOf({ command }: OperatorFields): OperatorTable[keyof OperatorTable] {
     if (typeof command !== 'string' || !Object.hasOwn(this.table, command))
-      throw new Refusal('unknown request; use the quoll command of the same version');
+      throw new CommandRefusedError('unknown request; use the quoll command of the same version');
     return this.table[command as keyof OperatorTable];
   }
 
@@ -104,7 +105,7 @@ export class OperatorDispatcher implements OperatorActions {
       const reason = 'not the super user or the local user';
       logger.warn({ from: remoteAddress, reason }, 'operator request rejected');
       audit?.authenticationFailed({ ip: remoteAddress, scheme: 'operator', reason });
-      throw new Refusal(UNAUTHORIZED);
+      throw new CommandRefusedError(UNAUTHORIZED);
     }
     return { identities, remoteAddress };
   }
@@ -128,7 +129,7 @@ function parseRequest(text: string): OperatorFields {
   try {
     return Object(JSON.parse(text));
   } catch {
-    throw new Refusal('the request is not JSON');
+    throw new CommandRefusedError('the request is not JSON');
   }
 }
 

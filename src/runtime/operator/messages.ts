@@ -4,7 +4,7 @@ import type { ArchiveComparison } from '../../archive/compare.ts';
 import type { Transferred } from '../../cluster/leadership/transfer.ts';
 import type { RecoveryPlan } from '../../cluster/lineage/recovery-plan.ts';
 import type { Rejoining } from '../../cluster/lineage/rejoining.ts';
-import type { Side } from '../../cluster/lineage/sides.ts';
+import type { ConflictSide } from '../../cluster/lineage/sides.ts';
 import type { ArchiveConfig } from '../../config/archive-location.ts';
 
 /** The JSON of an operator request (`server/operator-request.ts`), without its credentials. */
@@ -48,7 +48,7 @@ export interface OperatorStatus {
   readonly isServing: boolean;
   readonly conflict: EnsembleConflict | null;
   /** Of the conflict, this server's first. Absent from version 0.2.0. */
-  readonly sides?: readonly Side[];
+  readonly sides?: readonly ConflictSide[];
   /** Identifies the running servers in `sides`. Absent from versions before 0.4.0. */
   readonly fingerprint?: string;
   /** Only if the request has `keep`. Absent up to version 0.4.0. */
@@ -66,7 +66,7 @@ export interface ArchiveReport extends Pick<ArchiveConfig, 'location' | 'keyFile
   readonly dataLogDir: string;
 }
 
-export interface RecoveryReport extends RecoveryPlan {
+export interface QuorumRecoveryReport extends RecoveryPlan {
   /** Null without an archive, or if the other servers rule out a recovery. Absent up to 0.5.0. */
   readonly archive?: ArchiveReport | null;
   readonly fingerprint: string;
@@ -74,7 +74,7 @@ export interface RecoveryReport extends RecoveryPlan {
   readonly zxid: number;
   readonly timeMs: number;
   /** Empty unless histories conflict. Absent from version 0.2.0. */
-  readonly sides?: readonly Side[];
+  readonly sides?: readonly ConflictSide[];
 }
 
 export const TOP_ROWS_MAX = 1_000;
@@ -90,7 +90,7 @@ export interface ShedProgress {
 
 export interface OperatorResults {
   readonly status: OperatorStatus;
-  readonly 'plan-recovery': RecoveryReport;
+  readonly 'plan-recovery': QuorumRecoveryReport;
   readonly recover: OperatorStatus;
   readonly resolve: OperatorStatus;
   readonly shed: ShedProgress;

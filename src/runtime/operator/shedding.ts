@@ -24,7 +24,7 @@ interface Run {
 }
 
 /** Serves `quoll shed`: closes a share of the client connections, at an even rate. */
-export class Shedding {
+export class ConnectionShedder {
   private readonly io: Pick<Platform, 'clock' | 'logger'>;
   private readonly status: ProcessStatus;
   private run: Run | null = null;

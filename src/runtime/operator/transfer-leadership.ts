@@ -1,5 +1,5 @@
 import type { LeaderTransfer } from '../../cluster/leadership/transfer.ts';
-import { type OperatorTable, Refusal } from './dispatcher.ts';
+import { CommandRefusedError, type OperatorTable } from './dispatcher.ts';
 
 /** `current` returns null unless the server runs as a member of an ensemble. */
 export function transferCommand(
@@ -7,12 +7,12 @@ export function transferCommand(
 ): Pick<OperatorTable, 'transfer-leadership'> {
   const run: OperatorTable['transfer-leadership']['run'] = async ({ to = null }) => {
     if (to !== null && (typeof to !== 'number' || to !== (to | 0)))
-      throw new Refusal('the server id must be a whole number');
+      throw new CommandRefusedError('the server id must be a whole number');
     const transfer = current();
     if (transfer === null)
-      throw new Refusal('this server is standalone, a dynamic observer, or restarting');
+      throw new CommandRefusedError('this server is standalone, a dynamic observer, or restarting');
     const result = await transfer.run(to);
-    if (typeof result === 'string') throw new Refusal(result);
+    if (typeof result === 'string') throw new CommandRefusedError(result);
     return result;
   };
   return { 'transfer-leadership': { audit: 'transferLeadership', run } };

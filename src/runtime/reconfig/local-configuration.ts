@@ -1,4 +1,4 @@
-import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
+import type { PeerNotesStore } from '../../cluster/admission/peer-memory.ts';
 import type { PeerListener } from '../../cluster/transport/listener.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { EnsembleText, NamedServer } from '../../protocol/ensemble-text.ts';
@@ -14,10 +14,10 @@ type UpdaterIo = Pick<Platform, 'clock' | 'disk' | 'network' | 'logger' | 'rewri
 
 const RETRY_MS = 5_000;
 
-type Memory = Pick<PeerMemory, 'trustsLog' | 'ownsLoggedLine' | 'ownLoggedLine'>;
+type Memory = Pick<PeerNotesStore, 'trustsLog' | 'ownsLoggedLine' | 'ownLoggedLine'>;
 
 /** Keeps a member's listening sockets and configuration file in step with reconfig. */
-export class LocalConfiguration {
+export class LocalConfigUpdater {
   /** This server's line, once its quorum addresses are bound. */
   bound: NamedServer;
   private readonly io: UpdaterIo;

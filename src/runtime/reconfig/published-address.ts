@@ -1,5 +1,5 @@
 import { errorOf } from '../../base/error-of.ts';
-import type { Survey, Surveyor } from '../../cluster/survey.ts';
+import type { PeerPoll, PeerPoller } from '../../cluster/survey.ts';
 import { sameId } from '../../cluster/transport/hello.ts';
 import {
   hasWildcard,
@@ -40,7 +40,7 @@ export class PublishedAddress {
   /** The stored line is only another name of the bound address. Version 0.2.0 stored such lines. */
   isStoredAlias = false;
   private readonly io: PublishedAddressIo;
-  private readonly self: Surveyor & { readonly survey: Survey };
+  private readonly self: PeerPoller & { readonly peerPoll: PeerPoll };
   private readonly dataDir: string;
   private stored = '';
   private isNew = false;
@@ -104,9 +104,9 @@ export class PublishedAddress {
   }
 
   private async leadsHere({ addresses }: ServerLine): Promise<boolean> {
-    const { serverId, identity, survey } = this.self;
+    const { serverId, identity, peerPoll } = this.self;
     const peers = addresses.map(({ host, quorumPort: port }) => ({ host, port }));
-    const replies = await survey.probe(serverId, peers);
+    const replies = await peerPoll.probe(serverId, peers);
     return replies.some((reply) => sameId(reply.identity, identity));
   }
 

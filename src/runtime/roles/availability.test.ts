@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { LONE_CONFIGURATION } from '../../cluster/voters.ts';
+import { STANDALONE_CONFIGURATION } from '../../cluster/voters.ts';
 import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { HEALTHY, serviceState } from '../../server/service/state.ts';
-import { DiskPolicy } from '../disk/policy.ts';
+import { DiskFaultPolicy } from '../disk/policy.ts';
 import { EnsembleAvailability } from './availability.ts';
 
 const LOGGER = { info: () => {}, warn: () => {}, error: () => {} };
@@ -19,7 +19,7 @@ function roleOf(
     heldUpMs: number;
     stalledMs?: number;
     waitedMs?: number;
-    hasRoom?: boolean;
+    hasDiskSpace?: boolean;
     successorWithSpace?: number;
     reachesLeader?: boolean;
     unansweredMs?: number | null;
@@ -33,7 +33,7 @@ function roleOf(
   const paxos = {
     role: replica.isLeading ? 'leader' : 'follower',
     leaderId,
-    configuration: LONE_CONFIGURATION,
+    configuration: STANDALONE_CONFIGURATION,
     ballot,
     accepted: ballot,
     promised: ballot,
@@ -47,15 +47,15 @@ function roleOf(
     tickTimeMs: 2_000,
     clock,
     logger: LOGGER as never,
-    disk: new DiskPolicy({
+    disk: new DiskFaultPolicy({
       clock,
       stallMs: 1_000,
       longStallMs: 10_000,
       tickTimeMs: 2_000,
       logger: LOGGER as never,
       replica: replica as unknown as Replica,
-      hasRoom: () => replica.hasRoom ?? true,
-      leaderHasRoom: () => true,
+      hasDiskSpace: () => replica.hasDiskSpace ?? true,
+      leaderHasDiskSpace: () => true,
       slowWriteMs: 400,
       voters: () => ({
         isQuorumFull: false,
@@ -213,7 +213,7 @@ it('clients that connected under a leader that came and went between two checks 
 });
 
 it('a leader with a full disk asks a voter with space once per tick, and no other', () => {
-  const replica = { isLeading: true, heldUpMs: 0, hasRoom: false };
+  const replica = { isLeading: true, heldUpMs: 0, hasDiskSpace: false };
   const { clock, asked } = roleOf(replica);
   clock.advance(6_000);
   expect(asked).toEqual([]);
@@ -223,13 +223,13 @@ it('a leader with a full disk asks a voter with space once per tick, and no othe
 });
 
 it('a server with a full disk keeps its clients as long as it can apply', () => {
-  const { role, clock, dropped } = roleOf({ isLeading: false, heldUpMs: 0, hasRoom: false });
+  const { role, clock, dropped } = roleOf({ isLeading: false, heldUpMs: 0, hasDiskSpace: false });
   clock.advance(60_000);
   expect([dropped, refuses(role)]).toEqual([[], false]);
 });
 
 it('a server that cannot apply on a full disk drops its clients before their reads go stale', () => {
-  const replica = { isLeading: false, heldUpMs: 1_100, hasRoom: false };
+  const replica = { isLeading: false, heldUpMs: 1_100, hasDiskSpace: false };
   const { role, clock, dropped } = roleOf(replica);
   clock.advance(5_000);
   expect([dropped, refuses(role)]).toEqual([['all'], true]);
@@ -239,7 +239,7 @@ it('a server that cannot apply on a full disk drops its clients before their rea
 });
 
 it('a server with a full disk serves read-only clients while there is no leader', () => {
-  const full = { isLeading: false, heldUpMs: 60_000, hasRoom: false };
+  const full = { isLeading: false, heldUpMs: 60_000, hasDiskSpace: false };
   const { role, clock } = roleOf(full, null);
   clock.advance(60_000);
   expect([role.facts.isReadOnly, refuses(role)]).toEqual([true, false]);

@@ -6,13 +6,13 @@ import { SCHEDULE } from '../../io/schedule.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { Isolation } from '../../liveness/leaderless.ts';
 import { compareBallots, sameBallot } from '../../paxos/ballot.ts';
-import { isVoter } from '../../paxos/configuration.ts';
+import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { DroppedClients } from '../../server/server.ts';
 import { REASONS } from '../../server/service/reasons.ts';
 import type { ReplicationFacts, ServiceState } from '../../server/service/state.ts';
-import type { DiskPolicy } from '../disk/policy.ts';
-import { LagWatch } from './lag-watch.ts';
+import type { DiskFaultPolicy } from '../disk/policy.ts';
+import { LagMonitor } from './lag-watch.ts';
 
 /** As in ZooKeeper, a server looks for a leader for this long before it turns read-only. */
 const READ_ONLY_AFTER_MS = 2_000;
@@ -30,7 +30,7 @@ export interface AvailabilityOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly replica: Replica;
-  readonly disk: DiskPolicy;
+  readonly disk: DiskFaultPolicy;
   /** False while this server hears the leader, but its own messages do not arrive there. */
   readonly reachesLeader: () => boolean;
   /** True while another ensemble may have replaced this one. */
@@ -57,7 +57,7 @@ export interface Availability {
 /** Derives availability from the leader, the connection to it, and the disk policy. */
 export class EnsembleAvailability implements Availability {
   private readonly options: AvailabilityOptions;
-  private readonly lag: LagWatch;
+  private readonly lag: LagMonitor;
   /** Counted in checks, so that a stall of this process is not taken for a long election. */
   private leaderlessChecks = 0;
   private lostLeaderMs: number | null;
@@ -75,7 +75,7 @@ export class EnsembleAvailability implements Availability {
 
   constructor(options: AvailabilityOptions) {
     this.options = options;
-    this.lag = new LagWatch({
+    this.lag = new LagMonitor({
       lastSlot: () => options.replica.paxos.lastSlot,
       leaderDecidedSlot: () => options.leaderDecidedSlot?.() ?? 0,
       awaitsSnapshot: () => options.awaitsSnapshot?.() === true,
@@ -88,14 +88,14 @@ export class EnsembleAvailability implements Availability {
     const { replica, ensemble } = this.options;
     if (this.readOnly) return 'read-only';
     if (replica.paxos.role === 'leader') return 'leader';
-    return isVoter(replica.paxos.configuration, ensemble.serverId) ? 'follower' : 'observer';
+    return isVoterIn(replica.paxos.configuration, ensemble.serverId) ? 'follower' : 'observer';
   }
 
   get facts(): ReplicationFacts {
     const { ensemble, replica, disk } = this.options;
     const { paxos } = replica;
     return {
-      isVoter: isVoter(paxos.configuration, ensemble.serverId),
+      isVoter: isVoterIn(paxos.configuration, ensemble.serverId),
       hasLeader: replica.hasLeader && !this.isStuckInElection,
       hasLeadersLog: this.hasLeadersLog,
       reachesLeader: !this.isLeaderUnreachable,

@@ -1,5 +1,5 @@
 import { planConversion } from '../../cluster/bootstrap/plan-conversion.ts';
-import { answering, idsOf } from '../../cluster/survey.ts';
+import { answering, serverIdsOf } from '../../cluster/survey.ts';
 import { peerAddresses, soleVoter } from '../../cluster/voters.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { unusable } from '../../datadir/unusable.ts';
@@ -9,7 +9,7 @@ import { encodeHardState } from '../../paxos/hard-state.ts';
 import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Platform } from '../io.ts';
-import type { Lineage } from '../lineage/lineage.ts';
+import type { LineageDriver } from '../lineage/lineage.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';
 import { completed } from './bootstrap.ts';
 import type { ReplicatedRole } from './replicated.ts';
@@ -21,7 +21,7 @@ const PEERS_HAVE_DATA =
   'data directory belongs to a standalone server, but its peers have the data of another ensemble';
 
 interface ConversionOptions {
-  readonly role: ReplicatedRole & { readonly lineage: Lineage };
+  readonly role: ReplicatedRole & { readonly lineage: LineageDriver };
   readonly io: Pick<Platform, 'clock' | 'logger' | 'stopped'>;
   readonly storage: Storage;
   readonly dataDir: string;
@@ -48,7 +48,7 @@ export async function convertStandaloneData(
 /** The other servers may already be an ensemble, so a quorum must show that they are not. */
 async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
   const { role, io, storage, dataDir, needsAllVoters } = options;
-  const { serverId, survey, lineage } = role;
+  const { serverId, peerPoll, lineage } = role;
   const peers = peerAddresses(role.servers, null).filter((peer) => peer.serverId !== serverId);
   const facts = {
     serverId,
@@ -58,10 +58,12 @@ async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
     isRelative: (clusterId: Uint8Array) => lineage.isRelative(clusterId),
   };
   for (let round = 0; ; round++) {
-    const probes = await survey.ask('probe', peers);
+    const probes = await peerPoll.ask('probe', peers);
     // Only their notes tell a sibling from an unrelated ensemble.
     if (planConversion(facts, probes).kind !== 'wait')
-      await lineage.ask(peers.filter(({ serverId: id }) => idsOf(answering(probes)).includes(id)));
+      await lineage.ask(
+        peers.filter(({ serverId: id }) => serverIdsOf(answering(probes)).includes(id)),
+      );
     const plan = planConversion(facts, probes);
     if (plan.kind === 'refuse') {
       const advice =

@@ -1,5 +1,5 @@
 import type { Anchor } from '../../base/anchor.ts';
-import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
+import type { PeerNotesStore } from '../../cluster/admission/peer-memory.ts';
 import type { FetchTarget, SnapshotSink } from '../../cluster/catch-up/fetcher.ts';
 import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import type { Unchained } from '../../paxos/entry.ts';
@@ -9,14 +9,14 @@ import type { Storage } from '../../storage/storage.ts';
 import type { PeeringOptions } from './peering.ts';
 
 /** Receives a peer's bulk transfer: entries go to the replica, and a snapshot to the disk. */
-export class ReplicaTarget implements FetchTarget {
+export class CatchUpReceiver implements FetchTarget {
   replica: Replica | null = null;
   /** The slot of the snapshot that is being received; 0 if there is none. */
   private incomingSlot = 0;
   private readonly options: PeeringOptions;
-  private readonly memory: PeerMemory | undefined;
+  private readonly memory: PeerNotesStore | undefined;
 
-  constructor(options: PeeringOptions, memory?: PeerMemory) {
+  constructor(options: PeeringOptions, memory?: PeerNotesStore) {
     this.options = options;
     this.memory = memory;
   }

@@ -2,7 +2,7 @@ import { Fetcher, type FetchTarget } from '../../cluster/catch-up/fetcher.ts';
 import { lineOf, peerAddresses } from '../../cluster/voters.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { startTask } from '../../io/scheduler.ts';
-import { isVoter } from '../../paxos/configuration.ts';
+import { isVoterIn } from '../../paxos/configuration.ts';
 import { SnapshotSpaceError } from '../../storage/install.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Platform } from '../io.ts';
@@ -22,8 +22,8 @@ export async function fetchFirstSnapshot(
 ): Promise<void> {
   const { serverId, identity, servers, peerIo } = role;
   const { configuration } = recovered.hardState;
-  if (!isEmpty(recovered) || storage.isDamaged) return;
-  if (configuration.id !== 1 || !isVoter(configuration, serverId)) return;
+  if (!isEmpty(recovered) || storage.isCorrupt) return;
+  if (configuration.id !== 1 || !isVoterIn(configuration, serverId)) return;
   const { clock, logger } = io;
   const peers = peerAddresses(servers, null).filter((peer) => peer.serverId !== serverId);
   const hello = {

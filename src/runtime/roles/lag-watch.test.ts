@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { LagWatch } from './lag-watch.ts';
+import { LagMonitor } from './lag-watch.ts';
 
 type Step = [lastSlot: number, leaderDecidedSlot: number, awaitsSnapshot?: boolean];
 
@@ -7,7 +7,7 @@ type Step = [lastSlot: number, leaderDecidedSlot: number, awaitsSnapshot?: boole
 function verdicts(steps: Step[]): string {
   const log = { lastSlot: 0, leaderDecidedSlot: 0 };
   let awaitsSnapshot = false;
-  const watch = new LagWatch({
+  const watch = new LagMonitor({
     lastSlot: () => log.lastSlot,
     leaderDecidedSlot: () => log.leaderDecidedSlot,
     awaitsSnapshot: () => awaitsSnapshot,

@@ -1,4 +1,4 @@
-export interface LagWatchOptions {
+export interface LagMonitorOptions {
   readonly lastSlot: () => number;
   readonly leaderDecidedSlot: () => number;
   readonly awaitsSnapshot: () => boolean;
@@ -11,8 +11,8 @@ export interface LagWatchOptions {
  * an entry after all that the leader has decided, so it cannot open before those have arrived. The
  * ballot does not show this: a follower that returns to the same leader has accepted it already.
  */
-export class LagWatch {
-  private readonly options: LagWatchOptions;
+export class LagMonitor {
+  private readonly options: LagMonitorOptions;
   /** It has reached `awaitedSlot` since it last had no leader or needed a snapshot. */
   private hasCaughtUp = false;
   /** The leader's decided slot at an earlier check. Under load, the latest may always be ahead. */
@@ -20,7 +20,7 @@ export class LagWatch {
   /** Counted in checks, so that a pause of this process is not taken for lag. */
   private waitedMs = 0;
 
-  constructor(options: LagWatchOptions) {
+  constructor(options: LagMonitorOptions) {
     this.options = options;
   }
 

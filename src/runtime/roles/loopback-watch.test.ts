@@ -3,7 +3,7 @@ import { serverLinesIn } from '../../config/server-lines.ts';
 import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import type { Datagrams } from '../../io/datagrams.ts';
 import { SimClock } from '../../io/memory/clock.ts';
-import { LoopbackWatch } from './loopback-watch.ts';
+import { LoopbackBindDetector } from './loopback-watch.ts';
 
 const SOURCES: Record<string, string> = { remote: '10.0.0.1', local: '127.0.0.1' };
 
@@ -30,7 +30,11 @@ it.each([
     const datagrams = {
       addressTowards: async ({ host }) => SOURCES[host] ?? Promise.reject(new Error('ENOTFOUND')),
     } as Datagrams;
-    const watch = new LoopbackWatch(config, { address, hasBeenCalled }, { clock, datagrams });
+    const watch = new LoopbackBindDetector(
+      config,
+      { address, hasBeenCalled },
+      { clock, datagrams },
+    );
     expect(watch.conditions).toEqual([]);
     clock.advance(2 * DEFAULT_TIMEOUTS.contactMs);
     await new Promise(setImmediate);

@@ -11,14 +11,14 @@ import type { Platform } from '../io.ts';
  * machine's own name the address 127.0.1.1. A proxy may forward to such a port, so the first call
  * of a peer ends the warning.
  */
-export class LoopbackWatch {
+export class LoopbackBindDetector {
   private readonly listener: Pick<PeerListener, 'address' | 'hasBeenCalled'>;
   private readonly stopChecking: () => void;
   private hasRemotePeer = false;
 
   constructor(
     { serverId, servers, timeouts }: Pick<EnsembleConfig, 'serverId' | 'servers' | 'timeouts'>,
-    listener: LoopbackWatch['listener'],
+    listener: LoopbackBindDetector['listener'],
     { clock, datagrams }: Pick<Platform, 'clock' | 'datagrams'>,
   ) {
     this.listener = listener;

@@ -1,7 +1,7 @@
 import type { Anchor } from '../../base/anchor.ts';
 import { sameAddress } from '../../cluster/admission/addresses.ts';
-import { Admission } from '../../cluster/admission/admission.ts';
-import { Directory } from '../../cluster/admission/directory.ts';
+import { PeerAdmission } from '../../cluster/admission/admission.ts';
+import { PeerAddressBook } from '../../cluster/admission/directory.ts';
 import {
   type ElectionPlan,
   isHeld,
@@ -9,9 +9,9 @@ import {
   votersToAsk,
 } from '../../cluster/admission/election-plan.ts';
 import { anchorUpTo, contradicts, type HistoryOptions } from '../../cluster/admission/history.ts';
-import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
+import type { PeerNotesStore } from '../../cluster/admission/peer-memory.ts';
 import { DUPLICATE_ID } from '../../cluster/admission/processes.ts';
-import type { StartState } from '../../cluster/admission/start-state.ts';
+import type { StartupWatermarks } from '../../cluster/admission/start-state.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import type { PeerHistory } from '../../cluster/catch-up/fetcher.ts';
 import type { Candidacy } from '../../cluster/leadership/candidacy.ts';
@@ -23,11 +23,11 @@ import { setAside } from '../../datadir/set-aside.ts';
 import type { Peer } from '../../io/network.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { sameBallot } from '../../paxos/ballot.ts';
-import { type Configuration, isVoter } from '../../paxos/configuration.ts';
+import { type Configuration, isVoterIn } from '../../paxos/configuration.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Membership } from '../../state/membership.ts';
-import type { Lineage } from '../lineage/lineage.ts';
+import type { LineageDriver } from '../lineage/lineage.ts';
 import type { PeeringOptions } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 
@@ -38,9 +38,9 @@ const REJOINING =
 
 export interface MemberAdmissionOptions extends PeeringOptions {
   readonly role: ReplicatedRole & {
-    readonly memory: PeerMemory;
-    readonly startState: StartState;
-    readonly lineage: Lineage;
+    readonly memory: PeerNotesStore;
+    readonly startState: StartupWatermarks;
+    readonly lineage: LineageDriver;
     readonly firstMembership: Membership | null;
   };
   readonly connections: () => Connections;
@@ -54,8 +54,8 @@ export interface MemberAdmissionOptions extends PeeringOptions {
 
 /** Runs `cluster/admission` for one replica instance of a member. */
 export class MemberAdmission {
-  readonly directory: Directory;
-  readonly gate: Admission;
+  readonly directory: PeerAddressBook;
+  readonly gate: PeerAdmission;
   private readonly options: MemberAdmissionOptions;
   private running: {
     readonly replica: Replica;
@@ -76,21 +76,21 @@ export class MemberAdmission {
   constructor(options: MemberAdmissionOptions) {
     this.options = options;
     const { role, io, membership, onTrust } = options;
-    const { memory, serverId, survey, startState } = role;
+    const { memory, serverId, peerPoll, startState } = role;
     const { clock, logger, checksums } = io;
     const files = serversInFiles(role.config);
     // Until slot 1 is applied the files name the peers. If they name none, that slot has to.
     const namesPeers = files.some(({ id }) => id !== serverId);
     const known = () => membership() ?? (namesPeers ? null : role.firstMembership);
     const self = { serverId, files, memory, checksums };
-    const directory = new Directory({ ...self, membership: known, onTrust });
+    const directory = new PeerAddressBook({ ...self, membership: known, onTrust });
     const conflictsAt = this.conflictsAt.bind(this);
     this.directory = directory;
-    this.gate = new Admission({
+    this.gate = new PeerAdmission({
       ...options,
       clock,
       logger,
-      survey,
+      peerPoll,
       directory,
       memory,
       startState,
@@ -101,7 +101,8 @@ export class MemberAdmission {
   get status(): AdmissionStatus {
     const { gate, running, election } = this;
     const paxos = running?.replica.paxos;
-    const votes = (id: number): boolean => paxos !== undefined && isVoter(paxos.configuration, id);
+    const votes = (id: number): boolean =>
+      paxos !== undefined && isVoterIn(paxos.configuration, id);
     const found = gate.status;
     return {
       ...found,
@@ -182,7 +183,7 @@ export class MemberAdmission {
     return this.running === null ? null : anchorUpTo(this.running.history, slot);
   }
 
-  get notes(): PeerMemory {
+  get notes(): PeerNotesStore {
     return this.options.role.memory;
   }
 
@@ -199,7 +200,7 @@ export class MemberAdmission {
     const { role, storage } = this.options;
     const { history } = this.running;
     const { storedSlot } = history.paxos;
-    const theirs = await role.survey.historyAt(
+    const theirs = await role.peerPoll.historyAt(
       { serverId, address },
       storage.identity.clusterId,
       storedSlot,
@@ -220,7 +221,7 @@ export class MemberAdmission {
 
   private reviewElection(replica: Replica, startedMs: number): void {
     const { role, io, storage, connections } = this.options;
-    const { serverId, survey, memory } = role;
+    const { serverId, peerPoll, memory } = role;
     const facts = {
       serverId,
       configuration: replica.paxos.configuration,
@@ -242,8 +243,8 @@ export class MemberAdmission {
     );
     const hasQuorum = this.election?.awaited === null;
     const intervalMs = hasQuorum ? PROBE_INTERVAL_AFTER_QUORUM_MS : PROBE_INTERVAL_MS;
-    survey.poll('probe', peers, intervalMs, () => this.tick());
-    this.election = planElection(facts, survey.read('probe', peers), this.election);
+    peerPoll.poll('probe', peers, intervalMs, () => this.tick());
+    this.election = planElection(facts, peerPoll.read('probe', peers), this.election);
     if (this.abstains && this.election.unheard.length === 0 && !this.gate.isCheckingClaim) {
       this.abstains = false;
       replica.paxos.abstain(false);

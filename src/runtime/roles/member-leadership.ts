@@ -4,10 +4,10 @@ import {
   type Space,
   successorWithSpace,
 } from '../../cluster/leadership/disk-space.ts';
-import { Placement } from '../../cluster/leadership/placement.ts';
+import { LeaderPlacement } from '../../cluster/leadership/placement.ts';
 import { LeaderTransfer } from '../../cluster/leadership/transfer.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';
-import type { Peers } from '../../cluster/transport/peers.ts';
+import type { PeerConnections } from '../../cluster/transport/peers.ts';
 import { schedulerOf } from '../../io/scheduler.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { VoterDisks } from '../disk/policy.ts';
@@ -17,7 +17,7 @@ import type { ReplicatedRole } from './replicated.ts';
 export interface MemberLeadershipOptions extends Pick<PeeringOptions, 'io' | 'storage'> {
   readonly role: ReplicatedRole;
   readonly replica: Replica;
-  readonly peers: Peers;
+  readonly peers: PeerConnections;
   /** Null if the peer is not connected, or runs a version that reports none. */
   readonly reportedBy: (serverId: number) => Candidacy | null;
   /** True if this server is connected to an election quorum. */
@@ -37,7 +37,7 @@ export class MemberLeadership implements VoterDisks {
     const { clock, logger } = options.io;
     const { serverId } = role;
     const candidacyOf = (id: number): Candidacy => this.candidacyOf(id);
-    const placement = new Placement({ serverId, replica, logger, candidacyOf });
+    const placement = new LeaderPlacement({ serverId, replica, logger, candidacyOf });
     const task = schedulerOf(clock).start('leaderPlacement', () => {
       placement.check(1 + task.takeSkipped());
       if (!placement.hasPreferredVoter) task.rest();
@@ -61,7 +61,7 @@ export class MemberLeadership implements VoterDisks {
     const { role, storage, replica, canElect } = this.options;
     const { diskStallMs } = role.peerIo.timeouts.configured;
     const isStalled = replica.runAhead.stalledMs > diskStallMs || replica.writes.isHeld;
-    const hasGoodDisk = storage.log.hasRoom && !isStalled;
+    const hasGoodDisk = storage.log.hasDiskSpace && !isStalled;
     return { priority: role.config.leaderPriority, isHealthy: hasGoodDisk && canElect() };
   }
 
@@ -83,8 +83,8 @@ export class MemberLeadership implements VoterDisks {
 
   private readonly spaceOf = (id: number): Space => {
     const { role, storage, reportedBy, peers } = this.options;
-    if (id === role.serverId) return storage.log.hasRoom ? 'free' : 'full';
-    if (peers.hasRoom(id)) return 'free';
+    if (id === role.serverId) return storage.log.hasDiskSpace ? 'free' : 'full';
+    if (peers.hasDiskSpace(id)) return 'free';
     // A report outlasts a connection, so it does not show that this one has had a keepalive.
     return peers.isFull(id) && reportedBy(id) !== null ? 'full' : 'unknown';
   };
@@ -92,6 +92,6 @@ export class MemberLeadership implements VoterDisks {
   private candidacyOf(id: number): Candidacy {
     const { role, reportedBy, peers } = this.options;
     if (id === role.serverId) return this.own;
-    return reportedBy(id) ?? { priority: DEFAULT_PRIORITY, isHealthy: peers.hasRoom(id) };
+    return reportedBy(id) ?? { priority: DEFAULT_PRIORITY, isHealthy: peers.hasDiskSpace(id) };
   }
 }

@@ -2,24 +2,24 @@ import { type Diagnosis, diagnose } from '../../admin/diagnosis.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { quorumAddresses } from '../../cluster/admission/addresses.ts';
 import { distinct } from '../../cluster/admission/directory.ts';
-import type { PeerMemory } from '../../cluster/admission/peer-memory.ts';
-import type { StartState } from '../../cluster/admission/start-state.ts';
+import type { PeerNotesStore } from '../../cluster/admission/peer-memory.ts';
+import type { StartupWatermarks } from '../../cluster/admission/start-state.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
 import { addressText, parseAddress } from '../../cluster/gossip/address.ts';
 import type { LeaderTransfer } from '../../cluster/leadership/transfer.ts';
-import { Observers } from '../../cluster/observers/observers.ts';
+import { ObserverMaster } from '../../cluster/observers/observers.ts';
 import { isDynamicObserver } from '../../cluster/observers/origin.ts';
-import { Reconciler } from '../../cluster/reconciler/reconciler.ts';
+import { MembershipReconciler } from '../../cluster/reconciler/reconciler.ts';
 import {
   addressesInFiles,
   encodeServerLines,
   type ServerLines,
 } from '../../cluster/reconciler/server-lines.ts';
 import { type Hello, Purpose, sameId } from '../../cluster/transport/hello.ts';
-import type { NonMembers } from '../../cluster/transport/non-members.ts';
-import { type PeerAddress, Peers } from '../../cluster/transport/peers.ts';
+import type { NonMemberIdentities } from '../../cluster/transport/non-members.ts';
+import { type PeerAddress, PeerConnections } from '../../cluster/transport/peers.ts';
 import { peerAddresses } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
@@ -27,7 +27,7 @@ import { sleep } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
 import { schedulerOf, startTask } from '../../io/scheduler.ts';
 import { sameBallot } from '../../paxos/ballot.ts';
-import { isVoter } from '../../paxos/configuration.ts';
+import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import { NO_SERVER } from '../../protocol/server-id.ts';
@@ -37,16 +37,16 @@ import type { Replica } from '../../replica/replica.ts';
 import type { Condition } from '../../server/service/state.ts';
 import type { Membership } from '../../state/membership.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
-import type { Lineage } from '../lineage/lineage.ts';
+import type { LineageDriver } from '../lineage/lineage.ts';
 import { fetchSource } from './fetch-source.ts';
-import { ReplicaTarget } from './fetch-target.ts';
+import { CatchUpReceiver } from './fetch-target.ts';
 import { MemberAdmission } from './member-admission.ts';
 import { MemberLeadership } from './member-leadership.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 import { rejectedCredentials } from './rejected-credentials.ts';
 import type { ReplicatedRole } from './replicated.ts';
-import { Slowness } from './slowness.ts';
-import { UnsteadyFollowers } from './unsteady-followers.ts';
+import { SlownessMonitor } from './slowness.ts';
+import { UnsteadyFollowerDetector } from './unsteady-followers.ts';
 
 export const NOT_A_MEMBER = "only a verified member may pass on an operator's request";
 /** How long a leader that shuts down waits for a successor. */
@@ -62,28 +62,28 @@ export interface MemberPeeringOptions extends PeeringOptions {
   readonly role: ReplicatedRole & {
     readonly firstMembership: Membership | null;
     readonly line: string;
-    readonly lineage: Lineage;
+    readonly lineage: LineageDriver;
     readonly serverLines: ServerLines | null;
-    readonly nonMembers: NonMembers;
-    readonly memory: PeerMemory;
-    readonly startState: StartState;
+    readonly nonMembers: NonMemberIdentities;
+    readonly memory: PeerNotesStore;
+    readonly startState: StartupWatermarks;
   };
 }
 
 /** A member's connections to its peers, and the tasks that use them. */
 export class MemberPeering implements Peering {
-  readonly peers: Peers;
+  readonly peers: PeerConnections;
   readonly admission: MemberAdmission;
-  readonly observers: Observers;
+  readonly observers: ObserverMaster;
   private readonly options: MemberPeeringOptions;
   private readonly fetcher: Fetcher;
-  private readonly slowness: Slowness;
-  private readonly unsteady: UnsteadyFollowers;
-  private readonly target: ReplicaTarget;
+  private readonly slowness: SlownessMonitor;
+  private readonly unsteady: UnsteadyFollowerDetector;
+  private readonly target: CatchUpReceiver;
   private loggedCause = '';
   private replica: Replica | null = null;
   private gossip: GossipAgent | null = null;
-  private reconciler: Reconciler | null = null;
+  private reconciler: MembershipReconciler | null = null;
   private leadership: MemberLeadership | null = null;
   private stops: (() => void)[] = [];
   private checksWithoutLeader = 0;
@@ -98,9 +98,12 @@ export class MemberPeering implements Peering {
     const { peerIo, listener, identity, process, line } = role;
     const { serverId } = role.config;
     const { clusterId } = storage.identity;
-    this.slowness = new Slowness(peerIo.nowMs);
-    this.unsteady = new UnsteadyFollowers(peerIo.nowMs, role.config.timeouts.election.normalMs);
-    this.target = new ReplicaTarget(options, options.role.memory);
+    this.slowness = new SlownessMonitor(peerIo.nowMs);
+    this.unsteady = new UnsteadyFollowerDetector(
+      peerIo.nowMs,
+      role.config.timeouts.election.normalMs,
+    );
+    this.target = new CatchUpReceiver(options, options.role.memory);
     this.admission = new MemberAdmission({
       ...options,
       connections: () => this.peers,
@@ -121,7 +124,7 @@ export class MemberPeering implements Peering {
       conflicts: (from, address, theirs) => this.admission.conflicts(from, address, theirs),
       target: this.target,
     });
-    this.peers = new Peers({
+    this.peers = new PeerConnections({
       io: peerIo,
       clock: io.clock,
       listener,
@@ -137,9 +140,9 @@ export class MemberPeering implements Peering {
       extraMs: () => (this.replica?.paxos.extraTicks ?? 0) * TICK_MS,
       seenAt: (member) => this.seenAt(member),
       levelLimit: () => Math.min(options.levelMax, this.observers.levelLimit.value),
-      hasRoom: () => storage.log.hasRoom,
+      hasDiskSpace: () => storage.log.hasDiskSpace,
     });
-    this.observers = new Observers({
+    this.observers = new ObserverMaster({
       io: peerIo,
       clock: io.clock,
       listener,
@@ -226,9 +229,9 @@ export class MemberPeering implements Peering {
   }
 
   /** True if another server leads and has disk space. */
-  get leaderHasRoom(): boolean {
+  get leaderHasDiskSpace(): boolean {
     const leader = this.replica?.paxos.leaderId ?? null;
-    return leader !== null && this.peers.hasRoom(leader);
+    return leader !== null && this.peers.hasDiskSpace(leader);
   }
 
   start(replica: Replica, config: ServerConfig, gossip: GossipAgent | null): void {
@@ -243,7 +246,7 @@ export class MemberPeering implements Peering {
     this.membersChanged();
     this.admission.tick();
     const { storage } = this.options;
-    this.reconciler = new Reconciler({
+    this.reconciler = new MembershipReconciler({
       self: role,
       replica,
       clusterId: storage.identity.clusterId,
@@ -252,7 +255,7 @@ export class MemberPeering implements Peering {
       connected: this.connected,
       isExcluded: (id) => this.admission.gate.isExcluded(id),
       members: () => this.configuredOthers(),
-      hasRoom: () => storage.log.hasRoom,
+      hasDiskSpace: () => storage.log.hasDiskSpace,
     });
     const source = fetchSource(replica, this.options, this.admission);
     serveFetches(role.listener, source, (hello) => this.refuse(hello), io.logger);
@@ -328,7 +331,7 @@ export class MemberPeering implements Peering {
     if (diagnosis === null || !isNew) return;
     const missing = this.others().filter(
       ({ serverId }) =>
-        isVoter(replica.paxos.configuration, serverId) && !this.isConnected(serverId),
+        isVoterIn(replica.paxos.configuration, serverId) && !this.isConnected(serverId),
     );
     const lines = missing.map(({ serverId, addresses }) => [serverId, addresses.map(addressText)]);
     const notReached: unknown = Object.fromEntries(lines);
@@ -356,7 +359,7 @@ export class MemberPeering implements Peering {
       quorums: replica.paxos.configuration.quorums,
       reached: idsOf(({ serverId: id }) => this.isMember(id)),
       unresolved: idsOf(({ addresses }) => addresses.some(({ host }) => unresolvedHosts.has(host))),
-      isCorrupt: replica.paxos.isDamaged,
+      isCorrupt: replica.paxos.isCorrupt,
       admission: this.admission.status,
     });
   }

@@ -2,12 +2,12 @@ import type { ProcessStatus } from '../../admin/process-status.ts';
 import { assert } from '../../base/assert.ts';
 import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import { initialNotes } from '../../cluster/admission/initial-notes.ts';
-import { PeerMemory } from '../../cluster/admission/peer-memory.ts';
-import { StartState } from '../../cluster/admission/start-state.ts';
+import { PeerNotesStore } from '../../cluster/admission/peer-memory.ts';
+import { StartupWatermarks } from '../../cluster/admission/start-state.ts';
 import { boundTo } from '../../cluster/admission/used-addresses.ts';
 import {
+  type BootstrapDecision,
   EnsembleBootstrap,
-  type BootstrapResult as Negotiation,
 } from '../../cluster/bootstrap/ensemble-bootstrap.ts';
 import {
   conversionCommandOf,
@@ -17,17 +17,17 @@ import {
 } from '../../cluster/bootstrap/genesis.ts';
 import { serveJoining } from '../../cluster/bootstrap/joining.ts';
 import { type KnownMember, serveBootstrap } from '../../cluster/bootstrap/note.ts';
-import type { Obstacle } from '../../cluster/bootstrap/plan.ts';
+import type { BootstrapObstacle } from '../../cluster/bootstrap/plan.ts';
 import { type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
 import { publishedServers } from '../../cluster/bootstrap/texts.ts';
 import { serveProbes } from '../../cluster/reconciler/probe.ts';
 import type { ServerLines } from '../../cluster/reconciler/server-lines.ts';
-import { NonMembers } from '../../cluster/transport/non-members.ts';
+import { NonMemberIdentities } from '../../cluster/transport/non-members.ts';
 import {
   bootstrapText,
-  configurationIn,
   configurationOf,
   lineOf,
+  paxosConfigurationOf,
   peerAddresses,
   serversInFiles,
 } from '../../cluster/voters.ts';
@@ -46,8 +46,8 @@ import { chainHash } from '../../storage/record.ts';
 import type { BootstrapGate } from '../archive/bootstrap-gate.ts';
 import { type GossipEndpoint, memberEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
-import { Lineage } from '../lineage/lineage.ts';
-import { LocalConfiguration } from '../reconfig/local-configuration.ts';
+import { LineageDriver } from '../lineage/lineage.ts';
+import { LocalConfigUpdater } from '../reconfig/local-configuration.ts';
 import { PublishedAddress } from '../reconfig/published-address.ts';
 import { createHistory } from '../seed/create-history.ts';
 import { isIncomplete } from '../startup/history.ts';
@@ -55,7 +55,7 @@ import type { StartOverRequest } from '../startup/start-over.ts';
 import type { BootstrapResult } from './bootstrap.ts';
 import { convertStandaloneData } from './conversion.ts';
 import { fetchFirstSnapshot } from './first-snapshot.ts';
-import { LoopbackWatch } from './loopback-watch.ts';
+import { LoopbackBindDetector } from './loopback-watch.ts';
 import { MemberPeering } from './member-peering.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 import { openQuorumPort } from './quorum-port.ts';
@@ -70,10 +70,10 @@ const HANDOFF_MS = 30_000;
 /** A server that a server line names, whether it votes or observes. */
 export class MemberRole extends ReplicatedRole implements ServerRole {
   readonly isDynamic = false;
-  readonly local: LocalConfiguration;
-  readonly lineage: Lineage;
+  readonly local: LocalConfigUpdater;
+  readonly lineage: LineageDriver;
   readonly line: string;
-  readonly nonMembers: NonMembers = new NonMembers();
+  readonly nonMembers: NonMemberIdentities = new NonMemberIdentities();
   /** The members in slot 1, decided or not; null if that slot was trimmed. */
   firstMembership: Membership | null = null;
   /** Null if the files do not control the membership. */
@@ -90,8 +90,8 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   private readonly text: string;
   private readonly published: PublishedAddress;
   private bootstrapper: EnsembleBootstrap | null = null;
-  readonly startState: StartState = new StartState(() => this.memory);
-  private peerMemory: PeerMemory | null = null;
+  readonly startState: StartupWatermarks = new StartupWatermarks(() => this.memory);
+  private peerMemory: PeerNotesStore | null = null;
   /** The addresses of the ensemble that this server has found while it was empty. */
   private joined: readonly string[] = [];
 
@@ -106,14 +106,14 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     this.gate = gate;
     this.startSecurity(false);
     this.published = new PublishedAddress(io, this, place.dataDir);
-    this.local = new LocalConfiguration(
+    this.local = new LocalConfigUpdater(
       io,
       config,
       this.listener,
       this.published,
       () => this.memory,
     );
-    this.lineage = new Lineage(this, io, place);
+    this.lineage = new LineageDriver(this, io, place);
     this.line = lineOf(config.servers, config.serverId);
     this.text = bootstrapText(config);
   }
@@ -122,7 +122,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     return this.config.servers.length > 1;
   }
 
-  get obstacle(): Obstacle | null {
+  get obstacle(): BootstrapObstacle | null {
     return this.bootstrapper?.obstacle ?? null;
   }
 
@@ -130,7 +130,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     return this.peerMemory?.trustsLog === true;
   }
 
-  get memory(): PeerMemory {
+  get memory(): PeerNotesStore {
     assert(this.peerMemory !== null, 'the notes about peers are not loaded yet');
     return this.peerMemory;
   }
@@ -163,7 +163,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
 
   /** Reports what keeps this server from working with its peers, until the role closes. */
   reportTo(status: ProcessStatus): void {
-    const watch = new LoopbackWatch(this.config, this.listener, this.io);
+    const watch = new LoopbackBindDetector(this.config, this.listener, this.io);
     const unregister = status.report(() => [
       ...watch.conditions,
       ...rejectedCredentials(this),
@@ -233,7 +233,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       wasReconfigured: hasChanged && (hasSameLines || inheritedLines === null),
     });
     const { disk, checksums, clock, logger } = io;
-    this.peerMemory = new PeerMemory({ disk, checksums, clock, logger, dataDir }, notes);
+    this.peerMemory = new PeerNotesStore({ disk, checksums, clock, logger, dataDir }, notes);
     this.peerMemory.noteReplay(recovered);
     // Before the inherited lines are rewritten: a start without notes would call them unchanged.
     if (peerNotes === null && !hasSameLines) await this.peerMemory.flush();
@@ -248,7 +248,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   }
 
   /** Waits until this server is to create the ensemble, or has found it. */
-  negotiate(commit?: () => Promise<void>, isFormatted = false): Promise<Negotiation> {
+  negotiate(commit?: () => Promise<void>, isFormatted = false): Promise<BootstrapDecision> {
     const { config, identity, listener, peerIo, line, text, io } = this;
     const { servers, serverId } = config;
     const others = peerAddresses(servers, null).filter((peer) => peer.serverId !== serverId);
@@ -265,7 +265,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       commit,
       gate: this.gate,
       voterSpec: configurationOf(config).quorums,
-      survey: this.survey,
+      peerPoll: this.peerPoll,
       isFormatted,
       others,
     });
@@ -274,7 +274,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
 
   genesisBody(
     clusterId: Uint8Array,
-    { texts, identities }: Negotiation & { kind: 'create' },
+    { texts, identities }: BootstrapDecision & { kind: 'create' },
   ): Uint8Array {
     const servers = publishedServers(this.servers, this.serverId, texts);
     return genesisBody({ ...this.config, servers }, clusterId, identities);
@@ -305,15 +305,15 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       return { clusterId: id, genesis: genesisEntry(chain, serverId, body), configuration };
     }
     this.joined = (await this.bootstrapper?.addressesOf(result)) ?? [];
-    const { clusterId: id, genesis, founder, configuration } = result.ensemble;
-    const first = genesis === null ? null : genesisEntry(chain, founder, genesis);
+    const { clusterId: id, genesis, creatorId, configuration } = result.ensemble;
+    const first = genesis === null ? null : genesisEntry(chain, creatorId, genesis);
     return { clusterId: id, genesis: first, configuration };
   }
 
   /** Starts the history with a snapshot, which the other voters fetch. */
   private async createFrom(
     { state, ancestors }: Restored,
-    negotiation: Negotiation & { kind: 'create' },
+    negotiation: BootstrapDecision & { kind: 'create' },
   ): Promise<BootstrapResult> {
     const { io, config, serverId, identity: replicaId } = this;
     const genesis = { serverId, bodyFor: (id: Uint8Array) => this.genesisBody(id, negotiation) };
@@ -334,14 +334,14 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     membership: () => Membership | null,
   ): void {
     const { identity, text, listener } = this;
-    const slotOne = { founder: genesis?.replica ?? 0, genesis: genesis?.body ?? null };
+    const slotOne = { creatorId: genesis?.replica ?? 0, genesis: genesis?.body ?? null };
     this.firstMembership = genesis === null ? null : membershipIn(genesis);
     const known = () => membership() ?? this.firstMembership;
     const note = () => {
       const present = known();
       // A standalone server's log has no members until its conversion is decided.
       if (present === null) return null;
-      const configuration = configurationIn(present);
+      const configuration = paxosConfigurationOf(present);
       const members = present.members.map(knownMember);
       const { handoff } = this;
       return {
@@ -379,7 +379,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   async close(): Promise<void> {
     this.bootstrapper?.stop();
     this.stopReporting();
-    this.survey.stop();
+    this.peerPoll.stop();
     this.cancelHandoffTimer();
     this.published.stop();
     await this.lineage.stop();

@@ -8,7 +8,7 @@ import { SimClock } from '../../io/memory/clock.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import type { Membership } from '../../state/membership.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
 import { ObserverPeering } from './observer-peering.ts';
@@ -27,7 +27,7 @@ function observer(
     trustsLog: true,
     config: { serverId: 300, servers: [], timeouts },
     listener: { serve: () => {}, sweep: () => {} },
-    peerIo: { network, turn: new Turn(clock), logger: silentLogger, ...peerTime(nowMs) },
+    peerIo: { network, turn: new EventLoopTurn(clock), logger: silentLogger, ...peerTime(nowMs) },
     findEnsemble: () => found,
   };
   const errors: string[] = [];

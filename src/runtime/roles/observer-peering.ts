@@ -20,10 +20,10 @@ import { randomFraction } from '../context.ts';
 import type { VoterDisks } from '../disk/policy.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
 import { fetchSource } from './fetch-source.ts';
-import { ReplicaTarget } from './fetch-target.ts';
+import { CatchUpReceiver } from './fetch-target.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
-import { Slowness } from './slowness.ts';
+import { SlownessMonitor } from './slowness.ts';
 
 /** How long an observer that must catch up waits for gossip to find other observers. */
 const FIND_MS_MAX = 1_000;
@@ -40,9 +40,9 @@ export interface ObserverPeeringOptions extends PeeringOptions {
 export class ObserverPeering implements Peering {
   readonly peers: Upstream;
   private readonly options: ObserverPeeringOptions;
-  private readonly target: ReplicaTarget;
+  private readonly target: CatchUpReceiver;
   private readonly fetcher: Fetcher;
-  private readonly slowness: Slowness;
+  private readonly slowness: SlownessMonitor;
   private gossip: GossipAgent | null = null;
   private stops: (() => void)[] = [];
   private startedMs = 0;
@@ -60,8 +60,8 @@ export class ObserverPeering implements Peering {
     const peering = this;
     const { clusterId } = storage.identity;
     const hello = { clusterId, serverId: config.serverId, identity, line: '' };
-    this.slowness = new Slowness(peerIo.nowMs);
-    this.target = new ReplicaTarget(options);
+    this.slowness = new SlownessMonitor(peerIo.nowMs);
+    this.target = new CatchUpReceiver(options);
     this.fetcher = new Fetcher({
       io: peerIo,
       clock,

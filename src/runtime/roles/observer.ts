@@ -3,7 +3,7 @@ import { findEnsemble } from '../../cluster/bootstrap/find-ensemble.ts';
 import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
 import type { FoundEnsemble } from '../../cluster/bootstrap/joining.ts';
 import { originOf } from '../../cluster/observers/origin.ts';
-import { configurationIn as configurationOfMembers } from '../../cluster/voters.ts';
+import { paxosConfigurationOf } from '../../cluster/voters.ts';
 import type { GossipConfig, JoinConfig, ServerConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { configurationIn } from '../../paxos/configuration.ts';
@@ -91,7 +91,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
     if (hardState.configuration.quorums.voters.length > 0) return recovered;
     const { membership } = state;
     const configuration =
-      membership === null ? this.initialConfiguration : configurationOfMembers(membership);
+      membership === null ? this.initialConfiguration : paxosConfigurationOf(membership);
     return { ...recovered, hardState: { ...hardState, configuration } };
   }
 
@@ -129,18 +129,18 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
         'Join the original ensemble, or move the directory quoll out of dataDir and dataLogDir. If that ensemble is lost, keep the directory: "quoll restore DIR --dry-run" shows whether it is newer than your backup',
       );
     }
-    const { genesis, founder } = found;
+    const { genesis, creatorId } = found;
     const chain = chainHash(io.checksums);
     return {
       clusterId: found.clusterId,
-      genesis: genesis === null ? null : genesisEntry(chain, founder, genesis),
+      genesis: genesis === null ? null : genesisEntry(chain, creatorId, genesis),
       configuration: genesis === null ? null : configurationIn(genesis),
     };
   }
 
   /** Gets the members from the first join address that answers. */
   async findEnsemble(): Promise<FoundEnsemble> {
-    const found = await findEnsemble(this.survey, this.addresses, this.io.logger);
+    const found = await findEnsemble(this.peerPoll, this.addresses, this.io.logger);
     this.config = { ...this.config, servers: found.servers };
     return found;
   }
@@ -164,7 +164,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
   }
 
   async close(): Promise<void> {
-    this.survey.stop();
+    this.peerPoll.stop();
     await this.listener.close();
     await this.saving;
   }

@@ -1,10 +1,10 @@
 import { EncryptedNetwork } from '../../cluster/transport/encrypted-network.ts';
 import type { PeerIo } from '../../cluster/transport/listener.ts';
 import { PeerTimeouts } from '../../cluster/transport/peer-timeouts.ts';
-import { Rejections } from '../../cluster/transport/rejections.ts';
+import { AuthFailureTracker } from '../../cluster/transport/rejections.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import type { Network } from '../../io/network.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
 
 type PeerNetworkIo = Pick<
@@ -30,11 +30,11 @@ export function createPeerIo(
     plainNetwork: io.network,
     dialsTls: io.peerSecurity?.dialsTls ?? false,
     checksums,
-    turn: new Turn(clock),
+    turn: new EventLoopTurn(clock),
     logger,
     nowMs,
     timeouts,
-    rejections: new Rejections(nowMs),
+    rejections: new AuthFailureTracker(nowMs),
     level: levelSupported,
   };
 }

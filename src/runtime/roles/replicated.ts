@@ -1,15 +1,15 @@
 import { assert } from '../../base/assert.ts';
-import { Survey } from '../../cluster/survey.ts';
+import { PeerPoll } from '../../cluster/survey.ts';
 import { Purpose } from '../../cluster/transport/hello.ts';
 import { type PeerIo, PeerListener } from '../../cluster/transport/listener.ts';
 import { configurationOf } from '../../cluster/voters.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Configuration } from '../../paxos/configuration.ts';
-import type { Turn } from '../../replica/turn.ts';
+import type { EventLoopTurn } from '../../replica/turn.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Io } from '../io.ts';
-import type { Lineage } from '../lineage/lineage.ts';
+import type { LineageDriver } from '../lineage/lineage.ts';
 import { type Availability, EnsembleAvailability } from './availability.ts';
 import { abortable, type BootstrapResult, persistBootstrap } from './bootstrap.ts';
 import { notingNameFailures } from './name-failures.ts';
@@ -27,8 +27,8 @@ export abstract class ReplicatedRole {
   abstract readonly isDynamic: boolean;
   readonly peerIo: PeerIo;
   readonly listener: PeerListener;
-  readonly survey: Survey;
-  abstract readonly lineage: Lineage | null;
+  readonly peerPoll: PeerPoll;
+  abstract readonly lineage: LineageDriver | null;
   protected readonly io: Io;
   protected readonly dataDir: string;
   /** Host names of peers that do not resolve. */
@@ -44,7 +44,7 @@ export abstract class ReplicatedRole {
     const peerIo = createPeerIo(io, config.timeouts);
     this.peerIo = { ...peerIo, network: notingNameFailures(peerIo.network, this.unresolvedHosts) };
     this.listener = new PeerListener(this.peerIo, config.serverId);
-    this.survey = new Survey(this, io.clock);
+    this.peerPoll = new PeerPoll(this, io.clock);
   }
 
   get serverId(): number {
@@ -63,7 +63,7 @@ export abstract class ReplicatedRole {
     return this.identity;
   }
 
-  turn(): Turn {
+  turn(): EventLoopTurn {
     return this.peerIo.turn;
   }
 

@@ -5,11 +5,11 @@ import type { Entry } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Membership } from '../../state/membership.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { DiskPolicy } from '../disk/policy.ts';
+import type { DiskFaultPolicy } from '../disk/policy.ts';
 import type { GossipRole } from '../gossip/meta.ts';
-import type { Lineage } from '../lineage/lineage.ts';
-import type { LocalConfiguration } from '../reconfig/local-configuration.ts';
-import type { Found } from '../startup/inspect.ts';
+import type { LineageDriver } from '../lineage/lineage.ts';
+import type { LocalConfigUpdater } from '../reconfig/local-configuration.ts';
+import type { DirectoryContents } from '../startup/inspect.ts';
 import type { Preparation } from '../startup/plan-history.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';
 import type { Availability } from './availability.ts';
@@ -17,7 +17,7 @@ import type { Peering, PeeringOptions } from './peering.ts';
 
 export interface Preparing {
   readonly plan: Preparation;
-  readonly found: Found;
+  readonly found: DirectoryContents;
   readonly storage: Storage;
   readonly recovered: Recovered;
 }
@@ -26,7 +26,7 @@ export interface Preparing {
 export interface InstanceParts {
   readonly replica: Replica;
   readonly peering: Peering | null;
-  readonly disk: DiskPolicy;
+  readonly disk: DiskFaultPolicy;
   readonly tickTimeMs: number;
   readonly onLeader: (leader: number | null) => void;
 }
@@ -41,9 +41,9 @@ export interface ServerRole extends GossipRole {
   /** The server exchanges its log with peers. */
   readonly isReplicated: boolean;
   /** Only a server that has a server line follows reconfig. */
-  readonly local?: LocalConfiguration;
+  readonly local?: LocalConfigUpdater;
   /** Only a server that has a server line looks for successors and ancestors. */
-  readonly lineage?: Lineage | null;
+  readonly lineage?: LineageDriver | null;
   /** Applies until the log contains a configuration. */
   readonly initialConfiguration: Configuration;
   /** The replica id for formatting an empty data directory. */

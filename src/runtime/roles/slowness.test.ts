@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { Slowness } from './slowness.ts';
+import { SlownessMonitor } from './slowness.ts';
 
 function setUp() {
   let nowMs = 0;
-  const slowness = new Slowness(() => nowMs);
+  const slowness = new SlownessMonitor(() => nowMs);
   const run = (ms: number, everyMs = 20): void => {
     for (const endMs = nowMs + ms; nowMs < endMs; slowness.tick()) nowMs += everyMs;
   };

@@ -1,5 +1,5 @@
 import type { FrameStream } from '../../cluster/transport/frames.ts';
-import { CALM_MS } from '../../config/timeouts.ts';
+import { RESET_INTERVAL_MS } from '../../config/timeouts.ts';
 import { TICK_MS } from '../../replica/consensus-timer.ts';
 import type { Condition } from '../../server/service/state.ts';
 
@@ -12,7 +12,7 @@ const PAUSE_MS_MAX = 2_000;
 const STARVED_SHARE = 0.7;
 
 /** Measures what makes a server slow, so that its status and its log can name the cause. */
-export class Slowness {
+export class SlownessMonitor {
   private readonly nowMs: () => number;
   private readonly links = new Map<number, { bytesPerMs: number; measuredMs: number }>();
   private windowMs: number;
@@ -32,7 +32,7 @@ export class Slowness {
     this.waitedMs += Math.min(nowMs - this.tickedMs - ticks * TICK_MS, PAUSE_MS_MAX);
     this.tickedMs = nowMs;
     for (const [id, { measuredMs }] of this.links) {
-      if (nowMs - measuredMs >= CALM_MS) this.links.delete(id);
+      if (nowMs - measuredMs >= RESET_INTERVAL_MS) this.links.delete(id);
     }
     if (nowMs - this.windowMs < WINDOW_MS) return;
     this.waitedShare = this.waitedMs / (nowMs - this.windowMs);

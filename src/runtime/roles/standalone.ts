@@ -1,15 +1,15 @@
-import { LONE_CONFIGURATION, LONE_SERVER_ID } from '../../cluster/voters.ts';
+import { STANDALONE_CONFIGURATION, STANDALONE_SERVER_ID } from '../../cluster/voters.ts';
 import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { sleep } from '../../io/clock.ts';
 import { SCHEDULE } from '../../io/schedule.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { Configuration } from '../../paxos/configuration.ts';
-import { Turn } from '../../replica/turn.ts';
+import { EventLoopTurn } from '../../replica/turn.ts';
 import { HEALTHY } from '../../server/service/state.ts';
 import { configuredEndpoint, type GossipEndpoint } from '../gossip/meta.ts';
 import type { Platform } from '../io.ts';
-import type { Lineage } from '../lineage/lineage.ts';
+import type { LineageDriver } from '../lineage/lineage.ts';
 import type { StandalonePort } from '../lineage/standalone-port.ts';
 import type { Availability } from './availability.ts';
 import type { InstanceParts, Preparing, ServerRole } from './role.ts';
@@ -21,14 +21,14 @@ const CHECK_INTERVAL_MS = SCHEDULE.rivalCheck.periodMs;
 /** A server without peers: its own disk is the quorum. */
 export class StandaloneRole implements ServerRole {
   readonly config: null = null;
-  readonly serverId: number = LONE_SERVER_ID;
+  readonly serverId: number = STANDALONE_SERVER_ID;
   readonly servers: EnsembleConfig['servers'] = [];
   readonly isReplicated = false;
   readonly isDynamic = false;
   readonly hasPeers = false;
   readonly trustsLog = false;
-  readonly initialConfiguration: Configuration = LONE_CONFIGURATION;
-  readonly lineage: Lineage | null;
+  readonly initialConfiguration: Configuration = STANDALONE_CONFIGURATION;
+  readonly lineage: LineageDriver | null;
   private readonly io: StandaloneIo;
   private readonly port: StandalonePort | null;
 
@@ -42,8 +42,8 @@ export class StandaloneRole implements ServerRole {
     return this.io.secrets.randomBytes(16);
   }
 
-  turn(): Turn {
-    return new Turn(this.io.clock);
+  turn(): EventLoopTurn {
+    return new EventLoopTurn(this.io.clock);
   }
 
   discoverClusterId(): Promise<null> {

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
-import type { Progress } from '../../paxos/progress.ts';
-import { UnsteadyFollowers } from './unsteady-followers.ts';
+import type { FollowerProgress } from '../../paxos/progress.ts';
+import { UnsteadyFollowerDetector } from './unsteady-followers.ts';
 
 function leading(isConnected = (_: number) => true) {
   const time = { nowMs: 0 };
-  const followers = new UnsteadyFollowers(() => time.nowMs, 800);
+  const followers = new UnsteadyFollowerDetector(() => time.nowMs, 800);
   const tick = (silent: readonly number[], isOverdue = false): void => {
     const progress = [2, 3].map((id) => ({ id, silentTicks: silent.includes(id) ? 100 : 0 }));
     followers.tick(
-      { role: 'leader', isOverdue, progress: progress as Progress[] },
+      { role: 'leader', isOverdue, progress: progress as FollowerProgress[] },
       { isConnected },
     );
     time.nowMs += 1_000;

@@ -1,5 +1,5 @@
-import type { Peers } from '../../cluster/transport/peers.ts';
-import { CALM_MS } from '../../config/timeouts.ts';
+import type { PeerConnections } from '../../cluster/transport/peers.ts';
+import { RESET_INTERVAL_MS } from '../../config/timeouts.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
 import { TICK_MS } from '../../replica/consensus-timer.ts';
 import type { Condition } from '../../server/service/state.ts';
@@ -13,7 +13,7 @@ type Leading = Pick<Paxos, 'role' | 'isOverdue' | 'progress'>;
  * Names the followers that keep falling silent. Only a leader can tell, and only while another
  * follower is steady: otherwise the fault may be its own.
  */
-export class UnsteadyFollowers {
+export class UnsteadyFollowerDetector {
   private readonly nowMs: () => number;
   private readonly electionTimeoutMs: number;
   private readonly followers = new Map<number, { isSilent: boolean; returnedMs: number[] }>();
@@ -24,7 +24,7 @@ export class UnsteadyFollowers {
   }
 
   /** Call it after each consensus tick. */
-  tick({ role, isOverdue, progress }: Leading, peers: Pick<Peers, 'isConnected'>): void {
+  tick({ role, isOverdue, progress }: Leading, peers: Pick<PeerConnections, 'isConnected'>): void {
     if (role !== 'leader' || isOverdue) {
       this.followers.clear();
       return;
@@ -43,7 +43,7 @@ export class UnsteadyFollowers {
   }
 
   get conditions(): Condition[] {
-    const sinceMs = this.nowMs() - CALM_MS;
+    const sinceMs = this.nowMs() - RESET_INTERVAL_MS;
     const servers: number[] = [];
     let hasSteady = false;
     for (const [id, { isSilent, returnedMs }] of this.followers) {

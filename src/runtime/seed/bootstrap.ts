@@ -1,6 +1,6 @@
 import { Writer } from '../../base/writer.ts';
 import { ReplacedError } from '../../cluster/bootstrap/ensemble-bootstrap.ts';
-import type { Ensemble } from '../../cluster/bootstrap/note.ts';
+import type { ReportedEnsemble } from '../../cluster/bootstrap/note.ts';
 import { epochAfter, type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { discardSeed, seedOwnDirectory, writeSeed } from '../../datadir/seed.ts';
@@ -11,9 +11,9 @@ import type { Platform, TestSettings } from '../io.ts';
 import { abortable } from '../roles/bootstrap.ts';
 import type { MemberRole } from '../roles/member.ts';
 import type { ServerRole } from '../roles/role.ts';
-import type { CancelWindow } from './cancel.ts';
-import { createHistory, type Origin } from './create-history.ts';
-import type { Stage } from './stage.ts';
+import type { TakeOverCancelWindow } from './cancel.ts';
+import { createHistory, type HistoryOrigin } from './create-history.ts';
+import type { TakeOverSnapshotStager } from './stage.ts';
 
 type SeedIo = Platform & Pick<TestSettings, 'storageSizes'>;
 
@@ -25,11 +25,11 @@ export interface Offer {
   readonly seed: Seed;
   /** Null if the state is staged or in the data directory, or that of a peer has been chosen. */
   state: State | null;
-  readonly stage?: Stage;
+  readonly stage?: TakeOverSnapshotStager;
   /** Throws if the source has changed since it was read. */
   readonly verify?: () => Promise<void>;
   /** Of a voter's take-over. It closes before an ensemble is created from this offer. */
-  readonly window?: CancelWindow;
+  readonly window?: TakeOverCancelWindow;
 }
 
 /**
@@ -74,7 +74,7 @@ export async function seedStandalone(
 }
 
 /** `seeds` are those of all voters. */
-function originOf({ seed, state, stage }: Offer, seeds: readonly Seed[]): Origin {
+function originOf({ seed, state, stage }: Offer, seeds: readonly Seed[]): HistoryOrigin {
   if (stage === undefined) return state === null ? { kind: 'stored' } : { kind: 'memory', state };
   const zxids = seeds.filter(({ kind }) => kind !== 'spent').map(({ zxid }) => zxid);
   return { kind: 'staged', stage, lastZxid: seed.zxid, lowestZxid: Math.min(seed.zxid, ...zxids) };
@@ -148,8 +148,8 @@ async function adopt(
   config: ServerConfig,
   io: SeedIo,
   role: MemberRole,
-  stage: Stage,
-  { clusterId, configuration, handoff }: Ensemble,
+  stage: TakeOverSnapshotStager,
+  { clusterId, configuration, handoff }: ReportedEnsemble,
 ): Promise<State | null> {
   const refuse = (reason: string): null => {
     io.logger.warn({ reason }, 'cannot use the preloaded data; fetching a snapshot');

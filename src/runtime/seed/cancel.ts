@@ -29,7 +29,7 @@ export async function isCancellable(disk: Disk, dataDir: string): Promise<boolea
  * The time from the fence until this server, or an ensemble with its data, may serve. A server
  * holds the lock throughout, so it never runs at the same time as `cancelTakeOver`.
  */
-export class CancelWindow {
+export class TakeOverCancelWindow {
   private readonly disk: Disk;
   private readonly dataDir: string;
   private readonly directory: string;
@@ -96,7 +96,7 @@ export async function cancelTakeOver(
     throw unusable(dataLogDir, what, 'Check dataDir and dataLogDir');
   }
   if (!(await isCancellable(disk, dataDir))) throw mayHaveServed(dataDir);
-  const window = new CancelWindow(disk, dataDir);
+  const window = new TakeOverCancelWindow(disk, dataDir);
   try {
     await window.resume().catch((error: unknown) => {
       if (!isDiskError(error, 'ELOCKED')) throw error;

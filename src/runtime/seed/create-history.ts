@@ -7,13 +7,13 @@ import { replay } from '../../replica/replay.ts';
 import type { State } from '../../state/state.ts';
 import { chainHash } from '../../storage/record.ts';
 import type { Platform, TestSettings } from '../io.ts';
-import type { Stage } from './stage.ts';
+import type { TakeOverSnapshotStager } from './stage.ts';
 
 type CreateHistoryIo = Pick<Platform, 'clock' | 'disk' | 'secrets' | 'checksums' | 'memory'> &
   Pick<TestSettings, 'storageSizes'>;
 
 /** Where the data of a new history is. */
-export type Origin =
+export type HistoryOrigin =
   | {
       readonly kind: 'memory';
       readonly state: State;
@@ -22,7 +22,7 @@ export type Origin =
   /** A preloaded take-over. Its handoff serves peers whose logs reach `lowestZxid`. */
   | {
       readonly kind: 'staged';
-      readonly stage: Stage;
+      readonly stage: TakeOverSnapshotStager;
       readonly lastZxid: number;
       readonly lowestZxid: number;
     }
@@ -50,7 +50,7 @@ export interface CreatedHistory {
 export async function createHistory(
   io: CreateHistoryIo,
   target: Directories,
-  origin: Origin,
+  origin: HistoryOrigin,
   creator: Creator,
 ): Promise<CreatedHistory> {
   if (origin.kind === 'stored') {

@@ -3,7 +3,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
-import { type LogEnd, LogWatch } from '../../datadir/zookeeper/log-watch.ts';
+import { LogAppendDetector, type LogEnd } from '../../datadir/zookeeper/log-watch.ts';
 import type { Disk } from '../../io/disk.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { pathsOf, removeIfThere } from '../../storage/files.ts';
@@ -43,12 +43,12 @@ export function removeFencedEnd(disk: Disk, dataDir: string): Promise<void> {
  * Detects a ZooKeeper that outlived the take-over in another network namespace. A running server
  * only reports it: stopping would not bring those writes back, and would fail Quoll's clients too.
  */
-export class LateWrites {
+export class LateZooKeeperWriteDetector {
   private readonly io: DetectorIo;
   private readonly dataDir: string;
   private readonly directory: string;
   private readonly advice: string;
-  private readonly watch: LogWatch;
+  private readonly watch: LogAppendDetector;
   private readonly loggedMs = new Map<string, number>();
   private cancel = (): void => {};
   private isStopped = false;
@@ -57,7 +57,7 @@ export class LateWrites {
     this.io = io;
     this.dataDir = dataDir;
     this.directory = zooKeeperDirectories(dataDir, dataLogDir).logs;
-    this.watch = new LogWatch(io.disk, this.directory, end);
+    this.watch = new LogAppendDetector(io.disk, this.directory, end);
     this.advice =
       'Stop all ZooKeeper servers. List the writes that Quoll lacks with ' +
       `"quoll log ${this.directory} --since ${zxidText(end.zxid + 1)} --data", ` +
@@ -65,8 +65,12 @@ export class LateWrites {
   }
 
   /** Throws if clients have written to ZooKeeper since the take-over. */
-  static async check(config: ServerConfig, io: DetectorIo, end: FencedEnd): Promise<LateWrites> {
-    const late = new LateWrites(config, io, end);
+  static async check(
+    config: ServerConfig,
+    io: DetectorIo,
+    end: FencedEnd,
+  ): Promise<LateZooKeeperWriteDetector> {
+    const late = new LateZooKeeperWriteDetector(config, io, end);
     await late.poll();
     if (late.watch.hasClientWrites) throw unusable(late.directory, HAS_WRITES, late.advice);
     return late;

@@ -15,7 +15,7 @@ const UNKNOWN = "cannot check whether ZooKeeper's log is open";
  * Detects an idle ZooKeeper in another network namespace. ZooKeeper opens a log with its first
  * transaction, and keeps the newest one open.
  */
-export class OpenLog {
+export class RunningZooKeeperDetector {
   private readonly io: DetectorIo;
   private readonly directory: string;
   private readonly logged = new Set<string>();

@@ -6,7 +6,7 @@ import { StorageError } from '../../storage/errors.ts';
 import { pathsOf, removeIfThere } from '../../storage/files.ts';
 import { readMarker, writeMarker } from '../../storage/marker.ts';
 import type { Platform } from '../io.ts';
-import { removeStaleStage, type Stage } from './stage.ts';
+import { removeStaleStage, type TakeOverSnapshotStager } from './stage.ts';
 
 /** Written by the server: `ready`, or why it is not. */
 const STATUS = 'preload';
@@ -20,7 +20,7 @@ interface PreloadOptions {
   readonly dataDir: string;
   readonly io: Pick<Platform, 'clock' | 'disk' | 'logger' | 'stopped'>;
   readonly reader: ZooKeeperReader;
-  readonly stage: Stage;
+  readonly stage: TakeOverSnapshotStager;
   /** Loads the data; throws if it cannot be taken over. */
   readonly check: () => Promise<unknown>;
   /** Binds the client ports; false while ZooKeeper listens or has its log open. */

@@ -12,7 +12,7 @@ import {
   readerOf,
   sample,
 } from '../../datadir/zookeeper/reader.test-helper.ts';
-import type { Replay } from '../../datadir/zookeeper/replay.ts';
+import type { TransactionReplayer } from '../../datadir/zookeeper/replay.ts';
 import { writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { isTrailerMarker } from '../../datadir/zookeeper/trailer.ts';
 import { silentLogger } from '../../io/logger.ts';
@@ -24,7 +24,7 @@ import type { State } from '../../state/state.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
 import { readSnapshotInfo } from '../../storage/snapshot-file.ts';
 import { readSlices } from '../../storage/snapshot-reader.ts';
-import { Stage } from './stage.ts';
+import { TakeOverSnapshotStager } from './stage.ts';
 
 const [checksums, secrets] = [new NodeChecksums(), new NodeSecrets()];
 const STORED = new URL('testdata/trailer-1.qsnap.gz', import.meta.url);
@@ -39,9 +39,9 @@ async function preload(files: Files) {
   const { disk, reader } = await readerOf(files);
   await disk.makeDirectory('/zk/quoll');
   const io = { disk, checksums, secrets, clock: new SimClock(), logger: silentLogger };
-  const stage = new Stage(io, '/zk');
+  const stage = new TakeOverSnapshotStager(io, '/zk');
   await reader.follow();
-  const replay = reader.replay as Replay;
+  const replay = reader.replay as TransactionReplayer;
   await stage.write(replay);
   return {
     stage,

@@ -4,15 +4,15 @@ import { Writer } from '../../base/writer.ts';
 import type { StagedState } from '../../datadir/seed.ts';
 import { sortChildren } from '../../datadir/zookeeper/canonical-order.ts';
 import { isCorruption } from '../../datadir/zookeeper/format.ts';
-import type { Replay } from '../../datadir/zookeeper/replay.ts';
+import type { TransactionReplayer } from '../../datadir/zookeeper/replay.ts';
 import {
   type Completed,
-  type Completion,
   complete,
   completeFrom,
   encodeTrailerStart,
   encodeTransaction,
   TRAILER_MARKER,
+  type TrailerCompletion,
 } from '../../datadir/zookeeper/trailer.ts';
 import { sleep } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
@@ -50,11 +50,12 @@ type StageIo = Pick<Platform, 'disk' | 'checksums' | 'clock' | 'secrets' | 'logg
  * handoff := hash:32 (transaction:buffer)* end       (as in a trailer)
  * ```
  */
-export class Stage {
+export class TakeOverSnapshotStager {
   private readonly io: StageIo;
   private readonly dataDir: string;
   private hasWarned = false;
-  private staged: { readonly replay: Replay; readonly file: StagedSnapshot } | null = null;
+  private staged: { readonly replay: TransactionReplayer; readonly file: StagedSnapshot } | null =
+    null;
   private baseBytes = 0;
   private unwritten = new Writer();
   /** Blocks of the latest transactions, each with its last zxid. */
@@ -67,7 +68,7 @@ export class Stage {
   }
 
   /** False if the reader has started over since the file was written. */
-  follows(replay: Replay | null): boolean {
+  follows(replay: TransactionReplayer | null): boolean {
     return this.staged?.replay === replay;
   }
 
@@ -77,7 +78,7 @@ export class Stage {
   }
 
   /** ZooKeeper exits on a full disk, so space must remain for its next snapshot and log too. */
-  async hasSpaceFor({ builder }: Replay): Promise<boolean> {
+  async hasSpaceFor({ builder }: TransactionReplayer): Promise<boolean> {
     const { bytesUsed } = builder.state;
     const neededBytes = 2 * (bytesUsed + trailerLimit(bytesUsed)) - (this.staged?.file.bytes ?? 0);
     const { freeBytes } = await this.io.disk.space(this.dataDir);
@@ -88,7 +89,7 @@ export class Stage {
   }
 
   /** Writes the whole state, which must not be fuzzy, and records transactions from then on. */
-  async write(replay: Replay): Promise<void> {
+  async write(replay: TransactionReplayer): Promise<void> {
     const { disk, checksums, stopped } = this.io;
     const { builder } = replay;
     if (this.follows(replay)) await this.flush();
@@ -99,12 +100,12 @@ export class Stage {
     await this.staged?.file.discard();
     const file = await StagedSnapshot.create(disk, checksums, stagePath(this.dataDir));
     this.staged = { replay, file };
-    const image = builder.state.beginImage();
+    const snapshot = builder.state.beginSnapshot();
     const next = (bytes: number): Uint8Array | null => {
       stopped?.throwIfAborted();
-      return image.next(bytes);
+      return snapshot.next(bytes);
     };
-    await file.fill({ next }).finally(() => image.end());
+    await file.fill({ next }).finally(() => snapshot.end());
     await file.append(TRAILER_MARKER);
     await file.append(encodeTrailerStart(builder));
     this.baseBytes = file.bytes;
@@ -126,7 +127,7 @@ export class Stage {
 
   /** Completes this server's own data. The handoff serves peers whose logs reach `lowestZxid`. */
   async create(
-    completion: Completion,
+    completion: TrailerCompletion,
     lowestZxid: number,
   ): Promise<StagedState & { handoff: Uint8Array }> {
     const { secrets } = this.io;
@@ -171,12 +172,12 @@ export class Stage {
     await staged.file.discard();
   }
 
-  private get current(): NonNullable<Stage['staged']> {
+  private get current(): NonNullable<TakeOverSnapshotStager['staged']> {
     assert(this.staged !== null, 'no snapshot is staged');
     return this.staged;
   }
 
-  private async sort({ builder }: Replay): Promise<void> {
+  private async sort({ builder }: TransactionReplayer): Promise<void> {
     for (const _ of sortChildren(builder.tree)) {
       await sleep(this.io.clock, 0);
       this.io.stopped?.throwIfAborted();

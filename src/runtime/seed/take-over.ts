@@ -6,7 +6,7 @@ import { writeSeed } from '../../datadir/seed.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
-import { LogWatch } from '../../datadir/zookeeper/log-watch.ts';
+import { LogAppendDetector } from '../../datadir/zookeeper/log-watch.ts';
 import type { ZooKeeperReader, ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
 import type { Disk } from '../../io/disk.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
@@ -18,13 +18,13 @@ import { fencePath, readFence, removeFence, writeFence } from '../../storage/zoo
 import type { ClientListener } from '../client-listener.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import type { Offer } from './bootstrap.ts';
-import { type CancelWindow, syncClosedWindow } from './cancel.ts';
+import { syncClosedWindow, type TakeOverCancelWindow } from './cancel.ts';
 import { type FencedEnd, readFencedEnd, writeFencedEnd } from './late-writes.ts';
-import { OpenLog } from './open-log.ts';
+import { RunningZooKeeperDetector } from './open-log.ts';
 import { BACKUP_ADVICE, inspect, openReader } from './preflight.ts';
 import { preload } from './preload.ts';
 import { rehearseHandshakes, rehearseQuorumPort } from './rehearsal.ts';
-import { removeStaleStage, Stage } from './stage.ts';
+import { removeStaleStage, TakeOverSnapshotStager } from './stage.ts';
 
 type TakeOverIo = Platform &
   Pick<StartupResults, 'security'> &
@@ -45,10 +45,10 @@ export async function takeOver(
   config: ServerConfig,
   io: TakeOverIo,
   ports: Ports,
-  window: CancelWindow,
+  window: TakeOverCancelWindow,
   preloads: boolean,
 ): Promise<Offer> {
-  const stage = preloads ? new Stage(io, config.dataDir) : null;
+  const stage = preloads ? new TakeOverSnapshotStager(io, config.dataDir) : null;
   try {
     return await loadAndFence(config, io, ports, window, stage);
   } catch (error) {
@@ -73,8 +73,8 @@ async function loadAndFence(
   config: ServerConfig,
   io: TakeOverIo,
   ports: Ports,
-  window: CancelWindow,
-  stage: Stage | null,
+  window: TakeOverCancelWindow,
+  stage: TakeOverSnapshotStager | null,
 ): Promise<Offer> {
   const { disk, logger } = io;
   const { dataDir, dataLogDir, ensemble } = config;
@@ -87,7 +87,7 @@ async function loadAndFence(
     if (fatal !== undefined) throw unusable(dataDir, fatal.what, fatal.advice);
     return status.zxid;
   };
-  const openLog = new OpenLog(config, io);
+  const openLog = new RunningZooKeeperDetector(config, io);
   // The log first, so that no port answers while the wait for ZooKeeper goes on.
   const claimPorts = async (): Promise<boolean> =>
     !(await openLog.holdsCutover()) && (await bindClientPorts(ports.listener));
@@ -174,7 +174,7 @@ async function watchLog(
   const earlier = await readFencedEnd(disk, dataDir);
   if (earlier !== null && earlier.zxid < end.zxid) await dropIdentity();
   await writeFencedEnd(disk, dataDir, end);
-  const watch = new LogWatch(disk, zooKeeperDirectories(dataDir, dataLogDir).logs, end);
+  const watch = new LogAppendDetector(disk, zooKeeperDirectories(dataDir, dataLogDir).logs, end);
   return async () => {
     await watch.poll();
     if (!watch.hasGrown) return;
@@ -187,7 +187,7 @@ async function watchLog(
 async function fence(
   { dataDir, dataLogDir }: ServerConfig,
   disk: Disk,
-  window: CancelWindow,
+  window: TakeOverCancelWindow,
 ): Promise<boolean> {
   const isNew = (await readFence(disk, dataLogDir)) === null;
   if (isNew) await window.open();
@@ -201,8 +201,8 @@ async function fenceAndRead(
   config: ServerConfig,
   { disk }: TakeOverIo,
   reader: ZooKeeperReader,
-  openLog: OpenLog,
-  window: CancelWindow,
+  openLog: RunningZooKeeperDetector,
+  window: TakeOverCancelWindow,
   zxidAtStop: number,
 ): Promise<ZooKeeperStatus> {
   const { dataDir, dataLogDir } = config;
@@ -228,7 +228,7 @@ async function bindClientPorts(listener: ClientListener): Promise<boolean> {
   return true;
 }
 
-async function refuseOpenLog(dataDir: string, openLog: OpenLog): Promise<void> {
+async function refuseOpenLog(dataDir: string, openLog: RunningZooKeeperDetector): Promise<void> {
   const path = await openLog.findLasting();
   if (path !== null) throw stillRunning(dataDir, `another process has ${path} open for writing`);
 }

@@ -5,7 +5,7 @@ import { finishRescueInPlace } from '../../datadir/rescue-in-place.ts';
 import { finishSeedStep } from '../../datadir/seed.ts';
 import { finishSettingAside, setAside, UNUSED } from '../../datadir/set-aside.ts';
 import { pathsOf } from '../../storage/files.ts';
-import { GuardedDisk } from '../../storage/guarded-disk.ts';
+import { DataDirGuardedDisk } from '../../storage/guarded-disk.ts';
 import { claimDirectory } from '../../storage/identity.ts';
 import { BootstrapGate } from '../archive/bootstrap-gate.ts';
 import { usesGossip } from '../gossip/meta.ts';
@@ -20,17 +20,17 @@ import { isOnLoopback } from '../roles/quorum-port.ts';
 import type { ServerRole } from '../roles/role.ts';
 import { StandaloneRole } from '../roles/standalone.ts';
 import { type Offer, restoreStandalone, seedMember, seedStandalone } from '../seed/bootstrap.ts';
-import { CancelWindow } from '../seed/cancel.ts';
-import { LateWrites } from '../seed/late-writes.ts';
+import { TakeOverCancelWindow } from '../seed/cancel.ts';
+import { LateZooKeeperWriteDetector } from '../seed/late-writes.ts';
 import { completeTakeOver, takeOver } from '../seed/take-over.ts';
 import { historyOf } from './history.ts';
-import { type Found, inspectDirectory } from './inspect.ts';
+import { type DirectoryContents, inspectDirectory } from './inspect.ts';
 import {
+  type DataSource,
   lostDataError,
   noZooKeeperDataError,
   planStart,
   type RolePlan,
-  type Source,
   takesOver,
 } from './plan.ts';
 import { planHistory } from './plan-history.ts';
@@ -93,26 +93,26 @@ export class RoleStart {
   private readonly io: RoleIo;
   private readonly ioOnAnyAddress: Io;
   private readonly process: ProcessParts;
-  private readonly window: CancelWindow;
+  private readonly window: TakeOverCancelWindow;
   private readonly gate: BootstrapGate | null;
-  private found: Found;
+  private found: DirectoryContents;
   private offer: Offer | null = null;
   private role: ServerRole | null = null;
   private runner: RoleRunner | null = null;
 
-  constructor(config: ServerConfig, io: Io, process: ProcessParts, found: Found) {
+  constructor(config: ServerConfig, io: Io, process: ProcessParts, found: DirectoryContents) {
     this.config = config;
-    const disk = new GuardedDisk(io.disk, config.dataDir);
+    const disk = new DataDirGuardedDisk(io.disk, config.dataDir);
     const peerIo = withPeerSecurity(config, config.peersOnLoopback ? loopbackOnly(io) : io);
     this.io = { ...peerIo, disk };
     this.ioOnAnyAddress = { ...io, disk };
     this.process = process;
     this.found = found;
     this.gate = BootstrapGate.of(config, io);
-    this.window = new CancelWindow(io.disk, config.dataDir);
+    this.window = new TakeOverCancelWindow(io.disk, config.dataDir);
   }
 
-  async run(plan: RolePlan, source: Source): Promise<Outcome> {
+  async run(plan: RolePlan, source: DataSource): Promise<Outcome> {
     const { listener, openHttp, status } = this.process;
     const stopReporting = status.report(() => this.gate?.conditions ?? []);
     let outcome: Outcome | null = null;
@@ -140,7 +140,7 @@ export class RoleStart {
   }
 
   /** The existing data from which a history begins; null if there is none. */
-  private async openSource(role: RolePlan, source: Source): Promise<Offer | null> {
+  private async openSource(role: RolePlan, source: DataSource): Promise<Offer | null> {
     const { config, io } = this;
     const { disk, checksums, secrets } = io;
     const { dataDir } = config;
@@ -170,7 +170,7 @@ export class RoleStart {
   }
 
   /** True if the directory now has the data of the archive. */
-  private async restoreStandalone(source: Source): Promise<boolean> {
+  private async restoreStandalone(source: DataSource): Promise<boolean> {
     const { config, io, gate, found } = this;
     const lost = lostDataError(config.dataDir, source, found);
     if (gate === null || (source.kind !== 'empty' && lost === undefined)) return false;
@@ -210,14 +210,16 @@ export class RoleStart {
   }
 
   /** Completes a take-over. Throws if clients have written to ZooKeeper since. */
-  private async finishSeed({ kind }: Source): Promise<LateWrites | null> {
+  private async finishSeed({ kind }: DataSource): Promise<LateZooKeeperWriteDetector | null> {
     const { config, io, offer } = this;
     if (offer === null) return null;
     await offer.stage?.discard();
     if (kind !== 'spent-seed') this.found = await inspectDirectory(io, config);
     const { zooKeeper, zooKeeperEnd } = this.found;
     if (zooKeeper.fence === 'pending') await completeTakeOver(config, io);
-    return zooKeeperEnd === null ? null : LateWrites.check(config, io, zooKeeperEnd);
+    return zooKeeperEnd === null
+      ? null
+      : LateZooKeeperWriteDetector.check(config, io, zooKeeperEnd);
   }
 
   /** Whether another machine could reach a peer port of this server. */
@@ -233,7 +235,7 @@ export class RoleStart {
   private async startReplica(
     rolePlan: RolePlan,
     role: ServerRole,
-    lateWrites: LateWrites | null,
+    lateWrites: LateZooKeeperWriteDetector | null,
   ): Promise<Outcome> {
     const { config, io, process, found } = this;
     const { status } = process;

@@ -7,7 +7,7 @@ import type { Member } from '../../state/membership.ts';
 import type { Storage } from '../../storage/storage.ts';
 
 /** What recovery has found in the superblock, the snapshot and the log. */
-export interface History {
+export interface RecoveredHistory {
   readonly replicaId: Uint8Array;
   readonly isEmpty: boolean;
   /** No transaction has been logged: no session, no write and no election among several voters. */
@@ -22,13 +22,13 @@ export interface History {
   readonly hasUndecidedStopSign: boolean;
 }
 
-export function historyOf(storage: Storage, recovered: Recovered): History {
+export function historyOf(storage: Storage, recovered: Recovered): RecoveredHistory {
   const stopSign = recovered.undecided.find(({ kind }) => kind === EntryKind.configuration);
   return {
     replicaId: storage.identity.replicaId,
     isEmpty: isEmpty(recovered),
     isUnused: recovered.state.zxid === 0 && !recovered.undecided.some(hasTransaction),
-    isCorrupt: storage.isDamaged,
+    isCorrupt: storage.isCorrupt,
     configuration: recovered.hardState.configuration,
     members: recovered.state.membership?.members ?? null,
     undecidedMembers: stopSign?.slot === 1 ? membershipIn(stopSign).members : null,

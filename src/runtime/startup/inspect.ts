@@ -26,7 +26,7 @@ import { isCancellable } from '../seed/cancel.ts';
 import { type FencedEnd, readFencedEnd } from '../seed/late-writes.ts';
 
 /** What a start finds in the data directory. ../README.md describes each file. */
-export interface Found {
+export interface DirectoryContents {
   /** `dataDir` or `dataLogDir`, if it does not exist and must not be created. */
   readonly missingDirectory: string | null;
   /** A crash has interrupted the move of the data to `set-aside/`. */
@@ -67,7 +67,7 @@ export interface ZooKeeperFiles {
   readonly isInLogDirectory: boolean;
 }
 
-export const NOTHING_FOUND: Found = {
+export const NOTHING_FOUND: DirectoryContents = {
   missingDirectory: null,
   isSettingAside: false,
   isRescuing: false,
@@ -90,7 +90,10 @@ export const NOTHING_FOUND: Found = {
 };
 
 /** Reads the marker files that decide how the server starts. Writes and locks nothing. */
-export async function inspectDirectory(io: InventoryIo, config: ServerConfig): Promise<Found> {
+export async function inspectDirectory(
+  io: InventoryIo,
+  config: ServerConfig,
+): Promise<DirectoryContents> {
   const { disk } = io;
   const { dataDir, dataLogDir } = config;
   const missingDirectory = config.dataDirAutocreate

@@ -6,11 +6,11 @@ import { rescueInPlace } from '../../datadir/rescue-in-place.ts';
 import { seedDirectory } from '../../datadir/seed.ts';
 import { setAside } from '../../datadir/set-aside.ts';
 import { importZooKeeper } from '../../datadir/zookeeper/import.ts';
-import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import { State } from '../../state/state.ts';
-import { check } from '../../storage/check.ts';
+import { checkStorage } from '../../storage/check.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { takeInventory } from '../../storage/inventory.ts';
 import {
@@ -31,7 +31,7 @@ import { planStart } from './plan.ts';
 type Step = (disk: SimDisk) => Promise<unknown>;
 
 const CONFIGURED = { dataDir: '/d', dataLogDir: '/l' };
-const history = new History();
+const history = new TransactionLogBuilder();
 history.create('/app');
 const SNAPSHOT = { 'snapshot.0': history.snapshot(0) };
 const LOG = { 'log.100000001': history.log() };
@@ -151,7 +151,7 @@ describe('a dataDir without a superblock', () => {
   it('is explained to the commands that read it, if the directories are swapped', async () => {
     const disk = await diskWith([quoll('/l', '/d')]);
     await expect(requireData(ioOf(disk), CONFIGURED)).rejects.toThrow(SWAPPED);
-    const { problems } = await check(disk, { checksums, ...CONFIGURED });
+    const { problems } = await checkStorage(disk, { checksums, ...CONFIGURED });
     expect(problems).toMatchObject([{ advice: expect.stringContaining('seem to be swapped') }]);
   });
 

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { SPENT } from '../../cluster/bootstrap/seeds.ts';
-import { LONE_CONFIGURATION } from '../../cluster/voters.ts';
+import { STANDALONE_CONFIGURATION } from '../../cluster/voters.ts';
 import type { Configuration } from '../../paxos/configuration.ts';
 import type { Member } from '../../state/membership.ts';
-import type { History } from './history.ts';
-import { type Found, NOTHING_FOUND } from './inspect.ts';
+import type { RecoveredHistory } from './history.ts';
+import { type DirectoryContents, NOTHING_FOUND } from './inspect.ts';
 import { configWith, THREE } from './plan.test-helper.ts';
 import { planStart } from './plan.ts';
 import { type HistoryPlan, planHistory } from './plan-history.ts';
@@ -16,22 +16,26 @@ const MEMBERS: Member[] = SERVERS.map((one) => ({ ...one, identity: identityOf(o
 
 function votersOf(id: number, ...ids: number[]): Configuration {
   const voters = ids.map((one) => ({ id: one, weight: 1, group: 0 }));
-  return { ...LONE_CONFIGURATION, id, quorums: { ...LONE_CONFIGURATION.quorums, voters } };
+  return {
+    ...STANDALONE_CONFIGURATION,
+    id,
+    quorums: { ...STANDALONE_CONFIGURATION.quorums, voters },
+  };
 }
 
-const STANDALONE: History = {
+const STANDALONE: RecoveredHistory = {
   replicaId: identityOf(9),
   isEmpty: false,
   isUnused: false,
   isCorrupt: false,
-  configuration: LONE_CONFIGURATION,
+  configuration: STANDALONE_CONFIGURATION,
   members: null,
   undecidedMembers: null,
   hasUndecidedStopSign: false,
 };
 const EMPTY = { ...STANDALONE, isEmpty: true };
 const UNUSED = { ...STANDALONE, isUnused: true };
-const voter = (id: number): History => ({
+const voter = (id: number): RecoveredHistory => ({
   ...STANDALONE,
   replicaId: identityOf(id),
   configuration: votersOf(1, 1, 2, 3),
@@ -42,7 +46,14 @@ const JUST_CREATED = { members: null, undecidedMembers: MEMBERS, hasUndecidedSto
 const OBSERVER = { joined: ['a:1'] };
 const RAN = { hasRunAsMember: true };
 
-type Row = [string, readonly string[], number, Partial<Found>, History, string];
+type Row = [
+  string,
+  readonly string[],
+  number,
+  Partial<DirectoryContents>,
+  RecoveredHistory,
+  string,
+];
 
 function planOf(...[, lines, myid, files, history]: Row): HistoryPlan {
   const config = configWith(lines, myid);

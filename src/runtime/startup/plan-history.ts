@@ -1,15 +1,15 @@
 import { sameId } from '../../cluster/transport/hello.ts';
-import { LONE_SERVER_ID } from '../../cluster/voters.ts';
+import { STANDALONE_SERVER_ID } from '../../cluster/voters.ts';
 import type { EnsembleConfig, ServerConfig } from '../../config/server-config.ts';
 import { unusable } from '../../datadir/unusable.ts';
-import { hasOtherVoters, isVoter } from '../../paxos/configuration.ts';
+import { hasOtherVoters, isVoterIn } from '../../paxos/configuration.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import { isVoter as isVoterLine } from '../../protocol/ensemble-text.ts';
 import type { Member } from '../../state/membership.ts';
 import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
-import type { History } from './history.ts';
-import type { Found } from './inspect.ts';
-import { type Refusal, type RolePlan, refuse } from './plan.ts';
+import type { RecoveredHistory } from './history.ts';
+import type { DirectoryContents } from './inspect.ts';
+import { type RolePlan, refuse, type StartRefusal } from './plan.ts';
 
 /** What the role does before its replica starts. */
 export type Preparation =
@@ -20,7 +20,7 @@ export type Preparation =
   | { readonly kind: 'convert'; readonly needsAllVoters: boolean };
 
 export type HistoryPlan =
-  | Refusal
+  | StartRefusal
   | Preparation
   /** Set aside a standalone history that no client has used, and start again as an empty server. */
   | { readonly kind: 'set-aside' }
@@ -36,8 +36,8 @@ interface Problem {
 export function planHistory(
   config: ServerConfig,
   role: RolePlan,
-  found: Found,
-  history: History,
+  found: DirectoryContents,
+  history: RecoveredHistory,
 ): HistoryPlan {
   switch (role.kind) {
     case 'standalone':
@@ -51,7 +51,7 @@ export function planHistory(
 }
 
 /** On an ensemble's data, a standalone server would find no leader or be a second one. */
-function planStandalone(config: ServerConfig, history: History): HistoryPlan {
+function planStandalone(config: ServerConfig, history: RecoveredHistory): HistoryPlan {
   const members = history.undecidedMembers ?? history.members ?? [];
   const problem = otherVotersProblem(history) ?? nonVoterProblem(members, history.replicaId);
   if (problem === null) return { kind: 'resume' };
@@ -62,9 +62,9 @@ function planStandalone(config: ServerConfig, history: History): HistoryPlan {
   return { kind: 'shrink', ensemble: ensembleOfOne(config, own, members) };
 }
 
-function otherVotersProblem(history: History): Problem | null {
+function otherVotersProblem(history: RecoveredHistory): Problem | null {
   const quorums = new Quorums(history.configuration.quorums);
-  const itself = new Set([LONE_SERVER_ID]);
+  const itself = new Set([STANDALONE_SERVER_ID]);
   if (quorums.isElectionQuorum(itself) && quorums.isWriteQuorum(itself)) return null;
   return {
     what:
@@ -78,7 +78,7 @@ function otherVotersProblem(history: History): Problem | null {
 
 /** A standalone server votes as server 1, so the data must be that server's own. */
 function nonVoterProblem(members: readonly Member[], replicaId: Uint8Array): Problem | null {
-  const voter = members.find(({ id }) => id === LONE_SERVER_ID);
+  const voter = members.find(({ id }) => id === STANDALONE_SERVER_ID);
   if (voter === undefined || sameId(voter.identity, replicaId)) return null;
   return {
     what: 'data directory belongs to a removed server or a follower of server 1, but this server was started in standalone mode',
@@ -108,8 +108,8 @@ function ensembleOfOne(
 function planMember(
   dataDir: string,
   ensemble: EnsembleConfig,
-  found: Found,
-  history: History,
+  found: DirectoryContents,
+  history: RecoveredHistory,
 ): HistoryPlan {
   const { serverId, servers } = ensemble;
   if (isStandaloneData(serverId, found, history))
@@ -122,7 +122,11 @@ function planMember(
   return { kind: history.isEmpty && !hasUnlistedVoters ? 'bootstrap' : 'resume' };
 }
 
-function isStandaloneData(serverId: number, found: Found, history: History): boolean {
+function isStandaloneData(
+  serverId: number,
+  found: DirectoryContents,
+  history: RecoveredHistory,
+): boolean {
   const { members, isEmpty, hasUndecidedStopSign, configuration, isCorrupt } = history;
   if (members !== null || isEmpty || hasUndecidedStopSign || configuration.id > 1) return false;
   // A learner that has fetched only the standalone part of the log has the same entries.
@@ -136,8 +140,8 @@ function isStandaloneData(serverId: number, found: Found, history: History): boo
 function planStandaloneData(
   dataDir: string,
   { serverId, servers }: EnsembleConfig,
-  found: Found,
-  history: History,
+  found: DirectoryContents,
+  history: RecoveredHistory,
 ): HistoryPlan {
   const beganEmpty = found.seed === null && !found.hasRunAsMember;
   if (servers.length > 1 && beganEmpty && history.isUnused && !history.isCorrupt)
@@ -157,7 +161,10 @@ function planStandaloneData(
 }
 
 /** With another server's data, a member would be rejected forever or never find a leader. */
-function ownerProblem({ serverId, servers }: EnsembleConfig, history: History): Problem | null {
+function ownerProblem(
+  { serverId, servers }: EnsembleConfig,
+  history: RecoveredHistory,
+): Problem | null {
   const { members, replicaId, isEmpty, configuration } = history;
   if (members !== null) {
     const owner = members.find(({ identity }) => sameId(identity, replicaId))?.id;
@@ -171,7 +178,7 @@ function ownerProblem({ serverId, servers }: EnsembleConfig, history: History): 
   }
   // Only a log that began on a standalone server has entries and no members. If the file lists
   // peers, this may be a learner with the first part of their log.
-  if (isEmpty || servers.length > 1 || isVoter(configuration, serverId)) return null;
+  if (isEmpty || servers.length > 1 || isVoterIn(configuration, serverId)) return null;
   const owner = votersIn(history);
   return {
     what: `data directory belongs to server ${owner}, but myid is ${serverId}`,
@@ -179,10 +186,10 @@ function ownerProblem({ serverId, servers }: EnsembleConfig, history: History): 
   };
 }
 
-function votersIn({ configuration }: History): string {
+function votersIn({ configuration }: RecoveredHistory): string {
   return configuration.quorums.voters.map(({ id }) => id).join(', ');
 }
 
-function refusal(dataDir: string, { what, advice }: Problem): Refusal {
+function refusal(dataDir: string, { what, advice }: Problem): StartRefusal {
   return refuse(unusable(dataDir, what, advice));
 }

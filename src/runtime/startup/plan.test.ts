@@ -3,7 +3,7 @@ import { SPENT } from '../../cluster/bootstrap/seeds.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
 import { writeMarker } from '../../storage/marker.ts';
 import { checksums } from '../../storage/storage.test-helper.ts';
-import { type Found, inspectDirectory, NOTHING_FOUND } from './inspect.ts';
+import { type DirectoryContents, inspectDirectory, NOTHING_FOUND } from './inspect.ts';
 import { configWith, THREE } from './plan.test-helper.ts';
 import { planStart } from './plan.ts';
 
@@ -18,7 +18,7 @@ const UNFENCED = { zooKeeper: { ...FILES, fence: null } };
 const PENDING = { zooKeeper: { ...FILES, fence: 'pending' } } as const;
 const COMPLETE = { zooKeeper: { ...FILES, fence: 'complete' } } as const;
 
-function planned(lines: readonly string[], found: Partial<Found>): string {
+function planned(lines: readonly string[], found: Partial<DirectoryContents>): string {
   const plan = planStart(configWith(lines), { ...NOTHING_FOUND, ...found });
   if (plan.kind === 'refuse') return `refuse: ${plan.error.message}`;
   if (plan.kind === 'finish-seed-step') return plan.step;
@@ -28,7 +28,7 @@ function planned(lines: readonly string[], found: Partial<Found>): string {
 }
 
 describe('planStart', () => {
-  it.each<[readonly string[], Partial<Found>, string]>([
+  it.each<[readonly string[], Partial<DirectoryContents>, string]>([
     [[], {}, 'standalone empty'],
     [[], DATA, 'standalone stored'],
     [THREE, {}, 'member empty'],
@@ -71,7 +71,7 @@ describe('planStart', () => {
     expect(planned(lines, found)).toBe(expected);
   });
 
-  it.each<[readonly string[], Partial<Found>, string]>([
+  it.each<[readonly string[], Partial<DirectoryContents>, string]>([
     [[], { missingDirectory: '/d' }, '/d does not exist'],
     [THREE, { ...DATA, isExported: true }, 'exported to ZooKeeper'],
     [[], { ...DATA, unfinishedCommand: 'restore', seed: RESTORED }, '"quoll restore" did not'],

@@ -11,7 +11,7 @@ import { pathsOf } from '../../storage/files.ts';
 import { unfinishedError } from '../../storage/unfinished.ts';
 import { orphanError, zooKeeperDataError } from '../../storage/unloaded-data.ts';
 import { twoHistoriesError } from '../seed/preflight.ts';
-import type { Found } from './inspect.ts';
+import type { DirectoryContents } from './inspect.ts';
 
 export type RolePlan =
   | { readonly kind: 'standalone' }
@@ -19,7 +19,7 @@ export type RolePlan =
   | { readonly kind: 'observer'; readonly addresses: readonly JoinAddress[] };
 
 /** Where the server's data comes from. */
-export type Source =
+export type DataSource =
   /** Its own snapshots and log. */
   | { readonly kind: 'stored' }
   /** Nowhere: a standalone server formats the directory, and any other asks its peers. */
@@ -32,20 +32,20 @@ export type Source =
   | { readonly kind: 'seed'; readonly seed: Seed }
   | { readonly kind: 'take-over'; readonly preloads: boolean };
 
-export interface Refusal {
+export interface StartRefusal {
   readonly kind: 'refuse';
   readonly error: Error;
 }
 
 export type StartPlan =
-  | Refusal
+  | StartRefusal
   /** Finish the step that a crash interrupted, then inspect again. */
   | { readonly kind: 'finish-setting-aside' | 'finish-rescue' }
   | { readonly kind: 'finish-seed-step'; readonly step: InterruptedSeedStep }
-  | { readonly kind: 'start'; readonly role: RolePlan; readonly source: Source };
+  | { readonly kind: 'start'; readonly role: RolePlan; readonly source: DataSource };
 
 /** The first decision of a start, from the configuration and the marker files. Pure. */
-export function planStart(config: ServerConfig, found: Found): StartPlan {
+export function planStart(config: ServerConfig, found: DirectoryContents): StartPlan {
   const { dataDir } = config;
   const { missingDirectory, unfinishedCommand, seed } = found;
   if (missingDirectory !== null) return refuse(missingDirectoryError(missingDirectory));
@@ -66,7 +66,11 @@ export function planStart(config: ServerConfig, found: Found): StartPlan {
 }
 
 /** Why a standalone server must not start with an empty tree, if it must not. */
-export function lostDataError(dataDir: string, source: Source, found: Found): Error | undefined {
+export function lostDataError(
+  dataDir: string,
+  source: DataSource,
+  found: DirectoryContents,
+): Error | undefined {
   if (source.kind === 'no-zookeeper-data') return noZooKeeperDataError(dataDir, found);
   if (source.kind !== 'spent-seed' || found.isFormatted) return undefined;
   const what = 'the directory had Quoll data, which is now missing';
@@ -77,7 +81,10 @@ export function lostDataError(dataDir: string, source: Source, found: Found): Er
   );
 }
 
-export function noZooKeeperDataError(dataDir: string, { misplaced }: Found): StorageError {
+export function noZooKeeperDataError(
+  dataDir: string,
+  { misplaced }: DirectoryContents,
+): StorageError {
   const firstInstall =
     misplaced.inside.length > 0
       ? 'To start an empty tree instead, move those files away'
@@ -90,7 +97,11 @@ export function takesOver({ takeOver, join }: ServerConfig): boolean {
   return takeOver !== 'false' && join.addresses.length === 0;
 }
 
-function planSource(config: ServerConfig, found: Found, seed: Seed | null): Source | Refusal {
+function planSource(
+  config: ServerConfig,
+  found: DirectoryContents,
+  seed: Seed | null,
+): DataSource | StartRefusal {
   const { fence, file, isInLogDirectory } = found.zooKeeper;
   if (seed !== null || found.isFormatted) {
     // Only dataLogDir counts: if the log has been moved, the fence is in the previous one.
@@ -113,7 +124,10 @@ function planSource(config: ServerConfig, found: Found, seed: Seed | null): Sour
   return { kind: 'take-over', preloads: config.takeOver === 'preload' && fence === null };
 }
 
-function planRole({ ensemble, join, dataDir }: ServerConfig, found: Found): RolePlan | Refusal {
+function planRole(
+  { ensemble, join, dataDir }: ServerConfig,
+  found: DirectoryContents,
+): RolePlan | StartRefusal {
   if (ensemble !== null) return { kind: 'member', ensemble };
   const { joined } = found;
   if (join.addresses.length === 0) {
@@ -139,6 +153,6 @@ function missingDirectoryError(directory: string): DiskError {
   return new DiskError('ENOENT', directory, message);
 }
 
-export function refuse(error: Error): Refusal {
+export function refuse(error: Error): StartRefusal {
   return { kind: 'refuse', error };
 }

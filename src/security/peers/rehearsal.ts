@@ -139,9 +139,9 @@ async function tryTickets(
 
 /** Runs both ends in memory. Resolves with the first failure, or null. */
 async function tryHandshake(handshake: PeerHandshake, host: string): Promise<string | null> {
-  const toServer = new Mailbox();
-  const toCaller = new Mailbox();
-  const channel = (from: Mailbox, to: Mailbox): HandshakeChannel => ({
+  const toServer = new HandshakeMessageQueue();
+  const toCaller = new HandshakeMessageQueue();
+  const channel = (from: HandshakeMessageQueue, to: HandshakeMessageQueue): HandshakeChannel => ({
     send: (message) => to.put(message),
     receive: () => from.take(),
   });
@@ -159,7 +159,7 @@ async function tryHandshake(handshake: PeerHandshake, host: string): Promise<str
 }
 
 /** Null closes it, so that the end which has not failed releases its Kerberos context. */
-class Mailbox {
+class HandshakeMessageQueue {
   private readonly messages: (Uint8Array | null)[] = [];
   private wake = (): void => {};
 

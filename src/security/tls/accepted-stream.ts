@@ -8,7 +8,7 @@ import { readOpenSocket } from '../../io/node/open-socket.ts';
 import { SocketStream } from '../../io/node/socket-stream.ts';
 import { DECODE_ERROR_ALERT, EMPTY_CLIENT_HELLO } from '../../io/tls-probe.ts';
 import type { TlsConfig } from './config.ts';
-import { HANDSHAKE_MS_MAX, type Handshakes } from './handshakes.ts';
+import { HANDSHAKE_MS_MAX, type HandshakeLimiter } from './handshakes.ts';
 import { matchesHost, subjectOf, urisOf } from './names.ts';
 
 /** The record type of a ClientHello. No four-letter word or valid frame starts with this byte. */
@@ -27,7 +27,7 @@ export interface AcceptPolicy {
     readonly config: Pick<TlsConfig, 'clientAuth'>;
   };
   readonly clock: Clock;
-  readonly handshakes: Handshakes;
+  readonly handshakes: HandshakeLimiter;
   /** Absent: `HANDSHAKE_MS_MAX`. */
   readonly handshakeMsMax?: number;
   readonly acceptsPlaintext: boolean;

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { SimClock } from '../../io/memory/clock.ts';
-import { Handshakes, IO_THREAD_PACE } from './handshakes.ts';
+import { HandshakeLimiter, IO_THREAD_PACE } from './handshakes.ts';
 
 function queueOf(count: number, limit = 100, counts?: Int32Array) {
   const turns: (() => void)[] = [];
   const clock = new SimClock();
   clock.afterTurn = (task) => void turns.push(task);
-  const handshakes = new Handshakes(clock, limit, counts, counts && IO_THREAD_PACE);
+  const handshakes = new HandshakeLimiter(clock, limit, counts, counts && IO_THREAD_PACE);
   const started: number[] = [];
   const displaced: number[] = [];
   const releases: ((() => void) | null)[] = [];

@@ -17,7 +17,7 @@ export const HANDSHAKE_MS_MAX = 10_000;
 
 const Count = { outstanding: 0, failed: 1, exceeded: 2, abandoned: 3 } as const;
 
-export interface Handshake {
+export interface TlsHandshake {
   start(): void;
   /** Closes the connection of a handshake that has not started, to make room for a newer one. */
   displace(): void;
@@ -30,16 +30,16 @@ export interface Handshake {
  * order would then spend all CPU time on callers that have hung up. So the server first empties the
  * listen queue, which lets it see who has left, and then serves the newest caller.
  */
-export class Handshakes {
+export class HandshakeLimiter {
   readonly limit: number;
   /** In shared memory: the I/O threads have a queue each, and one limit together. */
   readonly counts: Int32Array;
   private readonly clock: Clock;
   private readonly pace: Pace;
   /** With the time of arrival, oldest first. */
-  private readonly waiting = new Map<Handshake, number>();
+  private readonly waiting = new Map<TlsHandshake, number>();
   /** The same order, to take the newest from. It may also hold handshakes that have ended. */
-  private stack: Handshake[] = [];
+  private stack: TlsHandshake[] = [];
   private isScheduled = false;
   private hasArrivals = false;
 
@@ -82,7 +82,7 @@ export class Handshakes {
   }
 
   /** Queues a handshake. Call the result once, when it ends. Null: the limit is reached. */
-  admit(handshake: Handshake): (() => void) | null {
+  admit(handshake: TlsHandshake): (() => void) | null {
     if (this.add(Count.outstanding, 1) > this.limit) {
       this.add(Count.exceeded, 1);
       const [oldest] = this.waiting.keys();
@@ -101,7 +101,7 @@ export class Handshakes {
     return () => this.release(handshake);
   }
 
-  private release(handshake: Handshake): void {
+  private release(handshake: TlsHandshake): void {
     this.add(Count.outstanding, -1);
     const sinceMs = this.waiting.get(handshake);
     if (sinceMs === undefined) return;
@@ -135,7 +135,7 @@ export class Handshakes {
 
   private startNewest(): void {
     for (let left = this.pace.startsPerTurn; left > 0 && this.waiting.size > 0; ) {
-      const handshake = this.stack.pop() as Handshake;
+      const handshake = this.stack.pop() as TlsHandshake;
       if (!this.waiting.delete(handshake)) continue;
       left--;
       handshake.start();

@@ -5,7 +5,7 @@ import type { Stream, StreamHandler } from '../../io/network.ts';
 import type { ThreadTls } from '../../io/node/threads/io-thread.ts';
 import { AcceptedStream, type AcceptPolicy } from './accepted-stream.ts';
 import type { TlsConfig } from './config.ts';
-import { Handshakes, IO_THREAD_PACE } from './handshakes.ts';
+import { HandshakeLimiter, IO_THREAD_PACE } from './handshakes.ts';
 import { clientVerifier } from './host-check.ts';
 
 /** What the main thread sends to the I/O threads at startup, and after each reload. */
@@ -38,7 +38,7 @@ export class ThreadTlsAcceptor implements ThreadTls {
       clock,
       onFailure,
       context: { material, config },
-      handshakes: new Handshakes(clock, handshakesMax, handshakeCounts, IO_THREAD_PACE),
+      handshakes: new HandshakeLimiter(clock, handshakesMax, handshakeCounts, IO_THREAD_PACE),
       verifyCaller: clientVerifier(config),
     };
   }

@@ -1,8 +1,8 @@
 import type { Network } from '../../io/network.ts';
 import type { IoThreads } from '../../io/node/threads/io-threads.ts';
-import { Seldom } from '../../io/seldom.ts';
+import { LogRateLimiter } from '../../io/seldom.ts';
 import type { TlsStatus, TransportSecurity } from '../../io/transport-security.ts';
-import { Handshakes } from './handshakes.ts';
+import { HandshakeLimiter } from './handshakes.ts';
 import { clientVerifier } from './host-check.ts';
 import type { ThreadTlsSettings } from './thread-tls.ts';
 import type { TlsContext, TlsIo } from './tls-context.ts';
@@ -23,14 +23,14 @@ type Policy = Pick<
 export class TlsService {
   readonly context: TlsContext;
   private readonly io: TlsIo;
-  private readonly handshakes: Handshakes;
-  private readonly warnings: Seldom;
+  private readonly handshakes: HandshakeLimiter;
+  private readonly warnings: LogRateLimiter;
 
   constructor(context: TlsContext, io: TlsIo, handshakesMax: number) {
     this.context = context;
     this.io = io;
-    this.handshakes = new Handshakes(io.clock, handshakesMax);
-    this.warnings = new Seldom(io.clock, LOG_EVERY_MS);
+    this.handshakes = new HandshakeLimiter(io.clock, handshakesMax);
+    this.warnings = new LogRateLimiter(io.clock, LOG_EVERY_MS);
   }
 
   get status(): TlsStatus {

@@ -1,6 +1,6 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Peer, Stream, StreamHandler } from '../../io/network.ts';
-import { HANDSHAKE_MS_MAX, Handshakes } from './handshakes.ts';
+import { HANDSHAKE_MS_MAX, HandshakeLimiter } from './handshakes.ts';
 import type { TlsContext } from './tls-context.ts';
 import { TlsNetwork } from './tls-network.ts';
 
@@ -19,7 +19,7 @@ function networkOf(
     context,
     clock,
     verifiesServerHost,
-    handshakes: new Handshakes(clock, Number.POSITIVE_INFINITY),
+    handshakes: new HandshakeLimiter(clock, Number.POSITIVE_INFINITY),
     acceptsPlaintext: false,
     verifyCaller: async () => true,
     onFailure: (_, reason) => onFailure(reason),

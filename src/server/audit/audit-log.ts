@@ -1,7 +1,7 @@
 import { Err, Op } from '../../protocol/constants.ts';
 import { CommandKind } from '../../state/command.ts';
 import { ANY_SASL_USER, type Identities, URI_SCHEME } from '../../state/identities.ts';
-import { type Outcome, Verdict } from '../../state/outcome.ts';
+import { type ApplyOutcome, ApplyVerdict } from '../../state/outcome.ts';
 import { visibleUser } from '../auth.ts';
 import { sessionText } from '../session-text.ts';
 import { type AuditedRequest, describeOutcome, describeRequest } from './operations.ts';
@@ -94,15 +94,16 @@ export class AuditLog {
   }
 
   /** Takes the outcome of every command that the replica applies. */
-  applied(outcome: Outcome): void {
+  applied(outcome: ApplyOutcome): void {
     if (outcome.closedSession) this.ephemeralsDeleted(outcome);
     if (outcome.kind !== CommandKind.write && outcome.kind !== CommandKind.reject) return;
     const { sessionHigh: high, sessionLow: low, generation, sequence, verdict } = outcome;
     const key = keyOf({ high, low, generation, sequence });
     const { actor, request } = this.inFlight.get(key) ?? {};
-    if (request === undefined || verdict === Verdict.repeat) return;
+    if (request === undefined || verdict === ApplyVerdict.repeat) return;
     this.inFlight.delete(key);
-    const error = verdict === Verdict.refused ? outcome.error || Err.sessionMoved : outcome.error;
+    const error =
+      verdict === ApplyVerdict.refused ? outcome.error || Err.sessionMoved : outcome.error;
     const done = error === Err.ok ? describeOutcome(request, outcome) : error;
     if (typeof done === 'number') {
       this.write({ ...actor, ...request.whole, result: 'failure', error: done });
@@ -119,7 +120,7 @@ export class AuditLog {
     this.inFlight.clear();
   }
 
-  private ephemeralsDeleted({ changes, sessionHigh: high, sessionLow: low }: Outcome): void {
+  private ephemeralsDeleted({ changes, sessionHigh: high, sessionLow: low }: ApplyOutcome): void {
     for (let i = 0; i < changes.count; i++) {
       this.write({
         session: sessionText({ high, low }),

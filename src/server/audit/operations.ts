@@ -6,7 +6,7 @@ import { decodeMultiReply, decodeMultiRequest } from '../../protocol/multi.ts';
 import { operations } from '../../protocol/operations.ts';
 import type { ACL, RecordName } from '../../protocol/records.ts';
 import { TRAITS, traitsOf } from '../../protocol/traits.ts';
-import type { Outcome } from '../../state/outcome.ts';
+import type { ApplyOutcome } from '../../state/outcome.ts';
 
 /** What a write does, in the fields of ZooKeeper's audit log. It never holds znode data. */
 export interface AuditedOperation {
@@ -66,7 +66,7 @@ export function describeRequest(opcode: number, body: Uint8Array): AuditedReques
  */
 export function describeOutcome(
   { whole, parts }: AuditedRequest,
-  { opcode, body, changes }: Outcome,
+  { opcode, body, changes }: ApplyOutcome,
 ): AuditedOperation[] | number {
   const reader = new Reader(body.written());
   const done = (part: AuditedOperation, index: number): AuditedOperation[] => {

@@ -3,7 +3,7 @@ const HALF_LIFE_MS = 300_000;
 const REMEMBERED_MS_MIN = 100;
 
 /** For how long each address has lately kept the large reads of other addresses waiting. */
-export class BlockingTimes {
+export class LargeReadBlockingTimes {
   private readonly times = new Map<string, number>();
 
   of(address: string): number {

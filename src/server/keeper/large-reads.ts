@@ -1,8 +1,8 @@
 import { LARGE_READ_HOLD_MS, LARGE_READ_REPEATED_HOLD_MS } from '../../base/limits.ts';
 import type { MemoryBudget } from '../../base/memory-budget.ts';
 import type { Clock } from '../../io/clock.ts';
-import type { Flushable, Turn } from '../../replica/turn.ts';
-import { BlockingTimes } from './blocking-times.ts';
+import type { EventLoopTurn, Flushable } from '../../replica/turn.ts';
+import { LargeReadBlockingTimes } from './blocking-times.ts';
 
 /** The connection of a large read. */
 export interface ReadOwner {
@@ -49,8 +49,8 @@ const WAITING = Number.POSITIVE_INFINITY;
  * wait cannot take the memory that it needs to finish. An address that keeps others waiting goes
  * after them, so it gains nothing by repeating that or by opening more connections.
  */
-export class LargeReads implements Flushable {
-  private readonly turn: Turn;
+export class LargeReadScheduler implements Flushable {
+  private readonly turn: EventLoopTurn;
   private readonly clock: Clock;
   private readonly memory: MemoryBudget;
   /** Connections that wait for request memory, oldest first. */
@@ -60,10 +60,10 @@ export class LargeReads implements Flushable {
   private readonly bodies = new Map<ReadOwner, Uint8Array>();
   private queue: Queued[] = [];
   private readonly replies = new Set<Hold>();
-  private readonly blocking = new BlockingTimes();
+  private readonly blocking = new LargeReadBlockingTimes();
   private isScheduled = false;
 
-  constructor({ turn, clock }: { turn: Turn; clock: Clock }, memory: MemoryBudget) {
+  constructor({ turn, clock }: { turn: EventLoopTurn; clock: Clock }, memory: MemoryBudget) {
     this.turn = turn;
     this.clock = clock;
     this.memory = memory;

@@ -1,7 +1,7 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import { Op } from '../../protocol/constants.ts';
 import { ListFilter } from '../../protocol/keeper.ts';
-import type { ListOptions } from '../../state/listings.ts';
+import type { KeeperListOptions } from '../../state/listings.ts';
 
 const READS: ReadonlySet<number> = new Set([
   Op.exists,
@@ -14,7 +14,7 @@ const READS: ReadonlySet<number> = new Set([
 ]);
 
 /** One read, alone or in a multiRead. */
-export interface Read extends ListOptions {
+export interface Read extends KeeperListOptions {
   readonly opcode: number;
   readonly path: Uint8Array;
   readonly watch: boolean;

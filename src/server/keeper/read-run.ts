@@ -2,9 +2,9 @@ import { utf8Decode } from '../../base/utf8.ts';
 import type { Writer } from '../../base/writer.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { WatchMode } from '../../replica/watches/watcher.ts';
-import { Listings } from '../../state/listings.ts';
+import { KeeperListings } from '../../state/listings.ts';
 import { writeMultiHeader } from '../../state/multi.ts';
-import type { Asker } from '../../state/query.ts';
+import type { ReadCaller } from '../../state/query.ts';
 import type { Caller } from '../caller.ts';
 import {
   exceedsWatchLimit,
@@ -28,19 +28,19 @@ const PLAIN_READS: Readonly<Record<number, PlainRead>> = {
 };
 
 /** Keeper's reads against one state of the tree, within one limit. */
-export class ReadRun {
-  readonly listings: Listings;
+export class ReadBatchExecutor {
+  readonly listings: KeeperListings;
   private readonly caller: Caller;
-  private readonly asker: Asker;
+  private readonly asker: ReadCaller;
   private readonly out: Writer;
   private readonly watched: Read[] = [];
   private hasRead = false;
 
-  constructor(caller: Caller, asker: Asker, out: Writer, bytesMax: number) {
+  constructor(caller: Caller, asker: ReadCaller, out: Writer, bytesMax: number) {
     this.caller = caller;
     this.asker = asker;
     this.out = out;
-    this.listings = new Listings(caller.context.state, asker, bytesMax);
+    this.listings = new KeeperListings(caller.context.state, asker, bytesMax);
   }
 
   /**

@@ -5,7 +5,7 @@ import { writeMultiEnd } from '../../state/multi.ts';
 import type { State } from '../../state/state.ts';
 import type { Caller } from '../caller.ts';
 import { decodeReads, type Read } from './read-request.ts';
-import { LOOKUP_COST_BYTES, ReadRun } from './read-run.ts';
+import { LOOKUP_COST_BYTES, ReadBatchExecutor } from './read-run.ts';
 import { KeeperSlicedRead } from './sliced-read.ts';
 
 /**
@@ -36,7 +36,7 @@ function runAtOnce(caller: Caller, reader: Reader, opcode: number): number | 'to
   const { replies } = caller;
   const out = replies.begin();
   const from = out.at;
-  const run = new ReadRun(caller, caller, out, KEEPER_READ_BYTES_MAX);
+  const run = new ReadBatchExecutor(caller, caller, out, KEEPER_READ_BYTES_MAX);
   let code: number = Err.ok;
   try {
     for (const read of decodeReads(reader, opcode)) {

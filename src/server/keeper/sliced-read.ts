@@ -3,18 +3,18 @@ import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { writeMultiEnd } from '../../state/multi.ts';
-import type { Asker } from '../../state/query.ts';
+import type { ReadCaller } from '../../state/query.ts';
 import type { Caller } from '../caller.ts';
 import type { SlicedRead } from './large-reads.ts';
 import { decodeReads, type Read } from './read-request.ts';
-import { ReadRun } from './read-run.ts';
+import { ReadBatchExecutor } from './read-run.ts';
 
 const TOO_LARGE =
   'read rejected: the reply exceeds its size limit; read fewer znodes at once, or add memory';
 
 /**
- * A read that `LargeReads` runs. Its parts see successive states of the tree, as they would if the
- * client had pipelined them to ZooKeeper.
+ * A read that `LargeReadScheduler` runs. Its parts see successive states of the tree, as they would
+ * if the client had pipelined them to ZooKeeper.
  *
  * Two kinds run in one slice instead. The event of a watch must not precede the reply that set it.
  * And ClickHouse sends the listings that ZooKeeper lacks where it relies on one consistent state.
@@ -23,7 +23,7 @@ export class KeeperSlicedRead implements SlicedRead {
   replyBytes = 0;
   private readonly caller: Caller;
   /** An auth packet that arrived after the request must not change what it may read. */
-  private readonly asker: Asker;
+  private readonly asker: ReadCaller;
   private readonly xid: number;
   private readonly opcode: number;
   private readonly body: Uint8Array;
@@ -78,7 +78,7 @@ export class KeeperSlicedRead implements SlicedRead {
   /** Returns the error code of the reply, or null if more slices follow. */
   private runSlice(): number | null {
     const out = new Writer(CONNECTION_BYTES_PER_TURN);
-    const run = new ReadRun(this.caller, this.asker, out, this.sliceBytesMax);
+    const run = new ReadBatchExecutor(this.caller, this.asker, out, this.sliceBytesMax);
     try {
       for (let next = this.reads.next(); !next.done; next = this.reads.next()) {
         if (!this.isAtomic && needsOneState(next.value)) return this.restartAtomically();

@@ -1,11 +1,11 @@
 import type { Clock } from '../../io/clock.ts';
 import { startTask } from '../../io/scheduler.ts';
-import type { Turn } from '../../replica/turn.ts';
+import type { EventLoopTurn } from '../../replica/turn.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
 import type { State } from '../../state/state.ts';
-import { Brakes } from './brakes.ts';
-import { type RateName, RateQueue, TurnQueue } from './queues.ts';
-import { SilentSessions } from './silent-sessions.ts';
+import { GrowthThrottles } from './brakes.ts';
+import { FairShareQueue, RateLimitQueue, type RateName } from './queues.ts';
+import { UnusedSessionLimiter } from './silent-sessions.ts';
 
 /** A held connection is looked after this often in the shortest session timeout. */
 const SWEEPS_PER_TIMEOUT = 24;
@@ -17,7 +17,7 @@ export interface HeldConnection {
 }
 
 /** What one tenant uses on this server. It outlives changes of the policy. */
-export class Account {
+export class TenantAccount {
   tenant: Tenant;
   sessions = 0;
   watches = 0;
@@ -27,15 +27,15 @@ export class Account {
   /** The buffers of its held connections. */
   backlogBytes = 0;
   /** Null: no limit. */
-  reads: RateQueue | null = null;
-  writes: RateQueue | null = null;
-  readonly turns: TurnQueue;
-  private readonly all: Accounts;
+  reads: RateLimitQueue | null = null;
+  writes: RateLimitQueue | null = null;
+  readonly turns: FairShareQueue;
+  private readonly all: TenantAccounts;
 
-  constructor(all: Accounts, tenant: Tenant) {
+  constructor(all: TenantAccounts, tenant: Tenant) {
     this.all = all;
     this.tenant = tenant;
-    this.turns = new TurnQueue(all.turn);
+    this.turns = new FairShareQueue(all.turn);
     this.setLimits(tenant);
   }
 
@@ -61,52 +61,52 @@ export class Account {
     return used * this.all.busyCount >= limit;
   }
 
-  private queueFor(name: RateName, before: RateQueue | null): RateQueue | null {
+  private queueFor(name: RateName, before: RateLimitQueue | null): RateLimitQueue | null {
     const perSecond = this.tenant[name];
     const { clock } = this.all;
     before?.stop();
     if (perSecond === Number.POSITIVE_INFINITY) return null;
     before?.bucket.setRate(perSecond, clock.monotonicMs());
-    return before ?? new RateQueue(name, perSecond, clock);
+    return before ?? new RateLimitQueue(name, perSecond, clock);
   }
 }
 
 /** The tenants' accounts on one server, and the connections that their limits hold. */
-export class Accounts {
+export class TenantAccounts {
   /** The tenants that have sessions here, and those that have unanswered requests. */
   connectedCount = 0;
   busyCount = 0;
   readonly clock: Clock;
-  readonly turn: Turn;
+  readonly turn: EventLoopTurn;
   readonly held: Set<HeldConnection> = new Set();
-  readonly brakes: Brakes;
-  readonly silentSessions: SilentSessions = new SilentSessions();
+  readonly throttles: GrowthThrottles;
+  readonly silentSessions: UnusedSessionLimiter = new UnusedSessionLimiter();
   /** Moves the connections that have not had their slice since the policy changed. */
   finishMoves: () => void = () => {};
-  private byName = new Map<string, Account>();
+  private byName = new Map<string, TenantAccount>();
   private readonly sweepMs: number;
   private stopSweep: (() => void) | null = null;
 
   constructor(
-    { clock, turn, state }: { clock: Clock; turn: Turn; state: State },
+    { clock, turn, state }: { clock: Clock; turn: EventLoopTurn; state: State },
     minSessionTimeoutMs: number,
   ) {
-    this.brakes = new Brakes(state, clock);
+    this.throttles = new GrowthThrottles(state, clock);
     this.clock = clock;
     this.turn = turn;
     this.sweepMs = Math.min(Math.ceil(minSessionTimeoutMs / SWEEPS_PER_TIMEOUT), SWEEP_MS_MAX);
   }
 
   /** `tenant` must be of the current policy. */
-  of(tenant: Tenant): Account {
-    const account = this.byName.get(tenant.name) ?? new Account(this, tenant);
+  of(tenant: Tenant): TenantAccount {
+    const account = this.byName.get(tenant.name) ?? new TenantAccount(this, tenant);
     this.byName.set(tenant.name, account);
     return account;
   }
 
   /** Takes the limits of a new policy. Every connection must then find its account again. */
   follow(policy: Policy | null): void {
-    this.brakes.follow();
+    this.throttles.follow();
     const before = this.byName;
     this.byName = new Map();
     for (const tenant of policy?.tenants ?? []) {

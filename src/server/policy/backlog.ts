@@ -1,12 +1,12 @@
 import { BACKLOG_BYTES_MAX, BACKLOG_BYTES_MIN } from '../../base/limits.ts';
 import type { Caller } from '../caller.ts';
-import type { Account } from './accounts.ts';
+import type { TenantAccount } from './accounts.ts';
 
 const DROPPED =
   "connection closed: its requests waited for the tenant's limit for a session timeout; send fewer, or raise the limit";
 
 /** The requests of a held connection. Its pings wait among them, so this renews its session. */
-export class Backlog {
+export class HeldRequests {
   private readonly caller: Caller;
   private countedBytes = 0;
 
@@ -15,13 +15,13 @@ export class Backlog {
   }
 
   /** Records the size of its buffer. */
-  count(account: Account, bufferBytes: number): void {
+  count(account: TenantAccount, bufferBytes: number): void {
     account.backlogBytes += bufferBytes - this.countedBytes;
     this.countedBytes = bufferBytes;
   }
 
   /** Whether a connection with so much unhandled input may read more. */
-  mayGrow(account: Account, bytes: number, isWaitShort: boolean): boolean {
+  mayGrow(account: TenantAccount, bytes: number, isWaitShort: boolean): boolean {
     if (bytes < BACKLOG_BYTES_MIN) return true;
     if (isWaitShort || bytes >= BACKLOG_BYTES_MAX) return false;
     const { accounts, limits } = this.caller.context;
@@ -29,7 +29,7 @@ export class Backlog {
   }
 
   /** Renews the session, or closes the connection a timeout after the last arrival. */
-  keepAlive({ tenant }: Account, nowMs: number, stalledMs: number, receivedMs: number): void {
+  keepAlive({ tenant }: TenantAccount, nowMs: number, stalledMs: number, receivedMs: number): void {
     const { caller } = this;
     const { attachment, context } = caller;
     const isAlive =

@@ -48,7 +48,7 @@ it('makes the rest last an hour, refuses nothing before, and keeps the limit exa
   server.pass(HOUR_MS, peer);
   const errors = answers(peer).map(({ err }) => err);
   expect(errors).toEqual([...Array(99).fill(Err.ok), ...Array(6).fill(Err.quotaExceeded)]);
-  expect(server.context.accounts.brakes.all[0]?.delayedRequests).toBe(15);
+  expect(server.context.accounts.throttles.all[0]?.delayedRequests).toBe(15);
 });
 
 it('lets other connections lock, write markers and delete while a runaway writer waits', () => {

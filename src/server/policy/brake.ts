@@ -3,7 +3,7 @@ import type { Allowance, PathEntry } from '../../protocol/policy.ts';
 import { bytesIn, findPath, znodesIn } from '../../state/policy/subtrees.ts';
 import type { State } from '../../state/state.ts';
 import type { Waiter, WaitQueue } from './queues.ts';
-import { type Newcomer, Successions } from './successions.ts';
+import { CrossSessionGrowth, type Newcomer } from './successions.ts';
 
 /** An hour, and a margin for writes that several servers admit at the same moment. */
 const LASTS_MS = 4_000_000;
@@ -18,20 +18,20 @@ const POLL_MS = 100;
 type Resource = keyof typeof BURST_MIN;
 
 /** What one session has done to a subtree since that passed its threshold. */
-interface Tab {
+interface SessionGrowth {
   grown: number;
   /** What it has deleted, and not yet used again. */
   credit: number;
 }
 
 /** Whose write it is. */
-export interface Grower {
+export interface GrowthSource {
   readonly session: object;
   /** Null if the session is older than the connection or the policy. */
   readonly newcomer: Newcomer | null;
 }
 
-interface BrakeEntry extends PathEntry {
+interface ThrottleEntry extends PathEntry {
   readonly path: string;
   readonly slowFrom: number;
 }
@@ -42,7 +42,7 @@ interface BrakeEntry extends PathEntry {
  * allowance without a message. A session must leave as much of it free as it has grown itself, up
  * to half of the burst, so a runaway writer on any server cannot take what the others need.
  */
-export class Brake implements WaitQueue {
+export class GrowthThrottle implements WaitQueue {
   readonly entry: string;
   readonly resource: Resource;
   readonly isDryRun: boolean;
@@ -67,15 +67,15 @@ export class Brake implements WaitQueue {
   /** A waiting write that is too large for the burst, for which the allowance must add up. */
   private savingFor = 0;
   private savingMs = 0;
-  private tabs: WeakMap<object, Tab> | null = null;
-  private successions: Successions | null = null;
+  private tallies: WeakMap<object, SessionGrowth> | null = null;
+  private crossSessionGrowth: CrossSessionGrowth | null = null;
   private readonly ranks = new WeakMap<Waiter, number>();
   /** No write of a higher rank may pass, because one of this rank waits. */
   private firstRank: number = Number.POSITIVE_INFINITY;
   private cancelTimer: (() => void) | null = null;
   private isDue = false;
 
-  constructor(entry: BrakeEntry, resource: Resource, state: State, clock: Clock) {
+  constructor(entry: ThrottleEntry, resource: Resource, state: State, clock: Clock) {
     this.entry = entry.path;
     this.resource = resource;
     this.isDryRun = entry.dryRun === true;
@@ -104,10 +104,10 @@ export class Brake implements WaitQueue {
     // Operators are not slowed, and what they add must not stop all others for an hour.
     this.ceiling = Math.max(Math.min(risen, top), this.used - this.burst);
     this.measuredMs = nowMs;
-    if (this.peak + this.inFlight < this.threshold) this.tabs = this.successions = null;
+    if (this.peak + this.inFlight < this.threshold) this.tallies = this.crossSessionGrowth = null;
   }
 
-  equals({ resource, limit, threshold, isDryRun }: Brake): boolean {
+  equals({ resource, limit, threshold, isDryRun }: GrowthThrottle): boolean {
     const isSameLimit = resource === this.resource && limit === this.limit;
     return isSameLimit && threshold === this.threshold && isDryRun === this.isDryRun;
   }
@@ -120,7 +120,7 @@ export class Brake implements WaitQueue {
    * When a write may be submitted; `soon` is after writes in flight. Call `measure` first.
    * `isSettled`: the connection has no pending request.
    */
-  judge(grower: Grower, growth: number, isSettled: boolean): 'now' | 'soon' | 'slowed' {
+  judge(grower: GrowthSource, growth: number, isSettled: boolean): 'now' | 'soon' | 'slowed' {
     const { used, inFlight, ceiling } = this;
     // Apply refuses it, unless an earlier write of the connection makes room.
     if (used + growth > this.limit) return isSettled ? 'now' : 'soon';
@@ -155,15 +155,15 @@ export class Brake implements WaitQueue {
   }
 
   /** What the session will have grown. 0 if its deletes pay for the write. */
-  rankOf({ session, newcomer }: Grower, growth: number): number {
-    const tab = this.tabs?.get(session);
-    const isPaid = (tab?.credit ?? 0) >= growth && this.used + growth <= this.ceiling;
-    const inherited = newcomer && this.successions?.inheritedBy(newcomer, this.measuredMs);
-    return isPaid ? 0 : (inherited ?? 0) + (tab?.grown ?? 0) + growth;
+  rankOf({ session, newcomer }: GrowthSource, growth: number): number {
+    const tally = this.tallies?.get(session);
+    const isPaid = (tally?.credit ?? 0) >= growth && this.used + growth <= this.ceiling;
+    const inherited = newcomer && this.crossSessionGrowth?.inheritedBy(newcomer, this.measuredMs);
+    return isPaid ? 0 : (inherited ?? 0) + (tally?.grown ?? 0) + growth;
   }
 
   /** Lets a command predict its delays; `subtree/delays.ts` repeats the rules of `judge`. */
-  allowanceOf(grower: Grower): Allowance {
+  allowanceOf(grower: GrowthSource): Allowance {
     const { threshold, ceiling, burst } = this;
     const grown = Math.max(this.rankOf(grower, 1) - 1, 0);
     return { threshold, ceiling, perSecond: 1_000 * this.perMs, burst, grown };
@@ -171,24 +171,26 @@ export class Brake implements WaitQueue {
 
   /** A connection has closed, and its session leaves this growth behind. */
   ended(newcomer: Newcomer, growth: number): void {
-    if (this.tabs === null || growth === 0) return;
-    this.successions ??= new Successions();
-    this.successions.ended(newcomer, growth, this.clock.monotonicMs());
+    if (this.tallies === null || growth === 0) return;
+    this.crossSessionGrowth ??= new CrossSessionGrowth();
+    this.crossSessionGrowth.ended(newcomer, growth, this.clock.monotonicMs());
   }
 
   /** A write is submitted. Returns what to call with whether it has succeeded. */
   charge(session: object, growth: number): (hasSucceeded: boolean) => void {
-    const tab = this.isBeyond(Math.max(growth, 0)) ? this.tabOf(session) : { grown: 0, credit: 0 };
+    const tally = this.isBeyond(Math.max(growth, 0))
+      ? this.tallyOf(session)
+      : { grown: 0, credit: 0 };
     const added = Math.max(growth, 0);
-    const spent = Math.min(tab.credit, added);
+    const spent = Math.min(tally.credit, added);
     this.inFlight += added;
-    tab.grown += added;
-    tab.credit -= spent;
+    tally.grown += added;
+    tally.credit -= spent;
     return (hasSucceeded) => {
       this.inFlight -= added;
       const refund = hasSucceeded ? added - growth : added;
-      tab.grown = Math.max(tab.grown - refund, 0);
-      tab.credit += hasSucceeded ? refund : spent;
+      tally.grown = Math.max(tally.grown - refund, 0);
+      tally.credit += hasSucceeded ? refund : spent;
       if (this.waiters.size > 0 && !this.isDue) this.schedule(true);
     };
   }
@@ -204,11 +206,11 @@ export class Brake implements WaitQueue {
     if (this.cancelTimer === null) this.schedule(false);
   }
 
-  private tabOf(session: object): Tab {
-    this.tabs ??= new WeakMap();
-    const tab = this.tabs.get(session) ?? { grown: 0, credit: 0 };
-    this.tabs.set(session, tab);
-    return tab;
+  private tallyOf(session: object): SessionGrowth {
+    this.tallies ??= new WeakMap();
+    const tally = this.tallies.get(session) ?? { grown: 0, credit: 0 };
+    this.tallies.set(session, tally);
+    return tally;
   }
 
   private schedule(isDue: boolean): void {

@@ -1,15 +1,15 @@
 import type { Clock } from '../../io/clock.ts';
 import { PATH_LIMITS } from '../../protocol/policy.ts';
 import type { State } from '../../state/state.ts';
-import { Brake } from './brake.ts';
+import { GrowthThrottle } from './brake.ts';
 
-const NONE: readonly Brake[] = [];
+const NONE: readonly GrowthThrottle[] = [];
 
-/** The brakes of all entries that have `slowFrom`. */
-export class Brakes {
+/** The throttles of all entries that have `slowFrom`. */
+export class GrowthThrottles {
   private readonly state: State;
   private readonly clock: Clock;
-  private byEntry = new Map<string, readonly Brake[]>();
+  private byEntry = new Map<string, readonly GrowthThrottle[]>();
 
   constructor(state: State, clock: Clock) {
     this.state = state;
@@ -21,31 +21,32 @@ export class Brakes {
     return this.byEntry.size === 0;
   }
 
-  get all(): Brake[] {
+  get all(): GrowthThrottle[] {
     return [...this.byEntry.values()].flat();
   }
 
-  of(entry: string): readonly Brake[] {
+  of(entry: string): readonly GrowthThrottle[] {
     return this.byEntry.get(entry) ?? NONE;
   }
 
-  /** An unchanged limit keeps its brake, so that applying a policy again grants no burst. */
+  /** An unchanged limit keeps its throttle, so that applying a policy again grants no burst. */
   follow(): void {
     const { state, clock } = this;
-    const next = new Map<string, readonly Brake[]>();
+    const next = new Map<string, readonly GrowthThrottle[]>();
     for (const [path, entry] of Object.entries(state.policy?.document.paths ?? {})) {
       const { slowFrom } = entry;
       if (slowFrom === undefined) continue;
-      const brakes = PATH_LIMITS.filter((key) => entry[key] !== undefined)
-        .map((key) => new Brake({ ...entry, path, slowFrom }, key, state, clock))
-        .map((brake) => this.of(path).find((known) => known.equals(brake)) ?? brake);
-      next.set(path, brakes);
+      const throttles = PATH_LIMITS.filter((key) => entry[key] !== undefined)
+        .map((key) => new GrowthThrottle({ ...entry, path, slowFrom }, key, state, clock))
+        .map((throttle) => this.of(path).find((known) => known.equals(throttle)) ?? throttle);
+      next.set(path, throttles);
     }
     this.byEntry = next;
   }
 
   /** Without this, a server whose own clients are idle would not see the allowance being used. */
   measure(): void {
-    for (const brakes of this.byEntry.values()) for (const brake of brakes) brake.measure();
+    for (const throttles of this.byEntry.values())
+      for (const throttle of throttles) throttle.measure();
   }
 }

@@ -4,7 +4,7 @@ import type { Work } from '../../io/slices.ts';
 import { type ServerUse, USE_DEPTH, type UseDetail } from '../../protocol/use.ts';
 import { ephemeralsOf } from '../../state/ephemerals.ts';
 import type { ServerContext } from '../context.ts';
-import type { ClientRecord } from './use-record.ts';
+import type { ClientUseRecord } from './use-record.ts';
 
 /** The server that asks waits only briefly for the report. */
 const EPHEMERALS_PER_SESSION_MAX = 1_000;
@@ -13,7 +13,7 @@ const SUBTREES_PER_LEVEL = 32;
 const EPHEMERAL_COST = 4;
 
 export function* reportUse(context: ServerContext, detail: UseDetail): Work<ServerUse> {
-  const subtrees = new Map<ClientRecord, Set<string>>();
+  const subtrees = new Map<ClientUseRecord, Set<string>>();
   for (const caller of detail === 'all' ? [...context.connections] : []) {
     yield 1;
     if (caller.attachment === null) continue;

@@ -1,8 +1,8 @@
 import { check } from '../../base/check.ts';
-import type { Account, Accounts } from './accounts.ts';
-import { Brake } from './brake.ts';
+import type { TenantAccount, TenantAccounts } from './accounts.ts';
+import { GrowthThrottle } from './brake.ts';
 import type { TenantGate } from './gate.ts';
-import { RateQueue, TurnQueue } from './queues.ts';
+import { FairShareQueue, RateLimitQueue } from './queues.ts';
 
 /** Whether the gate holds a request, and what it waits for is certain to ask it again. */
 export function willRelease(gate: TenantGate | null): boolean {
@@ -12,16 +12,16 @@ export function willRelease(gate: TenantGate | null): boolean {
   if (queue === null || !accounts.held.has(gate) || accounts['stopSweep'] === null) return false;
   if (queue === 'session') return true;
   if (!queue.waiters.has(gate)) return false;
-  if (queue instanceof TurnQueue) return queue['isScheduled'];
-  if (queue instanceof Brake) return queue['cancelTimer'] !== null;
+  if (queue instanceof FairShareQueue) return queue['isScheduled'];
+  if (queue instanceof GrowthThrottle) return queue['cancelTimer'] !== null;
   // A new policy stops the timer, and a slice then moves the connection.
-  const hasTimer = queue instanceof RateQueue && queue['cancelTimer'] !== null;
+  const hasTimer = queue instanceof RateLimitQueue && queue['cancelTimer'] !== null;
   return hasTimer || !replica.slices.isIdle;
 }
 
 /** Each account counts what its connections use. `gates` are those of all connections. */
-export function checkAccounts(accounts: Accounts, gates: readonly TenantGate[]): void {
-  const byAccount = new Map<Account, TenantGate[]>();
+export function checkAccounts(accounts: TenantAccounts, gates: readonly TenantGate[]): void {
+  const byAccount = new Map<TenantAccount, TenantGate[]>();
   for (const account of accounts['byName'].values()) byAccount.set(account, []);
   for (const gate of gates) {
     const { account } = gate;
@@ -42,7 +42,7 @@ export function checkAccounts(accounts: Accounts, gates: readonly TenantGate[]):
   check(accounts.held.size === held, 'only open connections are held');
 }
 
-function checkAccount(account: Account, gates: readonly TenantGate[]): void {
+function checkAccount(account: TenantAccount, gates: readonly TenantGate[]): void {
   const counts = (total: number, part: (gate: TenantGate) => number, what: string): void => {
     const sum = gates.reduce((before, gate) => before + part(gate), 0);
     check(total === sum, `an account counts the ${what} of its connections`);

@@ -2,17 +2,17 @@ import { CHECKS, check } from '../../base/check.ts';
 import { TOKEN_BYTES } from '../../base/limits.ts';
 import { Op } from '../../protocol/constants.ts';
 import type { SubtreeLimit, WriteRules } from '../../protocol/policy.ts';
-import type { Outcome } from '../../state/outcome.ts';
+import type { ApplyOutcome } from '../../state/outcome.ts';
 import type { Tenant } from '../../state/policy/policy.ts';
 import type { Caller, Meter } from '../caller.ts';
 import { operationOf } from '../opcodes.ts';
 import { WRITE_COST_BYTES } from '../send-queue.ts';
-import type { TenantWait, Wait } from '../waits.ts';
-import type { Account, HeldConnection } from './accounts.ts';
-import { Backlog } from './backlog.ts';
-import { Brake } from './brake.ts';
+import type { ConnectionWait, TenantWait } from '../waits.ts';
+import type { HeldConnection, TenantAccount } from './accounts.ts';
+import { HeldRequests } from './backlog.ts';
+import { GrowthThrottle } from './brake.ts';
 import { GrowthGate } from './growth-gate.ts';
-import { RateQueue, type Waiter, type WaitQueue } from './queues.ts';
+import { RateLimitQueue, type Waiter, type WaitQueue } from './queues.ts';
 import { requestPath } from './request-path.ts';
 
 /** Keeps a refused client from opening sessions in a tight loop, and lets an old session go. */
@@ -46,10 +46,10 @@ export interface HeldInput {
  * turn, and charges those that pass. Only connections under a policy have one.
  */
 export class TenantGate implements Meter, Waiter, HeldConnection {
-  account: Account;
+  account: TenantAccount;
   private readonly caller: Caller;
   private readonly input: HeldInput;
-  private readonly backlog: Backlog;
+  private readonly backlog: HeldRequests;
   private hasSession: boolean;
   private refuseAtMs: number = Number.POSITIVE_INFINITY;
   private waitsFor: WaitQueue | 'session' | null = null;
@@ -58,11 +58,11 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   private pass: WaitQueue | null = null;
   private passTokens = 0;
   /** What the admitted request pays from. */
-  private rate: RateQueue | null = null;
+  private rate: RateLimitQueue | null = null;
   private turnNumber = -1;
   /** Null until it writes under a policy with `slowFrom`. */
   private growth: GrowthGate | null = null;
-  /** Its next write has had to wait for a brake's allowance. */
+  /** Its next write has had to wait for a throttle's allowance. */
   private isSlowed = false;
   /** The connection has opened its session, and has not yet paid its tenant for that. */
   private owesSession = false;
@@ -71,7 +71,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   /** Who has opened the session, until its first request. */
   private silentSource: string | null = null;
   /** What it was last reported to wait for, and its delays since. */
-  private reported: RateQueue | Brake | null = null;
+  private reported: RateLimitQueue | GrowthThrottle | null = null;
   private reportedMs = 0;
   private reportedPath = '';
   private unreported = 0;
@@ -80,7 +80,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   constructor(caller: Caller, input: HeldInput, tenant: Tenant) {
     this.caller = caller;
     this.input = input;
-    this.backlog = new Backlog(caller);
+    this.backlog = new HeldRequests(caller);
     this.hasSession = caller.phase === 'ready';
     this.account = caller.context.accounts.of(tenant);
     this.count(1);
@@ -145,26 +145,27 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   }
 
   /** For a request that `waitOf` has passed, whose body is `bytes[from, to)`. */
-  growthWaitOf(opcode: number, bytes: Uint8Array, from: number, to: number): Wait | null {
+  growthWaitOf(opcode: number, bytes: Uint8Array, from: number, to: number): ConnectionWait | null {
     const { caller } = this;
-    if (this.growth === null && caller.context.accounts.brakes.isEmpty) return null;
+    if (this.growth === null && caller.context.accounts.throttles.isEmpty) return null;
     if (operationOf(opcode).kind !== 'write' || caller.attachment === null) return null;
     this.growth ??= new GrowthGate(caller, this.openedMs);
-    const braked = this.growth.examine(opcode, bytes, from, to);
+    const throttled = this.growth.examine(opcode, bytes, from, to);
     // The estimate is exact only after the connection's earlier writes, whose replies wake it.
-    if (braked?.brake.isDryRun === false && caller.pending.count > 0) return 'earlier-requests';
-    if (braked?.isSlowed) {
+    if (throttled?.throttle.isDryRun === false && caller.pending.count > 0)
+      return 'earlier-requests';
+    if (throttled?.isSlowed) {
       const count = Number(!this.isSlowed);
-      braked.brake.delayedRequests += count;
-      this.report(braked.brake, count, { opcode, bytes, from, to });
+      throttled.throttle.delayedRequests += count;
+      this.report(throttled.throttle, count, { opcode, bytes, from, to });
     }
-    if (braked === null || braked.brake.isDryRun) {
+    if (throttled === null || throttled.throttle.isDryRun) {
       this.isSlowed = false;
       return null;
     }
-    this.isSlowed ||= braked.isSlowed;
-    braked.brake.setRank(this, braked.rank);
-    return this.hold(braked.brake, 'tenant-growth');
+    this.isSlowed ||= throttled.isSlowed;
+    throttled.throttle.setRank(this, throttled.rank);
+    return this.hold(throttled.throttle, 'tenant-growth');
   }
 
   withDelays(rules: WriteRules): WriteRules {
@@ -173,9 +174,12 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     if (tenant === null || tenant.isOperator) return rules;
     const growth = this.growth ?? new GrowthGate(caller, this.openedMs);
     const withAllowances = (limit: SubtreeLimit): SubtreeLimit => {
-      const brakes = context.accounts.brakes.of(limit.path);
-      const entries = brakes.map((brake) => [brake.resource, growth.allowanceOf(brake)]);
-      return brakes.length === 0 ? limit : { ...limit, allowances: Object.fromEntries(entries) };
+      const throttles = context.accounts.throttles.of(limit.path);
+      const entries = throttles.map((throttle) => [
+        throttle.resource,
+        growth.allowanceOf(throttle),
+      ]);
+      return throttles.length === 0 ? limit : { ...limit, allowances: Object.fromEntries(entries) };
     };
     const enforced = (rate: number): number | undefined =>
       Number.isFinite(rate) && !tenant.isDryRun ? rate : undefined;
@@ -190,7 +194,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     this.growth?.submitted();
   }
 
-  applied(outcome: Outcome): void {
+  applied(outcome: ApplyOutcome): void {
     this.growth?.applied(outcome);
   }
 
@@ -243,7 +247,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   sweep(nowMs: number, stalledMs: number): void {
     const { account, waitsFor } = this;
     if (waitsFor === null || this.caller.phase !== 'ready') return;
-    if (waitsFor instanceof RateQueue || (waitsFor instanceof Brake && this.isSlowed))
+    if (waitsFor instanceof RateLimitQueue || (waitsFor instanceof GrowthThrottle && this.isSlowed))
       this.report(waitsFor, 0, null);
     if (waitsFor === 'session' && account.sessions < account.tenant.sessions) this.release(null, 0);
     else if (waitsFor === 'session' && nowMs >= this.refuseAtMs) this.endSession();
@@ -292,7 +296,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
    * The first request of a new session waits for the write rate, whatever its kind. A write does so
    * anyway, and pays for the session with its own tokens. Returns the rate to wait for, or null.
    */
-  private paySession(kind: string, request: Request): RateQueue | null {
+  private paySession(kind: string, request: Request): RateLimitQueue | null {
     const { writes } = this.account;
     if (writes !== null && kind === 'write') return null;
     const lacksToken = writes !== null && this.pass !== writes && !this.hasToken(writes);
@@ -302,7 +306,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     return null;
   }
 
-  private chargeSession(writes: RateQueue | null): void {
+  private chargeSession(writes: RateLimitQueue | null): void {
     this.owesSession = false;
     this.silentSource = null;
     if (writes !== null) this.spend(writes, SESSION_TOKENS);
@@ -330,12 +334,12 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     caller.close();
   }
 
-  private hasToken(rate: RateQueue): boolean {
+  private hasToken(rate: RateLimitQueue): boolean {
     return rate.bucket.hasToken(this.caller.nowMs) && rate.waiters.size === 0;
   }
 
   /** Reports a request that has no token. False in a dry run. */
-  private delays(rate: RateQueue, request: Request): boolean {
+  private delays(rate: RateLimitQueue, request: Request): boolean {
     const { tenant } = this.account;
     this.report(rate, 1, request);
     if (tenant.isDryRun) rate.delayedRequests++;
@@ -343,14 +347,18 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   }
 
   /** `count` more requests wait for the limit. Without a request, the last path is repeated. */
-  private report(limit: RateQueue | Brake, count: number, request: Request | null): void {
+  private report(
+    limit: RateLimitQueue | GrowthThrottle,
+    count: number,
+    request: Request | null,
+  ): void {
     const { accounts, policyMonitor } = this.caller.context;
     const nowMs = accounts.clock.monotonicMs();
     this.unreported += count;
     if (limit === this.reported && nowMs - this.reportedMs < REPORT_EVERY_MS) return;
     const { name: tenant, isDryRun } = this.account.tenant;
     const what =
-      limit instanceof Brake
+      limit instanceof GrowthThrottle
         ? ({ tenant, entry: limit.entry, reason: 'slowFrom', isDryRun: limit.isDryRun } as const)
         : { tenant, entry: tenant, reason: limit.name, isDryRun };
     if (request !== null) {
@@ -358,7 +366,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
       this.reportedPath = requestPath(
         request.opcode,
         body,
-        limit instanceof Brake ? limit.entry : '/',
+        limit instanceof GrowthThrottle ? limit.entry : '/',
       );
     }
     policyMonitor.delayed({ ...what, path: this.reportedPath }, this.caller, this.unreported);
@@ -367,7 +375,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     this.unreported = 0;
   }
 
-  private spend(rate: RateQueue, tokens: number): void {
+  private spend(rate: RateLimitQueue, tokens: number): void {
     const { bucket } = rate;
     if (!this.account.tenant.isDryRun) bucket.spend(tokens);
     else bucket.spendIfCovered(tokens);
@@ -380,7 +388,8 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     const { nowMs, context } = this.caller;
     if (CHECKS) {
       check(!this.isHolding, 'a connection waits in one queue');
-      const isDryRun = what instanceof Brake ? what.isDryRun : this.account.tenant.isDryRun;
+      const isDryRun =
+        what instanceof GrowthThrottle ? what.isDryRun : this.account.tenant.isDryRun;
       check(!isDryRun || what === this.account.turns, 'a dry run holds no request');
     }
     this.waitsFor = what;
@@ -398,7 +407,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     this.backlog.count(this.account, 0);
     accounts.held.delete(this);
     if (waitsFor !== 'session') waitsFor.waiters.delete(this);
-    if (waitsFor instanceof RateQueue || (waitsFor instanceof Brake && this.isSlowed))
+    if (waitsFor instanceof RateLimitQueue || (waitsFor instanceof GrowthThrottle && this.isSlowed))
       waitsFor.delayMs += accounts.clock.monotonicMs() - this.heldMs;
   }
 }

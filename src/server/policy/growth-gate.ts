@@ -2,29 +2,29 @@ import { Reader } from '../../base/reader.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import type { Allowance } from '../../protocol/policy.ts';
 import { isNodeWrite } from '../../protocol/traits.ts';
-import type { Outcome } from '../../state/outcome.ts';
+import type { ApplyOutcome } from '../../state/outcome.ts';
 import { identityText } from '../auth.ts';
 import type { Caller } from '../caller.ts';
-import type { Brake, Grower } from './brake.ts';
+import type { GrowthSource, GrowthThrottle } from './brake.ts';
 import { growthOf } from './growth.ts';
 import type { Newcomer } from './successions.ts';
 
-/** A write that a brake does not admit now. */
-export interface Braked {
-  readonly brake: Brake;
+/** A write that a throttle does not admit now. */
+export interface Throttled {
+  readonly throttle: GrowthThrottle;
   readonly rank: number;
   /** It waits for the allowance, and not only for writes in flight. */
   readonly isSlowed: boolean;
 }
 
-/** Puts one connection's writes before the brakes, and settles them when they are applied. */
+/** Puts one connection's writes before the throttles, and settles them when they are applied. */
 export class GrowthGate {
   private readonly caller: Caller;
   /** Of the write that was examined last. */
-  private charges: { brake: Brake; growth: number; lasting: number }[] = [];
+  private charges: { throttle: GrowthThrottle; growth: number; lasting: number }[] = [];
   private readonly newcomer: Newcomer | null;
   /** What its writes have added, without ephemeral znodes. */
-  private readonly left = new Map<Brake, number>();
+  private readonly left = new Map<GrowthThrottle, number>();
   /** Oldest first. `number` counts the connection's pending requests. */
   private readonly inFlight: { number: number; settle: (hasSucceeded: boolean) => void }[] = [];
 
@@ -35,52 +35,52 @@ export class GrowthGate {
     this.newcomer = openedMs === null ? null : { source, openedMs };
   }
 
-  /** Null if the write may go ahead. A brake that is enforced comes before a dry run. */
-  examine(opcode: number, bytes: Uint8Array, from: number, to: number): Braked | null {
+  /** Null if the write may go ahead. A throttle that is enforced comes before a dry run. */
+  examine(opcode: number, bytes: Uint8Array, from: number, to: number): Throttled | null {
     const { caller } = this;
     const { tenant, context } = caller;
     this.charges = [];
-    if (tenant === null || tenant.isOperator || context.accounts.brakes.isEmpty) return null;
+    if (tenant === null || tenant.isOperator || context.accounts.throttles.isEmpty) return null;
     if (opcode !== Op.multi && !isNodeWrite(opcode)) return null;
     const { places, dryRunPlaces } = tenant.policy;
     const body = new Reader(bytes.subarray(from, to));
-    let found: Braked | null = null;
+    let found: Throttled | null = null;
     for (const all of growthOf(caller, dryRunPlaces ?? places, opcode, body)) {
-      for (const brake of context.accounts.brakes.of(all.limit.entry)) {
-        const growth = all[brake.resource];
+      for (const throttle of context.accounts.throttles.of(all.limit.entry)) {
+        const growth = all[throttle.resource];
         if (growth === 0) continue;
-        brake.measure();
-        this.charges.push({ brake, growth, lasting: all.lasting[brake.resource] });
-        if (growth < 0 || found?.brake.isDryRun === false) continue;
-        const grower: Grower = { session: this.session, newcomer: this.newcomer };
-        const verdict = brake.judge(grower, growth, caller.pending.count === 0);
-        if (verdict === 'now' || (brake.isDryRun && verdict === 'soon')) continue;
-        found = { brake, rank: brake.rankOf(grower, growth), isSlowed: verdict === 'slowed' };
+        throttle.measure();
+        this.charges.push({ throttle, growth, lasting: all.lasting[throttle.resource] });
+        if (growth < 0 || found?.throttle.isDryRun === false) continue;
+        const grower: GrowthSource = { session: this.session, newcomer: this.newcomer };
+        const verdict = throttle.judge(grower, growth, caller.pending.count === 0);
+        if (verdict === 'now' || (throttle.isDryRun && verdict === 'soon')) continue;
+        found = { throttle, rank: throttle.rankOf(grower, growth), isSlowed: verdict === 'slowed' };
       }
     }
     return found;
   }
 
-  allowanceOf(brake: Brake): Allowance {
-    brake.measure();
-    return brake.allowanceOf({ session: this.session, newcomer: this.newcomer });
+  allowanceOf(throttle: GrowthThrottle): Allowance {
+    throttle.measure();
+    return throttle.allowanceOf({ session: this.session, newcomer: this.newcomer });
   }
 
   /** The examined write is now the connection's newest pending request. */
   submitted(): void {
     const number = this.caller.pending.pushed - 1;
-    for (const { brake, growth, lasting } of this.charges.splice(0)) {
-      const settleTab = brake.charge(this.session, growth);
+    for (const { throttle, growth, lasting } of this.charges.splice(0)) {
+      const settleTally = throttle.charge(this.session, growth);
       const settle = (hasSucceeded: boolean): void => {
-        settleTab(hasSucceeded);
-        if (hasSucceeded) this.left.set(brake, (this.left.get(brake) ?? 0) + lasting);
+        settleTally(hasSucceeded);
+        if (hasSucceeded) this.left.set(throttle, (this.left.get(throttle) ?? 0) + lasting);
       };
       this.inFlight.push({ number, settle });
     }
   }
 
   /** The outcome of the connection's oldest pending request. */
-  applied({ error, changes }: Outcome): void {
+  applied({ error, changes }: ApplyOutcome): void {
     const { pushed, count } = this.caller.pending;
     while (this.inFlight[0]?.number === pushed - count)
       this.inFlight.shift()?.settle(error === Err.ok && changes.count > 0);
@@ -90,7 +90,7 @@ export class GrowthGate {
   close(): void {
     for (const { settle } of this.inFlight.splice(0)) settle(true);
     if (this.caller.phase === 'closed' && this.newcomer !== null)
-      for (const [brake, growth] of this.left) brake.ended(this.newcomer, growth);
+      for (const [throttle, growth] of this.left) throttle.ended(this.newcomer, growth);
     this.left.clear();
   }
 

@@ -4,7 +4,7 @@ import { lastSlash } from '../../protocol/paths.ts';
 import type { NodeWriteOpcode } from '../../protocol/traits.ts';
 import { kindOf, NodeKind } from '../../state/node-kind.ts';
 import type { SizeLimit } from '../../state/policy/place.ts';
-import type { Places } from '../../state/policy/places.ts';
+import type { PolicyTrie } from '../../state/policy/places.ts';
 import { bytesIn, znodesIn } from '../../state/policy/subtrees.ts';
 import { neededBy } from '../../state/policy/writes.ts';
 import type { Row } from '../../state/tree/layout.ts';
@@ -57,11 +57,16 @@ export function forEachOperation(
  * Estimates from the local tree what a write adds to each limited subtree if it succeeds. While the
  * connection has earlier writes in flight, any create may succeed.
  */
-export function growthOf(caller: Caller, places: Places, opcode: number, body: Reader): Growth[] {
+export function growthOf(
+  caller: Caller,
+  places: PolicyTrie,
+  opcode: number,
+  body: Reader,
+): Growth[] {
   const { bytes } = body;
   const { tenant } = caller;
   const all: Growth[] = [];
-  let estimate: Estimate | null = null;
+  let estimate: GrowthEstimator | null = null;
   const isWellFormed = forEachOperation(opcode, body, (one) => {
     const { pathFrom: from, pathTo } = one;
     // With its suffix, /a becomes a sibling of /a.
@@ -69,7 +74,7 @@ export function growthOf(caller: Caller, places: Places, opcode: number, body: R
     const { limits } = places.at(bytes, from, to);
     const needed = neededBy(one.opcode as NodeWriteOpcode);
     if (limits.length === 0 || tenant?.may(needed, bytes, from, to) === false) return;
-    estimate ??= new Estimate(caller, bytes, opcode === Op.multi);
+    estimate ??= new GrowthEstimator(caller, bytes, opcode === Op.multi);
     estimate.measure(one, needed);
     for (const limit of limits) {
       let growth = all.find((known) => known.limit === limit);
@@ -88,7 +93,7 @@ export function growthOf(caller: Caller, places: Places, opcode: number, body: R
 }
 
 /** The growth of one operation after another. */
-class Estimate {
+class GrowthEstimator {
   znodes = 0;
   bytes = 0;
   isEphemeral = false;

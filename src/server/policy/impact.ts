@@ -10,7 +10,7 @@ import {
 import { sessionPassword } from '../../protocol/session-password.ts';
 import { ephemeralsOf } from '../../state/ephemerals.ts';
 import { ANY_SASL_USER } from '../../state/identities.ts';
-import { type Losses, LossesCache } from '../../state/policy/losses.ts';
+import { type LostPermissions, LostPermissionsCache } from '../../state/policy/losses.ts';
 import { SEE } from '../../state/policy/place.ts';
 import { isSystemSubtree } from '../../state/policy/places.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
@@ -40,8 +40,8 @@ export function* impactOf(policy: Policy, context: ServerView): Work<PolicyImpac
 
 /** Those that would be cut off come first. */
 function* affectedClients(policy: Policy, context: ServerView): Work<AffectedClients[]> {
-  const cache = new LossesCache();
-  const subtrees = new Map<Losses, string[]>();
+  const cache = new LostPermissionsCache();
+  const subtrees = new Map<LostPermissions, string[]>();
   const groups = new Map<string, AffectedClients>();
   for (const caller of [...context.connections]) {
     yield CONNECTION_COST;
@@ -69,7 +69,7 @@ function* affectedClients(policy: Policy, context: ServerView): Work<AffectedCli
 }
 
 /** Those that exist, and that were granted before those that were only open. */
-function lostSubtrees({ all }: Losses, { state }: ServerView): string[] {
+function lostSubtrees({ all }: LostPermissions, { state }: ServerView): string[] {
   return all
     .filter(({ path }) => !isSystemSubtree(path) && findPath(state.tree, path) !== 0)
     .sort((a, b) => Number(b.wasGranted) - Number(a.wasGranted))
@@ -78,7 +78,7 @@ function lostSubtrees({ all }: Losses, { state }: ServerView): string[] {
 }
 
 /** A path at which the connection has something that the new policy would not allow. */
-function* lostUse(caller: Caller, losses: Losses, tenant: Tenant): Work<string | null> {
+function* lostUse(caller: Caller, losses: LostPermissions, tenant: Tenant): Work<string | null> {
   const { state, subscriptions, replica } = caller.context;
   const isHidden = (path: string): boolean =>
     (losses.at(path) & Perm.read) !== 0 && !tenant.policy.places.of(path).allows(tenant, SEE);

@@ -3,12 +3,12 @@ import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { CURRENT_MS } from '../../protocol/use.ts';
 import { Identities } from '../../state/identities.ts';
-import { Refusals } from '../refusals.ts';
+import { RejectedClientLogger } from '../refusals.ts';
 import { PolicyMonitor } from './monitor.ts';
 
 it('reports a new refusal after a flood of old ones, even if the list was never read', () => {
   const clock = new SimClock();
-  const monitor = new PolicyMonitor(new Refusals(clock, silentLogger), clock);
+  const monitor = new PolicyMonitor(new RejectedClientLogger(clock, silentLogger), clock);
   const from = {
     remoteAddress: '::1',
     identities: Identities.none,

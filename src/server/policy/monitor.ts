@@ -3,11 +3,11 @@ import { CURRENT_MS, type DelayReason, isDelay } from '../../protocol/use.ts';
 import type { SessionId } from '../../replica/sessions/session-ids.ts';
 import type { Identities } from '../../state/identities.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
-import type { Refusal } from '../../state/policy/refusal.ts';
+import type { PolicyRefusal } from '../../state/policy/refusal.ts';
 import { identityText } from '../auth.ts';
-import type { Refusals } from '../refusals.ts';
+import type { RejectedClientLogger } from '../refusals.ts';
 import { sessionText } from '../session-text.ts';
-import { type ClientRecord, type Restricted, UseRecord } from './use-record.ts';
+import { type ClientUseRecord, type Restricted, SubtreeUseRecorder } from './use-record.ts';
 
 const REFUSED = 'request refused by the tenant policy';
 const DRY_RUN = 'dry run: the tenant policy would refuse this request';
@@ -19,7 +19,7 @@ const DRY_RUN_SLOWED = 'dry run: slowFrom would delay writes';
 /** Each is a series of the metrics. */
 const CURRENT_MAX = 1_000;
 
-export interface RefusalCount extends Pick<Refusal, 'entry' | 'reason' | 'isDryRun'> {
+export interface RefusalCount extends Pick<PolicyRefusal, 'entry' | 'reason' | 'isDryRun'> {
   count: number;
 }
 
@@ -31,7 +31,7 @@ export interface Subject {
   readonly remoteAddress: string;
   readonly identities: Identities;
   readonly attachment: SessionId | null;
-  openUse(): ClientRecord | null;
+  openUse(): ClientUseRecord | null;
 }
 
 /** Counts, records and logs what the tenant policy does to one server's clients. */
@@ -40,15 +40,15 @@ export class PolicyMonitor {
   dryRunCount = 0;
   /** Connections that were closed because they were held for too long. */
   backlogsDropped = 0;
-  readonly record: UseRecord;
-  private readonly log: Refusals;
+  readonly record: SubtreeUseRecorder;
+  private readonly log: RejectedClientLogger;
   private readonly counts = new Map<string, RefusalCount>();
   private readonly latest = new Map<string, { what: Current; at: number }>();
   private forgottenAt = 0;
 
-  constructor(log: Refusals, clock: Clock) {
+  constructor(log: RejectedClientLogger, clock: Clock) {
     this.log = log;
-    this.record = new UseRecord(clock);
+    this.record = new SubtreeUseRecorder(clock);
   }
 
   get refusals(): Iterable<RefusalCount> {
@@ -59,7 +59,7 @@ export class PolicyMonitor {
     return [...this.latest.values()].filter(({ at }) => this.isCurrent(at)).map(({ what }) => what);
   }
 
-  refused(refusal: Refusal, from: Subject): void {
+  refused(refusal: PolicyRefusal, from: Subject): void {
     const { entry, reason, isDryRun } = refusal;
     const key = `${reason} ${isDryRun} ${entry}`;
     const counted = this.counts.get(key) ?? { entry, reason, isDryRun, count: 0 };

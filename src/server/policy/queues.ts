@@ -1,6 +1,6 @@
 import { CONNECTION_BYTES_PER_TURN } from '../../base/limits.ts';
 import type { Clock } from '../../io/clock.ts';
-import type { Flushable, Turn } from '../../replica/turn.ts';
+import type { EventLoopTurn, Flushable } from '../../replica/turn.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /** A shorter wait would cost more in timers than the requests that it releases. */
@@ -21,7 +21,7 @@ export interface WaitQueue {
 export type RateName = 'readsPerSecond' | 'writesPerSecond';
 
 /** One rate limit of a tenant, and the connections that wait for its tokens. */
-export class RateQueue implements WaitQueue {
+export class RateLimitQueue implements WaitQueue {
   readonly name: RateName;
   readonly bucket: TokenBucket;
   readonly waiters: Set<Waiter> = new Set();
@@ -70,14 +70,14 @@ export class RateQueue implements WaitQueue {
 }
 
 /** A tenant's share of an event loop turn, and the connections that wait for the next. */
-export class TurnQueue implements WaitQueue, Flushable {
+export class FairShareQueue implements WaitQueue, Flushable {
   readonly waiters: Set<Waiter> = new Set();
-  private readonly turn: Turn;
+  private readonly turn: EventLoopTurn;
   private turnNumber = 0;
   private bytes = 0;
   private isScheduled = false;
 
-  constructor(turn: Turn) {
+  constructor(turn: EventLoopTurn) {
     this.turn = turn;
   }
 

@@ -3,7 +3,7 @@ import { TOKEN_BYTES } from '../../base/limits.ts';
 import type { Reader } from '../../base/reader.ts';
 import { Op, Perm } from '../../protocol/constants.ts';
 import { isNodeWrite, type NodeWriteOpcode } from '../../protocol/traits.ts';
-import { ChangeKind, type Outcome } from '../../state/outcome.ts';
+import { type ApplyOutcome, ChangeKind } from '../../state/outcome.ts';
 import { SEE, TRAVERSE } from '../../state/policy/place.ts';
 import { neededBy } from '../../state/policy/writes.ts';
 import { MULTI_HEADER_BYTES } from '../../state/write-request.ts';
@@ -28,7 +28,7 @@ export function recordWrite(caller: Caller, opcode: number, body: Reader): void 
 }
 
 /** Records what a write has changed. */
-export function recordOutcome(caller: Caller, { changes, closedSession }: Outcome): void {
+export function recordOutcome(caller: Caller, { changes, closedSession }: ApplyOutcome): void {
   const use = caller.openUse();
   if (use === null || closedSession) return;
   const { count } = changes;

@@ -27,12 +27,12 @@ const ENTRIES_MAX = 20;
 /** Looking at an entry takes about as long as encoding this many bytes. */
 const ENTRY_COST_BYTES = 32;
 
-/** With a detail, the reply waits for the other servers, as that of `checkPolicy` does. */
-export function getPolicy(caller: Caller, reader: Reader, xid: number): void {
+/** With a detail, the reply waits for the other servers, as that of `serveCheckPolicy` does. */
+export function serveGetPolicy(caller: Caller, reader: Reader, xid: number): void {
   const { context } = caller;
   const asked = reader.remaining > 0 ? reader.ustring() : null;
   const detail = USE_DETAILS.find((known) => known === asked);
-  if (detail === undefined || !context.surveyUse) {
+  if (detail === undefined || !context.pollUse) {
     replyJson(caller, xid, context.state.zxid, statusOf(context));
     return;
   }
@@ -45,7 +45,7 @@ export function getPolicy(caller: Caller, reader: Reader, xid: number): void {
     const sizes = [...withAncestors(paths)].map((path) => pathUsage(context.state.tree, path));
     return { ...statusOf(context), use, sizes };
   };
-  replyLater(caller, xid, context.surveyUse(detail).then(withUse));
+  replyLater(caller, xid, context.pollUse(detail).then(withUse));
 }
 
 function statusOf(context: ServerView): PolicyStatus {
@@ -67,15 +67,15 @@ function withAncestors(paths: Set<string>): Set<string> {
 }
 
 /** The reply waits for the other servers, so those to later requests may overtake it. */
-export function checkPolicy(caller: Caller, reader: Reader, xid: number): void {
+export function serveCheckPolicy(caller: Caller, reader: Reader, xid: number): void {
   const { context, replies } = caller;
   const policy = readPolicy(reader);
   const { level } = context.state;
   const isOffered =
     isWriteAt(Op.setPolicy, level) && (policy === null || levelOfPolicy(policy.document) <= level);
-  if (!isOffered || !context.surveyPolicy || policy === null)
+  if (!isOffered || !context.pollPolicy || policy === null)
     replies.header(xid, context.state.zxid, isOffered ? Err.badArguments : Err.unimplemented);
-  else replyLater(caller, xid, context.surveyPolicy(policy));
+  else replyLater(caller, xid, context.pollPolicy(policy));
 }
 
 function replyLater(caller: Caller, xid: number, result: Promise<object>): void {

@@ -1,7 +1,7 @@
-import { each, finish, type Work, WorkQueue } from '../../io/slices.ts';
+import { each, finish, SlicedWorkQueue, type Work } from '../../io/slices.ts';
 import { Perm } from '../../protocol/constants.ts';
 import { WatchMode } from '../../replica/watches/watcher.ts';
-import { type Losses, LossesCache } from '../../state/policy/losses.ts';
+import { type LostPermissions, LostPermissionsCache } from '../../state/policy/losses.ts';
 import type { Policy } from '../../state/policy/policy.ts';
 import { type Caller, CLOSE_COST, type ServerView } from '../caller.ts';
 
@@ -13,7 +13,7 @@ const MOVE_COST = 4;
 /** Reacts to each change of the policy, at its position in the log. */
 export function followPolicy(context: ServerView): void {
   const { replica, state, policyMonitor } = context;
-  const revocations = new WorkQueue(replica.slices);
+  const revocations = new SlicedWorkQueue(replica.slices);
   let before = state.policy;
   replica.onPolicy = () => {
     const { policy } = state;
@@ -37,7 +37,7 @@ export function followPolicy(context: ServerView): void {
  * connection makes a client's caches read again. The policy applies to them before they are closed.
  */
 function* closeRevoked(callers: readonly Caller[], before: Policy | null, policy: Policy): Work {
-  const cache = new LossesCache();
+  const cache = new LostPermissionsCache();
   for (const caller of callers) {
     yield CONNECTION_COST;
     if (caller.phase !== 'ready') continue;
@@ -56,7 +56,7 @@ function* closeRevoked(callers: readonly Caller[], before: Policy | null, policy
 }
 
 /** Isolating one application takes its path from all others, but need not disconnect them. */
-function* mustReadAgain(caller: Caller, losses: Losses): Work<boolean> {
+function* mustReadAgain(caller: Caller, losses: LostPermissions): Work<boolean> {
   if (!losses.losesReads) return false;
   if (losses.all.some(({ perms, wasGranted }) => wasGranted && perms & Perm.read)) return true;
   for (const { path, modes } of caller.context.replica.watches.table.watchesOf(caller)) {

@@ -2,13 +2,13 @@ import { Reader } from '../../base/reader.ts';
 import { Op, Perm } from '../../protocol/constants.ts';
 import { lastSlash } from '../../protocol/paths.ts';
 import { isNodeWrite, type NodeWriteOpcode } from '../../protocol/traits.ts';
-import type { Outcome } from '../../state/outcome.ts';
+import type { ApplyOutcome } from '../../state/outcome.ts';
 import { neededBy } from '../../state/policy/writes.ts';
-import type { Failure } from '../../state/trial.ts';
+import type { TrialFailure } from '../../state/trial.ts';
 import type { WriteRequest } from '../../state/write-request.ts';
 import type { Caller, Screen } from '../caller.ts';
 import type { WriteReply } from '../replies.ts';
-import type { Wait } from '../waits.ts';
+import type { ConnectionWait } from '../waits.ts';
 import { forEachOperation, growthOf } from './growth.ts';
 import { pathUsage } from './usage.ts';
 
@@ -20,9 +20,9 @@ export const SCREENED_BYTES_MIN = 4_096;
  * waits for the connection's earlier writes and for a read index, since either may bring the
  * permission. If it still fails then, that failure is as valid as one at apply.
  */
-export class WriteScreen implements Screen {
+export class WritePrecheck implements Screen {
   /** Of the connection's oldest pending write, which is a rejection in the log. */
-  private failure: Failure | null = null;
+  private failure: TrialFailure | null = null;
   private readonly caller: Caller;
   /** Of the frame that is next. */
   private phase: 'unseen' | 'awaitsWrites' | 'awaitsIndex' | 'current' = 'unseen';
@@ -32,7 +32,7 @@ export class WriteScreen implements Screen {
   }
 
   /** Why the request, whose opcode is at `at`, must stay unread for now; null if it may run. */
-  waitOf(bytes: Uint8Array, view: DataView, at: number, to: number): Wait | null {
+  waitOf(bytes: Uint8Array, view: DataView, at: number, to: number): ConnectionWait | null {
     const { caller } = this;
     if (this.phase === 'unseen') {
       const opcode = view.getInt32(at);
@@ -64,7 +64,7 @@ export class WriteScreen implements Screen {
     this.phase = 'unseen';
   }
 
-  check(opcode: number, { bytes, at, end }: Reader): Failure | null {
+  check(opcode: number, { bytes, at, end }: Reader): TrialFailure | null {
     const { attachment: session, identities, flags, context } = this.caller;
     if (this.phase !== 'current' || session === null) return null;
     if (context.state.sessions.get(session.high, session.low) === undefined) return null;
@@ -74,7 +74,7 @@ export class WriteScreen implements Screen {
   }
 
   /** A rejection in the log has only a code, but a multi fails with a list of results. */
-  replyTo(outcome: Outcome): WriteReply {
+  replyTo(outcome: ApplyOutcome): WriteReply {
     const { failure } = this;
     if (failure === null) return outcome;
     this.failure = null;

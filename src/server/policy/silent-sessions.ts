@@ -10,7 +10,7 @@ const SOURCES_MAX = 10_000;
  * Sessions that end without a request never wait for their tenant's rate, though each takes two
  * writes. They delay the next openings from the same source instead.
  */
-export class SilentSessions {
+export class UnusedSessionLimiter {
   /** By source, least recently charged first: when its debt is paid. */
   private readonly dueMs = new Map<string, number>();
 

@@ -20,7 +20,7 @@ interface Series {
  * become a new one by opening a session. A single session starts no series, and the sessions that
  * were open before it are no part of it.
  */
-export class Successions {
+export class CrossSessionGrowth {
   /** Least recently ended first. */
   private readonly bySource = new Map<string, Series>();
 

@@ -8,19 +8,19 @@ import { createRequest, encoded } from '../keeper/keeper.test-helper.ts';
 import { createBody, pathBody, request } from '../server.test-helper.ts';
 import { reportUse } from './ephemeral-use.ts';
 import { A, auth, B, READ, Shared, times, WRITE, watch } from './shared.test-helper.ts';
-import { UseRecord } from './use-record.ts';
+import { SubtreeUseRecorder } from './use-record.ts';
 
 const get = (path: string) => request(1, Op.getData, pathBody(path, false));
 const create = (path: string, perms = 31) => encoded(Op.create, createRequest(path, { perms }));
 
-function pathsOf(record: UseRecord) {
+function pathsOf(record: SubtreeUseRecorder) {
   const paths = record.report('all').clients.flatMap((client) => client.paths);
   return Object.fromEntries(
     paths.map(({ path, isBelow, used, tried }) => [path + (isBelow ? '/*' : ''), [used, tried]]),
   );
 }
 
-function read(record: UseRecord, address: string, path: string): void {
+function read(record: SubtreeUseRecorder, address: string, path: string): void {
   const bytes = utf8Encode(path);
   const client = record.of(Identities.none, address);
   if (client !== null) client.reads++;
@@ -98,7 +98,7 @@ it('keeps the peaks of each identity after its connections have gone', () => {
 
 it('expects a periodic job back until it is overdue, but no client that has stopped', () => {
   const clock = new SimClock();
-  const record = new UseRecord(clock);
+  const record = new SubtreeUseRecorder(clock);
   const pass = (seconds: number, ...addresses: string[]) => {
     for (let i = 0; i < seconds; i++) {
       for (const address of addresses) read(record, address, '/n');
@@ -140,7 +140,7 @@ it('records whom an entry refuses, however busy another client is', () => {
 });
 
 it('sums up the children of a queue, and matches whole names', () => {
-  const record = new UseRecord(new SimClock());
+  const record = new SubtreeUseRecorder(new SimClock());
   for (let i = 0; i < 1_000; i++) read(record, A, `/queue/item-${i}`);
   read(record, A, '/queue2');
   expect(Object.keys(pathsOf(record))).toEqual(['/queue/*', '/queue2']);
@@ -149,7 +149,7 @@ it('sums up the children of a queue, and matches whole names', () => {
 
 it('is bounded, says that it has dropped entries, and forgets after eight days', () => {
   const clock = new SimClock();
-  const record = new UseRecord(clock);
+  const record = new SubtreeUseRecorder(clock);
   const pass = (ms: number): void => {
     clock.advance(ms);
     record.tick([]);

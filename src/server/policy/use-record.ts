@@ -11,9 +11,9 @@ import {
 import type { Identities } from '../../state/identities.ts';
 import type { UseSink } from '../../state/policy/refusal.ts';
 import type { Row } from '../../state/tree/layout.ts';
-import type { Znodes } from '../../state/tree/znodes.ts';
+import type { ZnodeReader } from '../../state/tree/znodes.ts';
 import { identityText } from '../auth.ts';
-import { TRIED_SHIFT, type UseBudget, UseTree } from './use-tree.ts';
+import { TRIED_SHIFT, type UseBudget, UsedPathTree } from './use-tree.ts';
 
 /** A week and a day, so that a weekly job is never missing. */
 const KEEP_SECONDS = 8 * 24 * 3_600;
@@ -41,17 +41,17 @@ export interface Restricted
 interface User {
   readonly phase: string;
   readonly watched: { readonly size: number };
-  readonly knownUse: ClientRecord | null;
+  readonly knownUse: ClientUseRecord | null;
 }
 
-type EphemeralSubtrees = ReadonlyMap<ClientRecord, ReadonlySet<string>>;
+type EphemeralSubtrees = ReadonlyMap<ClientUseRecord, ReadonlySet<string>>;
 
 /** The use of all connections that have the same identities and address. */
-export class ClientRecord implements UseSink {
+export class ClientUseRecord implements UseSink {
   readonly identities: Identities;
   readonly identity: string;
   readonly address: string;
-  readonly paths: UseTree;
+  readonly paths: UsedPathTree;
   readonly peaks: Peaks = { sessions: 1, watches: 0, readsPerSecond: 0, writesPerSecond: 0 };
   readonly restrictions: Map<string, { last: Restricted; count: number; at: number }> = new Map();
   /** Tokens since the last tick. */
@@ -70,7 +70,7 @@ export class ClientRecord implements UseSink {
     this.identities = identities;
     this.identity = identityText(identities);
     this.address = address;
-    this.paths = new UseTree(budget);
+    this.paths = new UsedPathTree(budget);
     this.firstSeenAt = this.seenAt = budget.second;
   }
 
@@ -85,7 +85,14 @@ export class ClientRecord implements UseSink {
     return seenAt - firstSeenAt >= REGULAR_SECONDS && second - seenAt <= 2 * gap;
   }
 
-  read(perms: number, tree: Znodes, row: Row, bytes: Uint8Array, from: number, to: number): void {
+  read(
+    perms: number,
+    tree: ZnodeReader,
+    row: Row,
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+  ): void {
     this.reads++;
     if (row === 0) this.paths.add(perms << TRIED_SHIFT, bytes, from, to);
     else this.paths.addZnode(perms, tree, row, bytes, from, to);
@@ -96,12 +103,12 @@ export class ClientRecord implements UseSink {
  * One server's bounded record of which clients have used which subtrees, and of what the policy
  * has done to them. It needs no policy, and lives only in memory.
  */
-export class UseRecord implements UseBudget {
+export class SubtreeUseRecorder implements UseBudget {
   second = 0;
   nodes = 0;
   private readonly clock: Clock;
   private readonly startedMs: number;
-  private readonly clients = new Map<string, ClientRecord>();
+  private readonly clients = new Map<string, ClientUseRecord>();
   private tickedMs: number;
   private droppedAt: number | null = null;
   private expiredAt = 0;
@@ -112,7 +119,7 @@ export class UseRecord implements UseBudget {
   }
 
   /** Null for an operator, whom no policy restricts, and while the record is full. */
-  of(identities: Identities, address: string): ClientRecord | null {
+  of(identities: Identities, address: string): ClientUseRecord | null {
     if (identities.isSuper || identities.isLocal) return null;
     const key = JSON.stringify([address, ...membersOf(identities)]);
     let client = this.clients.get(key);
@@ -121,7 +128,7 @@ export class UseRecord implements UseBudget {
         this.dropped();
         return null;
       }
-      client = new ClientRecord(this, identities, address);
+      client = new ClientUseRecord(this, identities, address);
       this.clients.set(key, client);
       this.nodes += Math.floor(key.length / CHARS_PER_NODE);
     }
@@ -129,7 +136,7 @@ export class UseRecord implements UseBudget {
   }
 
   /** `count` is 0 for a request that was counted before and is still waiting. */
-  restricted(client: ClientRecord, what: Restricted, key: string, count: number): void {
+  restricted(client: ClientUseRecord, what: Restricted, key: string, count: number): void {
     const { restrictions } = client;
     const known = restrictions.get(key);
     if (known !== undefined) restrictions.delete(key);
@@ -209,7 +216,7 @@ export class UseRecord implements UseBudget {
   }
 
   private uses(connections: Iterable<User>, ephemerals: EphemeralSubtrees): ClientUse[] {
-    const connected = new Map<ClientRecord | null, number>();
+    const connected = new Map<ClientUseRecord | null, number>();
     for (const { phase, knownUse } of connections)
       if (phase === 'ready') connected.set(knownUse, (connected.get(knownUse) ?? 0) + 1);
     return Array.from(this.clients.values(), (client) => ({
@@ -240,7 +247,7 @@ export class UseRecord implements UseBudget {
     }
   }
 
-  private remove(key: string, client: ClientRecord): void {
+  private remove(key: string, client: ClientUseRecord): void {
     this.clients.delete(key);
     this.nodes -=
       client.paths.size + client.restrictions.size + Math.floor(key.length / CHARS_PER_NODE);
@@ -254,7 +261,7 @@ function membersOf({ list }: Identities): string[] {
 }
 
 /** Its peaks include what the last tick has not seen. */
-function useOf(client: ClientRecord, connected: number): Omit<ClientUse, 'isActive'> {
+function useOf(client: ClientUseRecord, connected: number): Omit<ClientUse, 'isActive'> {
   const { identities, address, paths, peaks, reads, writes } = client;
   const readsPerSecond = Math.max(peaks.readsPerSecond, reads);
   const writesPerSecond = Math.max(peaks.writesPerSecond, writes);

@@ -2,7 +2,7 @@ import { sharedViewOf, viewOf } from '../../base/bytes.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { type PathUse, USE_DEPTH } from '../../protocol/use.ts';
 import type { Row } from '../../state/tree/layout.ts';
-import type { Znodes } from '../../state/tree/znodes.ts';
+import type { ZnodeReader } from '../../state/tree/znodes.ts';
 
 /** Shifts the permissions of a request that has not succeeded. */
 export const TRIED_SHIFT = 8;
@@ -26,14 +26,14 @@ function tailOf(path: DataView, from: number, to: number): number {
   return tail;
 }
 
-class UseNode {
+class UsedPathNode {
   readonly path: string;
   readonly length: number;
   /** The path's whole words, and its last bytes. On the heap, which saves a cache miss. */
   private readonly words: readonly number[];
   private readonly tail: number;
   /** Null if all descendants count in `below`. */
-  children: UseNode[] | null;
+  children: UsedPathNode[] | null;
   /** Permission bits, and the second of the latest use. */
   own = 0;
   ownAt = 0;
@@ -73,10 +73,10 @@ export interface UseBudget {
 }
 
 /** The paths that one client has used. Recording a known one allocates nothing. */
-export class UseTree {
+export class UsedPathTree {
   size = 0;
   private readonly budget: UseBudget;
-  private readonly root = new UseNode(new Uint8Array(0), false);
+  private readonly root = new UsedPathNode(new Uint8Array(0), false);
   /** The node of the latest request. Most of a client's requests stay in one subtree. */
   private recent = this.root;
   /** What `addZnode` has recorded lately: hashes of a path, the permissions and the second. */
@@ -107,7 +107,7 @@ export class UseTree {
    */
   addZnode(
     bits: number,
-    tree: Znodes,
+    tree: ZnodeReader,
     row: Row,
     bytes: Uint8Array,
     from: number,
@@ -134,7 +134,7 @@ export class UseTree {
   }
 
   /** Forgets what was last used before that second. */
-  expire(second: number, node: UseNode = this.root): void {
+  expire(second: number, node: UsedPathNode = this.root): void {
     if (node.ownAt < second) node.own = 0;
     if (node.belowAt < second) node.below = 0;
     if (node.children === null) return;
@@ -145,7 +145,7 @@ export class UseTree {
     this.recent = this.root;
   }
 
-  entries(node: UseNode = this.root): PathUse[] {
+  entries(node: UsedPathNode = this.root): PathUse[] {
     const { path } = node;
     const entry = (isBelow: boolean, bits: number, at: number): PathUse[] => {
       const used = bits & USED_MASK;
@@ -162,7 +162,7 @@ export class UseTree {
   }
 
   /** The node of the path, or of its nearest ancestor that can have one. */
-  private find(bytes: Uint8Array, view: DataView, from: number, to: number): UseNode {
+  private find(bytes: Uint8Array, view: DataView, from: number, to: number): UsedPathNode {
     let node = this.root;
     if (to - from <= 1) return node;
     for (let depth = 1; from + node.length < to && node.children !== null; depth++) {
@@ -176,15 +176,15 @@ export class UseTree {
   }
 
   private grow(
-    parent: UseNode,
+    parent: UsedPathNode,
     depth: number,
     bytes: Uint8Array,
     from: number,
     end: number,
-  ): UseNode | null {
+  ): UsedPathNode | null {
     let to = from + parent.length + 1;
     while (to < end && bytes[to] !== SLASH) to++;
-    const siblings = parent.children as UseNode[];
+    const siblings = parent.children as UsedPathNode[];
     // Top-level znodes tell applications apart, so the deeper ones cannot crowd them out.
     const isFull =
       depth === 1
@@ -195,13 +195,13 @@ export class UseTree {
       else if (siblings.length >= CHILDREN_MAX) this.collapse(parent);
       return null;
     }
-    const child = new UseNode(bytes.subarray(from, to), depth === USE_DEPTH);
+    const child = new UsedPathNode(bytes.subarray(from, to), depth === USE_DEPTH);
     siblings.push(child);
     this.count(1);
     return child;
   }
 
-  private collapse(node: UseNode): void {
+  private collapse(node: UsedPathNode): void {
     for (const child of node.children ?? []) {
       this.collapse(child);
       node.below |= child.own | child.below;
@@ -219,14 +219,14 @@ export class UseTree {
 
 /** The child that the path `path[from, to)` is in. The path's first `known` bytes match. */
 function childAt(
-  children: readonly UseNode[],
+  children: readonly UsedPathNode[],
   path: DataView,
   from: number,
   known: number,
   to: number,
-): UseNode | null {
+): UsedPathNode | null {
   for (let i = 0; i < children.length; i++) {
-    const child = children[i] as UseNode;
+    const child = children[i] as UsedPathNode;
     if (child.covers(path, from, known, to)) return child;
   }
   return null;

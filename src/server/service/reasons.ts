@@ -30,7 +30,9 @@ export interface ReasonRow {
   readonly isLogged?: boolean;
   /** It explains why there is no leader, and so replaces `no-leader` or `bootstrapping`. */
   readonly isLeaderless?: boolean;
-  /** It follows from the replicated state, so every server has it and `quoll status` shows it once. */
+  /**
+   * It follows from the replicated state, so every server has it and `quoll status` shows it once.
+   */
   readonly isReplicated?: boolean;
 }
 
@@ -182,7 +184,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   'leader-unreachable': {
     ...DISCONNECTS,
     message: 'rejecting clients, because its messages do not reach the leader',
-    // After a start, it sends nothing to a peer while it is saving its notes (`StartState`).
+    // After a start, it sends nothing to a peer while it is saving its notes (`StartupWatermarks`).
     advice:
       "Check that it can connect to the leader's quorum port. Check its volume too, because a hung disk can hold messages back.",
   },

@@ -1,19 +1,19 @@
 import { copyServer, copyStandsIn, copyVolume, wrongVolume } from './copies.ts';
 import { cloneEnsemble, createEnsemble, type OtherEnsemble } from './other-ensemble.ts';
 import { rollBack, rollBackAmidFaults, rollBackWithoutLeader } from './rollbacks.ts';
-import { Site, type SiteOptions } from './site.ts';
-import { type Volume, Volumes } from './volumes.ts';
+import { AccidentContext, type AccidentContextOptions } from './site.ts';
+import { type VolumeSnapshot, VolumeSnapshots } from './volumes.ts';
 
 /** After the last fault, for accidents to end and for other ensembles to converge. */
 const LIMIT_US = 30_000_000;
 
 interface Stage {
-  readonly site: Site;
-  readonly volumes: Volumes;
+  readonly site: AccidentContext;
+  readonly volumes: VolumeSnapshots;
   /** At most one of each kind runs, until the end. */
   readonly others: Map<'staging' | 'second', OtherEnsemble>;
   /** Volumes of the second ensemble. */
-  readonly foreign: Volume[];
+  readonly foreign: VolumeSnapshot[];
 }
 
 interface Accident {
@@ -55,13 +55,13 @@ export function isAccident(fault: string): boolean {
 }
 
 /** An operator's mistakes with volumes. The nemesis begins them like any other fault. */
-export class Accidents {
+export class OperatorAccidents {
   private readonly stage: Stage;
   private readonly running = new Set<string>();
 
-  constructor(options: SiteOptions) {
-    const site = new Site(options);
-    this.stage = { site, volumes: new Volumes(site), others: new Map(), foreign: [] };
+  constructor(options: AccidentContextOptions) {
+    const site = new AccidentContext(options);
+    this.stage = { site, volumes: new VolumeSnapshots(site), others: new Map(), foreign: [] };
     for (const [name, accident] of Object.entries(ACCIDENTS)) {
       options.nemesis.scripts.set(name, () => options.run(this.begin(name, accident)));
     }

@@ -2,15 +2,15 @@ import { AssertionError } from '../../base/assert.ts';
 import type { Configuration } from '../../paxos/configuration.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import type { ReplicaHooks } from '../../replica/hooks.ts';
-import { bears } from '../budget.ts';
+import { toleratesDiskLoss } from '../budget.ts';
 import type { Outsider } from '../cluster.ts';
 import { CLIENT_PORT } from '../config.ts';
-import { History } from '../history.ts';
+import { ClientHistory } from '../history.ts';
 import type { SimServer } from '../server.ts';
 import { act } from '../workload.ts';
 import { awaitRepair, candidates } from './rollbacks.ts';
-import type { Site } from './site.ts';
-import type { Volume, Volumes } from './volumes.ts';
+import type { AccidentContext } from './site.ts';
+import type { VolumeSnapshot, VolumeSnapshots } from './volumes.ts';
 
 const LIFETIME_MS = [500, 8_000] as const;
 /** Long enough for a copy to start, catch up and win an election, if it could. */
@@ -31,7 +31,7 @@ export const NO_HOOKS: ReplicaHooks = {
  * Starts a copy of one volume on a new machine. Its file has no server lines, only its own, or
  * those of a staging ensemble that is not running. It must never contact the source.
  */
-export async function copyVolume(site: Site, volumes: Volumes): Promise<void> {
+export async function copyVolume(site: AccidentContext, volumes: VolumeSnapshots): Promise<void> {
   const { prng, cluster } = site;
   if (!cluster.hasFormed || volumes.sources.length === 0) return;
   const original = prng.pick(volumes.sources);
@@ -45,7 +45,7 @@ export async function copyVolume(site: Site, volumes: Volumes): Promise<void> {
     [...new Set([1, 2, 3, original.id])].map(lineOf),
   ]);
   const copy = startCopy(site, volume, { name, serverLines, onContact: site.forbidContact(name) });
-  const client = site.options.addClient(`${name}-client`, [addressOf(copy)], new History());
+  const client = site.options.addClient(`${name}-client`, [addressOf(copy)], new ClientHistory());
   site.options.run(act(client, ['write'], THINK_MS, () => copy.process === null));
   await site.sleep(prng.magnitude(...LIFETIME_MS));
   copy.kill();
@@ -55,7 +55,7 @@ export async function copyVolume(site: Site, volumes: Volumes): Promise<void> {
  * Starts a copy of a voter on a new machine, with a file that does name the source. Half of the
  * copies run until the end, so the source must also make progress beside one.
  */
-export async function copyServer(site: Site, volumes: Volumes): Promise<void> {
+export async function copyServer(site: AccidentContext, volumes: VolumeSnapshots): Promise<void> {
   const { prng } = site;
   const original = pickOriginal(site, volumes);
   if (original === null) return;
@@ -69,7 +69,7 @@ export async function copyServer(site: Site, volumes: Volumes): Promise<void> {
  * Stops a voter and so many others that the rest would be a quorum only with the vote of its copy.
  * No write may be decided until they return.
  */
-export async function copyStandsIn(site: Site, volumes: Volumes): Promise<void> {
+export async function copyStandsIn(site: AccidentContext, volumes: VolumeSnapshots): Promise<void> {
   const { cluster, prng, configuration } = site;
   const original = pickOriginal(site, volumes);
   if (original === null || configuration === null) return;
@@ -93,9 +93,9 @@ export async function copyStandsIn(site: Site, volumes: Volumes): Promise<void> 
  * The leader may admit a replaced identity like an empty disk, so that counts against the budget.
  */
 export async function wrongVolume(
-  site: Site,
-  volumes: Volumes,
-  foreign: readonly Volume[],
+  site: AccidentContext,
+  volumes: VolumeSnapshots,
+  foreign: readonly VolumeSnapshot[],
 ): Promise<void> {
   const { cluster, prng } = site;
   // An empty server joins whichever ensemble answers at a listed address, unless its id is taken.
@@ -127,7 +127,7 @@ export async function wrongVolume(
 }
 
 /** A voter that is no quorum by itself. A copy of such a voter could not be told from it. */
-function pickOriginal(site: Site, volumes: Volumes): SimServer | null {
+function pickOriginal(site: AccidentContext, volumes: VolumeSnapshots): SimServer | null {
   const { configuration, nemesis, options } = site;
   if (configuration === null || options.deployer?.allowsWipe === false) return null;
   const isWeighted = configuration.quorums.voters.some(({ weight }) => weight !== 1);
@@ -138,7 +138,7 @@ function pickOriginal(site: Site, volumes: Volumes): SimServer | null {
       voters.includes(server) &&
       !nemesis.copied.has(server) &&
       volumes.isOfCurrentConfiguration(volumes.take(server)) &&
-      bears(configuration, new Set([server.id])),
+      toleratesDiskLoss(configuration, new Set([server.id])),
   );
   return possible.length > 0 ? site.prng.pick(possible) : null;
 }
@@ -147,7 +147,11 @@ function pickOriginal(site: Site, volumes: Volumes): SimServer | null {
  * Such a copy may follow the source and serve clients while its original is down, so its log and
  * its client's calls are checked like the source's. The result stops it.
  */
-function startFollowingCopy(site: Site, volumes: Volumes, original: SimServer): () => void {
+function startFollowingCopy(
+  site: AccidentContext,
+  volumes: VolumeSnapshots,
+  original: SimServer,
+): () => void {
   const { cluster, nemesis, prng } = site;
   const { world } = site.options;
   const { decided } = cluster;
@@ -179,7 +183,11 @@ function startFollowingCopy(site: Site, volumes: Volumes, original: SimServer): 
 }
 
 /** The voters to stop, beginning with `original`, until the rest cannot decide. */
-function withoutQuorum(site: Site, configuration: Configuration, original: SimServer): SimServer[] {
+function withoutQuorum(
+  site: AccidentContext,
+  configuration: Configuration,
+  original: SimServer,
+): SimServer[] {
   const quorums = new Quorums(configuration.quorums);
   const rest = site.prng.shuffled(site.votersOf(configuration).filter((one) => one !== original));
   const stopped = [original];
@@ -189,8 +197,8 @@ function withoutQuorum(site: Site, configuration: Configuration, original: SimSe
 
 /** A copy may refuse to run, but it must not fail an assertion. */
 function startCopy(
-  site: Site,
-  volume: Volume,
+  site: AccidentContext,
+  volume: VolumeSnapshot,
   options: Pick<Outsider, 'name' | 'serverLines'> & Partial<Outsider>,
 ): SimServer {
   const { name, serverLines } = options;

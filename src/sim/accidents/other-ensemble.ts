@@ -1,15 +1,15 @@
 import { hexOf } from '../../base/bytes.ts';
-import { isVoter } from '../../paxos/configuration.ts';
+import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Role } from '../../protocol/server-line.ts';
 import { isMember } from '../budget.ts';
 import { CLIENT_PORT } from '../config.ts';
-import { History } from '../history.ts';
+import { ClientHistory } from '../history.ts';
 import type { SimServer } from '../server.ts';
 import { act } from '../workload.ts';
 import { checkConflicts, type MemberRecord } from './conflicts.ts';
 import { addressOf, NO_HOOKS } from './copies.ts';
-import { type Site, writeOnce } from './site.ts';
-import type { Volume, Volumes } from './volumes.ts';
+import { type AccidentContext, writeOnce } from './site.ts';
+import type { VolumeSnapshot, VolumeSnapshots } from './volumes.ts';
 
 const THINK_MS = 200;
 const RESTART_MS = 100;
@@ -36,18 +36,18 @@ function recordOf({ server, first, decided, hasReported }: Member): MemberRecord
  */
 export class OtherEnsemble {
   readonly name: string;
-  private readonly site: Site;
+  private readonly site: AccidentContext;
   private readonly members: Member[];
   private isChecked = false;
 
-  constructor(site: Site, name: string, roles: ReadonlyMap<number, Role>) {
+  constructor(site: AccidentContext, name: string, roles: ReadonlyMap<number, Role>) {
     this.site = site;
     this.name = name;
     const lines = [...roles].map(
       ([id, role]) => `server.${id}=${name}-${id}:2888:3888:${role};${CLIENT_PORT}`,
     );
     this.members = [...roles.keys()].map((id) => this.addMember(id, lines));
-    const client = site.options.addClient(`${name}-client`, this.addresses, new History());
+    const client = site.options.addClient(`${name}-client`, this.addresses, new ClientHistory());
     site.options.run(act(client, ['write'], THINK_MS, () => site.isOver));
   }
 
@@ -71,7 +71,7 @@ export class OtherEnsemble {
     // A member with a conflicting history may be ahead by slot, so each must serve a write itself.
     for (const { server } of members) {
       const probe = `${server.name}-probe`;
-      await writeOnce(site.options.addClient(probe, [addressOf(server)], new History()));
+      await writeOnce(site.options.addClient(probe, [addressOf(server)], new ClientHistory()));
     }
     const slot = Math.max(...members.map((member) => member.slot));
     await site.until(() => members.every((member) => member.slot >= slot));
@@ -120,14 +120,17 @@ export class OtherEnsemble {
  * Copies the volumes of all members, up to seconds apart, and starts a staging ensemble on them,
  * again up to seconds apart. If the oldest volumes start first, their history replaces the others'.
  */
-export async function cloneEnsemble(site: Site, volumes: Volumes): Promise<OtherEnsemble | null> {
+export async function cloneEnsemble(
+  site: AccidentContext,
+  volumes: VolumeSnapshots,
+): Promise<OtherEnsemble | null> {
   const { cluster, prng, configuration } = site;
   if (configuration === null) return null;
   const originals = cluster.servers.filter(({ id }) => isMember(configuration, id));
   if (originals.length < configuration.quorums.voters.length + configuration.observers.length) {
     return null;
   }
-  const taken: Volume[] = [];
+  const taken: VolumeSnapshot[] = [];
   const gapMs = prng.magnitude(1, 1_000);
   for (const server of prng.shuffled(originals)) {
     await site.sleep(prng.exponential(gapMs));
@@ -137,7 +140,7 @@ export async function cloneEnsemble(site: Site, volumes: Volumes): Promise<Other
   // The staging file lists these members, so no volume may have other ones.
   if (!taken.every((volume) => volumes.isOfCurrentConfiguration(volume))) return null;
   if (cluster.decided.settledConfiguration !== configuration) return null;
-  const roleOf = (id: number): Role => (isVoter(configuration, id) ? 'participant' : 'observer');
+  const roleOf = (id: number): Role => (isVoterIn(configuration, id) ? 'participant' : 'observer');
   const roles = new Map(originals.map(({ id }) => [id, roleOf(id)]));
   const staging = new OtherEnsemble(site, site.newName('staging'), roles);
   await startOn(site, staging, prng.chance(0.5) ? taken : prng.shuffled(taken));
@@ -145,7 +148,7 @@ export async function cloneEnsemble(site: Site, volumes: Volumes): Promise<Other
 }
 
 /** Creates an unrelated ensemble whose servers have the same ids as the source's. */
-export async function createEnsemble(site: Site): Promise<OtherEnsemble> {
+export async function createEnsemble(site: AccidentContext): Promise<OtherEnsemble> {
   const roles = new Map<number, Role>([1, 2, 3].map((id) => [id, 'participant']));
   const second = new OtherEnsemble(site, site.newName('second'), roles);
   site.note('starts a second ensemble', { name: second.name });
@@ -154,7 +157,11 @@ export async function createEnsemble(site: Site): Promise<OtherEnsemble> {
   return second;
 }
 
-async function startOn(site: Site, ensemble: OtherEnsemble, taken: Volume[]): Promise<void> {
+async function startOn(
+  site: AccidentContext,
+  ensemble: OtherEnsemble,
+  taken: VolumeSnapshot[],
+): Promise<void> {
   const gapMs = site.prng.magnitude(1, 2_000);
   for (const { server: original, disk, slot } of taken) {
     const server = ensemble.servers.find(({ id }) => id === original.id) as SimServer;

@@ -1,8 +1,8 @@
 import { parsePeerNotes, peerNotesPath } from '../../cluster/admission/peer-notes.ts';
-import { bears } from '../budget.ts';
+import { toleratesDiskLoss } from '../budget.ts';
 import type { SimServer } from '../server.ts';
-import type { Site } from './site.ts';
-import type { Volume, Volumes } from './volumes.ts';
+import type { AccidentContext } from './site.ts';
+import type { VolumeSnapshot, VolumeSnapshots } from './volumes.ts';
 
 /** Two keepalives, which tell the peers what a voter has on its disk. */
 const KEEPALIVES_MS = 1_200;
@@ -14,7 +14,7 @@ const RECOVERY_MS = 8_000;
  * Rolls a server back to a kept volume during any other faults. It returns once its peers have
  * decided a write without it, and sometimes cannot reach them at first.
  */
-export async function rollBack(site: Site, volumes: Volumes): Promise<void> {
+export async function rollBack(site: AccidentContext, volumes: VolumeSnapshots): Promise<void> {
   const { cluster, nemesis, prng } = site;
   const usable = candidates(site).flatMap((server) =>
     volumes.keptOf(server).filter((volume) => isSurvivable(site, volumes, volume)),
@@ -42,7 +42,10 @@ export async function rollBack(site: Site, volumes: Volumes): Promise<void> {
  *
  * Other faults are suspended meanwhile, because they could erase that memory or delay its message.
  */
-export async function rollBackWithoutLeader(site: Site, volumes: Volumes): Promise<void> {
+export async function rollBackWithoutLeader(
+  site: AccidentContext,
+  volumes: VolumeSnapshots,
+): Promise<void> {
   const { nemesis, prng, configuration } = site;
   if (configuration === null || nemesis.unsound.size > 0) return;
   if (site.options.deployer?.isRollingOut === true) return;
@@ -77,7 +80,10 @@ export async function rollBackWithoutLeader(site: Site, volumes: Volumes): Promi
  *
  * Often the leader is frozen first, and thaws when it can reach only the rolled-back voter.
  */
-export async function rollBackAmidFaults(site: Site, volumes: Volumes): Promise<void> {
+export async function rollBackAmidFaults(
+  site: AccidentContext,
+  volumes: VolumeSnapshots,
+): Promise<void> {
   const { nemesis, prng, cluster } = site;
   const possible = candidates(site).filter(({ id }) => cluster.decided.votes(id));
   if (possible.length === 0 || nemesis.unsound.size > 0) return;
@@ -111,7 +117,7 @@ export async function rollBackAmidFaults(site: Site, volumes: Volumes): Promise<
 }
 
 /** The slot that `peer` would remember of `server` after a power failure. */
-function savedSlotOf(site: Site, server: SimServer, peer: SimServer): number {
+function savedSlotOf(site: AccidentContext, server: SimServer, peer: SimServer): number {
   const disk = peer.disk.reboot(() => 0);
   const path = peerNotesPath(peer.config.dataDir);
   if (!disk.paths().includes(path)) return 0;
@@ -124,7 +130,7 @@ function savedSlotOf(site: Site, server: SimServer, peer: SimServer): number {
  * rest of `peers` for a while. Null if none of them leads.
  */
 async function deposeLeader(
-  site: Site,
+  site: AccidentContext,
   peers: readonly SimServer[],
 ): Promise<(() => Promise<void>) | null> {
   const { leader } = site.cluster;
@@ -149,11 +155,15 @@ async function deposeLeader(
 }
 
 /** A rollback counts against the same budget as a lost disk. */
-export function candidates({ nemesis }: Site): SimServer[] {
+export function candidates({ nemesis }: AccidentContext): SimServer[] {
   return nemesis.maySuffer.filter((server) => !nemesis.isUnsound(server));
 }
 
-function isSurvivable(site: Site, volumes: Volumes, volume: Volume): boolean {
+function isSurvivable(
+  site: AccidentContext,
+  volumes: VolumeSnapshots,
+  volume: VolumeSnapshot,
+): boolean {
   const { deployer } = site.options;
   if (volume.wipes !== volume.server.wipes) return false;
   if (volumes.isOfCurrentConfiguration(volume)) return true;
@@ -161,11 +171,11 @@ function isSurvivable(site: Site, volumes: Volumes, volume: Volume): boolean {
   // The deployer's file lists the current voters, so even a former sole voter must wait for them.
   if (deployer !== undefined) return !deployer.isRollingOut;
   const old = volumes.configurationOf(volume);
-  return old !== null && bears(old, new Set([volume.server.id]));
+  return old !== null && toleratesDiskLoss(old, new Set([volume.server.id]));
 }
 
 /** Stops the server and gives it the old volume. The result starts it. */
-function restore(site: Site, { server, disk, slot }: Volume): () => void {
+function restore(site: AccidentContext, { server, disk, slot }: VolumeSnapshot): () => void {
   site.note('rolls back', { server: server.name, toSlot: slot });
   const start = site.cluster.keepDown(server);
   server.mount(disk);
@@ -173,7 +183,10 @@ function restore(site: Site, { server, disk, slot }: Volume): () => void {
 }
 
 /** Resolves with true once every voter has applied a new write and has told its peers. */
-async function letPeersSeeProgress(site: Site, voters: readonly SimServer[]): Promise<boolean> {
+async function letPeersSeeProgress(
+  site: AccidentContext,
+  voters: readonly SimServer[],
+): Promise<boolean> {
   const { decided } = site.cluster;
   if (!(await site.writesWithin(RECOVERY_MS))) return false;
   const { lastSlot } = decided;
@@ -190,7 +203,7 @@ async function letPeersSeeProgress(site: Site, voters: readonly SimServer[]): Pr
  * argument partitioned.
  */
 async function takeAway(
-  site: Site,
+  site: AccidentContext,
   servers: readonly SimServer[],
 ): Promise<(stillAway: readonly SimServer[]) => Promise<void>> {
   const isStopped = site.prng.chance(0.5);
@@ -207,7 +220,7 @@ async function takeAway(
   };
 }
 
-function cutOff({ cluster, options }: Site, servers: readonly SimServer[]): void {
+function cutOff({ cluster, options }: AccidentContext, servers: readonly SimServer[]): void {
   const others = cluster.everyone.filter((server) => !servers.includes(server));
   const names = (all: readonly SimServer[]): string[] => all.map(({ name }) => name);
   options.network.links.split(names(servers), names(others));
@@ -217,7 +230,7 @@ function cutOff({ cluster, options }: Site, servers: readonly SimServer[]): void
  * Frees the budget once the server has followed a leader for two writes. Catching up is not enough:
  * it can fetch entries from any peer, but only a newly elected leader repairs it.
  */
-export async function awaitRepair(site: Site, server: SimServer): Promise<void> {
+export async function awaitRepair(site: AccidentContext, server: SimServer): Promise<void> {
   const { decided, withLeader } = site.cluster;
   const follows = (): boolean =>
     server.isServing && withLeader.has(server.id) && !site.cluster.isMarkedRolledBack(server);

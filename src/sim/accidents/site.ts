@@ -1,46 +1,50 @@
 import type { Prng } from '../../base/prng.ts';
 import type { NetworkWorld } from '../../io/memory/network.ts';
-import type { World } from '../../io/memory/world.ts';
+import type { SimWorld } from '../../io/memory/world.ts';
 import type { Peer } from '../../io/network.ts';
-import { type Configuration, isVoter } from '../../paxos/configuration.ts';
+import { type Configuration, isVoterIn } from '../../paxos/configuration.ts';
 import { Err } from '../../protocol/constants.ts';
-import type { Actor } from '../actor.ts';
-import type { Cluster } from '../cluster.ts';
+import type { WorkloadClient } from '../actor.ts';
+import type { SimCluster } from '../cluster.ts';
 import type { Deployer } from '../deployer.ts';
-import type { History } from '../history.ts';
+import type { ClientHistory } from '../history.ts';
 import type { Nemesis } from '../nemesis.ts';
 import type { SimServer } from '../server.ts';
 
 const POLL_MS = 20;
 
-export interface SiteOptions {
-  readonly world: World;
+export interface AccidentContextOptions {
+  readonly world: SimWorld;
   readonly network: NetworkWorld;
   /** The source: the ensemble that no accident may harm. */
-  readonly cluster: Cluster;
+  readonly cluster: SimCluster;
   readonly nemesis: Nemesis;
   readonly deployer: Deployer | undefined;
   /** True if the run includes the `reconfigure` fault. */
   readonly mayReconfigure: boolean;
   /** Without `history`, the client's calls are checked against the source's log. */
-  readonly addClient: (name: string, servers: readonly Peer[], history?: History) => Actor;
+  readonly addClient: (
+    name: string,
+    servers: readonly Peer[],
+    history?: ClientHistory,
+  ) => WorkloadClient;
   /** Runs a program in the background, and reports it if it throws. */
   readonly run: (program: Promise<unknown>) => void;
 }
 
 /** The simulation as an accident sees it, with the steps that accidents share. */
-export class Site {
-  readonly options: SiteOptions;
-  readonly cluster: Cluster;
+export class AccidentContext {
+  readonly options: AccidentContextOptions;
+  readonly cluster: SimCluster;
   readonly nemesis: Nemesis;
   readonly prng: Prng;
   readonly breaches: string[] = [];
   /** True once the faults and accidents have ended: clients stop. */
   isOver = false;
-  private readonly writer: Actor;
+  private readonly writer: WorkloadClient;
   private machines = 0;
 
-  constructor(options: SiteOptions) {
+  constructor(options: AccidentContextOptions) {
     this.options = options;
     this.cluster = options.cluster;
     this.nemesis = options.nemesis;
@@ -54,7 +58,7 @@ export class Site {
   }
 
   votersOf(configuration: Configuration): SimServer[] {
-    return this.cluster.servers.filter(({ id }) => isVoter(configuration, id));
+    return this.cluster.servers.filter(({ id }) => isVoterIn(configuration, id));
   }
 
   /** A host name that no file or log contains yet. */
@@ -106,7 +110,7 @@ export class Site {
 }
 
 /** Creates a znode, and tries again until that is acknowledged. */
-export async function writeOnce(actor: Actor): Promise<void> {
+export async function writeOnce(actor: WorkloadClient): Promise<void> {
   for (;;) {
     const call = await actor.create(`/${actor.freshValue()}`);
     if (call.outcome === 'answered' && call.err === Err.ok) return;

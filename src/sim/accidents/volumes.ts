@@ -2,13 +2,13 @@ import type { SimDisk } from '../../io/memory/disk.ts';
 import { type Configuration, configurationIn } from '../../paxos/configuration.ts';
 import { EntryKind } from '../../paxos/entry.ts';
 import type { SimServer } from '../server.ts';
-import type { Site } from './site.ts';
+import type { AccidentContext } from './site.ts';
 
 const SNAPSHOT_EVERY_MS = 1_000;
 const KEPT_MAX = 12;
 
 /** A snapshot of a server's volume. */
-export interface Volume {
+export interface VolumeSnapshot {
   readonly server: SimServer;
   readonly disk: SimDisk;
   /** The last slot that the server had applied. */
@@ -18,11 +18,11 @@ export interface Volume {
 }
 
 /** The snapshots of the source's volumes that an operator has kept. */
-export class Volumes {
-  private readonly site: Site;
-  private readonly kept: Volume[] = [];
+export class VolumeSnapshots {
+  private readonly site: AccidentContext;
+  private readonly kept: VolumeSnapshot[] = [];
 
-  constructor(site: Site) {
+  constructor(site: AccidentContext) {
     this.site = site;
     site.options.run(this.takeRegularly());
   }
@@ -36,22 +36,22 @@ export class Volumes {
     );
   }
 
-  take(server: SimServer): Volume {
+  take(server: SimServer): VolumeSnapshot {
     const slot = this.site.cluster.decided.reachedBy(server.id);
     return { server, disk: server.snapshotVolume(), slot, wipes: server.wipes };
   }
 
-  keptOf(server: SimServer): Volume[] {
+  keptOf(server: SimServer): VolumeSnapshot[] {
     return this.kept.filter((volume) => volume.server === server);
   }
 
   /** The configuration that the volume has; null for a standalone server's. */
-  configurationOf(volume: Volume): Configuration | null {
+  configurationOf(volume: VolumeSnapshot): Configuration | null {
     const stopSign = this.stopSigns.findLast(({ slot }) => slot <= volume.slot);
     return stopSign === undefined ? null : configurationIn(stopSign.body);
   }
 
-  isOfCurrentConfiguration(volume: Volume): boolean {
+  isOfCurrentConfiguration(volume: VolumeSnapshot): boolean {
     return this.stopSigns.every(({ slot }) => slot <= volume.slot);
   }
 
@@ -59,7 +59,7 @@ export class Volumes {
    * True if every voter since the volume's time has the current configuration. Otherwise the volume
    * and a lagging voter could form a quorum of an old configuration, and neither could know.
    */
-  hasNoStalePeer(volume: Volume): boolean {
+  hasNoStalePeer(volume: VolumeSnapshot): boolean {
     const { stopSigns } = this;
     const { decided } = this.site.cluster;
     const own = stopSigns.findLastIndex(({ slot }) => slot <= volume.slot);

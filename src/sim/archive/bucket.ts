@@ -1,7 +1,7 @@
 import type { Prng } from '../../base/prng.ts';
 import type { SimProcess } from '../../io/memory/process.ts';
 import { EPOCH_MS } from '../../io/memory/process-clock.ts';
-import type { World } from '../../io/memory/world.ts';
+import type { SimWorld } from '../../io/memory/world.ts';
 import {
   type FirstVersions,
   type NamePage,
@@ -43,10 +43,10 @@ export class Bucket {
   readonly blocked: Set<string> = new Set();
   readonly requests: { machine: string; verb: Verb; key: string }[] = [];
   private readonly storedUs = new Map<string, number>();
-  private readonly world: World;
+  private readonly world: SimWorld;
   private readonly prng: Prng;
 
-  constructor(world: World) {
+  constructor(world: SimWorld) {
     this.world = world;
     this.prng = world.prng.fork();
   }

@@ -1,18 +1,18 @@
 import type { ServerStatus } from '../../admin/status.ts';
 import { Archive } from '../../archive/archive.ts';
 import { ArchivedLog } from '../../archive/archived-log.ts';
-import type { History } from '../../archive/history.ts';
-import { type Point, pointOf } from '../../archive/names.ts';
-import { type ArchiveKeys, NO_ENCRYPTION, Objects } from '../../archive/objects.ts';
+import type { ArchivedHistory } from '../../archive/history.ts';
+import { type LogPoint, pointOf } from '../../archive/names.ts';
+import { type ArchiveKeys, ArchiveObjects, NO_ENCRYPTION } from '../../archive/objects.ts';
 import type { Range } from '../../archive/ranges.ts';
-import type { Tuning } from '../../archive/tuning.ts';
+import type { ArchiveTuning } from '../../archive/tuning.ts';
 import { assert } from '../../base/assert.ts';
 import { SimProcess } from '../../io/memory/process.ts';
 import { EPOCH_MS } from '../../io/memory/process-clock.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { replay } from '../../replica/replay.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
-import { Actor } from '../actor.ts';
+import { WorkloadClient } from '../actor.ts';
 import { CLIENT_PORT } from '../config.ts';
 import { plainClient } from '../plain-client.ts';
 import type { SimServer } from '../server.ts';
@@ -29,7 +29,7 @@ export const ARCHIVE_URL = 'quoll.archive.url=s3://bucket';
 export type Lines = readonly string[] | ((id: number) => readonly string[]);
 
 /** What the servers of an ensemble had after a slot. */
-interface Applied extends Point {
+interface Applied extends LogPoint {
   readonly atUs: number;
   digest?: string;
 }
@@ -39,7 +39,7 @@ export class Site extends Testbed {
   readonly bucket: Bucket;
   /** The machines for which the URL leads to another bucket. */
   readonly otherBuckets: Map<string, Bucket> = new Map();
-  tuning: Tuning = SMALL_TUNING;
+  tuning: ArchiveTuning = SMALL_TUNING;
   /** Those of the checkers. */
   keys: ArchiveKeys = NO_ENCRYPTION;
 
@@ -50,7 +50,7 @@ export class Site extends Testbed {
 
   read(): Promise<Archive> {
     const io = { checksums: this.platform.checksums, secrets: this.platform.hashes, ciphers };
-    const objects = new Objects(this.bucket.direct(), this.keys, io);
+    const objects = new ArchiveObjects(this.bucket.direct(), this.keys, io);
     return Archive.read(objects, EPOCH_MS + this.world.nowUs / 1_000);
   }
 }
@@ -116,7 +116,7 @@ export class Ensemble {
     this.client = process;
     const servers = this.servers.map((server) => ({ host: server.name, port: CLIENT_PORT }));
     const client = plainClient(process, network, { servers, timeoutMs: 4_000 });
-    const actor = new Actor(client, world.prng.fork());
+    const actor = new WorkloadClient(client, world.prng.fork());
     const run = async (): Promise<void> => {
       for (let i = 0; process.isAlive; i++) {
         const data = actor.freshValue().padEnd(bytes, '.');
@@ -131,7 +131,7 @@ export class Ensemble {
     this.client?.kill();
   }
 
-  has({ slot, hash }: Point): boolean {
+  has({ slot, hash }: LogPoint): boolean {
     return this.applied[slot]?.hash === hash;
   }
 
@@ -142,7 +142,7 @@ export class Ensemble {
   }
 
   /** The ranges that hold only this ensemble's entries, cut where a clone's continue them. */
-  async ranges(histories?: readonly History[]): Promise<{ from: number; to: number }[]> {
+  async ranges(histories?: readonly ArchivedHistory[]): Promise<{ from: number; to: number }[]> {
     const archive = await this.site.read();
     const found: { from: number; to: number }[] = [];
     for (const history of histories ?? archive.histories) {
@@ -162,10 +162,10 @@ export class Ensemble {
   /** Compares the digest after every slot. Null if the range starts in another history. */
   private async replayRange(
     archive: Archive,
-    history: History,
+    history: ArchivedHistory,
     range: Range,
   ): Promise<number | null> {
-    if (!this.has(range.bases[0]?.snapshot?.from ?? (range.logs[0]?.to as Point))) {
+    if (!this.has(range.bases[0]?.snapshot?.from ?? (range.logs[0]?.to as LogPoint))) {
       if (range.start.slot > 0) return null;
     }
     const log = new ArchivedLog(archive.objects, history, [{ ...range, break: null }], () => {});

@@ -1,10 +1,10 @@
 import { Archive } from '../../archive/archive.ts';
-import type { History } from '../../archive/history.ts';
-import { type Point, pointOf, samePoint } from '../../archive/names.ts';
-import { type ArchiveIo, NO_ENCRYPTION, Objects } from '../../archive/objects.ts';
+import type { ArchivedHistory } from '../../archive/history.ts';
+import { type LogPoint, pointOf, samePoint } from '../../archive/names.ts';
+import { type ArchiveIo, ArchiveObjects, NO_ENCRYPTION } from '../../archive/objects.ts';
 import { verifyHistory } from '../../archive/verify.ts';
 import { EPOCH_MS } from '../../io/memory/process-clock.ts';
-import type { World } from '../../io/memory/world.ts';
+import type { SimWorld } from '../../io/memory/world.ts';
 import type { DecidedLog } from '../decided.ts';
 import { Bucket, type StoreFault } from './bucket.ts';
 import { SMALL_TUNING } from './tuning.ts';
@@ -14,14 +14,14 @@ const FAULTS: readonly StoreFault[] = ['down', 'hung', 'full', 'slow', 'flaky'];
 const CATCH_UP_S = 40;
 
 /** The archive of a main run: its bucket, the bucket's faults, and the checks at the end. */
-export class SwarmArchive {
-  private readonly world: World;
+export class SimArchive {
+  private readonly world: SimWorld;
   private readonly io: ArchiveIo;
   private readonly bucket: Bucket;
   private readonly unrelated: Bucket;
   private isHealed = false;
 
-  constructor(world: World, io: ArchiveIo) {
+  constructor(world: SimWorld, io: ArchiveIo) {
     this.world = world;
     this.io = { ...io, archiveTuning: SMALL_TUNING };
     this.bucket = new Bucket(world);
@@ -55,7 +55,7 @@ export class SwarmArchive {
   /** Runs until everything decided so far can be restored. Returns a liveness failure, or null. */
   async catchUp(decided: DecidedLog, isAborted: () => boolean): Promise<string | null> {
     const { lastSlot } = decided;
-    const restores = ({ head, ranges }: History): boolean =>
+    const restores = ({ head, ranges }: ArchivedHistory): boolean =>
       isDecided(decided, head) && head.slot >= lastSlot && ranges.at(-1)?.break === null;
     for (let second = 0; second < CATCH_UP_S; second++) {
       if (isAborted() || (await this.read()).histories.some(restores)) return null;
@@ -78,12 +78,12 @@ export class SwarmArchive {
   }
 
   private read(): Promise<Archive> {
-    const objects = new Objects(this.bucket.direct(), NO_ENCRYPTION, this.io);
+    const objects = new ArchiveObjects(this.bucket.direct(), NO_ENCRYPTION, this.io);
     return Archive.read(objects, EPOCH_MS + this.world.nowUs / 1_000);
   }
 }
 
-function isDecided(decided: DecidedLog, point: Point): boolean {
+function isDecided(decided: DecidedLog, point: LogPoint): boolean {
   const hash = decided.hashAt(point.slot);
   return hash !== undefined && samePoint(pointOf({ slot: point.slot, hash }), point);
 }

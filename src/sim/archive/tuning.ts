@@ -1,7 +1,7 @@
-import type { Tuning } from '../../archive/tuning.ts';
+import type { ArchiveTuning } from '../../archive/tuning.ts';
 
 /** Small, so that a run of seconds sees snapshots, spans, merges and retention. */
-export const SMALL_TUNING: Tuning = {
+export const SMALL_TUNING: ArchiveTuning = {
   objectBytes: 8_192,
   markMs: 3_000,
   maintenanceMs: 8_000,

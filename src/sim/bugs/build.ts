@@ -10,7 +10,7 @@ import { runSlow } from '../scenarios/slow.test-helper.ts';
 import { runStaleName } from '../scenarios/stale-name.test-helper.ts';
 import { runSuccession } from '../scenarios/succession.test-helper.ts';
 import { runTakeOver } from '../scenarios/take-over.test-helper.ts';
-import type { Platform } from '../server.ts';
+import type { SimPlatform } from '../server.ts';
 import { type Result, Simulation, Verdict } from '../simulation.ts';
 import { runVerdicts } from '../verdicts/run.test-helper.ts';
 import type { Scenario } from './bug.ts';
@@ -53,7 +53,7 @@ export function runScenario(
 export function runSeed(
   seed: number,
   said: Partial<Options>,
-  platform: Platform,
+  platform: SimPlatform,
   print: ((line: string) => void) | null = null,
 ): Promise<Result> {
   // The archive's bugs have a scenario of their own, and it would only slow the other searches.

@@ -54,8 +54,8 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
       // Every promise includes every slot.
       edit(
         'paxos/acceptor.ts',
-        'const withEntries = isAhead && !damaged;',
-        'const withEntries = !damaged && message.decided >= slots.baseSlot;',
+        'const withEntries = isAhead && !isCorrupt;',
+        'const withEntries = !isCorrupt && message.decided >= slots.baseSlot;',
       ),
     ],
     faultEdits: DEEP_PIPELINE,
@@ -66,7 +66,11 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
     layer,
     breaks: 'phase 1 adopts one whole log suffix',
     edits: [
-      edit('paxos/election.ts', 'promised.isWhole = message.isLast;', 'promised.isWhole = true;'),
+      edit(
+        'paxos/election.ts',
+        'promised.isComplete = message.isLast;',
+        'promised.isComplete = true;',
+      ),
     ],
     focus: { ...LEADERS_CHANGE, ...LITTLE_MEMORY },
   },

@@ -1,5 +1,5 @@
 import type { Options } from '../options.ts';
-import type { Platform } from '../server.ts';
+import type { SimPlatform } from '../server.ts';
 import { Verdict } from '../simulation.ts';
 import type { Edit, PlantedBug } from './bug.ts';
 import type { Judgement } from './build.ts';
@@ -31,10 +31,10 @@ const ENSEMBLE: Partial<Options> = {
  * Runs seeds in the planted build until one fails that passes in the healthy build. A seed that
  * fails in both does not show that this bug was found.
  */
-export class Hunt {
+export class PlantedBugSearch {
   private readonly bug: PlantedBug;
   private readonly load: Load;
-  private readonly platform: Platform;
+  private readonly platform: SimPlatform;
   private readonly said: Partial<Options>;
   private readonly print: ((line: string) => void) | null;
   private healthy: Build | null = null;
@@ -44,7 +44,7 @@ export class Hunt {
   constructor(
     bug: PlantedBug,
     load: Load,
-    platform: Platform,
+    platform: SimPlatform,
     print: ((line: string) => void) | null = null,
   ) {
     this.print = print;

@@ -3,7 +3,7 @@ import { NodeSecrets } from '../../io/node/secrets.ts';
 import { findBug, PLANTED_BUGS as PAXOS_BUGS } from '../../paxos/testing/planted-bugs.ts';
 import { SimChecksums } from '../checksums.ts';
 import type { Edit, PlantedBug } from './bug.ts';
-import { type Finding, Hunt, type Load } from './hunt.ts';
+import { type Finding, type Load, PlantedBugSearch } from './hunt.ts';
 import { PLANTED_BUGS } from './list.ts';
 
 const USAGE = `npm run sim:bugs -- [options]: check that the simulator finds planted bugs
@@ -111,7 +111,7 @@ export async function hunt(task: Task, load: Load): Promise<Outcome> {
     checksums: new SimChecksums(new NodeChecksums()),
     hashes: new NodeSecrets(),
   };
-  const runs = new Hunt(bug, load, platform, traces ? say : null);
+  const runs = new PlantedBugSearch(bug, load, platform, traces ? say : null);
   const found = isHealthy
     ? await runs.check(firstSeed, seedsMax).then(() => null)
     : await runs.find(firstSeed, seedsMax);

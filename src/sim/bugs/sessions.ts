@@ -216,10 +216,10 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
       edit(
         'state/apply.ts',
         `if (session === undefined || session.generation !== header.generation) {
-    outcome.verdict = Verdict.refused;
+    outcome.verdict = ApplyVerdict.refused;
     return;`,
         `if (session === undefined) {
-    outcome.verdict = Verdict.refused;
+    outcome.verdict = ApplyVerdict.refused;
     return;`,
       ),
     ],
@@ -248,10 +248,10 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
       edit(
         'state/apply.ts',
         `if (session === undefined || session.generation !== header.generation) {
-    outcome.verdict = Verdict.refused;
+    outcome.verdict = ApplyVerdict.refused;
     outcome.error`,
         `if (session === undefined) {
-    outcome.verdict = Verdict.refused;
+    outcome.verdict = ApplyVerdict.refused;
     outcome.error`,
       ),
     ],

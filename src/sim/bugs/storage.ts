@@ -117,8 +117,8 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'runtime/instance/create-replica.ts',
-        'damaged: storage.isDamaged || isIncomplete,',
-        'damaged: false,',
+        'isCorrupt: storage.isCorrupt || isIncomplete,',
+        'isCorrupt: false,',
       ),
     ],
     faultEdits: LIES_ABOUT_THE_LOG,
@@ -131,9 +131,9 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'replica/snapshotter.ts',
-        'const image = this.state.beginImage();',
+        'const snapshot = this.state.beginSnapshot();',
         `await new Promise<void>((resolve) => this.clock.after(5, resolve));
-    const image = this.state.beginImage();`,
+    const snapshot = this.state.beginSnapshot();`,
       ),
     ],
     focus: { ...PROCESSES_DIE, lines: SMALL_SNAPSHOTS },

@@ -43,13 +43,15 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     ...after(['replacement']),
     name: 'the failure tolerance counts a vote that a peer ignores',
     breaks: SURVIVES,
-    edits: [edit('admin/health/assess.ts', 'idsOf(writable), broken)', 'idsOf(writable))')],
+    edits: [
+      edit('admin/health/assess.ts', 'memberIdsOf(writable), broken)', 'memberIdsOf(writable))'),
+    ],
   },
   {
     ...after(['fullDisk']),
     name: 'a follower with a full disk counts while its reserve lasts',
     breaks: SURVIVES,
-    edits: [edit('runtime/disk/policy.ts', '!hasRoom() && this.acceptsWrites', 'false')],
+    edits: [edit('runtime/disk/policy.ts', '!hasDiskSpace() && this.acceptsWrites', 'false')],
   },
   {
     ...after(['unwritable'], 1),

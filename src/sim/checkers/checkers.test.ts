@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { utf8Encode } from '../../base/utf8.ts';
 import { Err, Event, Op } from '../../protocol/constants.ts';
 import { CommandKind } from '../../state/command.ts';
-import { Verdict } from '../../state/outcome.ts';
+import { ApplyVerdict } from '../../state/outcome.ts';
 import { Model } from '../../state/testing/model.ts';
 import type { Fired } from '../history.ts';
 import { checkAnswers } from './answers.ts';
@@ -13,7 +13,7 @@ import { checkExpiry } from './expiry.ts';
 import { checkLocks } from './locks.ts';
 import { checkGhosts, checkPings } from './pings.ts';
 import { checkRealTime, checkSync } from './real-time.ts';
-import { checkWriteReplies, ReadReplies } from './replies.ts';
+import { checkWriteReplies, ReadReplyChecker } from './replies.ts';
 import { checkSessionOrder, checkZxids } from './session-order.ts';
 import { checkSilence } from './silence.ts';
 import { checkWatches } from './watches.ts';
@@ -66,7 +66,7 @@ describe('replies to writes', () => {
   });
 
   it('come from the one command that is applied, not from a repeat', () => {
-    const repeat = commandOf({ slot: 2 }, { zxid: 9, verdict: Verdict.repeat });
+    const repeat = commandOf({ slot: 2 }, { zxid: 9, verdict: ApplyVerdict.repeat });
     const log = [commandOf({}, told), repeat];
     expect(checkWriteReplies(evidenceOf({ calls: [call] }, log))).toEqual([]);
     expect(checkWriteReplies(evidenceOf({ calls: [call] }, [repeat]))).toHaveLength(1);
@@ -82,7 +82,7 @@ describe('replies to reads', () => {
   const stat = new Model().stat('/zookeeper');
   const verdict = (fields: Parameters<typeof callOf>[0]): number => {
     const history = evidenceOf({ calls: [callOf({ request, zxid: 0, ...fields })] }).history;
-    const reads = new ReadReplies(history);
+    const reads = new ReadReplyChecker(history);
     reads.visit(new Model());
     return reads.finish().length;
   };
@@ -147,7 +147,7 @@ describe('the order of a session', () => {
     const log = [commandOf({ cxid: 1 }), commandOf({ cxid: 2, sequence: 2 })];
     expect(checkSessionOrder(evidenceOf({}, log))).toEqual([]);
     expect(checkSessionOrder(evidenceOf({}, log.toReversed()))).toHaveLength(1);
-    const again = commandOf({ cxid: 1 }, { verdict: Verdict.repeat });
+    const again = commandOf({ cxid: 1 }, { verdict: ApplyVerdict.repeat });
     expect(checkSessionOrder(evidenceOf({}, [...log, again]))).toEqual([]);
     const calls = [callOf({ zxid: 5 }), callOf({ zxid: 4 })];
     expect(checkSessionOrder(evidenceOf({ calls }))).toHaveLength(1);
@@ -179,12 +179,15 @@ describe('exactly once', () => {
   it('fails when a request is applied twice, and not when a repeat is refused', () => {
     const twice = [commandOf({ slot: 1 }), commandOf({ slot: 2 })];
     expect(checkExactlyOnce(evidenceOf({}, twice))).toHaveLength(1);
-    const repeat = [commandOf({ slot: 1 }), commandOf({ slot: 2 }, { verdict: Verdict.repeat })];
+    const repeat = [
+      commandOf({ slot: 1 }),
+      commandOf({ slot: 2 }, { verdict: ApplyVerdict.repeat }),
+    ];
     expect(checkExactlyOnce(evidenceOf({}, repeat))).toEqual([]);
   });
 
   it('fails when a write is skipped for one that never came, not when its session has moved', () => {
-    const refused = (error: number) => [commandOf({}, { verdict: Verdict.refused, error })];
+    const refused = (error: number) => [commandOf({}, { verdict: ApplyVerdict.refused, error })];
     expect(checkExactlyOnce(evidenceOf({}, refused(Err.ok)))).toHaveLength(1);
     expect(checkExactlyOnce(evidenceOf({}, refused(Err.sessionMoved)))).toEqual([]);
   });

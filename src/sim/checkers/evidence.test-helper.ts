@@ -4,10 +4,10 @@ import { Err, Op } from '../../protocol/constants.ts';
 import { encodeReply } from '../../protocol/frames.ts';
 import type { Stat } from '../../protocol/records.ts';
 import { CommandKind } from '../../state/command.ts';
-import { Verdict } from '../../state/outcome.ts';
+import { ApplyVerdict } from '../../state/outcome.ts';
 import type { ModelOutcome } from '../../state/testing/model-parts.ts';
 import type { AppliedCommand, Evidence } from '../evidence.ts';
-import { type Call, History, type Watch } from '../history.ts';
+import { type Call, ClientHistory, type Watch } from '../history.ts';
 
 /** Builders for the checkers' tests, with defaults for what a test omits. */
 export const STAT: Stat = {
@@ -74,7 +74,7 @@ export function commandOf(
     members: null,
     ...fields,
     outcome: {
-      verdict: Verdict.applied,
+      verdict: ApplyVerdict.applied,
       error: 0,
       zxid: 1,
       generation: 1,
@@ -104,8 +104,8 @@ export function watchOf(fields: Partial<Watch>): Watch {
 
 /** `history` holds the lists that a test is about. */
 export function evidenceOf(
-  history: Partial<Omit<History, 'answered'>>,
+  history: Partial<Omit<ClientHistory, 'answered'>>,
   log: readonly AppliedCommand[] = [],
 ): Evidence {
-  return { history: Object.assign(new History(), history), log };
+  return { history: Object.assign(new ClientHistory(), history), log };
 }

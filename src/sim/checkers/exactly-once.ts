@@ -1,6 +1,6 @@
 import { Err, Op } from '../../protocol/constants.ts';
 import type { RecordOf, Stat } from '../../protocol/records.ts';
-import { Verdict } from '../../state/outcome.ts';
+import { ApplyVerdict } from '../../state/outcome.ts';
 import { textOf } from '../commands.ts';
 import { callKey, type Evidence } from '../evidence.ts';
 
@@ -14,9 +14,9 @@ export function checkExactlyOnce({ history, log }: Evidence): string[] {
   const breaches: string[] = [];
   const slots = new Map<string, number>();
   for (const { session, cxid, sequence, slot, outcome } of log) {
-    const isSkipped = outcome.verdict === Verdict.refused && outcome.error === Err.ok;
+    const isSkipped = outcome.verdict === ApplyVerdict.refused && outcome.error === Err.ok;
     if (isSkipped && sequence > 0) breaches.push(`a write before ${session}:${cxid} was lost`);
-    if (sequence === 0 || cxid === 0 || outcome.verdict !== Verdict.applied) continue;
+    if (sequence === 0 || cxid === 0 || outcome.verdict !== ApplyVerdict.applied) continue;
     const key = callKey({ session, xid: cxid });
     const before = slots.get(key);
     if (before !== undefined) breaches.push(`request ${key} is applied in ${before} and ${slot}`);

@@ -1,5 +1,5 @@
 import { CommandKind } from '../../state/command.ts';
-import { Verdict } from '../../state/outcome.ts';
+import { ApplyVerdict } from '../../state/outcome.ts';
 import type { Evidence } from '../evidence.ts';
 
 /** One clock may be 5 % fast, and the other 5 % slow. */
@@ -24,7 +24,7 @@ export function checkExpiry({ history, log }: Evidence): string[] {
   for (const { session, invokedUs } of history.answered) note(session, invokedUs);
   const openings = new Map<bigint, { atUs: number; timeoutMs: number }>();
   return log.flatMap(({ kind, session, opening, outcome, decidedUs }) => {
-    const isOpened = outcome.verdict === Verdict.applied && outcome.error === 0;
+    const isOpened = outcome.verdict === ApplyVerdict.applied && outcome.error === 0;
     if (opening !== undefined && isOpened) {
       openings.set(session, { atUs: decidedUs, timeoutMs: opening.timeoutMs });
     }

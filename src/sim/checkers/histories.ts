@@ -4,7 +4,7 @@ import { hexOf } from '../../base/bytes.ts';
  * Never two serving histories: every server that serves under a leader has the data of the same
  * ensemble. `DecidedLog` covers the other case, a fork within one ensemble.
  */
-export class ServingHistories {
+export class SplitBrainChecker {
   readonly breaches: string[] = [];
   private first: { readonly server: number; readonly clusterId: string } | null = null;
 

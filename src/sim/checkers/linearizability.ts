@@ -30,12 +30,12 @@ export function isLinearizable<S, O>(
   history: readonly Operation<O>[],
 ): Answer {
   const operations = [...history].sort((a, b) => a.invokedUs - b.invokedUs);
-  const search = new Search(object, operations);
+  const search = new LinearizationSearch(object, operations);
   if (search.from(object.initial)) return 'linearizable';
   return search.steps > STEPS_MAX ? 'unknown' : 'not linearizable';
 }
 
-class Search<S, O> {
+class LinearizationSearch<S, O> {
   private readonly object: SequentialObject<S, O>;
   private readonly operations: readonly Operation<O>[];
   private readonly taken: Uint8Array;

@@ -1,5 +1,5 @@
 import { CommandKind } from '../../state/command.ts';
-import { Verdict } from '../../state/outcome.ts';
+import { ApplyVerdict } from '../../state/outcome.ts';
 import type { Evidence } from '../evidence.ts';
 
 /** A server without a leader keeps answering for this share of the session timeout. */
@@ -47,7 +47,7 @@ interface Move {
 function movesOf({ log }: Evidence): Map<bigint, Move[]> {
   const moves = new Map<bigint, Move[]>();
   for (const { kind, session, outcome, slot, decidedUs } of log) {
-    const isMove = kind === CommandKind.attachSession && outcome.verdict === Verdict.applied;
+    const isMove = kind === CommandKind.attachSession && outcome.verdict === ApplyVerdict.applied;
     if (isMove) moves.set(session, [...(moves.get(session) ?? []), { slot, decidedUs }]);
   }
   return moves;

@@ -8,12 +8,12 @@ import { ListFilter } from '../../protocol/keeper.ts';
 import type { RecordOf } from '../../protocol/records.ts';
 import { traitsOf } from '../../protocol/traits.ts';
 import { CommandKind } from '../../state/command.ts';
-import { Verdict } from '../../state/outcome.ts';
+import { ApplyVerdict } from '../../state/outcome.ts';
 import type { Model } from '../../state/testing/model.ts';
 import { isEphemeral } from '../../state/testing/model-parts.ts';
 import { ModelPolicy } from '../../state/testing/model-policy.ts';
 import { callKey, describe, type Evidence } from '../evidence.ts';
-import type { Call, History } from '../history.ts';
+import type { Call, ClientHistory } from '../history.ts';
 
 /** Encodes the expected replies. */
 const writer = new Writer();
@@ -41,7 +41,7 @@ export function checkWriteReplies({ history, log }: Evidence): string[] {
   for (const command of log) {
     if (command.kind !== CommandKind.write && command.kind !== CommandKind.reject) continue;
     // A duplicate, or a command from a session's earlier connection, gets no reply.
-    if (command.outcome.verdict !== Verdict.applied) continue;
+    if (command.outcome.verdict !== ApplyVerdict.applied) continue;
     const key = callKey({ session: command.session, xid: command.cxid });
     logged.add(key);
     const call = calls.get(key);
@@ -86,13 +86,13 @@ function mayPrecedeLevel(call: Call, { history, log }: Evidence): boolean {
  *
  * Source: the ordering of a ZooKeeper server's reads (Hunt et al., ATC 2010, section 2.3).
  */
-export class ReadReplies {
+export class ReadReplyChecker {
   readonly breaches: string[] = [];
   private readonly reads = new Map<number, Call[]>();
 
-  private readonly addresses: History['addresses'];
+  private readonly addresses: ClientHistory['addresses'];
 
-  constructor(history: History) {
+  constructor(history: ClientHistory) {
     this.addresses = history.addresses;
     for (const call of history.answered) {
       if (!READS.includes(call.opcode)) continue;

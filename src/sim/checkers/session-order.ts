@@ -1,5 +1,5 @@
 import { traitsOf } from '../../protocol/traits.ts';
-import { Verdict } from '../../state/outcome.ts';
+import { ApplyVerdict } from '../../state/outcome.ts';
 import { describe, type Evidence } from '../evidence.ts';
 import type { Call } from '../history.ts';
 
@@ -16,7 +16,7 @@ export function checkSessionOrder({ history, log }: Evidence): string[] {
   const breaches: string[] = [];
   const last = new Map<bigint, number>();
   for (const { session, cxid, sequence, outcome } of log) {
-    if (sequence === 0 || cxid === 0 || outcome.verdict !== Verdict.applied) continue;
+    if (sequence === 0 || cxid === 0 || outcome.verdict !== ApplyVerdict.applied) continue;
     const before = last.get(session) ?? 0;
     if (cxid <= before) breaches.push(`session ${session}: xid ${cxid} comes behind ${before}`);
     last.set(session, Math.max(cxid, before));

@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import type { SimDisk } from '../../io/memory/disk.ts';
 import { Trace } from '../../io/memory/trace.ts';
-import { World } from '../../io/memory/world.ts';
+import { SimWorld } from '../../io/memory/world.ts';
 import type { ReasonCode } from '../../server/service/reasons.ts';
 import { type MatrixCase, type VolumeKind, wrongCount } from './cases.ts';
 import type { Site, Write } from './site.test-helper.ts';
@@ -185,7 +185,7 @@ export async function runMatrixCase(
   seed: number,
   print: ((line: string) => void) | null = null,
 ): Promise<void> {
-  const world = new World(seed, new Trace(print));
+  const world = new SimWorld(seed, new Trace(print));
   const accident = new Accident(matrixCase, await prepare(world, matrixCase));
   world.trace.note(world.nowUs, 'operator', 'mounts', { wrong: wrongCount(matrixCase) });
   await accident.happen();

@@ -1,7 +1,7 @@
 import { rescue } from '../../datadir/rescue.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
-import type { Host } from '../../io/memory/network.ts';
-import type { World } from '../../io/memory/world.ts';
+import type { SimHost } from '../../io/memory/network.ts';
+import type { SimWorld } from '../../io/memory/world.ts';
 import type { ServiceState } from '../../server/service/state.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { CLIENT_PORT, serverLinesFor } from '../config.ts';
@@ -22,7 +22,7 @@ export interface Write {
 }
 
 interface Machine {
-  readonly host: Host;
+  readonly host: SimHost;
   server: SimServer | null;
   /** Why the last process ended by itself. */
   error: string | null;
@@ -31,13 +31,13 @@ interface Machine {
 /** The machines of one ensemble, on a network of their own. A supervisor restarts their servers. */
 export class Site extends Testbed {
   readonly addresses: readonly number[];
-  private readonly clientHost: Host;
+  private readonly clientHost: SimHost;
   private readonly machines: Machine[];
   private readonly lines: readonly string[];
   private readonly versions: MatrixCase['versions'];
 
   /** The hosts are named `prefix` and a number. */
-  constructor(world: World, { volumes, versions }: MatrixCase, prefix: string) {
+  constructor(world: SimWorld, { volumes, versions }: MatrixCase, prefix: string) {
     super(PLATFORM, { world });
     this.versions = versions;
     this.addresses = volumes.map((_, index) => index + 1);

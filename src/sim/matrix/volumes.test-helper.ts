@@ -1,5 +1,5 @@
 import { SimDisk } from '../../io/memory/disk.ts';
-import type { World } from '../../io/memory/world.ts';
+import type { SimWorld } from '../../io/memory/world.ts';
 import type { MatrixCase, VolumeKind } from './cases.ts';
 import { Site } from './site.test-helper.ts';
 
@@ -26,7 +26,7 @@ export interface Prepared {
 }
 
 /** Runs production, and beside it the ensembles whose volumes the case mounts by mistake. */
-export async function prepare(world: World, matrixCase: MatrixCase): Promise<Prepared> {
+export async function prepare(world: SimWorld, matrixCase: MatrixCase): Promise<Prepared> {
   const needs = (kind: VolumeKind): boolean => matrixCase.volumes.includes(kind);
   const production = new Site(world, matrixCase, 's');
   const sets = new Map<VolumeKind, readonly SimDisk[]>();

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { SimClock } from '../../io/memory/clock.ts';
 import { resolve } from '../../runtime/lineage/resolve.ts';
-import { Refusal } from '../../runtime/operator/dispatcher.ts';
+import { CommandRefusedError } from '../../runtime/operator/dispatcher.ts';
 import { ancestorOf, type Ensemble, LineageServer } from './lineage-server.test-helper.ts';
 
 /** Longer than a note reports a leader that has gone. */
@@ -205,7 +205,7 @@ class LineageReplay {
     void done.then(() => (isDone = true));
     for (; !isDone; this.clock.advance(100)) await this.drain();
     const error = await done;
-    if (error !== null && !(error instanceof Refusal)) throw error;
+    if (error !== null && !(error instanceof CommandRefusedError)) throw error;
     this.clock.advance(1_000);
   }
 

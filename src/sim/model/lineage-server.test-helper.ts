@@ -2,8 +2,8 @@ import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { addressesOfAll } from '../../cluster/admission/used-addresses.ts';
 import type { Ancestor } from '../../cluster/lineage/ancestor.ts';
-import { Survey } from '../../cluster/survey.ts';
-import type { Answer, Question } from '../../cluster/transport/ask.ts';
+import { PeerPoll } from '../../cluster/survey.ts';
+import type { RpcRequest, RpcResult } from '../../cluster/transport/ask.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';
 import { peerTime } from '../../cluster/transport/peer-timeouts.test-helper.ts';
 import { writeAncestors } from '../../datadir/ancestors.ts';
@@ -18,7 +18,7 @@ import { Op } from '../../protocol/constants.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { parseServerLine } from '../../protocol/server-line.ts';
 import type { Io } from '../../runtime/io.ts';
-import { Lineage, type LineageSelf } from '../../runtime/lineage/lineage.ts';
+import { LineageDriver, type LineageSelf } from '../../runtime/lineage/lineage.ts';
 import type { LineageInstance } from '../../runtime/lineage/own-history.ts';
 import type { StartOverRequest } from '../../runtime/startup/start-over.ts';
 import { COMMAND_HEADER_BYTES, CommandHeader, CommandKind } from '../../state/command.ts';
@@ -52,12 +52,12 @@ export interface LineageServerOptions {
   readonly find: (host: string) => LineageServer | undefined;
 }
 
-/** A server's real lineage, survey and data directory, around a stand-in for its replica. */
+/** A server's real lineage, poll and data directory, around a stand-in for its replica. */
 export class LineageServer {
   readonly id: number;
   readonly ensemble: Ensemble;
   /** Null while it is stopped. */
-  lineage: Lineage | null = null;
+  lineage: LineageDriver | null = null;
   hasData = true;
   readonly log: Entry[] = [FIRST];
   private readonly options: LineageServerOptions;
@@ -83,7 +83,7 @@ export class LineageServer {
     await disk.makeDirectory('/data/quoll');
     if (this.hasData) await writeAncestors(io, '/data', ensemble.ancestors);
     const self = this.self();
-    const lineage = new Lineage(self, io, DIRECTORIES);
+    const lineage = new LineageDriver(self, io, DIRECTORIES);
     await lineage.load();
     this.lineage = lineage;
     if (!this.hasData) return;
@@ -96,7 +96,7 @@ export class LineageServer {
   async stop(): Promise<void> {
     const { lineage } = this;
     this.lineage = this.startOver = null;
-    lineage?.self.survey.stop();
+    lineage?.self.peerPoll.stop();
     await lineage?.stop();
   }
 
@@ -126,17 +126,17 @@ export class LineageServer {
       (id) => ({ ...(parseServerLine(lineOf(id)) as object), id }) as NamedServer,
     );
     const surveyor = { serverId, identity: null, peerIo: peerTime(() => clock.monotonicMs()) };
-    const survey = new Survey(surveyor as never, clock);
-    Object.assign(survey, { asker: { ask: this.ask.bind(this), stop: () => {} } });
+    const peerPoll = new PeerPoll(surveyor as never, clock);
+    Object.assign(peerPoll, { asker: { ask: this.ask.bind(this), stop: () => {} } });
     const serve = (_: number, answer: LineageServer['answer']): void => {
       this.answer = answer;
     };
     const self = { ...surveyor, line: lineOf(serverId), servers, config: null };
-    return { ...self, survey, listener: { serve } } as unknown as LineageSelf;
+    return { ...self, peerPoll, listener: { serve } } as unknown as LineageSelf;
   }
 
   /** In place of a connection. The note still passes through its wire format. */
-  private async ask<T>({ host }: Peer, { hello, decode }: Question<T>): Promise<Answer<T>> {
+  private async ask<T>({ host }: Peer, { hello, decode }: RpcRequest<T>): Promise<RpcResult<T>> {
     const peer = this.options.find(host);
     if (!peer?.lineage) return { kind: 'silent' };
     const writer = new Writer();
@@ -148,7 +148,7 @@ export class LineageServer {
     const { ensemble, log } = this;
     const voters = (): unknown[] => Array.from({ length: ensemble.voters });
     const paxos = withGetters(
-      { accepted: BALLOT, isDamaged: false, isRolledBack: false },
+      { accepted: BALLOT, isCorrupt: false, isRolledBack: false },
       {
         storedSlot: () => log.length,
         configuration: () => ({ id: 1, quorums: { voters: voters() } }),

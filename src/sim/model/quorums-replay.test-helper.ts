@@ -1,4 +1,4 @@
-import type { Core } from '../../paxos/core.ts';
+import type { PaxosState } from '../../paxos/core.ts';
 import type { Election } from '../../paxos/election.ts';
 import { among, type Packet, Replay } from './replay.test-helper.ts';
 import { configurationOf, type ModelServer } from './server.test-helper.ts';
@@ -54,14 +54,14 @@ export class QuorumsReplay extends Replay {
     super.deliver(packets);
   }
 
-  /** What `Admission` does before it passes on a message from a new process. */
+  /** What `PeerAdmission` does before it passes on a message from a new process. */
   private meet(peer: ModelServer): void {
     if (this.unaware.delete(peer)) peer.paxos.count(this.servers[0].id, true);
   }
 
   private campaign(candidate: ModelServer, ballot: number): void {
     const insides = candidate.paxos as unknown as {
-      core: Core;
+      core: PaxosState;
       election: Election;
       stepDown(): void;
     };

@@ -177,7 +177,7 @@ export class Replay {
     this.holdWhileAwaiting(server);
   }
 
-  /** What `Admission` does with a welcome. */
+  /** What `PeerAdmission` does with a welcome. */
   private welcome(server: ModelServer, peer: ModelServer): void {
     const { paxos, rollbacks, startState } = server;
     const remembered = peer.rollbacks.rememberedOf(server.id, IDENTITY);

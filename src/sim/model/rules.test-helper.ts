@@ -1,9 +1,9 @@
 import { vi } from 'vitest';
-import { Rollbacks } from '../../cluster/admission/rollbacks.ts';
-import { StartState } from '../../cluster/admission/start-state.ts';
+import { RollbackDetector } from '../../cluster/admission/rollbacks.ts';
+import { StartupWatermarks } from '../../cluster/admission/start-state.ts';
 import { Acceptor } from '../../paxos/acceptor.ts';
 import { NO_BALLOT } from '../../paxos/ballot.ts';
-import { Core } from '../../paxos/core.ts';
+import { PaxosState } from '../../paxos/core.ts';
 import { Election } from '../../paxos/election.ts';
 import { Leader } from '../../paxos/leader.ts';
 import { Paxos } from '../../paxos/paxos.ts';
@@ -40,39 +40,40 @@ export const SWITCH_OFF: Record<string, () => void> = {
   DURABLE_VOTE: () => replace(Leader, 'ownVote', ({ core }) => core.slots.lastSlot),
   READ_INDEX: () => replaceGetter(Leader, 'readIndex', ({ core }) => core.decided),
   STOP_SIGN_IS_LAST: () => {
-    replaceGetter(Core, 'openStopSign', () => null);
-    replace(Core, 'mayEnter', () => true);
+    replaceGetter(PaxosState, 'openStopSign', () => null);
+    replace(PaxosState, 'mayEnter', () => true);
   },
   RESET_BALLOT: () =>
-    replace(Core, 'setConfiguration', (core, old, configuration) => {
+    replace(PaxosState, 'setConfiguration', (core, old, configuration) => {
       old(configuration);
       core.accepted = core.promised;
     }),
-  CORRUPT_HAS_NO_VOTE: () => replaceGetter(Core, 'isLogVoid', () => false),
+  CORRUPT_HAS_NO_VOTE: () => replaceGetter(PaxosState, 'isLogVoid', () => false),
   NEW_BALLOT_REPAIRS: () =>
     replace(Acceptor, 'onAcceptSync', ({ core }, old, ...args) => {
-      if (core.damaged) core.accepted = NO_BALLOT;
+      if (core.isCorrupt) core.accepted = NO_BALLOT;
       old(...args);
     }),
-  WATERMARK: () => replace(Rollbacks, 'believe', () => {}),
+  WATERMARK: () => replace(RollbackDetector, 'believe', () => {}),
   MARKED_PROMISE: () =>
     replace(Election, 'elects', ({ core }, _, answered) => core.quorums.isElectionQuorum(answered)),
-  FRESH_BALLOT: () => replace(Core, 'distrusts', () => false),
+  FRESH_BALLOT: () => replace(PaxosState, 'distrusts', () => false),
   MARKED_REPLY: () =>
     replace(Leader, 'onHeartbeatReply', (_, old, from, reply) =>
       old(from, { ...reply, isRolledBack: false }),
     ),
   ABSTAIN: () => replace(Paxos, 'abstain', () => {}),
-  START_STATE: () => replace(StartState, 'stateFor', () => null),
-  SAVED_START_STATE: () => replace(StartState, 'saveFor', () => true),
-  SAVED_MARK: () => replace(Core, 'hardState', (_, old) => ({ ...old(), rolledBackIn: undefined })),
+  START_STATE: () => replace(StartupWatermarks, 'stateFor', () => null),
+  SAVED_START_STATE: () => replace(StartupWatermarks, 'saveFor', () => true),
+  SAVED_MARK: () =>
+    replace(PaxosState, 'hardState', (_, old) => ({ ...old(), rolledBackIn: undefined })),
   MARK_OUTLASTS_STOP_SIGN: () =>
-    replace(Core, 'setConfiguration', (core, old, configuration) => {
+    replace(PaxosState, 'setConfiguration', (core, old, configuration) => {
       if (core.rolledBackIn < configuration.id) core.rolledBackIn = 0;
       old(configuration);
     }),
   STOP_SIGN_REPAIRS_NOTHING: () =>
-    replace(Core, 'isRepairedBy', (_, old, ballot) => old(ballot, 0, [])),
+    replace(PaxosState, 'isRepairedBy', (_, old, ballot) => old(ballot, 0, [])),
   PROMISE_CHECK: () =>
     replace(Election, 'countPromises', (election) => {
       if (election.isElectedBy([...election.promises.keys()])) election.win();

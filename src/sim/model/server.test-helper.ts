@@ -1,18 +1,18 @@
 import type { Anchor } from '../../base/anchor.ts';
 import { initialNotes } from '../../cluster/admission/initial-notes.ts';
-import { PeerMemory } from '../../cluster/admission/peer-memory.ts';
-import { Rollbacks } from '../../cluster/admission/rollbacks.ts';
-import { StartState } from '../../cluster/admission/start-state.ts';
+import { PeerNotesStore } from '../../cluster/admission/peer-memory.ts';
+import { RollbackDetector } from '../../cluster/admission/rollbacks.ts';
+import { StartupWatermarks } from '../../cluster/admission/start-state.ts';
 import { silentLogger as logger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import type { Configuration } from '../../paxos/configuration.ts';
-import type { Output } from '../../paxos/output.ts';
+import type { PaxosOutput } from '../../paxos/output.ts';
 import { Paxos } from '../../paxos/paxos.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
 import { testChain } from '../../paxos/testing/chain.ts';
-import { loneOptions } from '../../paxos/testing/lone.ts';
+import { singleNodeOptions } from '../../paxos/testing/lone.ts';
 import { StableStorage } from '../../paxos/testing/stable-storage.ts';
 
 export function configurationOf(
@@ -33,8 +33,8 @@ export class ModelServer {
   /** Writes stay in flight while this is set. */
   isDiskSlow = false;
   paxos!: Paxos;
-  startState!: StartState;
-  rollbacks!: Rollbacks;
+  startState!: StartupWatermarks;
+  rollbacks!: RollbackDetector;
   private writesDurable = 0;
 
   constructor(id: number, configuration: Configuration) {
@@ -46,19 +46,19 @@ export class ModelServer {
   /** Starts a process on what the disk has, without the writes that were in flight. */
   start(): void {
     const { id, storage, memory } = this;
-    const { state, entries, isDamaged: damaged } = storage;
+    const { state, entries, isCorrupt } = storage;
     storage.queue.length = this.writesDurable = 0;
     this.isDiskSlow = false;
     // Each entry travels in a chunk of its own.
     const sizes = { retainBytes: 1_000_000, chunkBytes: 1 };
-    const stored = { state, entries: [...entries], damaged };
-    const paxos = new Paxos({ ...loneOptions(testChain), id, ...sizes, ...stored });
+    const stored = { state, entries: [...entries], isCorrupt };
+    const paxos = new Paxos({ ...singleNodeOptions(testChain), id, ...sizes, ...stored });
     const decided = storage.at(storage.decidedHint) as Anchor;
     paxos.learn(decided, [], decided.hash);
     for (const learner of [3, 4]) paxos.addLearner(learner);
     this.paxos = paxos;
-    this.rollbacks = new Rollbacks({ paxos, memory, logger, forceSync: true });
-    this.startState = new StartState(() => memory);
+    this.rollbacks = new RollbackDetector({ paxos, memory, logger, forceSync: true });
+    this.startState = new StartupWatermarks(() => memory);
     this.startState.begin(paxos.extent);
   }
 
@@ -73,9 +73,9 @@ export class ModelServer {
   }
 
   /** Takes the core's output, and performs its writes, until it has no more. */
-  drain(): Output[] {
+  drain(): PaxosOutput[] {
     const { paxos, storage } = this;
-    const outputs: Output[] = [];
+    const outputs: PaxosOutput[] = [];
     for (;;) {
       const output = paxos.drain();
       outputs.push(output);
@@ -98,7 +98,7 @@ export class ModelServer {
   }
 }
 
-function emptyMemory(): PeerMemory {
+function emptyMemory(): PeerNotesStore {
   const checksums = new NodeChecksums();
   const notes = initialNotes(null, checksums, {
     clusterId: new Uint8Array(16),
@@ -110,5 +110,5 @@ function emptyMemory(): PeerMemory {
     wasReconfigured: false,
   });
   const place = { disk: new SimDisk(), checksums, dataDir: '/d' };
-  return new PeerMemory({ ...place, clock: new SimClock(), logger }, notes);
+  return new PeerNotesStore({ ...place, clock: new SimClock(), logger }, notes);
 }

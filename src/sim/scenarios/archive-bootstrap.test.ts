@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { History } from '../../archive/history.ts';
+import type { ArchivedHistory } from '../../archive/history.ts';
 import { type IndexObject, indexObject } from '../../archive/names.ts';
 import { type LogSource, restore } from '../../datadir/restore.ts';
 import { SimClock } from '../../io/memory/clock.ts';
@@ -188,7 +188,9 @@ describe('empty servers beside an archive', () => {
     await write(site, await old.start());
     for (const one of [old, clone]) one.kill();
     const archive = await site.read();
-    const from = archive.source(archive.histories.find(({ head }) => clone.has(head)) as History);
+    const from = archive.source(
+      archive.histories.find(({ head }) => clone.has(head)) as ArchivedHistory,
+    );
     const staging = new Ensemble(site, 't', 1);
     await restoreInto(site, staging, from);
     await write(site, await staging.start());

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { type IndexObject, indexObject } from '../../archive/names.ts';
 import { removeHistory } from '../../archive/remove.ts';
-import { TUNING } from '../../archive/tuning.ts';
+import { ARCHIVE_TUNING } from '../../archive/tuning.ts';
 import type { Archiver } from '../../archive/upload/archiver.ts';
 import { Bucket } from '../archive/bucket.ts';
 import { ARCHIVE_URL, Ensemble, Site } from '../archive/site.test-helper.ts';
@@ -56,7 +56,7 @@ describe('an archive that', () => {
 
   test('has been emptied beside an idle server is noticed at its next mark', async () => {
     const site = new Site();
-    site.tuning = TUNING;
+    site.tuning = ARCHIVE_TUNING;
     const { ensemble } = await writing(1, [], site);
     await drain(site, ensemble);
     site.bucket.objects.clear();
@@ -221,7 +221,7 @@ describe('standby servers', () => {
 
   test('keep the bill at $7 under one write a second, and at $0.75 when idle', async () => {
     const site = new Site();
-    site.tuning = TUNING;
+    site.tuning = ARCHIVE_TUNING;
     site.bucket.pageNames = 1_000;
     const { ensemble } = await writing(3, [RESTORES], site);
     ensemble.write(1_000);
@@ -234,7 +234,7 @@ describe('standby servers', () => {
 
   test.each([0, 0.5, 1, 1.5])('replace a paused uploader within 5 s (%d)', async (phase) => {
     const site = new Site();
-    site.tuning = TUNING;
+    site.tuning = ARCHIVE_TUNING;
     const { ensemble } = await writing(3, [], site);
     await site.wait(10 + phase);
     (ensemble.uploaders[0] as SimServer).pause();
@@ -254,7 +254,7 @@ describe('standby servers', () => {
 
   test('do not rely on a peer that uploads to another bucket', async () => {
     const site = new Site();
-    site.tuning = TUNING;
+    site.tuning = ARCHIVE_TUNING;
     for (const name of ['s1', 's2']) site.otherBuckets.set(name, new Bucket(site.world));
     const { ensemble } = await writing(3, [], site);
     await expectCurrent(site, ensemble, 10);
@@ -263,7 +263,7 @@ describe('standby servers', () => {
 
   test.each([1, 2, 3])('work beside server %i at feature level 3', async (id) => {
     const site = new Site();
-    site.tuning = TUNING;
+    site.tuning = ARCHIVE_TUNING;
     const ensemble = new Ensemble(site, 's', 3);
     (ensemble.servers[id - 1] as SimServer).level = 3;
     (await ensemble.start()).write();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { findHidden, reveal } from '../../archive/hidden.ts';
-import type { History } from '../../archive/history.ts';
+import type { ArchivedHistory } from '../../archive/history.ts';
 import { indexObject } from '../../archive/names.ts';
 import { removeHistory } from '../../archive/remove.ts';
 import { restore } from '../../datadir/restore.ts';
@@ -76,7 +76,7 @@ describe('a versioned bucket', () => {
   it('reports a hidden object that is needed, but not those that retention has deleted', async () => {
     const { site } = await lost(false);
     expect(await hidden(site)).toEqual({ kind: 'none' });
-    const [{ ranges }] = (await site.read()).histories as [History];
+    const [{ ranges }] = (await site.read()).histories as [ArchivedHistory];
     const parts = [...site.bucket.objects.keys()].filter((key) => key.endsWith('.part'));
     const log = ranges.at(-1)?.logs.at(-2)?.key;
     for (const key of [parts.at(-1), log] as string[]) {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { SEED } from '../../../test/lib/seed.mjs';
 import { removeHistory } from '../../archive/remove.ts';
-import { TUNING } from '../../archive/tuning.ts';
+import { ARCHIVE_TUNING } from '../../archive/tuning.ts';
 import { parseKeyLines } from '../../base/key-lines.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { runArchive } from '../archive/scenario.test-helper.ts';
@@ -92,7 +92,7 @@ describe('the uploader', () => {
 
   test('of an idle ensemble writes two empty objects a minute', async () => {
     const site = new Site();
-    site.tuning = TUNING;
+    site.tuning = ARCHIVE_TUNING;
     const { ensemble } = await writing(3, [], site);
     await drain(site, ensemble);
     site.bucket.requests.length = 0;

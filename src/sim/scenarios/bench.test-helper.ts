@@ -1,7 +1,7 @@
 import { Prng } from '../../base/prng.ts';
 import { SimProcess } from '../../io/memory/process.ts';
-import { Actor } from '../actor.ts';
-import { Cluster, type ClusterOptions } from '../cluster.ts';
+import { WorkloadClient } from '../actor.ts';
+import { SimCluster, type SimClusterOptions } from '../cluster.ts';
 import { plainClient } from '../plain-client.ts';
 import type { SimServer } from '../server.ts';
 import { PLATFORM } from '../testbed.test-helper.ts';
@@ -12,15 +12,19 @@ export const CLIENT_TIMEOUT_MS = 4_000;
 
 /** An ensemble of simulated machines, and its clients. */
 export class Bench extends Testbed {
-  readonly cluster: Cluster;
+  readonly cluster: SimCluster;
 
-  constructor(size: number, lines: readonly string[] = [], options: Partial<ClusterOptions> = {}) {
+  constructor(
+    size: number,
+    lines: readonly string[] = [],
+    options: Partial<SimClusterOptions> = {},
+  ) {
     super(PLATFORM, { patienceSeconds: 20 });
-    this.cluster = new Cluster(this, { size, lines, ...options });
+    this.cluster = new SimCluster(this, { size, lines, ...options });
     this.cluster.start();
   }
 
-  client(name: string, server: SimServer, timeoutMs: number = CLIENT_TIMEOUT_MS): Actor {
+  client(name: string, server: SimServer, timeoutMs: number = CLIENT_TIMEOUT_MS): WorkloadClient {
     const { world, network } = this;
     const process = new SimProcess(world, name);
     const client = plainClient(process, network, {
@@ -28,6 +32,6 @@ export class Bench extends Testbed {
       servers: this.cluster.peers.filter(({ host }) => host === server.name),
       timeoutMs,
     });
-    return new Actor(client, new Prng(1));
+    return new WorkloadClient(client, new Prng(1));
   }
 }

@@ -59,7 +59,7 @@ describe.each([1, 2, 3, 4, 5, 6])('an idle ensemble, seed %i,', (seed) => {
   it('keeps its leader through a pause of all servers', async () => {
     const site = await start(seed);
     let elections = 0;
-    site.cluster.whenSomebodyLeads(() => elections++);
+    site.cluster.whenLeaderExists(() => elections++);
     for (const { process } of site.cluster.servers) process.pause();
     await site.pass(60_000);
     for (const { process } of site.cluster.servers) process.resume();

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { Prng } from '../../base/prng.ts';
 import { SimProcess } from '../../io/memory/process.ts';
-import { Actor } from '../actor.ts';
-import { Cluster } from '../cluster.ts';
+import { WorkloadClient } from '../actor.ts';
+import { SimCluster } from '../cluster.ts';
 import { plainClient } from '../plain-client.ts';
 import type { SimServer } from '../server.ts';
 import { PLATFORM } from '../testbed.test-helper.ts';
@@ -14,13 +14,13 @@ const TAKES_OVER = 'o1 logs info: restarting the replica from the received snaps
 
 /** Three voters with trimmed logs, and observers that have not joined yet. */
 class Scene extends Testbed {
-  readonly cluster: Cluster;
+  readonly cluster: SimCluster;
   readonly observer: SimServer;
-  private readonly actor: Actor;
+  private readonly actor: WorkloadClient;
 
   constructor(options: { readonly joined: number; readonly gossip: boolean }) {
     super(PLATFORM, { seed: SEED, patienceSeconds: 20 });
-    this.cluster = new Cluster(this, {
+    this.cluster = new SimCluster(this, {
       ...options,
       lines: ['snapSizeLimitInKb=8'],
       setup: { messageSizes: { retainBytes: 4_096, chunkBytes: 4_096 } },
@@ -62,14 +62,14 @@ class Scene extends Testbed {
     return decided.reachedBy(id) === decided.lastSlot;
   }
 
-  private addActor(): Actor {
+  private addActor(): WorkloadClient {
     const { world, network } = this;
     const process = new SimProcess(world, 'client');
     const client = plainClient(process, network, {
       servers: this.cluster.peers.slice(0, 2),
       timeoutMs: 10_000,
     });
-    return new Actor(client, new Prng(SEED));
+    return new WorkloadClient(client, new Prng(SEED));
   }
 }
 

@@ -9,7 +9,7 @@ import { decodeRecord } from '../../protocol/codec.ts';
 import { Op, Xid } from '../../protocol/constants.ts';
 import { type Body, encodeRecordFrame, encodeRequest } from '../../protocol/frames.ts';
 import { FrameBuffer } from '../frame-buffer.ts';
-import { ReplyOrder } from '../reply-order.ts';
+import { ReplyOrderChecker } from '../reply-order.ts';
 import type { SimServer } from '../server.ts';
 import type { SlowEnsemble } from './slow.test-helper.ts';
 
@@ -54,7 +54,7 @@ export class LibraryClient {
   frames = 0;
   private readonly ensemble: SlowEnsemble;
   private readonly lastMs = { sent: 0, received: 0, pinged: 0 };
-  private readonly order = new ReplyOrder();
+  private readonly order = new ReplyOrderChecker();
   private readonly waiting: (() => void)[] = [];
   private stream: Stream | null = null;
   private xid = 0;

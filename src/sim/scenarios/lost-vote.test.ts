@@ -5,7 +5,7 @@ import { decodeHardState } from '../../paxos/hard-state.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { Storage } from '../../storage/storage.ts';
 import type { SimClient } from '../client.ts';
-import { Cluster } from '../cluster.ts';
+import { SimCluster } from '../cluster.ts';
 import { SUPER_AUTH } from '../config.ts';
 import { plainClient } from '../plain-client.ts';
 import type { SimServer } from '../server.ts';
@@ -16,13 +16,13 @@ const WHILE_US = 6_000_000;
 
 /** Three simulated servers, and a client that may reconfigure them. */
 class Scene extends Testbed {
-  readonly cluster: Cluster;
+  readonly cluster: SimCluster;
   private readonly client: SimClient;
 
   constructor() {
     super(PLATFORM);
     const { world, network } = this;
-    this.cluster = new Cluster(this, { lines: ['reconfigEnabled=true'] });
+    this.cluster = new SimCluster(this, { lines: ['reconfigEnabled=true'] });
     const process = new SimProcess(world, 'c');
     this.client = plainClient(process, network, {
       prng: new Prng(1),

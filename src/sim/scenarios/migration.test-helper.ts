@@ -6,7 +6,7 @@ import type { OfflineIo } from '../../datadir/offline.ts';
 import type { Files } from '../../datadir/zookeeper/reader.test-helper.ts';
 import { writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import type { WriterStatus } from '../../io/file-writers.ts';
-import type { Host } from '../../io/memory/network.ts';
+import type { SimHost } from '../../io/memory/network.ts';
 import type { Stream } from '../../io/network.ts';
 import { sessionPassword } from '../../protocol/session-password.ts';
 import type { SessionId } from '../../replica/sessions/session-ids.ts';
@@ -146,7 +146,7 @@ export class Migration extends Testbed {
     return this.errors.get(id);
   }
 
-  machine(host: Host = this.network.addHost(`c${++this.hosts}`)): ClientMachine {
+  machine(host: SimHost = this.network.addHost(`c${++this.hosts}`)): ClientMachine {
     return this.addProcess(`c${this.hosts}`, host);
   }
 

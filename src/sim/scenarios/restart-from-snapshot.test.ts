@@ -4,11 +4,11 @@ import type { ServerStatus } from '../../admin/status.ts';
 import { Prng } from '../../base/prng.ts';
 import type { Histogram } from '../../base/summary.ts';
 import type { DiskErrorCode } from '../../io/disk.ts';
-import type { Operation } from '../../io/memory/disk.ts';
+import type { DiskOperation } from '../../io/memory/disk.ts';
 import { SimProcess } from '../../io/memory/process.ts';
 import type { Peer } from '../../io/network.ts';
-import { Actor } from '../actor.ts';
-import { Cluster } from '../cluster.ts';
+import { WorkloadClient } from '../actor.ts';
+import { SimCluster } from '../cluster.ts';
 import { plainClient } from '../plain-client.ts';
 import type { SimServer } from '../server.ts';
 import { PLATFORM } from '../testbed.test-helper.ts';
@@ -25,7 +25,7 @@ const SILENT_MS = 4_000;
 
 /** Three simulated servers; the third is partitioned until its peers have trimmed their logs. */
 class Scene extends Testbed {
-  readonly cluster: Cluster;
+  readonly cluster: SimCluster;
   readonly victim: SimServer;
   /** One for each process, in start order. */
   readonly statuses: ServerStatus[] = [];
@@ -35,11 +35,11 @@ class Scene extends Testbed {
   /** The number of disk operations at the last unlock. */
   operationsThen = 0;
   private writesLeft = 0;
-  private readonly actor: Actor;
+  private readonly actor: WorkloadClient;
 
   constructor() {
     super(PLATFORM, { seed: SEED, patienceSeconds: 20 });
-    this.cluster = new Cluster(this, {
+    this.cluster = new SimCluster(this, {
       lines: ['snapSizeLimitInKb=8'],
       setup: {
         messageSizes: { retainBytes: 4_096, chunkBytes: 4_096 },
@@ -100,7 +100,7 @@ class Scene extends Testbed {
     expect(cluster.decided.breaches).toEqual([]);
   }
 
-  fail(code: DiskErrorCode, operation: Operation, where: RegExp): void {
+  fail(code: DiskErrorCode, operation: DiskOperation, where: RegExp): void {
     this.victim.disk.fault = (each, path) => (each === operation && where.test(path) ? code : null);
   }
 
@@ -124,11 +124,11 @@ class Scene extends Testbed {
     };
   }
 
-  addActor(name: string, servers: readonly Peer[]): Actor {
+  addActor(name: string, servers: readonly Peer[]): WorkloadClient {
     const { world, network } = this;
     const process = new SimProcess(world, name);
     const client = plainClient(process, network, { servers, timeoutMs: 10_000 });
-    return new Actor(client, new Prng(SEED));
+    return new WorkloadClient(client, new Prng(SEED));
   }
 }
 

@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import type { LogPosition } from '../../datadir/log/record.ts';
 import { restore } from '../../datadir/restore.ts';
-import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import type { SimServer } from '../server.ts';
 import { crashPoints, Migration } from './migration.test-helper.ts';
 
@@ -92,7 +92,7 @@ describe('a restored backup', () => {
     const lines = ['quoll.takeOver=true', 'dataLogDir=/log'];
     const migration = new Migration({ voters: 1, lines });
     const [server] = migration.servers;
-    const history = new History();
+    const history = new TransactionLogBuilder();
     history.create('/app');
     await migration.install({ 'snapshot.100000001': history.snapshot() });
     await writeFiles(server.disk, '/log/version-2', { 'log.100000001': history.log() });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { CreateMode, Err } from '../../protocol/constants.ts';
 import { CommandKind } from '../../state/command.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
-import type { Actor } from '../actor.ts';
+import type { WorkloadClient } from '../actor.ts';
 import { commandsOf } from '../commands.ts';
 import { stall } from '../disk-timing.ts';
 import type { SimServer } from '../server.ts';
@@ -14,7 +14,7 @@ const ROLES = ['leader', 'follower', 'observer', 'dynamic observer'] as const;
 
 /** A server, or three voters and both kinds of observer, and a client that holds `/lock`. */
 class Site extends Bench {
-  holder = null as unknown as Actor;
+  holder = null as unknown as WorkloadClient;
   home = null as unknown as SimServer;
   /** When the holder last sent a request that was answered. */
   activeMs = 0;

@@ -2,7 +2,7 @@ import type { ServerStatus } from '../../admin/status.ts';
 import { assert } from '../../base/assert.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { Client } from '../../client/client.ts';
-import { CALM_MS } from '../../config/timeouts.ts';
+import { RESET_INTERVAL_MS } from '../../config/timeouts.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 import type { SimServer } from '../server.ts';
 
@@ -48,9 +48,9 @@ export class SlowEnsemble extends SimulatedEnsemble {
     const count = (): void => {
       this.elections++;
       this.electedMs.push(this.nowMs);
-      this.cluster.whenSomebodyLeads(count);
+      this.cluster.whenLeaderExists(count);
     };
-    this.cluster.whenSomebodyLeads(count);
+    this.cluster.whenLeaderExists(count);
   }
 
   get names(): string[] {
@@ -65,7 +65,9 @@ export class SlowEnsemble extends SimulatedEnsemble {
   get changesAfterTwoTerms(): number {
     const { electedMs } = this;
     const endsMs = electedMs.filter((ms, i) => ms - (electedMs[i - 1] ?? ms) >= TERM_MS_MIN);
-    const second = endsMs.findIndex((ms, i) => ms - (endsMs[i - 1] ?? -CALM_MS) < CALM_MS);
+    const second = endsMs.findIndex(
+      (ms, i) => ms - (endsMs[i - 1] ?? -RESET_INTERVAL_MS) < RESET_INTERVAL_MS,
+    );
     return second < 0 ? 0 : endsMs.length - second - 1;
   }
 

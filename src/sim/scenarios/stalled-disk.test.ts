@@ -51,7 +51,7 @@ describe.each(['leader', 'follower'])('the disk of a %s stalls', (role) => {
   it('and no other voter is safe to stop until it responds', async () => {
     const { world, server, resume, write, statuses } = await stalled(role);
     const safeIds = async (): Promise<number[]> => {
-      const verdicts = statuses.map(({ clients }) => clients?.peerSurvey?.verdict());
+      const verdicts = statuses.map(({ clients }) => clients?.peerStatusPoll?.verdict());
       await world.run(SECOND_US / 10);
       const safe = (await Promise.all(verdicts)).map((verdict) => verdict?.safe);
       return statuses.flatMap(({ conf }, i) => (safe[i] ? [conf.serverId] : []));

@@ -34,7 +34,7 @@ class Site extends Generations {
   }
 
   verdict(machine: number): Promise<StopVerdict> {
-    return this.settle(this.status(machine).clients.peerSurvey.verdict());
+    return this.settle(this.status(machine).clients.peerStatusPoll.verdict());
   }
 
   /** Starts a server whose file has `moved` on the spare machine. */

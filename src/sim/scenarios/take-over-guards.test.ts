@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { cancelTakeOver } from '../../runtime/seed/cancel.ts';
 import { fencePath } from '../../storage/zookeeper-fence.ts';
 import type { SimServer } from '../server.ts';
 import { crashPoints, Migration } from './migration.test-helper.ts';
 
-const history = new History();
+const history = new TransactionLogBuilder();
 history.create('/app');
 history.create('/app/early');
 const lagging = history.files();
@@ -59,7 +59,7 @@ describe('a take-over without ZooKeeper data', () => {
 });
 
 describe('a digest mismatch', () => {
-  const differing = new History();
+  const differing = new TransactionLogBuilder();
   differing.create('/app');
   differing.create('/app/early');
   differing.pathBytes = (path) => Buffer.from(path.toUpperCase());

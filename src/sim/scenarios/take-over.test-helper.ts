@@ -1,12 +1,12 @@
 import type { Prng } from '../../base/prng.ts';
-import { History } from '../../datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder } from '../../datadir/zookeeper/testing/history.ts';
 import { Migration } from './migration.test-helper.ts';
 
 const STEPS = 12;
 
 /** Each step is one multi that creates siblings out of name order. */
-function historyOf(steps: number): History {
-  const history = new History();
+function historyOf(steps: number): TransactionLogBuilder {
+  const history = new TransactionLogBuilder();
   history.create('/app');
   for (let step = 0; step < steps; step++)
     history.createAll(namesOf(step).map((name) => `/app/${name}`));
@@ -18,7 +18,7 @@ function namesOf(step: number): string[] {
 }
 
 /** A server's files while it is preloaded, and after ZooKeeper has stopped. */
-function drawFiles(prng: Prng, history: History, isComplete: boolean) {
+function drawFiles(prng: Prng, history: TransactionLogBuilder, isComplete: boolean) {
   const zxids = history.entries.map(({ zxid }) => zxid);
   const upTo = isComplete ? history.zxid : prng.pick(zxids.slice(-4));
   const snapshotAt = prng.pick(zxids.slice(0, 8));

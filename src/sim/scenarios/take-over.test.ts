@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
-import { History, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { requestCutover } from '../../runtime/seed/preload.ts';
 import { fencePath, readFence } from '../../storage/zookeeper-fence.ts';
 import { CLIENT_PORT } from '../config.ts';
@@ -12,7 +12,7 @@ const EPOCH = 2 ** 32;
 const ALL = ['early', 'late', 'lock'];
 
 function begin() {
-  const history = new History();
+  const history = new TransactionLogBuilder();
   const session = history.openSession(40_000);
   history.create('/app');
   history.create('/app/lock', '', { owner: session });

@@ -3,7 +3,7 @@ import type { ServerStatus } from '../../admin/status.ts';
 import type { Client } from '../../client/client.ts';
 import { openClient } from '../../client/open.ts';
 import { RawSession } from '../../client/raw.ts';
-import { History } from '../../datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder } from '../../datadir/zookeeper/testing/history.ts';
 import { SimNetwork } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
 import { ProcessClock } from '../../io/memory/process-clock.ts';
@@ -63,7 +63,7 @@ describe('a tenant policy', () => {
   });
 
   it('is checked with a count of the sessions that come from ZooKeeper', async () => {
-    const history = new History();
+    const history = new TransactionLogBuilder();
     for (const _ of [1, 2]) history.openSession(40_000);
     const migration = await new Migration({ voters: 1 }).install(history.files());
     migration.start();

@@ -1,7 +1,7 @@
 import { SimProcess } from '../../io/memory/process.ts';
 import { Err } from '../../protocol/constants.ts';
 import type { RecordOf } from '../../protocol/records.ts';
-import { Actor } from '../actor.ts';
+import { WorkloadClient } from '../actor.ts';
 import { plainClient } from '../plain-client.ts';
 import { peerOf } from './commands.test-helper.ts';
 import type { Deployment } from './deployment.test-helper.ts';
@@ -102,13 +102,13 @@ export class Clients {
     return isNoticed && this.sparesReserve ? 0 : VALUES_TO_FILL;
   }
 
-  private async visit(actor: Actor): Promise<void> {
+  private async visit(actor: WorkloadClient): Promise<void> {
     await this.create(actor);
     for (let i = this.valueCount; i > 0; i--) await actor.set('/data', VALUE);
     await actor.client.leave();
   }
 
-  private async create(actor: Actor): Promise<boolean> {
+  private async create(actor: WorkloadClient): Promise<boolean> {
     const name = actor.freshValue();
     const { outcome, err } = await actor.create(`/${name}`);
     const isCreated = outcome === 'answered' && err === Err.ok;
@@ -119,7 +119,7 @@ export class Clients {
   private async use<T>(
     machines: readonly number[],
     seconds: number,
-    work: (actor: Actor) => Promise<T>,
+    work: (actor: WorkloadClient) => Promise<T>,
   ): Promise<T | null> {
     if (machines.length === 0) return null;
     const { actor, end } = this.connect(machines);
@@ -128,7 +128,7 @@ export class Clients {
     return result;
   }
 
-  private connect(machines: readonly number[]): { actor: Actor; end: () => void } {
+  private connect(machines: readonly number[]): { actor: WorkloadClient; end: () => void } {
     const { world, network } = this.site;
     const process = new SimProcess(world, `app${++this.count}`);
     const servers = machines.map(peerOf);
@@ -138,6 +138,6 @@ export class Clients {
       const host = network.find(process.name);
       if (host !== null) network.closeAllOf(process, host);
     };
-    return { actor: new Actor(client, world.prng.fork()), end };
+    return { actor: new WorkloadClient(client, world.prng.fork()), end };
   }
 }

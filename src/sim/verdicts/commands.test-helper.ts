@@ -1,11 +1,11 @@
 import type { Assessment } from '../../admin/health/assess.ts';
 import { endpoints } from '../../admin/http/app.ts';
-import type { Call } from '../../admin/http/call.ts';
+import type { HttpCall } from '../../admin/http/call.ts';
 import { HttpError } from '../../admin/http/errors.ts';
 import type { StatusHost } from '../../cli/status/probe.ts';
 import { reportOf } from '../../cli/status/report.ts';
 import { stopVerdict } from '../../cli/status/stop-verdict.ts';
-import { survey } from '../../cli/status/survey.ts';
+import { pollEnsemble } from '../../cli/status/survey.ts';
 import type { Peer, Stream } from '../../io/network.ts';
 import { CLIENT_PORT } from '../config.ts';
 import type { Deployment } from './deployment.test-helper.ts';
@@ -64,7 +64,7 @@ export class Commands {
         ? this.host.ask(server, word)
         : Promise.reject(new Error('no route'));
     const peers = (only === undefined ? site.machines : [only]).map(peerOf);
-    const report = reportOf(await site.settle(survey({ ...this.host, ask }, peers)));
+    const report = reportOf(await site.settle(pollEnsemble({ ...this.host, ask }, peers)));
     site.say('status', report.status, `survives=${report.failuresTolerated}`);
     for (const { code, message } of report.findings) site.say('status', `  ${code}:`, message);
     let machine: number | undefined;
@@ -107,7 +107,7 @@ export class Commands {
         return { end: () => {} };
       },
     };
-    const call = { port: { status: site.server(machine).status }, outgoing } as unknown as Call;
+    const call = { port: { status: site.server(machine).status }, outgoing } as unknown as HttpCall;
     const { handle } = ENDPOINTS.find(({ name }) => name === route) as (typeof ENDPOINTS)[number];
     const answer = async (): Promise<void> => {
       try {

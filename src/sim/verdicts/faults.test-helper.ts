@@ -1,4 +1,4 @@
-import type { Link } from '../../io/memory/links.ts';
+import type { NetworkLink } from '../../io/memory/links.ts';
 import { stall } from '../disk-timing.ts';
 import type { Clients } from './clients.test-helper.ts';
 import type { Deployment } from './deployment.test-helper.ts';
@@ -13,7 +13,7 @@ export function anyMachine({ world, machines }: Deployment): number {
 function changeLinks(
   site: Deployment,
   pairs: readonly (readonly [from: number, to: number])[],
-  change: Partial<Link>,
+  change: Partial<NetworkLink>,
 ): void {
   for (const [from, to] of pairs)
     Object.assign(site.network.links.of(`s${from}`, `s${to}`), change);

@@ -2,12 +2,12 @@ import type { Writer } from '../../base/writer.ts';
 import { Perm } from '../../protocol/constants.ts';
 import type { Row } from '../tree/layout.ts';
 import type { Tree } from '../tree/tree.ts';
-import { type Place, SEE } from './place.ts';
+import { type PolicyTrieNode, SEE } from './place.ts';
 import type { Tenant } from './policy.ts';
 import { findPath } from './subtrees.ts';
 
 /** The children that have a place of their own, and that the tenant may or may not see. */
-function namedChildren(tree: Tree, place: Place, tenant: Tenant, isSeen: boolean): Row[] {
+function namedChildren(tree: Tree, place: PolicyTrieNode, tenant: Tenant, isSeen: boolean): Row[] {
   return place.children
     .filter((child) => child.allows(tenant, SEE) === isSeen)
     .map(({ path }) => findPath(tree, path))
@@ -15,7 +15,12 @@ function namedChildren(tree: Tree, place: Place, tenant: Tenant, isSeen: boolean
 }
 
 /** The children of `parent`, whose place is given, that the tenant may see, oldest first. */
-export function visibleChildren(tree: Tree, parent: Row, place: Place, tenant: Tenant): Row[] {
+export function visibleChildren(
+  tree: Tree,
+  parent: Row,
+  place: PolicyTrieNode,
+  tenant: Tenant,
+): Row[] {
   // The parent may have millions of children that the reply will not pay for.
   if (!place.below.allows(tenant, Perm.read)) {
     return namedChildren(tree, place, tenant, true).sort((a, b) => tree.czxid(a) - tree.czxid(b));
@@ -28,7 +33,12 @@ export function visibleChildren(tree: Tree, parent: Row, place: Place, tenant: T
   return rows.reverse();
 }
 
-export function visibleCount(tree: Tree, parent: Row, place: Place, tenant: Tenant): number {
+export function visibleCount(
+  tree: Tree,
+  parent: Row,
+  place: PolicyTrieNode,
+  tenant: Tenant,
+): number {
   return place.below.allows(tenant, Perm.read)
     ? tree.childCount(parent) - namedChildren(tree, place, tenant, false).length
     : namedChildren(tree, place, tenant, true).length;

@@ -1,5 +1,5 @@
 import { Perm } from '../../protocol/constants.ts';
-import { type Place, SEE } from './place.ts';
+import { type PolicyTrieNode, SEE } from './place.ts';
 import type { Tenant } from './policy.ts';
 
 /** A subtree, or a part of one, in which a client has fewer permissions than before. */
@@ -12,7 +12,7 @@ export interface Loss {
 }
 
 /** What a client loses when a new policy makes it `after`. `before` is null without a policy. */
-export class Losses {
+export class LostPermissions {
   readonly all: readonly Loss[];
   private readonly before: Tenant | null;
   private readonly after: Tenant;
@@ -60,7 +60,7 @@ export class Losses {
     return perms === 0 ? null : { path, perms, wasGranted: (was?.access ?? null) !== null };
   }
 
-  private lost(was: Place | undefined, now: Place): number {
+  private lost(was: PolicyTrieNode | undefined, now: PolicyTrieNode): number {
     const { before } = this;
     const had = before === null || was === undefined ? Perm.all : was.permsOf(before);
     return had & ~now.permsOf(this.after);
@@ -68,12 +68,12 @@ export class Losses {
 }
 
 /** Many connections share a pair of tenants, and a comparison visits every entry. */
-export class LossesCache {
-  private readonly known = new Map<string, Losses>();
+export class LostPermissionsCache {
+  private readonly known = new Map<string, LostPermissions>();
 
-  of(before: Tenant | null, after: Tenant): Losses {
+  of(before: Tenant | null, after: Tenant): LostPermissions {
     const key = `${before?.index} ${after.index}`;
-    const losses = this.known.get(key) ?? new Losses(before, after);
+    const losses = this.known.get(key) ?? new LostPermissions(before, after);
     this.known.set(key, losses);
     return losses;
   }

@@ -10,7 +10,7 @@ export function parseMember(member: string): Identity {
 }
 
 /** Finds the first tenant that lists one of a caller's identities. */
-export class Members {
+export class TenantMatcher {
   /** The tenant's index, by identity or by `networkKey`. */
   private readonly indexes = new Map<string, number>();
   /** The prefix lengths that occur, so that an address needs one lookup for each. */

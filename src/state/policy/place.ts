@@ -22,7 +22,7 @@ export interface Grantee {
 }
 
 /** The `access` of one entry. */
-export interface Access {
+export interface AccessRule {
   readonly entry: string;
   readonly isSystem: boolean;
   /** `Perm` bits by tenant name. */
@@ -39,18 +39,18 @@ export interface SizeLimit {
 }
 
 /**
- * A node of the policy's path trie, with everything that applies there, inherited or not. `Places`
- * fills the fields once.
+ * A node of the policy's path trie, with everything that applies there, inherited or not.
+ * `PolicyTrie` fills the fields once.
  */
-export class Place {
+export class PolicyTrieNode {
   readonly path: string;
   readonly encodedPath: Uint8Array;
   readonly name: Uint8Array;
-  readonly children: Place[] = [];
+  readonly children: PolicyTrieNode[] = [];
   /** What applies to the descendants that the trie does not have. */
-  below: Place = this;
+  below: PolicyTrieNode = this;
   /** Null: open. */
-  access: Access | null = null;
+  access: AccessRule | null = null;
   protectedBy: string | null = null;
   /** Innermost first. */
   limits: readonly SizeLimit[] = [];
@@ -59,10 +59,10 @@ export class Place {
   /** Clients read it to learn about the server, so every tenant may. */
   isPublic = false;
   /** Below `/zookeeper/quota`: the place whose quota this is. */
-  quotaOf: Place | null = null;
+  quotaOf: PolicyTrieNode | null = null;
   private readonly tenantCount: number;
-  private byHash: Map<number, Place> | null = null;
-  private nextWithHash: Place | null = null;
+  private byHash: Map<number, PolicyTrieNode> | null = null;
+  private nextWithHash: PolicyTrieNode | null = null;
   /** By tenant index, filled on demand. */
   private computed: Uint16Array = NOTHING_COMPUTED;
   /** Most places have one tenant, whose lookups then read no other memory. */
@@ -81,7 +81,7 @@ export class Place {
     return this.below === this;
   }
 
-  add(child: Place): void {
+  add(child: PolicyTrieNode): void {
     const hash = hashOf(child.name, 0, child.name.length);
     this.byHash ??= new Map();
     child.nextWithHash = this.byHash.get(hash) ?? null;
@@ -90,7 +90,7 @@ export class Place {
   }
 
   /** The place of the child with the name `bytes[from, to)`. */
-  child(bytes: Uint8Array, from: number, to: number): Place {
+  child(bytes: Uint8Array, from: number, to: number): PolicyTrieNode {
     let child = this.byHash?.get(hashOf(bytes, from, to)) ?? null;
     for (; child !== null; child = child.nextWithHash) {
       const { name } = child;
@@ -114,7 +114,9 @@ export class Place {
     return (this.bitsOf(tenant) & HIDES_CHILDREN) !== 0;
   }
 
-  /** The tenant's `Perm` bits. Unlike `allows`, it caches nothing, which suits a scan of the trie. */
+  /**
+   * The tenant's `Perm` bits. Unlike `allows`, it caches nothing, which suits a scan of the trie.
+   */
   permsOf(tenant: Grantee): number {
     if (tenant.isOperator) return Perm.all;
     const { access, quotaOf } = this;
@@ -138,7 +140,7 @@ export class Place {
   }
 
   private compute(tenant: Grantee): number {
-    const isSeen = (place: Place): boolean =>
+    const isSeen = (place: PolicyTrieNode): boolean =>
       (place.permsOf(tenant) & Perm.read) !== 0 || place.leadsToGrant(tenant);
     const bits =
       COMPUTED |

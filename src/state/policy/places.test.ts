@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { Perm } from '../../protocol/constants.ts';
-import { Places } from './places.ts';
+import { PolicyTrie } from './places.ts';
 
 const ENTRIES = ['/a', '/ab', '/b/c', '/b/*', '/d/e'];
 const PATHS = [...ENTRIES, '', '/', '/a/', '/a/x', '/a2', '/ab/x', '/b', '/b/x', '/d/*', '/d/e/f'];
-const newPlaces = () => new Places(new Map(ENTRIES.map((path) => [path, { access: {} }])), 2);
+const newPlaces = () => new PolicyTrie(new Map(ENTRIES.map((path) => [path, { access: {} }])), 2);
 
 it('finds the same entry for a path whatever it looked up before', () => {
   for (const path of PATHS) {
@@ -20,7 +20,7 @@ it('finds the same entry for a path whatever it looked up before', () => {
 it.each(['/a', '/zookeeper', '/keeper'])('changing the quota of %s needs ADMIN there', (path) => {
   const tenant = { name: 'default', index: 0, isDefault: true, isOperator: false };
   const mayCreateQuota = (letters: string) =>
-    new Places(new Map([[path, { access: { default: letters } }]]), 1)
+    new PolicyTrie(new Map([[path, { access: { default: letters } }]]), 1)
       .of(`/zookeeper/quota${path}/zookeeper_limits`)
       .allows(tenant, Perm.create);
   expect(['cdrw', 'cdrwa'].map(mayCreateQuota)).toEqual([false, true]);

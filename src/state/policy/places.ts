@@ -5,8 +5,8 @@ import { Writer } from '../../base/writer.ts';
 import { CHANGES_PATH } from '../../protocol/changes.ts';
 import { type PathEntry, permsOfLetters } from '../../protocol/policy.ts';
 import type { Row } from '../tree/layout.ts';
-import type { Znodes } from '../tree/znodes.ts';
-import { Place } from './place.ts';
+import type { ZnodeReader } from '../tree/znodes.ts';
+import { PolicyTrieNode } from './place.ts';
 
 const SLASH = 0x2f;
 const NO_LIMIT = Number.POSITIVE_INFINITY;
@@ -19,24 +19,24 @@ export function isSystemSubtree(path: string): boolean {
 }
 
 /** The path entries of a policy as a trie. A lookup allocates nothing. */
-export class Places {
-  readonly root: Place;
-  private readonly byPath = new Map<string, Place>();
+export class PolicyTrie {
+  readonly root: PolicyTrieNode;
+  private readonly byPath = new Map<string, PolicyTrieNode>();
   private readonly tenantCount: number;
   private readonly scratch = new Writer(256);
   /** The last leaf that a path has named. A client's requests mostly stay in one subtree. */
-  private recent: Place | null = null;
+  private recent: PolicyTrieNode | null = null;
 
   constructor(entries: ReadonlyMap<string, PathEntry>, tenantCount: number) {
     this.tenantCount = tenantCount;
-    this.root = new Place('/', tenantCount);
+    this.root = new PolicyTrieNode('/', tenantCount);
     this.byPath.set('/', this.root);
     for (const path of [...PUBLIC_ZNODES, KEEPER, QUOTAS]) this.make(path);
     for (const [path, { access }] of entries) {
       this.make(path);
       if (access !== undefined && path !== '/') this.make(QUOTAS + path);
     }
-    this.fill(this.root, new Place('', tenantCount), 0, entries);
+    this.fill(this.root, new PolicyTrieNode('', tenantCount), 0, entries);
     this.linkQuotas(this.make(QUOTAS), this.root);
   }
 
@@ -46,13 +46,13 @@ export class Places {
   }
 
   /** The place of the path `bytes[from, to)`. As in the tree, the empty path is the root. */
-  at(bytes: Uint8Array, from: number, to: number): Place {
+  at(bytes: Uint8Array, from: number, to: number): PolicyTrieNode {
     const { recent } = this;
     if (recent !== null && isAtOrBelow(recent.encodedPath, bytes, from, to)) return recent;
     return this.walk(bytes, from, to);
   }
 
-  private walk(bytes: Uint8Array, from: number, to: number): Place {
+  private walk(bytes: Uint8Array, from: number, to: number): PolicyTrieNode {
     let place = this.root;
     if (to - from <= 1) return place;
     for (let at = from; at < to && !place.isLeaf; ) {
@@ -66,13 +66,13 @@ export class Places {
     return place;
   }
 
-  of(path: string): Place {
+  of(path: string): PolicyTrieNode {
     const bytes = utf8Encode(path);
     return this.at(bytes, 0, bytes.length);
   }
 
   /** Takes as long as the znode's path. */
-  ofRow(tree: Znodes, row: Row): Place {
+  ofRow(tree: ZnodeReader, row: Row): PolicyTrieNode {
     const { scratch } = this;
     scratch.clear();
     tree.writePath(row, scratch);
@@ -80,25 +80,25 @@ export class Places {
   }
 
   /** Like `ofRow`, given the place of the znode's parent. */
-  ofChild(tree: Znodes, parent: Place, row: Row): Place {
+  ofChild(tree: ZnodeReader, parent: PolicyTrieNode, row: Row): PolicyTrieNode {
     const { scratch } = this;
     scratch.clear();
     tree.writeName(row, scratch);
     return parent.child(scratch.bytes, 0, scratch.at);
   }
 
-  private make(path: string): Place {
+  private make(path: string): PolicyTrieNode {
     let place = this.byPath.get(path);
     if (place !== undefined) return place;
-    place = new Place(path, this.tenantCount);
+    place = new PolicyTrieNode(path, this.tenantCount);
     this.byPath.set(path, place);
     this.make(parentPath(path)).add(place);
     return place;
   }
 
   private fill(
-    place: Place,
-    parent: Place,
+    place: PolicyTrieNode,
+    parent: PolicyTrieNode,
     depth: number,
     entries: ReadonlyMap<string, PathEntry>,
   ): void {
@@ -118,14 +118,14 @@ export class Places {
     }
     place.isPublic = PUBLIC_ZNODES.includes(path) || isWithin(path, KEEPER);
     if (place.children.length > 0 || PUBLIC_ZNODES.includes(path) || path === QUOTAS) {
-      place.below = new Place(childPath(path, '*'), this.tenantCount);
+      place.below = new PolicyTrieNode(childPath(path, '*'), this.tenantCount);
       inherit(place.below, place);
     }
     for (const child of place.children) this.fill(child, place, depth + 1, entries);
   }
 
   /** Ties the places below `quota` to those below `target`. */
-  private linkQuotas(quota: Place, target: Place): void {
+  private linkQuotas(quota: PolicyTrieNode, target: PolicyTrieNode): void {
     if (!quota.isLeaf) quota.below.quotaOf = target.below;
     for (const child of quota.children) {
       child.quotaOf = target.child(child.name, 0, child.name.length);
@@ -140,7 +140,7 @@ function isAtOrBelow(top: Uint8Array, bytes: Uint8Array, from: number, to: numbe
   return equalBytes(top, 0, bytes, from, top.length);
 }
 
-function inherit(place: Place, parent: Place): void {
+function inherit(place: PolicyTrieNode, parent: PolicyTrieNode): void {
   place.access = parent.access;
   place.protectedBy = parent.protectedBy;
   place.limits = parent.limits;

@@ -9,9 +9,9 @@ import {
   type TenantEntry,
 } from '../../protocol/policy.ts';
 import type { Identities } from '../identities.ts';
-import { Members } from './members.ts';
+import { TenantMatcher } from './members.ts';
 import { type Grantee, SEE } from './place.ts';
-import { Places } from './places.ts';
+import { PolicyTrie } from './places.ts';
 import { findMistake } from './validate.ts';
 
 /** No tenant can have this name. */
@@ -82,10 +82,10 @@ export class Policy {
   /** By index: the document's, then `default` unless the document has it, then the operator. */
   readonly tenants: readonly Tenant[];
   /** The entries that are enforced. */
-  readonly places: Places;
+  readonly places: PolicyTrie;
   /** All entries, as if none were a dry run. Null if none is. */
-  readonly dryRunPlaces: Places | null;
-  private readonly members = new Members();
+  readonly dryRunPlaces: PolicyTrie | null;
+  private readonly members = new TenantMatcher();
   private readonly defaultTenant: Tenant;
   private readonly known = new WeakMap<Identities, Tenant>();
 
@@ -110,9 +110,9 @@ export class Policy {
     }
     const paths = Object.entries(document.paths);
     const enforced = paths.filter(([, { dryRun }]) => !dryRun);
-    this.places = new Places(new Map(enforced), entries.length);
+    this.places = new PolicyTrie(new Map(enforced), entries.length);
     this.dryRunPlaces =
-      enforced.length === paths.length ? null : new Places(new Map(paths), entries.length);
+      enforced.length === paths.length ? null : new PolicyTrie(new Map(paths), entries.length);
   }
 
   tenantOf(identities: Identities): Tenant {

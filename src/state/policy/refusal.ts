@@ -1,14 +1,14 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { RefusalReason } from '../../protocol/use.ts';
 import type { Row } from '../tree/layout.ts';
-import type { Znodes } from '../tree/znodes.ts';
-import type { Place } from './place.ts';
+import type { ZnodeReader } from '../tree/znodes.ts';
+import type { PolicyTrieNode } from './place.ts';
 import type { Tenant } from './policy.ts';
 
 const PATH_BYTES_MAX = 512;
 
 /** A request that the policy refused, or that a dry run would have. For logs and metrics only. */
-export interface Refusal {
+export interface PolicyRefusal {
   readonly tenant: string;
   /** The entry that decided: a path, or the tenant's name for its own limits. */
   readonly entry: string;
@@ -23,11 +23,18 @@ export interface Refusal {
 /** Receives the reads that neither the policy nor an ACL has refused. */
 export interface UseSink {
   /** `row` is that of the path, or 0 if it is missing. */
-  read(perms: number, tree: Znodes, row: Row, bytes: Uint8Array, from: number, to: number): void;
+  read(
+    perms: number,
+    tree: ZnodeReader,
+    row: Row,
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+  ): void;
 }
 
 export interface RefusalSink {
-  refused(refusal: Refusal): void;
+  refused(refusal: PolicyRefusal): void;
 }
 
 export function pathText(bytes: Uint8Array, from: number, to: number): string {
@@ -35,7 +42,7 @@ export function pathText(bytes: Uint8Array, from: number, to: number): string {
 }
 
 /** The entry to name for a refusal of access. The system paths have rules without an entry. */
-export function accessEntry(place: Place): string {
+export function accessEntry(place: PolicyTrieNode): string {
   return (place.quotaOf?.access ?? place.access)?.entry ?? '/';
 }
 
@@ -50,7 +57,7 @@ export function admit(
   from: number,
   to: number,
   sink: RefusalSink,
-): Place | null {
+): PolicyTrieNode | null {
   const { places, dryRunPlaces } = tenant.policy;
   const place = places.at(bytes, from, to);
   const isAllowed = place.allows(tenant, perms);

@@ -4,7 +4,7 @@ import { kindOf, NodeKind } from '../node-kind.ts';
 import type { Row } from '../tree/layout.ts';
 import { nextInPreorder } from '../tree/preorder.ts';
 import type { Tree } from '../tree/tree.ts';
-import type { Place } from './place.ts';
+import type { PolicyTrieNode } from './place.ts';
 
 /** The znodes of a subtree, with its top. */
 export function znodesIn(tree: Tree, top: Row): number {
@@ -31,7 +31,7 @@ export function isPersistent(tree: Tree, row: Row): boolean {
  * The entry that protects a persistent znode at or below `top`, whose place is given; or null. To
  * bound the time, a protected subtree too large for one recursive delete counts as having one.
  */
-export function protectorIn(tree: Tree, top: Row, place: Place): string | null {
+export function protectorIn(tree: Tree, top: Row, place: PolicyTrieNode): string | null {
   if (top === 0) return null;
   if (place.protectedBy === null) {
     for (const child of place.children) {

@@ -1,14 +1,14 @@
 import { Perm } from '../../protocol/constants.ts';
 import type { SubtreeLimit, WriteRules } from '../../protocol/policy.ts';
 import type { Tree } from '../tree/tree.ts';
-import { type Place, SEE, type SizeLimit } from './place.ts';
+import { type PolicyTrieNode, SEE, type SizeLimit } from './place.ts';
 import type { Tenant } from './policy.ts';
 import { bytesIn, findPath, znodesIn } from './subtrees.ts';
 
 const PERMS = [Perm.create, Perm.delete, Perm.read, Perm.write, Perm.admin];
 
 /** What a tenant may write in the subtree of a place that it may see. It names no hidden entry. */
-export function writeRules(tenant: Tenant, tree: Tree, top: Place): WriteRules {
+export function writeRules(tenant: Tenant, tree: Tree, top: PolicyTrieNode): WriteRules {
   const limits = new Map<string, SizeLimit>();
   const places = [top];
   for (const place of places) {

@@ -5,7 +5,7 @@ import { CommandKind } from '../command.ts';
 import { Identities } from '../identities.ts';
 import type { State } from '../state.ts';
 import { encodeWrite, openEpochBody, type Write } from '../testing/commands.ts';
-import { copyByImage, Harness } from '../testing/harness.ts';
+import { copyBySnapshot, Harness } from '../testing/harness.ts';
 
 const PLAIN = { tenants: [], paths: { '/a': { znodes: 10 } } };
 const BRAKED = { tenants: [], paths: { '/a': { znodes: 10, slowFrom: 0.8 } } };
@@ -36,9 +36,9 @@ it('at level 4, refuses slowFrom as version 0.3.0 does, and keeps no previous po
 it('at level 5, keeps slowFrom and the last different policy, also in a snapshot', () => {
   const { state, set } = start(5);
   set(PLAIN);
-  expect(previousOf(copyByImage(state))).toBeNull();
+  expect(previousOf(copyBySnapshot(state))).toBeNull();
   expect([set(BRAKED), set(BRAKED)]).toEqual([Err.ok, Err.ok]);
-  const copy = copyByImage(state);
+  const copy = copyBySnapshot(state);
   expect([copy.policy?.document, previousOf(copy)]).toEqual([BRAKED, PLAIN]);
   expect(digestOf(copy)).toEqual(digestOf(state));
   set(null);
@@ -60,7 +60,7 @@ it.each<[string, Write]>([
   if (tried === undefined || untried === undefined) throw new Error('no state');
   const trial = { opcode: write.opcode, body: encodeWrite(write), identities: Identities.none };
   expect(tried.state.failureOf({ ...trial, session: tried.client, flags: 0 })).toBeNull();
-  expect(digestOf(copyByImage(tried.state))).toEqual(digestOf(untried.state));
+  expect(digestOf(copyBySnapshot(tried.state))).toEqual(digestOf(untried.state));
   expect(tried.client.send(write)).toEqual(untried.client.send(write));
   expect(digestOf(tried.state)).toEqual(digestOf(untried.state));
 });

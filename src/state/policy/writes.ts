@@ -4,19 +4,19 @@ import { Err, Op, Perm } from '../../protocol/constants.ts';
 import { lastSlash, writeSequence } from '../../protocol/paths.ts';
 import { levelOfPolicy } from '../../protocol/policy.ts';
 import type { NodeWriteOpcode, SingleWriteOpcode } from '../../protocol/traits.ts';
-import type { Context } from '../context.ts';
+import type { ApplyContext } from '../context.ts';
 import { Level } from '../ensemble.ts';
 import type { Row } from '../tree/layout.ts';
-import { type Place, SEE } from './place.ts';
-import type { Places } from './places.ts';
+import { type PolicyTrieNode, SEE } from './place.ts';
+import type { PolicyTrie } from './places.ts';
 import { Policy } from './policy.ts';
-import { accessEntry, pathText, type Refusal } from './refusal.ts';
+import { accessEntry, type PolicyRefusal, pathText } from './refusal.ts';
 import { bytesIn, isPersistent, protectorIn, znodesIn } from './subtrees.ts';
 
 const ANY_VERSION = -1;
 
 /** Replaces the policy, or with null removes it. The version of no policy is 0. */
-export function setPolicy(c: Context, body: Reader): number {
+export function setPolicy(c: ApplyContext, body: Reader): number {
   const encoded = body.buffer();
   const version = body.i64();
   const { isSuper, isLocal } = c.identities();
@@ -80,13 +80,13 @@ export function neededBy(opcode: NodeWriteOpcode): number {
  * Checks access and protection for the decoded request, before any error could reveal whether its
  * znode exists. NodeExists answers a create that only makes sure of an ancestor.
  */
-export function checkPolicy(c: Context, policy: Policy): number {
+export function checkPolicy(c: ApplyContext, policy: Policy): number {
   const error = checkPlaces(c, policy, policy.places);
   if (error === Err.ok && policy.dryRunPlaces !== null) checkPlaces(c, policy, policy.dryRunPlaces);
   return error;
 }
 
-function checkPlaces(c: Context, policy: Policy, places: Places): number {
+function checkPlaces(c: ApplyContext, policy: Policy, places: PolicyTrie): number {
   const { tree, request } = c;
   const { pathFrom: from, pathTo: to } = request;
   const opcode = request.opcode as NodeWriteOpcode;
@@ -126,7 +126,7 @@ function checkPlaces(c: Context, policy: Policy, places: Places): number {
 }
 
 /** The suffix is part of the name: a sequential create of `/kafka` makes a sibling of `/kafka`. */
-function sequentialPlace(c: Context, places: Places): Place {
+function sequentialPlace(c: ApplyContext, places: PolicyTrie): PolicyTrieNode {
   const { bytes, path } = c;
   const { pathFrom: from, pathTo: to } = c.request;
   const slash = Math.max(lastSlash(bytes, from, to), from);
@@ -144,7 +144,7 @@ function sequentialPlace(c: Context, places: Places): Place {
  * `bytes`. `row` is the znode, or the parent of a new one. Call it after `checkPolicy`.
  */
 export function checkSize(
-  c: Context,
+  c: ApplyContext,
   row: Row,
   path: Uint8Array,
   from: number,
@@ -157,7 +157,7 @@ export function checkSize(
   const tenant = c.tenant(policy);
   if (tenant.isOperator) return Err.ok;
   const { places, dryRunPlaces: dry } = policy;
-  if (exceeds(c, policy, places, c.place as Place, row, znodes, bytes)) {
+  if (exceeds(c, policy, places, c.place as PolicyTrieNode, row, znodes, bytes)) {
     return tenant.limitError;
   }
   if (dry !== null) exceeds(c, policy, dry, dry.at(path, from, to), row, znodes, bytes);
@@ -165,10 +165,10 @@ export function checkSize(
 }
 
 function exceeds(
-  c: Context,
+  c: ApplyContext,
   policy: Policy,
-  places: Places,
-  { limits }: Place,
+  places: PolicyTrie,
+  { limits }: PolicyTrieNode,
   row: Row,
   znodes: number,
   bytes: number,
@@ -192,11 +192,11 @@ function exceeds(
 }
 
 function report(
-  c: Context,
+  c: ApplyContext,
   policy: Policy,
-  places: Places,
+  places: PolicyTrie,
   entry: string,
-  reason: Refusal['reason'],
+  reason: PolicyRefusal['reason'],
 ): void {
   const path = pathText(c.bytes, c.request.pathFrom, c.request.pathTo);
   const isDryRun = places !== policy.places;

@@ -8,8 +8,8 @@ import type { RecordName, RecordOf, Stat } from '../../protocol/records.ts';
 import { CommandFlag, CommandKind } from '../command.ts';
 import { Identities } from '../identities.ts';
 import { StateLoader } from '../loader.ts';
-import type { Outcome } from '../outcome.ts';
-import type { Asker } from '../query.ts';
+import type { ApplyOutcome } from '../outcome.ts';
+import type { ReadCaller } from '../query.ts';
 import { State } from '../state.ts';
 import {
   type CommandInput,
@@ -23,7 +23,7 @@ import {
 } from './commands.ts';
 
 /** Skips ACL checks. */
-const ANYONE: Asker = {
+const ANYONE: ReadCaller = {
   identities: Identities.none,
   tenant: null,
   flags: CommandFlag.skipACL,
@@ -48,7 +48,7 @@ export interface Result {
 
 const CHANGE_NAMES = ['', 'created', 'deleted', 'changed'];
 
-export function resultOf(outcome: Outcome): Result {
+export function resultOf(outcome: ApplyOutcome): Result {
   const { changes } = outcome;
   const texts: string[] = [];
   for (let i = 0; i < changes.count; i++) {
@@ -67,7 +67,7 @@ export function resultOf(outcome: Outcome): Result {
 }
 
 /** A session as its connection sees it: its identities and its last sequence number. */
-export class Client {
+export class HarnessClient {
   high = 0x0100_0001;
   low: number;
   generation = 0;
@@ -173,8 +173,8 @@ export class Harness {
     return resultOf(outcome);
   }
 
-  open(timeoutMs = 10_000, hash: Uint8Array = PASSWORD_HASH): Client {
-    const client = new Client(this, ++this.clients);
+  open(timeoutMs = 10_000, hash: Uint8Array = PASSWORD_HASH): HarnessClient {
+    const client = new HarnessClient(this, ++this.clients);
     const { high, low } = client;
     const body = openingBody(timeoutMs, hash);
     const { generation } = this.command({ kind: CommandKind.openSession, high, low, body });
@@ -220,8 +220,8 @@ export function decode<N extends RecordName>(bytes: Uint8Array, name: N): Record
 }
 
 /** Copies the state through a snapshot, in slices of about `sliceBytes`. */
-export function copyByImage(state: State, sliceBytes = 4_096): State {
-  const image = state.beginImage();
+export function copyBySnapshot(state: State, sliceBytes = 4_096): State {
+  const image = state.beginSnapshot();
   const loader = new StateLoader({ seed: SEED });
   for (let slice = image.next(sliceBytes); slice !== null; slice = image.next(sliceBytes)) {
     loader.accept(slice.slice());

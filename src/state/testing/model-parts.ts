@@ -74,7 +74,7 @@ export const STATS = '/zookeeper_stats';
 export const QUOTA = '/zookeeper/quota';
 
 /** An operation's error code. It is no `Error`, because capturing a stack for each is costly. */
-export class Failure {
+export class ModelError {
   readonly code: number;
   constructor(code: number) {
     this.code = code;
@@ -82,7 +82,7 @@ export class Failure {
 }
 
 export function ensure(condition: boolean, code: number): asserts condition {
-  if (!condition) throw new Failure(code);
+  if (!condition) throw new ModelError(code);
 }
 
 export function isEphemeral(owner: bigint): boolean {

@@ -8,7 +8,7 @@ import type { Stat } from '../../protocol/records.ts';
 import type { NodeWriteOpcode } from '../../protocol/traits.ts';
 import { CommandFlag, CommandKind } from '../command.ts';
 import { Level } from '../ensemble.ts';
-import { Verdict } from '../outcome.ts';
+import { ApplyVerdict } from '../outcome.ts';
 import { type Entry, GENESIS_TEXT, OPEN_ENTRIES } from './commands.ts';
 import { ensureWritable, ModelGuards } from './model-guards.ts';
 import {
@@ -16,10 +16,10 @@ import {
   copyOf,
   effectiveOpcode,
   ensure,
-  Failure,
   freshNode,
   isEphemeral,
   LIMITS,
+  ModelError,
   type ModelNode,
   type ModelOutcome,
   type ModelSession,
@@ -91,7 +91,7 @@ export class Model {
     this.out.clear();
     this.changes = [];
     const outcome: ModelOutcome = {
-      verdict: Verdict.applied,
+      verdict: ApplyVerdict.applied,
       error: 0,
       zxid: 0,
       generation: command.generation,
@@ -116,7 +116,7 @@ export class Model {
       case CommandKind.expireSession: {
         const session = this.sessions.get(this.sessionKey);
         if (session?.generation !== this.command.generation) {
-          outcome.verdict = Verdict.refused;
+          outcome.verdict = ApplyVerdict.refused;
           return;
         }
         this.nextZxid();
@@ -128,7 +128,7 @@ export class Model {
         outcome.error = this.attempt(() => this.reap(String(this.command.path)));
         return;
       case CommandKind.genesis:
-        if (this.membershipVersion !== null) outcome.verdict = Verdict.repeat;
+        if (this.membershipVersion !== null) outcome.verdict = ApplyVerdict.repeat;
         else this.found();
         return;
       case CommandKind.openEpoch:
@@ -195,7 +195,7 @@ export class Model {
       operation();
       return 0;
     } catch (error) {
-      if (!(error instanceof Failure)) throw error;
+      if (!(error instanceof ModelError)) throw error;
       return error.code;
     }
   }
@@ -212,12 +212,12 @@ export class Model {
       outcome.generation = 1;
     } else {
       if (known === undefined || known.hash !== opening.hash) {
-        outcome.verdict = Verdict.refused;
+        outcome.verdict = ApplyVerdict.refused;
         outcome.error = Err.sessionExpired;
         return;
       }
       if (known.generation !== this.command.generation) {
-        outcome.verdict = Verdict.refused;
+        outcome.verdict = ApplyVerdict.refused;
         outcome.error = Err.sessionMoved;
         outcome.generation = known.generation;
         return;
@@ -246,12 +246,12 @@ export class Model {
       return;
     }
     if (session === undefined || session.generation !== generation) {
-      outcome.verdict = Verdict.refused;
+      outcome.verdict = ApplyVerdict.refused;
       outcome.error = session === undefined ? Err.sessionExpired : Err.sessionMoved;
       return;
     }
     if (sequence !== session.sequence + 1) {
-      outcome.verdict = sequence <= session.sequence ? Verdict.repeat : Verdict.refused;
+      outcome.verdict = sequence <= session.sequence ? ApplyVerdict.repeat : ApplyVerdict.refused;
       return;
     }
     session.sequence = sequence;

@@ -158,7 +158,7 @@ export class Arena {
     }
     meta[at + USED] = (meta[at + USED] as number) + 1;
     this.chunk = chunk;
-    if (!this.hasRoom(chunk)) this.unlinkPartial(chunk);
+    if (!this.hasCapacity(chunk)) this.unlinkPartial(chunk);
   }
 
   private allocateLarge(bytes: number): void {
@@ -192,7 +192,7 @@ export class Arena {
     if (meta[at + IS_PARTIAL] === 0) this.linkPartial(chunk);
   }
 
-  private hasRoom(chunk: number): boolean {
+  private hasCapacity(chunk: number): boolean {
     const at = chunk * META_WORDS;
     const size = slotBytes(this.meta[at + CLASS] as number);
     return this.meta[at + FREE_SLOT] !== 0 || (this.meta[at + TOP] as number) + size <= CHUNK_BYTES;
@@ -326,7 +326,7 @@ export class Arena {
 
   private open(chunk: number): void {
     const at = chunk * META_WORDS;
-    if (this.meta[at + CLASS] !== LARGE && this.hasRoom(chunk)) this.linkPartial(chunk);
+    if (this.meta[at + CLASS] !== LARGE && this.hasCapacity(chunk)) this.linkPartial(chunk);
     let entry = this.meta[at + DEFERRED] as number;
     this.meta[at + DEFERRED] = 0;
     while (entry !== 0) {
@@ -390,7 +390,7 @@ export class Arena {
       write24(bytes, slot * size, this.meta[at + FREE_SLOT] as number);
       this.meta[at + FREE_SLOT] = slot * size + 1;
     }
-    if (this.hasRoom(chunk)) this.linkPartial(chunk);
+    if (this.hasCapacity(chunk)) this.linkPartial(chunk);
   }
 }
 

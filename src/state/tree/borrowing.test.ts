@@ -26,7 +26,7 @@ function filled(tree = new Tree({ seed: SEED, firstChunk: 1024 })): Tree {
 /** Overwrites every slice that the loader has released. Loading verifies each znode's digest. */
 function reload(original: Tree, sliceBytes = SLICE_BYTES) {
   original.settle();
-  const image = original.beginImage();
+  const image = original.beginSnapshot();
   const loader = new TreeLoader({ seed: SEED, keepsSlices: true });
   const buffers = new Set<ArrayBufferLike>();
   for (let next = image.next(sliceBytes); next !== null; next = image.next(sliceBytes)) {

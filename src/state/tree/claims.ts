@@ -1,5 +1,5 @@
 import { type Arena, LARGE, largeBytes, sizeClass, slotBytes } from './arena.ts';
-import { check, reject } from './check.ts';
+import { checkSnapshot, rejectSnapshot } from './check.ts';
 import {
   BLOB,
   BLOB_CHUNK,
@@ -11,13 +11,13 @@ import {
   OFFSET_MASK,
   type Row,
 } from './layout.ts';
-import type { Rows } from './rows.ts';
+import type { ZnodeRows } from './rows.ts';
 
 const KNOWN_BITS: number = OFFSET_MASK | FLAG_SYSTEM | (NAME_IS_LONG << NAME_SHIFT);
 
 /** Tracks which slots of a loaded arena belong to rows. A slot has at most one owner. */
-export class Claims {
-  private readonly rows: Rows;
+export class ArenaSlotOwnership {
+  private readonly rows: ZnodeRows;
   private readonly arena: Arena;
   /** A bit for each slot that a row owns. */
   private readonly bits: Int32Array;
@@ -30,7 +30,7 @@ export class Claims {
   private slotBytes = 0;
   private top = 0;
 
-  constructor(rows: Rows, arena: Arena) {
+  constructor(rows: ZnodeRows, arena: Arena) {
     this.rows = rows;
     this.arena = arena;
     this.used = new Int32Array(arena.chunks.length);
@@ -49,33 +49,33 @@ export class Claims {
    */
   claim(row: Row, ints: Int32Array, at: number): number {
     const word = ints[at + BLOB] as number;
-    if ((word & KNOWN_BITS) !== word) reject('unknown flags');
+    if ((word & KNOWN_BITS) !== word) rejectSnapshot('unknown flags');
     const short = word >>> NAME_SHIFT;
     const long = this.rows.extras.get(row, LONG_NAME);
-    if ((long !== 0) !== (short === NAME_IS_LONG)) reject('name length fields disagree');
-    if (long !== 0 && long < NAME_IS_LONG) reject('extended name length is too small');
+    if ((long !== 0) !== (short === NAME_IS_LONG)) rejectSnapshot('name length fields disagree');
+    if (long !== 0 && long < NAME_IS_LONG) rejectSnapshot('extended name length is too small');
     const nameLength = long === 0 ? short : long;
     const dataLength = ints[at + DATA_LENGTH] as number;
-    if (dataLength < -1) reject('negative length');
+    if (dataLength < -1) rejectSnapshot('negative length');
     const bytes = nameLength + Math.max(dataLength, 0);
     const chunk = ints[at + BLOB_CHUNK] as number;
     if (chunk !== 0) this.mark(chunk, word & OFFSET_MASK, bytes);
-    else check(bytes === 0 && (word & OFFSET_MASK) === 0, 'name or data without a blob');
+    else checkSnapshot(bytes === 0 && (word & OFFSET_MASK) === 0, 'name or data without a blob');
     return nameLength;
   }
 
   private mark(chunk: number, offset: number, bytes: number): void {
     if (chunk !== this.chunk) this.select(chunk);
     const { bits, used, top } = this;
-    if (this.sizeClass !== sizeClass(bytes)) reject('blob size class mismatch');
+    if (this.sizeClass !== sizeClass(bytes)) rejectSnapshot('blob size class mismatch');
     if (this.sizeClass === LARGE) {
-      check(offset === 0 && top === largeBytes(bytes), 'large blob size mismatch');
+      checkSnapshot(offset === 0 && top === largeBytes(bytes), 'large blob size mismatch');
     }
     const slot = (offset / this.slotBytes) | 0;
-    if (slot * this.slotBytes !== offset || offset >= top) reject('misaligned blob');
+    if (slot * this.slotBytes !== offset || offset >= top) rejectSnapshot('misaligned blob');
     const at = (this.starts[chunk] as number) + (slot >>> 5);
     const word = bits[at] as number;
-    if (((word >>> (slot & 31)) & 1) !== 0) reject('blob with two owners');
+    if (((word >>> (slot & 31)) & 1) !== 0) rejectSnapshot('blob with two owners');
     bits[at] = word | (1 << (slot & 31));
     used[chunk] = (used[chunk] as number) + 1;
   }
@@ -83,7 +83,7 @@ export class Claims {
   private select(chunk: number): void {
     const { arena } = this;
     this.top = chunk > 0 && chunk < arena.chunks.length ? arena.topOf(chunk) : 0;
-    if (this.top === 0) reject('blob refers to a missing chunk');
+    if (this.top === 0) rejectSnapshot('blob refers to a missing chunk');
     this.chunk = chunk;
     this.sizeClass = arena.classOf(chunk);
     this.slotBytes = this.sizeClass === LARGE ? this.top : slotBytes(this.sizeClass);

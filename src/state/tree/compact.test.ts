@@ -18,7 +18,7 @@ function add(tree: Tree, name: string, length = DATA.length): void {
 }
 
 function loadedAgain(tree: Tree): Tree {
-  const image = tree.beginImage();
+  const image = tree.beginSnapshot();
   const loader = new TreeLoader({ seed: SEED });
   for (let slice = image.next(262_144); slice !== null; slice = image.next(262_144)) {
     loader.accept(slice);
@@ -69,7 +69,7 @@ test('compaction during a snapshot does not make the tree full', () => {
   for (let i = 0; i < count; i++) if (i % 8 > 2) tree.remove(rowOf(tree, `/n${i}`));
   tree.settle();
   const before = tree.arena.bytesUsed;
-  const image = tree.beginImage();
+  const image = tree.beginSnapshot();
   while (image.next(4_096) !== null) expect(tree.isFull).toBe(false);
   expect(tree.arena.bytesUsed).toBeLessThan(0.9 * before);
 });

@@ -1,7 +1,7 @@
 import { copyBytes } from '../../base/bytes.ts';
 import { type Arena, SLAB_CLASSES } from './arena.ts';
 import { BLOB, BLOB_CHUNK, DATA_LENGTH, OFFSET_MASK, type Row } from './layout.ts';
-import type { Parts } from './parts.ts';
+import type { TreeParts } from './parts.ts';
 
 /** This many sparse chunks are normal, because the last chunk of each size is rarely full. */
 const SPARSE_CHUNKS_MAX: number = 2 * SLAB_CLASSES;
@@ -27,7 +27,7 @@ export function findSparse(arena: Arena, bytesMax: number): Uint8Array | null {
  * Compacts the sparse chunks of a tree that has just been loaded. It checks chunks before rows, so
  * it costs nothing in the usual case that there are none.
  */
-export function compact(parts: Parts): void {
+export function compact(parts: TreeParts): void {
   const { rows, arena } = parts;
   const isSparse = findSparse(arena, Number.POSITIVE_INFINITY);
   if (isSparse === null) return;
@@ -43,7 +43,7 @@ export function compact(parts: Parts): void {
  * transaction may still need these rows, because they are not saved.
  */
 export function moveOut(
-  parts: Parts,
+  parts: TreeParts,
   isSparse: Uint8Array,
   from: Row,
   to: Row,
@@ -58,7 +58,7 @@ export function moveOut(
 }
 
 /** Moves a blob to a newly allocated slot, and returns its length. */
-export function moveBlob({ rows, arena }: Parts, row: Row): number {
+export function moveBlob({ rows, arena }: TreeParts, row: Row): number {
   const chunk = rows.int(row, BLOB_CHUNK);
   const word = rows.int(row, BLOB);
   const from = word & OFFSET_MASK;

@@ -7,6 +7,7 @@ import {
   BLOB_CHUNK,
   CVERSION,
   DATA_LENGTH,
+  DATA_VERSION,
   DIGEST,
   FLAG_CONTENT,
   FLAG_SYSTEM,
@@ -20,10 +21,9 @@ import {
   ROW_WORDS,
   ROWS_PER_CHUNK_LOG2,
   type Row,
-  VERSION,
 } from './layout.ts';
-import type { Names } from './names.ts';
-import type { Rows } from './rows.ts';
+import type { NameAndDataReader } from './names.ts';
+import type { ZnodeRows } from './rows.ts';
 
 const TWO_32 = 4_294_967_296;
 const STAT_FLOATS = 5;
@@ -51,9 +51,9 @@ export interface NativeCrc32 {
  * L(stat). A touched row keeps only A. A stat change then costs two passes over 60 bytes, however
  * large the data. Otherwise each create below a znode with 1 MiB of data would reread all of it.
  */
-export class Digest {
-  private readonly rows: Rows;
-  private readonly names: Names;
+export class TreeDigest {
+  private readonly rows: ZnodeRows;
+  private readonly names: NameAndDataReader;
   high = 0;
   low = 0;
   native: NativeCrc32 | undefined;
@@ -69,7 +69,7 @@ export class Digest {
   private savedLow = 0;
   private savedTouched = 0;
 
-  constructor(rows: Rows, names: Names) {
+  constructor(rows: ZnodeRows, names: NameAndDataReader) {
     this.rows = rows;
     this.names = names;
   }
@@ -188,7 +188,7 @@ export class Digest {
       crc = crc32Long(crc, Math.floor(value / TWO_32) | 0, value | 0);
     }
     const { families, extras } = rows;
-    crc = crc32Long(crc, ints[at + VERSION] as number, families.get(row, CVERSION));
+    crc = crc32Long(crc, ints[at + DATA_VERSION] as number, families.get(row, CVERSION));
     crc = crc32Long(crc, extras.get(row, AVERSION), extras.get(row, OWNER_HIGH));
     return crc32Int(crc, extras.get(row, OWNER_LOW));
   }

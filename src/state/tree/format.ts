@@ -23,7 +23,7 @@ export const Item = {
 } as const;
 
 /** "QTRE" */
-export const MAGIC = 0x51545245;
+export const TREE_MAGIC = 0x51545245;
 export const FORMAT_VERSION = 2;
 export const BYTE_ORDER = 0x01020304;
 

@@ -4,7 +4,7 @@ import { DecodeError } from '../../base/reader.ts';
 import { sampleOf } from '../../base/testing/runs.test-helper.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { Item } from './format.ts';
-import { ACL, LIST, PATH_HASH, ROW_BYTES, ROW_WORDS, SIDE_WORDS } from './layout.ts';
+import { ACL_ID, LIST, PATH_HASH, ROW_BYTES, ROW_WORDS, SIDE_WORDS } from './layout.ts';
 import { TreeLoader } from './loader.ts';
 import { readTree, rowOf } from './testing/model.ts';
 import { digestOf } from './testing/walker.ts';
@@ -51,7 +51,7 @@ function load(slices: readonly Uint8Array[], keepsSlices = false): Tree {
 
 function imageOf(tree: Tree, sliceBytes: number): Uint8Array[] {
   const slices: Uint8Array[] = [];
-  const image = tree.beginImage();
+  const image = tree.beginSnapshot();
   for (let slice = image.next(sliceBytes); slice !== null; slice = image.next(sliceBytes)) {
     slices.push(slice.slice());
   }
@@ -64,7 +64,7 @@ describe('a tree snapshot', () => {
     const before = readTree(tree, 1);
     const digest = digestOf(tree);
     const slices: Uint8Array[] = [];
-    const image = tree.beginImage();
+    const image = tree.beginSnapshot();
     let i = 0;
     for (let slice = image.next(9000); slice !== null; slice = image.next(9000)) {
       slices.push(slice.slice());
@@ -113,7 +113,7 @@ describe('a tree snapshot', () => {
   test('does not let memory grow with the changes of one znode', () => {
     const tree = makeTree(2000);
     const [changed, undone] = [rowOf(tree, '/n1500'), rowOf(tree, '/n1501')];
-    const image = tree.beginImage();
+    const image = tree.beginSnapshot();
     image.next(4096);
     tree.setData(changed, DATA, 0, 90);
     tree.settle();
@@ -181,7 +181,7 @@ describe('the loader', () => {
     const rowsAt = payloadAt(Item.rows, 1, 61 * ROW_BYTES);
     for (let word = 0; word < 61 * ROW_WORDS; word++) {
       const field = word % ROW_WORDS;
-      if (field !== ACL && field !== PATH_HASH) expectRefused(rowsAt + word * 4);
+      if (field !== ACL_ID && field !== PATH_HASH) expectRefused(rowsAt + word * 4);
     }
   });
 

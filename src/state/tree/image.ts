@@ -22,10 +22,10 @@ import {
   HEADER_WORDS,
   ITEM_BYTES,
   Item,
-  MAGIC,
+  TREE_MAGIC,
 } from './format.ts';
 import { ROW_BYTES, ROW_WORDS, ROWS_PER_CHUNK, ROWS_PER_CHUNK_LOG2, SIDE_WORDS } from './layout.ts';
-import type { Parts, Totals } from './parts.ts';
+import type { TreeParts, TreeTotals } from './parts.ts';
 
 const TWO_32 = 4_294_967_296;
 const LIST_WORDS = 3;
@@ -51,8 +51,8 @@ const MOVED_BYTES_MAX = 1_048_576;
  * fill. So that a tree of constant size does not grow with each snapshot, blobs are moved out of
  * sparse chunks once their rows are written.
  */
-export class TreeImage {
-  private readonly parts: Parts;
+export class TreeSnapshot {
+  private readonly parts: TreeParts;
   private readonly header: Int32Array;
   private readonly heads: Int32Array;
   private readonly rowsEnd: number;
@@ -72,7 +72,7 @@ export class TreeImage {
   isOver = false;
 
   /** `movableBytes` limits compaction: a moved blob exists twice until its old chunk is written. */
-  constructor(parts: Parts, totals: Totals, movableBytes: number) {
+  constructor(parts: TreeParts, totals: TreeTotals, movableBytes: number) {
     assert(parts.digest.isSettled, 'snapshot started inside a command');
     assert(!parts.rows.undoing, 'snapshot started inside a transaction');
     this.parts = parts;
@@ -81,7 +81,7 @@ export class TreeImage {
     this.heads = parts.lists.copyHeads();
     this.header = makeHeader(parts, totals);
     this.isSparse = findSparse(parts.arena, movableBytes);
-    parts.rows.startImage();
+    parts.rows.startSnapshot();
     parts.arena.seal();
   }
 
@@ -101,7 +101,7 @@ export class TreeImage {
   end(): void {
     if (this.isOver) return;
     this.isOver = true;
-    this.parts.rows.stopImage();
+    this.parts.rows.stopSnapshot();
     this.parts.arena.unsealAll();
   }
 
@@ -163,7 +163,7 @@ export class TreeImage {
 
   private stepRows(): void {
     const rows = this.parts.rows;
-    const from = rows.imageCursor;
+    const from = rows.snapshotCursor;
     const chunkEnd = ((from >>> ROWS_PER_CHUNK_LOG2) + 1) * ROWS_PER_CHUNK;
     const end = Math.min(chunkEnd, this.rowsEnd);
     if (this.waits(HEADS_BYTES + (end - from) * (ROW_BYTES + SIDE_BYTES))) return;
@@ -173,7 +173,7 @@ export class TreeImage {
     this.item(Item.rows, from, 0, 0, count * ROW_BYTES);
     const word = this.at >>> 2;
     const target = this.words.subarray(word, word + count * ROW_WORDS);
-    const hasSides = rows.copyForImage(to, target, this.sides);
+    const hasSides = rows.copyForSnapshot(to, target, this.sides);
     if (this.isSparse !== null) moveOut(this.parts, this.isSparse, from, to, MOVED_BYTES_MAX);
     this.at += count * ROW_BYTES;
     if (hasSides) this.putSides(from, count);
@@ -181,7 +181,7 @@ export class TreeImage {
     this.item(Item.sides, 0, 0, 0, 0);
     this.item(Item.sides, 0, 0, 0, 0);
     if (to < this.rowsEnd) return;
-    rows.stopImage();
+    rows.stopSnapshot();
     this.phase = Item.blobs;
   }
 
@@ -230,9 +230,9 @@ export class TreeImage {
   }
 }
 
-function makeHeader(parts: Parts, totals: Totals): Int32Array {
+function makeHeader(parts: TreeParts, totals: TreeTotals): Int32Array {
   const header = new Int32Array(HEADER_WORDS);
-  header[H_MAGIC] = MAGIC;
+  header[H_MAGIC] = TREE_MAGIC;
   header[H_VERSION] = FORMAT_VERSION;
   header[H_BYTE_ORDER] = BYTE_ORDER;
   header[H_ROW_WORDS] = ROW_WORDS;

@@ -19,8 +19,8 @@ export const CTIME = 3;
 export const MTIME = 4;
 
 /** Indices of int32 fields, after the five floats. */
-export const VERSION = 10;
-export const ACL = 11;
+export const DATA_VERSION = 10;
+export const ACL_ID = 11;
 /**
  * 0 for the root, `FREE` for an unused row. A path lookup reads only this field and the next two.
  * Rows are 16-byte aligned, so the three share a cache line.
@@ -51,21 +51,21 @@ export const FLAG_CONTENT = 4;
 /** The undo journal holds this row. */
 export const FLAG_UNDO: number = 1 << 18;
 /** The snapshot in progress has saved this row. */
-export const FLAG_IMAGE: number = 1 << 19;
+export const FLAG_SNAPSHOT: number = 1 << 19;
 /** Its blob was allocated by the transaction in progress. */
 export const FLAG_FRESH: number = 1 << 20;
 /** The name's length is stored above the flags. `NAME_IS_LONG` means that it is in `LONG_NAME`. */
 export const NAME_SHIFT = 21;
 export const NAME_IS_LONG = 2047;
 
-/** Words of `Rows.families`, for znodes that have or had children. */
+/** Words of `ZnodeRows.families`, for znodes that have or had children. */
 export const FAMILY_WORDS = 4;
 export const FIRST_CHILD = 0;
 export const CHILD_COUNT = 1;
 export const DESCENDANT_COUNT = 2;
 export const CVERSION = 3;
 
-/** Words of `Rows.extras`, for znodes that are on a list or otherwise not plain. */
+/** Words of `ZnodeRows.extras`, for znodes that are on a list or otherwise not plain. */
 export const EXTRA_WORDS = 7;
 export const LIST = 0;
 export const LIST_PREVIOUS = 1;
@@ -76,7 +76,9 @@ export const AVERSION = 5;
 /** Length of a name of `NAME_IS_LONG` bytes or more; 0 for others. */
 export const LONG_NAME = 6;
 
-/** `Rows.sizes`: the data and name sizes of all descendants, each as two words, high one first. */
+/**
+ * `ZnodeRows.sizes`: the data and name sizes of all descendants, each as two words, high one first.
+ */
 export const SIZE_WORDS = 4;
 export const DESCENDANT_BYTES = 0;
 export const DESCENDANT_NAME_BYTES = 2;

@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { LIST, LIST_NEXT, LIST_PREVIOUS, type Row } from './layout.ts';
-import type { Rows } from './rows.ts';
+import type { ZnodeRows } from './rows.ts';
 
 const HEAD_WORDS = 3;
 const FIRST = 0;
@@ -10,8 +10,8 @@ const SIZE = 2;
 const UNUSED = -1;
 
 /** Doubly linked lists of rows, in the order of adding; a row is on one list at most. */
-export class Lists {
-  private readonly rows: Rows;
+export class LinkedRowLists {
+  private readonly rows: ZnodeRows;
   /** By list number, from 1. */
   private heads: Int32Array = new Int32Array(16 * HEAD_WORDS);
   /** One above the highest number ever used. */
@@ -20,7 +20,7 @@ export class Lists {
   /** list, first, last, size of each change of the transaction in progress. */
   private readonly undo: number[] = [];
 
-  constructor(rows: Rows) {
+  constructor(rows: ZnodeRows) {
     this.rows = rows;
   }
 

@@ -10,9 +10,9 @@ import {
   SLAB_MAX_BYTES,
   slotBytes,
 } from './arena.ts';
-import { check } from './check.ts';
+import { checkSnapshot } from './check.ts';
 import { compact } from './compact.ts';
-import { Digest } from './digest.ts';
+import { TreeDigest } from './digest.ts';
 import {
   BUFFERED_BYTES_MAX,
   BYTE_ORDER,
@@ -29,7 +29,7 @@ import {
   ITEM_BYTES,
   ITEM_WORDS,
   Item,
-  MAGIC,
+  TREE_MAGIC,
 } from './format.ts';
 import {
   LIST,
@@ -43,11 +43,11 @@ import {
   type Row,
   SIDE_WORDS,
 } from './layout.ts';
-import { Lists } from './lists.ts';
-import { Names } from './names.ts';
-import type { Parts } from './parts.ts';
+import { LinkedRowLists } from './lists.ts';
+import { NameAndDataReader } from './names.ts';
+import type { TreeParts } from './parts.ts';
 import { PathIndex } from './path-index.ts';
-import { Rows } from './rows.ts';
+import { ZnodeRows } from './rows.ts';
 import { Tree, type TreeOptions } from './tree.ts';
 import { verify } from './verify.ts';
 
@@ -67,7 +67,7 @@ const SIDE_ITEM_WORDS: number = 1 + SIDE_WORDS;
  */
 export class TreeLoader {
   private readonly options: TreeOptions;
-  private parts: Omit<Parts, 'index'> | null = null;
+  private parts: Omit<TreeParts, 'index'> | null = null;
   private header: Int32Array = new Int32Array(HEADER_WORDS);
   /** kind, a, b, c, bytes of the item that is being read. */
   private readonly head: Int32Array = new Int32Array(ITEM_WORDS);
@@ -107,7 +107,7 @@ export class TreeLoader {
     this.slice = slice;
     this.at = 0;
     while (this.at < slice.length) {
-      check(this.phase !== Item.end, 'trailing bytes');
+      checkSnapshot(this.phase !== Item.end, 'trailing bytes');
       const count = Math.min(this.missing, slice.length - this.at);
       this.target.set(slice.subarray(this.at, this.at + count), this.targetAt);
       this.at += count;
@@ -143,10 +143,10 @@ export class TreeLoader {
   }
 
   private *verifyAll(): Generator<void, void> {
-    check(this.phase === Item.end, 'data is truncated');
+    checkSnapshot(this.phase === Item.end, 'data is truncated');
     const { rows, arena, names, lists, digest } = this.get();
     const index = new PathIndex(rows, arena);
-    const parts: Parts = { rows, arena, names, index, lists, digest };
+    const parts: TreeParts = { rows, arena, names, index, lists, digest };
     const { seed, verifyContent = true } = this.options;
     const totals = yield* verify(parts, this.header, this.listed, { seed, verifyContent });
     compact(parts);
@@ -169,11 +169,11 @@ export class TreeLoader {
 
   private startPayload(): void {
     const [kind, a, b, c, bytes] = this.head as unknown as [number, number, number, number, number];
-    check(bytes >= 0 && (bytes & 3) === 0, 'invalid item length');
-    check((kind === Item.header) === (this.phase === 0), 'header out of place');
+    checkSnapshot(bytes >= 0 && (bytes & 3) === 0, 'invalid item length');
+    checkSnapshot((kind === Item.header) === (this.phase === 0), 'header out of place');
     // Sides follow the rows they belong to, and so come between rows.
     const order = kind === Item.sides ? Item.rows : kind;
-    check(order >= this.phase && order <= Item.end, 'item out of place');
+    checkSnapshot(order >= this.phase && order <= Item.end, 'item out of place');
     this.phase = order;
     if (kind === Item.rows) this.startRows(a, bytes);
     else if (kind === Item.blobs) this.startBlobs(a, b, c, bytes);
@@ -182,8 +182,8 @@ export class TreeLoader {
   }
 
   private startBuffered(kind: number, bytes: number): void {
-    check(bytes <= BUFFERED_BYTES_MAX, 'item too long');
-    check(kind !== Item.header || bytes === HEADER_WORDS * 4, 'invalid header length');
+    checkSnapshot(bytes <= BUFFERED_BYTES_MAX, 'item too long');
+    checkSnapshot(kind !== Item.header || bytes === HEADER_WORDS * 4, 'invalid header length');
     this.payload = bytes === 0 ? NO_WORDS : new Int32Array(bytes >>> 2);
     this.expect(true, new Uint8Array(this.payload.buffer), 0, bytes);
   }
@@ -192,9 +192,9 @@ export class TreeLoader {
     const { rows } = this.get();
     const count = bytes / ROW_BYTES;
     const inChunk = first & ROW_IN_CHUNK;
-    check(first === rows.end && count >= 1 && Number.isInteger(count), 'rows out of order');
-    check(inChunk + count <= ROWS_PER_CHUNK, 'rows span two chunks');
-    check(first + count <= (this.header[H_ROWS_END] as number), 'more rows than announced');
+    checkSnapshot(first === rows.end && count >= 1 && Number.isInteger(count), 'rows out of order');
+    checkSnapshot(inChunk + count <= ROWS_PER_CHUNK, 'rows span two chunks');
+    checkSnapshot(first + count <= (this.header[H_ROWS_END] as number), 'more rows than announced');
     const chunk = first >>> ROWS_PER_CHUNK_LOG2;
     const kept = count === ROWS_PER_CHUNK ? this.kept(bytes, ROW_ALIGNMENT) : null;
     if (kept !== null) {
@@ -209,10 +209,10 @@ export class TreeLoader {
 
   private startBlobs(chunk: number, sizeClass: number, top: number, bytes: number): void {
     const { arena } = this.get();
-    check(bytes > 0, 'empty part of a chunk');
+    checkSnapshot(bytes > 0, 'empty part of a chunk');
     if (this.chunkDone === this.chunkTop) {
       const isNext = chunk > this.chunk && chunk < (this.header[H_CHUNKS_END] as number);
-      check(isNext, 'chunk out of order');
+      checkSnapshot(isNext, 'chunk out of order');
       checkTop(sizeClass, top);
       this.chunk = chunk;
       this.chunkTop = top;
@@ -229,18 +229,18 @@ export class TreeLoader {
       const length = sizeClass === LARGE ? top : CHUNK_BYTES;
       arena.adopt(chunk, sizeClass, top, new Uint8Array(length));
     }
-    check(chunk === this.chunk && top === this.chunkTop, 'chunk is truncated');
-    check(sizeClass === arena.classOf(chunk), 'chunk of two classes');
-    check(this.chunkDone + bytes <= top, 'chunk too long');
+    checkSnapshot(chunk === this.chunk && top === this.chunkTop, 'chunk is truncated');
+    checkSnapshot(sizeClass === arena.classOf(chunk), 'chunk of two classes');
+    checkSnapshot(this.chunkDone + bytes <= top, 'chunk too long');
     this.expect(true, arena.chunks[chunk] as Uint8Array, this.chunkDone, bytes);
   }
 
   private startEnd(bytes: number): void {
     const { rows, lists } = this.get();
-    check(bytes === 0, 'end with a payload');
-    check(rows.end === this.header[H_ROWS_END], 'fewer rows than announced');
-    check(lists.end === this.header[H_LISTS_END], 'fewer lists than announced');
-    check(this.chunkDone === this.chunkTop, 'chunk is truncated');
+    checkSnapshot(bytes === 0, 'end with a payload');
+    checkSnapshot(rows.end === this.header[H_ROWS_END], 'fewer rows than announced');
+    checkSnapshot(lists.end === this.header[H_LISTS_END], 'fewer lists than announced');
+    checkSnapshot(this.chunkDone === this.chunkTop, 'chunk is truncated');
   }
 
   private endPayload(): void {
@@ -254,32 +254,32 @@ export class TreeLoader {
     this.expect(false, this.headBytes, 0, ITEM_BYTES);
   }
 
-  private get(): Omit<Parts, 'index'> {
+  private get(): Omit<TreeParts, 'index'> {
     if (this.parts === null) throw new DecodeError('tree snapshot has no header');
     return this.parts;
   }
 
   private makeParts(): void {
     const header = this.payload;
-    check(header[H_MAGIC] === MAGIC, 'bad magic number');
-    check(header[H_BYTE_ORDER] === BYTE_ORDER, 'unsupported byte order');
-    check(header[H_VERSION] === FORMAT_VERSION, 'unknown version');
-    check(header[H_ROW_WORDS] === ROW_WORDS, 'invalid row length');
+    checkSnapshot(header[H_MAGIC] === TREE_MAGIC, 'bad magic number');
+    checkSnapshot(header[H_BYTE_ORDER] === BYTE_ORDER, 'unsupported byte order');
+    checkSnapshot(header[H_VERSION] === FORMAT_VERSION, 'unknown version');
+    checkSnapshot(header[H_ROW_WORDS] === ROW_WORDS, 'invalid row length');
     const first = header[H_ROWS_FIRST] as number;
     const end = header[H_ROWS_END] as number;
-    check(first >= 1 && end > first && end - 1 <= ZNODES_MAX, 'invalid row numbers');
+    checkSnapshot(first >= 1 && end > first && end - 1 <= ZNODES_MAX, 'invalid row numbers');
     const chunksEnd = header[H_CHUNKS_END] as number;
-    check(chunksEnd >= 1 && chunksEnd <= CHUNKS_MAX, 'invalid chunk numbers');
+    checkSnapshot(chunksEnd >= 1 && chunksEnd <= CHUNKS_MAX, 'invalid chunk numbers');
     if (chunksEnd >= BORROWING_CHUNKS_MIN) this.wasteLeft = WASTE_BYTES_MAX;
-    const rows = new Rows(first);
+    const rows = new ZnodeRows(first);
     const arena = new Arena();
-    const names = new Names(rows, arena);
+    const names = new NameAndDataReader(rows, arena);
     this.parts = {
       rows,
       arena,
       names,
-      lists: new Lists(rows),
-      digest: new Digest(rows, names),
+      lists: new LinkedRowLists(rows),
+      digest: new TreeDigest(rows, names),
     };
     this.header = header;
   }
@@ -287,11 +287,14 @@ export class TreeLoader {
   private addLists(): void {
     const { lists } = this.get();
     const heads = this.payload;
-    check(heads.length % LIST_WORDS === 0 && this.head[1] === this.listsDone, 'lists out of order');
+    checkSnapshot(
+      heads.length % LIST_WORDS === 0 && this.head[1] === this.listsDone,
+      'lists out of order',
+    );
     for (let at = 0; at < heads.length; at += LIST_WORDS) {
       const list = lists.append();
       const size = heads[at + 2] as number;
-      check(size >= -1, 'list of a negative size');
+      checkSnapshot(size >= -1, 'list of a negative size');
       if (size === -1) lists.markUnused(list);
       else lists.setHead(list, heads[at] as number, heads[at + 1] as number, size);
     }
@@ -301,27 +304,33 @@ export class TreeLoader {
   private addSides(): void {
     const { rows } = this.get();
     const sides = this.payload;
-    check(sides.length % SIDE_ITEM_WORDS === 0, 'invalid side table length');
+    checkSnapshot(sides.length % SIDE_ITEM_WORDS === 0, 'invalid side table length');
     for (let at = 0; at < sides.length; at += SIDE_ITEM_WORDS) {
       const row = sides[at] as number;
-      check(rows.isLive(row) && row > this.sideRow, 'side table entry refers to an invalid row');
+      checkSnapshot(
+        rows.isLive(row) && row > this.sideRow,
+        'side table entry refers to an invalid row',
+      );
       rows.writeSides(row, sides, at + 1);
       if (rows.extras.get(row, LIST) !== 0) this.listed++;
-      else check(isUnlinked(rows, row), 'unlisted row has list links');
+      else checkSnapshot(isUnlinked(rows, row), 'unlisted row has list links');
       this.sideRow = row;
     }
   }
 }
 
-function isUnlinked({ extras }: Rows, row: Row): boolean {
+function isUnlinked({ extras }: ZnodeRows, row: Row): boolean {
   return extras.get(row, LIST_PREVIOUS) === 0 && extras.get(row, LIST_NEXT) === 0;
 }
 
 function checkTop(sizeClass: number, top: number): void {
   if (sizeClass === LARGE) {
-    check(top > SLAB_MAX_BYTES && top <= LARGE_MAX_BYTES && (top & 7) === 0, 'invalid large blob');
+    checkSnapshot(
+      top > SLAB_MAX_BYTES && top <= LARGE_MAX_BYTES && (top & 7) === 0,
+      'invalid large blob',
+    );
     return;
   }
-  check(sizeClass >= 1 && sizeClass <= SLAB_CLASSES, 'unknown size class');
-  check(top > 0 && top <= CHUNK_BYTES && top % slotBytes(sizeClass) === 0, 'invalid chunk');
+  checkSnapshot(sizeClass >= 1 && sizeClass <= SLAB_CLASSES, 'unknown size class');
+  checkSnapshot(top > 0 && top <= CHUNK_BYTES && top % slotBytes(sizeClass) === 0, 'invalid chunk');
 }

@@ -2,16 +2,16 @@ import { copyBytes, copyWords } from '../../base/bytes.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Arena } from './arena.ts';
 import { BLOB, BLOB_CHUNK, DATA_LENGTH, NEXT_SIBLING, OFFSET_MASK, type Row } from './layout.ts';
-import type { Rows } from './rows.ts';
+import type { ZnodeRows } from './rows.ts';
 
 const SLASH = 0x2f;
 
 /** Reads what rows keep in the arena: names, paths made of them, data. */
-export class Names {
-  readonly rows: Rows;
+export class NameAndDataReader {
+  readonly rows: ZnodeRows;
   readonly arena: Arena;
 
-  constructor(rows: Rows, arena: Arena) {
+  constructor(rows: ZnodeRows, arena: Arena) {
     this.rows = rows;
     this.arena = arena;
   }

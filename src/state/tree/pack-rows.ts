@@ -8,8 +8,8 @@ import {
   ROW_WORDS,
   type Row,
 } from './layout.ts';
-import type { Parts } from './parts.ts';
-import { ALL_ROWS, type Rows } from './rows.ts';
+import type { TreeParts } from './parts.ts';
+import { ALL_ROWS, type ZnodeRows } from './rows.ts';
 
 /** Units of work, each about as long as a look at the next row. */
 const MOVE_COST = 32;
@@ -26,13 +26,13 @@ export type OnMove = (from: Row, to: Row) => void;
  * transaction nor a snapshot in progress. All of those may happen between steps.
  */
 export class RowPacker {
-  private readonly parts: Parts;
+  private readonly parts: TreeParts;
   private readonly onMove: OnMove;
   private isPacked = false;
   /** The buffer of the last chunk that was dropped. */
   private dropped: ArrayBufferLike | null = null;
 
-  constructor(parts: Parts, onMove: OnMove) {
+  constructor(parts: TreeParts, onMove: OnMove) {
     this.parts = parts;
     this.onMove = onMove;
     // The free rows are linked in any order, so they are found again from the lowest one up.
@@ -89,7 +89,7 @@ export class RowPacker {
 }
 
 /** Moves a znode to the first free row, and returns that. Its children are told later. */
-function moveRow({ rows, index, lists }: Parts, from: Row): Row {
+function moveRow({ rows, index, lists }: TreeParts, from: Row): Row {
   const to = rows.take();
   for (let word = 0; word < ROW_WORDS; word++) rows.setInt(to, word, rows.int(from, word));
   for (const table of [rows.families, rows.extras, rows.sizes]) {
@@ -115,7 +115,7 @@ function moveRow({ rows, index, lists }: Parts, from: Row): Row {
 }
 
 /** One child at a time, because a parent may have millions. */
-function tellChild(rows: Rows): number {
+function tellChild(rows: ZnodeRows): number {
   const child = rows.staleChild;
   if (child === 0) {
     // The search for free rows may have passed over the old row.

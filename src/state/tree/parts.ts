@@ -1,22 +1,22 @@
 import type { Arena } from './arena.ts';
-import type { Digest } from './digest.ts';
+import type { TreeDigest } from './digest.ts';
 import type { Row } from './layout.ts';
-import type { Lists } from './lists.ts';
-import type { Names } from './names.ts';
+import type { LinkedRowLists } from './lists.ts';
+import type { NameAndDataReader } from './names.ts';
 import type { PathIndex } from './path-index.ts';
-import type { Rows } from './rows.ts';
+import type { ZnodeRows } from './rows.ts';
 
 /** What a tree is made of. */
-export interface Parts {
-  readonly rows: Rows;
+export interface TreeParts {
+  readonly rows: ZnodeRows;
   readonly arena: Arena;
-  readonly names: Names;
+  readonly names: NameAndDataReader;
   readonly index: PathIndex;
-  readonly lists: Lists;
-  readonly digest: Digest;
+  readonly lists: LinkedRowLists;
+  readonly digest: TreeDigest;
 }
 
-export interface Totals {
+export interface TreeTotals {
   readonly root: Row;
   /** Znodes, the root included. */
   readonly count: number;

@@ -15,7 +15,7 @@ import {
   ROWS_PER_CHUNK_LOG2,
   type Row,
 } from './layout.ts';
-import type { Rows } from './rows.ts';
+import type { ZnodeRows } from './rows.ts';
 
 /**
  * Not a power of two, so that the home slot is a multiplication and not a mask; in exchange a
@@ -47,13 +47,13 @@ const SLASH = 0x2f;
  * so no insert rehashes the whole table. A hit is verified by comparing names up the parent chain.
  */
 export class PathIndex {
-  private readonly rows: Rows;
+  private readonly rows: ZnodeRows;
   private readonly arena: Arena;
   private directory: Int32Array[] = [newSegment(1), newSegment(1)];
   private depth = 1;
   private segments = 2;
 
-  constructor(rows: Rows, arena: Arena) {
+  constructor(rows: ZnodeRows, arena: Arena) {
     this.rows = rows;
     this.arena = arena;
   }

@@ -4,7 +4,7 @@ import {
   BLOB,
   EXTRA_WORDS,
   FAMILY_WORDS,
-  FLAG_IMAGE,
+  FLAG_SNAPSHOT,
   FLAG_UNDO,
   FREE,
   LONG_NAME,
@@ -22,7 +22,7 @@ import {
   SIDE_WORDS,
   SIZE_WORDS,
 } from './layout.ts';
-import { RowSaves } from './saves.ts';
+import { SavedRowCopies } from './saves.ts';
 import { SideTable } from './side-table.ts';
 
 const NO_WORDS = new Int32Array(0);
@@ -37,7 +37,7 @@ const SEARCHED_ROWS_MAX = 64;
  * The rows, in chunks, with their side tables and saved copies. Call `save` before every change to
  * a row. It costs one comparison, unless a transaction or snapshot still needs a copy of that row.
  */
-export class Rows {
+export class ZnodeRows {
   readonly ints: Int32Array[] = [];
   readonly floats: Float64Array[] = [];
   readonly families: SideTable = new SideTable(FAMILY_WORDS);
@@ -62,14 +62,17 @@ export class Rows {
 
   /** Flags that a row has when nothing has to be saved before it changes. */
   private savedFlags = 0;
-  readonly undo: RowSaves = new RowSaves();
+  readonly undo: SavedRowCopies = new SavedRowCopies();
   undoing = false;
-  readonly imageSaves: RowSaves = new RowSaves();
-  /** Rows in [imageCursor, imageEnd) are yet to be copied, as they were when the snapshot began. */
-  imageCursor: Row = 0;
-  imageEnd: Row = 0;
+  readonly snapshotSaves: SavedRowCopies = new SavedRowCopies();
+  /**
+   * Rows in [snapshotCursor, snapshotEnd) are yet to be copied, as they were when the snapshot
+   * began.
+   */
+  snapshotCursor: Row = 0;
+  snapshotEnd: Row = 0;
   /** Heads of the chains of saves, one per row chunk. */
-  private imageHeads: Int32Array = NO_WORDS;
+  private snapshotHeads: Int32Array = NO_WORDS;
 
   constructor(first: Row) {
     this.first = first;
@@ -87,8 +90,8 @@ export class Rows {
       this.extras.bytesUsed +
       this.sizes.bytesUsed +
       this.undo.bytesUsed +
-      this.imageSaves.bytesUsed +
-      this.imageHeads.byteLength
+      this.snapshotSaves.bytesUsed +
+      this.snapshotHeads.byteLength
     );
   }
 
@@ -227,11 +230,11 @@ export class Rows {
 
   private saveMissing(row: Row, ints: Int32Array, at: number, flags: number): void {
     let saved = flags;
-    if (row >= this.imageCursor && row < this.imageEnd && (flags & FLAG_IMAGE) === 0) {
+    if (row >= this.snapshotCursor && row < this.snapshotEnd && (flags & FLAG_SNAPSHOT) === 0) {
       const chunk = row >>> ROWS_PER_CHUNK_LOG2;
-      const link = this.imageHeads[chunk] as number;
-      this.imageHeads[chunk] = this.addSave(this.imageSaves, row, link, ints, at);
-      saved |= FLAG_IMAGE;
+      const link = this.snapshotHeads[chunk] as number;
+      this.snapshotHeads[chunk] = this.addSave(this.snapshotSaves, row, link, ints, at);
+      saved |= FLAG_SNAPSHOT;
     }
     if (this.undoing && (flags & FLAG_UNDO) === 0) {
       this.addSave(this.undo, row, 0, ints, at);
@@ -240,7 +243,13 @@ export class Rows {
     ints[at + BLOB] = saved;
   }
 
-  private addSave(saves: RowSaves, row: Row, link: number, ints: Int32Array, at: number): number {
+  private addSave(
+    saves: SavedRowCopies,
+    row: Row,
+    link: number,
+    ints: Int32Array,
+    at: number,
+  ): number {
     const save = saves.add(row, link, ints, at);
     const page = saves.page(save);
     const sidesAt = saves.sidesAt(save);
@@ -271,14 +280,14 @@ export class Rows {
     this.undo.clear();
   }
 
-  /** Restores a row from the undo journal, but keeps its current `FLAG_IMAGE`. */
+  /** Restores a row from the undo journal, but keeps its current `FLAG_SNAPSHOT`. */
   restore(save: number): void {
     const page = this.undo.page(save);
     const from = this.undo.at(save) + 2;
     const row = this.undo.row(save);
     const ints = this.ints[row >>> ROWS_PER_CHUNK_LOG2] as Int32Array;
     const at = (row & ROW_IN_CHUNK) * ROW_WORDS;
-    const imaged = (ints[at + BLOB] as number) & FLAG_IMAGE;
+    const imaged = (ints[at + BLOB] as number) & FLAG_SNAPSHOT;
     for (let i = 0; i < ROW_WORDS; i++) ints[at + i] = page[from + i] as number;
     ints[at + BLOB] = (ints[at + BLOB] as number) | imaged;
     const sidesAt = this.undo.sidesAt(save);
@@ -286,41 +295,41 @@ export class Rows {
     this.sizes.write(row, page, sidesAt + SIDE_WORDS);
   }
 
-  startImage(): void {
-    this.imageCursor = this.first;
-    this.imageEnd = this.end;
-    this.imageHeads = new Int32Array(this.ints.length);
-    this.savedFlags |= FLAG_IMAGE;
+  startSnapshot(): void {
+    this.snapshotCursor = this.first;
+    this.snapshotEnd = this.end;
+    this.snapshotHeads = new Int32Array(this.ints.length);
+    this.savedFlags |= FLAG_SNAPSHOT;
   }
 
   /**
-   * Ends or abandons a snapshot. Clears `FLAG_IMAGE` on rows that were saved but not yet copied.
+   * Ends or abandons a snapshot. Clears `FLAG_SNAPSHOT` on rows that were saved but not yet copied.
    */
-  stopImage(): void {
-    for (let chunk = 0; chunk < this.imageHeads.length; chunk++) {
-      for (let save = this.imageHeads[chunk] as number; save !== 0; ) {
-        this.unmark(this.imageSaves.row(save));
-        save = this.imageSaves.link(save);
+  stopSnapshot(): void {
+    for (let chunk = 0; chunk < this.snapshotHeads.length; chunk++) {
+      for (let save = this.snapshotHeads[chunk] as number; save !== 0; ) {
+        this.unmark(this.snapshotSaves.row(save));
+        save = this.snapshotSaves.link(save);
       }
     }
-    this.imageCursor = 0;
-    this.imageEnd = 0;
-    this.imageHeads = NO_WORDS;
-    this.imageSaves.clear();
-    this.savedFlags &= ~FLAG_IMAGE;
+    this.snapshotCursor = 0;
+    this.snapshotEnd = 0;
+    this.snapshotHeads = NO_WORDS;
+    this.snapshotSaves.clear();
+    this.savedFlags &= ~FLAG_SNAPSHOT;
   }
 
   private unmark(row: Row): void {
-    this.setInt(row, BLOB, this.int(row, BLOB) & ~FLAG_IMAGE);
+    this.setInt(row, BLOB, this.int(row, BLOB) & ~FLAG_SNAPSHOT);
   }
 
   /**
-   * Copies rows [imageCursor, to) of one chunk, and their side table words, as they were when the
-   * snapshot began. Both targets start at row `imageCursor`. Returns false, and does not fill
-   * `sides`, if the chunk has no side table pages.
+   * Copies rows [snapshotCursor, to) of one chunk, and their side table words, as they were when
+   * the snapshot began. Both targets start at row `snapshotCursor`. Returns false, and does not
+   * fill `sides`, if the chunk has no side table pages.
    */
-  copyForImage(to: Row, target: Int32Array, sides: Int32Array): boolean {
-    const from = this.imageCursor;
+  copyForSnapshot(to: Row, target: Int32Array, sides: Int32Array): boolean {
+    const from = this.snapshotCursor;
     const chunk = from >>> ROWS_PER_CHUNK_LOG2;
     const inChunk = from & ROW_IN_CHUNK;
     const count = to - from;
@@ -328,7 +337,7 @@ export class Rows {
     target.set(ints.subarray(inChunk * ROW_WORDS, (inChunk + count) * ROW_WORDS));
     const hasSides = this.families.hasPage(chunk) || this.extras.hasPage(chunk);
     for (let i = 0; hasSides && i < count; i++) this.readSides(from + i, sides, i * SIDE_WORDS);
-    this.imageCursor = to;
+    this.snapshotCursor = to;
     this.patch(chunk, from, to, target, sides);
     for (let at = PARENT; this.movedFrom !== 0 && at < count * ROW_WORDS; at += ROW_WORDS) {
       target[at] = this.forwarded(target[at] as number);
@@ -337,9 +346,9 @@ export class Rows {
   }
 
   private patch(chunk: number, from: Row, to: Row, target: Int32Array, sides: Int32Array): void {
-    const saves = this.imageSaves;
+    const saves = this.snapshotSaves;
     let kept = 0;
-    for (let save = this.imageHeads[chunk] as number; save !== 0; ) {
+    for (let save = this.snapshotHeads[chunk] as number; save !== 0; ) {
       const link = saves.link(save);
       const row = saves.row(save);
       if (row < to) {
@@ -356,6 +365,6 @@ export class Rows {
       }
       save = link;
     }
-    this.imageHeads[chunk] = kept;
+    this.snapshotHeads[chunk] = kept;
   }
 }

@@ -9,7 +9,7 @@ const PAGE_MASK = (1 << SAVES_PER_PAGE_LOG2) - 1;
  * Saved copies of rows, numbered from 1. The undo journal uses them as a list, and a snapshot in
  * progress as one chain per row chunk.
  */
-export class RowSaves {
+export class SavedRowCopies {
   private readonly pages: Int32Array[] = [];
   /** Numbers handed out since the last `clear`, released ones included. */
   count = 0;

@@ -39,7 +39,7 @@ function shrink(tree: Tree): void {
 
 /** The slices are parts of one buffer, as in a large snapshot file. */
 function snapshotOf(tree: Tree): Uint8Array[] {
-  const image = tree.beginImage();
+  const image = tree.beginSnapshot();
   const buffer = new Uint8Array(2 * tree.bytesUsed);
   const slices: Uint8Array[] = [];
   // Aligns the rows, which follow the header item and the head of their own item.
@@ -112,7 +112,7 @@ test('no znode moves during a snapshot or a paused scan', () => {
   const tree = thinned(100, (i) => i === 99);
   const moves: Row[][] = [];
   const shrinker = new Shrinker(tree, (from, to) => moves.push([from, to]));
-  const image = tree.beginImage();
+  const image = tree.beginSnapshot();
   shrinker.step();
   image.end();
   tree.pausedScans++;

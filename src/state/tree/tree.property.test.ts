@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { sampleOf } from '../../base/testing/runs.test-helper.ts';
 import { utf8Encode, utf8Length } from '../../base/utf8.ts';
 import { type Model, type ModelNode, readTree, rowOf } from './testing/model.ts';
-import { digestOf, LISTS, type Step, Walker } from './testing/walker.ts';
+import { digestOf, LISTS, type Step, TreeModelTester } from './testing/walker.ts';
 import type { Tree, TreeOptions } from './tree.ts';
 
 const SEED: TreeOptions['seed'] = [0x01234567, -5];
@@ -84,11 +84,11 @@ function run(
   most: number,
   kinds: number,
   runs: number,
-  prepare: (walker: Walker) => void = () => {},
+  prepare: (walker: TreeModelTester) => void = () => {},
 ): void {
   fc.assert(
     fc.property(steps(most, kinds), (list) => {
-      const walker = new Walker(options);
+      const walker = new TreeModelTester(options);
       prepare(walker);
       for (const step of list) walker.take(step);
       walker.finish();

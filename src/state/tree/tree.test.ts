@@ -219,11 +219,11 @@ describe('a transaction', () => {
     for (const call of [() => tree.begin(), () => tree.newList(), () => tree.dropList(list)]) {
       expect(call).toThrow(AssertionError);
     }
-    expect(() => tree.beginImage()).toThrow(AssertionError);
+    expect(() => tree.beginSnapshot()).toThrow(AssertionError);
     tree.commit();
     expect(() => tree.commit()).toThrow(AssertionError);
     expect(() => tree.rollback()).toThrow(AssertionError);
-    tree.beginImage().end();
+    tree.beginSnapshot().end();
   });
 });
 

@@ -1,10 +1,10 @@
 import { assert } from '../../base/assert.ts';
 import { copyBytes, copyWords, sharedViewOf } from '../../base/bytes.ts';
 import { Arena } from './arena.ts';
-import { Digest, type NativeCrc32 } from './digest.ts';
-import { TreeImage } from './image.ts';
+import { type NativeCrc32, TreeDigest } from './digest.ts';
+import { TreeSnapshot } from './image.ts';
 import {
-  ACL,
+  ACL_ID,
   AVERSION,
   BLOB,
   BLOB_CHUNK,
@@ -13,12 +13,13 @@ import {
   CVERSION,
   CZXID,
   DATA_LENGTH,
+  DATA_VERSION,
   DESCENDANT_BYTES,
   DESCENDANT_COUNT,
   DESCENDANT_NAME_BYTES,
   FIRST_CHILD,
   FLAG_FRESH,
-  FLAG_IMAGE,
+  FLAG_SNAPSHOT,
   FLAG_SYSTEM,
   FLAG_TOUCHED,
   FLAG_UNDO,
@@ -43,17 +44,16 @@ import {
   ROW_WORDS,
   ROWS_PER_CHUNK_LOG2,
   type Row,
-  VERSION,
 } from './layout.ts';
-import { Lists } from './lists.ts';
-import { Names } from './names.ts';
-import type { Parts, Totals } from './parts.ts';
+import { LinkedRowLists } from './lists.ts';
+import { NameAndDataReader } from './names.ts';
+import type { TreeParts, TreeTotals } from './parts.ts';
 import { PathHasher } from './path-hasher.ts';
 import { PathIndex } from './path-index.ts';
-import { Rows } from './rows.ts';
+import { ZnodeRows } from './rows.ts';
 import { isSystemParent } from './system.ts';
-import { Undo } from './undo.ts';
-import { Znodes } from './znodes.ts';
+import { UndoJournal } from './undo.ts';
+import { ZnodeReader } from './znodes.ts';
 
 const SLASH = 0x2f;
 const NO_BYTES = new Uint8Array(0);
@@ -76,7 +76,7 @@ export interface TreeOptions {
 }
 
 /** The znodes. `README.md` describes their layout in memory. */
-export class Tree extends Znodes implements Parts {
+export class Tree extends ZnodeReader implements TreeParts {
   readonly root: Row;
   /** Znodes, the root included. */
   count = 0;
@@ -97,25 +97,25 @@ export class Tree extends Znodes implements Parts {
   rowMoves = 0;
   /** For this folder only. */
   readonly index: PathIndex;
-  readonly lists: Lists;
-  readonly digest: Digest;
-  private readonly undo: Undo;
+  readonly lists: LinkedRowLists;
+  readonly digest: TreeDigest;
+  private readonly undo: UndoJournal;
   private readonly hasher: PathHasher;
-  private image: TreeImage | null = null;
+  private snapshot: TreeSnapshot | null = null;
   private countBefore = 0;
   private dataBytesBefore = 0;
 
-  constructor(options: TreeOptions, loaded?: Parts & Totals) {
-    const rows = loaded?.rows ?? new Rows(options.firstRow ?? 1);
+  constructor(options: TreeOptions, loaded?: TreeParts & TreeTotals) {
+    const rows = loaded?.rows ?? new ZnodeRows(options.firstRow ?? 1);
     const arena = loaded?.arena ?? new Arena(options.firstChunk);
-    super(loaded?.names ?? new Names(rows, arena));
+    super(loaded?.names ?? new NameAndDataReader(rows, arena));
     this.seed = options.seed;
     this.hasher = new PathHasher(options.seed);
     this.maxBytes = options.maxBytes ?? Number.POSITIVE_INFINITY;
     this.index = loaded?.index ?? new PathIndex(this.rows, this.arena);
-    this.lists = loaded?.lists ?? new Lists(this.rows);
-    this.digest = loaded?.digest ?? new Digest(this.rows, this.names);
-    this.undo = new Undo(this);
+    this.lists = loaded?.lists ?? new LinkedRowLists(this.rows);
+    this.digest = loaded?.digest ?? new TreeDigest(this.rows, this.names);
+    this.undo = new UndoJournal(this);
     this.root = loaded?.root ?? this.addRoot();
     if (loaded !== undefined) {
       this.count = loaded.count;
@@ -215,7 +215,7 @@ export class Tree extends Znodes implements Parts {
     floats[at + MTIME] = timeMs;
     rows.extras.set(row, OWNER_HIGH, ownerHigh);
     rows.extras.set(row, OWNER_LOW, ownerLow);
-    rows.setInt(row, ACL, acl);
+    rows.setInt(row, ACL_ID, acl);
     this.link(parent, row);
     this.count += 1;
     const size = Math.max(dataLength, 0);
@@ -246,7 +246,7 @@ export class Tree extends Znodes implements Parts {
     }
     const ints = rows.ints[row >>> ROWS_PER_CHUNK_LOG2] as Int32Array;
     const at = (row & ROW_IN_CHUNK) * ROW_WORDS;
-    let flags = (ints[at + BLOB] as number) & (FLAG_TOUCHED | FLAG_UNDO | FLAG_IMAGE);
+    let flags = (ints[at + BLOB] as number) & (FLAG_TOUCHED | FLAG_UNDO | FLAG_SNAPSHOT);
     if (rows.undoing) flags |= FLAG_FRESH;
     if (isSystemParent(this.names, parent)) flags |= FLAG_SYSTEM;
     for (let i = 0; i < ROW_WORDS; i++) ints[at + i] = 0;
@@ -311,7 +311,7 @@ export class Tree extends Znodes implements Parts {
     this.index.remove(row);
     this.digest.leave(row);
     this.undo.release(row);
-    const kept = FLAG_TOUCHED | FLAG_UNDO | FLAG_IMAGE;
+    const kept = FLAG_TOUCHED | FLAG_UNDO | FLAG_SNAPSHOT;
     rows.setInt(row, BLOB, rows.int(row, BLOB) & kept);
     rows.setInt(row, BLOB_CHUNK, 0);
     rows.give(row);
@@ -423,7 +423,7 @@ export class Tree extends Znodes implements Parts {
   setVersion(row: Row, version: number): void {
     this.rows.save(row);
     this.digest.touchStat(row);
-    this.rows.setInt(row, VERSION, version);
+    this.rows.setInt(row, DATA_VERSION, version);
   }
 
   setCversion(row: Row, version: number): void {
@@ -447,7 +447,7 @@ export class Tree extends Znodes implements Parts {
 
   setAcl(row: Row, acl: number): void {
     this.rows.save(row);
-    this.rows.setInt(row, ACL, acl);
+    this.rows.setInt(row, ACL_ID, acl);
   }
 
   private setFloat(row: Row, field: number, value: number): void {
@@ -515,15 +515,15 @@ export class Tree extends Znodes implements Parts {
   }
 
   /** Starts a snapshot of the tree as it is now. Only one may be in progress. */
-  beginImage(): TreeImage {
+  beginSnapshot(): TreeSnapshot {
     assert(!this.isImaging, 'a snapshot is already in progress');
     this.digest.settle();
-    this.image = new TreeImage(this, this, this.movableBytes);
-    return this.image;
+    this.snapshot = new TreeSnapshot(this, this, this.movableBytes);
+    return this.snapshot;
   }
 
   get isImaging(): boolean {
-    return this.image !== null && !this.image.isOver;
+    return this.snapshot !== null && !this.snapshot.isOver;
   }
 
   /**

@@ -8,7 +8,7 @@ import {
   PATH_HASH,
   type Row,
 } from './layout.ts';
-import type { Parts } from './parts.ts';
+import type { TreeParts } from './parts.ts';
 
 /** An array that one transaction grew beyond this length is released afterwards. */
 const GIVEN_UP_KEPT = 1_024;
@@ -17,8 +17,8 @@ const GIVEN_UP_KEPT = 1_024;
  * The undo journal of one transaction: the rows' old contents, and the blobs that those refer to. A
  * rollback restores the rows, including links and free rows, and updates the index to match.
  */
-export class Undo {
-  private readonly parts: Parts;
+export class UndoJournal {
+  private readonly parts: TreeParts;
   private rowsFree: Row = 0;
   private rowsEnd: Row = 0;
   private linkedEnd: Row = 0;
@@ -28,7 +28,7 @@ export class Undo {
   /** The valid length of `givenUp`. V8 would allocate an emptied array again for each multi. */
   private givenUpCount = 0;
 
-  constructor(parts: Parts) {
+  constructor(parts: TreeParts) {
     this.parts = parts;
   }
 

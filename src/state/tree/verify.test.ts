@@ -11,7 +11,7 @@ test('verification pauses within the children of one parent, and then completes'
     tree.insert(tree.root, name, 0, name.length, name, 0, 0, 1, 1, 0, 0, 1);
   }
   tree.settle();
-  const image = tree.beginImage();
+  const image = tree.beginSnapshot();
   const loader = new TreeLoader({ seed: [3, 4] });
   for (let slice = image.next(266_240); slice !== null; slice = image.next(266_240))
     loader.accept(slice);

@@ -1,6 +1,6 @@
 import { sipHash32 } from '../../base/siphash.ts';
-import { check, reject } from './check.ts';
-import { Claims } from './claims.ts';
+import { checkSnapshot, rejectSnapshot } from './check.ts';
+import { ArenaSlotOwnership } from './claims.ts';
 import {
   H_COUNT,
   H_DATA_BYTES_HIGH,
@@ -37,8 +37,8 @@ import {
   ROWS_PER_CHUNK_LOG2,
   type Row,
 } from './layout.ts';
-import type { Parts, Totals } from './parts.ts';
-import type { Rows } from './rows.ts';
+import type { TreeParts, TreeTotals } from './parts.ts';
+import type { ZnodeRows } from './rows.ts';
 import { isSystemParent } from './system.ts';
 
 const TWO_32 = 4_294_967_296;
@@ -61,33 +61,33 @@ export interface VerifyOptions {
  * hashes under this process's key, and the index. Yields every `STEP_ROWS` znodes.
  */
 export function* verify(
-  parts: Parts,
+  parts: TreeParts,
   header: Int32Array,
   listed: number,
   options: VerifyOptions,
-): Generator<void, Totals> {
+): Generator<void, TreeTotals> {
   const root = header[H_ROOT] as number;
   const count = header[H_COUNT] as number;
-  check(parts.rows.isLive(root) && parts.rows.int(root, PARENT) === 0, 'no root');
+  checkSnapshot(parts.rows.isLive(root) && parts.rows.int(root, PARENT) === 0, 'no root');
   // An announced count alone must not reserve memory.
   const entries = parts.index.prepare(Math.min(count, parts.rows.end - parts.rows.first));
-  const dataBytes = yield* new Walk(parts, entries, options).all(root, count);
-  check(parts.index.build(entries), 'duplicate znode name');
-  check(freeRows(parts.rows, count) === count, 'znodes outside the tree');
+  const dataBytes = yield* new TreeVerifier(parts, entries, options).all(root, count);
+  checkSnapshot(parts.index.build(entries), 'duplicate znode name');
+  checkSnapshot(freeRows(parts.rows, count) === count, 'znodes outside the tree');
   const expected =
     (header[H_DATA_BYTES_HIGH] as number) * TWO_32 + ((header[H_DATA_BYTES_LOW] as number) >>> 0);
-  check(dataBytes === expected, 'data size mismatch');
+  checkSnapshot(dataBytes === expected, 'data size mismatch');
   const { digest } = parts;
   const isDigest =
     digest.high === (header[H_DIGEST_HIGH] as number) >>> 0 &&
     digest.low === (header[H_DIGEST_LOW] as number) >>> 0;
-  check(isDigest, 'wrong digest');
+  checkSnapshot(isDigest, 'wrong digest');
   verifyLists(parts, listed);
   return { root, count, dataBytes };
 }
 
 /** Rebuilds the free list, and returns the number of live rows. `met` rows are reachable. */
-function freeRows(rows: Rows, met: number): number {
+function freeRows(rows: ZnodeRows, met: number): number {
   // Usually no row is free. Skipping the pass saves a tenth of the load time.
   if (met === rows.end - rows.first) return met;
   let live = 0;
@@ -116,10 +116,10 @@ interface Family {
  * which it was reached, so none is visited twice. The count must equal the live rows, so none is
  * missed.
  */
-class Walk {
-  private readonly parts: Parts;
+class TreeVerifier {
+  private readonly parts: TreeParts;
   private readonly entries: HashPartitions;
-  private readonly claims: Claims;
+  private readonly claims: ArenaSlotOwnership;
   private readonly keyLow: number;
   private readonly keyHigh: number;
   private readonly verifyContent: boolean;
@@ -132,10 +132,10 @@ class Walk {
   private met = 0;
   private dataBytes = 0;
 
-  constructor(parts: Parts, entries: HashPartitions, { seed, verifyContent }: VerifyOptions) {
+  constructor(parts: TreeParts, entries: HashPartitions, { seed, verifyContent }: VerifyOptions) {
     this.entries = entries;
     this.parts = parts;
-    this.claims = new Claims(parts.rows, parts.arena);
+    this.claims = new ArenaSlotOwnership(parts.rows, parts.arena);
     this.verifyContent = verifyContent;
     this.keyLow = seed[0] | 0;
     this.keyHigh = seed[1] | 0;
@@ -149,7 +149,7 @@ class Walk {
       const pathLength = parents.pop() as number;
       yield* this.enterChildren(parents.pop() as Row, pathLength, count);
     }
-    check(this.met === count, 'fewer znodes than announced');
+    checkSnapshot(this.met === count, 'fewer znodes than announced');
     this.sumSizes();
     this.claims.freeOthers();
     return this.dataBytes;
@@ -174,7 +174,7 @@ class Walk {
     const isAlone = ints[at + NEXT_SIBLING] === 0 && ints[at + PREVIOUS_SIBLING] === 0;
     const nameLength = this.claims.claim(root, ints, at);
     const isPlain = ((ints[at + BLOB] as number) & FLAG_SYSTEM) === 0;
-    check(isAlone && nameLength === 0 && isPlain, 'invalid root');
+    checkSnapshot(isAlone && nameLength === 0 && isPlain, 'invalid root');
     ints[at + PATH_HASH] = ROOT_HASH;
     this.entries.add(ROOT_HASH, root);
     this.met = 1;
@@ -191,8 +191,8 @@ class Walk {
       this.parents.push(row, pathLength);
       return;
     }
-    if (families.get(row, CHILD_COUNT) !== 0) reject('wrong number of children');
-    if (families.get(row, DESCENDANT_COUNT) !== 0) reject('wrong number of descendants');
+    if (families.get(row, CHILD_COUNT) !== 0) rejectSnapshot('wrong number of children');
+    if (families.get(row, DESCENDANT_COUNT) !== 0) rejectSnapshot('wrong number of descendants');
   }
 
   private *enterChildren(parent: Row, pathLength: number, count: number): Generator<void, void> {
@@ -207,15 +207,18 @@ class Walk {
     while (family.next !== 0) {
       const length = this.enterRun(family);
       this.met += length;
-      check(this.met <= count, 'more znodes than announced');
+      checkSnapshot(this.met <= count, 'more znodes than announced');
       this.hashRun(length, rows.int(parent, PATH_HASH));
       if (this.met % STEP_ROWS < length) yield;
       if (!this.verifyContent) continue;
       for (let i = 0; i < length; i++) this.verifyZnode(this.run[i] as Row, prefix);
     }
-    check(families.get(parent, CHILD_COUNT) === this.met - before, 'wrong number of children');
+    checkSnapshot(
+      families.get(parent, CHILD_COUNT) === this.met - before,
+      'wrong number of children',
+    );
     const descendants = families.get(parent, DESCENDANT_COUNT);
-    check(descendants === family.descendants, 'wrong number of descendants');
+    checkSnapshot(descendants === family.descendants, 'wrong number of descendants');
     this.done.push(parent);
   }
 
@@ -230,15 +233,15 @@ class Walk {
     let bytes = 0;
     let digests = 0;
     while (row !== 0 && length < RUN_ROWS) {
-      if (row < first || row >= end) reject('child of another parent');
+      if (row < first || row >= end) rejectSnapshot('child of another parent');
       const chunk = row >>> ROWS_PER_CHUNK_LOG2;
       const ints = rows.ints[chunk] as Int32Array;
       const at = (row & ROW_IN_CHUNK) * ROW_WORDS;
-      if (ints[at + PARENT] !== parent) reject('child of another parent');
-      if (ints[at + PREVIOUS_SIBLING] !== previous) reject('siblings out of order');
+      if (ints[at + PARENT] !== parent) rejectSnapshot('child of another parent');
+      if (ints[at + PREVIOUS_SIBLING] !== previous) rejectSnapshot('siblings out of order');
       const nameLength = this.claims.claim(row, ints, at);
-      if (((ints[at + BLOB] as number) & FLAG_SYSTEM) !== flag) reject('wrong flag');
-      if (nameLength === 0) reject('znode without a name');
+      if (((ints[at + BLOB] as number) & FLAG_SYSTEM) !== flag) rejectSnapshot('wrong flag');
+      if (nameLength === 0) rejectSnapshot('znode without a name');
       digests += (ints[at + DIGEST] as number) >>> 0;
       nameBytes += nameLength;
       bytes += Math.max(ints[at + DATA_LENGTH] as number, 0);
@@ -282,18 +285,18 @@ class Walk {
     const floats = rows.floats[row >>> ROWS_PER_CHUNK_LOG2] as Float64Array;
     const at = (row & ROW_IN_CHUNK) * ROW_FLOATS;
     for (let i = 0; i < ZNODE_FLOATS; i++) {
-      check(Number.isSafeInteger(floats[at + i]), 'zxid or time is not an integer');
+      checkSnapshot(Number.isSafeInteger(floats[at + i]), 'zxid or time is not an integer');
     }
     const bytes = names.bytes(row);
     const from = names.offset(row);
     const to = from + rows.nameLength(row);
-    for (let i = from; i < to; i++) check(bytes[i] !== SLASH, 'slash in a name');
+    for (let i = from; i < to; i++) checkSnapshot(bytes[i] !== SLASH, 'slash in a name');
     const expected = prefix === null ? 0 : digest.behindPrefix(row, prefix);
-    check(rows.int(row, DIGEST) === expected, 'znode digest mismatch');
+    checkSnapshot(rows.int(row, DIGEST) === expected, 'znode digest mismatch');
   }
 }
 
-function verifyLists(parts: Parts, listed: number): void {
+function verifyLists(parts: TreeParts, listed: number): void {
   const { rows, lists } = parts;
   let met = 0;
   for (let list = 1; list < lists.end; list++) {
@@ -301,13 +304,16 @@ function verifyLists(parts: Parts, listed: number): void {
     let size = 0;
     let previous = 0;
     for (let row = lists.first(list); row !== 0; row = rows.extras.get(row, LIST_NEXT)) {
-      check(rows.isLive(row) && rows.extras.get(row, LIST) === list, 'row of another list');
-      check(rows.extras.get(row, LIST_PREVIOUS) === previous, 'list out of order');
+      checkSnapshot(rows.isLive(row) && rows.extras.get(row, LIST) === list, 'row of another list');
+      checkSnapshot(rows.extras.get(row, LIST_PREVIOUS) === previous, 'list out of order');
       previous = row;
       size++;
     }
-    check(lists.size(list) === size && lists.last(list) === previous, 'wrong size of a list');
+    checkSnapshot(
+      lists.size(list) === size && lists.last(list) === previous,
+      'wrong size of a list',
+    );
     met += size;
   }
-  check(met === listed, 'row refers to a missing list');
+  checkSnapshot(met === listed, 'row refers to a missing list');
 }

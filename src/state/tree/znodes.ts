@@ -3,7 +3,7 @@ import { utf8Decode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
 import { type Arena, SLAB_MAX_BYTES } from './arena.ts';
 import {
-  ACL,
+  ACL_ID,
   AVERSION,
   BLOB_CHUNK,
   CHILD_COUNT,
@@ -11,6 +11,7 @@ import {
   CVERSION,
   CZXID,
   DATA_LENGTH,
+  DATA_VERSION,
   DESCENDANT_BYTES,
   DESCENDANT_COUNT,
   DESCENDANT_NAME_BYTES,
@@ -27,10 +28,9 @@ import {
   ROW_WORDS,
   ROWS_PER_CHUNK_LOG2,
   type Row,
-  VERSION,
 } from './layout.ts';
-import type { Names } from './names.ts';
-import type { Rows } from './rows.ts';
+import type { NameAndDataReader } from './names.ts';
+import type { ZnodeRows } from './rows.ts';
 
 const SLASH = 0x2f;
 const CONTAINER_OWNER_HIGH: number = 0x80000000 | 0;
@@ -39,14 +39,14 @@ const TTL_TOP_BYTE = 0xff;
 const STAT_BYTES = 68;
 
 /** What can be read of a znode, given its row. */
-export abstract class Znodes {
+export abstract class ZnodeReader {
   abstract readonly root: Row;
   /** These three are for this folder only. */
-  readonly rows: Rows;
+  readonly rows: ZnodeRows;
   readonly arena: Arena;
-  readonly names: Names;
+  readonly names: NameAndDataReader;
 
-  constructor(names: Names) {
+  constructor(names: NameAndDataReader) {
     this.rows = names.rows;
     this.arena = names.arena;
     this.names = names;
@@ -116,7 +116,7 @@ export abstract class Znodes {
   }
 
   version(row: Row): number {
-    return this.rows.int(row, VERSION);
+    return this.rows.int(row, DATA_VERSION);
   }
 
   /** Children ever created, as ZooKeeper persists it. */
@@ -137,7 +137,7 @@ export abstract class Znodes {
   }
 
   acl(row: Row): number {
-    return this.rows.int(row, ACL);
+    return this.rows.int(row, ACL_ID);
   }
 
   /** -1 for null. */
@@ -208,7 +208,7 @@ export abstract class Znodes {
     const isContainer = ownerHigh === CONTAINER_OWNER_HIGH && ownerLow === 0;
     const isSession = !isContainer && ownerHigh >>> 24 !== TTL_TOP_BYTE;
     // All loads come first: after a store through a view, V8 checks every array again.
-    const version = ints[at + VERSION] as number;
+    const version = ints[at + DATA_VERSION] as number;
     // Creates plus deletes, in 32 bits that wrap.
     const cversion = (families.get(row, CVERSION) * 2 - children) | 0;
     const aversion = extras.get(row, AVERSION);

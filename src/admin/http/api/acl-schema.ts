@@ -3,7 +3,7 @@ import type { AclEntry } from '../../../protocol/acl.ts';
 import { parseEntry } from '../../../subtree/acl.ts';
 import { hashPasswords, lacksHash } from '../../../subtree/digest.ts';
 import type { AclItem } from '../api-types.ts';
-import type { Call } from '../call.ts';
+import type { HttpCall } from '../call.ts';
 import { badRequest } from '../errors.ts';
 
 export const ENTRIES_MAX = 1_000;
@@ -23,7 +23,7 @@ export const aclSchema: z.ZodType<AclItem[]> = z.preprocess((value) => {
 }, aclItems);
 
 /** Hashes the passwords of digest entries. Stored as given, they would match no login. */
-export function aclOf({ port }: Call, items: readonly AclItem[]): AclEntry[] {
+export function aclOf({ port }: HttpCall, items: readonly AclItem[]): AclEntry[] {
   const entries = items.map(({ scheme, id, perms }) => {
     const [parsed] = parseEntry(`::${perms}`, () => {});
     return { scheme, id, perms: parsed?.perms ?? 0 };

@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { type SubtreeLoad, summarize, type Top } from '../../activity/report.ts';
-import type { Window } from '../../activity/sampler.ts';
+import type { SampleWindow } from '../../activity/sampler.ts';
 import type { Busiest } from '../api-types.ts';
-import { TreeView } from '../tree-view.ts';
+import { AuthorizedTreeView } from '../tree-view.ts';
 import { type Route, route } from './route.ts';
 import { activityOf, identityFilter } from './session-clients.ts';
 
@@ -36,7 +36,7 @@ export const BUSIEST_ROUTE: Route = route(
   },
   async (call) => {
     const rates = ratesOf(await activityOf(call.port).sample());
-    const view = new TreeView(call);
+    const view = new AuthorizedTreeView(call);
     const items: Rate[] = [];
     for (const one of rates) {
       if (view.shouldPause()) await view.pause();
@@ -62,7 +62,7 @@ export const TOP_ROUTE: Route = route(
   },
   async (call): Promise<Top> => {
     const load = await activityOf(call.port).load();
-    const view = new TreeView(call);
+    const view = new AuthorizedTreeView(call);
     const { tenant } = call.session.connection;
     const seesAll = tenant === null || tenant.readsEverything;
     const isSeen = (row: { tenant: string | null }): boolean =>
@@ -82,7 +82,7 @@ export const TOP_ROUTE: Route = route(
   },
 );
 
-function ratesOf({ samples }: Window): Rate[] {
+function ratesOf({ samples }: SampleWindow): Rate[] {
   const rates = new Map<string, Rate>();
   for (const { path, isRead, weight } of samples) {
     const entry = rates.get(path) ?? { path, readsPerSecond: 0, writesPerSecond: 0 };

@@ -9,18 +9,18 @@ import {
   formatPosition,
   OP_ADJUST_SUBSCRIPTION,
   OP_SUBSCRIBE,
-  type Position,
   PositionErr,
+  type StreamPosition,
   SubscribeFlag,
 } from '../../../protocol/changes.ts';
 import { decodeRecord } from '../../../protocol/codec.ts';
 import { Err, Op } from '../../../protocol/constants.ts';
 import { zxidHex } from '../../four-letter/format.ts';
 import type { ChangeEvent } from '../api-types.ts';
-import type { Call } from '../call.ts';
-import { failureOf, HttpError } from '../errors.ts';
-import type { LocalSession } from '../session.ts';
-import { statOf } from './schemas.ts';
+import type { HttpCall } from '../call.ts';
+import { HttpError, httpFailureOf } from '../errors.ts';
+import type { InProcessSession } from '../session.ts';
+import { nodeStatOf } from './schemas.ts';
 
 const ID = 1;
 const WINDOW_BYTES = 262_144;
@@ -30,7 +30,7 @@ export interface ChangeRequest {
   readonly scope: number;
   readonly withData: boolean;
   /** Null: from now. */
-  readonly from: Position | null;
+  readonly from: StreamPosition | null;
 }
 
 /**
@@ -38,13 +38,13 @@ export interface ChangeRequest {
  * holds the subscription back. Rejects if the position is not in the history.
  */
 export async function subscribeEvents(
-  { outgoing }: Call,
-  session: LocalSession,
+  { outgoing }: HttpCall,
+  session: InProcessSession,
   request: ChangeRequest,
   send: (text: string) => void,
 ): Promise<void> {
   const from = await startOf(session, request.from);
-  const events = new EventText(request.withData);
+  const events = new ChangeEventFormatter(request.withData);
   let owedBytes = 0;
   const returnCredit = (): void => {
     if (outgoing.writableNeedDrain || owedBytes < WINDOW_BYTES / 2) return;
@@ -74,13 +74,16 @@ export async function subscribeEvents(
 }
 
 /** Throws if the server keeps no history. */
-export function subscriptionsOf(session: LocalSession): Subscriptions {
+export function subscriptionsOf(session: InProcessSession): Subscriptions {
   const { subscriptions } = session.connection.context;
   if (subscriptions !== null) return subscriptions;
   throw new HttpError(501, 'noHistory', 'change streams are off, because quoll.historyBytes is 0');
 }
 
-async function startOf(session: LocalSession, from: Position | null): Promise<Position> {
+async function startOf(
+  session: InProcessSession,
+  from: StreamPosition | null,
+): Promise<StreamPosition> {
   const { history } = subscriptionsOf(session);
   if (from === null) return { zxid: history.zxid, check: history.check };
   // The position may come from a server that is ahead of this one.
@@ -91,7 +94,7 @@ async function startOf(session: LocalSession, from: Position | null): Promise<Po
 }
 
 function refusal(code: number, oldestZxid: number): HttpError {
-  if (code === Err.noAuth) return failureOf(code);
+  if (code === Err.noAuth) return httpFailureOf(code);
   const name = code === PositionErr.tooOld ? 'positionTooOld' : 'foreignPosition';
   return new HttpError(410, name, describePositionError(code, oldestZxid));
 }
@@ -100,7 +103,7 @@ function refusal(code: number, oldestZxid: number): HttpError {
  * Only the last change of a transaction has an id, so a reader never resumes inside one. It holds
  * back one change, until it knows whether that is the last.
  */
-class EventText {
+class ChangeEventFormatter {
   private readonly withData: boolean;
   private held: WireChange | null = null;
 
@@ -132,7 +135,7 @@ class EventText {
       zxid: zxidHex(zxid),
       time,
       isLast,
-      stat: stat && statOf(stat),
+      stat: stat && nodeStatOf(stat),
     };
     if (this.withData) event.data = data && Buffer.from(data).toString('base64');
     const id = isLast ? `id: ${formatPosition(change)}\n` : '';

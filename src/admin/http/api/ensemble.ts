@@ -6,7 +6,7 @@ import { reasonText } from '../../../server/service/state.ts';
 import { zxidHex } from '../../four-letter/format.ts';
 import { clientAddress } from '../../four-letter/members.ts';
 import { type GossipMemberStatus, knownMode } from '../../status.ts';
-import type { Ensemble, Member, Stats, Timing } from '../api-types.ts';
+import type { ApiEnsemble, ApiMember, Stats, Timing } from '../api-types.ts';
 import { notServing } from '../errors.ts';
 import type { HttpHost } from '../host.ts';
 import { clientAddressOf, hostPort, leaderIdOf, serversOf } from '../membership.ts';
@@ -73,7 +73,7 @@ export const ENSEMBLE_ROUTES: readonly Route[] = [
   ),
 ];
 
-export function ensembleOf(host: HttpHost): Ensemble {
+export function ensembleOf(host: HttpHost): ApiEnsemble {
   const { status } = host;
   const service = status.service();
   const diagnosis = status.diagnosis?.() ?? null;
@@ -108,18 +108,18 @@ function quorumOf(host: HttpHost): number {
   return Math.max(sizes?.electionSize || majority, sizes?.writeSize || majority);
 }
 
-function configuredMembers(host: HttpHost, gossiped: readonly GossipMemberStatus[]): Member[] {
+function configuredMembers(host: HttpHost, gossiped: readonly GossipMemberStatus[]): ApiMember[] {
   const { status } = host;
   const leaderId = leaderIdOf(host);
   const followers = status.ensemble?.followers();
-  return serversOf(host).map((server): Member => {
+  return serversOf(host).map((server): ApiMember => {
     const { id } = server;
     // A replaced server is listed under both its identities for a while.
     const rows = gossiped.filter(({ meta }) => serverOfTag(meta?.serverId) === id);
     const row = rows.find((one) => one.status === 'alive') ?? rows[0];
     const follower = followers?.find((one) => one.id === id);
     const isSelf = id === host.config.ensemble?.serverId;
-    let health: Member['health'] = row?.status ?? 'unknown';
+    let health: ApiMember['health'] = row?.status ?? 'unknown';
     // Gossip takes seconds to suspect a server; its peer connection closes at once.
     const isConnected =
       host.config.ensemble === null ? undefined : status.ensemble?.isConnected?.(id);
@@ -139,7 +139,7 @@ function configuredMembers(host: HttpHost, gossiped: readonly GossipMemberStatus
   });
 }
 
-function standalone({ status, config }: HttpHost): Member {
+function standalone({ status, config }: HttpHost): ApiMember {
   const { clientPort, secureClientPort } = status.conf;
   const port = clientPort < 0 ? secureClientPort : clientPort;
   const address = hostPort(config.clientPortAddress ?? 'localhost', port);
@@ -155,7 +155,7 @@ function standalone({ status, config }: HttpHost): Member {
   };
 }
 
-function dynamicObserver(row: GossipMemberStatus): Member {
+function dynamicObserver(row: GossipMemberStatus): ApiMember {
   return {
     id: row.id,
     serverId: null,

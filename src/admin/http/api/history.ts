@@ -2,10 +2,10 @@ import * as z from 'zod';
 import { type RecentChange, recentChanges } from '../../../history/recent.ts';
 import { zxidHex } from '../../four-letter/format.ts';
 import type { NodeHistory, PastChange } from '../api-types.ts';
-import { TreeView } from '../tree-view.ts';
+import { AuthorizedTreeView } from '../tree-view.ts';
 import { subscriptionsOf } from './change-events.ts';
 import { type Route, route } from './route.ts';
-import { limitSchema, pathSchema, statOf, statSchema } from './schemas.ts';
+import { limitSchema, nodeStatOf, pathSchema, statSchema } from './schemas.ts';
 
 const DATA_BYTES_MAX = 4 * 2 ** 20;
 
@@ -27,7 +27,7 @@ export const HISTORY_ROUTE: Route = route(
   },
   async (call, { path, limit }): Promise<NodeHistory> => {
     const { connection } = call.session;
-    const view = new TreeView(call);
+    const view = new AuthorizedTreeView(call);
     const found = await recentChanges(subscriptionsOf(call.session), path, connection, {
       limit,
       // The largest value always fits.
@@ -47,7 +47,7 @@ function itemOf({ type, zxid, timeMs, stat, data }: RecentChange): PastChange {
     type: type as PastChange['type'],
     zxid: zxidHex(zxid),
     time: timeMs,
-    stat: statOf(stat),
+    stat: nodeStatOf(stat),
     data: data && Buffer.from(data).toString('base64'),
   };
 }

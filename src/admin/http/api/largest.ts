@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { Row } from '../../../state/tree/layout.ts';
 import type { Largest, PathSize } from '../api-types.ts';
-import { TreeView } from '../tree-view.ts';
+import { AuthorizedTreeView } from '../tree-view.ts';
 import { type Route, route } from './route.ts';
 import { pathSchema } from './schemas.ts';
 
@@ -20,10 +20,10 @@ export const LARGEST_ROUTE: Route = route(
     query: z.strictObject({ path: pathSchema.default('/') }),
     response: z.object({ byData: sizes, byChildren: sizes, truncated: z.boolean() }),
   },
-  async (call, { path }) => findLargest(await TreeView.at(call, path), path),
+  async (call, { path }) => findLargest(await AuthorizedTreeView.at(call, path), path),
 );
 
-async function findLargest(view: TreeView, path: string): Promise<Largest> {
+async function findLargest(view: AuthorizedTreeView, path: string): Promise<Largest> {
   const { tree } = view;
   const result: Largest = { byData: [], byChildren: [], truncated: false };
   const deadlineMs = performance.now() + SCAN_MS_MAX;

@@ -4,10 +4,10 @@ import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import type { Row } from '../../../state/tree/layout.ts';
 import type { Tree } from '../../../state/tree/tree.ts';
-import type { Children, Entry, Page } from '../api-types.ts';
+import type { ChildEntry, Children, Page } from '../api-types.ts';
 import { badRequest, HttpError } from '../errors.ts';
 import { nameFilter } from '../names.ts';
-import { TreeView } from '../tree-view.ts';
+import { AuthorizedTreeView } from '../tree-view.ts';
 import { type Route, route } from './route.ts';
 import { entryOf, limitSchema, pathSchema, statSchema } from './schemas.ts';
 import { listSorted } from './sorted-children.ts';
@@ -51,7 +51,7 @@ export const LISTING_ROUTES: readonly Route[] = [
       }),
     },
     async (call, request): Promise<Children> => {
-      const view = await TreeView.at(call, request.path);
+      const view = await AuthorizedTreeView.at(call, request.path);
       if (request.order === 'name') return listSorted(view, request);
       if (request.around !== undefined) throw badRequest('around: requires order=name');
       const { tree } = view;
@@ -72,7 +72,7 @@ export const LISTING_ROUTES: readonly Route[] = [
   route(
     { method: 'GET', path: '/search', summary: 'Find descendants by name', query, response: page },
     async (call, request) => {
-      const view = await TreeView.at(call, request.path);
+      const view = await AuthorizedTreeView.at(call, request.path);
       return list(view, request, null, (row, top) => row !== top && view.mayList(row, top));
     },
   ),
@@ -80,17 +80,17 @@ export const LISTING_ROUTES: readonly Route[] = [
 
 /** `candidates` are ascending rows; null stands for all. */
 async function list(
-  view: TreeView,
+  view: AuthorizedTreeView,
   { path, q, cursor, limit }: z.infer<typeof query>,
   candidates: Int32Array | null,
   includes: (row: Row, top: Row) => boolean,
-): Promise<Page<Entry>> {
+): Promise<Page<ChildEntry>> {
   const { tree } = view;
   const from = Math.max(tree.firstRow, cursor === undefined ? 0 : rowOf(tree, cursor));
   const rows = candidates?.filter((row) => row >= from);
   const count = rows?.length ?? tree.endRow - from;
   const matches = nameFilter(q);
-  const items: Entry[] = [];
+  const items: ChildEntry[] = [];
   let top = view.find(path);
   for (let i = 0; i < count; i++) {
     const row = rows?.[i] ?? from + i;

@@ -3,9 +3,9 @@ import { utf8Encode } from '../../../base/utf8.ts';
 import { kindOf, NodeKind } from '../../../state/node-kind.ts';
 import type { Row } from '../../../state/tree/layout.ts';
 import { sessionHex } from '../../four-letter/format.ts';
-import type { Contender, Lock, Locks } from '../api-types.ts';
+import type { ApiLock, Contender, Locks } from '../api-types.ts';
 import { visitEphemerals } from '../session-paths.ts';
-import { TreeView } from '../tree-view.ts';
+import { AuthorizedTreeView } from '../tree-view.ts';
 import {
   areLeases,
   divideLock,
@@ -44,10 +44,10 @@ export const LOCKS_ROUTE: Route = route(
     summary: 'List the holders and waiters of locks and elections',
     response: z.object({ items: z.array(lock), truncated: z.boolean() }),
   },
-  (call) => findLocks(new TreeView(call)),
+  (call) => findLocks(new AuthorizedTreeView(call)),
 );
 
-async function findLocks(view: TreeView): Promise<Locks> {
+async function findLocks(view: AuthorizedTreeView): Promise<Locks> {
   const { tree } = view;
   const parents = new Set<Row>();
   let truncated = false;
@@ -61,7 +61,7 @@ async function findLocks(view: TreeView): Promise<Locks> {
     });
     if (view.shouldPause()) await view.pause();
   }
-  const items: Lock[] = [];
+  const items: ApiLock[] = [];
   for (const parent of parents) {
     await view.pause();
     if (!view.mayList(parent) || !view.mayRead(parent)) continue;
@@ -77,7 +77,7 @@ async function findLocks(view: TreeView): Promise<Locks> {
 }
 
 /** Runs without a pause, so that holders and waiters are those of one moment. */
-function lockAt(view: TreeView, parent: Row): Lock {
+function lockAt(view: AuthorizedTreeView, parent: Row): ApiLock {
   const queue = queueAt(view, parent);
   const { holders, waiters } = areLeases(queue)
     ? divideSemaphore(queue, siblingQueue(view, parent, 'leases', 'locks'))
@@ -93,8 +93,10 @@ function lockAt(view: TreeView, parent: Row): Lock {
   };
 }
 
-/** A semaphore has two directories, `leases` and `locks`. Empty unless `row` is the one named `own`. */
-function siblingQueue(view: TreeView, row: Row, own: string, other: string): Entry[] {
+/**
+ * A semaphore has two directories, `leases` and `locks`. Empty unless `row` is the one named `own`.
+ */
+function siblingQueue(view: AuthorizedTreeView, row: Row, own: string, other: string): Entry[] {
   const { tree } = view;
   if (tree.nameLength(row) !== own.length || view.name(row) !== own) return [];
   const path = utf8Encode(view.path(row).slice(0, -own.length) + other);
@@ -104,7 +106,7 @@ function siblingQueue(view: TreeView, row: Row, own: string, other: string): Ent
   return queueAt(view, sibling);
 }
 
-function queueAt(view: TreeView, parent: Row): Entry[] {
+function queueAt(view: AuthorizedTreeView, parent: Row): Entry[] {
   const { tree } = view;
   const queue: Entry[] = [];
   for (let row = tree.firstChild(parent); row !== 0; row = tree.nextSibling(row)) {
@@ -118,7 +120,7 @@ function queueAt(view: TreeView, parent: Row): Entry[] {
   return queue.sort((a, b) => a.sequence - b.sequence);
 }
 
-function contenderOf(view: TreeView, row: Row, name: string): Contender {
+function contenderOf(view: AuthorizedTreeView, row: Row, name: string): Contender {
   const { tree } = view;
   if (!view.mayRead(row)) return { name, session: '', sinceMs: 0, label: '' };
   return {

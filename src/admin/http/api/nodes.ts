@@ -4,12 +4,12 @@ import { CreateMode, Op } from '../../../protocol/constants.ts';
 import type { RecordOf } from '../../../protocol/records.ts';
 import { permsText } from '../../../subtree/acl.ts';
 import { isPath } from '../../../subtree/paths.ts';
-import type { AclItem, NodeAcl, Written, Znode } from '../api-types.ts';
-import type { Call } from '../call.ts';
+import type { AclItem, ApiNodeAcl, ApiZnode, Written } from '../api-types.ts';
+import type { HttpCall } from '../call.ts';
 import { badRequest } from '../errors.ts';
 import { aclItems, aclOf, aclSchema } from './acl-schema.ts';
 import { type Route, route } from './route.ts';
-import { integerParameter, NOT_A_PATH, pathSchema, statOf, statSchema } from './schemas.ts';
+import { integerParameter, NOT_A_PATH, nodeStatOf, pathSchema, statSchema } from './schemas.ts';
 
 const OPEN_ACL = [{ scheme: 'world', id: 'anyone', perms: 'cdrwa' }];
 
@@ -47,12 +47,12 @@ export const NODE_ROUTES: readonly Route[] = [
       query,
       response: written.extend({ data: z.base64().nullable() }),
     },
-    async ({ session }, { path }): Promise<Znode> => {
+    async ({ session }, { path }): Promise<ApiZnode> => {
       const { data, stat } = await session.call<RecordOf<'GetDataResponse'>>(Op.getData, {
         path,
         watch: false,
       });
-      return { path, data: data && Buffer.from(data).toString('base64'), stat: statOf(stat) };
+      return { path, data: data && Buffer.from(data).toString('base64'), stat: nodeStatOf(stat) };
     },
   ),
   route(
@@ -81,7 +81,7 @@ export const NODE_ROUTES: readonly Route[] = [
       if (data === undefined) throw badRequest('body: data or text is required');
       const request = { path, data, version: body.version };
       const { stat } = await session.call<RecordOf<'SetDataResponse'>>(Op.setData, request);
-      return { path, stat: statOf(stat) };
+      return { path, stat: nodeStatOf(stat) };
     },
   ),
   route(
@@ -102,9 +102,9 @@ export const NODE_ROUTES: readonly Route[] = [
       query,
       response: written.extend({ acl: aclItems }),
     },
-    async ({ session }, { path }): Promise<NodeAcl> => {
+    async ({ session }, { path }): Promise<ApiNodeAcl> => {
       const reply = await session.call<RecordOf<'GetACLResponse'>>(Op.getACL, { path });
-      return { path, acl: (reply.acl ?? []).map(itemOf), stat: statOf(reply.stat) };
+      return { path, acl: (reply.acl ?? []).map(itemOf), stat: nodeStatOf(reply.stat) };
     },
   ),
   route(
@@ -119,12 +119,16 @@ export const NODE_ROUTES: readonly Route[] = [
     async (call, { path }, body) => {
       const request = { path, acl: recordsOf(call, body.acl), version: body.version };
       const { stat } = await call.session.call<RecordOf<'SetACLResponse'>>(Op.setACL, request);
-      return { path, stat: statOf(stat) };
+      return { path, stat: nodeStatOf(stat) };
     },
   ),
 ];
 
-async function create(call: Call, path: string, body: z.infer<typeof creation>): Promise<Written> {
+async function create(
+  call: HttpCall,
+  path: string,
+  body: z.infer<typeof creation>,
+): Promise<Written> {
   const { mode, ttlMs } = body;
   if (!isPath(mode.includes('Sequential') ? `${path}0` : path))
     throw badRequest(`path: ${NOT_A_PATH}`);
@@ -140,7 +144,7 @@ async function create(call: Call, path: string, body: z.infer<typeof creation>):
   };
   const opcode = mode === 'container' ? Op.createContainer : ttlMs ? Op.createTTL : Op.create2;
   const reply = await call.session.call<RecordOf<'Create2Response'>>(opcode, request);
-  return { path: reply.path ?? path, stat: statOf(reply.stat) };
+  return { path: reply.path ?? path, stat: nodeStatOf(reply.stat) };
 }
 
 function dataOf({ data, text }: z.infer<typeof content>): Uint8Array | null | undefined {
@@ -150,7 +154,7 @@ function dataOf({ data, text }: z.infer<typeof content>): Uint8Array | null | un
   return Buffer.from(text);
 }
 
-function recordsOf(call: Call, items: readonly AclItem[]): RecordOf<'ACL'>[] {
+function recordsOf(call: HttpCall, items: readonly AclItem[]): RecordOf<'ACL'>[] {
   return aclOf(call, items).map(({ perms, ...id }) => ({ perms, id }));
 }
 

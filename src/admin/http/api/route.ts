@@ -1,6 +1,6 @@
 import type * as z from 'zod';
 import { jsonExcess } from '../../../base/json-size.ts';
-import type { Call } from '../call.ts';
+import type { HttpCall } from '../call.ts';
 import { badRequest, HttpError } from '../errors.ts';
 import { sendJson } from '../send.ts';
 
@@ -19,7 +19,7 @@ interface Spec<Q, B, R> {
 }
 
 export interface Route extends Spec<unknown, unknown, unknown> {
-  readonly handle: (call: Call) => Promise<Response>;
+  readonly handle: (call: HttpCall) => Promise<Response>;
 }
 
 /** Room for the other fields of a body. */
@@ -29,9 +29,9 @@ export const VALUES_MAX = 10_000;
 
 export function route<Q, B, R>(
   spec: Spec<Q, B, R>,
-  run: (call: Call, query: Q, body: B) => NoInfer<R> | Promise<NoInfer<R> | Response>,
+  run: (call: HttpCall, query: Q, body: B) => NoInfer<R> | Promise<NoInfer<R> | Response>,
 ): Route {
-  const handle = async (call: Call): Promise<Response> => {
+  const handle = async (call: HttpCall): Promise<Response> => {
     const query = spec.query && validate(spec.query, queryOf(call.request), 'query');
     const body = spec.body && validate(spec.body, await readJson(call), 'body');
     const result = await run(call, query as Q, body as B);
@@ -58,7 +58,7 @@ function queryOf(request: Request): Record<string, string> {
   return query;
 }
 
-async function readJson(call: Call): Promise<unknown> {
+async function readJson(call: HttpCall): Promise<unknown> {
   const bytes = await readBody(call, 2 * call.port.config.juteMaxbuffer + ENVELOPE_BYTES);
   const excess = jsonExcess(bytes, VALUES_MAX);
   if (excess !== null) throw badRequest(`the body has ${excess}`);
@@ -69,7 +69,7 @@ async function readJson(call: Call): Promise<unknown> {
   }
 }
 
-export async function readBody(call: Call, limit: number): Promise<Buffer> {
+export async function readBody(call: HttpCall, limit: number): Promise<Buffer> {
   const { request, outgoing } = call;
   // A page cannot send this type to another origin without a preflight request.
   if (!/^application\/json\s*(;|$)/i.test(request.headers.get('content-type') ?? '')) {

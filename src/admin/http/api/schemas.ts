@@ -3,8 +3,8 @@ import type { RecordOf } from '../../../protocol/records.ts';
 import type { Row } from '../../../state/tree/layout.ts';
 import { isPath } from '../../../subtree/paths.ts';
 import { zxidHex } from '../../four-letter/format.ts';
-import type { Entry, NodeStat } from '../api-types.ts';
-import type { TreeView } from '../tree-view.ts';
+import type { ChildEntry, NodeStat } from '../api-types.ts';
+import type { AuthorizedTreeView } from '../tree-view.ts';
 
 export const NOT_A_PATH = 'must be a znode path such as /app/config';
 
@@ -37,7 +37,7 @@ export const statSchema: z.ZodType<NodeStat> = z.object({
   numChildren: z.int(),
 });
 
-export function statOf(stat: RecordOf<'Stat'>): NodeStat {
+export function nodeStatOf(stat: RecordOf<'Stat'>): NodeStat {
   const owner = BigInt.asUintN(64, stat.ephemeralOwner);
   return {
     ...stat,
@@ -48,7 +48,7 @@ export function statOf(stat: RecordOf<'Stat'>): NodeStat {
   };
 }
 
-export function entryOf(view: TreeView, row: Row): Entry {
-  const stat = view.mayStat(row) ? statOf(view.stat(row)) : null;
+export function entryOf(view: AuthorizedTreeView, row: Row): ChildEntry {
+  const stat = view.mayStat(row) ? nodeStatOf(view.stat(row)) : null;
   return { name: view.name(row), path: view.keep(view.path(row)), stat };
 }

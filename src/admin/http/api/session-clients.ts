@@ -1,23 +1,25 @@
 import type { SessionId } from '../../../replica/sessions/session-ids.ts';
-import type { Activity } from '../../activity/activity.ts';
+import type { EnsembleActivity } from '../../activity/activity.ts';
 import { identityOf } from '../../activity/local.ts';
 import { sessionHex } from '../../four-letter/format.ts';
 import type { SessionSummary } from '../api-types.ts';
-import type { Call } from '../call.ts';
+import type { HttpCall } from '../call.ts';
 import { HttpError } from '../errors.ts';
 import type { HttpHost } from '../host.ts';
 import { operate } from '../operate.ts';
 
 type Client = NonNullable<SessionSummary['client']>;
 
-export function activityOf({ status }: HttpHost): Activity {
+export function activityOf({ status }: HttpHost): EnsembleActivity {
   const activity = status.clients?.activity;
   if (activity === undefined) throw new HttpError(503, 'notServing', 'the server is not serving');
   return activity;
 }
 
 /** Returns a function that hides the identities which the caller may not see. */
-export function identityFilter({ session: { connection } }: Call): (identity: string) => string {
+export function identityFilter({
+  session: { connection },
+}: HttpCall): (identity: string) => string {
   const { tenant, identities } = connection;
   // Any client may call the API, as `default` or without a policy, and user names are not public.
   const seesNames = tenant?.isDefault === false || identities.isSuper || identities.isLocal;
@@ -26,7 +28,7 @@ export function identityFilter({ session: { connection } }: Call): (identity: st
 }
 
 /** The clients of all servers that match, by session id. */
-export async function clientsOf(call: Call, match: string): Promise<Map<string, Client>> {
+export async function clientsOf(call: HttpCall, match: string): Promise<Map<string, Client>> {
   const visible = identityFilter(call);
   const clients = new Map<string, Client>();
   for (const { id, client } of (await activityOf(call.port).sessions(match)).sessions) {
@@ -40,7 +42,7 @@ export async function clientsOf(call: Call, match: string): Promise<Map<string, 
   return clients;
 }
 
-export async function endSession(call: Call, id: SessionId): Promise<undefined> {
+export async function endSession(call: HttpCall, id: SessionId): Promise<undefined> {
   const request = { command: 'end-session', id: sessionHex(id.high, id.low) };
   const notMember = 'a dynamic observer cannot end a session; use a member';
   await operate(call, request, {

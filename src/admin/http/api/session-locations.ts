@@ -3,7 +3,12 @@ import { originOf } from '../../../cluster/observers/origin.ts';
 import type { ConnectedSession } from '../../../cluster/session-lookup.ts';
 import type { SessionId } from '../../../replica/sessions/session-ids.ts';
 import { parseSessionId, sessionHex } from '../../four-letter/format.ts';
-import type { Member, SessionConnection, SessionLocation, SessionSummary } from '../api-types.ts';
+import type {
+  ApiMember,
+  SessionConnection,
+  SessionLocation,
+  SessionSummary,
+} from '../api-types.ts';
 import type { HttpHost } from '../host.ts';
 import { hostPort } from '../membership.ts';
 import { ensembleOf } from './ensemble.ts';
@@ -25,7 +30,7 @@ export async function withLocations<T extends SessionSummary>(
   const found = new Map<string, SessionLocation>();
   const record = (
     id: string,
-    member: Pick<Member, 'id' | 'serverId'>,
+    member: Pick<ApiMember, 'id' | 'serverId'>,
     connection: SessionConnection,
   ): void => {
     // A session that moves during the lookup can be reported twice.
@@ -37,7 +42,7 @@ export async function withLocations<T extends SessionSummary>(
   for (const { id, connection } of sessions) if (connection !== null) record(id, self, connection);
   const ids = sessions.flatMap(({ id }) => (found.has(id) ? [] : [parseSessionId(id)]));
   const gossiped = host.status.gossip?.members() ?? [];
-  const ask = async (member: Member): Promise<void> => {
+  const ask = async (member: ApiMember): Promise<void> => {
     const row = gossiped.find(({ id }) => id === member.id);
     const observer = parseAddress(row?.meta?.bulkAddress ?? '');
     const answer = await host.status.clients?.lookup?.ask(peerId(member), ids, observer);
@@ -49,9 +54,9 @@ export async function withLocations<T extends SessionSummary>(
 }
 
 /** Configured servers first, then the observers that may have opened one of the sessions. */
-function candidates(members: readonly Member[], ids: readonly SessionId[]): Member[] {
+function candidates(members: readonly ApiMember[], ids: readonly SessionId[]): ApiMember[] {
   const topBytes = new Set(ids.map(({ high }) => high >>> 24));
-  const rank = (member: Member): number =>
+  const rank = (member: ApiMember): number =>
     member.serverId !== null ? 0 : topBytes.has((peerId(member) & 0xff) % 0xff) ? 1 : 2;
   return members
     .filter(({ isSelf, health }) => !isSelf && (health === 'alive' || health === 'unknown'))
@@ -59,6 +64,6 @@ function candidates(members: readonly Member[], ids: readonly SessionId[]): Memb
     .slice(0, ASKED_MAX);
 }
 
-function peerId({ serverId, id }: Member): number {
+function peerId({ serverId, id }: ApiMember): number {
   return serverId ?? originOf(id);
 }

@@ -10,7 +10,7 @@ import { parseSessionId, sessionHex } from '../../four-letter/format.ts';
 import type { Page, SessionDetail, SessionSummary, WhoAmI } from '../api-types.ts';
 import { HttpError } from '../errors.ts';
 import { ephemeralPaths, watchedPaths } from '../session-paths.ts';
-import { TreeView } from '../tree-view.ts';
+import { AuthorizedTreeView } from '../tree-view.ts';
 import { type Route, route } from './route.ts';
 import { limitSchema } from './schemas.ts';
 import { clientsOf, endSession } from './session-clients.ts';
@@ -74,7 +74,7 @@ export const SESSION_ROUTES: readonly Route[] = [
       return {
         identities: ownIdentities(connection).map((one) => ({ ...one, id: visibleUser(one) })),
         ...(tenant !== null && { tenant: tenant.name }),
-        ...(verify && { grants: await grantsAnything(new TreeView(call), identities) }),
+        ...(verify && { grants: await grantsAnything(new AuthorizedTreeView(call), identities) }),
       };
     },
   ),
@@ -100,7 +100,12 @@ export const SESSION_ROUTES: readonly Route[] = [
       const { match } = query;
       const clients = query.identify || match !== '' ? await clientsOf(call, match) : null;
       const matches = (id: string): boolean => id.includes(match) || clients?.has(id) === true;
-      const page = await listSessions(new TreeView(call), query.cursor, query.limit, matches);
+      const page = await listSessions(
+        new AuthorizedTreeView(call),
+        query.cursor,
+        query.limit,
+        matches,
+      );
       const items = query.identify
         ? page.items.map((one) => ({ ...one, client: clients?.get(one.id) ?? null }))
         : page.items;
@@ -116,7 +121,7 @@ export const SESSION_ROUTES: readonly Route[] = [
       response: detail,
     },
     async (call, query) => {
-      const session = await describeSession(new TreeView(call), query.id);
+      const session = await describeSession(new AuthorizedTreeView(call), query.id);
       return query.locate ? (await withLocations(call.port, [session]))[0]! : session;
     },
   ),
@@ -133,7 +138,7 @@ export const SESSION_ROUTES: readonly Route[] = [
 ];
 
 async function listSessions(
-  view: TreeView,
+  view: AuthorizedTreeView,
   after: SessionId | undefined,
   limit: number,
   matches: (id: string) => boolean,
@@ -156,7 +161,10 @@ async function listSessions(
   return { items, next: last === undefined ? null : sessionHex(last.high, last.low) };
 }
 
-async function describeSession(view: TreeView, { high, low }: SessionId): Promise<SessionDetail> {
+async function describeSession(
+  view: AuthorizedTreeView,
+  { high, low }: SessionId,
+): Promise<SessionDetail> {
   const connections = await connectionsBySession(view);
   const session = view.context.state.sessions.get(high, low);
   const connection = session && connections.get(session);
@@ -174,7 +182,7 @@ async function describeSession(view: TreeView, { high, low }: SessionId): Promis
   return { ...head, ephemerals, watches, truncated: view.isFull || most > PATHS_MAX };
 }
 
-async function connectionsBySession(view: TreeView): Promise<Map<Session, Connection>> {
+async function connectionsBySession(view: AuthorizedTreeView): Promise<Map<Session, Connection>> {
   const found = new Map<Session, Connection>();
   for (const connection of view.context.connections) {
     const { attachment } = connection;
@@ -186,7 +194,7 @@ async function connectionsBySession(view: TreeView): Promise<Map<Session, Connec
 }
 
 function summaryOf(
-  view: TreeView,
+  view: AuthorizedTreeView,
   session: Session,
   connection: Connection | undefined,
 ): SessionSummary {

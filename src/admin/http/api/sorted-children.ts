@@ -5,7 +5,7 @@ import type { Row } from '../../../state/tree/layout.ts';
 import type { Children } from '../api-types.ts';
 import { badRequest } from '../errors.ts';
 import { nameFilter } from '../names.ts';
-import type { TreeView } from '../tree-view.ts';
+import type { AuthorizedTreeView } from '../tree-view.ts';
 import { compareNaturally, type Text } from './natural-order.ts';
 import { entryOf } from './schemas.ts';
 
@@ -43,7 +43,7 @@ function copyOf({ bytes, length, hash, row }: Key): Key {
 }
 
 /** Counts the keys that it is offered, and keeps the first `size` in its direction. */
-class Nearest {
+class PageSelector {
   count = 0;
   readonly keys: Key[] = [];
   private readonly size: number;
@@ -73,12 +73,12 @@ class Nearest {
   }
 }
 
-export async function listSorted(view: TreeView, query: SortedQuery): Promise<Children> {
+export async function listSorted(view: AuthorizedTreeView, query: SortedQuery): Promise<Children> {
   const { path, q, limit } = query;
   const { side, key: pivot } = positionOf(query);
-  const lower = new Nearest(side === 'from' ? 0 : limit, -1);
+  const lower = new PageSelector(side === 'from' ? 0 : limit, -1);
   // One more than a page, for the next cursor.
-  const upper = new Nearest(side === 'before' ? 1 : limit + 1, 1);
+  const upper = new PageSelector(side === 'before' ? 1 : limit + 1, 1);
   const matches = nameFilter(q);
   await view.visitChildren(path, (row) => {
     if (q !== '' && !matches(view.name(row))) return;
@@ -111,7 +111,7 @@ export async function listSorted(view: TreeView, query: SortedQuery): Promise<Ch
 }
 
 /** Valid until the view reads another name. */
-function keyAt(view: TreeView, row: Row): Key {
+function keyAt(view: AuthorizedTreeView, row: Row): Key {
   const { bytes, at } = view.nameBytes(row);
   return keyOf(bytes, at, row);
 }

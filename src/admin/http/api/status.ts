@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { healthOf } from '../../four-letter/health.ts';
+import { healthReportOf } from '../../four-letter/health.ts';
 import { assess } from '../../health/assess.ts';
-import type { Survey } from '../../health/facts.ts';
+import type { EnsemblePoll } from '../../health/facts.ts';
 import type { ProcessStatus } from '../../process-status.ts';
-import type { Status } from '../api-types.ts';
+import type { ApiStatus } from '../api-types.ts';
 import { type Route, route } from './route.ts';
 
 const finding = z.object({
@@ -30,16 +30,14 @@ export const STATUS_ROUTE: Route = route(
   ({ port }) => assessmentOf(port.status),
 );
 
-export async function assessmentOf(status: ProcessStatus): Promise<Status> {
-  const peers = status.phase === 'running' ? status.clients?.peerSurvey : null;
-  const { stopVerdict: _, ...assessment } = assess(
-    (await peers?.survey('members')) ?? alone(status),
-  );
+export async function assessmentOf(status: ProcessStatus): Promise<ApiStatus> {
+  const peers = status.phase === 'running' ? status.clients?.peerStatusPoll : null;
+  const { stopVerdict: _, ...assessment } = assess((await peers?.poll('members')) ?? alone(status));
   return assessment;
 }
 
 /** The server is standalone, or cannot ask its peers because it is starting or stopping. */
-function alone(status: ProcessStatus): Survey {
-  const health = healthOf(status);
+function alone(status: ProcessStatus): EnsemblePoll {
+  const health = healthReportOf(status);
   return { members: [{ mode: health.mode, service: status.service(), health }], quorum: null };
 }

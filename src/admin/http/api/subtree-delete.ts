@@ -10,22 +10,22 @@ import { requestError, SubtreeError, unless } from '../../../subtree/errors.ts';
 import { checkWritable } from '../../../subtree/paths.ts';
 import { checkDeletable } from '../../../subtree/policy.ts';
 import type { Deletion } from '../api-types.ts';
-import type { Call } from '../call.ts';
-import { TreeView } from '../tree-view.ts';
-import { type Job, ZNODES_MAX } from './subtree-job.ts';
+import type { HttpCall } from '../call.ts';
+import { AuthorizedTreeView } from '../tree-view.ts';
+import { JOB_ZNODES_MAX, type SubtreeJob } from './subtree-job.ts';
 
 const PARTS_IN_FLIGHT = 128;
 const PART_ZNODES_MAX = 512;
 
 /** `confirmed` is the largest count that the caller accepts; null only counts. */
 export async function deleteRecursively(
-  call: Call,
-  job: Job,
+  call: HttpCall,
+  job: SubtreeJob,
   path: string,
   confirmed: number | null,
 ): Promise<Deletion> {
-  const view = await TreeView.at(call, path);
-  if (path === '/' || sizeOf(view, view.find(path)) <= ZNODES_MAX) {
+  const view = await AuthorizedTreeView.at(call, path);
+  if (path === '/' || sizeOf(view, view.find(path)) <= JOB_ZNODES_MAX) {
     const options = {
       ...job.options,
       dryRun: confirmed === null,
@@ -45,11 +45,14 @@ export async function deleteRecursively(
   return deleteInParts(view, job, path, counted.znodes);
 }
 
-function sizeOf({ tree }: TreeView, row: Row): number {
+function sizeOf({ tree }: AuthorizedTreeView, row: Row): number {
   return tree.descendantCount(row) + 1;
 }
 
-async function count(view: TreeView, path: string): Promise<Deletion & { pathBytes: number }> {
+async function count(
+  view: AuthorizedTreeView,
+  path: string,
+): Promise<Deletion & { pathBytes: number }> {
   const { tree } = view;
   const counted = { znodes: 0, ephemerals: 0, bytes: 0, pathBytes: 0 };
   let top = view.find(path);
@@ -72,8 +75,8 @@ async function count(view: TreeView, path: string): Promise<Deletion & { pathByt
 }
 
 async function deleteInParts(
-  view: TreeView,
-  job: Job,
+  view: AuthorizedTreeView,
+  job: SubtreeJob,
   root: string,
   total: number,
 ): Promise<Deletion> {
@@ -83,7 +86,7 @@ async function deleteInParts(
   const deleted = { znodes: 0, ephemerals: 0, bytes: 0 };
   const remove = async (path: string): Promise<void> => {
     const part = await unless(
-      deleteSubtree(tree, path, { signal, znodesMax: ZNODES_MAX }),
+      deleteSubtree(tree, path, { signal, znodesMax: JOB_ZNODES_MAX }),
       'noNode',
     );
     for (const key of ['znodes', 'ephemerals', 'bytes'] as const) deleted[key] += part?.[key] ?? 0;
@@ -104,7 +107,7 @@ async function deleteInParts(
 }
 
 /** Small subtrees with a common parent; or `top` itself once it is small. */
-function nextParts(view: TreeView, top: Row): string[] {
+function nextParts(view: AuthorizedTreeView, top: Row): string[] {
   const { tree } = view;
   let row = top;
   while (sizeOf(view, row) > PART_ZNODES_MAX) {

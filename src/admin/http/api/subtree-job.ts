@@ -16,47 +16,47 @@ import { hasFeature } from '../../../server/keeper/features.ts';
 import { SubtreeError } from '../../../subtree/errors.ts';
 import { type ProtocolSession, protocolTree } from '../../../subtree/protocol-tree.ts';
 import type { ReadOptions } from '../../../subtree/read.ts';
-import type { Progress } from '../../../subtree/steps.ts';
-import type { LiveZnode, Tree } from '../../../subtree/tree.ts';
+import type { PhaseProgress } from '../../../subtree/steps.ts';
+import type { LiveZnode, TreeClient } from '../../../subtree/tree.ts';
 import type { ApplyOptions } from '../../../subtree/write.ts';
 import type { JobEvent } from '../api-types.ts';
-import type { AdminPort, Call } from '../call.ts';
+import type { AdminPort, HttpCall } from '../call.ts';
 import { asHttpError, HttpError } from '../errors.ts';
-import type { LocalSession } from '../session.ts';
+import type { InProcessSession } from '../session.ts';
 import type { HttpSocket } from '../socket.ts';
 
 /** A job holds its subtree in the server's heap, and sorts it on the event loop. */
-export const ZNODES_MAX = 20_000;
-export const BYTES_MAX: number = 16 * 2 ** 20;
+export const JOB_ZNODES_MAX = 20_000;
+export const JOB_BYTES_MAX: number = 16 * 2 ** 20;
 /** A move reads its source twice and its destination once. */
-const READ_BYTES_MAX = 4 * BYTES_MAX;
+const READ_BYTES_MAX = 4 * JOB_BYTES_MAX;
 /** What a decoded ACL entry takes besides its text. */
 const ACL_ENTRY_BYTES = 64;
 export const JOBS_MAX = 2;
 const PROGRESS_INTERVAL_MS = 200;
 const EVENTS_TYPE = 'application/x-ndjson';
 
-export interface Job {
-  readonly tree: Tree;
+export interface SubtreeJob {
+  readonly tree: TreeClient;
   /** The same without a limit on what it reads, for work that is divided into parts. */
-  readonly unlimitedTree: Tree;
+  readonly unlimitedTree: TreeClient;
   readonly options: ReadOptions & ApplyOptions;
 }
 
-const running = new WeakMap<AdminPort, Set<Call>>();
+const running = new WeakMap<AdminPort, Set<HttpCall>>();
 
 /**
  * Runs a subtree operation in a session of its own, so that it delays none of the caller's other
  * requests. It stops when the caller disconnects.
  */
-export async function runJob<T>(call: Call, run: (job: Job) => Promise<T>): Promise<T> {
+export async function runJob<T>(call: HttpCall, run: (job: SubtreeJob) => Promise<T>): Promise<T> {
   const { port, socket } = call;
   const jobs = running.get(port) ?? new Set();
   running.set(port, jobs);
   if (jobs.size >= JOBS_MAX)
     throw new HttpError(429, 'tooManyRequests', `${JOBS_MAX} subtree operations are running`);
   jobs.add(call);
-  let session: LocalSession | undefined;
+  let session: InProcessSession | undefined;
   try {
     session = await port.pool.open(call.principal);
     const unlimitedTree = protocolTree(
@@ -66,8 +66,8 @@ export async function runJob<T>(call: Call, run: (job: Job) => Promise<T>): Prom
     );
     const options = {
       signal: socket.signal,
-      znodesMax: ZNODES_MAX,
-      bytesMax: BYTES_MAX,
+      znodesMax: JOB_ZNODES_MAX,
+      bytesMax: JOB_BYTES_MAX,
       leavesNoGuard: true,
     };
     const job = { tree: limited(unlimitedTree, session), unlimitedTree, options };
@@ -83,8 +83,8 @@ export async function runJob<T>(call: Call, run: (job: Job) => Promise<T>): Prom
 
 /** Like `runJob`, but a caller that accepts NDJSON gets progress events before the outcome. */
 export async function runWithProgress<T>(
-  call: Call,
-  run: (job: Job) => Promise<T>,
+  call: HttpCall,
+  run: (job: SubtreeJob) => Promise<T>,
 ): Promise<T | Response> {
   const { outgoing, request } = call;
   if (!request.headers.get('accept')?.includes(EVENTS_TYPE)) return runJob(call, run);
@@ -94,7 +94,7 @@ export async function runWithProgress<T>(
     outgoing.write(`${JSON.stringify(event)}\n`);
   };
   let dueMs = performance.now() + PROGRESS_INTERVAL_MS;
-  const onProgress = (progress: Progress): void => {
+  const onProgress = (progress: PhaseProgress): void => {
     if (performance.now() < dueMs || outgoing.writableNeedDrain) return;
     dueMs = performance.now() + PROGRESS_INTERVAL_MS;
     send({ progress });
@@ -114,7 +114,7 @@ export async function runWithProgress<T>(
 }
 
 export function tooLarge(what: string): SubtreeError {
-  const limits = `${ZNODES_MAX} znodes and ${BYTES_MAX / 2 ** 20} MiB`;
+  const limits = `${JOB_ZNODES_MAX} znodes and ${JOB_BYTES_MAX / 2 ** 20} MiB`;
   return new SubtreeError(
     'tooLarge',
     `${what} exceeds the HTTP limit of ${limits}; use the quoll command`,
@@ -122,7 +122,7 @@ export function tooLarge(what: string): SubtreeError {
 }
 
 /** The idle timeout still ends a stalled upload or download, which would occupy a job forever. */
-function keepingOpen(session: LocalSession, socket: HttpSocket): ProtocolSession {
+function keepingOpen(session: InProcessSession, socket: HttpSocket): ProtocolSession {
   return {
     call: (type, body) => socket.keepOpenDuring(session.call(type, body)),
     subscribe: (path, flags, start) => socket.keepOpenDuring(list(session, path, flags, start())),
@@ -131,7 +131,7 @@ function keepingOpen(session: LocalSession, socket: HttpSocket): ProtocolSession
 
 /** A job's limits bound the listing, so it needs no flow control. */
 async function list(
-  session: LocalSession,
+  session: InProcessSession,
   path: string,
   flags: number,
   add: (page: Reader) => boolean,
@@ -166,7 +166,7 @@ async function list(
 }
 
 /** Refuses a long child list before it is built, and bounds what a destination can add. */
-function limited(tree: Tree, session: LocalSession): Tree {
+function limited(tree: TreeClient, session: InProcessSession): TreeClient {
   const local = session.connection.context.state.tree;
   let bytes = 0;
   const count = (path: string, more: number): void => {
@@ -207,7 +207,7 @@ function limited(tree: Tree, session: LocalSession): Tree {
     async getChildren(path) {
       const encoded = utf8Encode(path);
       const row = local.find(encoded, 0, encoded.length);
-      if (row !== 0 && local.childCount(row) > ZNODES_MAX) {
+      if (row !== 0 && local.childCount(row) > JOB_ZNODES_MAX) {
         // Fails if the caller may not know that.
         await tree.getData(path);
         throw tooLarge(path);

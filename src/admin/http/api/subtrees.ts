@@ -9,23 +9,23 @@ import { type MoveReport, moveSubtree } from '../../../subtree/move.ts';
 import { readSubtree } from '../../../subtree/read.ts';
 import { copySubtree, type WriteReport, writeSubtree } from '../../../subtree/write.ts';
 import type { PathList, Transfer } from '../api-types.ts';
-import type { Call } from '../call.ts';
+import type { HttpCall } from '../call.ts';
 import { badRequest } from '../errors.ts';
-import { TreeView } from '../tree-view.ts';
+import { AuthorizedTreeView } from '../tree-view.ts';
 import { aclOf, aclSchema } from './acl-schema.ts';
 import { type Route, readBody, route } from './route.ts';
 import { pathSchema } from './schemas.ts';
 import { deleteRecursively } from './subtree-delete.ts';
-import { BYTES_MAX, runJob, runWithProgress, tooLarge, ZNODES_MAX } from './subtree-job.ts';
+import { JOB_BYTES_MAX, JOB_ZNODES_MAX, runJob, runWithProgress, tooLarge } from './subtree-job.ts';
 
 const LISTED_PATHS_MAX = 100;
 /** Room for base64, paths and ACLs. */
-export const DUMP_BYTES_MAX: number = 2 * BYTES_MAX;
+export const HTTP_DUMP_BYTES_MAX: number = 2 * JOB_BYTES_MAX;
 const CHUNK_CHARS = 65_536;
 /** The destination becomes part of every path in the plan. */
 export const DESTINATION_CHARS_MAX = 1_024;
 /** Parsing blocks the event loop for a time that grows with the number of values. */
-export const DUMP_VALUES_MAX: number = 20 * ZNODES_MAX;
+export const DUMP_VALUES_MAX: number = 20 * JOB_ZNODES_MAX;
 
 const query = z.strictObject({ path: pathSchema });
 const dryRun = z.boolean().default(false);
@@ -144,10 +144,10 @@ export const SUBTREE_ROUTES: readonly Route[] = [
     },
     (call, { path, ...choices }) =>
       runWithProgress(call, async ({ tree, options }) => {
-        const bytes = await readBody(call, DUMP_BYTES_MAX);
+        const bytes = await readBody(call, HTTP_DUMP_BYTES_MAX);
         if (jsonExcess(bytes, DUMP_VALUES_MAX) !== null) throw tooLarge('the file');
         const source = await parseDump(bytes);
-        if (source.znodes.length > ZNODES_MAX) throw tooLarge('the file');
+        if (source.znodes.length > JOB_ZNODES_MAX) throw tooLarge('the file');
         const to = { tree, path: path ?? source.root };
         if (to.path.length > DESTINATION_CHARS_MAX)
           throw badRequest(`the destination is longer than ${DESTINATION_CHARS_MAX} characters`);
@@ -175,10 +175,13 @@ export const SUBTREE_ROUTES: readonly Route[] = [
 ];
 
 /** Refuses a large source before any of it is read. */
-async function checkSize(call: Call, path: string): Promise<void> {
-  const view = await TreeView.at(call, path);
+async function checkSize(call: HttpCall, path: string): Promise<void> {
+  const view = await AuthorizedTreeView.at(call, path);
   const row = view.find(path);
-  if (view.tree.descendantCount(row) >= ZNODES_MAX || view.tree.descendantBytes(row) > BYTES_MAX)
+  if (
+    view.tree.descendantCount(row) >= JOB_ZNODES_MAX ||
+    view.tree.descendantBytes(row) > JOB_BYTES_MAX
+  )
     throw tooLarge(path);
 }
 
@@ -201,7 +204,7 @@ function transferOf(path: string, report: WriteReport & Partial<MoveReport>): Tr
 }
 
 /** Lets the event loop run between chunks, and waits for a slow reader. */
-async function sendLines(call: Call, lines: Iterable<string>): Promise<Response> {
+async function sendLines(call: HttpCall, lines: Iterable<string>): Promise<Response> {
   const { outgoing, socket } = call;
   outgoing.writeHead(200, { 'content-type': 'application/json' });
   let chunk = '';

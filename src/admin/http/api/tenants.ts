@@ -6,8 +6,8 @@ import { Identities } from '../../../state/identities.ts';
 import { SEE } from '../../../state/policy/place.ts';
 import type { Tenant } from '../../../state/policy/policy.ts';
 import { zxidHex } from '../../four-letter/format.ts';
-import type { PathRights, PolicyUsage, Usage } from '../api-types.ts';
-import { TreeView } from '../tree-view.ts';
+import type { ApiUsage, PathRights, PolicyUsage } from '../api-types.ts';
+import { AuthorizedTreeView } from '../tree-view.ts';
 import { type Route, route } from './route.ts';
 import { pathSchema } from './schemas.ts';
 
@@ -45,7 +45,7 @@ export const TENANT_ROUTES: readonly Route[] = [
         ),
       }),
     },
-    (call) => usageOf(new TreeView(call), call.session.connection.tenant),
+    (call) => usageOf(new AuthorizedTreeView(call), call.session.connection.tenant),
   ),
   route(
     {
@@ -73,12 +73,12 @@ export const TENANT_ROUTES: readonly Route[] = [
 ];
 
 /** It has no members: only operators may read those, because a digest id holds a password hash. */
-async function usageOf(view: TreeView, caller: Tenant | null): Promise<PolicyUsage> {
+async function usageOf(view: AuthorizedTreeView, caller: Tenant | null): Promise<PolicyUsage> {
   if (caller === null) return { version: null, tenant: null, tenants: [], paths: [] };
   const { policy } = caller;
   const limitOf = (max = Number.POSITIVE_INFINITY): number | null =>
     Number.isFinite(max) ? max : null;
-  const rateOf = (used: number | undefined, limit: number): Usage | null =>
+  const rateOf = (used: number | undefined, limit: number): ApiUsage | null =>
     used === undefined ? null : { used, limit };
   const used = currentUsage(policy, view.context);
   const tenants = policy.tenants
@@ -112,7 +112,10 @@ async function usageOf(view: TreeView, caller: Tenant | null): Promise<PolicyUsa
 }
 
 /** Whether the caller's digest credentials give it anything: any password is accepted. */
-export async function grantsAnything(view: TreeView, identities: Identities): Promise<boolean> {
+export async function grantsAnything(
+  view: AuthorizedTreeView,
+  identities: Identities,
+): Promise<boolean> {
   if (identities.isSuper) return true;
   const { policy, acls } = view.context.state;
   if (policy !== null) {

@@ -2,26 +2,26 @@ import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import * as z from 'zod';
 import { parsePosition, Scope } from '../../../protocol/changes.ts';
 import { AddWatchMode, Op } from '../../../protocol/constants.ts';
-import type { ChangeEvent, WatchEvent } from '../api-types.ts';
-import type { Call } from '../call.ts';
+import type { ApiWatchEvent, ChangeEvent } from '../api-types.ts';
+import type { HttpCall } from '../call.ts';
 import { badRequest, type HttpError } from '../errors.ts';
-import type { LocalSession } from '../session.ts';
+import type { InProcessSession } from '../session.ts';
 import { subscribeEvents } from './change-events.ts';
 import { type Route, route } from './route.ts';
 import { pathSchema, statSchema } from './schemas.ts';
 
 /** In the order of the protocol's event types, which start at 1. */
 const TYPES = ['created', 'deleted', 'dataChanged', 'childrenChanged'] as const;
-export const BUFFERED_BYTES_MAX: number = 2 ** 20;
+export const UNSENT_BYTES_MAX: number = 2 ** 20;
 const HEARTBEAT_MS = 10_000;
 const HEADERS = { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' };
 
 type EitherEvent = { [K in Exclude<keyof ChangeEvent, 'type'>]?: ChangeEvent[K] | undefined } & {
-  type: (WatchEvent | ChangeEvent)['type'];
+  type: (ApiWatchEvent | ChangeEvent)['type'];
 };
 
 /** Starts the events of a session. */
-type Source = (session: LocalSession, send: (text: string) => void) => Promise<void>;
+type Source = (session: InProcessSession, send: (text: string) => void) => Promise<void>;
 
 const querySchema = z.strictObject({
   path: pathSchema,
@@ -63,7 +63,7 @@ export const WATCH_ROUTE: Route = route(
  * Answers a temporary failure with a stream that ends at once, because an EventSource gives up for
  * good on every status but 200. Null for other failures, and for clients that do not reconnect.
  */
-export function retryLater({ request, outgoing }: Call, failure: HttpError): Response | null {
+export function retryLater({ request, outgoing }: HttpCall, failure: HttpError): Response | null {
   const lastId = request.headers.get('last-event-id');
   const reconnects = lastId !== null || request.headers.get('accept') === HEADERS['content-type'];
   const isTemporary = [429, 503].includes(failure.status) || failure.code === 'quotaExceeded';
@@ -76,7 +76,7 @@ export function retryLater({ request, outgoing }: Call, failure: HttpError): Res
 }
 
 /** Null for a request that has none of the change stream's options. */
-function changeSource(call: Call, query: z.infer<typeof querySchema>): Source | null {
+function changeSource(call: HttpCall, query: z.infer<typeof querySchema>): Source | null {
   const text = call.request.headers.get('last-event-id') || query.from;
   if (text === undefined && query.data === undefined && query.scope === undefined) return null;
   const from = text === undefined ? null : parsePosition(text);
@@ -89,11 +89,11 @@ function changeSource(call: Call, query: z.infer<typeof querySchema>): Source | 
 }
 
 /** A watch cannot wait for its reader, so the stream ends rather than skip an event. */
-function watchSource({ outgoing, socket }: Call, query: z.infer<typeof querySchema>): Source {
+function watchSource({ outgoing, socket }: HttpCall, query: z.infer<typeof querySchema>): Source {
   return async (session, send) => {
     send('event: ready\ndata: {}\n\n');
     session.onEvent = ({ type, path }) => {
-      if (outgoing.writableLength > BUFFERED_BYTES_MAX) socket.destroy();
+      if (outgoing.writableLength > UNSENT_BYTES_MAX) socket.destroy();
       else send(`data: ${JSON.stringify({ type: TYPES[type - 1], path })}\n\n`);
     };
     const mode = query.recursive ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;
@@ -102,7 +102,7 @@ function watchSource({ outgoing, socket }: Call, query: z.infer<typeof querySche
 }
 
 /** The stream has its own session, which ends with it. */
-async function stream(call: Call, source: Source): Promise<Response> {
+async function stream(call: HttpCall, source: Source): Promise<Response> {
   const { outgoing, port, socket } = call;
   if (call.request.method === 'HEAD') return new Response(null, { headers: HEADERS });
   const session = await port.pool.open(call.principal);

@@ -1,16 +1,16 @@
 import { html } from 'hono/html';
 import { finish } from '../../../io/slices.ts';
 import { isLoopbackHost } from '../../../protocol/server-line.ts';
-import { type Access, accessOf } from '../../../security/access.ts';
+import { type AccessRequirement, accessOf } from '../../../security/access.ts';
 import { NOT_SERVING } from '../../four-letter/words.ts';
-import type { Call } from '../call.ts';
+import type { HttpCall } from '../call.ts';
 import { HttpError } from '../errors.ts';
 import { checkHost, checkOrigin, principalOf } from '../guards.ts';
 import { send } from '../send.ts';
-import { type Fields, jacksonBytes } from './json.ts';
+import { type JsonFields, jacksonBytes } from './json.ts';
 import type { Command } from './table.ts';
 
-export function listCommands(commands: readonly Command[], { port, outgoing }: Call): Response {
+export function listCommands(commands: readonly Command[], { port, outgoing }: HttpCall): Response {
   const names = commands.map((command) => command.names[0]).sort();
   const links = names.map(
     (name) => html`<a href="${port.admin.commandPath}/${name}">${name}</a>\n<br/>\n`,
@@ -21,7 +21,7 @@ export function listCommands(commands: readonly Command[], { port, outgoing }: C
 /** As in ZooKeeper, an unknown command and a server without a leader answer 200 with an error. */
 export async function runCommand(
   commands: readonly Command[],
-  call: Call,
+  call: HttpCall,
   name: string,
 ): Promise<Response> {
   const command = commands.find(({ names }) => names.includes(name));
@@ -41,7 +41,11 @@ export async function runCommand(
   }
 }
 
-function guard(command: Command, access: Access, { port, request, socket }: Call): void {
+function guard(
+  command: Command,
+  access: AccessRequirement,
+  { port, request, socket }: HttpCall,
+): void {
   const { admin, config, status } = port;
   checkOrigin(request);
   if (isLoopbackHost(admin.host)) checkHost(request, config);
@@ -62,9 +66,9 @@ function guard(command: Command, access: Access, { port, request, socket }: Call
 }
 
 async function respond(
-  { outgoing, port }: Call,
+  { outgoing, port }: HttpCall,
   command: string,
-  { error = null, ...fields }: Fields,
+  { error = null, ...fields }: JsonFields,
   status = 200,
 ): Promise<Response> {
   const work = jacksonBytes({ ...fields, command, error });

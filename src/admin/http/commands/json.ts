@@ -1,7 +1,7 @@
 import type { Work } from '../../../io/slices.ts';
 
 /** The fields of a command's response. */
-export type Fields = Record<string, unknown>;
+export type JsonFields = Record<string, unknown>;
 
 const CHUNK_CHARS = 4_096;
 const CHARS_PER_UNIT = 16;

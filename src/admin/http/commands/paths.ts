@@ -1,14 +1,14 @@
 // The commands that list znodes. Unlike ZooKeeper's, they omit the paths that ACLs hide.
 import { DATA_TABLE } from '../../../replica/watches/watcher.ts';
-import type { Call } from '../call.ts';
+import type { HttpCall } from '../call.ts';
 import { ephemeralPaths, watchedPaths } from '../session-paths.ts';
-import { TreeView } from '../tree-view.ts';
-import { type Fields, longOf } from './json.ts';
+import { AuthorizedTreeView } from '../tree-view.ts';
+import { type JsonFields, longOf } from './json.ts';
 
 const PATHS_PER_SESSION_MAX = 100_000;
 
-export async function dump(call: Call): Promise<Fields> {
-  const view = new TreeView(call);
+export async function dump(call: HttpCall): Promise<JsonFields> {
+  const view = new AuthorizedTreeView(call);
   const { state, replica } = view.context;
   const ephemerals = new Map<bigint, string[]>();
   let most = 0;
@@ -30,8 +30,8 @@ export async function dump(call: Call): Promise<Fields> {
   };
 }
 
-export async function watches(call: Call, by: 'session' | 'path'): Promise<Fields> {
-  const view = new TreeView(call);
+export async function watches(call: HttpCall, by: 'session' | 'path'): Promise<JsonFields> {
+  const view = new AuthorizedTreeView(call);
   const groups = new Map<string | bigint, (string | bigint)[]>();
   let most = 0;
   for (const connection of view.context.connections) {
@@ -52,6 +52,6 @@ export async function watches(call: Call, by: 'session' | 'path'): Promise<Field
   return { [name]: groups, ...truncation(view, most) };
 }
 
-function truncation(view: TreeView, mostPerSession: number): Fields {
+function truncation(view: AuthorizedTreeView, mostPerSession: number): JsonFields {
   return view.isFull || mostPerSession > PATHS_PER_SESSION_MAX ? { truncated: true } : {};
 }

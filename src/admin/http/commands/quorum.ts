@@ -2,9 +2,9 @@ import type { NamedServer } from '../../../protocol/ensemble-text.ts';
 import { zxidHex } from '../../four-letter/format.ts';
 import type { HttpHost } from '../host.ts';
 import { clientAddressOf, hostPort, leaderIdOf, serversOf } from '../membership.ts';
-import type { Fields } from './json.ts';
+import type { JsonFields } from './json.ts';
 
-export function leader(host: HttpHost): Fields {
+export function leader(host: HttpHost): JsonFields {
   if (host.status.ensemble === null) return { error: 'server is not initialized' };
   const id = leaderIdOf(host);
   const address = serversOf(host).find((server) => server.id === id)?.addresses[0];
@@ -15,7 +15,7 @@ export function leader(host: HttpHost): Fields {
   };
 }
 
-export function observers(host: HttpHost): Fields {
+export function observers(host: HttpHost): JsonFields {
   const followers = host.status.ensemble?.followers() ?? [];
   const synced = serversOf(host).filter(
     ({ id, role }) =>
@@ -31,7 +31,7 @@ export function observers(host: HttpHost): Fields {
   };
 }
 
-export function votingView(host: HttpHost): Fields {
+export function votingView(host: HttpHost): JsonFields {
   const voters = serversOf(host).filter(({ role }) => role === 'participant');
   const entries = voters.map((server) => [
     server.id,
@@ -45,7 +45,7 @@ export function votingView(host: HttpHost): Fields {
   return { current_config: Object.fromEntries(entries) };
 }
 
-export function zabState(host: HttpHost): Fields {
+export function zabState(host: HttpHost): JsonFields {
   const { status } = host;
   const own = serversOf(host).find(({ id }) => id === host.config.ensemble?.serverId);
   if (own === undefined) return { voting: false, zabstate: '' };
@@ -69,7 +69,7 @@ function addressesOf({ addresses }: NamedServer, port: 'quorumPort' | 'electionP
 }
 
 /** ZooKeeper's `MultipleAddresses`. A server can reach all of its own. */
-function multipleAddresses(own: NamedServer, port: 'quorumPort' | 'electionPort'): Fields {
+function multipleAddresses(own: NamedServer, port: 'quorumPort' | 'electionPort'): JsonFields {
   const all = addressesOf(own, port);
   const ports = own.addresses.map((address) => address[port]);
   return {

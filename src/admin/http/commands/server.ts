@@ -8,14 +8,14 @@ import { monitorText } from '../../four-letter/monitor.ts';
 import { nodeCount, outstandingRequests } from '../../metrics/figures.ts';
 import type { HttpHost } from '../host.ts';
 import { hostPort } from '../membership.ts';
-import { type Fields, longOf } from './json.ts';
+import { type JsonFields, longOf } from './json.ts';
 
 /** ZooKeeper's version of the digest algorithm. */
 const DIGEST_VERSION = 2;
 /** In the units of `Work`. */
 const CONNECTION_COST = 16;
 
-export function configuration({ status: { conf } }: HttpHost): Fields {
+export function configuration({ status: { conf } }: HttpHost): JsonFields {
   return {
     client_port: conf.clientPort,
     data_dir: conf.dataDir,
@@ -29,14 +29,14 @@ export function configuration({ status: { conf } }: HttpHost): Fields {
   };
 }
 
-export function environment({ status }: HttpHost): Fields {
+export function environment({ status }: HttpHost): JsonFields {
   return { 'zookeeper.version': status.version, ...Object.fromEntries(status.environment()) };
 }
 
 /** Like `mntr`, it has no session, so the caller's address decides which paths it may see. */
-export function monitor({ status, emitMetrics }: HttpHost, address: string): Fields {
+export function monitor({ status, emitMetrics }: HttpHost, address: string): JsonFields {
   if (status.clients === null) return { version: status.version };
-  const fields: Fields = {};
+  const fields: JsonFields = {};
   const { context } = status.clients;
   const tenant = context.state.policy?.tenantOf(new Identities([{ scheme: 'ip', id: address }]));
   const text = monitorText(status, context, emitMetrics, tenant);
@@ -47,7 +47,7 @@ export function monitor({ status, emitMetrics }: HttpHost, address: string): Fie
   return fields;
 }
 
-export function serverStats({ status }: HttpHost, context: ServerContext): Fields {
+export function serverStats({ status }: HttpHost, context: ServerContext): JsonFields {
   const { traffic, counters, replica } = context;
   return {
     version: status.version,
@@ -80,9 +80,9 @@ export function serverStats({ status }: HttpHost, context: ServerContext): Field
   };
 }
 
-export async function connections(context: ServerContext, isBrief: boolean): Promise<Fields> {
-  const plain: Fields[] = [];
-  const secure: Fields[] = [];
+export async function connections(context: ServerContext, isBrief: boolean): Promise<JsonFields> {
+  const plain: JsonFields[] = [];
+  const secure: JsonFields[] = [];
   const add = (connection: Connection): void => {
     if (connection.phase === 'closed') return;
     (connection.usesTls ? secure : plain).push(connectionFields(connection, isBrief));
@@ -91,15 +91,15 @@ export async function connections(context: ServerContext, isBrief: boolean): Pro
   return { connections: plain, secure_connections: secure };
 }
 
-export function digests(context: ServerContext): Fields {
-  const points: Fields[] = [];
+export function digests(context: ServerContext): JsonFields {
+  const points: JsonFields[] = [];
   context.replica.digestPoints.forEach((zxid, high, low) => {
     points.push({ zxid, digest: longOf({ high, low }), digest_version: DIGEST_VERSION });
   });
   return { digests: points };
 }
 
-function connectionFields(connection: Connection, isBrief: boolean): Fields {
+function connectionFields(connection: Connection, isBrief: boolean): JsonFields {
   const { stream, traffic, replies } = connection;
   const session = connection.attachment ?? connection.readOnlySession;
   const brief = {
@@ -126,7 +126,7 @@ function connectionFields(connection: Connection, isBrief: boolean): Fields {
   };
 }
 
-function bufferStats(sizes: Summary): Fields {
+function bufferStats(sizes: Summary): JsonFields {
   const { last, min, max } = sizes.count === 0 ? { last: -1, min: -1, max: -1 } : sizes;
   return { last_buffer_size: last, min_buffer_size: min, max_buffer_size: max };
 }

@@ -1,13 +1,13 @@
 import { readBody } from '../api/route.ts';
-import type { Call } from '../call.ts';
+import type { HttpCall } from '../call.ts';
 import { badRequest, HttpError } from '../errors.ts';
 import { operate } from '../operate.ts';
-import type { Fields } from './json.ts';
+import type { JsonFields } from './json.ts';
 
 const BODY_BYTES_MAX = 4_096;
 
 /** Like `quoll shed` without a duration. Each connection closes once its requests are answered. */
-export async function shedConnections(call: Call): Promise<Fields> {
+export async function shedConnections(call: HttpCall): Promise<JsonFields> {
   if (call.request.method !== 'POST') throw new HttpError(405, 'badMethod', 'use POST');
   const percentage = percentageIn(String(await readBody(call, BODY_BYTES_MAX)));
   const request = { command: 'shed', percent: percentage, overSeconds: 0 };

@@ -3,14 +3,14 @@ import { pipeline } from 'node:stream/promises';
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import type { BackupFile } from '../../../server/services.ts';
 import { zxidHex } from '../../four-letter/format.ts';
-import type { Call } from '../call.ts';
+import type { HttpCall } from '../call.ts';
 import { HttpError } from '../errors.ts';
 import type { HttpHost } from '../host.ts';
-import type { Fields } from './json.ts';
+import type { JsonFields } from './json.ts';
 
 const CHUNK_BYTES = 256 * 1_024;
 
-export async function lastSnapshot({ status }: HttpHost): Promise<Fields> {
+export async function lastSnapshot({ status }: HttpHost): Promise<JsonFields> {
   const [newest] =
     status.clients?.storage.snapshots.list().toSorted((a, b) => b.slot - a.slot) ?? [];
   const file = newest && (await stat(newest.file).catch(() => undefined));
@@ -21,7 +21,7 @@ export async function lastSnapshot({ status }: HttpHost): Promise<Fields> {
 }
 
 /** Writes a snapshot and streams it, in the format of `quoll backup`. */
-export function snapshotCommand(): (call: Call) => Promise<Fields | Response> {
+export function snapshotCommand(): (call: HttpCall) => Promise<JsonFields | Response> {
   let lastMs = Number.NEGATIVE_INFINITY;
   return async ({ port: { admin }, session: { connection }, request, outgoing, socket }) => {
     if (!admin.snapshotEnabled)

@@ -4,10 +4,10 @@ import { Identities } from '../../../state/identities.ts';
 import { readOnlyText, resetServer } from '../../four-letter/status.ts';
 import { watchCounts } from '../../four-letter/watch-lists.ts';
 import { NEEDS_READ_ACCESS, NOT_SERVING, TRACE_MASK_DEFAULT } from '../../four-letter/words.ts';
-import type { Call } from '../call.ts';
+import type { HttpCall } from '../call.ts';
 import { HttpError } from '../errors.ts';
 import { principalOf } from '../guards.ts';
-import type { Fields } from './json.ts';
+import type { JsonFields } from './json.ts';
 import { dump, watches } from './paths.ts';
 import { leader, observers, votingView, zabState } from './quorum.ts';
 import {
@@ -21,14 +21,14 @@ import {
 import { shedConnections } from './shed.ts';
 import { lastSnapshot, snapshotCommand } from './snapshot.ts';
 
-type Result = Fields | Promise<Fields | Response>;
+type Result = JsonFields | Promise<JsonFields | Response>;
 
 export interface Command {
   /** The primary name first. It needs a row in `security/access.ts`. */
   readonly names: readonly [string, ...string[]];
   /** The four-letter word that reveals the same, if that is not the last name. */
   readonly word?: string;
-  readonly run: (call: Call) => Result;
+  readonly run: (call: HttpCall) => Result;
 }
 
 /** The commands of ZooKeeper 3.10's AdminServer, for one server. */
@@ -100,7 +100,7 @@ const COMMANDS: readonly Command[] = [
   { names: ['zabstate'], run: ({ port }) => zabState(port) },
 ];
 
-function serving(run: (call: Call, context: ServerContext) => Result): Command['run'] {
+function serving(run: (call: HttpCall, context: ServerContext) => Result): Command['run'] {
   return (call) => {
     const { status } = call.port;
     if (status.clients === null || !status.serving()) return { error: NOT_SERVING };
@@ -108,7 +108,7 @@ function serving(run: (call: Call, context: ServerContext) => Result): Command['
   };
 }
 
-function action(run: (call: Call, context: ServerContext) => void): Command['run'] {
+function action(run: (call: HttpCall, context: ServerContext) => void): Command['run'] {
   return serving((call, context) => {
     run(call, context);
     return {};
@@ -116,7 +116,10 @@ function action(run: (call: Call, context: ServerContext) => void): Command['run
 }
 
 /** Like `cons`, it has no session, so the address and the certificate decide. */
-function allConnections({ port, request, socket }: Call, context: ServerContext): Promise<Fields> {
+function allConnections(
+  { port, request, socket }: HttpCall,
+  context: ServerContext,
+): Promise<JsonFields> {
   const { policy } = context.state;
   if (policy !== null) {
     const principal = principalOf(request, socket.stream, port);
@@ -127,7 +130,7 @@ function allConnections({ port, request, socket }: Call, context: ServerContext)
   return connections(context, false);
 }
 
-function watchSummary(context: ServerContext): Fields {
+function watchSummary(context: ServerContext): JsonFields {
   const { watchers, paths, total } = watchCounts(context);
   return { num_connections: watchers, num_paths: paths, num_total_watches: total };
 }
@@ -143,7 +146,7 @@ function refuseRestore(): never {
 /** The mask is stored and has no effect. */
 function traceCommands(): Command[] {
   let tracemask = TRACE_MASK_DEFAULT;
-  const set = ({ request }: Call): Fields => {
+  const set = ({ request }: HttpCall): JsonFields => {
     const text = new URL(request.url).searchParams.get('traceMask');
     const error = 'setTraceMask requires long traceMask argument';
     if (text === null) return { error };

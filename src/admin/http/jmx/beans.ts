@@ -14,8 +14,8 @@ export interface Double {
   readonly double: number;
 }
 
-export type Value = number | boolean | string | Double;
-type Attributes = Readonly<Record<string, Value>>;
+export type AttributeValue = number | boolean | string | Double;
+type Attributes = Readonly<Record<string, AttributeValue>>;
 
 export interface Bean {
   /** The values of the properties `name0`, `name1` and so on. */

@@ -5,8 +5,8 @@ import type { Logger } from '../../../io/logger.ts';
 import { helpOf } from '../../metrics/help.ts';
 import type { ProcessStatus } from '../../process-status.ts';
 import { beansOf } from './beans.ts';
-import { parseRules, readRulesFile, UnprotectedError } from './rules.ts';
-import { exposition, type Sample, Translator } from './series.ts';
+import { parseRules, readRulesFile, UnsupportedSecurityError } from './rules.ts';
+import { BeanTranslator, exposition, type MetricSample } from './series.ts';
 
 const OWN_HELP: Readonly<Record<string, string>> = {
   jmx_scrape_duration_seconds: 'Duration of this scrape',
@@ -19,7 +19,7 @@ const OWN_HELP: Readonly<Record<string, string>> = {
 export class JmxExporter {
   private readonly config: JmxExporterConfig;
   private readonly logger: Logger;
-  private translator: Translator | null = null;
+  private translator: BeanTranslator | null = null;
   /** The text that was parsed last, or the reason why the file could not be read. */
   private seen: string | null = null;
   private readonly reloads = { success: 0, failure: 0 };
@@ -48,7 +48,7 @@ export class JmxExporter {
 
   private async adopt(text: string): Promise<void> {
     const rules = await parseRules(text);
-    this.translator = new Translator(rules);
+    this.translator = new BeanTranslator(rules);
     this.seen = text;
     for (const reason of rules.warnings) {
       this.logger.warn({ file: this.config.file, reason }, 'a JMX exporter setting has no effect');
@@ -64,7 +64,7 @@ export class JmxExporter {
     const error = read instanceof Error ? read : await this.adopt(read).catch(errorOf);
     this.reloads[error === undefined ? 'success' : 'failure']++;
     if (error === undefined) return;
-    if (error instanceof UnprotectedError) this.translator = null;
+    if (error instanceof UnsupportedSecurityError) this.translator = null;
     this.logger.warn({ file, reason: error.message }, 'cannot reload the JMX exporter rules');
   }
 
@@ -84,7 +84,7 @@ export class JmxExporter {
       process_start_time_seconds: performance.timeOrigin / 1_000,
       process_open_fds: status.openFileDescriptors(),
       process_max_fds: status.maxFileDescriptors(),
-    }).map(([name, value]): Sample => {
+    }).map(([name, value]): MetricSample => {
       const type = name.endsWith('_total') ? 'counter' : 'gauge';
       return {
         name,

@@ -21,7 +21,7 @@ type Fields = Readonly<Record<string, unknown>>;
 /** A replacement text: literal parts, and the numbers or names of groups. */
 export type Template = readonly (string | { readonly group: number | string })[];
 
-export interface Rule {
+export interface JmxRule {
   /** Null matches every attribute. */
   readonly pattern: RE2JS | null;
   /** Null selects the exporter's default format. */
@@ -38,8 +38,8 @@ export interface Rule {
 
 type AttributeLists = readonly (readonly [objectName: string, attributes: readonly string[]])[];
 
-export interface Rules {
-  readonly rules: readonly Rule[];
+export interface JmxRules {
+  readonly rules: readonly JmxRule[];
   readonly lowercaseNames: boolean;
   readonly lowercaseLabels: boolean;
   /** Null includes every bean. */
@@ -52,7 +52,7 @@ export interface Rules {
 }
 
 /** The file asks for authentication or TLS, so no metrics may be served without them. */
-export class UnprotectedError extends Error {}
+export class UnsupportedSecurityError extends Error {}
 
 export async function readRulesFile(path: string): Promise<string> {
   // Opening a named pipe would otherwise wait for a writer.
@@ -68,12 +68,12 @@ export async function readRulesFile(path: string): Promise<string> {
 }
 
 /** Throws if the port must not open with this file. No message quotes it: it may have passwords. */
-export async function parseRules(text: string): Promise<Rules> {
+export async function parseRules(text: string): Promise<JmxRules> {
   const file = await parseYaml(text);
   const { httpServer, rules = [{}] } = file;
   for (const key of ['authentication', 'ssl']) {
     if (isFields(httpServer) && key in httpServer) {
-      throw new UnprotectedError(
+      throw new UnsupportedSecurityError(
         `httpServer.${key} is not supported, and the port would be unprotected`,
       );
     }
@@ -82,7 +82,7 @@ export async function parseRules(text: string): Promise<Rules> {
   if (list.length > RULES_MAX) throw new Error(`the file has more than ${RULES_MAX} rules`);
   const { RE2JS: engine } = await import('re2js');
   const warnings = UNSUPPORTED_KEYS.filter((key) => key in file).map((key) => `${key} is ignored`);
-  const parsed: Rule[] = [];
+  const parsed: JmxRule[] = [];
   const slice = new TimeSlice(SLICE_MS);
   for (const [i, fields] of list.entries()) {
     try {
@@ -128,7 +128,7 @@ async function parseYaml(text: string): Promise<Fields> {
   return file;
 }
 
-function parseRule(fields: unknown, engine: typeof RE2JS): Rule {
+function parseRule(fields: unknown, engine: typeof RE2JS): JmxRule {
   if (!isFields(fields)) throw new Error('it must be a mapping');
   if ('attributesAsLabels' in fields) throw new Error('attributesAsLabels is not supported');
   const text = (key: string): string | null =>

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { Bean } from './beans.ts';
 import { namesBean } from './object-name.ts';
 import { parseRules } from './rules.ts';
-import { exposition, Translator } from './series.ts';
+import { BeanTranslator, exposition } from './series.ts';
 
 const BEANS: Bean[] = [
   { path: ['Server_id1'], attributes: { PacketsSent: 7, Version: 'a "b"\n' } },
@@ -10,7 +10,7 @@ const BEANS: Bean[] = [
 ];
 
 async function lines(rules: object[], dialect: '0.x' | '1.x' = '1.x'): Promise<string[]> {
-  const translator = new Translator(await parseRules(JSON.stringify({ rules })));
+  const translator = new BeanTranslator(await parseRules(JSON.stringify({ rules })));
   const text = exposition(await translator.samplesOf(BEANS), dialect);
   return text.split('\n').filter((line) => /^[^#]/.test(line));
 }
@@ -38,7 +38,7 @@ it('finishes a pattern that a backtracking engine never would', async () => {
 });
 
 it('follows a value that changes between scrapes', async () => {
-  const translator = new Translator(await parseRules('rules: [{pattern: ": 1$", name: one}]'));
+  const translator = new BeanTranslator(await parseRules('rules: [{pattern: ": 1$", name: one}]'));
   const scrape = (Count: number) => translator.samplesOf([{ path: ['a'], attributes: { Count } }]);
   expect([await scrape(1), await scrape(2), await scrape(1)].map(({ length }) => length)).toEqual([
     1, 0, 1,

@@ -1,16 +1,16 @@
 /** Turns the attributes of beans into series, as the JMX exporter does. */
 import type { JmxExporterConfig } from '../../../config/http-config.ts';
 import { TimeSlice } from '../../../io/node/time-slice.ts';
-import { type Bean, DOMAIN, type Value } from './beans.ts';
+import { type AttributeValue, type Bean, DOMAIN } from './beans.ts';
 import { namesBean } from './object-name.ts';
-import type { Rule, Rules, Template } from './rules.ts';
+import type { JmxRule, JmxRules, Template } from './rules.ts';
 import { SLICE_MS } from './rules.ts';
 
 type Dialect = JmxExporterConfig['dialect'];
 
-export interface Sample {
+export interface MetricSample {
   readonly name: string;
-  readonly type: Rule['type'];
+  readonly type: JmxRule['type'];
   readonly help: string;
   readonly labels: ReadonlyMap<string, string>;
   readonly value: number;
@@ -19,18 +19,18 @@ export interface Sample {
 }
 
 /** Applies the rules of one version of the file. */
-export class Translator {
-  private readonly rules: Rules;
+export class BeanTranslator {
+  private readonly rules: JmxRules;
   /** By attribute and value, from the previous scrape. Most attributes are constant. */
-  private known = new Map<string, Sample | null>();
+  private known = new Map<string, MetricSample | null>();
 
-  constructor(rules: Rules) {
+  constructor(rules: JmxRules) {
     this.rules = rules;
   }
 
-  async samplesOf(beans: readonly Bean[]): Promise<Sample[]> {
+  async samplesOf(beans: readonly Bean[]): Promise<MetricSample[]> {
     const slice = new TimeSlice(SLICE_MS);
-    const results = new Map<string, Sample | null>();
+    const results = new Map<string, MetricSample | null>();
     for (const { path, attributes } of beans) {
       const isExported = this.filterOf(path);
       await slice.pauseIfDue();
@@ -62,9 +62,9 @@ export class Translator {
   private async translate(
     path: Bean['path'],
     attribute: string,
-    value: Value,
+    value: AttributeValue,
     slice: TimeSlice,
-  ): Promise<Sample | null> {
+  ): Promise<MetricSample | null> {
     const bean = `${DOMAIN}<${path.map((name, i) => `name${i}=${name}`).join(', ')}><>`;
     for (const rule of this.rules.rules) {
       await slice.pauseIfDue();
@@ -89,11 +89,11 @@ export class Translator {
   }
 
   private seriesOf(
-    rule: Rule,
+    rule: JmxRule,
     [first, ...rest]: Bean['path'],
     attribute: string,
     expand: (template: Template) => string,
-  ): Pick<Sample, 'name' | 'labels'> {
+  ): Pick<MetricSample, 'name' | 'labels'> {
     const { lowercaseNames, lowercaseLabels } = this.rules;
     const name = safeName(
       rule.name === null ? `${DOMAIN}_${first}_${attribute}` : expand(rule.name),
@@ -112,7 +112,11 @@ export class Translator {
   }
 }
 
-function numberOf(rule: Rule, value: Value, expand: (template: Template) => string): number | null {
+function numberOf(
+  rule: JmxRule,
+  value: AttributeValue,
+  expand: (template: Template) => string,
+): number | null {
   if (rule.value !== null) {
     const text = expand(rule.value).trim();
     // Java reads no hexadecimal integer here, so a zxid gives no series.
@@ -124,7 +128,7 @@ function numberOf(rule: Rule, value: Value, expand: (template: Template) => stri
   return (typeof value === 'number' ? value : value.double) * rule.valueFactor;
 }
 
-function javaText(value: Value): string {
+function javaText(value: AttributeValue): string {
   if (typeof value !== 'object') return `${value}`;
   return Number.isInteger(value.double) ? value.double.toFixed(1) : `${value.double}`;
 }
@@ -138,15 +142,15 @@ function safeName(name: string): string {
 }
 
 /** The Prometheus text format. */
-export function exposition(samples: readonly Sample[], dialect: Dialect): string {
-  const families = new Map<string, Sample[]>();
+export function exposition(samples: readonly MetricSample[], dialect: Dialect): string {
+  const families = new Map<string, MetricSample[]>();
   for (const sample of samples) {
     const name = dialect === '1.x' ? withoutReservedSuffix(sample.name) : sample.name;
     families.set(name, [...(families.get(name) ?? []), sample]);
   }
   const texts = new Map<string, string>();
   for (const [base, family] of families) {
-    const [{ type: firstType, help }] = family as [Sample];
+    const [{ type: firstType, help }] = family as [MetricSample];
     const isMixed = dialect === '1.x' && family.some((one) => one.type !== firstType);
     const type = isMixed ? 'untyped' : firstType;
     const name = type === 'counter' && dialect === '1.x' ? `${base}_total` : base;
@@ -159,7 +163,7 @@ export function exposition(samples: readonly Sample[], dialect: Dialect): string
 }
 
 /** Version 1 of the exporter keeps all samples with equal labels, and earlier ones the first. */
-function seriesLines(family: readonly Sample[], dialect: Dialect): string[] {
+function seriesLines(family: readonly MetricSample[], dialect: Dialect): string[] {
   const areDistinct = new Set(family.map(({ labels }) => labelText(labels))).size === family.length;
   const lines = new Map<string, string>();
   for (const { labels, origin, value } of family) {
@@ -176,7 +180,7 @@ function withoutReservedSuffix(name: string): string {
   return shorter === name ? name : withoutReservedSuffix(shorter);
 }
 
-function labelText(labels: Sample['labels']): string {
+function labelText(labels: MetricSample['labels']): string {
   const pairs = [...labels].map(
     ([name, text]) => `${name}="${escaped(text).replaceAll('"', '\\"')}"`,
   );

@@ -10,7 +10,7 @@ import type { SessionId } from '../../../replica/sessions/session-ids.ts';
 import { encodeAcl } from '../../../state/acl.ts';
 import { nextInPreorder } from '../../../state/tree/preorder.ts';
 import type { Tree } from '../../../state/tree/tree.ts';
-import { createWhole, writeAll } from '../../../storage/files.ts';
+import { createAtomically, writeAll } from '../../../storage/files.ts';
 import { adler32 } from '../adler32.ts';
 import { find } from '../conversion.ts';
 import {
@@ -35,7 +35,7 @@ export interface CreateOptions {
 }
 
 /** Transactions as ZooKeeper logs them, from which tests write any server's files. */
-export class History {
+export class TransactionLogBuilder {
   readonly entries: { readonly zxid: number; readonly bytes: Uint8Array }[] = [];
   zxid: number;
   /** False for the logs of ZooKeeper 3.4 and 3.5. */
@@ -188,7 +188,7 @@ export async function writeFiles(
 ): Promise<void> {
   await disk.makeDirectory(directory);
   for (const [name, bytes] of Object.entries(files)) {
-    await createWhole(disk, directory, name, async (file) => {
+    await createAtomically(disk, directory, name, async (file) => {
       if (bytes.length > 0) await writeAll(file, [bytes], 0);
     });
   }

@@ -1,7 +1,7 @@
 import { utf8Encode } from '../../../base/utf8.ts';
 import type { Row } from '../../../state/tree/layout.ts';
 import { snapshotBlocks } from '../snapshot-writer.ts';
-import { Operation } from '../transaction.ts';
+import { LoggedOperation } from '../transaction.ts';
 import { TreeBuilder } from '../tree-builder.ts';
 
 const CHILDREN = 999;
@@ -15,7 +15,7 @@ export function largeSnapshot(
 ): ReturnType<typeof snapshotBlocks> {
   const builder = new TreeBuilder({ seed: [1, 2] });
   const { tree, state } = builder;
-  const node = new Operation();
+  const node = new LoggedOperation();
   node.dataLength = utf8Encode(data).length;
   const insert = (parent: Row, bytes: Uint8Array, zxid: number): Row => {
     node.pathTo = bytes.length;

@@ -2,7 +2,7 @@ import { writeBuffers } from '../../../base/buffer-pool.ts';
 import { partOf } from '../../../base/bytes.ts';
 import type { Writer } from '../../../base/writer.ts';
 import type { PeerCredentials, Stream, StreamHandler } from '../../network.ts';
-import { type Channel, type ChannelUser, NO_BYTES } from './channel.ts';
+import { type ChannelUser, NO_BYTES, type ThreadChannel } from './channel.ts';
 import { PAYLOAD_BYTES_MAX } from './ring.ts';
 
 /** The kinds of records. The README describes the protocol. */
@@ -37,7 +37,7 @@ export class ChannelStream implements Stream, ChannelUser {
   credentials: PeerCredentials | undefined = undefined;
   isDue = false;
   unsentHeader: Uint8Array | null = null;
-  private readonly channel: Channel<ChannelStream>;
+  private readonly channel: ThreadChannel<ChannelStream>;
   private readonly id: number;
   private handler: StreamHandler | null = null;
   private onRemoved: ((stream: ChannelStream) => void) | undefined;
@@ -54,7 +54,12 @@ export class ChannelStream implements Stream, ChannelUser {
   private peerEnding: Step = 'no';
   private turnsBeforeEnd = TURNS_BEFORE_END;
 
-  constructor(channel: Channel<ChannelStream>, id: number, remoteAddress = '', remotePort = 0) {
+  constructor(
+    channel: ThreadChannel<ChannelStream>,
+    id: number,
+    remoteAddress = '',
+    remotePort = 0,
+  ) {
     this.channel = channel;
     this.id = id;
     this.remoteAddress = remoteAddress;

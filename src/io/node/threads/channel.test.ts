@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Stream, StreamHandler } from '../../network.ts';
-import { allocateChannel, Channel, type Side } from './channel.ts';
+import { allocateChannel, type ChannelSide, ThreadChannel } from './channel.ts';
 import {
   ChannelStream,
   HELD_BYTES_MAX,
@@ -18,31 +18,31 @@ const NOISE = Buffer.from(Uint8Array.from({ length: LENGTH_MAX + PERIOD }, (_, i
 
 /** Both ends of a channel in one thread. The test decides when each side has its turn. */
 class Pair {
-  readonly channels: Record<Side, Channel<ChannelStream>>;
+  readonly channels: Record<ChannelSide, ThreadChannel<ChannelStream>>;
   readonly wakeUps = { main: 0, io: 0 };
-  private readonly tasks: Record<Side, (() => void)[]> = { main: [], io: [] };
+  private readonly tasks: Record<ChannelSide, (() => void)[]> = { main: [], io: [] };
   private lastId = 0;
 
   constructor() {
     const memory = allocateChannel(RING_BYTES);
-    const open = (side: Side, peer: Side): Channel<ChannelStream> => {
+    const open = (side: ChannelSide, peer: ChannelSide): ThreadChannel<ChannelStream> => {
       const later = (task: () => void): void => void this.tasks[side].push(task);
       const wakePeer = (): void => {
         this.wakeUps[peer]++;
         this.tasks[peer].push(() => this.channels[peer].wake());
       };
-      return new Channel(memory, side, { afterTurn: later, afterBatch: later, wakePeer });
+      return new ThreadChannel(memory, side, { afterTurn: later, afterBatch: later, wakePeer });
     };
     this.channels = { main: open('main', 'io'), io: open('io', 'main') };
   }
 
-  connect(): Record<Side, End> {
+  connect(): Record<ChannelSide, End> {
     const id = ++this.lastId;
-    const end = (side: Side): End => new End(new ChannelStream(this.channels[side], id), id);
+    const end = (side: ChannelSide): End => new End(new ChannelStream(this.channels[side], id), id);
     return { main: end('main'), io: end('io') };
   }
 
-  step(side: Side): void {
+  step(side: ChannelSide): void {
     this.tasks[side].shift()?.();
   }
 
@@ -134,7 +134,7 @@ it('under any schedule, delivers every byte once and in order, and then sleeps',
     { weight: 12, arbitrary: fc.constantFrom('pause', 'resume', 'resume', 'pauseOnData') },
     { weight: 1, arbitrary: fc.constant('end') },
   );
-  const step = fc.tuple(fc.constantFrom<Side>('main', 'io'), fc.nat(3), action);
+  const step = fc.tuple(fc.constantFrom<ChannelSide>('main', 'io'), fc.nat(3), action);
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (script) => {
       const pair = new Pair();

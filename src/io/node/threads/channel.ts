@@ -14,7 +14,7 @@ const AWAITS_ROOM = 2;
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-export type Side = 'main' | 'io';
+export type ChannelSide = 'main' | 'io';
 
 export interface ChannelMemory {
   readonly toMain: SharedArrayBuffer;
@@ -34,7 +34,7 @@ export interface ChannelLoop {
   afterTurn(task: () => void): void;
   /** Runs `task` once this side has written all that belongs in one batch. */
   afterBatch(task: () => void): void;
-  /** Makes the other side call `Channel.wake`. */
+  /** Makes the other side call `ThreadChannel.wake`. */
   wakePeer(): void;
 }
 
@@ -51,8 +51,8 @@ export interface ChannelUser {
  * One end of the two rings between the main thread and an I/O thread. It passes records to their
  * streams, queues the streams that find the ring full, and wakes the other end once per batch.
  */
-export class Channel<User extends ChannelUser = ChannelUser> {
-  readonly side: Side;
+export class ThreadChannel<User extends ChannelUser = ChannelUser> {
+  readonly side: ChannelSide;
   readonly users: Map<number, User> = new Map();
   /** Receives the records of streams that are not in `users`. */
   onUnknown: (kind: number, id: number, payload: Uint8Array) => void = () => {};
@@ -72,7 +72,7 @@ export class Channel<User extends ChannelUser = ChannelUser> {
   private isScheduled = false;
   private isPublishing = false;
 
-  constructor(memory: ChannelMemory, side: Side, loop: ChannelLoop) {
+  constructor(memory: ChannelMemory, side: ChannelSide, loop: ChannelLoop) {
     const isMain = side === 'main';
     this.side = side;
     this.loop = loop;
@@ -109,7 +109,7 @@ export class Channel<User extends ChannelUser = ChannelUser> {
 
   /** False if the ring is full. `user.advance` is then called when it may have room. */
   send(user: ChannelUser, kind: number, id: number, value: number, payload: Uint8Array): boolean {
-    if (this.isFull || !this.writer.hasRoom(payload.length)) {
+    if (this.isFull || !this.writer.hasCapacity(payload.length)) {
       this.isFull = true;
       this.enqueue(user);
       // Only a run can ask the other end to report room.
@@ -194,7 +194,7 @@ export class Channel<User extends ChannelUser = ChannelUser> {
    */
   private trySleep(): boolean {
     Atomics.store(this.state, this.own + SLEEP, this.isFull ? AWAITS_ROOM : AWAITS_RECORDS);
-    return this.reader.isEmpty && !(this.isFull && this.writer.hasRoom(PAYLOAD_BYTES_MAX));
+    return this.reader.isEmpty && !(this.isFull && this.writer.hasCapacity(PAYLOAD_BYTES_MAX));
   }
 
   private wakePeer(sleepMin: number): void {

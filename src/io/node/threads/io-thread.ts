@@ -4,7 +4,7 @@ import type { Stream, StreamHandler } from '../../network.ts';
 import { NodeClock } from '../clock.ts';
 import { adoptPlaintext } from '../network.ts';
 import type { OwnThread } from '../thread.ts';
-import { Channel } from './channel.ts';
+import { ThreadChannel } from './channel.ts';
 import { ChannelStream, decodeHeader, Kind } from './channel-stream.ts';
 import type { Handover, ThreadData, ToIoThread } from './messages.ts';
 import { relay } from './relay.ts';
@@ -20,7 +20,7 @@ export interface ThreadTls {
 /** Runs this thread as an I/O thread, which serves the connections that it is handed. */
 export function runIoThread(thread: OwnThread, tls: ThreadTls): void {
   const clock = new NodeClock();
-  const channel = new Channel<ChannelStream>((thread.data as ThreadData).memory, 'io', {
+  const channel = new ThreadChannel<ChannelStream>((thread.data as ThreadData).memory, 'io', {
     afterTurn: clock.afterTurn,
     // The reads of all sockets in one turn make one batch.
     afterBatch: clock.afterTurn,

@@ -16,19 +16,19 @@ const spare: Writer[] = [];
  * the socket's handler.
  */
 export function relay(socket: Stream, main: ChannelStream): StreamHandler {
-  const output = new ToSocket(socket, main);
+  const output = new MainToSocketRelay(socket, main);
   main.attach(output);
-  return new ToMain(socket, main, output);
+  return new SocketToMainRelay(socket, main, output);
 }
 
 /** Handles the events of the socket. */
-class ToMain implements StreamHandler {
+class SocketToMainRelay implements StreamHandler {
   private readonly socket: Stream;
   private readonly main: ChannelStream;
-  private readonly output: ToSocket;
+  private readonly output: MainToSocketRelay;
   private hasInput = false;
 
-  constructor(socket: Stream, main: ChannelStream, output: ToSocket) {
+  constructor(socket: Stream, main: ChannelStream, output: MainToSocketRelay) {
     this.socket = socket;
     this.main = main;
     this.output = output;
@@ -65,7 +65,7 @@ class ToMain implements StreamHandler {
 }
 
 /** Handles the events of the main thread's stream. */
-class ToSocket implements StreamHandler {
+class MainToSocketRelay implements StreamHandler {
   private readonly socket: Stream;
   private readonly main: ChannelStream;
   /** The copy that the socket is writing. */

@@ -34,10 +34,10 @@ it('shows a record only once it is published', () => {
 it('fills to its capacity, and has room again after a read', () => {
   const { writer, read } = ringAt(0);
   let count = 0;
-  for (; writer.hasRoom(48); count++) writer.append(1, count, 0, NOISE.subarray(0, 48));
-  expect([count, writer.hasRoom(0)]).toEqual([CAPACITY / 64, false]);
+  for (; writer.hasCapacity(48); count++) writer.append(1, count, 0, NOISE.subarray(0, 48));
+  expect([count, writer.hasCapacity(0)]).toEqual([CAPACITY / 64, false]);
   writer.publish();
-  expect([read().length, writer.hasRoom(PAYLOAD_BYTES_MAX)]).toEqual([count, true]);
+  expect([read().length, writer.hasCapacity(PAYLOAD_BYTES_MAX)]).toEqual([count, true]);
 });
 
 it('leaves a record that is published during a read for the next one', () => {
@@ -63,7 +63,7 @@ it('keeps records whole and in order, at any alignment and across both wrap-arou
       for (const next of [...script, 'publish', 'read']) {
         if (next === 'publish') writer.publish();
         else if (typeof next === 'string') seen.push(...read());
-        else if (writer.hasRoom(next[1])) {
+        else if (writer.hasCapacity(next[1])) {
           const payload = NOISE.subarray(next[0], next[0] + next[1]);
           writer.append(2, written.length, -next[0], payload);
           written.push([2, written.length, -next[0] | 0, Buffer.from(payload).toString('latin1')]);

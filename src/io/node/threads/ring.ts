@@ -54,7 +54,7 @@ export class RingWriter {
     return tail === this.publishedHead ? null : tail;
   }
 
-  hasRoom(payloadBytes: number): boolean {
+  hasCapacity(payloadBytes: number): boolean {
     const usedMax = this.capacity - sizeOf(payloadBytes);
     if (((this.head - this.tail) | 0) <= usedMax) return true;
     this.tail = Atomics.load(this.words, TAIL);

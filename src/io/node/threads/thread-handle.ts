@@ -2,7 +2,7 @@ import { closeSync } from 'node:fs';
 import type { Stream, StreamHandler } from '../../network.ts';
 import { realTime } from '../real-time.ts';
 import { startThread, type Thread } from '../thread.ts';
-import { allocateChannel, Channel, type ChannelMemory } from './channel.ts';
+import { allocateChannel, type ChannelMemory, ThreadChannel } from './channel.ts';
 import { ChannelStream, decodeHeader, Kind } from './channel-stream.ts';
 import type { FromIoThread, Handover, ThreadData, TlsFailure, ToIoThread } from './messages.ts';
 import { RingReader } from './ring.ts';
@@ -21,14 +21,14 @@ export interface ThreadHandleEvents {
   onExit(error: Error | null): void;
 }
 
-export interface Accepted extends Handover {
+export interface AcceptedConnection extends Handover {
   readonly remoteAddress: string;
   readonly remotePort: number;
 }
 
 /** The main thread's end of one I/O thread. */
 export class ThreadHandle {
-  readonly channel: Channel<ChannelStream>;
+  readonly channel: ThreadChannel<ChannelStream>;
   private readonly memory: ChannelMemory = allocateChannel();
   private readonly thread: Thread;
   private lastId = 0;
@@ -36,7 +36,7 @@ export class ThreadHandle {
   private hang: Error | null = null;
 
   constructor(module: URL, events: ThreadHandleEvents) {
-    this.channel = new Channel(this.memory, 'main', {
+    this.channel = new ThreadChannel(this.memory, 'main', {
       afterTurn: realTime.setImmediate,
       // The server writes all replies of a turn in one callback.
       afterBatch: (task) => void RESOLVED.then(task),
@@ -63,7 +63,7 @@ export class ThreadHandle {
 
   /** Takes over the descriptor. Returns null if the connection was rejected, and is closed. */
   adopt(
-    { descriptor, mode, remoteAddress, remotePort }: Accepted,
+    { descriptor, mode, remoteAddress, remotePort }: AcceptedConnection,
     accept: (stream: Stream) => StreamHandler | null,
     onClosed: (stream: ChannelStream) => void,
   ): ChannelStream | null {

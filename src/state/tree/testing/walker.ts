@@ -1,6 +1,6 @@
 import { utf8Encode } from '../../../base/utf8.ts';
 import { CHUNK_BYTES, SLAB_MAX_BYTES } from '../arena.ts';
-import type { TreeImage } from '../image.ts';
+import type { TreeSnapshot } from '../image.ts';
 import { NAME_IS_LONG, ROWS_PER_CHUNK } from '../layout.ts';
 import { TreeLoader } from '../loader.ts';
 import { Shrinker } from '../shrinker.ts';
@@ -35,16 +35,16 @@ export type Step = readonly [kind: number, a: number, b: number];
  * Takes the same steps on a tree and on a model. A step whose numbers name something impossible
  * (removing the root, say) does nothing, so that every list of steps is a test.
  */
-export class Walker {
+export class TreeModelTester {
   readonly tree: Tree;
   model: Model = newModel();
   private before: Model | null = null;
   private zxid = 0;
   private readonly options: TreeOptions;
   private shrinker: Shrinker | null = null;
-  private image: TreeImage | null = null;
+  private snapshot: TreeSnapshot | null = null;
   private loader: TreeLoader | null = null;
-  private imaged: Model | null = null;
+  private modelAtSnapshot: Model | null = null;
   private imagedDigest: readonly number[] = [];
   /** Trees loaded from snapshots, each with its expected content. */
   readonly loaded: { tree: Tree; model: Model; digest: readonly number[] }[] = [];
@@ -65,7 +65,7 @@ export class Walker {
     else if (kind === 12) this.setStat(a, b);
     else if (kind === 13) this.changeList(a, b);
     else if (kind === 14) this.transaction(b);
-    else if (this.before === null) this.stepImage(a, b);
+    else if (this.before === null) this.stepSnapshot(a, b);
     if (this.before !== null) return;
     this.tree.settle();
     for (let i = b % 4; i > 0; i--) this.shrinker?.step();
@@ -239,27 +239,27 @@ export class Walker {
     this.tree.settle();
   }
 
-  private stepImage(a: number, b: number): void {
-    if (this.image === null) this.startImage();
-    else if (b % 50 === 0) this.abandonImage();
-    else this.writeImage(4096 + (a % 3) * 30_000);
+  private stepSnapshot(a: number, b: number): void {
+    if (this.snapshot === null) this.startSnapshot();
+    else if (b % 50 === 0) this.abandonSnapshot();
+    else this.writeSnapshot(4096 + (a % 3) * 30_000);
   }
 
-  private startImage(): void {
-    this.imaged = copyModel(this.model);
+  private startSnapshot(): void {
+    this.modelAtSnapshot = copyModel(this.model);
     this.imagedDigest = digestOf(this.tree);
-    this.image = this.tree.beginImage();
+    this.snapshot = this.tree.beginSnapshot();
     this.loader = new TreeLoader(this.options);
   }
 
-  private abandonImage(): void {
-    this.image?.end();
-    this.image = null;
+  private abandonSnapshot(): void {
+    this.snapshot?.end();
+    this.snapshot = null;
   }
 
   /** The next slice; false at the end. */
-  writeImage(maxBytes: number): boolean {
-    const slice = this.image?.next(maxBytes) ?? null;
+  writeSnapshot(maxBytes: number): boolean {
+    const slice = this.snapshot?.next(maxBytes) ?? null;
     if (slice !== null) {
       // Split the slice anywhere, because the loader must not depend on its boundaries.
       const cut = slice.length % 97;
@@ -267,17 +267,18 @@ export class Walker {
       this.loader?.accept(slice.subarray(cut));
       return true;
     }
-    if (this.image === null || this.loader === null || this.imaged === null) return false;
+    if (this.snapshot === null || this.loader === null || this.modelAtSnapshot === null)
+      return false;
     const tree = this.loader.finish();
-    this.loaded.push({ tree, model: this.imaged, digest: this.imagedDigest });
-    this.image.end();
-    this.image = null;
+    this.loaded.push({ tree, model: this.modelAtSnapshot, digest: this.imagedDigest });
+    this.snapshot.end();
+    this.snapshot = null;
     return false;
   }
 
   finish(): void {
     this.finishTransaction(true);
-    while (this.writeImage(65_536));
+    while (this.writeSnapshot(65_536));
     while (this.shrinker?.isDue) this.shrinker.step();
   }
 }
