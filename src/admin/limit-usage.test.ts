@@ -5,7 +5,7 @@ import { LIMITS } from '../server/service/limits.ts';
 import { HEALTHY, serviceState } from '../server/service/state.ts';
 import { TestServer } from '../server/test-server.test-helper.ts';
 import { oldestOfBusiestAddress } from './http/busiest-address.ts';
-import { ConcurrencyLimit } from './http/slots.ts';
+import { ConcurrencyLimit } from './http/concurrency-limit.ts';
 import { clientPortUsage, type LimitUsage, LimitUsageMonitor } from './limit-usage.ts';
 import { ServiceStateLogger } from './service-log.ts';
 

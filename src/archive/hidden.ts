@@ -4,7 +4,7 @@ import type { ArchivedHistory } from './history.ts';
 import type { IndexObject } from './names.ts';
 import { gapOf, type Range } from './ranges.ts';
 import { listRemovals, removalKey } from './removal.ts';
-import { UndeletedBucketView } from './revealed-store.ts';
+import { UndeletedBucketView } from './undeleted-view.ts';
 
 /** What the old versions in a bucket show about an archive that looks empty or incomplete. */
 export type Hidden =

@@ -4,8 +4,8 @@ import { Archive } from './archive.ts';
 import { indexAt, lineageOf } from './lineage.ts';
 import { GENESIS, indexObject, originKey } from './names.ts';
 import type { ArchiveObjects } from './objects.ts';
-import { UndeletedBucketView } from './revealed-store.ts';
 import { currentSightingKey } from './sighting.ts';
+import { UndeletedBucketView } from './undeleted-view.ts';
 
 const ORIGINAL = 'a'.repeat(32);
 const RESTORED = 'b'.repeat(32);

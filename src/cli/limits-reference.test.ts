@@ -11,10 +11,10 @@ import {
 } from '../admin/http/api/subtrees.ts';
 import { UNSENT_BYTES_MAX } from '../admin/http/api/watch.ts';
 import { IN_FLIGHT_MAX, SMALL_BODY_BYTES } from '../admin/http/call.ts';
+import { FEW, RESERVE_SHARE } from '../admin/http/concurrency-limit.ts';
 import { CONNECTIONS_MAX } from '../admin/http/ports.ts';
 import { PIPELINED_MAX } from '../admin/http/service.ts';
 import { POOLED_SESSIONS_MAX } from '../admin/http/session-pool.ts';
-import { FEW, RESERVE_SHARE } from '../admin/http/slots.ts';
 import { JSON_DEPTH_MAX } from '../base/json-size.ts';
 import * as limits from '../base/limits.ts';
 import { type MemoryBudget, memoryBudget } from '../base/memory-budget.ts';

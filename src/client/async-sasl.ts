@@ -2,8 +2,8 @@ import { errorOf } from '../base/error-of.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Network } from '../io/network.ts';
 import { LoginError } from './connection-error.ts';
+import type { SaslResult, SessionExchange } from './core/authentication.ts';
 import type { ClientSession } from './core/session.ts';
-import type { SaslResult, SessionExchange } from './core/sign-in.ts';
 import { warnOfRetry } from './warnings.ts';
 
 /** A SASL mechanism whose steps take time, such as `kerberos()` of `quoll/kerberos`. */

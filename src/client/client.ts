@@ -23,7 +23,6 @@ import { createIfAbsent } from './create-if-absent.ts';
 import type { As, Decoded } from './data.ts';
 import type { CallOptions, SessionDriver } from './engine.ts';
 import { errorOf, type ZooKeeperError } from './errors.ts';
-import { WritableServerSearch } from './escape.ts';
 import { KeeperExtensions } from './extensions.ts';
 import { inspectAsJson } from './inspect.ts';
 import { Listeners, type ListenOptions } from './listeners.ts';
@@ -44,6 +43,7 @@ import {
   walk,
 } from './tree.ts';
 import { unlessAborted, within, withOneDeadline } from './within.ts';
+import { WritableServerSearch } from './writable-server-search.ts';
 
 /**
  * A client and its session, which it keeps across connections and servers. Created by `connect`.

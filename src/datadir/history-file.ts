@@ -11,7 +11,7 @@ import type { Anchor } from '../base/anchor.ts';
 import { equalBytes } from '../base/bytes.ts';
 import { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
-import type { ChangeBuffer } from '../history/history.ts';
+import type { ChangeBuffer } from '../history/change-buffer.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { type Disk, DiskError, isDiskError } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';

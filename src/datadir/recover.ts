@@ -1,6 +1,6 @@
 import type { Anchor } from '../base/anchor.ts';
 import { paxosConfigurationOf } from '../cluster/voters.ts';
-import { ChangeBuffer } from '../history/history.ts';
+import { ChangeBuffer } from '../history/change-buffer.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Secrets } from '../io/secrets.ts';

@@ -23,7 +23,7 @@ import { SnapshotLoader } from './snapshot-loader.ts';
 import { type ReplayBase, type ReplayLog, StoredLogReader } from './stored-log.ts';
 import { unusable } from './unusable.ts';
 import { epochOf, zxidText } from './zookeeper/format.ts';
-import type { ZooKeeperRestoreSource } from './zookeeper/past.ts';
+import type { ZooKeeperRestoreSource } from './zookeeper/restore-source.ts';
 
 /** `until` is inclusive; without it the whole log counts. */
 type DirectorySource = Directories & { readonly until?: LogPosition | undefined };

@@ -12,10 +12,10 @@ import {
   type MemberId,
   type Meta,
 } from './member.ts';
+import { MemberTable } from './member-table.ts';
 import type { CarrierMessage, LogMessage } from './messages.ts';
 import { GOSSIP_TUNING, type GossipOptions, type GossipTuning } from './options.ts';
 import { emptyGossipOutput, type GossipOutput, type MemberChangeKind } from './output.ts';
-import { MemberTable } from './roster.ts';
 import { RumourQueue } from './rumours.ts';
 import type { Suspicion } from './suspicion.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { GOSSIP_CHUNK_BYTES, GOSSIP_EXCHANGE_REPLIES_MAX } from '../base/limits.ts';
 import { frameBytes } from './codec.ts';
 import { GOSSIP_TUNING } from './options.ts';
-import { aliveFact, SingleNodeHarness, statusFact } from './testing/lone.ts';
+import { aliveFact, SingleNodeHarness, statusFact } from './testing/single-node.ts';
 import { idOf, metaOf } from './testing/world.ts';
 
 /** No probes are sent meanwhile. */

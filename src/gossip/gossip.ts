@@ -2,6 +2,7 @@ import type { Anchor } from '../base/anchor.ts';
 import { type GossipCounters, GossipState } from './core.ts';
 import type { BroadcastEntry } from './entry.ts';
 import { AntiEntropy } from './exchanges.ts';
+import { FailureDetector } from './failure-detector.ts';
 import type { GossipMember, MemberId, Meta } from './member.ts';
 import { MembershipUpdater } from './membership.ts';
 import type { CarrierMessage, GossipMessage } from './messages.ts';
@@ -12,7 +13,6 @@ import {
   type MemberRow,
   NO_GOSSIP_OUTPUT,
 } from './output.ts';
-import { FailureDetector } from './prober.ts';
 import { BroadcastTree } from './tree.ts';
 
 export type { GossipOptions, GossipTuning } from './options.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { NO_HASH } from '../paxos/testing/chain.ts';
 import type { BroadcastEntry } from './entry.ts';
 import { LogTail, TAIL_LIMITS } from './log-tail.ts';
-import { someLog } from './testing/lone.ts';
+import { someLog } from './testing/single-node.ts';
 
 const log = someLog(20, 100);
 const at = (slot: number): BroadcastEntry => log[slot - 1] as BroadcastEntry;

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { GOSSIP_MEMBERS_MAX, GOSSIP_TOMBSTONES_MAX } from '../base/limits.ts';
 import { type Fact, STATUSES } from './member.ts';
 import { GOSSIP_TUNING } from './options.ts';
-import { aliveFact, SingleNodeHarness, statusFact } from './testing/lone.ts';
+import { aliveFact, SingleNodeHarness, statusFact } from './testing/single-node.ts';
 import { idOf, metaOf } from './testing/world.ts';
 
 const rumours = (...facts: Fact[]) => ({ type: 'rumours', facts }) as const;

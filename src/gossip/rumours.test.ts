@@ -3,7 +3,7 @@ import { factBytes } from './codec-facts.ts';
 import type { Fact } from './member.ts';
 import { RumourQueue } from './rumours.ts';
 import { Suspicion, suspicionTicks } from './suspicion.ts';
-import { statusFact } from './testing/lone.ts';
+import { statusFact } from './testing/single-node.ts';
 import { idOf } from './testing/world.ts';
 
 const ROOM = 10_000;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { GOSSIP_EXCHANGE_REPLIES_MAX } from '../base/limits.ts';
 import { GOSSIP_TUNING } from './options.ts';
-import { aliveFact, SingleNodeHarness, statusFact } from './testing/lone.ts';
+import { aliveFact, SingleNodeHarness, statusFact } from './testing/single-node.ts';
 import { idOf } from './testing/world.ts';
 
 /** Steps of 4, 20 and 100 ticks from an odd tick never land on a multiple of a period. */

@@ -3,7 +3,7 @@ import { GOSSIP_CHUNK_BYTES, GOSSIP_FLOW_BYTES } from '../base/limits.ts';
 import type { BroadcastEntry } from './entry.ts';
 import type { GossipMessage } from './messages.ts';
 import { GOSSIP_TUNING } from './options.ts';
-import { aliveFact, SingleNodeHarness, someLog } from './testing/lone.ts';
+import { aliveFact, SingleNodeHarness, someLog } from './testing/single-node.ts';
 import { idOf, metaOf } from './testing/world.ts';
 
 /** Nothing but the log: no probe, no exchange, no new link in between. */

@@ -9,7 +9,7 @@ import { Scope } from '../protocol/changes.ts';
 import { Op } from '../protocol/constants.ts';
 import type { Acl } from '../state/acl.ts';
 import { Harness } from '../state/testing/harness.ts';
-import { ChangeBuffer } from './history.ts';
+import { ChangeBuffer } from './change-buffer.ts';
 import { SubscriptionScope } from './selection.ts';
 import { Subscriptions } from './subscriptions.ts';
 import { ResumableTreeWalk } from './walk.ts';

@@ -3,7 +3,7 @@ import { type ChangeType, changeTypeOf } from '../protocol/change-pages.ts';
 import { Scope } from '../protocol/changes.ts';
 import { decodeRecord } from '../protocol/codec.ts';
 import type { Stat } from '../protocol/records.ts';
-import type { ChangeBuffer } from './history.ts';
+import type { ChangeBuffer } from './change-buffer.ts';
 import { NO_EFFECT, type RecordView, STAT_AT } from './record.ts';
 import { SubscriptionScope } from './selection.ts';
 import type { AclReader, ChangeAclFilter } from './visibility.ts';

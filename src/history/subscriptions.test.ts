@@ -10,7 +10,7 @@ import { decodeRecord } from '../protocol/codec.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import type { Acl } from '../state/acl.ts';
 import { copyBySnapshot, Harness } from '../state/testing/harness.ts';
-import { ChangeBuffer } from './history.ts';
+import { ChangeBuffer } from './change-buffer.ts';
 import { recentChanges } from './recent.ts';
 import { SubscriptionScope } from './selection.ts';
 import { Subscriptions } from './subscriptions.ts';

@@ -3,8 +3,7 @@ import type { Clock } from '../io/clock.ts';
 import { startTask } from '../io/scheduler.ts';
 import { PositionErr, type StreamPosition } from '../protocol/changes.ts';
 import { Err } from '../protocol/constants.ts';
-import { SubscriptionIndex } from './audiences.ts';
-import type { ChangeBuffer } from './history.ts';
+import type { ChangeBuffer } from './change-buffer.ts';
 import { ChangePageWriter } from './page-writer.ts';
 import {
   LIVE,
@@ -13,6 +12,7 @@ import {
   Subscription,
   type SubscriptionOptions,
 } from './subscription.ts';
+import { SubscriptionIndex } from './subscription-index.ts';
 import { ChangeAclFilter } from './visibility.ts';
 import { ResumableTreeWalk } from './walk.ts';
 

@@ -2,7 +2,7 @@ import { ChangeCode } from '../protocol/changes.ts';
 import { Perm } from '../protocol/constants.ts';
 import { type Acl, decodeStoredAcl } from '../state/acl.ts';
 import type { Tenant } from '../state/policy/policy.ts';
-import type { ChangeBuffer } from './history.ts';
+import type { ChangeBuffer } from './change-buffer.ts';
 import type { RecordView } from './record.ts';
 
 const DECODED_ACLS_MAX = 32;

@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { PausableClock } from '../testing/clock.ts';
-import { VirtualProcess } from '../testing/program.ts';
+import { VirtualProcess } from '../testing/virtual-process.ts';
 import type { Clock } from './clock.ts';
 import { SimClock } from './memory/clock.ts';
 import { NodeClock } from './node/clock.ts';

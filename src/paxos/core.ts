@@ -1,6 +1,7 @@
 import type { Anchor } from '../base/anchor.ts';
 import { assert } from '../base/assert.ts';
 import { SLOTS_RETAINED_MAX } from '../base/limits.ts';
+import { AdaptiveTimeouts, type AdaptiveTimeoutsOptions } from './adaptive-timeouts.ts';
 import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from './ballot.ts';
 import {
   type Configuration,
@@ -15,7 +16,6 @@ import { PostRollbackBallots } from './fresh-ballots.ts';
 import { type HardState, stateIn } from './hard-state.ts';
 import type { Message } from './messages.ts';
 import { emptyOutput, type PaxosOutput } from './output.ts';
-import { AdaptiveTimeouts, type AdaptiveTimeoutsOptions } from './patience.ts';
 import type { Quorums } from './quorum.ts';
 import { InMemoryLog } from './slots.ts';
 import { unwrittenShare } from './unwritten.ts';

@@ -6,7 +6,7 @@ import { beginStopSign, type Configuration } from './configuration.ts';
 import { type Entry, EntryKind } from './entry.ts';
 import { Paxos } from './paxos.ts';
 import { NO_HASH, testChain } from './testing/chain.ts';
-import { singleNodeOptions } from './testing/lone.ts';
+import { singleNodeOptions } from './testing/single-node.ts';
 
 const voters = [1, 2, 3].map((id) => ({ id, weight: 1, group: 0 }));
 const quorums = { voters, electionSize: 0, writeSize: 0, hierarchical: false };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { AdaptiveTimeouts } from './adaptive-timeouts.ts';
 import type { Message } from './messages.ts';
-import { AdaptiveTimeouts } from './patience.ts';
 
 const CALM_TICKS = 1_500;
 

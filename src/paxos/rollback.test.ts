@@ -3,7 +3,7 @@ import { NO_BALLOT } from './ballot.ts';
 import { EntryKind } from './entry.ts';
 import { Paxos } from './paxos.ts';
 import { testChain } from './testing/chain.ts';
-import { singleNodeOptions } from './testing/lone.ts';
+import { singleNodeOptions } from './testing/single-node.ts';
 import { IDS, running, Trio } from './trio.test-helper.ts';
 import { hasGoneBack } from './watermark.ts';
 

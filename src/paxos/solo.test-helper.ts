@@ -11,7 +11,7 @@ import { Paxos } from './paxos.ts';
 import type { FollowerProgress } from './progress.ts';
 import type { QuorumSpec } from './quorum.ts';
 import { NO_HASH, testChain } from './testing/chain.ts';
-import { singleNodeOptions } from './testing/lone.ts';
+import { singleNodeOptions } from './testing/single-node.ts';
 
 export const FIVE: readonly number[] = [1, 2, 3, 4, 5];
 /** With it the timeouts adapt. */

@@ -9,7 +9,7 @@ import { NO_OUTPUT } from './output.ts';
 import { Paxos } from './paxos.ts';
 import type { QuorumSpec } from './quorum.ts';
 import { testChain } from './testing/chain.ts';
-import { singleNodeOptions } from './testing/lone.ts';
+import { singleNodeOptions } from './testing/single-node.ts';
 import type { Watermark } from './watermark.ts';
 
 export const IDS: readonly number[] = [1, 2, 3];

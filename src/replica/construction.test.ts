@@ -3,7 +3,7 @@ import { SimClock } from '../io/memory/clock.ts';
 import { EntryKind } from '../paxos/entry.ts';
 import { Paxos } from '../paxos/paxos.ts';
 import { testChain } from '../paxos/testing/chain.ts';
-import { singleNodeOptions } from '../paxos/testing/lone.ts';
+import { singleNodeOptions } from '../paxos/testing/single-node.ts';
 import { State } from '../state/state.ts';
 import { TestStore } from './group.test-helper.ts';
 import { NO_PEERS } from './peer-port.ts';

@@ -4,7 +4,7 @@ import type { Entry } from '../paxos/entry.ts';
 import type { Message } from '../paxos/messages.ts';
 import { Paxos } from '../paxos/paxos.ts';
 import { testChain } from '../paxos/testing/chain.ts';
-import { singleNodeOptions } from '../paxos/testing/lone.ts';
+import { singleNodeOptions } from '../paxos/testing/single-node.ts';
 import { Op } from '../protocol/constants.ts';
 import { Identities } from '../state/identities.ts';
 import type { ApplyOutcome } from '../state/outcome.ts';

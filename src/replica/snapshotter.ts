@@ -3,7 +3,7 @@ import { Summary } from '../base/summary.ts';
 import type { Clock } from '../io/clock.ts';
 import { isDiskError } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
-import type { StateSnapshot } from '../state/image.ts';
+import type { StateSnapshot } from '../state/snapshot.ts';
 import type { State } from '../state/state.ts';
 import { SnapshotDeadline } from './snapshot-deadline.ts';
 

@@ -5,7 +5,7 @@ import { Err, Op, Perm } from '../protocol/constants.ts';
 import { EXACT_PATH, type ExactAnnouncement } from '../protocol/exact.ts';
 import { isWriteAt } from '../protocol/traits.ts';
 import { CommandFlag } from '../state/command.ts';
-import { SEE } from '../state/policy/place.ts';
+import { SEE } from '../state/policy/trie-node.ts';
 import type { Caller } from './caller.ts';
 
 const ANNOUNCEMENT = utf8Encode(EXACT_PATH);

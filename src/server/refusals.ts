@@ -1,6 +1,6 @@
 import type { Clock } from '../io/clock.ts';
+import { LogRateLimiter } from '../io/log-rate-limiter.ts';
 import type { LogFields, Logger } from '../io/logger.ts';
-import { LogRateLimiter } from '../io/seldom.ts';
 
 /** Clients that keep reconnecting must not fill the disk with log lines. */
 const LOG_EVERY_MS = 60_000;

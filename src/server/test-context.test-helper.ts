@@ -1,6 +1,6 @@
 import type { ConnectionThrottleLimits } from '../base/limits.ts';
 import { memoryBudget } from '../base/memory-budget.ts';
-import { ChangeBuffer } from '../history/history.ts';
+import { ChangeBuffer } from '../history/change-buffer.ts';
 import { Subscriptions } from '../history/subscriptions.ts';
 import { silentLogger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';

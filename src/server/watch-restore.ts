@@ -3,7 +3,7 @@ import type { Reader } from '../base/reader.ts';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import { Err, Event, Op } from '../protocol/constants.ts';
 import { WatchMode } from '../replica/watches/watcher.ts';
-import { SEE } from '../state/policy/place.ts';
+import { SEE } from '../state/policy/trie-node.ts';
 import type { Caller } from './caller.ts';
 import { recordWatch } from './policy/record-use.ts';
 import { admitRestoredWatches, WATCH_REFUSED } from './watch-limits.ts';

@@ -9,9 +9,9 @@ import { Err, Op, Xid } from '../protocol/constants.ts';
 import { type Body, decodeReply, encodeRecordFrame, encodeRequest } from '../protocol/frames.ts';
 import type { RecordOf } from '../protocol/records.ts';
 import { traitsOf } from '../protocol/traits.ts';
+import { AbandonedConnection } from './abandoned-connection.ts';
 import { ClientWatches, watchKindOf } from './client-watches.ts';
 import { FrameBuffer } from './frame-buffer.ts';
-import { AbandonedConnection } from './ghost.ts';
 import type { Call, ClientHistory } from './history.ts';
 import { ReplyOrderChecker } from './reply-order.ts';
 

@@ -258,8 +258,8 @@ export const DEPLOYMENT_FAULTS: Readonly<Record<string, Fault>> = {
 };
 
 /**
- * Silent disk corruption. It is limited to a minority of the servers (see `budget.ts`). Beyond
- * that, the only guarantee is that it is detected.
+ * Silent disk corruption. It is limited to a minority of the servers (see `fault-budget.ts`).
+ * Beyond that, the only guarantee is that it is detected.
  */
 export const LIES: Readonly<Record<string, (server: SimServer, prng: Prng) => void>> = {
   flippedBit: ({ disk }, prng) => {

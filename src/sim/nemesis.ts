@@ -1,6 +1,6 @@
 import type { Prng } from '../base/prng.ts';
 import type { SimWorld } from '../io/memory/world.ts';
-import { hasUnboundVoter, isMember, toleratesDiskLoss } from './budget.ts';
+import { hasUnboundVoter, isMember, toleratesDiskLoss } from './fault-budget.ts';
 import { DEPLOYMENT_FAULTS, ENSEMBLE_FAULTS, FAULTS, LIES, WIPE } from './faults.ts';
 import type { SimServer } from './server.ts';
 import type { Victims } from './victims.ts';

@@ -2,10 +2,10 @@ import { DecodeError, Reader } from '../base/reader.ts';
 import { AclTable, decodeStoredAcl } from './acl.ts';
 import { ApplyContext } from './context.ts';
 import { EnsembleState, Level } from './ensemble.ts';
-import { FORMAT, STATE_MAGIC } from './image.ts';
 import { decodeId, decodeMembership } from './membership.ts';
 import { SnapshotSections } from './sections.ts';
 import { SessionTable } from './sessions.ts';
+import { FORMAT, STATE_MAGIC } from './snapshot.ts';
 import { State, type StateOptions } from './state.ts';
 import { TreeLoader } from './tree/loader.ts';
 

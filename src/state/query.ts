@@ -19,9 +19,9 @@ import type { Identities } from './identities.ts';
 import { writeErrorResult, writeMultiEnd, writeMultiHeader } from './multi.ts';
 import { kindOf, NodeKind, ttlMsOf } from './node-kind.ts';
 import { visibleChildren, writeNames } from './policy/children.ts';
-import { type PolicyTrieNode, SEE, TRAVERSE } from './policy/place.ts';
 import type { Tenant } from './policy/policy.ts';
 import { admit, type RefusalSink, type UseSink } from './policy/refusal.ts';
+import { type PolicyTrieNode, SEE, TRAVERSE } from './policy/trie-node.ts';
 import type { Row } from './tree/layout.ts';
 
 const BLANK_MAX = 0x20;

@@ -3,9 +3,9 @@ import { assert } from '../base/assert.ts';
 import { removeIfThere } from './files.ts';
 import { type LogPlace, readEntry, segmentOf } from './log-reading.ts';
 import { eraseRange } from './loss.ts';
+import type { OpenSegment } from './preallocator.ts';
 import type { DiskSpaceReserve } from './reserve.ts';
 import { createSegment, SEGMENT_HEADER_BYTES, type Segment } from './segment.ts';
-import type { OpenSegment } from './supply.ts';
 
 /** Removes and returns the oldest segment if it has no entry after `upToSlot`; otherwise null. */
 export function takeOldest(segments: Segment[], upToSlot: number): Segment | null {

@@ -7,12 +7,12 @@ import { recordLocation } from './log-location.ts';
 import type { LogPlace } from './log-reading.ts';
 import { eraseRange } from './loss.ts';
 import type { StorageParts } from './parts.ts';
+import { openSegments } from './preallocator.ts';
 import { LogRecovery, type RecoveredLog, reserveLog, withReturnedLog } from './recovery.ts';
 import { SEGMENT_BYTES_FIRST, type Segment } from './segment.ts';
 import { findSegments } from './segments.ts';
 import type { LogStart } from './superblock.ts';
 import type { SuperblockStore } from './superblock-store.ts';
-import { openSegments } from './supply.ts';
 import type { LogEntry, SnapshotInfo } from './types.ts';
 
 const SEGMENT_BYTES_MAX = 16_777_216;

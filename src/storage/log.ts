@@ -13,15 +13,15 @@ import {
 } from './log-cutting.ts';
 import { LogReader } from './log-reader.ts';
 import { rewriteSegment } from './loss.ts';
-import { encodeHeader, headerOffset, RECORD_HEADER_BYTES } from './record.ts';
-import { forgetRecords, noteRecord, SEGMENT_HEADER_BYTES, type Segment } from './segment.ts';
-import type { LogStart } from './superblock.ts';
 import {
   type OpenSegment,
   openSegments,
   type PreallocatorOptions,
   SegmentPreallocator,
-} from './supply.ts';
+} from './preallocator.ts';
+import { encodeHeader, headerOffset, RECORD_HEADER_BYTES } from './record.ts';
+import { forgetRecords, noteRecord, SEGMENT_HEADER_BYTES, type Segment } from './segment.ts';
+import type { LogStart } from './superblock.ts';
 import type { LogEntry } from './types.ts';
 
 export type AppendDone = (error: Error | null) => void;

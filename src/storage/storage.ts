@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { DecodeError } from '../base/reader.ts';
 import { type DirectoryLock, type Disk, isDiskError } from '../io/disk.ts';
-import { LogRateLimiter } from '../io/seldom.ts';
+import { LogRateLimiter } from '../io/log-rate-limiter.ts';
 import { removeStagedBut, runAdoption } from './adoption.ts';
 import { StorageError } from './errors.ts';
 import { pathsOf, removeIfThere, removeTemporaries, type StoragePaths } from './files.ts';

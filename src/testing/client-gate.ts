@@ -3,8 +3,8 @@ import { Writer } from '../base/writer.ts';
 import type { Stream } from '../io/network.ts';
 import { encodeRecordFrame } from '../protocol/frames.ts';
 import { monotonicMs } from './clock.ts';
-import { PausableTaskQueue, type VirtualProcess } from './program.ts';
 import { PausableStream } from './stream.ts';
+import { PausableTaskQueue, type VirtualProcess } from './virtual-process.ts';
 import { eventually } from './waiting.ts';
 
 /** A session id, or a client that has a session. */

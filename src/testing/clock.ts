@@ -1,5 +1,5 @@
 import type { Clock } from '../io/clock.ts';
-import type { VirtualProcess } from './program.ts';
+import type { VirtualProcess } from './virtual-process.ts';
 import { realTime } from './world.ts';
 
 // Servers ignore the fake timers of a test.

@@ -1,5 +1,5 @@
 import type { DirectoryLock, Disk, DiskFile, DiskSpace, OpenMode } from '../io/disk.ts';
-import type { VirtualProcess } from './program.ts';
+import type { VirtualProcess } from './virtual-process.ts';
 
 type WriteDone = (error: Error | null, written: number) => void;
 

@@ -3,8 +3,8 @@ import type { ReplicaHooks } from '../replica/hooks.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
 import { PausableClock } from './clock.ts';
 import { type EnsembleNetwork, PausableNetwork } from './network.ts';
-import { VirtualProcess } from './program.ts';
 import type { Store } from './storage.ts';
+import { VirtualProcess } from './virtual-process.ts';
 import { type Log, loggerTo, world } from './world.ts';
 
 export interface TestMemberOptions {

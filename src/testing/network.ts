@@ -8,8 +8,8 @@ import type {
 } from '../io/network.ts';
 import { SessionFaultInjector } from './client-gate.ts';
 import { monotonicMs, pause } from './clock.ts';
-import { PausableTaskQueue, type VirtualProcess } from './program.ts';
 import { PausableStream } from './stream.ts';
+import { PausableTaskQueue, type VirtualProcess } from './virtual-process.ts';
 
 type Accept = (stream: Stream) => StreamHandler | null;
 

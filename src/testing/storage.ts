@@ -4,7 +4,7 @@ import type { StorageSizes } from '../runtime/io.ts';
 import { setImmediate } from './clock.ts';
 import { PausableDisk } from './disk.ts';
 import type { TestOptions } from './options.ts';
-import type { VirtualProcess } from './program.ts';
+import type { VirtualProcess } from './virtual-process.ts';
 import { world } from './world.ts';
 
 /** A test server's data, which outlives each program that uses it. */

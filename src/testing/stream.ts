@@ -1,5 +1,5 @@
 import type { Stream, StreamHandler } from '../io/network.ts';
-import { PausableTaskQueue, type VirtualProcess } from './program.ts';
+import { PausableTaskQueue, type VirtualProcess } from './virtual-process.ts';
 
 const NOBODY: StreamHandler = { onData: () => {}, onDrain: () => {}, onClose: () => {} };
 

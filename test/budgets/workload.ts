@@ -6,7 +6,7 @@ import { NodeSecrets } from '../../src/io/node/secrets.ts';
 import { SlicedWorkQueue } from '../../src/io/slices.ts';
 import type { ChainHash } from '../../src/paxos/entry.ts';
 import { Paxos } from '../../src/paxos/paxos.ts';
-import { singleNodeOptions } from '../../src/paxos/testing/lone.ts';
+import { singleNodeOptions } from '../../src/paxos/testing/single-node.ts';
 import { Op } from '../../src/protocol/constants.ts';
 import { NO_PEERS } from '../../src/replica/peer-port.ts';
 import { Replica } from '../../src/replica/replica.ts';

@@ -1,4 +1,4 @@
-import type { ClientActivityRpc, QuestionSender } from '../../cluster/client-questions.ts';
+import type { ClientActivityRpc, QuestionSender } from '../../cluster/client-activity-rpc.ts';
 import { sleep } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import { each, type Work } from '../../io/slices.ts';

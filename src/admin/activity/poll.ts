@@ -1,4 +1,4 @@
-import type { ClientActivityRpc } from '../../cluster/client-questions.ts';
+import type { ClientActivityRpc } from '../../cluster/client-activity-rpc.ts';
 import { parseAddress } from '../../cluster/gossip/address.ts';
 import { originOf } from '../../cluster/observers/origin.ts';
 import type { GossipStatus } from '../status.ts';

@@ -5,7 +5,7 @@ import { type EnsemblePoll, type PolledMember, REJECTED } from './facts.ts';
 import { finding, type HealthFinding } from './finding.ts';
 import { LAG_MAX, memberFindings } from './member-findings.ts';
 import { outageOf } from './outage.ts';
-import { MemberReachability, memberIdsOf } from './presence.ts';
+import { MemberReachability, memberIdsOf } from './reachability.ts';
 import { recoveryAdvice, withRecovery } from './recovery-advice.ts';
 import { failureTolerance } from './tolerance.ts';
 

@@ -3,7 +3,7 @@ import type { Reason } from '../../server/service/state.ts';
 import { LAG_SLOTS_MAX } from '../safe-to-stop.ts';
 import { hasAny, isActive, type PolledMember, REJECTED } from './facts.ts';
 import { finding, type HealthFinding, isReplicated, reasonFinding } from './finding.ts';
-import type { MemberReachability, Reachability } from './presence.ts';
+import type { MemberReachability, Reachability } from './reachability.ts';
 
 export const LAG_MAX = 10_000;
 

@@ -8,7 +8,7 @@ import {
   REJECTED,
 } from './facts.ts';
 import { finding, type HealthFinding } from './finding.ts';
-import { type MemberReachability, memberIdsOf } from './presence.ts';
+import { type MemberReachability, memberIdsOf } from './reachability.ts';
 import { withRecovery } from './recovery-advice.ts';
 import { rejectionsOfQuorum } from './rejections.ts';
 

@@ -3,12 +3,12 @@ import type { AdminConfig } from '../../config/http-config.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import type { AccessRequirement } from '../../security/access.ts';
 import { reportAuthFailure } from '../../server/auth-requests.ts';
+import type { ConcurrencyLimit } from './concurrency-limit.ts';
 import { HttpError, httpFailureOf } from './errors.ts';
 import { checkHost, checkOrigin, principalOf } from './guards.ts';
 import type { HttpHost } from './host.ts';
 import type { InProcessSession, Principal } from './session.ts';
 import type { SessionPool } from './session-pool.ts';
-import type { ConcurrencyLimit } from './slots.ts';
 import type { HttpSocket } from './socket.ts';
 
 /** Limits the memory of bodies, scans and unsent responses. Probes and metrics do not count. */

@@ -9,11 +9,11 @@ import type { Duplex } from 'node:stream';
 import { getRequestListener } from '@hono/node-server';
 import { type App, adminApp, jmxApp, metricsApp } from './app.ts';
 import { type HttpCall, IN_FLIGHT_MAX } from './call.ts';
+import { ConcurrencyLimit } from './concurrency-limit.ts';
 import { badRequest, HttpError } from './errors.ts';
 import type { HttpHost, HttpService } from './host.ts';
 import { sendJson } from './send.ts';
 import { SessionPool } from './session-pool.ts';
-import { ConcurrencyLimit } from './slots.ts';
 import { HttpSocket } from './socket.ts';
 
 /** Requests of one connection that await their response. Node.js sets no limit. */

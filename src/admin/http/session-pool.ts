@@ -1,7 +1,7 @@
 import type { ProcessStatus } from '../process-status.ts';
+import { ConcurrencyLimit } from './concurrency-limit.ts';
 import { HttpError, notServing } from './errors.ts';
 import { InProcessSession, type Principal } from './session.ts';
-import { ConcurrencyLimit } from './slots.ts';
 
 export const POOLED_SESSIONS_MAX = 128;
 const IDLE_MS = 10_000;

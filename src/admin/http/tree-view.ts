@@ -10,7 +10,7 @@ import type { RecordOf } from '../../protocol/records.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
 import { visibleCount } from '../../state/policy/children.ts';
-import { SEE } from '../../state/policy/place.ts';
+import { SEE } from '../../state/policy/trie-node.ts';
 import type { Row } from '../../state/tree/layout.ts';
 import type { Tree } from '../../state/tree/tree.ts';
 import type { HttpCall } from './call.ts';

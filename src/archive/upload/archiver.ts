@@ -1,17 +1,17 @@
 import { hexOf } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { sleep } from '../../io/clock.ts';
+import { LogRateLimiter } from '../../io/log-rate-limiter.ts';
 import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
-import { LogRateLimiter } from '../../io/seldom.ts';
 import { GENESIS, pointOf } from '../names.ts';
-import { ArchiveTipTracker } from './follower.ts';
 import { LogUpload } from './log-upload.ts';
 import { LivenessMarkWriter } from './marks.ts';
-import { ResumePointFile } from './outage-note.ts';
-import { MissingArchiveDetector } from './presence.ts';
+import { MissingArchiveDetector } from './missing-archive.ts';
+import { ResumePointFile } from './resume-point-file.ts';
 import type { UploadOptions } from './source.ts';
-import { UploadProgress } from './trail.ts';
-import { UploadTaskScheduler } from './upkeep.ts';
+import { UploadTaskScheduler } from './task-scheduler.ts';
+import { ArchiveTipTracker } from './tip-tracker.ts';
+import { UploadProgress } from './upload-progress.ts';
 import { ObjectWriter } from './writer.ts';
 
 /** How much longer than the interval the first standby waits, and each further one. */

@@ -1,5 +1,5 @@
+import { LogRateLimiter } from '../../io/log-rate-limiter.ts';
 import { ObjectStoreError } from '../../io/object-store.ts';
-import { LogRateLimiter } from '../../io/seldom.ts';
 import { StorageError } from '../../storage/errors.ts';
 import type { Catalog, Chain } from '../catalog.ts';
 import { encodeLog, type LogObjectContent, NO_DIGEST, readLog } from '../log-object.ts';

@@ -1,6 +1,6 @@
 import type { Catalog } from '../catalog.ts';
 import { type LogPoint, pointText } from '../names.ts';
-import type { UploadProgress } from './trail.ts';
+import type { UploadProgress } from './upload-progress.ts';
 import type { ObjectWriter } from './writer.ts';
 
 /**

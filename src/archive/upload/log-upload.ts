@@ -3,7 +3,7 @@ import type { LogEntry } from '../../storage/types.ts';
 import { encodeLog, entryBytes, NO_DIGEST } from '../log-object.ts';
 import { type LogPoint, pointOf, samePoint } from '../names.ts';
 import type { UploadOptions } from './source.ts';
-import type { UploadProgress } from './trail.ts';
+import type { UploadProgress } from './upload-progress.ts';
 import type { ObjectWriter } from './writer.ts';
 
 /** Bounds the hashing between two turns of the event loop. */

@@ -10,10 +10,10 @@ import type { IndexEntry } from '../span.ts';
 import { restAfterListingMs } from '../tuning.ts';
 import { ArchiveCleanup } from './cleanup.ts';
 import { linkStrayHeads } from './links.ts';
-import type { MissingArchiveDetector } from './presence.ts';
+import type { MissingArchiveDetector } from './missing-archive.ts';
 import { RestoreCheck } from './restore-check.ts';
 import type { UploadOptions } from './source.ts';
-import type { UploadProgress } from './trail.ts';
+import type { UploadProgress } from './upload-progress.ts';
 import type { ObjectWriter } from './writer.ts';
 
 /** Fewer snapshots would keep much more log than the retention asks for. */

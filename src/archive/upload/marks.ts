@@ -2,7 +2,7 @@ import { errorOf } from '../../base/error-of.ts';
 import { ObjectStoreError } from '../../io/object-store.ts';
 import type { IndexObject } from '../names.ts';
 import type { UploadOptions } from './source.ts';
-import type { UploadProgress } from './trail.ts';
+import type { UploadProgress } from './upload-progress.ts';
 import type { ObjectWriter } from './writer.ts';
 
 /** The uploader's marks, which show that its ensemble is running. */

@@ -7,7 +7,7 @@ import { StorageError } from '../../storage/errors.ts';
 import type { SnapshotInfo } from '../../storage/types.ts';
 import { partKey, pointOf } from '../names.ts';
 import type { UploadOptions } from './source.ts';
-import type { UploadProgress } from './trail.ts';
+import type { UploadProgress } from './upload-progress.ts';
 import type { ObjectWriter } from './writer.ts';
 
 const POLL_MS = 100;

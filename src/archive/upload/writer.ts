@@ -1,9 +1,9 @@
 import { hexOf } from '../../base/bytes.ts';
 import { nameOf } from '../../base/path.ts';
 import { type IndexObject, indexObject, type ObjectFields, WRITER_ID_BYTES } from '../names.ts';
-import type { MissingArchiveDetector } from './presence.ts';
+import type { MissingArchiveDetector } from './missing-archive.ts';
 import type { UploadOptions } from './source.ts';
-import type { UploadProgress } from './trail.ts';
+import type { UploadProgress } from './upload-progress.ts';
 
 const EMPTY = new Uint8Array(0);
 

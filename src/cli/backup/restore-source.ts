@@ -17,7 +17,7 @@ import {
   type ZooKeeperDirectories,
 } from '../../datadir/zookeeper/directory.ts';
 import { epochOf } from '../../datadir/zookeeper/format.ts';
-import { ZooKeeperRestoreSource } from '../../datadir/zookeeper/past.ts';
+import { ZooKeeperRestoreSource } from '../../datadir/zookeeper/restore-source.ts';
 import { nodeGunzip } from '../../io/node/gunzip.ts';
 import { listIfThere } from '../../storage/files.ts';
 import { FENCE_NAME } from '../../storage/zookeeper-fence.ts';

@@ -9,8 +9,8 @@ import { addConnectionOptions, type ConnectionArguments } from '../connection/op
 import { serversOption } from '../connection/servers.ts';
 import { guardsText, hasHiddenGuard, readGuards } from '../status/guards.ts';
 import { statusHost } from '../status/host.ts';
+import { pollEnsemble } from '../status/poll.ts';
 import { reportOf, reportText } from '../status/report.ts';
-import { pollEnsemble } from '../status/survey.ts';
 
 const EXIT_CODES = { healthy: 0, unavailable: 1, degraded: 4 } as const;
 

@@ -1,5 +1,5 @@
 import { errorOf } from '../../base/error-of.ts';
-import type { SaslMechanism } from '../../client/core/sign-in.ts';
+import type { SaslMechanism } from '../../client/core/authentication.ts';
 import type { ClientOptions, Credential } from '../../client/open.ts';
 import { digestMd5 } from '../../client/sasl.ts';
 import type { Environment } from '../../config/shell-variables.ts';

@@ -3,8 +3,8 @@ import { healthText } from '../../admin/four-letter/health.ts';
 import { STATUS, statusWith } from '../../admin/four-letter/words.test-helper.ts';
 import { withRecovery } from '../../admin/health/recovery-advice.ts';
 import { REASONS } from '../../server/service/reasons.ts';
+import { pollEnsemble } from './poll.ts';
 import { reportOf } from './report.ts';
-import { pollEnsemble } from './survey.ts';
 
 const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`).join('\n');
 

@@ -7,8 +7,8 @@ import { featureLevelOf } from '../../admin/health/feature-level.ts';
 import { failureTolerance } from '../../admin/health/tolerance.ts';
 import type { EnsembleStatus } from '../../admin/status.ts';
 import { Quorums } from '../../paxos/quorum.ts';
+import { pollEnsemble } from './poll.ts';
 import { reportOf } from './report.ts';
-import { pollEnsemble } from './survey.ts';
 
 const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`).join('\n');
 

@@ -7,8 +7,8 @@ import {
 } from '../../admin/safe-to-stop.ts';
 import { formatAddress } from '../../client/connect-string.ts';
 import type { Peer } from '../../io/network.ts';
+import { pollEnsemble } from './poll.ts';
 import type { StatusHost } from './probe.ts';
-import { pollEnsemble } from './survey.ts';
 
 /** Whether it is safe to stop the server at `peer`, or its fellow member `id`. */
 export async function stopVerdict(host: StatusHost, peer: Peer, id?: number): Promise<StopVerdict> {

@@ -15,9 +15,9 @@ import { healthOf } from '../../console/ensemble/health.ts';
 import { problemsNamed } from '../../problems/catalogue.ts';
 import { connectRequest } from '../../server/server.test-helper.ts';
 import { REASONS, type ReasonCode } from '../../server/service/reasons.ts';
+import { pollEnsemble } from './poll.ts';
 import { reportOf } from './report.ts';
 import { stopVerdict } from './stop-verdict.ts';
-import { pollEnsemble } from './survey.ts';
 
 const { config } = load({ file: 'dataDir=/d' });
 const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`).join('\n');

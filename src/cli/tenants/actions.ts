@@ -6,7 +6,7 @@ import { readFile } from '../../io/node/machine.ts';
 import { Err } from '../../protocol/constants.ts';
 import type { PolicyDocument, PolicyStatus } from '../../protocol/policy.ts';
 import { Level } from '../../state/ensemble.ts';
-import { isSystemSubtree } from '../../state/policy/places.ts';
+import { isSystemSubtree } from '../../state/policy/trie.ts';
 import { resolveTarget } from '../connection/admin-target.ts';
 import { needsFeatureLevel } from '../connection/feature-level.ts';
 import { loadConnection } from '../connection/load.ts';

@@ -4,8 +4,8 @@ import { isWithin } from '../../base/path.ts';
 import { Perm } from '../../protocol/constants.ts';
 import { DEFAULT_TENANT, TENANT_LIMITS } from '../../protocol/policy.ts';
 import type { ClientUse, PathUse, Peaks } from '../../protocol/use.ts';
-import { TRAVERSE } from '../../state/policy/place.ts';
-import { isSystemSubtree } from '../../state/policy/places.ts';
+import { isSystemSubtree } from '../../state/policy/trie.ts';
+import { TRAVERSE } from '../../state/policy/trie-node.ts';
 import { findMistake } from '../../state/policy/validate.ts';
 import { lettersOfUse, withoutHash } from './recent-use.ts';
 

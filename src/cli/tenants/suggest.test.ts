@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { memberOf } from '../../entry/tenants.test-helper.ts';
 import { encodePolicy, type PolicyDocument, permsOfLetters } from '../../protocol/policy.ts';
 import type { ClientUse } from '../../protocol/use.ts';
-import { TRAVERSE } from '../../state/policy/place.ts';
 import { Policy } from '../../state/policy/policy.ts';
+import { TRAVERSE } from '../../state/policy/trie-node.ts';
 import { openings } from './changes.ts';
 import { parsePolicyFile } from './policy-file.ts';
 import { recentLosses } from './recent-use.ts';
@@ -11,7 +11,9 @@ import { suggestion } from './suggest.ts';
 
 const OTHER_PASSWORD = `digest:shop:${'A'.repeat(27)}=`;
 
-/** `uses` has letters by path. `s` only sees the znode, `?` has failed, and `/*` is below a path. */
+/**
+ * `uses` has letters by path. `s` only sees the znode, `?` has failed, and `/*` is below a path.
+ */
 function client(address: string, members: string[], uses: Record<string, string>): ClientUse {
   const paths = Object.entries(uses).map(([path, letters]) => {
     const bits = letters === 's' ? TRAVERSE : permsOfLetters(letters.replace('?', ''));

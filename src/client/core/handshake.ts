@@ -2,10 +2,10 @@ import { DecodeError, type Reader } from '../../base/reader.ts';
 import { decodeRecord } from '../../protocol/codec.ts';
 import { Op } from '../../protocol/constants.ts';
 import { type Body, encodeRequest } from '../../protocol/frames.ts';
+import { judgeSaslReply, type SessionExchange } from './authentication.ts';
 import { TimedOutSession } from './former-session.ts';
 import type { RequestPipeline } from './pipeline.ts';
 import type { SessionOptions } from './session-options.ts';
-import { judgeSaslReply, type SessionExchange } from './sign-in.ts';
 
 export type HandshakeResult =
   | 'accepted'

@@ -1,7 +1,7 @@
 import type { Prng } from '../../base/prng.ts';
 import type { Peer } from '../../io/network.ts';
+import type { SessionExchange } from './authentication.ts';
 import type { BackOff } from './hosts.ts';
-import type { SessionExchange } from './sign-in.ts';
 
 export interface SessionOptions {
   readonly hosts: readonly Peer[];

@@ -4,6 +4,7 @@ import type { Writer } from '../../base/writer.ts';
 import type { Peer } from '../../io/network.ts';
 import { Err, Op, Xid } from '../../protocol/constants.ts';
 import { encodeRequest } from '../../protocol/frames.ts';
+import { Credentials } from './authentication.ts';
 import { type Call, ERR_CLOSING } from './call.ts';
 import {
   type Delivery,
@@ -20,9 +21,8 @@ import { RequestPipeline } from './pipeline.ts';
 import { ReplyRouter } from './reply-router.ts';
 import { encodeCall } from './request.ts';
 import type { SessionOptions } from './session-options.ts';
-import { Credentials } from './sign-in.ts';
+import { ClientWatchManager } from './watch-manager.ts';
 import type { WatchKind } from './watch-table.ts';
-import { ClientWatchManager } from './watching.ts';
 
 type Phase =
   /** Waiting for the next connection attempt. */

@@ -10,8 +10,12 @@ import type { Candidacy } from '../leadership/candidacy.ts';
 import type { AdmissionGate, Welcome } from '../transport/gate.ts';
 import type { Greeting, Hello } from '../transport/hello.ts';
 import { announcedBy } from './addresses.ts';
-import type { PeerNotesStore } from './peer-memory.ts';
-import { DuplicateIdDetector, type DuplicateIdDetectorOptions, processName } from './processes.ts';
+import {
+  DuplicateIdDetector,
+  type DuplicateIdDetectorOptions,
+  processName,
+} from './duplicate-ids.ts';
+import type { PeerNotesStore } from './peer-notes-store.ts';
 import {
   decodeReport,
   decodeWelcomeNote,

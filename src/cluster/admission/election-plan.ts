@@ -1,8 +1,8 @@
 import type { Timeouts } from '../../config/timeouts.ts';
 import { type Configuration, isVoterIn } from '../../paxos/configuration.ts';
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
+import { answering, type PollResult, serverIdsOf } from '../peer-poll.ts';
 import type { ProbeReply } from '../reconciler/probe.ts';
-import { answering, type PollResult, serverIdsOf } from '../survey.ts';
 import { sameId } from '../transport/hello.ts';
 
 export interface Voters {

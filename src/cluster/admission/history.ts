@@ -4,7 +4,7 @@ import { rangesConflict } from '../../paxos/ballot-ranges.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
 import type { PeerHistory } from '../catch-up/fetcher.ts';
-import type { PeerNotesStore } from './peer-memory.ts';
+import type { PeerNotesStore } from './peer-notes-store.ts';
 
 export interface HistoryOptions {
   readonly paxos: Pick<Paxos, 'storedSlot' | 'hashAt'>;

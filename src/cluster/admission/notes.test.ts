@@ -7,8 +7,8 @@ import { SimDisk } from '../../io/memory/disk.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { addressLines, pointsAtLog } from './addresses.ts';
 import { initialNotes } from './initial-notes.ts';
-import { PeerNotesStore } from './peer-memory.ts';
 import { loadPeerNotes, type PeerNotes, readPeerNotes, writePeerNotes } from './peer-notes.ts';
+import { PeerNotesStore } from './peer-notes-store.ts';
 import { NEVER_USED } from './used-addresses.ts';
 
 const checksums = new NodeChecksums();

@@ -3,7 +3,7 @@ import type { Logger } from '../../io/logger.ts';
 import type { Accepted } from '../../paxos/messages.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
 import { compareAccepted, hasGoneBack, type Watermark } from '../../paxos/watermark.ts';
-import type { PeerNotesStore } from './peer-memory.ts';
+import type { PeerNotesStore } from './peer-notes-store.ts';
 import type { PeerReport, Remembered } from './report.ts';
 
 export const ROLLED_BACK_MESSAGE =

@@ -1,6 +1,6 @@
 import { type Ballot, sameBallot } from '../../paxos/ballot.ts';
 import { hasGoneBack, type Watermark } from '../../paxos/watermark.ts';
-import type { PeerNotesStore } from './peer-memory.ts';
+import type { PeerNotesStore } from './peer-notes-store.ts';
 
 type Memory = Pick<PeerNotesStore, 'unconfirmed' | 'flush'>;
 

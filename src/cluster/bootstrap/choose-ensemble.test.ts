@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import type { Ancestor } from '../lineage/ancestor.ts';
 import type { LineageNote, LiveStatus } from '../lineage/note.ts';
-import type { PollResult } from '../survey.ts';
+import type { PollResult } from '../peer-poll.ts';
 import { chooseEnsemble } from './choose-ensemble.ts';
 import type { BootstrapNote } from './note.ts';
 

@@ -2,7 +2,7 @@ import { hexOf } from '../../base/bytes.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import { addressTexts, areDisjoint } from '../admission/used-addresses.ts';
 import type { LineageNote } from '../lineage/note.ts';
-import { latest, type PollResult, serverIdsOf } from '../survey.ts';
+import { latest, type PollResult, serverIdsOf } from '../peer-poll.ts';
 import type { BootstrapNote } from './note.ts';
 
 interface Seen {

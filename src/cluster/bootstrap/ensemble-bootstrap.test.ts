@@ -6,7 +6,7 @@ import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { NodeNetwork } from '../../io/node/network.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
-import { PeerPoll } from '../survey.ts';
+import { PeerPoll } from '../peer-poll.ts';
 import { PeerListener } from '../transport/listener.ts';
 import { NamedNetwork, NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';

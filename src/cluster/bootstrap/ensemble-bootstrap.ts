@@ -4,7 +4,7 @@ import { SCHEDULE } from '../../io/schedule.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { SERVERS_MAX } from '../../protocol/server-id.ts';
 import { announcedBy } from '../admission/addresses.ts';
-import { latest, type PeerPoll, type PollResult } from '../survey.ts';
+import { latest, type PeerPoll, type PollResult } from '../peer-poll.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import { NOT_READY, type PeerIo, type PeerListener } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';

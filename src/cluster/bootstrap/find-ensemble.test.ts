@@ -6,7 +6,7 @@ import { ProcessClock } from '../../io/memory/process-clock.ts';
 import { SimWorld } from '../../io/memory/world.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
-import { PeerPoll } from '../survey.ts';
+import { PeerPoll } from '../peer-poll.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { findEnsemble } from './find-ensemble.ts';
 

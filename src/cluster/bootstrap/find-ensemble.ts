@@ -1,6 +1,6 @@
 import type { Logger } from '../../io/logger.ts';
 import type { Peer } from '../../io/network.ts';
-import type { PeerPoll } from '../survey.ts';
+import type { PeerPoll } from '../peer-poll.ts';
 import { ANY_SERVER } from '../transport/hello.ts';
 import type { FoundEnsemble } from './joining.ts';
 

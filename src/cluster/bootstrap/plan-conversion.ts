@@ -1,6 +1,6 @@
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
+import { answering, latest, type PollResult, serverIdsOf } from '../peer-poll.ts';
 import type { ProbeReply } from '../reconciler/probe.ts';
-import { answering, latest, type PollResult, serverIdsOf } from '../survey.ts';
 import { sameId } from '../transport/hello.ts';
 
 export interface ConversionFacts {

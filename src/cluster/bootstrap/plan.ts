@@ -3,7 +3,13 @@ import type { QuorumSpec } from '../../paxos/quorum.ts';
 import { isBound } from '../../state/membership.ts';
 import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import type { LineageNote } from '../lineage/note.ts';
-import { type AnsweredPoll, answering, latest, type PollResult, serverIdsOf } from '../survey.ts';
+import {
+  type AnsweredPoll,
+  answering,
+  latest,
+  type PollResult,
+  serverIdsOf,
+} from '../peer-poll.ts';
 import { sameId } from '../transport/hello.ts';
 import { NOT_READY } from '../transport/listener.ts';
 import { coversArchive } from './archive-view.ts';

@@ -5,7 +5,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import { putEntries } from '../../paxos/codec.ts';
 import type { Entry } from '../../paxos/entry.ts';
-import type { PeerNotesStore } from '../admission/peer-memory.ts';
+import type { PeerNotesStore } from '../admission/peer-notes-store.ts';
 import { takeAddresses } from '../admission/used-addresses.ts';
 import { isDynamicObserver } from '../observers/origin.ts';
 import { putAnchor, putBallotRanges } from '../transport/fields.ts';

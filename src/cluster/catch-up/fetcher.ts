@@ -14,7 +14,7 @@ import { type FrameHandler, type FrameStream, FrameType } from '../transport/fra
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
-import { FetchBackoff } from './round-pause.ts';
+import { FetchBackoff } from './fetch-backoff.ts';
 
 const HASH_BYTES = 32;
 

@@ -1,5 +1,5 @@
 import type { Timeouts } from '../../config/timeouts.ts';
-import { type AnsweredPoll, serverIdsOf } from '../survey.ts';
+import { type AnsweredPoll, serverIdsOf } from '../peer-poll.ts';
 import { findAncestor } from './ancestor.ts';
 import { isOfEnsemble, type LineageNote, type Rival } from './note.ts';
 import { hasQuorum, isStronger, type Relation } from './relatives.ts';

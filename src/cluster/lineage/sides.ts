@@ -1,4 +1,4 @@
-import { type AnsweredPoll, serverIdsOf } from '../survey.ts';
+import { type AnsweredPoll, serverIdsOf } from '../peer-poll.ts';
 import type { LineageNote } from './note.ts';
 import { hasQuorum } from './relatives.ts';
 import type { WritesAnswer } from './side-writes.ts';

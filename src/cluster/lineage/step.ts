@@ -1,4 +1,4 @@
-import type { PollResult } from '../survey.ts';
+import type { PollResult } from '../peer-poll.ts';
 import type { NumberedLine } from './dispute.ts';
 import type { LineageNote } from './note.ts';
 import {

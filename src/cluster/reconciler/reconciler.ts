@@ -2,7 +2,7 @@ import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { Level } from '../../state/ensemble.ts';
 import { isBound, type Membership } from '../../state/membership.ts';
-import type { PeerPoll, PeerPoller } from '../survey.ts';
+import type { PeerPoll, PeerPoller } from '../peer-poll.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { NewAddressVerifier } from './new-addresses.ts';

@@ -1,10 +1,10 @@
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Ciphers } from '../../io/ciphers.ts';
 import type { Clock } from '../../io/clock.ts';
+import { LogRateLimiter } from '../../io/log-rate-limiter.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { Network, Stream } from '../../io/network.ts';
 import type { Secrets } from '../../io/secrets.ts';
-import { LogRateLimiter } from '../../io/seldom.ts';
 import type { PeerHandshake, TransportSecurity } from '../../io/transport-security.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { isWildcardHost } from '../../protocol/server-line.ts';

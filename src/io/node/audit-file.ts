@@ -4,8 +4,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { errorOf } from '../../base/error-of.ts';
 import type { Clock } from '../clock.ts';
 import type { LineSink } from '../line-sink.ts';
+import { LogRateLimiter } from '../log-rate-limiter.ts';
 import type { Logger } from '../logger.ts';
-import { LogRateLimiter } from '../seldom.ts';
 import { pendingOutput } from './pending-output.ts';
 
 const BUFFERED_CHARACTERS_MAX = 16_777_216;

@@ -3,8 +3,8 @@ import type { LookupAddress } from 'node:dns';
 import { isIP, isIPv4 } from 'node:net';
 import type { DatagramOptions, DatagramSocket, Datagrams } from '../datagrams.ts';
 import { ALL_ADDRESSES, type Peer } from '../network.ts';
+import { BackgroundResolver } from './background-resolver.ts';
 import { addressOf, peerLookup } from './lookups.ts';
-import { BackgroundResolver } from './names.ts';
 import { sourceAddress } from './source-address.ts';
 import { hostToBind } from './wildcard.ts';
 

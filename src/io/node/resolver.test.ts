@@ -9,7 +9,7 @@ import {
 import { tmpdir } from 'node:os';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { silentLogger } from '../logger.ts';
-import { DnsCacheFile } from './address-file.ts';
+import { DnsCacheFile } from './dns-cache-file.ts';
 import { Resolver } from './resolver.ts';
 
 const machine = vi.hoisted(() => ({ name: '', address: '', mac: '' }));

@@ -3,8 +3,8 @@ import { type Ballot, sameBallot } from '../ballot.ts';
 import { type Configuration, isVoterIn, quorumsOf } from '../configuration.ts';
 import { describeMember, PaxosCluster, type PaxosClusterOptions } from './cluster.ts';
 import { CONTROLS, type ControlName, release } from './controls.ts';
-import { check } from './ghost.ts';
 import { HONEST, type Hooks, type PaxosNode } from './member.ts';
+import { check } from './safety-checker.ts';
 
 /** The relative frequency of each event, drawn again for each run. */
 export interface Weights extends Partial<Record<ControlName, number>> {

@@ -5,9 +5,9 @@ import type { Ballot } from '../ballot.ts';
 import { beginStopSign, type Configuration, quorumsOf } from '../configuration.ts';
 import { type Entry, EntryKind } from '../entry.ts';
 import type { Message } from '../messages.ts';
-import { ballotKey, check, checkQuorumsIntersect, SafetyChecker } from './ghost.ts';
 import { type LinkFaults, MessageLinks, type Packet } from './links.ts';
 import { type Hooks, PaxosNode, type PaxosNodeOptions, type World } from './member.ts';
+import { ballotKey, check, checkQuorumsIntersect, SafetyChecker } from './safety-checker.ts';
 import type { StableStorage } from './stable-storage.ts';
 
 export interface PaxosClusterOptions extends PaxosNodeOptions {

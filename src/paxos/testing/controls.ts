@@ -2,8 +2,8 @@ import type { Prng } from '../../base/prng.ts';
 import { sameBallot } from '../ballot.ts';
 import type { Paxos } from '../paxos.ts';
 import type { PaxosCluster } from './cluster.ts';
-import { check } from './ghost.ts';
 import type { PaxosNode } from './member.ts';
+import { check } from './safety-checker.ts';
 
 export type ControlName =
   | 'bytes'

@@ -1,12 +1,12 @@
 import type { Anchor } from '../../base/anchor.ts';
 import type { Prng } from '../../base/prng.ts';
+import type { AdaptiveTimeoutsOptions } from '../adaptive-timeouts.ts';
 import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from '../ballot.ts';
 import { type Configuration, configurationIn } from '../configuration.ts';
 import { type Entry, EntryKind } from '../entry.ts';
 import { stateIn } from '../hard-state.ts';
 import type { Message } from '../messages.ts';
 import type { DiskWrite, PaxosOutput } from '../output.ts';
-import type { AdaptiveTimeoutsOptions } from '../patience.ts';
 import { Paxos, type PaxosOptions } from '../paxos.ts';
 import { hashKey, testChain } from './chain.ts';
 import {
@@ -18,7 +18,7 @@ import {
   checkPromise,
   checkStopSigns,
   type SafetyChecker,
-} from './ghost.ts';
+} from './safety-checker.ts';
 import { StableStorage, tearAppend } from './stable-storage.ts';
 
 export interface PaxosNodeOptions {

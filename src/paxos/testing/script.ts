@@ -4,9 +4,9 @@ import { EntryKind } from '../entry.ts';
 import { Paxos } from '../paxos.ts';
 import { describeMember, PaxosCluster } from './cluster.ts';
 import { ExampleTrace, withIds } from './example-trace.ts';
-import { ballotKey } from './ghost.ts';
 import type { Packet } from './links.ts';
 import { HONEST, type PaxosNode } from './member.ts';
+import { ballotKey } from './safety-checker.ts';
 
 /** Makes scripts deterministic: no write is torn, and every timeout has its minimum length. */
 class FixedPrng extends Prng {

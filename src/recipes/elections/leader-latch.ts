@@ -6,11 +6,11 @@ import type { BackgroundLoop } from '../common/background.ts';
 import { awaitCleanup, waitWithinLimits } from '../common/deadline.ts';
 import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
 import { firstOf, nextNotification } from '../common/waiting.ts';
+import { curatorName, kazooName } from '../locks/contender-names.ts';
+import { contenderQueueAt } from '../locks/contender-queue.ts';
 import type { Holding } from '../locks/grant.ts';
-import { curatorName, kazooName } from '../locks/line.ts';
 import type { LockOptions } from '../locks/mutex.ts';
 import { type Participant, participantsOf } from '../locks/participants.ts';
-import { contenderQueueAt } from '../locks/shared-line.ts';
 import { candidacy } from './candidacy.ts';
 
 export const LATCH_NAMES: RegExp = /(?:latch-|__lock__)(-?\d{10})$/;

@@ -4,10 +4,10 @@ import { inspectAsJson } from '../../client/inspect.ts';
 import type { BackgroundLoop } from '../common/background.ts';
 import { awaitCleanup } from '../common/deadline.ts';
 import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
+import { contenderQueueAt } from '../locks/contender-queue.ts';
 import type { Holding } from '../locks/grant.ts';
 import { type LockOptions, MUTEX_NAMES } from '../locks/mutex.ts';
 import { type Participant, participantsOf } from '../locks/participants.ts';
-import { contenderQueueAt } from '../locks/shared-line.ts';
 import { candidacy, isAbortOf } from './candidacy.ts';
 
 /**

@@ -1,12 +1,12 @@
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/engine.ts';
 import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
+import { type ContenderNames, curatorName, kazooName } from './contender-names.ts';
+import { contenderQueueAt } from './contender-queue.ts';
 import { type Grant, HeldNode } from './grant.ts';
-import { type ContenderNames, curatorName, kazooName } from './line.ts';
 import { Lock } from './lock.ts';
 import type { LockOptions } from './mutex.ts';
 import { type Participant, participantsOf } from './participants.ts';
-import { contenderQueueAt } from './shared-line.ts';
 import { HeldWriteNode, type WriteGrant } from './write-grant.ts';
 
 const WRITERS = /(?:__WRIT__|__lock__)(-?\d{10})$/;

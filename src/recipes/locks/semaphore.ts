@@ -15,12 +15,12 @@ import {
 } from '../common/waiting.ts';
 import { rankOfOwn, ranksOf } from './arrival-order.ts';
 import { awaitTurn, type Contest, type Decide, listingGate, tryTurn } from './contender.ts';
+import { curatorName } from './contender-names.ts';
+import { contenderQueueAt } from './contender-queue.ts';
 import { type Grant, HeldNode, untilHeld } from './grant.ts';
-import { curatorName } from './line.ts';
 import { acquiring } from './lock.ts';
 import { contendersOf, type Participant } from './participants.ts';
 import { runWith } from './run.ts';
-import { contenderQueueAt } from './shared-line.ts';
 
 const DOOR = { own: curatorName('lock-'), rivals: /lock-(-?\d{10})$/ };
 const LEASES = /lease-(-?\d{10})$/;

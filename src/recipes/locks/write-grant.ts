@@ -10,9 +10,9 @@ import { removeEphemeral } from '../common/ephemeral.ts';
 import { retryOnTransientError, UNLIMITED } from '../common/waiting.ts';
 import { withToken } from './arrival-order.ts';
 import type { Contest } from './contender.ts';
+import { announceReplacement } from './contender-queue.ts';
 import { discardIfLost, type Grant, HeldNode } from './grant.ts';
 import { LockLostError } from './session-guard.ts';
-import { announceReplacement } from './shared-line.ts';
 
 export interface WriteGrant extends Grant {
   /**

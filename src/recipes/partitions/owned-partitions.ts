@@ -3,9 +3,9 @@ import type { OnNodeError } from '../caches/followed-map.ts';
 import type { BackgroundLoop } from '../common/background.ts';
 import { firstOf, pause } from '../common/waiting.ts';
 import { candidacy, isAbortOf } from '../elections/candidacy.ts';
+import { contenderQueueAt } from '../locks/contender-queue.ts';
 import type { Holding } from '../locks/grant.ts';
 import { MUTEX_NAMES } from '../locks/mutex.ts';
-import { contenderQueueAt } from '../locks/shared-line.ts';
 import type { PartitionStore } from './partition-store.ts';
 
 /** A partition, for as long as this member owns it. */

@@ -24,10 +24,10 @@ import {
 } from '../common/waiting.ts';
 import { ranksOf } from '../locks/arrival-order.ts';
 import { awaitTurn, type Contest } from '../locks/contender.ts';
+import { contenderQueueAt } from '../locks/contender-queue.ts';
 import { discardIfLost, HeldNode, type Holding } from '../locks/grant.ts';
 import { MUTEX_NAMES } from '../locks/mutex.ts';
 import { LockLostError } from '../locks/session-guard.ts';
-import { contenderQueueAt } from '../locks/shared-line.ts';
 
 export interface QueueOptions {
   /** The ACL of all the queue's znodes. Default: the client's. */

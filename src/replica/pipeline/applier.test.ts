@@ -3,7 +3,7 @@ import { Writer } from '../../base/writer.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { beginStopSign } from '../../paxos/configuration.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
-import { singleNodeOptions } from '../../paxos/testing/lone.ts';
+import { singleNodeOptions } from '../../paxos/testing/single-node.ts';
 import { CommandKind } from '../../state/command.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { State } from '../../state/state.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../paxos/entry.ts';
 import type { HardState } from '../../paxos/hard-state.ts';
 import type { DiskWrite } from '../../paxos/output.ts';
-import { singleNodeOptions } from '../../paxos/testing/lone.ts';
+import { singleNodeOptions } from '../../paxos/testing/single-node.ts';
 import { DiskWriteQueue } from './writes.ts';
 
 type Done = (error: Error | null) => void;

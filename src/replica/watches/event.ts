@@ -1,8 +1,8 @@
 import { CHECKS, check } from '../../base/check.ts';
 import type { Summary } from '../../base/summary.ts';
 import type { Acl } from '../../state/acl.ts';
-import { SEE } from '../../state/policy/place.ts';
 import type { Tenant } from '../../state/policy/policy.ts';
+import { SEE } from '../../state/policy/trie-node.ts';
 import type { Watcher } from './watcher.ts';
 
 /** What a change tells the watchers of one of ZooKeeper's two tables. */

@@ -4,7 +4,7 @@ import { KeyFile, type KeyPurpose } from '../../cluster/transport/key-file.ts';
 import type { ArchiveConfig } from '../../config/archive-location.ts';
 import { ARCHIVE_KEY_FILE } from '../../config/derive-archive.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import { LogRateLimiter } from '../../io/seldom.ts';
+import { LogRateLimiter } from '../../io/log-rate-limiter.ts';
 import type { Io, Platform, StartupResults, TestSettings } from '../io.ts';
 
 type OpenArchiveIo = Platform &

@@ -1,7 +1,7 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { Clock } from '../../io/clock.ts';
+import { LogRateLimiter } from '../../io/log-rate-limiter.ts';
 import type { Logger } from '../../io/logger.ts';
-import { LogRateLimiter } from '../../io/seldom.ts';
 import type { ExceededQuota } from '../../state/outcome.ts';
 
 /** A client that keeps exceeding a quota would otherwise fill the log. */

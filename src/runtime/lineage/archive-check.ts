@@ -9,7 +9,7 @@ import type { Clock } from '../../io/clock.ts';
 import { openArchive } from '../archive/open.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import type { ArchiveReport } from '../operator/messages.ts';
-import type { LineageInstance } from './own-history.ts';
+import type { LineageInstance } from './history-reporter.ts';
 
 type ArchiveCheckIo = Platform &
   Pick<StartupResults, 'archiveKeys'> &

@@ -10,7 +10,7 @@ import {
   type Survivor,
 } from '../../cluster/lineage/recovery-plan.ts';
 import { type SideMember, sideOf } from '../../cluster/lineage/sides.ts';
-import { answering, serverIdsOf } from '../../cluster/survey.ts';
+import { answering, serverIdsOf } from '../../cluster/peer-poll.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { isRunningAt } from '../../cluster/transport/running-check.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
@@ -28,7 +28,7 @@ import { ArchiveCheck } from './archive-check.ts';
 import { compareWrites, rejoiningOf, selfIn, shownBy } from './comparison.ts';
 import type { LineageDriver } from './lineage.ts';
 import { CHANGED, resolve } from './resolve.ts';
-import { SetAsideDataMonitor } from './set-aside-watch.ts';
+import { SetAsideDataMonitor } from './set-aside-monitor.ts';
 
 type LineageCommandsIo = Platform &
   Pick<StartupResults, 'archiveKeys'> &

@@ -22,7 +22,7 @@ import {
   type StepFacts,
   stepLineage,
 } from '../../cluster/lineage/step.ts';
-import { type PeerPoll, type PollResult, serverIdsOf } from '../../cluster/survey.ts';
+import { type PeerPoll, type PollResult, serverIdsOf } from '../../cluster/peer-poll.ts';
 import { FrameType } from '../../cluster/transport/frames.ts';
 import { type Hello, Purpose, sameId } from '../../cluster/transport/hello.ts';
 import type { PeerIo, PeerListener } from '../../cluster/transport/listener.ts';
@@ -44,9 +44,9 @@ import { pathsOf } from '../../storage/files.ts';
 import { readSuperblocks } from '../../storage/superblock.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';
+import { ConflictReporter } from './conflict-reporter.ts';
+import { type LineageInstance, LocalHistoryReporter, type Memory } from './history-reporter.ts';
 import { NeighborPoller } from './neighbors.ts';
-import { ConflictReporter } from './own-dispute.ts';
-import { type LineageInstance, LocalHistoryReporter, type Memory } from './own-history.ts';
 
 type LineageIo = Platform &
   Pick<StartupResults, 'archiveKeys'> &

@@ -1,10 +1,10 @@
+import { distinct } from '../../cluster/admission/address-book.ts';
 import { announcedBy } from '../../cluster/admission/addresses.ts';
-import { distinct } from '../../cluster/admission/directory.ts';
 import { addressTexts } from '../../cluster/admission/used-addresses.ts';
 import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
 import { type OwnVolume, type Relation, relationOf } from '../../cluster/lineage/relatives.ts';
 import type { Neighbor, ServiceHold } from '../../cluster/lineage/service-plan.ts';
-import { answering, type PeerPoll, serverIdsOf } from '../../cluster/survey.ts';
+import { answering, type PeerPoll, serverIdsOf } from '../../cluster/peer-poll.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { type Clock, sleep } from '../../io/clock.ts';

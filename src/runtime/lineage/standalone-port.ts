@@ -1,5 +1,5 @@
 import { quorumAddresses } from '../../cluster/admission/addresses.ts';
-import { PeerPoll } from '../../cluster/survey.ts';
+import { PeerPoll } from '../../cluster/peer-poll.ts';
 import { Purpose } from '../../cluster/transport/hello.ts';
 import { PeerListener } from '../../cluster/transport/listener.ts';
 import { soleVoter } from '../../cluster/voters.ts';

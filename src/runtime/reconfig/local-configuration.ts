@@ -1,4 +1,4 @@
-import type { PeerNotesStore } from '../../cluster/admission/peer-memory.ts';
+import type { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
 import type { PeerListener } from '../../cluster/transport/listener.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { EnsembleText, NamedServer } from '../../protocol/ensemble-text.ts';

@@ -1,5 +1,5 @@
 import { errorOf } from '../../base/error-of.ts';
-import type { PeerPoll, PeerPoller } from '../../cluster/survey.ts';
+import type { PeerPoll, PeerPoller } from '../../cluster/peer-poll.ts';
 import { sameId } from '../../cluster/transport/hello.ts';
 import {
   hasWildcard,

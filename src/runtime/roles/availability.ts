@@ -8,11 +8,11 @@ import type { Isolation } from '../../liveness/leaderless.ts';
 import { compareBallots, sameBallot } from '../../paxos/ballot.ts';
 import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { DroppedClients } from '../../server/server.ts';
+import type { DroppedClients } from '../../server/client-port.ts';
 import { REASONS } from '../../server/service/reasons.ts';
 import type { ReplicationFacts, ServiceState } from '../../server/service/state.ts';
 import type { DiskFaultPolicy } from '../disk/policy.ts';
-import { LagMonitor } from './lag-watch.ts';
+import { LagMonitor } from './lag-monitor.ts';
 
 /** As in ZooKeeper, a server looks for a leader for this long before it turns read-only. */
 const READ_ONLY_AFTER_MS = 2_000;

@@ -1,5 +1,5 @@
 import { planConversion } from '../../cluster/bootstrap/plan-conversion.ts';
-import { answering, serverIdsOf } from '../../cluster/survey.ts';
+import { answering, serverIdsOf } from '../../cluster/peer-poll.ts';
 import { peerAddresses, soleVoter } from '../../cluster/voters.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { unusable } from '../../datadir/unusable.ts';

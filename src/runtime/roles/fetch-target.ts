@@ -1,5 +1,5 @@
 import type { Anchor } from '../../base/anchor.ts';
-import type { PeerNotesStore } from '../../cluster/admission/peer-memory.ts';
+import type { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
 import type { FetchTarget, SnapshotSink } from '../../cluster/catch-up/fetcher.ts';
 import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import type { Unchained } from '../../paxos/entry.ts';

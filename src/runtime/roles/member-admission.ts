@@ -1,7 +1,8 @@
 import type { Anchor } from '../../base/anchor.ts';
+import { PeerAddressBook } from '../../cluster/admission/address-book.ts';
 import { sameAddress } from '../../cluster/admission/addresses.ts';
 import { PeerAdmission } from '../../cluster/admission/admission.ts';
-import { PeerAddressBook } from '../../cluster/admission/directory.ts';
+import { DUPLICATE_ID } from '../../cluster/admission/duplicate-ids.ts';
 import {
   type ElectionPlan,
   isHeld,
@@ -9,8 +10,7 @@ import {
   votersToAsk,
 } from '../../cluster/admission/election-plan.ts';
 import { anchorUpTo, contradicts, type HistoryOptions } from '../../cluster/admission/history.ts';
-import type { PeerNotesStore } from '../../cluster/admission/peer-memory.ts';
-import { DUPLICATE_ID } from '../../cluster/admission/processes.ts';
+import type { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
 import type { StartupWatermarks } from '../../cluster/admission/start-state.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import type { PeerHistory } from '../../cluster/catch-up/fetcher.ts';

@@ -1,8 +1,8 @@
 import { type Diagnosis, diagnose } from '../../admin/diagnosis.ts';
 import { hexOf } from '../../base/bytes.ts';
+import { distinct } from '../../cluster/admission/address-book.ts';
 import { quorumAddresses } from '../../cluster/admission/addresses.ts';
-import { distinct } from '../../cluster/admission/directory.ts';
-import type { PeerNotesStore } from '../../cluster/admission/peer-memory.ts';
+import type { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
 import type { StartupWatermarks } from '../../cluster/admission/start-state.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';

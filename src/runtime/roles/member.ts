@@ -2,7 +2,7 @@ import type { ProcessStatus } from '../../admin/process-status.ts';
 import { assert } from '../../base/assert.ts';
 import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import { initialNotes } from '../../cluster/admission/initial-notes.ts';
-import { PeerNotesStore } from '../../cluster/admission/peer-memory.ts';
+import { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
 import { StartupWatermarks } from '../../cluster/admission/start-state.ts';
 import { boundTo } from '../../cluster/admission/used-addresses.ts';
 import {
@@ -55,7 +55,7 @@ import type { StartOverRequest } from '../startup/start-over.ts';
 import type { BootstrapResult } from './bootstrap.ts';
 import { convertStandaloneData } from './conversion.ts';
 import { fetchFirstSnapshot } from './first-snapshot.ts';
-import { LoopbackBindDetector } from './loopback-watch.ts';
+import { LoopbackBindDetector } from './loopback-detector.ts';
 import { MemberPeering } from './member-peering.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 import { openQuorumPort } from './quorum-port.ts';

@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { PeerPoll } from '../../cluster/survey.ts';
+import { PeerPoll } from '../../cluster/peer-poll.ts';
 import { Purpose } from '../../cluster/transport/hello.ts';
 import { type PeerIo, PeerListener } from '../../cluster/transport/listener.ts';
 import { configurationOf } from '../../cluster/voters.ts';

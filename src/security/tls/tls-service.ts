@@ -1,6 +1,6 @@
+import { LogRateLimiter } from '../../io/log-rate-limiter.ts';
 import type { Network } from '../../io/network.ts';
 import type { IoThreads } from '../../io/node/threads/io-threads.ts';
-import { LogRateLimiter } from '../../io/seldom.ts';
 import type { TlsStatus, TransportSecurity } from '../../io/transport-security.ts';
 import { HandshakeLimiter } from './handshakes.ts';
 import { clientVerifier } from './host-check.ts';

@@ -3,7 +3,7 @@ import { startTask } from '../../io/scheduler.ts';
 import type { EventLoopTurn } from '../../replica/turn.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
 import type { State } from '../../state/state.ts';
-import { GrowthThrottles } from './brakes.ts';
+import { GrowthThrottles } from './growth-throttles.ts';
 import { FairShareQueue, RateLimitQueue, type RateName } from './queues.ts';
 import { UnusedSessionLimiter } from './silent-sessions.ts';
 

@@ -1,7 +1,7 @@
 import { check } from '../../base/check.ts';
 import type { TenantAccount, TenantAccounts } from './accounts.ts';
-import { GrowthThrottle } from './brake.ts';
 import type { TenantGate } from './gate.ts';
+import { GrowthThrottle } from './growth-throttle.ts';
 import { FairShareQueue, RateLimitQueue } from './queues.ts';
 
 /** Whether the gate holds a request, and what it waits for is certain to ask it again. */

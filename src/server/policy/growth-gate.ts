@@ -5,9 +5,9 @@ import { isNodeWrite } from '../../protocol/traits.ts';
 import type { ApplyOutcome } from '../../state/outcome.ts';
 import { identityText } from '../auth.ts';
 import type { Caller } from '../caller.ts';
-import type { GrowthSource, GrowthThrottle } from './brake.ts';
+import type { Newcomer } from './cross-session-growth.ts';
 import { growthOf } from './growth.ts';
-import type { Newcomer } from './successions.ts';
+import type { GrowthSource, GrowthThrottle } from './growth-throttle.ts';
 
 /** A write that a throttle does not admit now. */
 export interface Throttled {

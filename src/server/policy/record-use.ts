@@ -4,7 +4,7 @@ import type { Reader } from '../../base/reader.ts';
 import { Op, Perm } from '../../protocol/constants.ts';
 import { isNodeWrite, type NodeWriteOpcode } from '../../protocol/traits.ts';
 import { type ApplyOutcome, ChangeKind } from '../../state/outcome.ts';
-import { SEE, TRAVERSE } from '../../state/policy/place.ts';
+import { SEE, TRAVERSE } from '../../state/policy/trie-node.ts';
 import { neededBy } from '../../state/policy/writes.ts';
 import { MULTI_HEADER_BYTES } from '../../state/write-request.ts';
 import type { Caller } from '../caller.ts';

@@ -13,9 +13,9 @@ import {
 } from '../../protocol/policy.ts';
 import { isWriteAt } from '../../protocol/traits.ts';
 import type { EnsembleUse } from '../../protocol/use.ts';
-import { SEE } from '../../state/policy/place.ts';
 import { Policy, type Tenant } from '../../state/policy/policy.ts';
 import { findPath, protectorIn } from '../../state/policy/subtrees.ts';
+import { SEE } from '../../state/policy/trie-node.ts';
 import { writeRules } from '../../state/policy/write-rules.ts';
 import type { Caller, ServerView } from '../caller.ts';
 import { currentUsage, pathUsage } from './usage.ts';

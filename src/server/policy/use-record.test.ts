@@ -3,7 +3,7 @@ import { utf8Encode } from '../../base/utf8.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { Op, Perm } from '../../protocol/constants.ts';
 import { Identities } from '../../state/identities.ts';
-import { TRAVERSE } from '../../state/policy/place.ts';
+import { TRAVERSE } from '../../state/policy/trie-node.ts';
 import { createRequest, encoded } from '../keeper/keeper.test-helper.ts';
 import { createBody, pathBody, request } from '../server.test-helper.ts';
 import { reportUse } from './ephemeral-use.ts';

@@ -1,8 +1,8 @@
 import { hexOf } from '../../base/bytes.ts';
 import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Role } from '../../protocol/server-line.ts';
-import { isMember } from '../budget.ts';
 import { CLIENT_PORT } from '../config.ts';
+import { isMember } from '../fault-budget.ts';
 import { ClientHistory } from '../history.ts';
 import type { SimServer } from '../server.ts';
 import { act } from '../workload.ts';

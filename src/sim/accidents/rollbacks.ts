@@ -1,5 +1,5 @@
 import { parsePeerNotes, peerNotesPath } from '../../cluster/admission/peer-notes.ts';
-import { toleratesDiskLoss } from '../budget.ts';
+import { toleratesDiskLoss } from '../fault-budget.ts';
 import type { SimServer } from '../server.ts';
 import type { AccidentContext } from './site.ts';
 import type { VolumeSnapshot, VolumeSnapshots } from './volumes.ts';

@@ -15,7 +15,7 @@ export const ACCIDENT_BUGS: readonly PlantedBug[] = [
     breaks: 'a server contacts only the ensemble that its file names',
     edits: [
       edit(
-        'cluster/admission/directory.ts',
+        'cluster/admission/address-book.ts',
         'if (memory.trustsLog) return members;',
         'return members;',
       ),
@@ -29,7 +29,7 @@ export const ACCIDENT_BUGS: readonly PlantedBug[] = [
     breaks: 'a copy never votes',
     edits: [
       edit(
-        'cluster/admission/processes.ts',
+        'cluster/admission/duplicate-ids.ts',
         'sender !== null && this.verified.get(id) === processName(sender)',
         'sender !== null',
       ),

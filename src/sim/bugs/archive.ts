@@ -8,7 +8,13 @@ export const ARCHIVE_BUGS: readonly PlantedBug[] = [
     ...common,
     name: 'histories are compared by slot, not by hash',
     breaks: 'a clone and its source each have their own archive',
-    edits: [edit('archive/upload/trail.ts', 'return hexOf(hash) === point.hash;', 'return true;')],
+    edits: [
+      edit(
+        'archive/upload/upload-progress.ts',
+        'return hexOf(hash) === point.hash;',
+        'return true;',
+      ),
+    ],
   },
   {
     ...common,

@@ -31,7 +31,7 @@ export const CHANGE_BUGS: readonly PlantedBug[] = [
   bug(
     'a position before the history starts at its oldest change',
     'a position that is too old is an explicit error, also after a snapshot install',
-    'history/history.ts',
+    'history/change-buffer.ts',
     'if (mark === undefined) return PositionErr.tooOld;',
     'if (mark === undefined) return this.start;',
   ),
@@ -76,7 +76,7 @@ export const CHANGE_BUGS: readonly PlantedBug[] = [
   bug(
     'the history stores no ACLs',
     'ACLs apply to every change',
-    'history/history.ts',
+    'history/change-buffer.ts',
     '!== 0 ? 0 : acl.encoded.length;',
     '!== 0 ? 0 : 0;',
   ),

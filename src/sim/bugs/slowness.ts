@@ -14,7 +14,7 @@ export const SLOWNESS_BUGS: readonly PlantedBug[] = [
     ...common,
     scenario: 'all-sick',
     name: 'the election timeout never grows',
-    edits: [edit('paxos/patience.ts', 'this.slowAt = this.now;', '')],
+    edits: [edit('paxos/adaptive-timeouts.ts', 'this.slowAt = this.now;', '')],
   },
   {
     ...common,
@@ -50,7 +50,7 @@ export const SLOWNESS_BUGS: readonly PlantedBug[] = [
     ...common,
     scenario: 'sick-leader',
     name: "one peer's late messages raise the election timeout",
-    edits: [edit('paxos/patience.ts', 'this.isRecent(this.unsettledAt) ||', 'true ||')],
+    edits: [edit('paxos/adaptive-timeouts.ts', 'this.isRecent(this.unsettledAt) ||', 'true ||')],
     isFast: true,
   },
 ];

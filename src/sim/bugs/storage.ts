@@ -57,7 +57,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     name: 'acknowledges before the sync',
     layer,
     breaks: 'fsync before acknowledging; etcd #14370',
-    edits: [edit('storage/supply.ts', "forceSync ? 'writeDurable' : 'write'", "'write'")],
+    edits: [edit('storage/preallocator.ts', "forceSync ? 'writeDurable' : 'write'", "'write'")],
     focus: PROCESSES_DIE,
   },
   {

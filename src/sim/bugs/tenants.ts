@@ -15,7 +15,7 @@ export const TENANT_BUGS: readonly PlantedBug[] = [
     name: 'a snapshot leaves the tenant policy out',
     layer: 'state',
     breaks: 'replicas stay equal across restarts',
-    edits: [edit('state/image.ts', 'c.sections.capture();', '[];')],
+    edits: [edit('state/snapshot.ts', 'c.sections.capture();', '[];')],
     focus: { ...focus, lines: SMALL_SNAPSHOTS },
   },
   {

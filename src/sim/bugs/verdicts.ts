@@ -57,7 +57,7 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     ...after(['unwritable'], 1),
     name: 'a data directory that is not writable is not reported',
     breaks: HEALTHY,
-    edits: [edit('runtime/disk/file-watch.ts', 'await this.checkWritable();', '')],
+    edits: [edit('runtime/disk/deleted-file-monitor.ts', 'await this.checkWritable();', '')],
   },
   {
     ...after(['swappedDirectories'], 1),

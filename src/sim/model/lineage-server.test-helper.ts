@@ -2,7 +2,7 @@ import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { addressesOfAll } from '../../cluster/admission/used-addresses.ts';
 import type { Ancestor } from '../../cluster/lineage/ancestor.ts';
-import { PeerPoll } from '../../cluster/survey.ts';
+import { PeerPoll } from '../../cluster/peer-poll.ts';
 import type { RpcRequest, RpcResult } from '../../cluster/transport/ask.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';
 import { peerTime } from '../../cluster/transport/peer-timeouts.test-helper.ts';
@@ -18,8 +18,8 @@ import { Op } from '../../protocol/constants.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { parseServerLine } from '../../protocol/server-line.ts';
 import type { Io } from '../../runtime/io.ts';
+import type { LineageInstance } from '../../runtime/lineage/history-reporter.ts';
 import { LineageDriver, type LineageSelf } from '../../runtime/lineage/lineage.ts';
-import type { LineageInstance } from '../../runtime/lineage/own-history.ts';
 import type { StartOverRequest } from '../../runtime/startup/start-over.ts';
 import { COMMAND_HEADER_BYTES, CommandHeader, CommandKind } from '../../state/command.ts';
 

@@ -1,6 +1,6 @@
 import type { Anchor } from '../../base/anchor.ts';
 import { initialNotes } from '../../cluster/admission/initial-notes.ts';
-import { PeerNotesStore } from '../../cluster/admission/peer-memory.ts';
+import { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
 import { RollbackDetector } from '../../cluster/admission/rollbacks.ts';
 import { StartupWatermarks } from '../../cluster/admission/start-state.ts';
 import { silentLogger as logger } from '../../io/logger.ts';
@@ -12,7 +12,7 @@ import type { PaxosOutput } from '../../paxos/output.ts';
 import { Paxos } from '../../paxos/paxos.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
 import { testChain } from '../../paxos/testing/chain.ts';
-import { singleNodeOptions } from '../../paxos/testing/lone.ts';
+import { singleNodeOptions } from '../../paxos/testing/single-node.ts';
 import { StableStorage } from '../../paxos/testing/stable-storage.ts';
 
 export function configurationOf(

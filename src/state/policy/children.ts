@@ -2,9 +2,9 @@ import type { Writer } from '../../base/writer.ts';
 import { Perm } from '../../protocol/constants.ts';
 import type { Row } from '../tree/layout.ts';
 import type { Tree } from '../tree/tree.ts';
-import { type PolicyTrieNode, SEE } from './place.ts';
 import type { Tenant } from './policy.ts';
 import { findPath } from './subtrees.ts';
+import { type PolicyTrieNode, SEE } from './trie-node.ts';
 
 /** The children that have a place of their own, and that the tenant may or may not see. */
 function namedChildren(tree: Tree, place: PolicyTrieNode, tenant: Tenant, isSeen: boolean): Row[] {

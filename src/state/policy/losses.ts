@@ -1,6 +1,6 @@
 import { Perm } from '../../protocol/constants.ts';
-import { type PolicyTrieNode, SEE } from './place.ts';
 import type { Tenant } from './policy.ts';
+import { type PolicyTrieNode, SEE } from './trie-node.ts';
 
 /** A subtree, or a part of one, in which a client has fewer permissions than before. */
 export interface Loss {

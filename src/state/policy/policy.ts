@@ -10,8 +10,8 @@ import {
 } from '../../protocol/policy.ts';
 import type { Identities } from '../identities.ts';
 import { TenantMatcher } from './members.ts';
-import { type Grantee, SEE } from './place.ts';
-import { PolicyTrie } from './places.ts';
+import { PolicyTrie } from './trie.ts';
+import { type Grantee, SEE } from './trie-node.ts';
 import { findMistake } from './validate.ts';
 
 /** No tenant can have this name. */

@@ -2,8 +2,8 @@ import { utf8Decode } from '../../base/utf8.ts';
 import type { RefusalReason } from '../../protocol/use.ts';
 import type { Row } from '../tree/layout.ts';
 import type { ZnodeReader } from '../tree/znodes.ts';
-import type { PolicyTrieNode } from './place.ts';
 import type { Tenant } from './policy.ts';
+import type { PolicyTrieNode } from './trie-node.ts';
 
 const PATH_BYTES_MAX = 512;
 

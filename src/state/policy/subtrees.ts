@@ -4,7 +4,7 @@ import { kindOf, NodeKind } from '../node-kind.ts';
 import type { Row } from '../tree/layout.ts';
 import { nextInPreorder } from '../tree/preorder.ts';
 import type { Tree } from '../tree/tree.ts';
-import type { PolicyTrieNode } from './place.ts';
+import type { PolicyTrieNode } from './trie-node.ts';
 
 /** The znodes of a subtree, with its top. */
 export function znodesIn(tree: Tree, top: Row): number {

@@ -17,7 +17,7 @@ import {
 import { isDistinguishedName } from '../distinguished-name.ts';
 import { isCidr } from '../ip.ts';
 import { parseMember } from './members.ts';
-import { isSystemSubtree } from './places.ts';
+import { isSystemSubtree } from './trie.ts';
 
 export interface Mistake {
   /** The keys and indexes that lead to the wrong value. */

@@ -1,9 +1,9 @@
 import { Perm } from '../../protocol/constants.ts';
 import type { SubtreeLimit, WriteRules } from '../../protocol/policy.ts';
 import type { Tree } from '../tree/tree.ts';
-import { type PolicyTrieNode, SEE, type SizeLimit } from './place.ts';
 import type { Tenant } from './policy.ts';
 import { bytesIn, findPath, znodesIn } from './subtrees.ts';
+import { type PolicyTrieNode, SEE, type SizeLimit } from './trie-node.ts';
 
 const PERMS = [Perm.create, Perm.delete, Perm.read, Perm.write, Perm.admin];
 

@@ -7,11 +7,11 @@ import type { NodeWriteOpcode, SingleWriteOpcode } from '../../protocol/traits.t
 import type { ApplyContext } from '../context.ts';
 import { Level } from '../ensemble.ts';
 import type { Row } from '../tree/layout.ts';
-import { type PolicyTrieNode, SEE } from './place.ts';
-import type { PolicyTrie } from './places.ts';
 import { Policy } from './policy.ts';
 import { accessEntry, type PolicyRefusal, pathText } from './refusal.ts';
 import { bytesIn, isPersistent, protectorIn, znodesIn } from './subtrees.ts';
+import type { PolicyTrie } from './trie.ts';
+import { type PolicyTrieNode, SEE } from './trie-node.ts';
 
 const ANY_VERSION = -1;
 

@@ -2,7 +2,6 @@ import { assert } from '../../base/assert.ts';
 import { copyBytes, copyWords, sharedViewOf } from '../../base/bytes.ts';
 import { Arena } from './arena.ts';
 import { type NativeCrc32, TreeDigest } from './digest.ts';
-import { TreeSnapshot } from './image.ts';
 import {
   ACL_ID,
   AVERSION,
@@ -51,6 +50,7 @@ import type { TreeParts, TreeTotals } from './parts.ts';
 import { PathHasher } from './path-hasher.ts';
 import { PathIndex } from './path-index.ts';
 import { ZnodeRows } from './rows.ts';
+import { TreeSnapshot } from './snapshot.ts';
 import { isSystemParent } from './system.ts';
 import { UndoJournal } from './undo.ts';
 import { ZnodeReader } from './znodes.ts';

@@ -1,9 +1,9 @@
 import { utf8Encode } from '../../../base/utf8.ts';
 import { CHUNK_BYTES, SLAB_MAX_BYTES } from '../arena.ts';
-import type { TreeSnapshot } from '../image.ts';
 import { NAME_IS_LONG, ROWS_PER_CHUNK } from '../layout.ts';
 import { TreeLoader } from '../loader.ts';
 import { Shrinker } from '../shrinker.ts';
+import type { TreeSnapshot } from '../snapshot.ts';
 import { Tree, type TreeOptions } from '../tree.ts';
 import {
   copyModel,

@@ -13,9 +13,9 @@ import {
 } from '../names.ts';
 import { type IndexEntry, objectCount } from '../span.ts';
 import { ARCHIVE_TUNING } from '../tuning.ts';
-import type { MissingArchiveDetector } from './presence.ts';
+import type { MissingArchiveDetector } from './missing-archive.ts';
 import type { UploadOptions } from './source.ts';
-import type { UploadProgress } from './trail.ts';
+import type { UploadProgress } from './upload-progress.ts';
 import type { ObjectWriter } from './writer.ts';
 
 /** A replica that lags by more announcements than this lists the store instead. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { SessionDriver } from './engine.ts';
-import { WritableServerSearch } from './escape.ts';
+import { WritableServerSearch } from './writable-server-search.ts';
 
 it('the search for a writable server leaves no timer behind', () => {
   const timers = new Set<() => void>();

@@ -3,7 +3,7 @@ import type { Writer } from '../base/writer.ts';
 import { Op, Perm } from '../protocol/constants.ts';
 import type { Acl } from '../state/acl.ts';
 import { Harness } from '../state/testing/harness.ts';
-import { ChangeBuffer } from './history.ts';
+import { ChangeBuffer } from './change-buffer.ts';
 import type { RecordView } from './record.ts';
 
 const MIB = 1024 * 1024;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { PausableTaskQueue, VirtualProcess } from './program.ts';
+import { PausableTaskQueue, VirtualProcess } from './virtual-process.ts';
 
 describe('a valve', () => {
   it('runs tasks in order, also those that arrive while it drains', () => {

@@ -18,7 +18,7 @@ import {
 } from '../common/waiting.ts';
 import { rankOfOwn, ranksOf } from './arrival-order.ts';
 import type { Contest, Gate, Outcome } from './contender.ts';
-import type { ContenderNames } from './line.ts';
+import type { ContenderNames } from './contender-names.ts';
 
 /** A request for one znode costs about as much as this many names in a listing. */
 const NAMES_PER_REQUEST = 4;

@@ -1,7 +1,7 @@
 import type { Clock } from '../../io/clock.ts';
 import { PATH_LIMITS } from '../../protocol/policy.ts';
 import type { State } from '../../state/state.ts';
-import { GrowthThrottle } from './brake.ts';
+import { GrowthThrottle } from './growth-throttle.ts';
 
 const NONE: readonly GrowthThrottle[] = [];
 

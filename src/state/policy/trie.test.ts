@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Perm } from '../../protocol/constants.ts';
-import { PolicyTrie } from './places.ts';
+import { PolicyTrie } from './trie.ts';
 
 const ENTRIES = ['/a', '/ab', '/b/c', '/b/*', '/d/e'];
 const PATHS = [...ENTRIES, '', '/', '/a/', '/a/x', '/a2', '/ab/x', '/b', '/b/x', '/d/*', '/d/e/f'];

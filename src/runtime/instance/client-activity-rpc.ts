@@ -1,5 +1,5 @@
-import { processName } from '../../cluster/admission/processes.ts';
-import { ClientActivityRpc } from '../../cluster/client-questions.ts';
+import { processName } from '../../cluster/admission/duplicate-ids.ts';
+import { ClientActivityRpc } from '../../cluster/client-activity-rpc.ts';
 import { type Hello, sameId } from '../../cluster/transport/hello.ts';
 import { MemberPeering, NOT_A_MEMBER } from '../roles/member-peering.ts';
 import type { Peering } from '../roles/peering.ts';

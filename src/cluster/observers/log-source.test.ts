@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { LogSourceSelector } from './broadcast.ts';
+import { LogSourceSelector } from './log-source.ts';
 
 let nowMs = 0;
 const tree = { isThere: true };

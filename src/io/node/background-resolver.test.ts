@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { BackgroundResolver } from './names.ts';
+import { BackgroundResolver } from './background-resolver.ts';
 
 interface Question {
   readonly name: string;

@@ -14,7 +14,7 @@ import {
 } from '../../storage/files.ts';
 import { type LogPoint, POINT_HASH_BYTES, pointOf, samePoint } from '../names.ts';
 import type { UploadOptions } from './source.ts';
-import type { UploadProgress } from './trail.ts';
+import type { UploadProgress } from './upload-progress.ts';
 
 /**
  * `crc32:i32 version:u8 clusterId:16 replicaId:16 floorSlot:i64 tipHash:ustring

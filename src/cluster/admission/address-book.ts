@@ -7,7 +7,7 @@ import { type Membership, membershipText } from '../../state/membership.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { peerAddresses } from '../voters.ts';
 import { addressesOf, isAloneAtOwnAddress, pointsAtLog, sameAddress } from './addresses.ts';
-import type { PeerNotesStore } from './peer-memory.ts';
+import type { PeerNotesStore } from './peer-notes-store.ts';
 import {
   addressesOfAll,
   addressTexts,

@@ -4,7 +4,7 @@ import type { Neighbor } from '../../cluster/lineage/service-plan.ts';
 import { DivergentWriteSearch, OWN_START } from '../../cluster/lineage/split-writes.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { hasWildcard } from '../../protocol/server-line.ts';
-import type { LocalHistoryReporter } from './own-history.ts';
+import type { LocalHistoryReporter } from './history-reporter.ts';
 
 const RELATIVES: readonly string[] = ['ancestor', 'successor', 'sibling'];
 

@@ -4,7 +4,7 @@ import { assess } from '../../admin/health/assess.ts';
 import { PeerRpcClient } from '../../cluster/transport/ask.ts';
 import { NOT_READY } from '../../cluster/transport/listener.ts';
 import { HEALTHY, serviceState } from '../../server/service/state.ts';
-import { PeerStatusPoll } from './peer-survey.ts';
+import { PeerStatusPoll } from './peer-status-poll.ts';
 
 function quorumOf(ids: number[]) {
   const voters = ids.map((id) => ({ id, weight: 1, group: 0 }));

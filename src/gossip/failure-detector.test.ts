@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { GOSSIP_TUNING } from './options.ts';
-import { SingleNodeHarness, statusFact } from './testing/lone.ts';
+import { SingleNodeHarness, statusFact } from './testing/single-node.ts';
 import { idOf, metaOf } from './testing/world.ts';
 
 const { probeTicks, probeTimeoutTicks } = GOSSIP_TUNING;

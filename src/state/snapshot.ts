@@ -3,7 +3,7 @@ import type { AclUse } from './acl.ts';
 import type { ApplyContext } from './context.ts';
 import { encodeMembership } from './membership.ts';
 import type { SessionsSnapshot } from './sessions.ts';
-import type { TreeSnapshot } from './tree/image.ts';
+import type { TreeSnapshot } from './tree/snapshot.ts';
 
 export const STATE_MAGIC = 0x514c5354;
 export const FORMAT = 2;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { AdaptiveTimeouts } from './adaptive-timeouts.ts';
 import { EntryKind } from './entry.ts';
-import { AdaptiveTimeouts } from './patience.ts';
 import { IDS, running } from './trio.test-helper.ts';
 
 function roles() {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { curatorName, kazooName } from './line.ts';
+import { curatorName, kazooName } from './contender-names.ts';
 
 describe('the wait queue of a lock', () => {
   it('uses the znode names of Curator and kazoo', () => {

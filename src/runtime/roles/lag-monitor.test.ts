@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { LagMonitor } from './lag-watch.ts';
+import { LagMonitor } from './lag-monitor.ts';
 
 type Step = [lastSlot: number, leaderDecidedSlot: number, awaitsSnapshot?: boolean];
 

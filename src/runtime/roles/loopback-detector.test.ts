@@ -3,7 +3,7 @@ import { serverLinesIn } from '../../config/server-lines.ts';
 import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import type { Datagrams } from '../../io/datagrams.ts';
 import { SimClock } from '../../io/memory/clock.ts';
-import { LoopbackBindDetector } from './loopback-watch.ts';
+import { LoopbackBindDetector } from './loopback-detector.ts';
 
 const SOURCES: Record<string, string> = { remote: '10.0.0.1', local: '127.0.0.1' };
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { SimClock } from '../io/memory/clock.ts';
-import { PeerPoll } from './survey.ts';
+import { PeerPoll } from './peer-poll.ts';
 import { NamedNetwork } from './transport/named-network.test-helper.ts';
 import { peerTime } from './transport/peer-timeouts.test-helper.ts';
 

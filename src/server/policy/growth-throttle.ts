@@ -2,8 +2,8 @@ import type { Clock } from '../../io/clock.ts';
 import type { Allowance, PathEntry } from '../../protocol/policy.ts';
 import { bytesIn, findPath, znodesIn } from '../../state/policy/subtrees.ts';
 import type { State } from '../../state/state.ts';
+import { CrossSessionGrowth, type Newcomer } from './cross-session-growth.ts';
 import type { Waiter, WaitQueue } from './queues.ts';
-import { CrossSessionGrowth, type Newcomer } from './successions.ts';
 
 /** An hour, and a margin for writes that several servers admit at the same moment. */
 const LASTS_MS = 4_000_000;

@@ -6,7 +6,7 @@ import { CHANGES_PATH } from '../../protocol/changes.ts';
 import { type PathEntry, permsOfLetters } from '../../protocol/policy.ts';
 import type { Row } from '../tree/layout.ts';
 import type { ZnodeReader } from '../tree/znodes.ts';
-import { PolicyTrieNode } from './place.ts';
+import { PolicyTrieNode } from './trie-node.ts';
 
 const SLASH = 0x2f;
 const NO_LIMIT = Number.POSITIVE_INFINITY;

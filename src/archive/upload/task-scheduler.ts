@@ -1,10 +1,10 @@
 import { errorOf } from '../../base/error-of.ts';
 import { restAfterListingMs } from '../tuning.ts';
 import { ArchiveMaintenance, type SnapshotNeed } from './maintenance.ts';
-import type { MissingArchiveDetector } from './presence.ts';
+import type { MissingArchiveDetector } from './missing-archive.ts';
 import { SnapshotUpload, UploadCancelledError } from './snapshot-upload.ts';
 import type { UploadOptions } from './source.ts';
-import type { UploadProgress } from './trail.ts';
+import type { UploadProgress } from './upload-progress.ts';
 import type { ObjectWriter } from './writer.ts';
 
 const RETRY_MS = 5_000;

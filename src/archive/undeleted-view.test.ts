@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { FirstVersions, ObjectStore } from '../io/object-store.ts';
 import { listNames } from './names.ts';
-import { UndeletedBucketView } from './revealed-store.ts';
+import { UndeletedBucketView } from './undeleted-view.ts';
 
 const NAMES = Array.from({ length: 100 }, (_, i) => `${100 + i}.log`);
 /** Each key was overwritten once, so pages of five versions often end inside a key. */

@@ -1,9 +1,9 @@
 import { hexOf } from '../../base/bytes.ts';
 import type { Clock } from '../../io/clock.ts';
-import type { PeerPoll } from '../survey.ts';
+import type { PeerPoll } from '../peer-poll.ts';
 import type { Connections, Welcome } from '../transport/gate.ts';
 import { type Greeting, sameId } from '../transport/hello.ts';
-import type { PeerAddressBook } from './directory.ts';
+import type { PeerAddressBook } from './address-book.ts';
 
 export const DUPLICATE_ID =
   'duplicate server id: another process runs under this id; stop the copy, or correct its myid';

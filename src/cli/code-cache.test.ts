@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { readCodeCache, saveCodeCache } from './compiled.ts';
+import { readCodeCache, saveCodeCache } from './code-cache.ts';
 
 describe('the code cache', () => {
   let directory = '';
