@@ -74,7 +74,7 @@ export const STATS = '/zookeeper_stats';
 export const QUOTA = '/zookeeper/quota';
 
 /** An operation's error code. It is no `Error`, because capturing a stack for each is costly. */
-export class ModelError {
+export class ModelFailure {
   readonly code: number;
   constructor(code: number) {
     this.code = code;
@@ -82,7 +82,7 @@ export class ModelError {
 }
 
 export function ensure(condition: boolean, code: number): asserts condition {
-  if (!condition) throw new ModelError(code);
+  if (!condition) throw new ModelFailure(code);
 }
 
 export function isEphemeral(owner: bigint): boolean {

@@ -19,7 +19,7 @@ import {
   freshNode,
   isEphemeral,
   LIMITS,
-  ModelError,
+  ModelFailure,
   type ModelNode,
   type ModelOutcome,
   type ModelSession,
@@ -195,7 +195,7 @@ export class Model {
       operation();
       return 0;
     } catch (error) {
-      if (!(error instanceof ModelError)) throw error;
+      if (!(error instanceof ModelFailure)) throw error;
       return error.code;
     }
   }
