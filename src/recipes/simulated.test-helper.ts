@@ -89,6 +89,9 @@ export class SimulatedScene {
     cluster.start();
     await soon(() => cluster.servers.every((server) => server.running !== null)).toBe(true);
     await soon(() => cluster.hasFormed).toBe(true);
+    // A follower can be chosen only while the leader is known.
+    await soon(() => scene.figure('quoll_feature_level', 's1')).toBe(LEVEL_SUPPORTED);
+    await soon(() => cluster.servers.length === 1 || cluster.leader !== null).toBe(true);
     scene.host = cluster.servers.find((server) => server !== cluster.leader)?.name ?? 's1';
     await soon(() => scene.figure('quoll_feature_level')).toBe(LEVEL_SUPPORTED);
     return scene;

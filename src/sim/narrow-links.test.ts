@@ -116,12 +116,18 @@ it('the observer of such a follower stops answering too, and moves to another vo
   const { ensemble, seen, isAnswered, joinOthers } = await withLaggingFollower('observer');
   await ensemble.pass(10_000);
   expect(isAnswered()).toBe(true);
-  await ensemble.pass(17_000);
+  const reasons = [];
+  for (let i = 0; i < 170; i++) {
+    await ensemble.pass(100);
+    reasons.push(...ensemble.reasons);
+  }
   expect(seen.stalestMs).toBeLessThan(10_000 + 7_500);
   expect(isAnswered()).toBe(false);
+  // The follower measures its lag by confirmations, which end when its only observer leaves.
+  expect(reasons).toContain('catching-up');
   joinOthers();
   await ensemble.pass(3_000);
-  expect([isAnswered(), ensemble.reasons]).toEqual([true, ['catching-up']]);
+  expect(isAnswered()).toBe(true);
   expect(ensemble.lostSessions).toBe(0);
 });
 

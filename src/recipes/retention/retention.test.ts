@@ -58,7 +58,7 @@ async function retainedBy(
 ): Promise<string[]> {
   const scene = await SimulatedScene.standalone([`maxSessionTimeout=${DAY_MS}`, ...lines]);
   for (const [index, { name, open, invoke }] of calls.entries()) {
-    const { zk, proxy } = await scene.cuttable(CLIENT_OPTIONS);
+    const { zk, proxy, process } = await scene.cuttable(CLIENT_OPTIONS);
     const path = `/${index}`;
     const subject = await open(zk, path);
     if (isDisconnected) {
@@ -71,6 +71,8 @@ async function retainedBy(
       .catch((cause: unknown) => {
         throw new Error(`${name} failed`, { cause });
       });
+    // Otherwise the promises with which its streams wait could count for a later call.
+    process.pause();
   }
   return probe.findings();
 }

@@ -77,7 +77,10 @@ describe('a versioned bucket', () => {
     const { site } = await lost(false);
     expect(await hidden(site)).toEqual({ kind: 'none' });
     const [{ ranges }] = (await site.read()).histories as [ArchivedHistory];
-    const parts = [...site.bucket.objects.keys()].filter((key) => key.endsWith('.part'));
+    const keys = [...site.bucket.objects.keys()];
+    // The kill may have interrupted the upload of a later snapshot, whose parts nothing needs.
+    const end = keys.findLastIndex((key) => key.endsWith('.snapshot'));
+    const parts = keys.slice(0, end).filter((key) => key.endsWith('.part'));
     const log = ranges.at(-1)?.logs.at(-2)?.key;
     for (const key of [parts.at(-1), log] as string[]) {
       const bytes = site.bucket.objects.get(key) as Uint8Array;

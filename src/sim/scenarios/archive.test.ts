@@ -96,7 +96,9 @@ describe('the uploader', () => {
     const { ensemble } = await writing(3, [], site);
     await drain(site, ensemble);
     site.bucket.requests.length = 0;
-    await site.wait(120);
+    await site.until(() => site.bucket.requests.some(({ verb }) => verb === 'put'), 35);
+    site.bucket.requests.length = 0;
+    await site.wait(125);
     const puts = site.bucket.requests.filter(({ verb }) => verb === 'put');
     expect(puts.map(({ key }) => key.split('.').at(-1))).toEqual(Array(4).fill('mark'));
     expect(site.bucket.requests.length).toBeLessThan(24);
