@@ -42,7 +42,8 @@ export const Level = {
 
 /** The log needs a feature level or an operation that this version does not support. */
 export class FeatureLevelError extends Error {
-  override readonly name = 'FeatureLevelError';
+  /** Programs that embed a released server may compare this name. */
+  override readonly name = 'BehaviourLevelError';
 
   constructor(reason: string) {
     super(`this replica is too old: ${reason}. Install the version that the other servers run`);

@@ -129,7 +129,7 @@ describe('the applier', () => {
     bench.applier.add([entry(3, 2, 1)]);
     bench.applier.run();
     bench.clock.settle();
-    expect(bench.told).toEqual([1, 'slot 1 1', 'FeatureLevelError']);
+    expect(bench.told).toEqual([1, 'slot 1 1', 'BehaviourLevelError']);
   });
 
   it('records the approximate time of each outcome', () => {
