@@ -125,9 +125,13 @@ export class Archive {
     // An origin names only a cluster id, so it does not say which of two clones was restored.
     if (this.histories.some((other) => other !== history && other.cluster === history.cluster))
       return undefined;
-    return this.histories.find(
+    const successors = this.histories.filter(
       (other) => !this.isWithdrawn(other) && replaces(other, history, this.listedMs),
     );
+    // A rescued ensemble names all its ancestors, and a wrong date can sort it before its parent.
+    const isDirect = (one: ArchivedHistory): boolean =>
+      !successors.some((other) => replaces(one, other, this.listedMs));
+    return successors.find(isDirect) ?? successors[0];
   }
 
   /** Whether its ensemble seems to be running. This compares the clocks of two machines. */

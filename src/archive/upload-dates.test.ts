@@ -160,3 +160,28 @@ describe('in a directory, after the restored ensemble has recorded where the ori
     expect(indexAt(lineage, { timeMs: dateOf(5) })).toBe(1);
   });
 });
+
+it.each([
+  [1, 2, 3],
+  [1, 10, 3],
+  [1, 2, -26],
+  [10, 2, -26],
+])('two recoveries keep all three histories in order (days %i, %i, %i)', async (...days) => {
+  const clusters = [ORIGINAL, RESTORED, 'c'.repeat(32)];
+  const uploads = [];
+  for (const [i, cluster] of clusters.entries()) {
+    uploads.push(upload(days[i], (atMs) => logKey(cluster, 0, atMs)));
+    for (const parent of clusters.slice(0, i)) {
+      const seen = await currentSightingKey(
+        await storeOf('directory', uploads),
+        cluster,
+        parent,
+        1,
+      );
+      uploads.push(upload(days[i], () => seen));
+      uploads.push(upload(days[i], (sinceMs) => originKey(cluster, { parent, sinceMs })));
+    }
+  }
+  const lineage = lineageOf(await archiveOf(await storeOf('directory', uploads), 40), undefined);
+  expect(lineage.map(({ cluster }) => cluster)).toEqual(clusters);
+});
