@@ -94,6 +94,9 @@ describe('the options of zkEnv.sh', () => {
     ['', 'java.security.auth.login.config', '/removed/jaas.conf', true],
     ['zookeeper.', 'skipACL', 'yes', true],
     ['zookeeper.', 'superUser.1', 'ops', true],
+    ['zookeeper.', 'ssl.crl', 'true', true],
+    ['zookeeper.', 'ssl.quorum.ocsp', 'true', true],
+    ['zookeeper.', 'ssl.authProvider', 'custom', true],
     ['zookeeper.', 'admin.serverPort', '9090', false],
     ['', 'jute.maxbuffer', '4096', false],
   ])('%s%s is named without its value, and not applied', (prefix, name, value, isAccess) => {

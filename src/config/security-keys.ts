@@ -28,6 +28,9 @@ const SECURITY_KEY = new RegExp(
 /** The keys that control access, besides the families of `isSecurityKey`. */
 const ACCESS = /^java\.security\.|Sasl|portUnification$|^(clientPortAddress|ensembleAuthName)$/;
 const ADMIN_TUNING = /^admin\.(serverPort|idleTimeout|commandURL|rateLimiterIntervalInMS)$/;
+/** Protections that Quoll lacks. With such a line in zoo.cfg, it reports that itself. */
+const UNSUPPORTED_PROTECTION =
+  /^ssl\..*(crl|ocsp|supplier\.class|authProvider)$|^ensembleAuthName$/;
 
 /** From ZooKeeper 3.10 on, this property of the JVM is the default of `ssl.crl`. */
 export const CHECK_REVOCATION = 'com.sun.net.ssl.checkRevocation';
@@ -38,6 +41,10 @@ export function isSecurityKey(name: string): boolean {
 
 export function controlsAccess(name: string): boolean {
   return !ADMIN_TUNING.test(name) && (isSecurityKey(name) || ACCESS.test(name));
+}
+
+export function isUnsupportedProtection(name: string): boolean {
+  return UNSUPPORTED_PROTECTION.test(name);
 }
 
 export function ignoredSecurityKeys(problems: readonly ConfigProblem[]): string[] {

@@ -6,7 +6,7 @@
 import { collect } from './collect.ts';
 import { parseJvmFlags } from './jvm-flags.ts';
 import type { ConfigProblem, SettingSource } from './problem.ts';
-import { controlsAccess } from './security-keys.ts';
+import { controlsAccess, isUnsupportedProtection } from './security-keys.ts';
 import type { Settings } from './settings.ts';
 import type { Environment } from './shell-variables.ts';
 
@@ -24,7 +24,8 @@ export function reviewZkEnv(
   const { properties } = parseJvmFlags(ZKENV_JVMFLAGS);
   const entries = properties.map(({ name, value }) => ({ name, text: value, source: SOURCE }));
   const unset = [...collect(entries, []).all()]
-    .filter(({ key, text }) => key.status === 'honoured' && text !== key.default)
+    .filter(({ key, name }) => key.status === 'honoured' || isUnsupportedProtection(name))
+    .filter(({ key, text }) => text !== key.default)
     .map(({ name }) => name)
     .filter((name) => settings.get(name) === undefined);
   for (const key of unset) {

@@ -6,16 +6,17 @@ import { collect } from '../../config/collect.ts';
 import type { ConfigKey } from '../../config/key.ts';
 import { keyByName } from '../../config/keys.ts';
 import { type ConfigProblem, formatSource } from '../../config/problem.ts';
-import { controlsAccess, isSecurityKey } from '../../config/security-keys.ts';
+import {
+  controlsAccess,
+  isSecurityKey,
+  isUnsupportedProtection,
+} from '../../config/security-keys.ts';
 import type { Setting, Settings } from '../../config/settings.ts';
 import { pathOfUrl } from '../../security/jaas-logins.ts';
 import { isSameFile, type JavaProcess, type ZooKeeperProcess } from './zookeeper-process.ts';
 
 /** Quoll's own keys, and the membership, which the preflight compares with ZooKeeper's data. */
 const NOT_COMPARED = /^(quoll\.|gossip\.|server\.|group\.|weight\.|dynamicConfigFile$)/;
-/** Protections that Quoll lacks. With such a line in zoo.cfg, it reports that itself. */
-const UNSUPPORTED_PROTECTION =
-  /^ssl\..*(crl|ocsp|supplier\.class|authProvider)$|^ensembleAuthName$/;
 const PATH = /(\.location|\.passwordPath|\.login\.config|\.krb5\.conf|Dir)$/;
 /** Wrong quotes or a missing blank make the next option, perhaps a password, part of a value. */
 const JOINED_OPTION = /-D[\w.-]+=/;
@@ -82,7 +83,7 @@ function contradictions({ jvm, properties, lines }: ZooKeeperProcess, subject: s
 function pairsOf(zooKeeper: Settings, quoll: Settings): Pair[] {
   const keys = new Map([...zooKeeper.all(), ...quoll.all()].map(({ name, key }) => [name, key]));
   return [...keys]
-    .filter(([name, key]) => key.status === 'honoured' || UNSUPPORTED_PROTECTION.test(name))
+    .filter(([name, key]) => key.status === 'honoured' || isUnsupportedProtection(name))
     .filter(([name]) => !NOT_COMPARED.test(name))
     .map(([name, key]) => ({ name, key, zooKeeper: zooKeeper.get(name), quoll: quoll.get(name) }));
 }
