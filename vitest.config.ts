@@ -32,7 +32,7 @@ const SEEDED = [
   'src/paxos/planted-bugs.test.ts',
   'src/sim/{simulation,recipes}.test.ts',
   'src/sim/scenarios/*.test.ts',
-  'src/state/{model,tree/image,tree/tree.property}.test.ts',
+  'src/state/{model,tree/snapshot,tree/tree.property}.test.ts',
   'src/datadir/zookeeper/crash.test.ts',
   'src/storage/{torn,crash-switch,repair}.test.ts',
   ...(process.env.QUOLL_SEEDED ? testsContaining('/runs.test-helper.ts') : []),
