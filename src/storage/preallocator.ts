@@ -92,8 +92,8 @@ export class SegmentPreallocator {
   private releasing: Promise<void> = Promise.resolve();
   private stopRetrying: (() => void) | null = null;
   /**
-   * Cancels the delay before a new log preallocates. Null unless this is the first second of a new
-   * log.
+   * Cancels the delay before a new log creates its reserve. Null unless this is the first second of
+   * a new log.
    */
   private stopResting: (() => void) | null = null;
   /** The log is new, and its reserve has not been created yet. */

@@ -135,7 +135,7 @@ export class Storage {
   private readonly locks: readonly DirectoryLock[];
   private readonly superblock: SuperblockStore;
   private readonly readWarnings: LogRateLimiter;
-  /** True while a snapshot is being written. */
+  /** True while `saveState` writes the superblock. */
   private saving = false;
   /** True during an adoption, or while a snapshot replaces the log. */
   private changing = false;

@@ -80,7 +80,7 @@ interface CheckedWelcome extends WelcomeNote {
 export class PeerAdmission implements AdmissionGate {
   private readonly options: PeerAdmissionOptions;
   private readonly processes: DuplicateIdDetector;
-  /** The peers that are connected to this server, by server id. */
+  /** The latest caller under each server id, which may have disconnected since. */
   private readonly callers = new Map<number, Caller>();
   /** The result of checking each welcome that a dialled peer has sent. */
   private readonly welcomes = new WeakMap<Welcome, CheckedWelcome>();

@@ -131,7 +131,7 @@ export class DoubleBarrier {
     if (sign !== null) addSetIfVersion(multi, ready, '', sign.version);
     else {
       multi.create(ready, '', contest.acl === undefined ? {} : { acl: contest.acl });
-      // A new `ready` restarts at version 0; see Departure.cleanUp.
+      // A new `ready` restarts at version 0; see DoubleBarrierExit.cleanUp.
       await unlessOvertaken(addVersionBump(zk, multi, path, limits));
     }
     await unlessOvertaken(multi.commit(limits));

@@ -48,7 +48,7 @@ export class DiskWriteQueue {
   lastTookMs = 0;
   lastEndMs = 0;
   private readonly earlierTookMs = new Float64Array(2);
-  /** The start and size of the append in flight, or null. */
+  /** The start and size of the latest write, or null if it is not an append. */
   private append: AppendReport | null = null;
   /** Bytes of entries that are not durable yet. */
   pendingBytes = 0;
