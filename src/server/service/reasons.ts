@@ -366,7 +366,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     isLogged: true,
     message: 'SASL authentication fails between it and other running servers',
     advice:
-      'Search the logs of both sides for "quorum authentication failed". Correct the credentials in the JAAS file, and restart that server.',
+      'Search the logs of both sides for "quorum authentication failed". Correct the credentials in the JAAS file. A server reloads users and passwords by itself; other changes to that file need a restart.',
   },
   'peer-handshake-unanswered': {
     ...WARNING,
