@@ -48,7 +48,8 @@ typedef Server {
 }
 Server s[SERVERS];
 
-/* The longest log that any server has decided. A client may have a reply for each of its entries. */
+/* The longest log that any server has decided. A client may have a reply for each of its
+   entries. */
 int history;
 byte historyLength;
 
@@ -92,7 +93,8 @@ byte historyLength;
 #define follows(f, l) \
   (s[f].accepted == s[l].promised && s[f].promised == s[l].promised && s[f].config == s[l].config)
 
-/* Rule STOP_SIGN_IS_LAST (PaxosState.openStopSign): nothing follows a stop-sign until it is decided. */
+/* Rule STOP_SIGN_IS_LAST (PaxosState.openStopSign): nothing follows a stop-sign until it is
+   decided. */
 #ifdef WITHOUT_STOP_SIGN_IS_LAST
 #define openStopSign(x) 0
 #else
@@ -117,8 +119,8 @@ inline stepDown(x) {
   s[x].leads = false; s[x].opening = 0; s[x].told = 0
 }
 
-/* PaxosState.noteChosen. Property AGREEMENT: no two servers ever decide different entries for a slot, so
-   all apply writes in one order, and no acknowledged write is lost. */
+/* PaxosState.noteChosen. Property AGREEMENT: no two servers ever decide different entries for a
+   slot, so all apply writes in one order, and no acknowledged write is lost. */
 #define learn(x, slot) s[x].decided = max(s[x].decided, slot); noteDecided(x)
 inline noteDecided(x) {
   assert(s[x].decided <= s[x].last && agree(s[x].log, history, min(s[x].decided, historyLength)));
@@ -131,7 +133,8 @@ inline noteDecided(x) {
   :: s[x].config == 0 && stopSignIn(prefix(s[x].log, s[x].decided)) > 0 ->
     s[x].config = 1;
     stepDown(x);
-    /* Rule RESET_BALLOT (PaxosState.takeForce): nothing is accepted in the new configuration yet. */
+    /* Rule RESET_BALLOT (PaxosState.takeForce): nothing is accepted in the new configuration
+       yet. */
 #ifndef WITHOUT_RESET_BALLOT
     s[x].accepted = 0;
 #endif

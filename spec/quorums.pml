@@ -9,8 +9,8 @@
  *   - The ballots are 1 to BALLOTS. Each is used once, by any voter and in any order.
  *   - Voter 0 is rolled back once, to before all these ballots, and is marked at once.
  *     rollback.pml checks the detection, and its assumptions apply here too.
- *   - Voter 0 recognizes every ballot that began after the mark. PostRollbackBallots may miss one, and
- *     the voter then takes that leader's log without a vote, and stays marked.
+ *   - Voter 0 recognizes every ballot that began after the mark. PostRollbackBallots may miss one,
+ *     and the voter then takes that leader's log without a vote, and stays marked.
  *
  * -DWITHOUT_X switches rule X off.
  */
@@ -138,7 +138,8 @@ inline check(n) {
   }
 }
 
-/* PaxosState.adopt and Leader.decide. A marked voter votes, and is repaired, only under a fresh ballot. */
+/* PaxosState.adopt and Leader.decide. A marked voter votes, and is repaired, only under a fresh
+   ballot. */
 inline accept(n, x) {
   raise(x, n);
   accepted[x] = n;
@@ -191,7 +192,8 @@ inline confirm(n, x) {
   }
 }
 
-/* With -DREPLAYABLE a voter refuses a log that contradicts what it has decided, as PaxosState.enter does. */
+/* With -DREPLAYABLE a voter refuses a log that contradicts what it has decided, as PaxosState.enter
+   does. */
 #ifdef REPLAYABLE
 #define fits(n, x) (!has(deciders, x) || b[n].entry == decided)
 #else
@@ -220,7 +222,8 @@ inline rollBack() {
   }
 }
 
-/* One process for each ballot N and voter X. Spin interleaves their steps in every possible order. */
+/* One process for each ballot N and voter X. Spin interleaves their steps in every possible
+   order. */
 #define N (1 + _pid / VOTERS)
 #define X (_pid % VOTERS)
 active [BALLOTS * VOTERS] proctype pair() {

@@ -63,8 +63,8 @@ bool aPeerRemembers;      /* for the assumption only: no server knows this */
 #define countsInElection(x) (x != V || (awaited == 0 && !isMarked))
 #endif
 
-/* Rule FRESH_BALLOT (PaxosState.distrusts): a marked voter votes, and is repaired, only under a ballot
-   whose election began after the mark was set. */
+/* Rule FRESH_BALLOT (PaxosState.distrusts): a marked voter votes, and is repaired, only under a
+   ballot whose election began after the mark was set. */
 #ifdef WITHOUT_FRESH_BALLOT
 #define trusts(l) true
 #else
@@ -77,7 +77,8 @@ bool aPeerRemembers;      /* for the assumption only: no server knows this */
 #define confirms(f, l) hasVote(f, l)
 #endif
 
-/* After the rollback, voter 0 may lead under a ballot that it has used before, with other entries. */
+/* After the rollback, voter 0 may lead under a ballot that it has used before, with other
+   entries. */
 #define entryFlags(l) (l == V && volume == restored -> 64 : 0)
 
 #define afterElection(l) noteElection(l)
@@ -100,15 +101,16 @@ inline assign(to, from) {
   to.promised = from.promised; to.accepted = from.accepted; to.config = from.config
 }
 
-/* Rule STOP_SIGN_REPAIRS_NOTHING (PaxosState.isRepairedBy): a log that ends its configuration does not
-   clear the mark, because the lost votes may belong to the next one. */
+/* Rule STOP_SIGN_REPAIRS_NOTHING (PaxosState.isRepairedBy): a log that ends its configuration does
+   not clear the mark, because the lost votes may belong to the next one. */
 #ifdef WITHOUT_STOP_SIGN_REPAIRS_NOTHING
 #define isComplete(l) true
 #else
 #define isComplete(l) (!openStopSign(l))
 #endif
 
-/* Server x has taken the log of leader l. StartupWatermarks.end stops the comparison with the old state. */
+/* Server x has taken the log of leader l. StartupWatermarks.end stops the comparison with the old
+   state. */
 inline noteLog(x, l) {
   if
   :: x == V ->
@@ -122,8 +124,8 @@ inline noteLog(x, l) {
   fi
 }
 
-/* PostRollbackBallots.note: the voter must hear from the candidate before its election. The code infers
-   that from the rounds in messages, which only fresh-ballots.test.ts checks. */
+/* PostRollbackBallots.note: the voter must hear from the candidate before its election. The code
+   infers that from the rounds in messages, which only fresh-ballots.test.ts checks. */
 inline noteElection(l) {
   isFresh[l] = isMarked && isChecked(l);
   noteLog(l, l)
@@ -162,7 +164,8 @@ inline copyVolume() {
   d_step { hasBegun && volume == original -> printf("copy %d\n", V); assign(old, s[V]); volume = copied }
 }
 
-/* RollbackDetector.onReport. A report that is older than the copy reveals nothing, and is left out. */
+/* RollbackDetector.onReport. A report that is older than the copy reveals nothing, and is left
+   out. */
 inline report(peer) {
   d_step {
     volume == copied && peer != V && !knowsMore[peer] && witnesses < WITNESSES &&
@@ -194,15 +197,16 @@ inline restoreVolume(reachable) {
   }
 }
 
-/* Rule START_STATE (StartupWatermarks.stateFor): a peer's memory is compared with the state at startup,
-   because fetched entries would hide the difference. */
+/* Rule START_STATE (StartupWatermarks.stateFor): a peer's memory is compared with the state at
+   startup, because fetched entries would hide the difference. */
 #ifdef WITHOUT_START_STATE
 #define isClaim(peer) isBehind(s[V], remembered[peer])
 #else
 #define isClaim(peer) (isUnconfirmed[peer] || isBehind(s[V], remembered[peer]))
 #endif
 
-/* Rule WATERMARK (RollbackDetector.believe): a voter that has less than a peer remembers marks itself. */
+/* Rule WATERMARK (RollbackDetector.believe): a voter that has less than a peer remembers marks
+   itself. */
 inline welcome(peer) {
   d_step {
     volume == restored && !isChecked(peer) ->
@@ -230,7 +234,8 @@ inline restart() {
     stepDown(V);
     setAll(hasMet, false);
     setAll(isFresh, false);
-    /* Rule SAVED_START_STATE (StartupWatermarks.saveFor): the state before a fetch outlasts a restart. */
+    /* Rule SAVED_START_STATE (StartupWatermarks.saveFor): the state before a fetch outlasts a
+       restart. */
 #ifdef WITHOUT_SAVED_START_STATE
     if :: s[V].last != old.last -> setAll(isUnconfirmed, false) :: else fi;
 #endif
