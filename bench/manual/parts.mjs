@@ -45,6 +45,12 @@ export const PARTS = {
     'leader-killed leader-hangs',
     `--warm-up ${FAILOVER_WARM_UP_SECONDS} --rounds ${FAILOVERS.killed} --long-rounds ${FAILOVERS.hung}`,
   ),
+  everyday: script(
+    5,
+    'everyday.mjs --servers 3 --loads 0:0,60:20',
+    '--seconds 30',
+    '--seconds 0.5 --warm-up 0.1',
+  ),
   memory: run(3.5, 3, 'memory'),
   million: run(2.5, 1, 'start million restart-kill'),
   tls: script(

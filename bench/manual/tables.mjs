@@ -20,6 +20,8 @@ export const TABLES = {
       'Time to notify 1,000 watchers': 'ensemble/notify',
       'Pause in writes when the leader is killed': 'failover/leader-killed',
       'Pause in writes when the leader hangs': 'failover/leader-hangs',
+      'CPU of all three servers without clients': 'everyday/0:0',
+      'The same with 60 sessions and 20 requests a second': 'everyday/60:20',
       'Memory of a server with a million znodes, after a load': 'memory/memory.loaded',
     },
   },
