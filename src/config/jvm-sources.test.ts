@@ -107,6 +107,14 @@ describe('the options of zkEnv.sh', () => {
     expect(messages(loaded, 'warning').join()).not.toContain(value);
   });
 
+  it.each([
+    ['true', ['ssl.crl']],
+    ['false', []],
+  ])("include the JVM's checkRevocation=%s", (value, keys) => {
+    const environment = { ZKENV_JVMFLAGS: `-Dcom.sun.net.ssl.checkRevocation=${value}` };
+    expect(load({ file, environment }).config.zkEnvAccessKeys).toEqual(keys);
+  });
+
   it('are not named once zoo.cfg has the key', () => {
     const environment = { ZKENV_JVMFLAGS: '-Xmx1000m -Dzookeeper.superUser=ops' };
     const loaded = load({ file: `${file}\nsuperUser=ops`, environment });

@@ -6,7 +6,7 @@
 import { collect } from './collect.ts';
 import { parseJvmFlags } from './jvm-flags.ts';
 import type { ConfigProblem, SettingSource } from './problem.ts';
-import { controlsAccess, isUnsupportedProtection } from './security-keys.ts';
+import { CHECK_REVOCATION, controlsAccess, isUnsupportedProtection } from './security-keys.ts';
 import type { Settings } from './settings.ts';
 import type { Environment } from './shell-variables.ts';
 
@@ -23,6 +23,9 @@ export function reviewZkEnv(
 ): string[] {
   const { properties } = parseJvmFlags(ZKENV_JVMFLAGS);
   const entries = properties.map(({ name, value }) => ({ name, text: value, source: SOURCE }));
+  // That property of the JVM is the default of `ssl.crl`, so it comes first.
+  const revocation = entries.findLast(({ name }) => name === CHECK_REVOCATION);
+  if (revocation !== undefined) entries.unshift({ ...revocation, name: 'zookeeper.ssl.crl' });
   const unset = [...collect(entries, []).all()]
     .filter(({ key, name }) => key.status === 'honoured' || isUnsupportedProtection(name))
     .filter(({ key, text }) => text !== key.default)
