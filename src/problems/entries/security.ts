@@ -163,7 +163,7 @@ export const SECURITY: Entries = {
   },
   'peer-handshake-unanswered': {
     clients: PEERS_APART,
-    causes: 'Only one side uses a cluster key, TLS or SASL, or the handshakes time out.',
+    causes: 'Only one side uses a cluster key, TLS or SASL, or a handshake without TLS times out.',
     see: [QUORUM_TLS],
   },
   'quorum-tls-weak': {
