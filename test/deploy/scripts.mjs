@@ -96,8 +96,7 @@ export async function linkedScripts() {
     symlinkSync(deployPath(`bin/${name}`), `${makeDirectory('linked/bin')}/${name}`);
     return `${root}/bin/${name}`;
   });
-  const sharedPart = (path) =>
-    /^load_environment.*?^}/ms.exec(readFileSync(path, 'utf8'))[0];
+  const sharedPart = (path) => /^load_environment.*?^}/ms.exec(readFileSync(path, 'utf8'))[0];
   assert.equal(sharedPart(cli), sharedPart(server));
 
   const conf = `${root}/etc/zookeeper`;
