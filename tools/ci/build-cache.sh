@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Keeps the peers that .ci/install must build for the machine's next fresh clone:
 #   tools/ci/build-cache.sh restore|save
-# The cache holds nothing of the working tree, and no test result. Removing it only costs time.
+# It holds no test result, and Cargo rebuilds a changed Rust client. Removing it only costs time.
 set -euo pipefail
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/quoll-ci

@@ -93,11 +93,11 @@ export class Runner {
     for (const result of failed) if (result.logPath !== undefined) printOutput(result);
     const cpuSeconds = results.reduce((sum, result) => sum + result.cpuSeconds, 0);
     const times = `${process.uptime().toFixed(0)} s wall, ${cpuSeconds.toFixed(0)} s CPU`;
-    console.log('\n=== summary');
+    console.log(`\n=== summary (${times})`);
     for (const line of [...costliestJobs(results), ...secondTries(results)]) console.log(line);
     const jobs = failed.map(({ job }) => job);
     if (failed.length > 0) console.log(`to repeat the failed jobs: ${commandFor(jobs)}`);
     for (const line of failedJobs(failed)) console.log(line);
-    console.log(`${results.length - failed.length} passed, ${failed.length} failed (${times})`);
+    console.log(`${results.length - failed.length} passed, ${failed.length} failed`);
   }
 }
