@@ -287,10 +287,10 @@ export class ReplicaInstance {
     );
   }
 
-  /** Resolves once there is a leader. */
+  /** Resolves once there is a leader, and new clients are no longer rejected for the lack of one. */
   async serving(): Promise<void> {
     const { clock } = this.options.io;
-    while (!this.ended && !this.replica.hasLeader) {
+    while (!this.ended && (!this.replica.hasLeader || this.availability.isolation !== null)) {
       await sleep(clock, SERVING_POLL_MS);
     }
   }

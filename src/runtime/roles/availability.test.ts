@@ -263,3 +263,17 @@ it('a follower has no leader while a stalled disk holds its promise of a later b
   paxos.promised = paxos.ballot;
   expect(serviceOf(role).acceptsSessions).toBe(true);
 });
+
+it('after a long election, a server is not ready until it can send to the new leader', () => {
+  const replica = { isLeading: false, heldUpMs: 0, reachesLeader: true };
+  const { role, clock, paxos } = roleOf(replica, null);
+  clock.advance(DEFAULT_TIMEOUTS.leaderUnreachableMs);
+  paxos.leaderId = 3;
+  Object.assign(replica, { hasLeader: true, reachesLeader: false });
+  clock.advance(100);
+  expect(role.isolation?.isLeaderUnreachable).toBe(true);
+  expect(serviceOf(role).acceptsSessions).toBe(false);
+  replica.reachesLeader = true;
+  expect(role.isolation).toBeNull();
+  expect(serviceOf(role).acceptsSessions).toBe(true);
+});

@@ -120,8 +120,11 @@ export class EnsembleAvailability implements Availability {
     return this.hearsLeader && this.options.reachesLeader();
   }
 
+  /** The time without a leader counts too, as it does when a handshake is rejected. */
   private get isLeaderUnreachable(): boolean {
-    return this.unreachableChecks >= this.checksBeforeUnreachable;
+    const limit = this.checksBeforeUnreachable;
+    if (this.unreachableChecks >= limit) return true;
+    return this.isolatedChecks >= limit && !this.options.reachesLeader();
   }
 
   /** A raised election timeout must not keep clients on the silent side of a partition. */
