@@ -307,7 +307,10 @@ export class SessionDriver {
     const connection = this.describeConnection();
     await null;
     const { chroot, requestBytesMax } = this.session.options;
-    throw failureOf(call, { chroot, requestBytesMax, connection });
+    const error = failureOf(call, { chroot, requestBytesMax, connection });
+    // A stack has ten frames, and Node's timers take up to four. Ours would displace the caller.
+    if (call.err === Err.operationTimeout) Error.captureStackTrace?.(error, this.fail);
+    throw error;
   }
 
   private decode(call: Call): void {

@@ -39,13 +39,16 @@ async function duringOutage(test: () => Promise<void>): Promise<void> {
 /** Also checks that calls which share a signal share one listener on it. */
 async function expectLimitsHonoured(call: Finish): Promise<void> {
   await expect(call({ timeoutMs: '5' as never })).rejects.toThrow(q.OperationTimeoutError);
-  const timeout = await (async function theCaller() {
+  // Node adds frames of its own if other timers are due in the same turn.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 20;
+  const timeout = (await (async function theCaller() {
     return await call({ timeoutMs: 1, signal: undefined });
-  })().catch((error: Error) => error);
-  expect(timeout).toMatchObject({
-    message: expect.stringContaining(`last attempt: ${flaky.proxy.address}`),
-    stack: expect.stringContaining('theCaller'),
-  });
+  })().catch((error: Error) => error)) as Error;
+  Error.stackTraceLimit = stackTraceLimit;
+  expect(timeout.message).toContain(`last attempt: ${flaky.proxy.address}`);
+  const frames = timeout.stack?.match(/^ +at (?!.*node:internal).*/gm) ?? [];
+  expect(frames.slice(0, 7).join('\n')).toContain('theCaller');
   const controller = new AbortController();
   const { signal } = controller;
   const calls = Promise.all(Array.from({ length: 12 }, () => call({ signal }).catch(String)));
