@@ -17,6 +17,11 @@ const SETTLE_MS = 5_000;
 const SECOND_MS = 1_000;
 const NEVER = Number.POSITIVE_INFINITY;
 
+/** The `stalledMs` of a run that is late. */
+export function stallOf(lateMs: number, periodMs: number): number {
+  return lateMs > Math.max(periodMs, STALL_MS_MIN) ? lateMs : 0;
+}
+
 /** A running entry of the schedule. Its times count from the start of the scheduler. */
 export class PeriodicTask {
   dueMs: number;
@@ -107,7 +112,7 @@ export class PeriodicTask {
     this.ranMs = this.runAfter(Math.max(nowMs, dueMs)) - periodMs;
     this.countedMs = nowMs < dueMs ? Math.min(this.countedMs + periodMs, dueMs) : this.ranMs;
     this.dueMs = (this.hasSlept ? this.countedMs : this.ranMs) + periodMs;
-    this.body(this.lateMs > Math.max(periodMs, STALL_MS_MIN) ? this.lateMs : 0);
+    this.body(stallOf(this.lateMs, periodMs));
   }
 
   private runAfter(fromMs: number): number {

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { TestServer } from '../../server/test-server.test-helper.ts';
 import { startSessionSweep } from './session-sweep.ts';
 
@@ -20,4 +20,27 @@ it('proposes no more expiries once it is stopped', () => {
   expect(left).toBeGreaterThan(0);
   expect(left).toBeLessThan(SESSIONS);
   expect(state.sessions.size).toBe(left);
+});
+
+it('a pause of the process between the timer and the end of its turn expires no session', () => {
+  const server = new TestServer();
+  const { clock, replica, state } = server;
+  server.client(10_000);
+  const monotonicMs = clock.monotonicMs.bind(clock);
+  const afterTurn = clock.afterTurn.bind(clock);
+  let pausedMs = 0;
+  vi.spyOn(clock, 'monotonicMs').mockImplementation(() => monotonicMs() + pausedMs);
+  const pausing = {
+    monotonicMs: () => clock.monotonicMs(),
+    after: clock.after.bind(clock),
+    afterTurn: (task: () => void) => {
+      pausedMs = 60_000;
+      afterTurn(task);
+    },
+  };
+  startSessionSweep(replica, pausing as never, 2_000);
+  clock.advance(1_000);
+  expect([pausedMs, state.sessions.size]).toEqual([60_000, 1]);
+  clock.advance(15_000);
+  expect(state.sessions.size).toBe(0);
 });

@@ -1,6 +1,6 @@
 import type { Clock } from '../../io/clock.ts';
 import { GRID_MS } from '../../io/schedule.ts';
-import { startTask } from '../../io/scheduler.ts';
+import { stallOf, startTask } from '../../io/scheduler.ts';
 import { SWEEPS_PER_TICK } from '../../liveness/expiry.ts';
 import type { Replica } from '../../replica/replica.ts';
 
@@ -9,14 +9,20 @@ export function startSessionSweep(replica: Replica, clock: Clock, tickTimeMs: nu
   let isStopped = false;
   const longestMs = tickTimeMs / SWEEPS_PER_TICK;
   const periodMs = Math.floor(longestMs / GRID_MS) * GRID_MS || longestMs;
-  const sweep = (stalledMs: number): void => {
-    if (!replica.isLeading) return;
-    // After the turn's input, so that pings queued during an event loop stall count first.
-    clock.afterTurn(() => {
-      if (!isStopped) replica.sweepSessions(stalledMs);
-    });
+  let sweptMs = clock.monotonicMs();
+  // The stall is measured here, because the process can also pause after the timer has fired.
+  const sweep = (): void => {
+    const nowMs = clock.monotonicMs();
+    const stalledMs = stallOf(nowMs - sweptMs - periodMs, periodMs);
+    sweptMs = nowMs;
+    if (!isStopped) replica.sweepSessions(stalledMs);
   };
-  const stopTimer = startTask(clock, 'sessionExpiry', sweep, periodMs);
+  const onTimer = (): void => {
+    // After the turn's input, so that pings queued during an event loop stall count first.
+    if (replica.isLeading) clock.afterTurn(sweep);
+    else sweptMs = clock.monotonicMs();
+  };
+  const stopTimer = startTask(clock, 'sessionExpiry', onTimer, periodMs);
   return () => {
     isStopped = true;
     stopTimer();
