@@ -115,6 +115,16 @@ describe('the options of zkEnv.sh', () => {
     expect(load({ file, environment }).config.zkEnvAccessKeys).toEqual(keys);
   });
 
+  it.each([
+    ['yes', []],
+    ['no', ['skipACL']],
+  ])('are compared with the variable that the script extends (%s)', (value, keys) => {
+    const SERVER_JVMFLAGS = '-Dzookeeper.skipACL=yes';
+    const ZKENV_JVMFLAGS = `${SERVER_JVMFLAGS} -Dzookeeper.skipACL=${value}`;
+    const loaded = load({ file, environment: { SERVER_JVMFLAGS, ZKENV_JVMFLAGS } });
+    expect(loaded.config?.zkEnvAccessKeys).toEqual(keys);
+  });
+
   it('are not named once zoo.cfg has the key', () => {
     const environment = { ZKENV_JVMFLAGS: '-Xmx1000m -Dzookeeper.superUser=ops' };
     const loaded = load({ file: `${file}\nsuperUser=ops`, environment });

@@ -13,7 +13,7 @@ import type { Environment } from './shell-variables.ts';
 const SOURCE: SettingSource = { kind: 'environment', variable: 'zkEnv.sh' };
 
 /**
- * Warns of each option whose key no other source sets, and returns the keys among them that control
+ * Warns of each option that would change a setting, and returns the keys among them that control
  * access. zkServer.sh passes the options in a variable.
  */
 export function reviewZkEnv(
@@ -26,14 +26,17 @@ export function reviewZkEnv(
   // That property of the JVM is the default of `ssl.crl`, so it comes first.
   const revocation = entries.findLast(({ name }) => name === CHECK_REVOCATION);
   if (revocation !== undefined) entries.unshift({ ...revocation, name: 'zookeeper.ssl.crl' });
-  const unset = [...collect(entries, []).all()]
-    .filter(({ key, name }) => key.status === 'honoured' || isUnsupportedProtection(name))
-    .filter(({ key, text }) => text !== key.default)
-    .map(({ name }) => name)
-    .filter((name) => settings.get(name) === undefined);
-  for (const key of unset) {
-    const message = 'has no effect in this file; move it to zoo.cfg or remove it';
-    problems.push({ severity: 'warning', source: SOURCE, key, message });
+  const ignored: string[] = [];
+  for (const { key, name, text } of collect(entries, []).all()) {
+    if (key.status !== 'honoured' && !isUnsupportedProtection(name)) continue;
+    const used = settings.get(name);
+    if (text === (used?.text ?? key.default)) continue;
+    const variable = used?.source.kind === 'environment' ? used.source.variable : '';
+    // The script can override only the variables that it extends. In ZooKeeper, zoo.cfg wins.
+    if (used !== undefined && !variable.endsWith('JVMFLAGS')) continue;
+    const message = `has no effect in this file; move it to ${variable || 'zoo.cfg'} or remove it`;
+    problems.push({ severity: 'warning', source: SOURCE, key: name, message });
+    ignored.push(name);
   }
-  return unset.filter(controlsAccess);
+  return ignored.filter(controlsAccess);
 }

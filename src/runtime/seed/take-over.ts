@@ -140,7 +140,7 @@ async function rehearse(
 ): Promise<void> {
   if (config.zkEnvAccessKeys.length > 0) {
     throw new CredentialsError(
-      `the take-over would change access control, so ZooKeeper's files are left unfenced: only zkEnv.sh sets ${config.zkEnvAccessKeys.join(', ')}. Copy these settings to zoo.cfg, or remove them from zkEnv.sh`,
+      `the take-over would change access control, so ZooKeeper's files are left unfenced: only zkEnv.sh sets ${config.zkEnvAccessKeys.join(', ')}. Copy these settings to zoo.cfg, or to the JVM flags that have other values for them, or remove them from zkEnv.sh`,
     );
   }
   await rehearseQuorumPort(config, io.network, isZooKeeperRunning);
