@@ -287,7 +287,7 @@ export class ReplicaInstance {
     );
   }
 
-  /** Resolves once there is a leader, and new clients are no longer rejected for the lack of one. */
+  /** Resolves once there is a leader that this server can reach. */
   async serving(): Promise<void> {
     const { clock } = this.options.io;
     while (!this.ended && (!this.replica.hasLeader || this.availability.isolation !== null)) {
