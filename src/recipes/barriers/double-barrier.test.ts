@@ -1,6 +1,7 @@
 import { describe, expect } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import {
+  expectWaiting,
   inSimulatedTime,
   pass,
   REACTION_MS,
@@ -93,7 +94,10 @@ describe('a double barrier', () => {
     await Promise.all([a.enter(), b.enter()]);
     await late.enter();
     await expect(a.leave({ timeoutMs: REACTION_MS })).rejects.toThrow('not all members have left');
-    await Promise.all([b.leave(), late.leave()]);
+    // Only the latecomer can hold this member back.
+    const leaving = b.leave();
+    await expectWaiting(leaving);
+    await Promise.all([leaving, late.leave()]);
     await untilChildren(clients[0] as Client, '/later', 0);
   });
 });

@@ -91,6 +91,7 @@ describe.each(MECHANISMS)('a cache with %s', (_, lines) => {
     const path = fresh();
     await zk.createRecursive(`${path}/a/deep`, 'x');
     await using cache = await new Cache(zk, path, { as: 'string', reach: 'children' }).start();
+    await other.create(`${path}/a/later`, 'y');
     await caughtUp(cache);
     expect(shown(cache)).toEqual({ [`${path}/a`]: '' });
   });

@@ -17,6 +17,14 @@ const it = inSimulatedTime(async () => {
   other = await scene.client();
 });
 
+/** Queues a writer of the other client as contender number `place`, until it is aborted. */
+async function queueWriter(path: string, place: number): Promise<AbortController> {
+  const stop = new AbortController();
+  new ReadWriteLock(other, path).write.acquire({ signal: stop.signal }).catch(() => {});
+  await untilChildren(zk, path, place);
+  return stop;
+}
+
 describe('contenders that share a listing', () => {
   it('still wait for the holder when the waiters between them give up', async () => {
     const lock = await new Mutex(other, '/gaps').acquire();
@@ -51,13 +59,22 @@ describe('contenders that share a listing', () => {
   it.each(['the same', 'another'])('see the downgrade of a writer of %s client', async (whose) => {
     const path = `/${zk.newId()}`;
     const first = await new ReadWriteLock(other, path).write.acquire();
+    // A waiter lists again when the one before it gives up. That brings the shared listing up
+    // to date, so that only the downgrade can cause another one.
+    const stopEarly = await queueWriter(path, 2);
     const second = new ReadWriteLock(whose === 'another' ? other : zk, path).write.acquire();
-    await untilChildren(zk, path, 2);
+    await untilChildren(zk, path, 3);
+    const stopLate = whose === 'another' ? await queueWriter(path, 4) : null;
     let isReading = true;
     const third = new ReadWriteLock(zk, path).write.run(() => isReading);
-    await untilChildren(zk, path, 3);
+    await untilChildren(zk, path, stopLate === null ? 4 : 5);
+    stopEarly.abort();
+    await expectWaiting(second, third);
     await first.release();
-    const reader = await (await second).downgrade();
+    const writer = await second;
+    stopLate?.abort();
+    await expectWaiting(third);
+    const reader = await writer.downgrade();
     await expectWaiting(third);
     isReading = false;
     await reader.release();

@@ -145,8 +145,11 @@ describe('a partition assignment', () => {
     await zk.delete(plan);
     await using a = await assignment.join('a', idle);
     await soon(() => a.owned.size).toBe(2);
+    const before = [...a.owned.values()];
     await zk.delete(plan);
     await soon(() => zk.exists(plan)).toBeTruthy();
+    await pass(REACTION_MS);
+    expect(before.map(({ isHeld }) => isHeld)).toEqual([true, true]);
     expect(a.owned.size).toBe(2);
   });
 });

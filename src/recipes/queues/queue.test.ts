@@ -6,6 +6,7 @@ import { firing } from '../recipes.test-helper.ts';
 import {
   expectWaiting,
   inSimulatedTime,
+  pass,
   REACTION_MS,
   replaceSession,
   SimulatedScene,
@@ -24,11 +25,12 @@ const it = inSimulatedTime(async () => {
   zk = await scene.client();
 });
 
-async function drain<T>(queue: WorkQueue<T>, count: number): Promise<T[]> {
+async function drain<T>(queue: WorkQueue<T>, count: number, workMs = 0): Promise<T[]> {
   const taken: T[] = [];
   for (let i = 0; i < count; i++) {
     const job = await queue.take();
     taken.push(job.data);
+    await pass(workMs);
     await job.done();
   }
   return taken;
@@ -42,7 +44,8 @@ describe('a queue', () => {
     expect(await drain(queue, 2)).toEqual([0, 1]);
     const clients = [zk, await scene.client()];
     const queues = clients.map((client) => new Queue(client, '/queue', json<number>()));
-    const rest = await Promise.all(queues.map((one) => drain(one, 5)));
+    // Each consumer must look for an item while the other is still working on one.
+    const rest = await Promise.all(queues.map((one) => drain(one, 5, 100)));
     expect(rest.flat().sort((a, b) => a - b)).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
     expect(await queue.size()).toBe(0);
   });
@@ -79,6 +82,7 @@ describe('a queue', () => {
     const { zk: far, proxy } = await scene.cuttable();
     const taking = new Queue(far, '/patient', json<string>()).take();
     await untilChildren(zk, '/patient/locks', 1);
+    await expectWaiting(taking);
     await replaceSession(far, proxy);
     await expectWaiting(taking);
     await new Queue(zk, '/patient', json<string>()).put('x');
