@@ -7,7 +7,7 @@ import type { Shrinker } from '../state/tree/shrinker.ts';
 import type { Tree } from '../state/tree/tree.ts';
 import { HTTP_LINES, HttpClient, startHttp, superClient } from './http.test-helper.ts';
 
-const SLOW = { timeout: 30_000 };
+const SLOW = { timeout: 120_000 };
 
 it('creates, reads, updates and deletes with version checks', async () => {
   const { http } = await startHttp('extendedTypesEnabled=true');

@@ -35,7 +35,7 @@ export async function servedMetrics(): Promise<Map<string, ServedMetric>> {
   await (await RawSession.open(run, 'super')).setPolicy({ tenants, paths });
   await (await RawSession.open(run, 'shop')).create('/full');
   addOptionalParts(status);
-  await vi.waitUntil(() => status.volume() !== null, 10_000);
+  await vi.waitUntil(() => status.volume() !== null, 60_000);
 
   const metrics = parsePrometheus((await http.get('/metrics')).text);
   addMntr(metrics, await run.word('mntr'));

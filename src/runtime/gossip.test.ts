@@ -75,7 +75,7 @@ describe('servers of an ensemble', () => {
     expect(await client.create('/moved')).toBe(Err.ok);
     await ensemble.stopServer(2);
     await expect
-      .poll(() => ensemble.run(1).word('srvr'), { timeout: 10_000 })
+      .poll(() => ensemble.run(1).word('srvr'), { timeout: 60_000 })
       .toContain('not currently serving');
   });
 

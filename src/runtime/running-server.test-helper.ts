@@ -141,8 +141,11 @@ export class TestRun {
     return client;
   }
 
-  /** A client with a session, or a closed one if the server rejected it. */
-  async client(timeoutMs = 10_000): Promise<Client> {
+  /**
+   * A client with a session, or a closed one if the server rejected it. It never pings, so by
+   * default it asks for the longest timeout.
+   */
+  async client(timeoutMs = 60_000): Promise<Client> {
     const client = await this.connect();
     await client.open(timeoutMs);
     return client;

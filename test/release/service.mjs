@@ -1,6 +1,6 @@
 // What a running ensemble offers to scripts and monitoring, as rows like those of surface.mjs.
 import { fourLetterWord, freePort } from '../lib/servers.mjs';
-import { pauseMs } from '../lib/waiting.mjs';
+import { eventually, pauseMs } from '../lib/waiting.mjs';
 import { quoll, schemaRows } from './surface.mjs';
 
 const PAGES = ['/', '/livez', '/readyz', '/metrics', '/commands', '/api/v1/openapi.json'];
@@ -77,8 +77,11 @@ async function metricsOf({ port, url }) {
 
 async function commandsOf(build, [{ port }, voter]) {
   const run = (command, ...args) => quoll(build, command, '--server', `127.0.0.1:${port}`, ...args);
-  const fieldsOf = async (command, ...args) =>
-    fieldRows(`json ${command}`, JSON.parse((await run(command, '--json', ...args)).stdout));
+  const fieldsOf = async (command, ...args) => {
+    // During an election, a command that needs a session prints nothing.
+    const print = async () => (await run(command, '--json', ...args)).stdout;
+    return fieldRows(`json ${command}`, JSON.parse(await eventually(command, print, 120_000)));
+  };
   const { stdout, stderr } = await run('shell', 'help');
   const rows = [
     ...[...(stdout + stderr).matchAll(/^[\t ]+(\w+)/gm)].map(([, name]) => [`shell ${name}`, {}]),

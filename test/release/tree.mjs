@@ -1,6 +1,7 @@
 // Writes one znode of every kind, and reads a whole tree back for comparison.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
+import { eventually } from '../lib/waiting.mjs';
 import { Connection, Fields, Flag, OpCode, openAcl, Reader } from '../lib/wire.mjs';
 
 export const owner = 'alice:secret';
@@ -77,9 +78,15 @@ export async function populate(port, root, isExtended = true) {
   return { id: String(connection.sessionId), password: connection.password.toString('hex') };
 }
 
+/** On a busy machine an election can begin at any time, and servers then reject new clients. */
+function openWhenServing(...args) {
+  const open = () => Connection.open(...args).catch(() => null);
+  return eventually('the server accepts the session', open, 60_000, 250);
+}
+
 export function resume(port, { id, password }) {
   const session = { sessionId: BigInt(id), password: Buffer.from(password, 'hex') };
-  return Connection.open(port, session, 0, sessionTimeoutMs);
+  return openWhenServing(port, session, 0, sessionTimeoutMs);
 }
 
 async function readSubtree(connection, path) {
@@ -104,7 +111,7 @@ export async function readTree(connection, root = '/') {
 
 /** The tree of the server at `port`, once it has every committed write. */
 export async function syncedTree(port, root = '/') {
-  const connection = await Connection.open(port);
+  const connection = await openWhenServing(port);
   await connection.sync();
   const tree = await readTree(connection, root);
   await connection.closeSession();

@@ -47,11 +47,14 @@ it('checks the clients of every server, and observers enforce the policy', async
   for (const watcher of watchers) expect(await read(watcher, true)).toBe(Err.ok);
 
   const local = ['tenants', 'check', file, '--data-dir', `${ensemble.directory(1)}/data`];
-  // Gossip needs a moment to find the dynamic observer.
-  const rows = async () =>
-    (await runWithStdio(local)).out.split('digest:forgotten  default').length - 1;
-  await ensemble.until(async () => (await rows()) === runs.length);
-  const { code, out } = await runWithStdio(local);
+  // Gossip needs a moment to find the dynamic observer, and a busy server may answer too late.
+  let code = 0;
+  let out = '';
+  await ensemble.until(async () => {
+    ({ code, out } = await runWithStdio(local));
+    const rows = out.split('digest:forgotten  default').length - 1;
+    return rows === runs.length && out.includes('on 5 servers');
+  });
   expect(code).toBe(1);
   for (const name of [...ensemble.ids, 'observer-\\w{8}'])
     expect(out).toMatch(new RegExp(`digest:forgotten +default +1 +${name} +/shop`));
@@ -59,7 +62,6 @@ it('checks the clients of every server, and observers enforce the policy', async
   expect(out).toMatch(
     /recent requests.*\n.*\ndigest:forgotten +127.0.0.1 +default +r .* \/shop\n\w/,
   );
-  expect(out).toContain('on 5 servers');
 
   expect((await tenants('apply', file, '--yes')).code).toBe(0);
   await Promise.all(watchers.map(({ client }) => client.closed));

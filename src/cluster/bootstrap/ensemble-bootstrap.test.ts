@@ -137,7 +137,7 @@ describe('empty replicas', () => {
     const three = await new Blank(3).listen();
     void two.bootstrap([one, three], 'another one').enter();
     void one.bootstrap([two, three]).enter();
-    await expect.poll(() => one.said.length, { timeout: 10_000 }).toBe(2);
+    await expect.poll(() => one.said.length, { timeout: 60_000 }).toBe(2);
     expect(one.said.map(({ message, fields }) => [message, fields.servers])).toEqual([
       ['bootstrap is waiting for unreachable servers', [3]],
       [

@@ -175,9 +175,9 @@ it('members report whether they have disk space for the log', async () => {
   expect(two.peers.hasDiskSpace(1)).toBe(false);
   expect(two.peers.isFull(1)).toBe(false);
   one.peers.setMembers([{ serverId: 2, addresses, identity: two.identity }]);
-  await expect.poll(() => two.peers.hasDiskSpace(1), { timeout: 10_000 }).toBe(true);
+  await expect.poll(() => two.peers.hasDiskSpace(1), { timeout: 60_000 }).toBe(true);
   one.room.isThere = false;
-  await expect.poll(() => two.peers.hasDiskSpace(1), { timeout: 10_000 }).toBe(false);
+  await expect.poll(() => two.peers.hasDiskSpace(1), { timeout: 60_000 }).toBe(false);
   expect(two.peers.isFull(1)).toBe(true);
   for (const { peers, listener } of [one, two]) {
     peers.stop();

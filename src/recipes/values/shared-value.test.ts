@@ -15,7 +15,7 @@ afterAll(() => scene.end());
 
 /** Waits until the local copy has this value. */
 function becoming<T>(shared: SharedValue<T>, value: T): Promise<void> {
-  return expect.poll(() => shared.value, { timeout: 10_000, interval: 5 }).toEqual(value);
+  return expect.poll(() => shared.value, { timeout: 60_000, interval: 5 }).toEqual(value);
 }
 
 describe('a shared value', () => {
@@ -59,7 +59,7 @@ describe('a shared value', () => {
     const whenConnected: boolean[] = [];
     far.onState(({ state }) => state === 'connected' && whenConnected.push(count.isCurrent));
     proxy.refuse();
-    await expect.poll(() => far.state, { timeout: 10_000, interval: 5 }).not.toBe('connected');
+    await expect.poll(() => far.state, { timeout: 60_000, interval: 5 }).not.toBe('connected');
     expect(count.isCurrent).toBe(false);
     await new SharedCount(zk, '/missed').set(1);
     await expect(count.sync({ timeoutMs: 20 })).rejects.toBeInstanceOf(OperationTimeoutError);

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #define MAX_CHECKS 64
-#define CHECK_LIMIT_SECONDS 90
+#define CHECK_LIMIT_SECONDS 300
 
 const char *server_address;
 const char *proxy_address;

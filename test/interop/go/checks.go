@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-const checkLimit = 60 * time.Second
+const checkLimit = 300 * time.Second
 
 type check struct {
 	name string

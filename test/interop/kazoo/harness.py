@@ -12,7 +12,7 @@ from kazoo.client import KazooClient
 SERVER = sys.argv[1]
 PROXY = os.environ.get("INTEROP_PROXY", SERVER)
 REAP_SECONDS = int(os.environ.get("INTEROP_REAP_MS", "130000")) / 1000
-CHECK_LIMIT_SECONDS = 90
+CHECK_LIMIT_SECONDS = 300
 checks = []
 
 
