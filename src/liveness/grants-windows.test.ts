@@ -71,3 +71,31 @@ describe('the grant of an idle session', () => {
     expect(windowAt(1_900, { grantedMs: 1_200, isWithheld: true })).toBe(-700);
   });
 });
+
+describe('the grant for a ping that is expected at 1,400', () => {
+  const expecting = { pingAfterMs: 400, reportedMs: 1_000, grantedMs: 1_200 };
+
+  it('is examined at its start, and from then on at its end', () => {
+    const grants = grantsOf();
+    const dueAt = (nowMs: number) =>
+      (grants.pingDeadlineOf(leaseOf(expecting), nowMs) ?? 0) - grants.leadMs;
+    expect([1_299, 1_300].map(dueAt)).toEqual([1_300, 1_500]);
+  });
+
+  it('is repeated only if its report may be lost', () => {
+    const windowSince = (reportedMs: number) =>
+      windowAt(1_350, { ...expecting, reportedMs, grantedMs: 1_500 });
+    expect([1_300, Number.NEGATIVE_INFINITY].map(windowSince)).toEqual([null, 150]);
+  });
+
+  it('is not requested for a withheld session', () => {
+    const windowIf = (isWithheld: boolean) => windowAt(1_300, { ...expecting, isWithheld });
+    expect([false, true].map(windowIf)).toEqual([200, -100]);
+  });
+
+  it('needs a slack of at least four heartbeats', () => {
+    const windowWith = (heartbeatMs: number) =>
+      new LeaseGrantPlanner(400, heartbeatMs).next(leaseOf(expecting), false, 1, 1_300)?.windowMs;
+    expect([50, 51].map(windowWith)).toEqual([200, undefined]);
+  });
+});

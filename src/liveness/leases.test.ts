@@ -542,3 +542,15 @@ describe('a client that pings regularly', () => {
     expect(grants(2_300, 3_000)).toEqual([]);
   });
 });
+
+it.each([
+  ['a ping', 'expecting', false, true],
+  ['another request', 'idle', true, true],
+  ['a ping without grants', 'idle', false, false],
+])('a silence that ends with %s leaves the lease %s', (_, state, isUse, hasGrants) => {
+  const { follower, one } = settled(hasGrants);
+  follower.noteActivity(one, 1_400, isUse);
+  follower.exchange(1_400);
+  follower.exchange(1_700);
+  expect(one.state).toBe(state);
+});
