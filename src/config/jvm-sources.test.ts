@@ -125,6 +125,14 @@ describe('the options of zkEnv.sh', () => {
     expect(loaded.config?.zkEnvAccessKeys).toEqual(keys);
   });
 
+  it("override the JVM's own variables", () => {
+    const environment = {
+      JAVA_TOOL_OPTIONS: '-Dzookeeper.skipACL=yes',
+      ZKENV_JVMFLAGS: '-Dzookeeper.skipACL=no',
+    };
+    expect(load({ file, environment }).config?.zkEnvAccessKeys).toEqual(['skipACL']);
+  });
+
   it('are not named once zoo.cfg has the key', () => {
     const environment = { ZKENV_JVMFLAGS: '-Xmx1000m -Dzookeeper.superUser=ops' };
     const loaded = load({ file: `${file}\nsuperUser=ops`, environment });

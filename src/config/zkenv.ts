@@ -11,6 +11,8 @@ import type { Settings } from './settings.ts';
 import type { Environment } from './shell-variables.ts';
 
 const SOURCE: SettingSource = { kind: 'environment', variable: 'zkEnv.sh' };
+/** In ZooKeeper, the script's options win over these variables, but not over zoo.cfg. */
+const OVERRIDDEN_VARIABLES = /(JVMFLAGS|JAVA_TOOL_OPTIONS|JDK_JAVA_OPTIONS)$/;
 
 /**
  * Warns of each option that would change a setting, and returns the keys among them that control
@@ -32,8 +34,7 @@ export function reviewZkEnv(
     const used = settings.get(name);
     if (text === (used?.text ?? key.default)) continue;
     const variable = used?.source.kind === 'environment' ? used.source.variable : '';
-    // The script can override only the variables that it extends. In ZooKeeper, zoo.cfg wins.
-    if (used !== undefined && !variable.endsWith('JVMFLAGS')) continue;
+    if (used !== undefined && !OVERRIDDEN_VARIABLES.test(variable)) continue;
     const message = `has no effect in this file; move it to ${variable || 'zoo.cfg'} or remove it`;
     problems.push({ severity: 'warning', source: SOURCE, key: name, message });
     ignored.push(name);

@@ -10,7 +10,7 @@ export type TickHandler = (stalledMs: number, ticks: number) => void;
 
 /**
  * Ticks while an election or a write is in progress, and otherwise once for each heartbeat. Paxos
- * is told of the ticks in between, so its timeouts end at the same tick either way.
+ * is told of the ticks in between, so its election timeouts end at the same tick either way.
  */
 export class ConsensusTimer {
   private readonly clock: Clock;

@@ -1,7 +1,7 @@
 // Writes one znode of every kind, and reads a whole tree back for comparison.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { eventually } from '../lib/waiting.mjs';
+import { waitUnderLoad } from '../lib/waiting.mjs';
 import { Connection, Fields, Flag, OpCode, openAcl, Reader } from '../lib/wire.mjs';
 
 export const owner = 'alice:secret';
@@ -79,9 +79,10 @@ export async function populate(port, root, isExtended = true) {
 }
 
 /** On a busy machine an election can begin at any time, and servers then reject new clients. */
-function openWhenServing(...args) {
+async function openWhenServing(...args) {
   const open = () => Connection.open(...args).catch(() => null);
-  return eventually('the server accepts the session', open, 60_000, 250);
+  // The last attempt reports the error.
+  return (await waitUnderLoad(open, 60_000, 250)) || Connection.open(...args);
 }
 
 export function resume(port, { id, password }) {
