@@ -243,6 +243,8 @@ interface Site {
 
 async function start(root: PolicyDocument['paths'], lines: readonly string[]): Promise<Site> {
   const settings = ['4lw.commands.whitelist=*', 'extendedTypesEnabled=true', 'maxClientCnxns=0'];
+  // The owner's session is silent during the whole test.
+  settings.push('maxSessionTimeout=600000');
   const { run, http } = await startHttp(...settings, ...lines);
   const operator = await RawSession.open(run, 'super');
   const quota = `/zookeeper/quota${VAULT}`;

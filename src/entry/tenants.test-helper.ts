@@ -29,7 +29,7 @@ export class RawSession {
 
   /** Null does not authenticate. */
   static async open(run: TestRun, user: string | null): Promise<RawSession> {
-    const client = await run.client(40_000);
+    const client = await run.client();
     onTestFinished(() => client.destroy());
     if (user !== null) await client.auth('digest', `${user}:pw`);
     return new RawSession(client);

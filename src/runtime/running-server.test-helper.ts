@@ -145,7 +145,7 @@ export class TestRun {
    * A client with a session, or a closed one if the server rejected it. It never pings, so by
    * default it asks for the longest timeout.
    */
-  async client(timeoutMs = 60_000): Promise<Client> {
+  async client(timeoutMs = 600_000): Promise<Client> {
     const client = await this.connect();
     await client.open(timeoutMs);
     return client;

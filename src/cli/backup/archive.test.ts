@@ -256,8 +256,11 @@ it('asks which history to take if there are several', async () => {
   expect((await quoll('log', archive, '--history', second.id)).out).toContain('/other');
   expect((await quoll('log', archive, '--history', 'x')).err).toContain('has no history x');
   const removal = ['archive', 'remove', archive, '--history', first.id];
+  const laterMs = Date.now() + 100_000;
+  const now = vi.spyOn(Date, 'now').mockReturnValue(Date.parse(first.lastUpload));
+  onTestFinished(() => now.mockRestore());
   expect((await quoll(...removal)).err).toContain('still being extended');
-  const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 100_000);
+  now.mockReturnValue(laterMs);
   expect((await quoll(...removal)).code).toBe(0);
   now.mockRestore();
   expect((await quoll('archive', 'verify', archive)).out).toContain(second.id);
