@@ -7,9 +7,9 @@ const SHORT_SECONDS_MAX = 120;
 function fits(job, running, { cores, jobsMax }) {
   if (running.length >= jobsMax) return false;
   const count = (kind) => running.filter((other) => other.kind === kind).length;
-  if (count('alone') > 0) return false;
-  if (job.kind === 'alone') return running.length === 0;
   if (job.kind === 'cpu') return count('cpu') < cores;
+  if (count('alone') > 0) return false;
+  if (job.kind === 'alone') return running.length === count('cpu');
   if (job.kind === 'tolerant') return count('tolerant') < Math.ceil(cores / 2);
   if (job.kind === 'busy' && count('busy') >= Math.ceil(cores / 2)) return false;
   // With more jobs than cores, servers wait so long for the CPU that their timeouts fire.
