@@ -8,6 +8,8 @@ import type { Tree } from '../state/tree/tree.ts';
 import { HTTP_LINES, HttpClient, startHttp, superClient } from './http.test-helper.ts';
 
 const SLOW = { timeout: 120_000 };
+/** The last of thousands of pipelined calls waits for all the others. */
+const QUEUED = { timeoutMs: 300_000 };
 
 it('creates, reads, updates and deletes with version checks', async () => {
   const { http } = await startHttp('extendedTypesEnabled=true');
@@ -78,7 +80,9 @@ it.each([50, 12_000])('pages through %i children while some are deleted', async 
   const { run, http } = await startHttp();
   const zk = await superClient(run);
   await zk.create('/p');
-  const paths = await Promise.all(Array.from({ length: count }, (_, i) => zk.create(`/p/N${i}.`)));
+  const paths = await Promise.all(
+    Array.from({ length: count }, (_, i) => zk.create(`/p/N${i}.`, '', QUEUED)),
+  );
   const seen: string[] = [];
   for (let cursor = ''; cursor !== null; ) {
     const { json } = await http.get(`children?path=/p&limit=${Math.ceil(count / 12)}${cursor}`);
@@ -104,7 +108,7 @@ it.each([50, 12_000])('sorts %i children across pages, in both directions', asyn
   const zk = await superClient(run);
   await zk.create('/p');
   const names = Array.from({ length: count }, (_, i) => `${i % 2 ? 'T' : 't'}-${i}`);
-  await Promise.all(names.map((_, i) => zk.create(`/p/${names[(i * 7919) % count]}`)));
+  await Promise.all(names.map((_, i) => zk.create(`/p/${names[(i * 7919) % count]}`, '', QUEUED)));
   const limit = Math.ceil(count / 13);
   const page = async (query: string) => {
     const { json } = await http.get(`children?path=/p&order=name&limit=${limit}${query}`);

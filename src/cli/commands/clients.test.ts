@@ -94,8 +94,11 @@ it('covers dynamic observers, names those that it cannot ask, and refuses to run
   await observer.server.serving();
   await clientOf(observer, 'far');
   const listed = async () => JSON.parse((await quoll('sessions --match far --json', member)).out);
-  await ensemble.until(async () => (await listed()).sessions.length === 1);
-  const [{ id, client }] = (await listed()).sessions;
+  // A second listing would lack the session if the observer answered too late.
+  const { id, client } = await vi.waitUntil(async () => {
+    const { sessions } = await listed();
+    return sessions.length === 1 && sessions[0];
+  }, 60_000);
   expect(client).toMatchObject({ identity: 'digest:far', server: /^observer-/ });
   await untilAllAnswer(ensemble, member);
   const top = JSON.parse((await quoll('top --json', member)).out);

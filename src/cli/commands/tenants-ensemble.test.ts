@@ -8,6 +8,8 @@ import { pathBody } from '../../server/server.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const SUPER = `DigestAuthenticationProvider.superDigest=${digestOf('super', 'pw')}`;
+/** The raw sessions are silent while the commands run. */
+const LONG_SESSIONS = 'maxSessionTimeout=600000';
 const POLICY = {
   tenants: [{ name: 'shop', members: [memberOf('shop')] }],
   paths: { '/shop': { access: { shop: 'cdrwa' } } },
@@ -16,7 +18,7 @@ const POLICY = {
 /** Server 4, if there is one, is an observer. */
 async function start(size: number) {
   const role = (id: number): string => (id === 4 ? ':observer' : '');
-  const ensemble = await ensembleOf([SUPER], { size, role });
+  const ensemble = await ensembleOf([SUPER, LONG_SESSIONS], { size, role });
   for (const id of ensemble.ids) {
     await ensemble.until(async () => (await ensemble.run(id).figure('quoll_feature_level')) >= 4);
   }
@@ -40,7 +42,7 @@ function readAs(run: TestRun, ...users: string[]): Promise<(number | undefined)[
 
 it('checks the clients of every server, and observers enforce the policy', async () => {
   const { ensemble, file, tenants } = await start(4);
-  const dynamic = await ensemble.join();
+  const dynamic = await ensemble.join([LONG_SESSIONS]);
   await dynamic.server.serving();
   const runs = [...ensemble.ids.map((id) => ensemble.run(id)), dynamic];
   const watchers = await Promise.all(runs.map((run) => RawSession.open(run, 'forgotten')));

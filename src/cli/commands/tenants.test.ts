@@ -14,7 +14,8 @@ import { runWithStdio } from '../stdio.test-helper.ts';
 const TENANTS = [{ name: 'shop', members: [memberOf('shop')] }];
 
 async function start(...lines: string[]) {
-  const { run, http } = await startHttp(...lines);
+  // The raw sessions are silent while the commands run.
+  const { run, http } = await startHttp('maxSessionTimeout=600000', ...lines);
   const dataDir = `${run.directory}/data`;
   const server = ['--server', `127.0.0.1:${run.server.port}`];
   const operator = await RawSession.open(run, 'super');
