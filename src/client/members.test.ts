@@ -125,7 +125,8 @@ describe('a client that prefers some servers', () => {
     const delayMs = (port: number): number => (port === portOf(near) ? 0 : 200);
     const zk = await clientOf(await ensemble.connectStringOf(1), 1, delayMs);
     await zk.followMembers({ choose: 'nearest' });
-    await vi.waitFor(() => expect([zk.state, zk.server]).toEqual(['connected', near]), 30_000);
+    // A pause can spoil the first lookup, and the next one is up to a minute away.
+    await vi.waitFor(() => expect([zk.state, zk.server]).toEqual(['connected', near]), 120_000);
   });
 
   it('spreads with other clients over the least loaded servers', async () => {

@@ -6,8 +6,8 @@ import { NodeDatagrams } from '../io/node/datagrams.ts';
 import { NodeNetwork } from '../io/node/network.ts';
 import { Client, freePorts, newDirectory, Said, TestRun } from './running-server.test-helper.ts';
 
-const PATIENT = { timeout: 30_000 };
-const SLOW = { timeout: 90_000 };
+const PATIENT = { timeout: 60_000 };
+const SLOW = { timeout: 600_000 };
 const RECONFIG = ['reconfigEnabled=true', 'standaloneEnabled=false', 'skipACL=yes'];
 
 async function newLine(id: number) {

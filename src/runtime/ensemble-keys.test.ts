@@ -12,11 +12,12 @@ async function writesAlone(ensemble: TestEnsemble, left: number): Promise<boolea
   return opened !== null && (await client.create('/alone')) === Err.ok;
 }
 
+/** Only for handshakes that must fail, because an election can take longer. */
 const SHORT_WAIT = 'nio.sessionlessCnxnTimeout=1500';
 
 describe('an ensemble honours', () => {
   it('weight.<id> and group.<id>', async () => {
-    const weights = ['group.1=1:2:3', 'weight.1=3', 'weight.2=1', 'weight.3=1', SHORT_WAIT];
+    const weights = ['group.1=1:2:3', 'weight.1=3', 'weight.2=1', 'weight.3=1'];
     expect(await writesAlone(await ensembleOf(weights), 1)).toBe(true);
     expect(await writesAlone(await ensembleOf([SHORT_WAIT]), 1)).toBe(false);
   });
@@ -73,12 +74,12 @@ describe('an ensemble honours', () => {
   });
 
   it('quoll.writeQuorumSize and quoll.electionQuorumSize', async () => {
-    const sizes = ['quoll.writeQuorumSize=1', 'quoll.electionQuorumSize=3', SHORT_WAIT];
+    const sizes = ['quoll.writeQuorumSize=1', 'quoll.electionQuorumSize=3'];
     const ensemble = await ensembleOf(sizes);
     const leader = await ensemble.leader();
     expect(await writesAlone(ensemble, leader)).toBe(true);
     // A write quorum of one needs an election quorum of all.
-    const other = await ensembleOf(sizes);
+    const other = await ensembleOf([...sizes, SHORT_WAIT]);
     const [gone = 0] = await other.followers();
     await other.stopServer(gone);
     await other.stopServer(await other.leader());

@@ -90,6 +90,7 @@ describe('servers of an ensemble', () => {
     const ensemble = await ensembleOf(['gossip.enabled=false']);
     await ensemble.moveAll();
     await ensemble.leader();
+    await ensemble.run(1).server.serving();
     const client = await ensemble.run(1).client();
     expect(await client.create('/moved')).toBe(Err.ok);
   });
@@ -136,6 +137,7 @@ describe('servers of an ensemble', () => {
     for (const path of [ours, theirs]) writeFileSync(path, `${key}${otherKey}`);
     for (const id of ensemble.ids) await ensemble.run(id).server.reload();
     await ensemble.until(async () => (await known(first)).every((one) => one.startsWith('alive')));
+    await ensemble.until(async () => (await third.word('isro')) === 'rw');
     expect(await (await third.client()).create('/b')).toBe(0);
   });
 
@@ -163,6 +165,7 @@ describe('servers of an ensemble', () => {
     const run = ensemble.run(2);
     await run.said.times(1, 'gossip: failed; restarting in 10 seconds');
     expect(await run.word('mbrs')).toBe('Gossip has not begun.\n');
+    await run.server.serving();
     expect(await (await run.client()).create('/a')).toBe(0);
   });
 });

@@ -703,7 +703,8 @@ describe('the running server honours', () => {
 });
 
 it('the longest configurable request is written, stored and read back', async () => {
-  const lines = ['jute.maxbuffer=63963136'];
+  // The client does not ping while it builds the request or waits for the reply.
+  const lines = ['jute.maxbuffer=63963136', 'maxSessionTimeout=600000'];
   const run = await TestRun.start(lines);
   const client = await run.client();
   const bytes = 63_963_136 - 200;

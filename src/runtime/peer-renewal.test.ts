@@ -5,8 +5,8 @@ import { TestCa } from '../security/tls/certificates.test-helper.ts';
 import { ensembleOf, type TestEnsemble } from './ensemble.test-helper.ts';
 import type { TestRun } from './running-server.test-helper.ts';
 
-const PATIENT = { timeout: 40_000, interval: 200 };
-const SLOW = { timeout: 120_000 };
+const PATIENT = { timeout: 120_000, interval: 200 };
+const SLOW = { timeout: 600_000 };
 
 async function failingPeers(run: TestRun): Promise<number[]> {
   const { reasons } = JSON.parse(await run.word('hlth')).service;

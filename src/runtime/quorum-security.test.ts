@@ -205,8 +205,12 @@ it.each([
   kind = own;
   await ensemble.startServer(3);
   const odd = ensemble.run(3);
-  await ensemble.until(async () => (await recoveryPlan(odd)) !== undefined);
-  expect(await recoveryPlan(odd)).toMatchObject({ refusal: expect.stringMatching(/is running/) });
+  let plan: unknown;
+  await ensemble.until(async () => {
+    plan = await recoveryPlan(odd);
+    return plan !== undefined;
+  });
+  expect(plan).toMatchObject({ refusal: expect.stringMatching(/is running/) });
   await ensemble.until(async () => (await failedHandshakes(odd)) === '1,2');
 });
 
@@ -236,7 +240,7 @@ it('is not recovered while its handshakes time out, but beside a proxy and a hun
     await once(server, 'listening');
   }
   await ensemble.until(async () => (await recoveryPlan(odd)).refusal === null);
-}, 90_000);
+});
 
 it('installs a snapshot over TLS', async () => {
   const lines = [...(await credentials()).lines, 'sslQuorum=true'];

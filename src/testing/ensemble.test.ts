@@ -2,6 +2,9 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { connect } from '../entry/client.ts';
 import { startEnsemble, type TestEnsemble, type TestOptions } from '../entry/testing.ts';
 
+/** Clients stay connected through the election that a pause of the process can cause. */
+const config = { syncLimit: 150 };
+
 async function start(size = 3, options: TestOptions = {}): Promise<TestEnsemble> {
   const ensemble = await startEnsemble(size, options);
   onTestFinished(() => ensemble.close());
@@ -61,7 +64,7 @@ describe('an ensemble for tests', () => {
   });
 
   it('resolves expire only when all servers have applied it', async () => {
-    const ensemble = await start();
+    const ensemble = await start(3, { config });
     const zk = await client(ensemble.connectString);
     const all = await Promise.all(ensemble.ids.map((id) => ensemble.connectStringOf(id)));
     const others = await Promise.all(all.map(client));
@@ -75,7 +78,7 @@ describe('an ensemble for tests', () => {
   });
 
   it('is independent of other ensembles in the same process', async () => {
-    const ensembles = await Promise.all([start(2), start(3), start(5)]);
+    const ensembles = await Promise.all([2, 3, 5].map((size) => start(size, { config })));
     const clients = await Promise.all(ensembles.map((one) => client(one.connectString)));
     await Promise.all(clients.map((zk, i) => zk.create('/who', String(i))));
     const data = clients.map(async (zk) => {

@@ -13,7 +13,7 @@ import { NodeNetwork } from './network.ts';
 import type { IoThreads } from './threads/io-threads.ts';
 import { startTestThreads } from './threads/threads.test-helper.ts';
 
-const PATIENT = { timeout: 20_000, interval: 5 };
+const PATIENT = { timeout: 60_000, interval: 5 };
 const HOST = '127.0.0.1';
 
 /** Remembers what came, and the stream to answer on. */

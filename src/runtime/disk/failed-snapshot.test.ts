@@ -11,7 +11,8 @@ it('a server reports a failed snapshot although its volume has free space', asyn
   await (await run.client()).create('/a');
   expect(await run.word('hlth')).not.toContain('"snapshot-failed"');
   const overQuota = new DiskError('ENOSPC', 'snapshot', 'disk quota exceeded');
-  vi.spyOn(Storage.prototype, 'writeSnapshot').mockRejectedValueOnce(overQuota);
+  const write = vi.spyOn(Storage.prototype, 'writeSnapshot').mockRejectedValueOnce(overQuota);
+  onTestFinished(() => write.mockRestore());
   await run.word('csnp');
   await run.said.times(1, FAILED);
   expect(await run.word('hlth')).toContain('"snapshot-failed"');
