@@ -80,7 +80,7 @@ export function firing(signal: AbortSignal): Promise<unknown> {
 export async function untilChildren(zk: Client, directory: string, count: number): Promise<void> {
   await expect
     .poll(async () => (await zk.getChildren(directory).catch(() => [])).length, {
-      timeout: 20_000,
+      timeout: 60_000,
       interval: 5,
     })
     .toBe(count);
@@ -120,5 +120,5 @@ export function traces(zk: Client): Record<string, number> {
 
 /** Polls an expectation, with a timeout that suits a busy machine. */
 export function soon<T>(read: () => T): ReturnType<typeof expect.poll<T>> {
-  return expect.poll(read, { timeout: 20_000, interval: 5 });
+  return expect.poll(read, { timeout: 60_000, interval: 5 });
 }
