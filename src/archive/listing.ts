@@ -16,6 +16,8 @@ import type { IndexEntry } from './span.ts';
 import { ARCHIVE_TUNING } from './tuning.ts';
 
 const TEMPORARY = '.tmp';
+/** A whole page of 1,000 names would block a server's clients for tens of milliseconds. */
+const SLICE_NAMES = 100;
 
 export interface ArchiveListingOptions {
   /** Leaves out the objects that end before this slot. */
@@ -101,7 +103,10 @@ async function listOnce(
     for await (const { names, storedMs, nowMs } of store.list(directory, after)) {
       // Decoding the page has used this turn of the event loop.
       await io.pause?.();
-      for (const [index, name] of names.entries()) add(name, storedMs?.[index]);
+      for (const [index, name] of names.entries()) {
+        add(name, storedMs?.[index]);
+        if ((index + 1) % SLICE_NAMES === 0) await io.pause?.();
+      }
       storeNowMs = nowMs;
       nameCount += names.length;
       if (summary.size + parts.size + hosts.length + temporaries.length > entriesMax)
