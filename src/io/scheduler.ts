@@ -18,7 +18,7 @@ const SECOND_MS = 1_000;
 const NEVER = Number.POSITIVE_INFINITY;
 
 /** The `stalledMs` of a run that is late. */
-export function stallOf(lateMs: number, periodMs: number): number {
+export function stalledMsOf(lateMs: number, periodMs: number): number {
   return lateMs > Math.max(periodMs, STALL_MS_MIN) ? lateMs : 0;
 }
 
@@ -112,7 +112,7 @@ export class PeriodicTask {
     this.ranMs = this.runAfter(Math.max(nowMs, dueMs)) - periodMs;
     this.countedMs = nowMs < dueMs ? Math.min(this.countedMs + periodMs, dueMs) : this.ranMs;
     this.dueMs = (this.hasSlept ? this.countedMs : this.ranMs) + periodMs;
-    this.body(stallOf(this.lateMs, periodMs));
+    this.body(stalledMsOf(this.lateMs, periodMs));
   }
 
   private runAfter(fromMs: number): number {

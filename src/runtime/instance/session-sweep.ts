@@ -1,6 +1,6 @@
 import type { Clock } from '../../io/clock.ts';
 import { GRID_MS } from '../../io/schedule.ts';
-import { stallOf, startTask } from '../../io/scheduler.ts';
+import { stalledMsOf, startTask } from '../../io/scheduler.ts';
 import { SWEEPS_PER_TICK } from '../../liveness/expiry.ts';
 import type { Replica } from '../../replica/replica.ts';
 
@@ -13,7 +13,7 @@ export function startSessionSweep(replica: Replica, clock: Clock, tickTimeMs: nu
   // The stall is measured here, because the process can also pause after the timer has fired.
   const sweep = (): void => {
     const nowMs = clock.monotonicMs();
-    const stalledMs = stallOf(nowMs - sweptMs - periodMs, periodMs);
+    const stalledMs = stalledMsOf(nowMs - sweptMs - periodMs, periodMs);
     sweptMs = nowMs;
     if (!isStopped) replica.sweepSessions(stalledMs);
   };
