@@ -32,9 +32,17 @@ export class WritePathMonitor {
     return this.silentMs >= SILENCE_MS;
   }
 
-  /** The writers that are still waiting are disconnected. */
+  /** The member is not ready, and disconnects the clients that wait for a session. */
   get isBlocked(): boolean {
     return this.silentMs >= this.limitMs;
+  }
+
+  /**
+   * Whether the client of a write that has waited so long must be disconnected. A recent write may
+   * still complete, because the connection recovers some seconds after the network has.
+   */
+  mustDisconnect(waitedMs: number): boolean {
+    return this.isBlocked && waitedMs >= this.limitMs;
   }
 
   /** There is a new connection to the leader, or another leader, or none. */

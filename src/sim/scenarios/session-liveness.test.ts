@@ -226,6 +226,19 @@ describe.each(SEEDS)('seed %d', (seed) => {
     },
   );
 
+  it('a client stays connected if it first writes when large packets pass again', async () => {
+    const site = await Site.start(seed);
+    const writer = await site.open(site.follower, 'java', 30_000);
+    const idle = await site.open(site.follower, 'java', 30_000);
+    site.network.links.change([site.follower.name], site.names, { packetBytesMax: 1_400 });
+    void write(writer, 4_000);
+    await site.pass(SYNC_LIMIT_MS + 2_000);
+    site.heal();
+    await site.until(write(idle));
+    expect(closed([writer, idle])).toHaveLength(1);
+    expect(idle.closedMs).toBeNull();
+  });
+
   it('writers stay on a follower whose link takes longer than syncLimit for a value', async () => {
     const site = await Site.start(seed);
     const writers = await site.openEach(site.follower, PINGING, 16_000);
