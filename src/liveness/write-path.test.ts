@@ -44,9 +44,14 @@ it('stays blocked through the first frames of a new connection to the same leade
 });
 
 it('disconnects a writer only if the path is blocked and its write has waited as long', () => {
-  expect(silentFor(9_000).mustDisconnect(9_000)).toBe(true);
-  expect(silentFor(9_000).mustDisconnect(8_999)).toBe(false);
-  expect(silentFor(8_900).mustDisconnect(20_000)).toBe(false);
+  expect(silentFor(9_000).mustDisconnect(9_000, 30_000)).toBe(true);
+  expect(silentFor(9_000).mustDisconnect(8_999, 30_000)).toBe(false);
+  expect(silentFor(8_900).mustDisconnect(20_000, 30_000)).toBe(false);
+});
+
+it('disconnects the writer of a short session after two thirds of its timeout', () => {
+  expect(silentFor(9_000).mustDisconnect(4_000, 6_000)).toBe(true);
+  expect(silentFor(9_000).mustDisconnect(3_999, 6_000)).toBe(false);
 });
 
 it('needs reports only while a write has waited for a whole heartbeat, or it is stalled', () => {

@@ -2,6 +2,8 @@ import { NEVER } from './lease.ts';
 
 /** Twice the interval of the keepalives on a connection between members. */
 const SILENCE_MS = 1_000;
+/** ZooKeeper's own clients give a connection up after this fraction of the session timeout. */
+const TIMEOUT_SHARE = 2 / 3;
 
 /**
  * Detects that a member's writes cannot reach a working leader, as when its large packets are
@@ -39,10 +41,11 @@ export class WritePathMonitor {
 
   /**
    * Whether the client of a write that has waited so long must be disconnected. A recent write may
-   * still complete, because the connection recovers some seconds after the network has.
+   * still complete, because the connection recovers some seconds after the network has. A client that
+   * sends no ping while it waits must leave early enough to resume its session.
    */
-  mustDisconnect(waitedMs: number): boolean {
-    return this.isBlocked && waitedMs >= this.limitMs;
+  mustDisconnect(waitedMs: number, timeoutMs: number): boolean {
+    return this.isBlocked && waitedMs >= Math.min(this.limitMs, timeoutMs * TIMEOUT_SHARE);
   }
 
   /** There is a new connection to the leader, or another leader, or none. */

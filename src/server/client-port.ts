@@ -6,7 +6,6 @@ import { startTask } from '../io/scheduler.ts';
 import { SlicedWorkQueue } from '../io/slices.ts';
 import { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
-import { elapsedMs } from './pending.ts';
 import { followPolicy } from './policy/revocation.ts';
 import { checkPort } from './port.checks.ts';
 
@@ -26,16 +25,9 @@ export type DroppedClients = 'read-only' | 'leaderless' | 'writers' | 'all';
 const DROPPED: Record<DroppedClients, (connection: Connection) => boolean> = {
   'read-only': ({ readOnlySession }) => readOnlySession !== null,
   leaderless: ({ mustFailOver }) => mustFailOver,
-  writers: (connection) => connection.phase === 'opening' || hasBlockedWrite(connection),
+  writers: ({ isBlockedWriter }) => isBlockedWriter,
   all: () => true,
 };
-
-function hasBlockedWrite({ pending, context }: Connection): boolean {
-  const { clock, liveness } = context.replica;
-  const sinceUs = pending.awaitsLogSinceUs;
-  if (sinceUs === null) return false;
-  return liveness.writePath.mustDisconnect(elapsedMs(clock.monotonicMs(), sinceUs));
-}
 
 /** The client connections of one replica instance, within limits. */
 export class ClientPort {

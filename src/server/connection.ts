@@ -24,7 +24,7 @@ import { drainPending } from './dispatch.ts';
 import { FrameReader } from './frames.ts';
 import { ConnectHandshake } from './handshake.ts';
 import { OutputQueue } from './output.ts';
-import { PendingKind, PendingRequests } from './pending.ts';
+import { elapsedMs, PendingKind, PendingRequests } from './pending.ts';
 import type { TenantAccount } from './policy/accounts.ts';
 import { TenantGate } from './policy/gate.ts';
 import { recordOutcome } from './policy/record-use.ts';
@@ -206,6 +206,16 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   /** True once its session has waited too long for a leader. */
   get mustFailOver(): boolean {
     return this.phase !== 'leaving' && this.handshake.mustFailOver;
+  }
+
+  /** On a server whose writes do not reach the leader: true if this client must try another. */
+  get isBlockedWriter(): boolean {
+    if (this.phase === 'opening' || this.frames.wait === 'write-check') return true;
+    const sinceUs = this.pending.awaitsLogSinceUs;
+    if (sinceUs === null) return false;
+    const { clock, liveness } = this.context.replica;
+    const waitedMs = elapsedMs(clock.monotonicMs(), sinceUs);
+    return liveness.writePath.mustDisconnect(waitedMs, this.attachment?.timeoutMs ?? 0);
   }
 
   /** True while the reply to its four-letter word is written in slices. */

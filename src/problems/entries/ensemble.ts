@@ -230,9 +230,9 @@ export const ELECTIONS: Entries = {
   },
   'writes-delayed': {
     clients:
-      "Writes and new sessions wait. Clients stay connected, but the server's `/readyz` fails.",
+      "Writes and new sessions wait, and the server's `/readyz` fails. Clients stay connected, except the writers of a follower whose writes do not reach the leader.",
     causes:
-      'No waiting write or new session has completed for twice `syncLimit`. Servers that are needed for a quorum have slow, stalled or full disks, a slow link or too little CPU time.',
+      'No waiting write or new session has completed for twice `syncLimit`. Servers that are needed for a quorum have slow, stalled or full disks, a slow link or too little CPU time. Or a follower has lost its large packets for `syncLimit`, as with a wrong MTU.',
     alerts: ['QuollWritesStalled'],
     see: ['docs/operating/timeouts.md#readiness'],
   },

@@ -226,6 +226,27 @@ describe.each(SEEDS)('seed %d', (seed) => {
     },
   );
 
+  it.each([
+    [6_000, 4_500],
+    [30_000, SYNC_LIMIT_MS],
+  ])('later writers with sessions of %d ms leave within %d ms', async (timeoutMs, limitMs) => {
+    const site = await Site.start(seed);
+    const first = await site.open(site.follower, 'java', 30_000);
+    const refused = await site.open(site.follower, 'java', 30_000);
+    const acl = [{ ...OPEN_ACL[0], perms: 1 }];
+    const znode = { path: '/read-only', data: new Uint8Array(5_000) };
+    await site.until(first.call(Op.create, { ...znode, acl, flags: CreateMode.persistent }));
+    const writers = await site.openEach(site.follower, ALL, timeoutMs);
+    site.network.links.change([site.follower.name], site.names, { packetBytesMax: 1_400 });
+    void write(first, 4_000);
+    await site.pass(SYNC_LIMIT_MS + 2_000);
+    expect(closed([...writers, refused])).toEqual([]);
+    for (const client of writers) void write(client);
+    void refused.call(Op.setData, { ...znode, version: -1 });
+    await site.pass(limitMs);
+    expect(closed([...writers, refused])).toHaveLength(writers.length + 1);
+  });
+
   it('a client stays connected if it first writes when large packets pass again', async () => {
     const site = await Site.start(seed);
     const writer = await site.open(site.follower, 'java', 30_000);
