@@ -20,6 +20,11 @@ const outlastsSessionEverywhere = ({ step, sessionSeconds }) =>
   step.outageSeconds > sessionSeconds &&
   step.actions.some(([action, routes]) => action === 'cut' && routes === 'servers');
 
+const isOnLaggingFollower = (difference) =>
+  isAgainstZooKeeper(difference) &&
+  difference.scenario.startsWith('follower-lag') &&
+  difference.isFaulty;
+
 /** Each function takes a difference of `faults.mjs`. */
 export const ACCEPTED = {
   'Reads without a leader': (difference) =>
@@ -35,6 +40,12 @@ export const ACCEPTED = {
     isAgainstZooKeeper(difference) &&
     difference.scenario === 'leader-loss' &&
     difference.isFaulty,
+  'Writers on a lagging follower': (difference) =>
+    difference.record === 'writeGapMs' && isOnLaggingFollower(difference),
+  'Clients of a follower that lags by more than `syncLimit`': (difference) =>
+    (isDisconnection(difference) || difference.record === 'readMs') &&
+    isOnLaggingFollower(difference) &&
+    difference.scenario === 'follower-lag-16',
   'Reads on a saturated link': (difference) =>
     difference.record === 'readMs' &&
     isAgainstZooKeeper(difference) &&
