@@ -41,8 +41,8 @@ export class WritePathMonitor {
 
   /**
    * Whether the client of a write that has waited so long must be disconnected. A recent write may
-   * still complete, because the connection recovers some seconds after the network has. A client that
-   * sends no ping while it waits must leave early enough to resume its session.
+   * still complete, because the connection recovers some seconds after the network has. A client
+   * that sends no ping while it waits must leave early enough to resume its session.
    */
   mustDisconnect(waitedMs: number, timeoutMs: number): boolean {
     return this.isBlocked && waitedMs >= Math.min(this.limitMs, timeoutMs * TIMEOUT_SHARE);
