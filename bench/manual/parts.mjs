@@ -46,8 +46,8 @@ export const PARTS = {
     `--warm-up ${FAILOVER_WARM_UP_SECONDS} --rounds ${FAILOVERS.killed} --long-rounds ${FAILOVERS.hung}`,
   ),
   everyday: script(
-    5,
-    'everyday.mjs --servers 3 --loads 0:0,60:20',
+    10,
+    'everyday.mjs --servers 3',
     '--seconds 30',
     '--seconds 0.5 --warm-up 0.1',
   ),
@@ -84,9 +84,9 @@ export const PARTS = {
     '--znodes 1000 --rate 200 --seconds 2',
   ),
   archive: script(
-    1.5,
+    4,
     'archive.mjs writes restore',
-    '--znodes 1000000 --runs 2',
+    '--znodes 1000000 --runs 5',
     '--znodes 2000 --runs 1',
   ),
   'archive-requests': {

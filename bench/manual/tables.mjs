@@ -50,6 +50,13 @@ export const TABLES = {
     'Pause in writes, leader killed': 'failover/leader-killed',
     'Pause in writes, leader hung': 'failover/leader-hangs',
   }),
+  everyday: comparison({
+    'No client': 'everyday/0:0',
+    '60 sessions, 20 requests a second': 'everyday/60:20',
+    '3,000 sessions that only ping': 'everyday/3000:0',
+    '3,000 sessions, 300 requests a second': 'everyday/3000:300',
+    '30,000 sessions that only ping': 'everyday/30000:0',
+  }),
   bursts: comparison({
     '5,000 watchers of one znode: CPU time': 'bursts/fanout.cpuMs',
     '5,000 watchers: longest stall': 'bursts/fanout.stallMs',

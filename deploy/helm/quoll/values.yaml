@@ -82,8 +82,8 @@ serviceAccount:
   name: ""
   annotations: {}
 
-# The tree may use half of the memory limit. In the benchmarks, a server needs about 20m of CPU
-# without clients, and 140m with 3,000 sessions and 300 requests a second in the ensemble.
+# The tree may use half of the memory limit. In the benchmarks, a server needs about 15m of CPU
+# without clients, and 125m with 3,000 sessions and 300 requests a second in the ensemble.
 resources:
   requests: {cpu: 250m, memory: 1Gi}
   limits: {memory: 1Gi}
