@@ -135,3 +135,22 @@ it('goes on after a task has thrown', () => {
   runUntil(200);
   expect(times()).toEqual([100, 200]);
 });
+
+it.each([
+  { stalls: 5, stallMs: 300, runMs: 50, isStarved: true },
+  { stalls: 4, stallMs: 300, runMs: 50, isStarved: false },
+  { stalls: 20, stallMs: 200, runMs: 400, isStarved: false },
+  { stalls: 20, stallMs: 100, runMs: 50, isStarved: false },
+  { stalls: 5, stallMs: 60_000, runMs: 50, isStarved: false },
+])('is starved for 5 s after frequent stalls: %j', ({ stalls, stallMs, runMs, isStarved }) => {
+  const { time, scheduler, runUntil, record } = setUp();
+  record('consensus');
+  for (let stall = 0; stall < stalls; stall++) {
+    time.nowMs += stallMs;
+    runUntil(time.nowMs + runMs);
+  }
+  runUntil(time.nowMs + 4_000);
+  expect(scheduler.isStarved).toBe(isStarved);
+  runUntil(time.nowMs + 1_000);
+  expect(scheduler.isStarved).toBe(false);
+});

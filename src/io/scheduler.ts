@@ -12,6 +12,12 @@ export type TaskBody = (stalledMs: number) => void;
 
 /** Shorter delays are normal on a busy machine, or under a CPU quota with its period of 100 ms. */
 const STALL_MS_MIN = 150;
+/**
+ * This many stalls within `STARVED_MS` show a shortage of CPU time, if the process has run for less
+ * than half of the time since the first. It then counts as starved for another `STARVED_MS`.
+ */
+const STARVED_STALLS = 5;
+const STARVED_MS = 5_000;
 /** No task rests for this long after the ensemble has changed, because more changes may follow. */
 const SETTLE_MS = 5_000;
 const SECOND_MS = 1_000;
@@ -134,6 +140,11 @@ export class PeriodicTask {
   }
 }
 
+interface Stall {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
 /** Runs all periodic work of a server from one timer. */
 export class Scheduler {
   /** When the timer last fired more than a consensus tick late. */
@@ -145,6 +156,9 @@ export class Scheduler {
   private cancelTimer: () => void = () => {};
   private isRunning = false;
   private changedMs = 0;
+  /** The latest stalls, oldest first. */
+  private readonly stalls: Stall[] = [];
+  private starvedUntilMs = 0;
 
   constructor(clock: SchedulerClock) {
     this.clock = clock;
@@ -157,6 +171,15 @@ export class Scheduler {
 
   get isSettled(): boolean {
     return this.nowMs - this.changedMs >= SETTLE_MS;
+  }
+
+  /**
+   * The process has been short of CPU time in the last seconds. Its peers usually have the same
+   * quota, under which a garbage collection stops them for seconds. A server that only waits for
+   * such a peer stays within its quota, so it notices no stall during that wait.
+   */
+  get isStarved(): boolean {
+    return this.starvedUntilMs > 0 && this.nowMs < this.starvedUntilMs;
   }
 
   start(name: TaskName, body: TaskBody, periodMs: number = SCHEDULE[name].periodMs): PeriodicTask {
@@ -195,9 +218,17 @@ export class Scheduler {
     // Node.js rounds its timers to milliseconds, so they can fire slightly early.
     const nowMs = Math.max(this.nowMs, this.timerDueMs);
     if (nowMs - this.timerDueMs > SCHEDULE.consensus.periodMs) this.delayedMs = nowMs;
+    if (nowMs - this.timerDueMs > STALL_MS_MIN) this.noteStall(this.timerDueMs, nowMs);
     this.timerDueMs = NEVER;
     this.runDue(nowMs, 0);
   };
+
+  private noteStall(fromMs: number, untilMs: number): void {
+    if (this.stalls.push({ fromMs, untilMs }) < STARVED_STALLS) return;
+    const stalledMs = this.stalls.reduce((sum, stall) => sum + stall.untilMs - stall.fromMs, 0);
+    const spanMs = untilMs - (this.stalls.shift() as Stall).fromMs;
+    if (spanMs <= STARVED_MS && 2 * stalledMs > spanMs) this.starvedUntilMs = untilMs + STARVED_MS;
+  }
 
   private runDue(wokenMs: number, earlyMs: number): void {
     let nowMs = wokenMs;

@@ -4,6 +4,10 @@ import { type PeriodicTask, type Scheduler, schedulerOf } from '../io/scheduler.
 import type { Paxos } from '../paxos/paxos.ts';
 
 export const TICK_MS: number = SCHEDULE.consensus.periodMs;
+/** A follower that is short of CPU time waits for its leader about four times as long. */
+const STARVED_TICK_MS = 4 * TICK_MS;
+/** It may count this many ticks in a row after a stall, which has slowed its count already. */
+const STARVED_BURST_TICKS = 5;
 
 /** `ticks` have passed since the last call, including those that the timer has slept through. */
 export type TickHandler = (stalledMs: number, ticks: number) => void;
@@ -20,6 +24,8 @@ export class ConsensusTimer {
   /** Null on a standalone server, which needs no ticks. */
   private task: PeriodicTask | null = null;
   private skippedTicks = 0;
+  /** The time that the ticks of a starved follower have used up. */
+  private countedMs = 0;
 
   constructor(clock: Clock, paxos: Paxos, hasWork: () => boolean) {
     this.clock = clock;
@@ -32,12 +38,16 @@ export class ConsensusTimer {
   start(onTick: TickHandler): () => void {
     const { scheduler, paxos } = this;
     const task = scheduler.start('consensus', (stalledMs) => {
+      // Before the skipped ticks, which could use up the limit at every wake-up.
+      const isCounted = this.limitTicks(1) === 1 || stalledMs > 0 || task.hasSlept;
       this.countSkipped(task);
-      const ticks = this.skippedTicks + 1;
-      this.skippedTicks = 0;
-      // That moves the heartbeats to the wake-ups of the other tasks.
-      if (task.hasSlept) paxos.hastenHeartbeat();
-      onTick(stalledMs, ticks);
+      const ticks = ++this.skippedTicks;
+      if (isCounted) {
+        this.skippedTicks = 0;
+        // That moves the heartbeats to the wake-ups of the other tasks.
+        if (task.hasSlept) paxos.hastenHeartbeat();
+        onTick(stalledMs, ticks);
+      }
       // A server that is short of CPU time must count only the ticks for which it has run.
       const isDelayed = scheduler.nowMs - scheduler.delayedMs < 2 * GRID_MS;
       task.sleep(isDelayed || this.hasWork() ? 0 : paxos.idleTicks * TICK_MS);
@@ -70,6 +80,17 @@ export class ConsensusTimer {
     const ticks = task.takeSkipped();
     if (ticks === 0) return;
     this.skippedTicks += ticks;
-    this.paxos.skip(ticks);
+    this.paxos.skip(this.limitTicks(ticks));
+  }
+
+  /** How many of these ticks Paxos may count. A leader or a candidate counts all of them. */
+  private limitTicks(ticks: number): number {
+    const { scheduler, paxos } = this;
+    if (!scheduler.isStarved || paxos.leaderId === null || paxos.role !== 'follower') return ticks;
+    const { nowMs } = scheduler;
+    const fromMs = Math.max(this.countedMs, nowMs - STARVED_BURST_TICKS * STARVED_TICK_MS);
+    const counted = Math.min(ticks, Math.floor((nowMs - fromMs) / STARVED_TICK_MS));
+    this.countedMs = fromMs + counted * STARVED_TICK_MS;
+    return counted;
   }
 }

@@ -2,7 +2,7 @@ import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
-import { startTask } from '../../io/scheduler.ts';
+import { schedulerOf, startTask } from '../../io/scheduler.ts';
 import type { Confirmation, SessionReport } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import { decodeMessage, encodeMessage } from '../../paxos/codec.ts';
@@ -472,7 +472,7 @@ export class PeerConnections implements PeerPort, Connections {
   }
 
   private check(wasStalled: boolean): void {
-    const { io, listener } = this.options;
+    const { io, clock, listener, extraMs } = this.options;
     const nowMs = io.nowMs();
     for (const link of this.outgoing.values()) link.sendKeepalive();
     for (const { frames } of this.incoming.values()) {
@@ -481,7 +481,10 @@ export class PeerConnections implements PeerPort, Connections {
     }
     // After a local stall, keepalives are waiting in the sockets. Read them before any timeout.
     if (wasStalled) return;
-    const leastMs = io.timeouts.configured.linkSilence.normalMs + (this.options.extraMs?.() ?? 0);
+    const { normalMs } = io.timeouts.configured.linkSilence;
+    // Servers that are short of CPU time need seconds for the handshakes of new connections.
+    const starvedMs = schedulerOf(clock).isStarved ? normalMs : 0;
+    const leastMs = normalMs + Math.max(extraMs?.() ?? 0, starvedMs);
     for (const [id, { frames }] of [...this.incoming]) {
       const silentMs = nowMs - frames.heardMs;
       if (io.timeouts.hasExpired('linkSilence', id, silentMs, leastMs)) frames.destroy();
@@ -490,7 +493,7 @@ export class PeerConnections implements PeerPort, Connections {
     for (const [id, link] of this.outgoing) {
       link.checkSilence(nowMs, leastMs);
       const silentMs = nowMs - (link.frames?.heardMs ?? nowMs);
-      if (silentMs > io.timeouts.configured.linkSilence.normalMs) this.overdue.add(id);
+      if (silentMs > normalMs) this.overdue.add(id);
     }
     listener.sweep();
   }

@@ -1,7 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { SEED } from '../../../test/lib/seed.mjs';
 import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
 import type { Client } from '../../client/client.ts';
+import { Paxos } from '../../paxos/paxos.ts';
 import type { SimServer } from '../server.ts';
 import { reasonsOf } from './disks.test-helper.ts';
 import { runOutage } from './outage.test-helper.ts';
@@ -316,5 +317,49 @@ describe('a leader whose followers have been late', () => {
     const majority = others.filter((name) => name !== follower.name);
     ensemble.network.links.split([leader.name, follower.name], majority);
     expect(await msUntil(() => atFollower.state !== 'connected')).toBeLessThan(3_500);
+  });
+});
+
+describe('servers that have just been short of CPU time', () => {
+  async function throttled() {
+    const scene = await formed();
+    const { ensemble } = scene;
+    for (let stall = 0; stall < 8; stall++) {
+      for (const one of ensemble.cluster.servers) one.pause();
+      await ensemble.pass(300);
+      for (const one of ensemble.cluster.servers) one.resume();
+      await ensemble.pass(50);
+    }
+    return scene;
+  }
+
+  it('keep a leader that pauses for a garbage collection', async () => {
+    const { ensemble, leader, atFollower } = await throttled();
+    leader.pause();
+    await ensemble.pass(2_500);
+    leader.resume();
+    await ensemble.until(atFollower.create('/c'));
+    expect(ensemble.elections).toBe(0);
+  });
+
+  it('keep their connections to a follower that pauses', async () => {
+    const { ensemble, follower, atFollower } = await throttled();
+    const onDisconnected = vi.spyOn(Paxos.prototype, 'disconnected');
+    onTestFinished(() => onDisconnected.mockRestore());
+    follower.pause();
+    await ensemble.pass(3_500);
+    follower.resume();
+    await ensemble.until(atFollower.create('/c'));
+    expect(onDisconnected).not.toHaveBeenCalled();
+  });
+
+  it.each([
+    [0, 5_000],
+    [6_000, 1_500],
+  ])('replace a leader that hangs %i ms later within %i ms', async (laterMs, limitMs) => {
+    const { ensemble, leader, msUntil } = await throttled();
+    await ensemble.pass(laterMs);
+    leader.pause();
+    expect(await msUntil(() => ensemble.elections > 0)).toBeLessThan(limitMs);
   });
 });
