@@ -47,7 +47,7 @@ export const PARTS = {
   ),
   everyday: script(
     10,
-    'everyday.mjs --servers 3',
+    'everyday.mjs --servers 3 --loads 0:0,60:20,3000:0,3000:300,30000:0',
     '--seconds 30',
     '--seconds 0.5 --warm-up 0.1',
   ),
