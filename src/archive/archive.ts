@@ -49,14 +49,14 @@ export class Archive {
     options: ArchiveListingOptions = {},
   ): Promise<Archive> {
     const { store } = objects;
-    if ((await listNames(store, NEXT_ROOT)).some(isClusterId)) {
+    if (clusterIdsIn(await listNames(store, NEXT_ROOT)).length > 0) {
       const what = 'the archive was written by a later version of Quoll';
       throw new StorageError('version', store.name, -1, -1, what, 'Use that version');
     }
     const clusters: string[] = [];
     let storeNowMs: number | undefined;
     for await (const page of store.list(ROOT)) {
-      clusters.push(...page.names.filter(isClusterId));
+      clusters.push(...clusterIdsIn(page.names));
       storeNowMs ??= page.nowMs;
     }
     const histories: ArchivedHistory[] = [];
@@ -181,6 +181,6 @@ export class Archive {
   }
 }
 
-function isClusterId(name: string): boolean {
-  return /^[0-9a-f]{32}$/.test(name);
+function clusterIdsIn(names: readonly string[]): string[] {
+  return names.flatMap((name) => /^([0-9a-f]{32})\/?$/.exec(name)?.[1] ?? []);
 }

@@ -29,7 +29,7 @@ async function open() {
 
 it('lists subdirectories without reading all their versions', async () => {
   const { store, counts } = await open();
-  expect([await listNames(store, 'v1'), counts.pages]).toEqual([['a', 'b'], 4]);
+  expect([await listNames(store, 'v1'), counts.pages]).toEqual([['a/', 'b/'], 4]);
   expect(await listNames(store, 'v1/b')).toEqual(NAMES);
 });
 

@@ -136,10 +136,10 @@ export class UndeletedBucketView implements ObjectStore {
   }
 }
 
-/** The name of the object or subdirectory in `directory` that a key belongs to. */
+/** The name of the object in `directory`, or of the subdirectory with its `/`, that has a key. */
 function nameIn(directory: string, key: string): string {
   const slash = key.indexOf('/', directory.length + 1);
-  return key.slice(directory.length + 1, slash < 0 ? key.length : slash);
+  return key.slice(directory.length + 1, slash < 0 ? key.length : slash + 1);
 }
 
 /** Skips the rest of a subdirectory, of which only the name is needed. */
@@ -150,7 +150,7 @@ function nextPosition(
 ): VersionPosition | null {
   const last = versions.at(-1)?.key ?? '';
   if (next === null || !last.includes('/', directory.length + 1)) return next;
-  const key = `${directory}/${nameIn(directory, last)}${AFTER_SLASH}`;
+  const key = `${directory}/${nameIn(directory, last).slice(0, -1)}${AFTER_SLASH}`;
   if (key === from?.key)
     throw new ObjectStoreError('the store ignores where a listing of versions should continue');
   return { key, id: undefined };

@@ -13,6 +13,8 @@ export interface ObjectStore {
   remove(key: string): Promise<void>;
   /**
    * The names in a directory that sort after `after`, in pages. Objects come in ascending order.
+   * A bucket's folders keep their `/`, so that none passes for an object: MinIO lists an object as
+   * a folder if its write or its deletion was interrupted.
    * Rejects if the bucket or root directory is missing, so that it is never taken for empty.
    */
   list(directory: string, after?: string): AsyncIterable<NamePage>;

@@ -187,3 +187,15 @@ it('names --hidden when an object was overwritten, which then restores everythin
   const listed = await quoll('archive', 'list');
   expect([listed.code, listed.out]).toEqual([0, expect.stringContaining('were not checked')]);
 });
+
+// MinIO lists an object as a folder if its write or its deletion was interrupted.
+it('treats an object that is listed as a folder like a deleted one', async () => {
+  versionsReply = listing('ListVersionsResult', '');
+  for (const key of written.keys()) {
+    current = new Map(written);
+    current.delete(key);
+    const deleted = await quoll('restore', '--dry-run');
+    current.set(`${key}/leftover`, Buffer.alloc(0));
+    expect(await quoll('restore', '--dry-run'), key).toEqual(deleted);
+  }
+});

@@ -76,7 +76,7 @@ export async function readNamePage(
   const objects: readonly Row[] = reply.rows?.Contents ?? output.Contents ?? [];
   const keys = [
     ...objects.map(({ Key }) => Key ?? ''),
-    ...CommonPrefixes.map(({ Prefix }) => Prefix?.slice(0, -1) ?? ''),
+    ...CommonPrefixes.map(({ Prefix }) => Prefix ?? ''),
   ];
   return {
     names: keys.map((key) => detached(key.slice(command.input.Prefix?.length))),
