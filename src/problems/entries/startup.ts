@@ -120,7 +120,7 @@ export const STARTUP: Entries = {
     ...WAITS,
     title: 'a standalone or rescued server cannot grow into an ensemble yet',
     steps: [
-      'If the server waits for its peers, start the new servers with data directories that hold only `myid`. Unless it has the lowest id, it needs all of them.',
+      'If the server waits for its peers, start the new servers with data directories that hold only `myid`. It needs all of them unless it has the lowest id, and a quorum with servers that never ran standalone.',
       'If several servers have data, compare their last transactions and znode counts with `quoll restore DIR --dry-run`. Stop the servers whose data you give up, and move `quoll` out of their `dataDir` and `dataLogDir` to a new name.',
     ],
     causes: 'Too few of the new servers are running, or its peers already have other data.',

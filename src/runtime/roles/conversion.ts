@@ -1,4 +1,4 @@
-import { planConversion } from '../../cluster/bootstrap/plan-conversion.ts';
+import { type ConversionNeeds, planConversion } from '../../cluster/bootstrap/plan-conversion.ts';
 import { answering, serverIdsOf } from '../../cluster/peer-poll.ts';
 import { peerAddresses, soleVoter } from '../../cluster/voters.ts';
 import type { Recovered } from '../../datadir/recover.ts';
@@ -6,6 +6,7 @@ import { unusable } from '../../datadir/unusable.ts';
 import { sleep } from '../../io/clock.ts';
 import { hasOtherVoters } from '../../paxos/configuration.ts';
 import { encodeHardState } from '../../paxos/hard-state.ts';
+import { REASONS } from '../../server/service/reasons.ts';
 import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Platform } from '../io.ts';
@@ -25,7 +26,9 @@ interface ConversionOptions {
   readonly io: Pick<Platform, 'clock' | 'logger' | 'stopped'>;
   readonly storage: Storage;
   readonly dataDir: string;
-  readonly needsAllVoters: boolean;
+  readonly needs: ConversionNeeds;
+  /** Receives the servers that it waits for. */
+  readonly onWait: (servers: readonly number[]) => void;
 }
 
 /**
@@ -47,24 +50,35 @@ export async function convertStandaloneData(
 
 /** The other servers may already be an ensemble, so a quorum must show that they are not. */
 async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
-  const { role, io, storage, dataDir, needsAllVoters } = options;
+  const { role, io, storage, dataDir, onWait } = options;
   const { serverId, peerPoll, lineage } = role;
   const peers = peerAddresses(role.servers, null).filter((peer) => peer.serverId !== serverId);
+  // An operator has chosen recovered data, also with `--into`, which names no server.
+  const isRecovered = lineage.note.ancestors.length > 0;
+  const needs = isRecovered && options.needs !== 'all-voters' ? 'quorum' : options.needs;
   const facts = {
     serverId,
     clusterId: storage.identity.clusterId,
     listed: role.initialConfiguration.quorums,
-    needsAllVoters,
+    needs,
     isRelative: (clusterId: Uint8Array) => lineage.isRelative(clusterId),
   };
-  for (let round = 0; ; round++) {
+  let logged = '';
+  for (;;) {
     const probes = await peerPoll.ask('probe', peers);
+    const empty = serverIdsOf(answering(probes).filter(({ reply }) => reply.clusterId === null));
+    if (needs === 'quorum-of-new-voters')
+      await peerPoll.ask(
+        'bootstrap',
+        peers.filter((peer) => empty.includes(peer.serverId)),
+      );
+    const notes = peerPoll.read('bootstrap', peers);
     // Only their notes tell a sibling from an unrelated ensemble.
-    if (planConversion(facts, probes).kind !== 'wait')
+    if (planConversion(facts, probes, notes).kind !== 'wait')
       await lineage.ask(
         peers.filter(({ serverId: id }) => serverIdsOf(answering(probes)).includes(id)),
       );
-    const plan = planConversion(facts, probes);
+    const plan = planConversion(facts, probes, notes);
     if (plan.kind === 'refuse') {
       const advice =
         `${COMPARE_COPIES}. To keep their data, on this server ${MOVE_AWAY}. ` +
@@ -74,8 +88,12 @@ async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
     const isFree = !lineage.isLooking && !lineage.refusesClients;
     if (lineage.departure !== null || (plan.kind === 'convert' && isFree)) return;
     io.stopped?.throwIfAborted();
-    if (round === 0 && peers.length > 0)
-      io.logger.warn({ servers: plan.missing }, AWAITING_EMPTY_PEERS);
+    onWait(plan.missing);
+    if (plan.missing.length > 0 && plan.missing.join() !== logged) {
+      const { advice } = REASONS['awaiting-empty-voters'];
+      io.logger.warn({ servers: plan.missing, advice }, AWAITING_EMPTY_PEERS);
+      logged = plan.missing.join();
+    }
     await sleep(io.clock, RETRY_MS);
   }
 }

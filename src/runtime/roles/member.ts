@@ -85,7 +85,8 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   private ranStandalone = false;
   private handoff: Uint8Array | null = null;
   private cancelHandoffTimer = (): void => {};
-  private isConverting = false;
+  /** The servers that a conversion of standalone data waits for; null outside a conversion. */
+  private awaitedByConversion: readonly number[] | null = null;
   private stopReporting = (): void => {};
   private readonly text: string;
   private readonly published: PublishedAddress;
@@ -167,8 +168,8 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const unregister = status.report(() => [
       ...watch.conditions,
       ...rejectedCredentials(this),
-      ...(this.isConverting && !this.lineage.refusesClients
-        ? [{ code: 'awaiting-empty-voters' } as const]
+      ...(this.awaitedByConversion !== null && !this.lineage.refusesClients
+        ? [{ code: 'awaiting-empty-voters', servers: this.awaitedByConversion } as const]
         : []),
     ]);
     this.stopReporting = () => {
@@ -192,12 +193,15 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const { clusterId } = storage.identity;
     this.lineage.belongsTo(clusterId, recovered.state);
     if (plan.kind === 'convert') {
-      this.isConverting = true;
+      this.awaitedByConversion = [];
+      const onWait = (servers: readonly number[]): void => {
+        this.awaitedByConversion = servers;
+      };
       const converted = await convertStandaloneData(
-        { role: this, io, storage, dataDir, needsAllVoters: plan.needsAllVoters },
+        { role: this, io, storage, dataDir, needs: plan.needs, onWait },
         recovered,
       );
-      this.isConverting = false;
+      this.awaitedByConversion = null;
       if ('change' in converted) return converted;
       result = converted;
     }

@@ -101,6 +101,14 @@ it.each<Row>([
   expect(plan.kind === 'refuse' ? plan.error.message : plan.kind).toContain(row[5]);
 });
 
+it.each([
+  ['a new conversion', {}, 'quorum-of-new-voters'],
+  ['a conversion that has begun', RAN, 'quorum'],
+  ['recovered data', { rescuedBy: 1 }, 'quorum'],
+])('on the first voter, %s with %j needs a %s', (_, found, needs) => {
+  expect(planOf('', THREE, 1, found, STANDALONE, '')).toEqual({ kind: 'convert', needs });
+});
+
 it('a shrinking voter keeps its id and the address in the log, and asks to be the only voter', () => {
   const own = { id: 2, addresses: [{ host: 'h2', quorumPort: 2888 }] };
   const ensemble = { serverId: 2, servers: [own], desiredServers: [own] };

@@ -1,3 +1,4 @@
+import type { ConversionNeeds } from '../../cluster/bootstrap/plan-conversion.ts';
 import { sameId } from '../../cluster/transport/hello.ts';
 import { STANDALONE_SERVER_ID } from '../../cluster/voters.ts';
 import type { EnsembleConfig, ServerConfig } from '../../config/server-config.ts';
@@ -17,7 +18,7 @@ export type Preparation =
   /** Create the ensemble, or get slot 1 and the voters from a peer. */
   | { readonly kind: 'bootstrap' }
   /** Make standalone or rescued data the history of an ensemble whose only voter is this server. */
-  | { readonly kind: 'convert'; readonly needsAllVoters: boolean };
+  | { readonly kind: 'convert'; readonly needs: ConversionNeeds };
 
 export type HistoryPlan =
   | StartRefusal
@@ -147,7 +148,7 @@ function planStandaloneData(
   if (servers.length > 1 && beganEmpty && history.isUnused && !history.isCorrupt)
     return { kind: 'set-aside' };
   // `quoll recover` has made sure that no peer has such data too.
-  if (found.rescuedBy === serverId) return { kind: 'convert', needsAllVoters: false };
+  if (found.rescuedBy === serverId) return { kind: 'convert', needs: 'quorum' };
   const voters = servers.filter(isVoterLine).map(({ id }) => id);
   if (!voters.includes(serverId)) {
     return refusal(dataDir, {
@@ -157,7 +158,9 @@ function planStandaloneData(
   }
   // An interrupted conversion has passed the check, and its peers may have joined since.
   const hasBegun = found.hasRunAsMember && !hasOtherVoters(history.configuration, serverId);
-  return { kind: 'convert', needsAllVoters: serverId !== Math.min(...voters) && !hasBegun };
+  if (hasBegun) return { kind: 'convert', needs: 'quorum' };
+  const isFirst = serverId === Math.min(...voters);
+  return { kind: 'convert', needs: isFirst ? 'quorum-of-new-voters' : 'all-voters' };
 }
 
 /** With another server's data, a member would be rejected forever or never find a leader. */

@@ -297,9 +297,10 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   },
   'awaiting-empty-voters': {
     ...LEADERLESS,
-    message: 'it has recovered or standalone data, and waits for a quorum of the listed voters',
+    message:
+      'it has recovered or standalone data, and waits for listed voters to show that they have none',
     advice:
-      'Keep its data. Start the other voters with the same server lines, and check the network. Its log names them.',
+      'Keep its data. Start the other voters with the same server lines, and check the network. If several have standalone data, run "quoll explain standalone-data". To go on without a voter and its data, remove its server line on the other servers, and restart them.',
   },
   'awaiting-server-lines': {
     ...LEADERLESS,

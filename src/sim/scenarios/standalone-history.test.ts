@@ -71,6 +71,46 @@ describe('servers that have run standalone without a client', () => {
   });
 });
 
+describe('a conversion that needs an unused server for its quorum', () => {
+  async function waiting() {
+    const all = await ranAlone(ALL, [1, 3]);
+    all.run([1, 2]);
+    await all.wait(15);
+    expect(all.serving()).toEqual([]);
+    return all;
+  }
+
+  it('waits for all voters, and lets the operator keep the data of the last', async () => {
+    const all = await waiting();
+    all.run(ALL);
+    await all.wait(15);
+    expect(all.serving()).toEqual([]);
+    all.server(1).wipe();
+    all.run([1]);
+    expect(await all.names(...ALL)).toEqual(['data3', 'data3', 'data3']);
+  });
+
+  it('names the missing voter, and goes on once its line is removed', async () => {
+    const all = await waiting();
+    expect(all.statuses.get(1)?.service().reasons).toContainEqual(
+      expect.objectContaining({
+        code: 'awaiting-empty-voters',
+        servers: [3],
+        advice: expect.stringContaining('remove its server line'),
+      }),
+    );
+    all.run([1, 2], [1, 2]);
+    expect(await all.names(1, 2)).toEqual(['data1', 'data1']);
+  });
+
+  it('does not wait if the data was recovered', async () => {
+    const all = await ranAlone(ALL, [1]);
+    await all.succeed(1);
+    all.run([1, 2]);
+    expect(await all.names(1, 2)).toEqual(['data1', 'data1']);
+  });
+});
+
 describe('an archived standalone history', () => {
   it.each([1, 3])('that server %i never used blocks no bootstrap and no restore', async (id) => {
     const all = await ranAlone([id], [], [ARCHIVE_URL, 'quoll.archive.restoreAtBootstrap=true']);
@@ -108,7 +148,7 @@ describe('of two servers with standalone data', () => {
   it.each(['its own', 'a copy'])(
     'the higher id keeps %s, and says how to compare',
     async (data) => {
-      const all = await ranAlone(ALL, [1, 3]);
+      const all = await ranAlone([1, 3], [1, 3]);
       if (data === 'a copy') all.server(3).mount(all.server(1).disk.copy());
       all.run([2, 3]);
       await all.wait(10);
