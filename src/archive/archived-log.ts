@@ -21,6 +21,16 @@ import type { ArchiveObjects } from './objects.ts';
 import { type Base, breakText, type Range, type RestorePoint } from './ranges.ts';
 import { ArchivedSnapshot } from './snapshot-parts.ts';
 
+/** The archived entries after a slot follow another hash than the reader has at that slot. */
+export class BrokenChainError extends StorageError {
+  readonly afterSlot: number;
+
+  constructor(file: string, afterSlot: number, advice: string) {
+    super('damage', file, -1, -1, `the entries do not continue slot ${afterSlot}`, advice);
+    this.afterSlot = afterSlot;
+  }
+}
+
 /** A history, or some of its ranges, as a log that can be replayed like a data directory's. */
 export class ArchivedLog implements ReplayLog {
   readonly clusterId: Uint8Array;
@@ -89,10 +99,12 @@ export class ArchivedLog implements ReplayLog {
       const selected = selectLogs(this.objects, cluster, logs, base.slot);
       const stream = streamLogs(this.objects, cluster, selected, warn);
       for await (const { object, content } of stream) {
-        const entries = this.entriesAfter(last, object, content);
+        const path = `${this.objects.store.name}/${object.key}`;
+        const entries = entriesAfter(last, content);
+        if (entries === null) throw new BrokenChainError(path, last.slot, lastGoodText(good));
         done += object.bytes;
         this.onProgress({ step: `replaying the log of ${this.objects.store.name}`, done, total });
-        yield { entries, digest: content.digest, path: `${this.objects.store.name}/${object.key}` };
+        yield { entries, digest: content.digest, path };
         if (this.isLast(object)) return;
         last = entries.at(-1) as LogEntry;
         if (object.zxid > good.zxid) good = { ...object, slot: last.slot };
@@ -100,16 +112,9 @@ export class ArchivedLog implements ReplayLog {
       if (range.break !== null) throw this.objects.damage(range.break.key, breakText(range.break));
     } catch (error) {
       if (!(error instanceof StorageError) || error.kind !== 'damage') throw error;
+      if (error instanceof BrokenChainError) throw error;
       throw new StorageError('damage', error.file, -1, -1, error.what, lastGoodText(good));
     }
-  }
-
-  private entriesAfter(last: Anchor, object: IndexObject, content: LogObjectContent): LogEntry[] {
-    const skipped = last.slot - content.previous.slot;
-    const { hash } = content.entries[skipped - 1] ?? content.previous;
-    if (!equalBytes(hash, 0, last.hash, 0, hash.length))
-      throw this.objects.damage(object.key, `the entries do not continue slot ${last.slot}`);
-    return content.entries.slice(skipped);
   }
 
   private async loadSnapshot(
@@ -138,6 +143,13 @@ export class ArchivedLog implements ReplayLog {
       throw error instanceof DecodeError ? objects.damage(snapshot.key, error.message) : error;
     }
   }
+}
+
+/** Null if the object does not continue `last`. */
+function entriesAfter(last: Anchor, content: LogObjectContent): LogEntry[] | null {
+  const skipped = last.slot - content.previous.slot;
+  const { hash } = content.entries[skipped - 1] ?? content.previous;
+  return equalBytes(hash, 0, last.hash, 0, hash.length) ? content.entries.slice(skipped) : null;
 }
 
 function lastGoodText({ zxid, timeMs }: RestorePoint): string {

@@ -1,12 +1,16 @@
 /** Compares the archive with the log of a server that has survived the loss of its quorum. */
 import { hexOf } from '../base/bytes.ts';
+import { errorOf } from '../base/error-of.ts';
 import { contains, countCommands, isClientWrite } from '../cluster/lineage/later-writes.ts';
 import type { SurvivingLog } from '../cluster/lineage/position.ts';
 import { ObjectStoreError } from '../io/object-store.ts';
 import { StorageError } from '../storage/errors.ts';
 import type { Archive } from './archive.ts';
+import { BrokenChainError } from './archived-log.ts';
 import type { ArchivedHistory } from './history.ts';
-import type { RestorePoint } from './ranges.ts';
+import { laterHistoryOf } from './lineage.ts';
+import type { Range, RestorePoint } from './ranges.ts';
+import { UnreachableStoreError } from './retrying-store.ts';
 
 /** The last restorable point of a history that has writes which the survivor lacks. */
 export interface ArchiveLead extends RestorePoint {
@@ -16,6 +20,8 @@ export interface ArchiveLead extends RestorePoint {
   readonly writes: number | null;
   /** Later entries are missing from the archive, so a restore must name this point. */
   readonly endsEarly: boolean;
+  /** A restore or rescue separates this history from the survivor's. Absent up to 0.6.0. */
+  readonly isOtherHistory?: boolean;
 }
 
 export type ArchiveComparison =
@@ -26,7 +32,11 @@ export type ArchiveComparison =
   | { readonly state: 'conflicting' }
   /** It has nothing restorable of this ensemble. */
   | { readonly state: 'empty' }
-  | { readonly state: 'unreachable'; readonly reason: string };
+  /**
+   * The comparison did not finish. `hasAnswered`, which is absent up to 0.6.0, is not a state of its
+   * own, because the command of that version fails on a state that it does not know.
+   */
+  | { readonly state: 'unreachable'; readonly reason: string; readonly hasAnswered?: boolean };
 
 /** `onLead` gets what the listing shows, before the entries are read, which can take long. */
 export async function compareArchive(
@@ -35,37 +45,49 @@ export async function compareArchive(
   onLead: (lead: ArchiveLead) => void = () => {},
 ): Promise<ArchiveComparison> {
   const cluster = hexOf(survivor.clusterId);
-  let state: 'empty' | 'covered' | 'conflicting' = 'empty';
-  for (const history of archive.histories.toReversed()) {
-    const range = history.ranges.at(-1);
-    if (history.cluster !== cluster || range === undefined) continue;
-    if (state === 'empty') state = 'covered';
-    const { slot, zxid, timeMs } = range.end;
-    if (slot <= survivor.decided.slot) continue;
-    const lead: ArchiveLead = {
-      state: 'ahead',
-      history: history.id,
-      slot,
-      zxid,
-      timeMs,
-      writes: null,
-      endsEarly: range.break !== null,
-    };
+  const later = laterHistoryOf(archive, cluster);
+  if (later !== undefined) return { ...leadOf(later), isOtherHistory: true };
+  // Clones share a cluster id, so there may be several.
+  const own = archive.histories.filter((one) => one.cluster === cluster && one.ranges.length > 0);
+  if (own.length === 0) return { state: 'empty' };
+  let hasConflict = false;
+  for (const history of own.toReversed()) {
+    const lead = leadOf(history);
+    if (lead.slot <= survivor.decided.slot) continue;
     onLead(lead);
-    if (range.start.slot > survivor.decided.slot) return lead;
-    const writes = await countLaterWrites(archive, history, survivor, slot);
-    if (writes === 'conflicting') state = writes;
+    const writes = await countLaterWrites(archive, history, survivor);
+    if (writes === 'conflicting') hasConflict = true;
     else if (writes !== 0) return { ...lead, writes };
   }
-  return { state };
+  return { state: hasConflict ? 'conflicting' : 'covered' };
 }
 
+/** The result of a comparison that has failed. It must have read through a `RetryingStore`. */
+export function failedComparison(thrown: unknown): ArchiveComparison {
+  const error = errorOf(thrown);
+  const isUnreachable = [error, error.cause].some((one) => one instanceof UnreachableStoreError);
+  return { state: 'unreachable', reason: error.message, hasAnswered: !isUnreachable };
+}
+
+function lastRangeOf({ ranges }: ArchivedHistory): Range {
+  return ranges.at(-1) as Range;
+}
+
+function leadOf(history: ArchivedHistory): ArchiveLead {
+  const range = lastRangeOf(history);
+  const { slot, zxid, timeMs } = range.end;
+  const endsEarly = range.break !== null;
+  return { state: 'ahead', history: history.id, slot, zxid, timeMs, writes: null, endsEarly };
+}
+
+/** Null if the entries between the survivor's log and the end of the history cannot be read. */
 async function countLaterWrites(
   archive: Archive,
   history: ArchivedHistory,
   { storage, decided }: SurvivingLog,
-  endSlot: number,
 ): Promise<number | 'conflicting' | null> {
+  const { start, end } = lastRangeOf(history);
+  if (start.slot > decided.slot) return null;
   const own = { storage, decidedSlot: decided.slot, openings: [] };
   let writes = 0;
   try {
@@ -73,23 +95,28 @@ async function countLaterWrites(
       for (const entry of entries) {
         // A recovery keeps the survivor's undecided entries too.
         if (!(await contains(own, entry))) writes += countCommands(entry, isClientWrite);
-        if (entry.slot >= endSlot) return writes;
+        if (entry.slot >= end.slot) return writes;
       }
     }
     return null;
   } catch (error) {
-    if (error instanceof ObjectStoreError) return null;
-    if (!(error instanceof StorageError)) throw error;
-    return error.what.endsWith(`do not continue slot ${decided.slot}`) ? 'conflicting' : null;
+    if (error instanceof BrokenChainError && error.afterSlot === decided.slot) return 'conflicting';
+    if (error instanceof ObjectStoreError || error instanceof StorageError) return null;
+    throw error;
   }
 }
 
-export function leadText({ writes }: ArchiveLead): string {
+export function leadText({ writes, history, isOtherHistory }: ArchiveLead): string {
+  if (isOtherHistory) return `a later history (${history}) than that of this server`;
   if (writes === null) return 'later transactions';
   return `${writes} later ${writes === 1 ? 'write' : 'writes'}`;
 }
 
-/** Why a recovery must not go on without the operator's consent. */
-export function leadRefusal(lead: ArchiveLead): string {
-  return `the archive has ${leadText(lead)}; restore it instead, or add --accept-loss to recover with the older data`;
+/** Why a recovery must not go on without `--accept-loss`, or null if it may. */
+export function archiveRefusal(comparison: ArchiveComparison): string | null {
+  if (comparison.state === 'ahead')
+    return `the archive has ${leadText(comparison)}; restore it instead, or add --accept-loss to recover with the older data`;
+  if (comparison.state === 'unreachable' && comparison.hasAnswered)
+    return 'the comparison with the archive did not finish; correct the cause and try again, or add --accept-loss to recover without it';
+  return null;
 }

@@ -151,8 +151,8 @@ export class DirectoryStore implements ObjectStore {
         const isTransient =
           /\b(ESTALE|ETIMEDOUT|EAGAIN)\b/.test(reason) || isDiskError(error, 'EIO');
         const message = `cannot ${verb} ${this.name}/${key}: ${reason}`;
-        const isForbidden = verb === 'delete' && /\b(EPERM|EACCES)\b/.test(reason);
-        throw new ObjectStoreError(message, isForbidden, isTransient);
+        const isDenied = /\b(EPERM|EACCES)\b/.test(reason);
+        throw new ObjectStoreError(message, isDenied && verb === 'delete', isTransient, isDenied);
       }
     });
     this.queue = result.then(ignore, ignore);

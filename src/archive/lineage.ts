@@ -2,7 +2,7 @@
 import type { LogPosition } from '../datadir/log/record.ts';
 import { unusable } from '../datadir/unusable.ts';
 import type { Archive } from './archive.ts';
-import type { ArchivedHistory } from './history.ts';
+import { type ArchivedHistory, replaces } from './history.ts';
 
 /** The chosen history, after those that it has replaced. An explicit id stands alone. */
 export function lineageOf(archive: Archive, id: string | undefined): ArchivedHistory[] {
@@ -34,4 +34,43 @@ export function indexAt(lineage: readonly ArchivedHistory[], position: LogPositi
     `a clock was wrong, so that time is also in history ${lineage[index]?.id}`,
     'Give a zxid, or use --history',
   );
+}
+
+/**
+ * The history in which the data of `cluster` was last used, if that is another cluster's. An old
+ * server uploads marks even without a quorum, after which its history no longer counts as replaced.
+ * So a related history with later transactions counts too.
+ */
+export function laterHistoryOf(archive: Archive, cluster: string): ArchivedHistory | undefined {
+  const own = archive.histories.filter((one) => one.cluster === cluster);
+  const usedUntilMs = Math.max(0, ...own.map(lastUseMs));
+  const isLater = (other: ArchivedHistory): boolean =>
+    lastUseMs(other) > usedUntilMs || own.some((one) => replaces(other, one, archive.listedMs));
+  const related = relatedClusters(archive, cluster);
+  return archive.histories
+    .filter((one) => related.has(one.cluster) && one.ranges.length > 0 && isLater(one))
+    .map((one) => lastSuccessorOf(archive, one))
+    .findLast((one) => one.cluster !== cluster);
+}
+
+/** The time of its last transaction, or of the restore that began it. */
+function lastUseMs({ ranges, origins }: ArchivedHistory): number {
+  return Math.max(ranges.at(-1)?.end.timeMs ?? 0, ...origins.map(({ sinceMs }) => sinceMs));
+}
+
+/** The cluster ids that restores and rescues connect with this one, in either direction. */
+function relatedClusters({ histories }: Archive, cluster: string): Set<string> {
+  const links = histories.map((one) => [one.cluster, ...one.origins.map(({ parent }) => parent)]);
+  const related = new Set([cluster]);
+  // The loop also visits the ids that it adds.
+  for (const id of related) {
+    for (const other of links.filter((ids) => ids.includes(id)).flat()) related.add(other);
+  }
+  return related;
+}
+
+function lastSuccessorOf(archive: Archive, history: ArchivedHistory): ArchivedHistory {
+  const chain = new Set([history]);
+  for (const one of chain) chain.add(archive.successorOf(one) ?? one);
+  return [...chain].at(-1) as ArchivedHistory;
 }

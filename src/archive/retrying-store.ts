@@ -13,14 +13,20 @@ export const RETRY_TIMEOUT_MS = 120_000;
 /** A store that has never answered probably has a wrong address, which should be reported soon. */
 const UNANSWERED_ATTEMPTS = 4;
 
+/** The store has answered no request at all, not even with an error. */
+export class UnreachableStoreError extends ObjectStoreError {}
+
 /** Repeats requests that fail for a reason that may pass, so that a long read survives them. */
 export class RetryingStore implements ObjectStore {
   readonly name: string;
   readonly firstVersions: FirstVersions | undefined;
+  /** Monotonic time of the last request that succeeded. */
+  answeredAtMs: number | null = null;
+  /** Of all listings so far. */
+  listedNames = 0;
   private readonly store: ObjectStore;
   private readonly clock: Clock;
   private readonly onRetry: (error: ObjectStoreError) => void;
-  private hasAnswered = false;
 
   constructor(store: ObjectStore, clock: Clock, onRetry: (error: ObjectStoreError) => void) {
     this.name = store.name;
@@ -65,6 +71,7 @@ export class RetryingStore implements ObjectStore {
       const isNew = (_: unknown, index: number): boolean => listed.names[index] !== start;
       const names = listed.names.filter(isNew);
       last = names.reduce((highest, name) => (name > highest ? name : highest), last);
+      this.listedNames += names.length;
       yield { names, storedMs: listed.storedMs?.filter(isNew), nowMs: listed.nowMs };
     }
   }
@@ -78,15 +85,20 @@ export class RetryingStore implements ObjectStore {
     for (let attempt = 1; ; attempt++) {
       try {
         const result = await request();
-        this.hasAnswered = true;
+        this.answeredAtMs = this.clock.monotonicMs();
         return result;
       } catch (error) {
-        if (!(error instanceof ObjectStoreError && error.isTransient)) throw error;
+        if (!(error instanceof ObjectStoreError)) throw error;
         failingSinceMs ??= this.clock.monotonicMs();
         const failingMs = this.clock.monotonicMs() - failingSinceMs;
-        if (failingMs >= RETRY_TIMEOUT_MS || (!this.hasAnswered && attempt >= UNANSWERED_ATTEMPTS))
-          throw error;
-        if (this.hasAnswered && attempt === 1) this.onRetry(error);
+        const hasAnswered = this.answeredAtMs !== null;
+        const isLast =
+          failingMs >= RETRY_TIMEOUT_MS || (!hasAnswered && attempt >= UNANSWERED_ATTEMPTS);
+        if (isLast || !error.isTransient) {
+          if (hasAnswered || error.isReply) throw error;
+          throw new UnreachableStoreError(error.message, false, error.isTransient);
+        }
+        if (hasAnswered && attempt === 1) this.onRetry(error);
         await sleep(this.clock, Math.min(PAUSE_MS_MAX, FIRST_PAUSE_MS * 2 ** (attempt - 1)));
       }
     }

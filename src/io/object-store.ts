@@ -82,10 +82,13 @@ export class ObjectStoreError extends Error {
   readonly isForbidden: boolean;
   /** A connection has failed or the store is overloaded, so a retry may succeed. */
   readonly isTransient: boolean;
+  /** The store has answered with this error, so it can be reached. */
+  readonly isReply: boolean;
 
-  constructor(message: string, isForbidden = false, isTransient = false) {
+  constructor(message: string, isForbidden = false, isTransient = false, isReply = false) {
     super(message);
     this.isTransient = isTransient;
     this.isForbidden = isForbidden;
+    this.isReply = isReply || isForbidden;
   }
 }

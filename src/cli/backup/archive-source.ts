@@ -120,7 +120,9 @@ export async function withArchive<T>(
       if (overwritten !== null) warn(`${overwritten}. Add --hidden to read those versions.`);
     });
   } catch (error) {
-    throw error instanceof ObjectStoreError ? new CommandError(error.message) : error;
+    throw error instanceof ObjectStoreError
+      ? new CommandError(error.message, { cause: error })
+      : error;
   } finally {
     store.close();
   }

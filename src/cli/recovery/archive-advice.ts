@@ -27,7 +27,7 @@ export function archiveText(comparison: ArchiveComparison, archive: NamedArchive
 function describe(comparison: ArchiveComparison, list: string): string {
   switch (comparison.state) {
     case 'ahead':
-      return `The archive has ${leadText(comparison)}, up to ${pointText(comparison)}.`;
+      return `The archive has ${leadText(comparison)}, up to ${pointText(comparison)}.${comparison.isOtherHistory ? ` It may be a trial restore; compare the histories with ${list}.` : ''}`;
     case 'covered':
       return 'The archive has no later write.';
     case 'conflicting':
@@ -35,7 +35,7 @@ function describe(comparison: ArchiveComparison, list: string): string {
     case 'empty':
       return `The archive has no data of this ensemble. If it should, check its location with ${list}.`;
     case 'unreachable':
-      return `The archive cannot be reached, and may have later writes: ${comparison.reason}. Check it with ${list}.`;
+      return `The archive ${comparison.hasAnswered ? 'was not read completely' : 'cannot be reached'}, and may have later writes: ${comparison.reason}. Check it with ${list}.`;
   }
 }
 

@@ -13,6 +13,7 @@ import { positionFields } from './rescue.ts';
 import { sidesText } from './sides.ts';
 
 const SERVING_WAIT_MS = 15_000;
+const REQUESTS_PER_PROGRESS_LINE = 5;
 
 const STATES: Readonly<Record<SurvivorState, string>> = {
   intact: 'intact log',
@@ -91,7 +92,7 @@ export async function recoverQuorum(
   );
 }
 
-/** Each request waits for the archive for a second, and the server limits the total time. */
+/** Each request waits for the archive for a second. The server decides when to give up. */
 async function planOf(
   client: OperatorClient,
   choices: RecoveryChoices,
@@ -99,8 +100,14 @@ async function planOf(
 ): Promise<QuorumRecoveryReport> {
   const request = { command: 'plan-recovery', ...choices } as const;
   let report = await client.send(request).catch(adviseOnStopped);
-  if (report.archive?.comparison === null) terminal.err('Reading the archive.\n');
-  while (report.archive?.comparison === null) report = await client.send(request);
+  for (let count = 0; report.archive?.comparison === null; count++) {
+    const { listedNames } = report.archive;
+    if (count % REQUESTS_PER_PROGRESS_LINE === 0)
+      terminal.err(
+        `Reading the archive${listedNames ? `: ${Number(listedNames)} names listed` : ''}.\n`,
+      );
+    report = await client.send(request);
+  }
   return report;
 }
 

@@ -1,5 +1,4 @@
-import { type ArchiveComparison, compareArchive, leadRefusal } from '../../archive/compare.ts';
-import { errorOf } from '../../base/error-of.ts';
+import { archiveRefusal, compareArchive, failedComparison } from '../../archive/compare.ts';
 import { printable } from '../../base/printable.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { loadPeerNotes } from '../../cluster/admission/peer-notes.ts';
@@ -84,7 +83,7 @@ export async function runRescue(
   return ExitCode.ok;
 }
 
-/** Throws if the archive has later writes, unless their loss is accepted. */
+/** Throws if the archive has or may have later writes, unless their loss is accepted. */
 async function checkArchive(
   archive: NamedArchive,
   log: SurvivingLog,
@@ -95,13 +94,14 @@ async function checkArchive(
     withArchive(archive.url, archive, { onProgress, terminal }, (read) =>
       compareArchive(read, log),
     ),
-  ).catch((error: unknown): ArchiveComparison => {
-    return { state: 'unreachable', reason: errorOf(error).message };
-  });
+  ).catch(failedComparison);
   const print = json ? terminal.err : terminal.out;
   print(archiveText(comparison, archive));
-  if (comparison.state !== 'ahead' || acceptLoss) return;
-  const command = `${restoreCommand(comparison, archive)} --into ${shellWord(into)}`;
-  print(`To restore the archive instead, run "${printable(command)}".\n`);
-  throw new CommandError(`not recovered: ${leadRefusal(comparison)}`);
+  const refusal = archiveRefusal(comparison);
+  if (refusal === null || acceptLoss) return;
+  if (comparison.state === 'ahead') {
+    const command = `${restoreCommand(comparison, archive)} --into ${shellWord(into)}`;
+    print(`To restore the archive instead, run "${printable(command)}".\n`);
+  }
+  throw new CommandError(`not recovered: ${refusal}`);
 }

@@ -179,7 +179,7 @@ export class S3Store implements ObjectStore {
       const mayPass = isTransient(error);
       // Some throttling has status 403, and must not be taken for a missing permission.
       const isForbidden = !mayPass && REFUSALS.includes(statusOf(error) ?? 0);
-      throw new ObjectStoreError(message, isForbidden, mayPass);
+      throw new ObjectStoreError(message, isForbidden, mayPass, statusOf(error) !== undefined);
     } finally {
       clearTimeout(timer);
       this.inFlight.delete(controller);

@@ -1,9 +1,14 @@
 import { Archive } from '../../archive/archive.ts';
-import { type ArchiveComparison, compareArchive } from '../../archive/compare.ts';
+import {
+  type ArchiveComparison,
+  type ArchiveLead,
+  compareArchive,
+  failedComparison,
+} from '../../archive/compare.ts';
+import type { ArchiveObjects } from '../../archive/objects.ts';
+import { RetryingStore } from '../../archive/retrying-store.ts';
 import { hexOf } from '../../base/bytes.ts';
-import { errorOf } from '../../base/error-of.ts';
 import type { SurvivingLog } from '../../cluster/lineage/position.ts';
-import type { ArchiveConfig } from '../../config/archive-location.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Clock } from '../../io/clock.ts';
 import { openArchive } from '../archive/open.ts';
@@ -19,19 +24,13 @@ type ArchiveCheckIo = Platform &
 const REPLY_MS = 1_000;
 /** A store that does not answer delays a recovery by this time. */
 const LIMIT_MS = 30_000;
-
-interface Check {
-  /** The hash of the last entry in the log that is compared. */
-  readonly tail: string;
-  readonly startedMs: number;
-  readonly result: Promise<ArchiveComparison>;
-  isReported: boolean;
-}
+/** A command that has not asked for this long was interrupted. */
+const ABANDONED_MS = 60_000;
 
 /** Compares this server's log with its archive, using the server's own credentials and keys. */
 export class ArchiveCheck {
   private readonly config: ServerConfig;
-  private check: Check | null = null;
+  private run: ComparisonRun | null = null;
 
   constructor(config: ServerConfig) {
     this.config = config;
@@ -44,48 +43,78 @@ export class ArchiveCheck {
   async report(
     io: ArchiveCheckIo,
     instance: LineageInstance,
-    isConfirmed: boolean,
+    { isConfirmed, acceptsLoss }: { readonly isConfirmed: boolean; readonly acceptsLoss: boolean },
   ): Promise<ArchiveReport | null> {
     const { archive, dataDir, dataLogDir } = this.config;
     if (archive == null) return null;
-    const { clock } = io;
     const tail = hexOf(instance.storage.log.tail.hash);
-    const nowMs = clock.monotonicMs();
-    const isAwaited =
-      this.check?.isReported === false && nowMs - this.check.startedMs < 2 * LIMIT_MS;
-    if (this.check?.tail !== tail || !(isAwaited || isConfirmed)) {
-      const result = this.compare(io, archive, survivingLog(instance));
-      this.check = { tail, startedMs: nowMs, result, isReported: false };
+    if (this.run?.tail !== tail || !(this.run.isAwaited || isConfirmed)) {
+      const objects = openArchive(archive, this.config, io);
+      this.run = new ComparisonRun(io.clock, objects, survivingLog(instance));
     }
-    const { check } = this;
-    const comparison = await within(clock, REPLY_MS, check.result);
-    check.isReported = comparison !== null;
     const { location, keyFile } = archive;
-    return { comparison, location, keyFile, dataDir, dataLogDir };
+    return { ...(await this.run.ask(acceptsLoss)), location, keyFile, dataDir, dataLogDir };
+  }
+}
+
+/** One comparison. It lists the archive for as long as the store answers and a command waits. */
+class ComparisonRun {
+  /** The hash of the last entry in the log that is compared. */
+  readonly tail: string;
+  private readonly clock: Clock;
+  private readonly store: RetryingStore;
+  private readonly startedAtMs: number;
+  private readonly result: Promise<ArchiveComparison>;
+  private askedAtMs: number;
+  private acceptsLoss = false;
+  private isReported = false;
+  /** What the listing has shown, while its writes are being counted. */
+  private found: { readonly lead: ArchiveLead; readonly atMs: number } | null = null;
+
+  constructor(clock: Clock, objects: ArchiveObjects, log: SurvivingLog) {
+    this.tail = hexOf(log.storage.log.tail.hash);
+    this.clock = clock;
+    this.store = new RetryingStore(objects.store, clock, () => {});
+    this.startedAtMs = clock.monotonicMs();
+    this.askedAtMs = this.startedAtMs;
+    this.result = this.compare(objects.over(this.store), log).finally(() => this.store.close());
+  }
+
+  get isAwaited(): boolean {
+    return !this.isReported && this.clock.monotonicMs() - this.askedAtMs < ABANDONED_MS;
+  }
+
+  async ask(acceptsLoss: boolean): Promise<Pick<ArchiveReport, 'comparison' | 'listedNames'>> {
+    this.askedAtMs = this.clock.monotonicMs();
+    this.acceptsLoss = acceptsLoss;
+    const comparison = await within(this.clock, REPLY_MS, this.result);
+    this.isReported = comparison !== null;
+    return { comparison, listedNames: this.store.listedNames };
+  }
+
+  private get deadlineMs(): number {
+    // The result can no longer prevent the recovery, so it must not prolong the outage.
+    if (this.acceptsLoss) return this.startedAtMs + LIMIT_MS;
+    return (this.found?.atMs ?? this.store.answeredAtMs ?? this.startedAtMs) + LIMIT_MS;
   }
 
   /** Never rejects. */
-  private async compare(
-    io: ArchiveCheckIo,
-    config: ArchiveConfig,
-    log: SurvivingLog,
-  ): Promise<ArchiveComparison> {
-    const { clock } = io;
-    let lead: ArchiveComparison | null = null;
-    let reason = `it was not read within ${LIMIT_MS / 1_000} s`;
-    try {
-      const objects = openArchive(config, this.config, io);
-      const compared = Archive.read(objects, clock.wallMs()).then((archive) =>
-        compareArchive(archive, log, (found) => {
-          lead = found;
-        }),
-      );
-      const result = await within(clock, LIMIT_MS, compared).finally(() => objects.store.close());
+  private async compare(objects: ArchiveObjects, log: SurvivingLog): Promise<ArchiveComparison> {
+    const { clock } = this;
+    const onLead = (lead: ArchiveLead): void => {
+      this.found = { lead, atMs: clock.monotonicMs() };
+    };
+    const compared = Archive.read(objects, clock.wallMs())
+      .then((archive) => compareArchive(archive, log, onLead))
+      .catch((error: unknown) => this.found?.lead ?? failedComparison(error));
+    while (this.isAwaited && clock.monotonicMs() < this.deadlineMs) {
+      const result = await within(clock, REPLY_MS, compared);
       if (result !== null) return result;
-    } catch (error) {
-      reason = errorOf(error).message;
     }
-    return lead ?? { state: 'unreachable', reason };
+    const cause = this.acceptsLoss ? 'it was not read within' : 'the store did not answer for';
+    const reason = `${cause} ${LIMIT_MS / 1_000} s`;
+    const hasAnswered = this.store.answeredAtMs !== null;
+    return this.found?.lead ?? { state: 'unreachable', reason, hasAnswered };
   }
 }
 

@@ -1,6 +1,6 @@
 import type { OperatorFields } from '../../admin/operator-actions.ts';
 import type { EnsembleConflict, LineageStatus } from '../../admin/status.ts';
-import { leadRefusal } from '../../archive/compare.ts';
+import { archiveRefusal } from '../../archive/compare.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { type JoinSettings, lineText, type NumberedLine } from '../../cluster/lineage/dispute.ts';
@@ -154,20 +154,21 @@ export class LineageCommands implements LineageStatus {
     if (plan.refusal !== null) return { ...plan, archive: null };
     const { instance } = lineage.own;
     if (instance === null) throw new CommandRefusedError(CHANGED);
-    const archive = await this.archiveCheck.report(
-      lineage.io,
-      instance,
-      request.command === 'recover',
-    );
+    const acceptsLoss = request.acceptLoss === true;
+    const archive = await this.archiveCheck.report(lineage.io, instance, {
+      isConfirmed: request.command === 'recover',
+      acceptsLoss,
+    });
     const comparison = archive?.comparison;
     if (comparison === null) return { ...plan, archive, refusal: READING };
-    if (comparison?.state !== 'ahead') return { ...plan, archive };
+    const refusal = comparison === undefined ? null : archiveRefusal(comparison);
+    if (refusal === null) return { ...plan, archive };
     return {
       ...plan,
       archive,
-      refusal: request.acceptLoss === true ? null : leadRefusal(comparison),
+      refusal: acceptsLoss ? null : refusal,
       mayLoseWrites: true,
-      fingerprint: `${plan.fingerprint} ${comparison.slot}`,
+      fingerprint: `${plan.fingerprint} ${comparison?.state === 'ahead' ? comparison.slot : 'unfinished'}`,
     };
   }
 

@@ -62,6 +62,8 @@ export interface OperatorStatus {
 export interface ArchiveReport extends Pick<ArchiveConfig, 'location' | 'keyFile'> {
   /** Null while the archive is being read. */
   readonly comparison: ArchiveComparison | null;
+  /** The progress of that reading. Absent up to version 0.6.0. */
+  readonly listedNames?: number;
   readonly dataDir: string;
   readonly dataLogDir: string;
 }

@@ -34,6 +34,22 @@ class Site extends Generations {
     await this.wait(3);
   }
 
+  async restoreAndWrite(path: string) {
+    this.kill(1);
+    for (const id of [2, 3]) this.server(id).wipe();
+    await this.succeed(1, 'restore');
+    this.run(ALL);
+    await this.create(1, path);
+    await this.wait(20);
+  }
+
+  /** The listing then takes more than a minute. */
+  slowDownListing() {
+    for (let i = 0; i < 50; i++) this.bucket.objects.set(`v1/other${i}`, new Uint8Array());
+    this.bucket.pageNames = 1;
+    this.bucket.fault = 'slow';
+  }
+
   async plan(choices: RecoveryChoices = {}) {
     for (;;) {
       const report = await this.ask(1, { command: 'plan-recovery', ...choices });
@@ -68,6 +84,76 @@ describe('quoll recover beside an archive', () => {
     expect(archive?.comparison?.state).toBe('unreachable');
     await site.ask(1, { command: 'recover', confirmed: fingerprint });
     expect(await site.names(1)).toEqual(['data']);
+  });
+
+  it('keeps reading a long listing, and shows its progress', async () => {
+    const site = await Site.behindBy(3);
+    site.slowDownListing();
+    await site.ask(1, { command: 'plan-recovery' });
+    await site.wait(20);
+    const { archive } = await site.ask(1, { command: 'plan-recovery' });
+    expect((await site.plan()).refusal).toContain('3 later writes');
+    expect(archive?.listedNames).toBeGreaterThan(0);
+  });
+
+  it('does not wait for a long listing if the loss is accepted', async () => {
+    const site = await Site.behindBy(1);
+    site.slowDownListing();
+    const { archive, fingerprint: confirmed } = await site.plan({ acceptLoss: true });
+    expect(archive?.comparison).toMatchObject({ state: 'unreachable', hasAnswered: true });
+    await expect(site.ask(1, { command: 'recover', confirmed })).rejects.toThrow('--accept-loss');
+    await site.ask(1, { command: 'recover', confirmed, acceptLoss: true });
+    expect(await site.names(1)).toEqual(['data']);
+  });
+
+  it('needs consent if the store fails after it has answered', async () => {
+    const site = await Site.behindBy(1);
+    site.slowDownListing();
+    await site.ask(1, { command: 'plan-recovery' });
+    await site.wait(5);
+    site.bucket.fault = 'down';
+    expect((await site.plan()).refusal).toContain('--accept-loss');
+  });
+
+  it.each([1, 2])(
+    'finds the history that has replaced its own after %i restores',
+    async (count) => {
+      const site = await Site.archiving();
+      const oldVolume = site.server(1).disk.copy();
+      for (let i = 0; i < count; i++) await site.restoreAndWrite(`/later${i}`);
+      const { clusterId } = await site.ask(1, { command: 'status' });
+      site.server(1).mount(oldVolume);
+      await site.loseMajority();
+      // The survivor's own uploads must not hide its successor.
+      for (const seconds of [0, 60]) {
+        await site.wait(seconds);
+        const { archive, refusal } = await site.plan();
+        expect(archive?.comparison).toMatchObject({
+          state: 'ahead',
+          history: clusterId?.slice(0, 8),
+        });
+        expect(refusal).toContain('--accept-loss');
+      }
+    },
+  );
+
+  it('ignores the history that its own has replaced', async () => {
+    const site = await Site.archiving();
+    await site.restoreAndWrite('/later');
+    await site.loseMajority();
+    expect((await site.plan()).archive?.comparison).toEqual({ state: 'covered' });
+  });
+
+  it('ignores a trial restore that ended before its own last write', async () => {
+    const site = await Site.archiving();
+    const copies = ALL.map((id) => site.server(id).disk.copy());
+    await site.restoreAndWrite('/trial');
+    for (const [i, copy] of copies.entries()) site.server(i + 1).mount(copy);
+    site.run(ALL);
+    await site.create(1, '/later');
+    await site.wait(20);
+    await site.loseMajority();
+    expect((await site.plan()).archive?.comparison).toEqual({ state: 'covered' });
   });
 
   it('does not advise restoring a history that has branched off', async () => {
