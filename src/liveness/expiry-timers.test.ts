@@ -56,15 +56,24 @@ describe('a grant', () => {
     expect(sweep(2_600)).toEqual([1]);
   });
 
-  it('for an unknown session is not shortened by that for another', () => {
+  it('for an unknown session is honoured in full, and extends no other session', () => {
     const { expiry } = started();
-    for (const [low, windowMs] of [
-      [7, 300],
-      [8, 100],
-    ]) {
-      expiry.touch({ high: 0, low, grant: { generation: 1, serial: 1, windowMs } }, 1_000);
-    }
-    expect(expiry.start(0, 7, 1_000, 1_000).fixedMs).toBe(1_300);
+    for (const windowMs of [100, 2 ** 31 - 1, 300])
+      expiry.touch({ high: 0, low: 7, grant: { generation: 1, serial: 1, windowMs } }, 0);
+    expect([8, 7].map((low) => expiry.start(0, low, 1_000, 0).fixedMs)).toEqual([
+      Number.NEGATIVE_INFINITY,
+      2 ** 31 - 1,
+    ]);
+  });
+
+  it.each([
+    [299, 300],
+    [300, Number.NEGATIVE_INFINITY],
+  ])('for an unknown session is forgotten when it ends (at %d)', (nowMs, fixedMs) => {
+    const { expiry } = started();
+    expiry.touch({ high: 0, low: 7, grant: { generation: 1, serial: 1, windowMs: 200 } }, 100);
+    expiry.forgetUnknown(nowMs);
+    expect(expiry.start(0, 7, 1_000, nowMs).fixedMs).toBe(fixedMs);
   });
 
   it('does not make a session that has timed out be reported again', () => {
@@ -81,6 +90,33 @@ it('a stall moves each time forward by its length, but not beyond the present, a
   Object.assign(timer, { grantedMs: 1_400, fixedMs: 1_700 });
   expiry.postpone(timer, 200, 1_500);
   expect(timer).toMatchObject({ heardMs: 1_200, grantedMs: 1_500, fixedMs: 1_700 });
+});
+
+describe('a grant that is taken back to 2,000', () => {
+  it.each([
+    ['keeps the allowance for a stall', { 7100: 5_000 }, 7_000],
+    ['keeps that for several stalls', { 7100: 5_000, 7699: 100 }, 7_100],
+    ['gains only the length of a short stall', { 2300: 50 }, 2_050],
+    ['gains only the part of a stall that followed', { 2020: 500, 2300: 0 }, 2_020],
+    ['gains nothing from a stall long before', { 1750: 500, 2300: 50 }, 2_050],
+  ])('%s', (_, stallsByEnd, grantedMs) => {
+    const { expiry, timer, touch } = started();
+    for (const [endMs, byMs] of Object.entries(stallsByEnd))
+      expiry.postpone(timer, byMs, Number(endMs));
+    // A renewal has waited in the leader's socket.
+    touch(1, 1, 200, 8_000);
+    touch(1, 2, -6_000, 8_000);
+    expect(timer.grantedMs).toBe(grantedMs);
+  });
+
+  it('does not extend the session if it is repeated between stalls', () => {
+    const { expiry, timer, touch } = started();
+    expiry.postpone(timer, 900, 2_000);
+    touch(1, 1, 0, 2_000);
+    expiry.postpone(timer, 100, 2_400);
+    touch(1, 2, -400, 2_400);
+    expect(timer.grantedMs).toBe(2_100);
+  });
 });
 
 describe('a session that has timed out', () => {

@@ -15,10 +15,18 @@ export interface Timer extends SessionKey {
   fixedMs: number;
   /** The start of those windows. */
   touchedMs: number;
+  /** The length of the latest series of stalls, and its end. No grant changes them. */
+  allowanceMs: number;
+  stalledUntilMs: number;
   /** The session's age in the log, once this leader's proposals are decided. */
   age: number;
   /** The mark that follows the latest reset of that age. */
   resetMark: number;
+}
+
+/** The end of the grants for a session that has ended, or whose opening is not applied here yet. */
+interface UnknownSession extends SessionKey {
+  readonly untilMs: number;
 }
 
 /** The sweep's timer and its buckets each delay an expiry by up to this fraction of a tick. */
@@ -29,6 +37,8 @@ export const EXPIRY_SLACK: number = 1 / 4;
 export const QUARTERS = 4;
 const AGE_MIN = 2;
 const AGE_MAX = 3;
+/** Stalls form a series within this fraction of the timeout. No grant is taken back so far. */
+const SERIES_SHARE = 1 / 2;
 const NEVER = Number.NEGATIVE_INFINITY;
 
 /** The time from which a session's age counts. */
@@ -54,8 +64,7 @@ export class SessionExpiryQueue {
   /** The timers that have not timed out, by their next age or their deadline. */
   private readonly queue = new BucketQueue<Timer>();
   private sweptBucket = NEVER;
-  /** The end of all grants for sessions whose opening has not been applied here yet. */
-  private unknownMs = NEVER;
+  private readonly unknown = new PairMap<UnknownSession>();
 
   constructor(intervalMs: number, logsAges = false) {
     this.intervalMs = intervalMs;
@@ -91,8 +100,10 @@ export class SessionExpiryQueue {
         grantedMs: NEVER,
         generation: 0,
         serial: 0,
-        fixedMs: this.unknownMs,
+        fixedMs: this.unknown.get(high, low)?.untilMs ?? NEVER,
         touchedMs: NEVER,
+        allowanceMs: 0,
+        stalledUntilMs: NEVER,
         age: 0,
         resetMark: NEVER,
       };
@@ -111,8 +122,18 @@ export class SessionExpiryQueue {
   touch({ high, low, grant }: Touch, nowMs: number): Timer | undefined {
     const timer = this.timers.get(high, low);
     if (timer !== undefined) this.extend(timer, grant, nowMs);
-    else this.unknownMs = Math.max(this.unknownMs, nowMs + (grant?.windowMs ?? NEVER));
+    else if (grant !== undefined) {
+      const earlierMs = this.unknown.get(high, low)?.untilMs ?? NEVER;
+      const untilMs = Math.max(earlierMs, nowMs + grant.windowMs);
+      this.unknown.set(high, low, { high, low, untilMs });
+    }
     return timer;
+  }
+
+  /** Drops the grants of unknown sessions that end by then. A timer that starts later covers them. */
+  forgetUnknown(byMs: number): void {
+    for (const { high, low, untilMs } of this.unknown.values())
+      if (untilMs <= byMs) this.unknown.delete(high, low);
   }
 
   resetAge(timer: Timer): void {
@@ -134,12 +155,19 @@ export class SessionExpiryQueue {
       timer.fixedMs = Math.max(timer.fixedMs, timer.grantedMs);
     timer.generation = grant.generation;
     timer.serial = grant.serial;
-    timer.grantedMs = nowMs + windowMs;
+    const untilMs = nowMs + windowMs;
+    // A grant that is taken back to before a stall is postponed like the one that it replaces.
+    const allowedMs = Math.min(untilMs + timer.allowanceMs, timer.stalledUntilMs, timer.grantedMs);
+    timer.grantedMs = Math.max(untilMs, allowedMs);
     if (this.queue.has(timer)) this.enqueue(timer);
   }
 
   /** Leaves out time in which this server could not hear or answer the session's client. */
   postpone(timer: Timer, byMs: number, nowMs: number): void {
+    if (byMs === 0) return;
+    const ranMs = nowMs - byMs - timer.stalledUntilMs;
+    timer.allowanceMs = byMs + (ranMs < timer.timeoutMs * SERIES_SHARE ? timer.allowanceMs : 0);
+    timer.stalledUntilMs = nowMs;
     const later = (ms: number): number => Math.max(ms, Math.min(ms + byMs, nowMs));
     timer.heardMs = later(timer.heardMs);
     timer.grantedMs = later(timer.grantedMs);

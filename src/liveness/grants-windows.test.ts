@@ -62,9 +62,13 @@ describe('the grant of an idle session', () => {
   });
 
   it('ends no earlier than a third of the timeout ago, for the output that was sent until now', () => {
-    const windowAfter = (confirmedUntilMs: number) =>
-      windowAt(1_700, { reportedMs: 1_000, grantedMs: 2_000, confirmedUntilMs });
-    expect([2_000, 1_250].map(windowAfter)).toEqual([-400, -450]);
+    const unconfirmed = { reportedMs: 1_000, grantedMs: 2_000, confirmedUntilMs: 1_250 };
+    expect([1_700, 9_000].map((nowMs) => windowAt(nowMs, unconfirmed))).toEqual([-400, null]);
+    expect(windowAt(1_700, { confirmedUntilMs: 1_250 })).toBe(-450);
+  });
+
+  it('fits 32 bits however long ago it has ended', () => {
+    expect(windowAt(2 ** 32, { grantedMs: 1_200, isWithheld: true })).toBe(-(2 ** 31));
   });
 
   it('is repeated, and not extended, for as long as the leader withholds it', () => {

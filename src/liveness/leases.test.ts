@@ -329,6 +329,14 @@ describe('the session of a closed connection', () => {
     expect([follower.beat(1_030), one.state]).toEqual([repeated, 'closed']);
   });
 
+  it('is reported no more after a confirmation, although it was withheld before', () => {
+    const { follower, one } = held();
+    follower.confirm(1_400, [one]);
+    follower.close(one);
+    follower.exchange(1_410);
+    expect([follower.beat(1_420), follower.nextHeartbeatMs]).toEqual([null, FOREVER]);
+  });
+
   it('is forgotten without a confirmation, and cannot wait', () => {
     const { follower, one } = held();
     follower.close(one);

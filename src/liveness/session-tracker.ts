@@ -1,5 +1,5 @@
 import { ageOf, EXPIRY_SLACK, QUARTERS, SessionExpiryQueue, type Timer } from './expiry.ts';
-import type { LeasedSession } from './lease.ts';
+import { FOREVER, type LeasedSession } from './lease.ts';
 import { RESUMING_GENERATION, type SessionKey, type Touch } from './messages.ts';
 
 /** A session in the replicated state. Its age is its silence, in quarters of its timeout. */
@@ -83,6 +83,7 @@ export class SessionTracker {
   /** The leadership has ended. Undecided marks are not proposed again, so none is awaited. */
   stop(): void {
     this.passedMark = this.lastMark;
+    this.expiry.forgetUnknown(FOREVER);
   }
 
   /** The age resets up to this mark are decided. */
@@ -125,6 +126,7 @@ export class SessionTracker {
    */
   sweep(nowMs: number, stalledMs: number, awaitedSlot: number): Swept {
     this.discountStalls(nowMs, stalledMs, awaitedSlot);
+    this.expiry.forgetUnknown(nowMs);
     const silent: Timer[] = [];
     const ages: AgeChange[] = [];
     if (nowMs < this.expiry.nextSweepMs) return { silent, ages };

@@ -152,8 +152,8 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'liveness/expiry.ts',
-        'timer.grantedMs = nowMs + windowMs;',
-        'timer.grantedMs = Math.max(timer.grantedMs, nowMs + windowMs);',
+        'Math.max(untilMs, allowedMs)',
+        'Math.max(untilMs, timer.grantedMs)',
       ),
     ],
     focus: CALM,

@@ -283,6 +283,34 @@ describe.each(SEEDS)('seed %d', (seed) => {
     expect(closed(writers)).toEqual([]);
   });
 
+  it.each([
+    ['first', 250],
+    ['last', 250],
+  ])('a pause that reaches the leader %s, %d ms apart, ends no session', async (place, gapMs) => {
+    const site = await Site.start(seed);
+    const servers = [site.leader, site.follower, site.other];
+    const clients = [];
+    for (let i = 0; i < 18; i++) {
+      clients.push(await site.open(servers[i % 3], 'java', 9_000));
+      await site.pass(170);
+    }
+    await site.pass(11_000);
+    for (const server of place === 'first' ? servers : servers.toReversed()) {
+      server.pause();
+      await site.pass(gapMs);
+    }
+    site.network.links.split(
+      clients.map(({ name }) => name),
+      site.names,
+    );
+    await site.pass(13_000);
+    for (const server of servers) server.resume();
+    await site.pass(4_000);
+    expect(await site.alive(clients)).toHaveLength(clients.length);
+    await site.pass(9_000);
+    expect(await site.alive(clients)).toEqual([]);
+  });
+
   it('repeated outages behind proxies disconnect no client', async () => {
     const site = await Site.start(seed, seed % 2);
     const { names, network, cluster } = site;
