@@ -1,3 +1,4 @@
+import { fstatSync, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { printable } from '../base/printable.ts';
 import { type ConfigProblem, type ConfigSeverity, formatProblem } from '../config/problem.ts';
@@ -17,6 +18,7 @@ export interface Terminal {
 }
 
 export function processTerminal(): Terminal {
+  if (fstatSync(process.stdout.fd).isFile()) process.stdout._write = writeCompletely;
   // The reader may exit at any time, as `head` does. That is not an error, least of all for a
   // server.
   let outFailure: Error | null = null;
@@ -32,6 +34,20 @@ export function processTerminal(): Terminal {
     outColours: wantsColours(process.stdout.isTTY, process.env),
     errColours: wantsColours(process.stderr.isTTY, process.env),
   };
+}
+
+/**
+ * For a file, Node.js ignores how many bytes a write has taken. If the disk fills during the last
+ * write, only an attempt to write the rest gets an error.
+ */
+function writeCompletely(chunk: Buffer, _: string, done: (error?: Error) => void): void {
+  let failure: Error | undefined;
+  try {
+    for (let at = 0; at < chunk.length; ) at += writeSync(process.stdout.fd, chunk, at);
+  } catch (error) {
+    failure = error as Error;
+  }
+  done(failure);
 }
 
 /**

@@ -1,6 +1,9 @@
 // The built program as real processes: a kill, a failover and the command line.
-import { execFileSync } from 'node:child_process';
+
+import { execFileSync, spawnSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { scratchDirectory } from '../lib/builds.mjs';
 import { quoll, runQuoll } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { Connection, Flag } from '../lib/wire.mjs';
@@ -75,4 +78,21 @@ test('the command line writes and reads a znode, and reports a missing one', asy
   expect(await run('get', '/greeting')).toMatchObject({ code: 0, stdout: 'grüß dich' });
   const missing = { code: 1, stderr: expect.stringContaining('/missing') };
   expect(await run('get', '/missing')).toMatchObject(missing);
+});
+
+test('a command fails if its output file takes only a part of the last write', async (context) => {
+  context.skip(process.platform === 'win32', 'Windows has no ulimit');
+  const server = await startServers('output', 1);
+  const directory = scratchDirectory('output');
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const target = ['--server', server.connectString];
+  await runQuoll(['create', '/large', 'x'.repeat(20_000), ...target]);
+  for (const command of ['get', 'dump']) {
+    const limited = ['-c', 'ulimit -f 8; exec "$@" >"$0"', `${directory}/${command}`];
+    const words = [process.execPath, 'dist/quoll.cjs', command, '/large', ...target];
+    expect(spawnSync('sh', [...limited, ...words], { encoding: 'utf8' })).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining('cannot write to standard output'),
+    });
+  }
 });
