@@ -82,6 +82,20 @@ it('prints its version', async () => {
   expect((await run('--version')).out).toBe(`${VERSION}\n`);
 });
 
+it.each(['set --version', 'serve zoo.cfg --version'])('%s prints the version', async (line) => {
+  expect(await run(...line.split(' '))).toMatchObject({ code: 0, out: `${VERSION}\n` });
+});
+
+it.each([
+  ['set /a new --version 0', '--if-version'],
+  ['rm /a -V 0', "unknown option '-V'"],
+  ['tenants off --version 3', '--if-version'],
+  ['set /a new -h zk1', '--server'],
+])('%s fails, because it would change nothing', async (line, advice) => {
+  const refusal = { code: 2, out: '', err: expect.stringContaining(advice) };
+  expect(await run(...line.split(' '))).toEqual(refusal);
+});
+
 describe('flags', () => {
   it('each set a key that exists', () => {
     for (const [flag, key] of flagKeys()) {

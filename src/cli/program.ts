@@ -5,6 +5,7 @@ import { groupCommands } from './commands/groups.ts';
 import { COMMANDS } from './commands/index.ts';
 import { registerServe } from './commands/serve.ts';
 import { addConfigOption } from './defaults/config-option.ts';
+import { InvocationError } from './exit-code.ts';
 import { newProgram, runProgram } from './run-program.ts';
 import { translateShellArguments } from './shell/start-options.ts';
 import type { Stdio } from './stdio.ts';
@@ -43,8 +44,27 @@ export function runCommandLine(
     target,
     args,
     (terminal, setExitCode) => createProgram({ terminal, stdio, setExitCode }, commands),
-    (program) => translateShellArguments(program, args),
+    (program) => {
+      const words = translateShellArguments(program, args);
+      refuseFalseSuccess(program, words);
+      return words;
+    },
   );
+}
+
+/**
+ * Commander takes `--version` and `-h` anywhere, prints a text and exits with 0. A script that
+ * passes `--version 3` or `-h HOST` to a write would take that for success.
+ */
+function refuseFalseSuccess(program: Command, [name, ...rest]: readonly string[]): void {
+  // Start scripts add their own arguments to those of `serve`.
+  if (name === 'serve' || name?.startsWith('-') || rest.length < 2) return;
+  // The command then reports `--version` as an unknown option.
+  program.enablePositionalOptions();
+  const options = rest.includes('--') ? rest.slice(0, rest.indexOf('--')) : rest;
+  if (options.some((word, at) => options[at - 1] === '-h' && !word.startsWith('-'))) {
+    throw new InvocationError('-h shows the help and takes no value; name a server with --server');
+  }
 }
 
 export function createProgram(
