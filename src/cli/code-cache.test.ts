@@ -16,15 +16,15 @@ describe('the code cache', () => {
 
   afterEach(() => rmSync(directory, { recursive: true }));
 
-  it('is found at the next start', () => {
+  it('is found at the next start', async () => {
     expect(readCodeCache(path)).toBeUndefined();
-    saveCodeCache(path, () => data);
+    await saveCodeCache(path, () => data);
     expect(readCodeCache(path)).toEqual(data);
     expect(readdirSync(directory)).toHaveLength(1);
   });
 
-  it('is ignored if it is corrupt or truncated, because V8 would crash', () => {
-    saveCodeCache(path, () => data);
+  it('is ignored if it is corrupt or truncated, because V8 would crash', async () => {
+    await saveCodeCache(path, () => data);
     const whole = readFileSync(path);
     for (let length = 0; length < whole.length; length++) {
       writeFileSync(path, whole.subarray(0, length));
@@ -34,16 +34,15 @@ describe('the code cache', () => {
     }
   });
 
-  it('never causes a failure', () => {
+  it('never causes a failure', async () => {
     const fail = (): Buffer => {
       throw new Error('no memory');
     };
-    saveCodeCache(path, fail);
-    saveCodeCache(join(directory, 'missing', 'program.cache'), () => data);
+    await saveCodeCache(path, fail);
+    await saveCodeCache(join(directory, 'missing', 'program.cache'), () => data);
     expect(readdirSync(directory)).toEqual([]);
-    // Here the clean-up fails too.
-    mkdirSync(`${path}.${process.pid}`);
-    saveCodeCache(path, () => data);
+    mkdirSync(path);
+    await saveCodeCache(path, () => data);
     expect(readCodeCache(path)).toBeUndefined();
   });
 });

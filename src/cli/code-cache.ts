@@ -1,6 +1,7 @@
-import { accessSync, constants, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
+import { replaceFile } from '../io/node/replace-file.ts';
 
 const CHECKSUM_BYTES = 4;
 
@@ -18,26 +19,15 @@ export function readCodeCache(path: string): Buffer | undefined {
 }
 
 /** Atomically saves the result of `compile`, if the user may write there. It never throws. */
-export function saveCodeCache(path: string, compile: () => Buffer): void {
-  const unfinished = `${path}.${process.pid}`;
+export async function saveCodeCache(path: string, compile: () => Buffer): Promise<void> {
   try {
     accessSync(dirname(path), constants.W_OK);
     const data = compile();
     const checksum = Buffer.alloc(CHECKSUM_BYTES);
     checksum.writeUInt32LE(crc32(data));
-    // Anyone who could change it could run code in every server, so the mode ignores the umask.
-    writeFileSync(unfinished, Buffer.concat([data, checksum]), { mode: 0o644 });
-    renameSync(unfinished, path);
+    // Anyone who could change it could run code in every server, so only its owner may.
+    await replaceFile(path, [data, checksum], { mode: 0o644, isCache: true });
   } catch {
     // The next start is as slow as this one was.
-    tryRemove(unfinished);
-  }
-}
-
-function tryRemove(path: string): void {
-  try {
-    rmSync(path, { force: true });
-  } catch {
-    // In Yarn's read-only zip files, even the removal of a missing file fails.
   }
 }

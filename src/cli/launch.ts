@@ -45,7 +45,7 @@ function runProgram(): void {
 
 function learn(script: Script): void {
   trySetV8Flag('--flush-bytecode');
-  saveCodeCache(path, () => compile(script));
+  void saveCodeCache(path, () => compile(script));
 }
 
 /** The next start loads the cache before `serve-host.ts` changes the flags. */

@@ -65,3 +65,14 @@ export function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Pro
   const stop = (): void => abort.abort(new CommandError('interrupted', { code: 'interrupted' }));
   return withSignals(STOP_SIGNALS, stop, () => work(abort.signal));
 }
+
+/** If a stop signal arrives while `work` runs, calls `cleanUp`, and then lets the signal act. */
+export function withCleanup<T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> {
+  const onSignal = (signal: NodeJS.Signals): void => {
+    cleanUp();
+    // Last, because timeout(1) sends its signal twice.
+    for (const one of STOP_SIGNALS) process.off(one, onSignal);
+    raise(signal);
+  };
+  return withSignals(STOP_SIGNALS, onSignal, work);
+}

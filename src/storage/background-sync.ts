@@ -7,11 +7,11 @@ const SYNC_EVERY_BYTES = 8_388_608;
  * would delay the appends of a log on the same disk.
  */
 export class BackgroundSync {
-  private readonly file: DiskFile;
+  private readonly file: Pick<DiskFile, 'sync'>;
   private syncedBytes = 0;
   private running: Promise<void> | null = null;
 
-  constructor(file: DiskFile) {
+  constructor(file: Pick<DiskFile, 'sync'>) {
     this.file = file;
   }
 

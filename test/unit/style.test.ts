@@ -233,6 +233,35 @@ describe('style', () => {
     expect(starters.map(({ name }) => name).sort()).toEqual(allowed);
   });
 
+  it('has one way to replace a file on a Disk, and one for everything else', () => {
+    const writes = /\brename(Sync)?\(|(?<!\.)\b(writeFile(Sync)?|createWriteStream)\(/;
+    const writers = sources.filter(({ text, isTest }) => !isTest && writes.test(codeOnly(text)));
+    const replacers = ['storage/files', 'io/node/replace-file'];
+    const disks = [
+      'io/disk',
+      'io/memory/disk',
+      'io/node/disk',
+      'storage/guarded-disk',
+      'testing/disk',
+    ];
+    // These move a file that is complete and durable already.
+    const movers = [
+      'datadir/set-aside',
+      'storage/loss',
+      'storage/snapshots',
+      'storage/zookeeper-fence',
+    ];
+    // Their files are new, and only the running process needs them.
+    const scratch = [
+      'cli/backup/restore-source',
+      'cli/znodes/edit',
+      'io/node/lock',
+      'io/node/lock-lease',
+    ];
+    const allowed = [replacers, disks, movers, scratch].flat().map((name) => `${name}.ts`);
+    expect(writers.map(({ name }) => name).sort()).toEqual(allowed.sort());
+  });
+
   it('keeps lines and functions short', () => {
     const wide = sources.flatMap((source) =>
       source.lines.flatMap((line, i) =>

@@ -1,15 +1,21 @@
-import { existsSync, renameSync, statSync } from 'node:fs';
-import { basename, dirname } from 'node:path';
+import { existsSync, statSync } from 'node:fs';
+import type { FileHandle } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { ZooKeeperError } from '../../client/errors.ts';
 import { copySnapshot } from '../../datadir/backup.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
 import type { ReadableFile } from '../../io/disk.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
+import {
+  isWrittenInPlace,
+  removeUnfinishedFiles,
+  replaceFile,
+} from '../../io/node/replace-file.ts';
 import { Err } from '../../protocol/constants.ts';
 import { adviceOn } from '../../runtime/system-errors.ts';
 import { BackgroundSync } from '../../storage/background-sync.ts';
-import { createAtomically, writeAll } from '../../storage/files.ts';
+import { withFile } from '../../storage/files.ts';
 import { readSnapshotInfo } from '../../storage/snapshot-file.ts';
 import { verifySnapshot } from '../../storage/snapshot-reader.ts';
 import type { SnapshotInfo } from '../../storage/types.ts';
@@ -17,9 +23,9 @@ import { type AdminHost, type AdminTarget, resolveTarget } from '../connection/a
 import { ConnectError, connectOnce } from '../connection/connect-once.ts';
 import { ExitCode, InvocationError } from '../exit-code.ts';
 import { withProgress } from '../progress.ts';
+import { withCleanup } from '../signals.ts';
 import { bytesText, printFailure, printJson, type Terminal } from '../terminal.ts';
 import { openRemoteSnapshot } from './remote-snapshot.ts';
-import { withTemporaryDirectory } from './temporary-directory.ts';
 
 const MIB = 1_048_576;
 
@@ -105,57 +111,41 @@ function checkOutput({ file, force, json }: BackupArguments, { stdout }: BackupH
 
 function checkFile(file: string, force = false): void {
   const exists = existsSync(file);
-  if (file === '' || file.endsWith('/') || (exists && !statSync(file).isFile()))
+  if (file === '' || file.endsWith('/') || (exists && isWrittenInPlace(file, statSync(file))))
     throw new InvocationError(
       `"${file}" is not a regular file; name a file, or - for standard output`,
     );
   if (exists && !force) throw new InvocationError(`${file} exists; pass --force to replace it`);
 }
 
-/** Overlapping runs must not share a temporary file: one would publish the other's partial copy. */
 async function saveAs(
   source: ReadableFile,
   { file, force }: BackupArguments,
   onProgress: OnProgress,
 ): Promise<SnapshotInfo> {
-  try {
-    return await withTemporaryDirectory(`${dirname(file)}/.quoll-backup-`, async (directory) => {
-      const info = await copyToFile(source, `${directory}/backup`, onProgress);
-      checkFile(file, force);
-      renameSync(`${directory}/backup`, file);
-      await new NodeDisk().syncDirectory(dirname(file));
-      return info;
-    });
-  } catch (error) {
-    // The general advice for disk errors is about a server's dataDir.
-    if (!(error instanceof Error) || adviceOn(error)?.isOfDisk !== true) throw error;
-    throw new OutputError(`cannot write ${file}: ${error.message}`);
-  }
-}
-
-async function copyToFile(
-  source: ReadableFile,
-  path: string,
-  onProgress: OnProgress,
-): Promise<SnapshotInfo> {
   const checksums = new NodeChecksums();
   const info = await readSnapshotInfo(source, checksums, null);
-  await createAtomically(new NodeDisk(), dirname(path), basename(path), async (file) => {
-    const syncs = new BackgroundSync(file);
+  const fill = async (copy: FileHandle, path: string): Promise<void> => {
+    const syncs = new BackgroundSync(copy);
     let at = 0;
     const write = async (bytes: Uint8Array): Promise<void> => {
-      await writeAll(file, [bytes], at);
+      await copy.writeFile(bytes);
       at += bytes.length;
       await syncs.grown(at);
     };
-    try {
-      await copySnapshot(source, checksums, write, onProgress);
-    } finally {
-      await syncs.settled();
-    }
-    await verifySnapshot(file, checksums, null);
-  });
-  return info;
+    await copySnapshot(source, checksums, write, onProgress).finally(() => syncs.settled());
+    await withFile(new NodeDisk(), path, (written) => verifySnapshot(written, checksums, null));
+    // An overlapping run may have created the file.
+    checkFile(file, force);
+  };
+  try {
+    await withCleanup(removeUnfinishedFiles, () => replaceFile(file, fill, { mode: 0o600 }));
+    return info;
+  } catch (error) {
+    // The general advice for disk errors is about a server's dataDir.
+    if (!(error instanceof Error && ('syscall' in error || adviceOn(error)?.isOfDisk))) throw error;
+    throw new OutputError(`cannot write ${file}: ${error.message}`);
+  }
 }
 
 class OutputError extends Error {}

@@ -96,14 +96,16 @@ it.each([
   expect(readdirSync(root)).toEqual([]);
 });
 
-it('lays out a TLS ensemble without a plaintext port, and not over a plaintext one', () => {
+it('lays out a TLS ensemble without a plaintext port, and not over a plaintext one', async () => {
   const texts = new Map<string, string>();
   const files = { read: (path: string) => texts.get(path) ?? null, write: texts.set.bind(texts) };
   const wanted = { size: 2, dir: '/e', clientPortBase: 2181 };
-  layOut({ ...wanted, tls: true }, files);
+  await layOut({ ...wanted, tls: true }, files);
   const text = texts.get('/e/server-2/zoo.cfg');
   expect(text).toContain('secureClientPort=2182\nssl.keyStore.location=/e/certs/server-2.pem');
   expect(text).not.toMatch(/;|^clientPort/m);
-  layOut({ ...wanted, dir: '/p' }, files);
-  expect(() => layOut({ ...wanted, dir: '/p', tls: true }, files)).toThrow('different ensemble');
+  await layOut({ ...wanted, dir: '/p' }, files);
+  await expect(layOut({ ...wanted, dir: '/p', tls: true }, files)).rejects.toThrow(
+    'different ensemble',
+  );
 });

@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
+import { replaceFile } from '../../io/node/replace-file.ts';
 import { type CertificateRequest, issue } from '../../security/tls/certificate-authority.ts';
 import {
   decodeKeyStore,
@@ -44,28 +45,29 @@ export async function createCertificates(
     const isKept = existsSync(path) && (ca === null || !renew);
     const entry = isKept ? await readExisting(path, wanted, ca) : await issue(wanted, ca);
     const { key, cert } = pemOf(entry);
-    if (!isKept) writePrivate(path, key + cert);
+    // A server that reads its key through the group must also be able to read the renewed one.
+    if (!isKept) await replaceFile(path, key + cert, { mode: 0o600, keptBits: 0o640 });
     report(isKept ? 'kept' : 'created', path);
     return entry;
   };
-  const writeOnce = (name: string, text: string): void => {
-    if (!existsSync(join(dir, name))) writeFileSync(join(dir, name), text);
+  const writeOnce = async (name: string, text: string): Promise<void> => {
+    if (!existsSync(join(dir, name))) await replaceFile(join(dir, name), text, { mode: 0o666 });
   };
   // While one CA replaces another, both are trusted, and must not share a name.
   const caName = `Quoll CA ${randomBytes(4).toString('hex')}`;
   const ca = await ensure('ca-key', { usage: 'ca', commonName: caName, days: CA_DAYS }, null);
-  writeOnce('ca.pem', pemOf(ca).cert);
+  await writeOnce('ca.pem', pemOf(ca).cert);
   for (const [number, hosts] of servers) {
     const name = `server-${number}`;
     await ensure(name, { usage: 'server', commonName: name, hosts, days }, ca);
-    writeOnce(`${name}.cfg`, serverTlsLines(installDir, number, 2281));
+    await writeOnce(`${name}.cfg`, serverTlsLines(installDir, number, 2281));
   }
   for (const commonName of request.clients) {
     const name = `client-${commonName}`;
     await ensure(name, { usage: 'client', commonName, days }, ca);
     const java =
       'zookeeper.client.secure=true\nzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty\n';
-    writeOnce(`${name}.properties`, java + storeLines('zookeeper.ssl', installDir, name));
+    await writeOnce(`${name}.properties`, java + storeLines('zookeeper.ssl', installDir, name));
   }
 }
 
@@ -120,11 +122,4 @@ async function readExisting(
   throw new InvocationError(
     `${path} does not name ${missing}; list all servers in their original order, or ${fix}`,
   );
-}
-
-/** Atomic, because a running server may reload the file at any time. */
-function writePrivate(path: string, text: string): void {
-  const temporary = `${path}.${process.pid}.tmp`;
-  writeFileSync(temporary, text, { mode: 0o600, flag: 'wx' });
-  renameSync(temporary, path);
 }

@@ -24,7 +24,7 @@ export interface EnsembleFiles {
   /** Null: there is none. */
   read(path: string): string | null;
   /** Makes the directories above it, too. */
-  write(path: string, text: string): void;
+  write(path: string, text: string): Promise<void>;
 }
 
 export interface EnsembleArguments {
@@ -46,10 +46,14 @@ tickTime=2000
 `;
 
 /** Writes zoo.cfg and myid of each server, or finds them there from the last time. */
-export function layOut(wanted: EnsembleArguments, files: EnsembleFiles): LocalEnsemble {
+export async function layOut(
+  wanted: EnsembleArguments,
+  files: EnsembleFiles,
+): Promise<LocalEnsemble> {
   const { dir, ids, lines } = checkedPlan(wanted, files);
   const certsDir = resolve(dir, 'certs');
-  const servers = ids.map((id) => {
+  const servers: LocalServer[] = [];
+  for (const id of ids) {
     const home = `${dir}/server-${id}`;
     const configFile = `${home}/zoo.cfg`;
     // The servers are started again from anywhere, by the file alone.
@@ -57,16 +61,21 @@ export function layOut(wanted: EnsembleArguments, files: EnsembleFiles): LocalEn
     if (files.read(configFile) === null) {
       const tlsLines = serverTlsLines(certsDir, id, wanted.clientPortBase + id - 1);
       const tls = wanted.tls ? `secureClientPortAddress=${HOST}\n${tlsLines}` : '';
-      files.write(
+      await files.write(
         configFile,
         `${HEAD}${httpLines(id, wanted)}${tls}dataDir=${escaped(dataDir)}\n${lines}\n`,
       );
     }
-    if (files.read(`${dataDir}/myid`) === null) files.write(`${dataDir}/myid`, `${id}\n`);
+    if (files.read(`${dataDir}/myid`) === null) await files.write(`${dataDir}/myid`, `${id}\n`);
     const [, port] = /^admin\.serverPort=([1-9]\d*)/m.exec(files.read(configFile) ?? '') ?? [];
     const httpAddress = port === undefined ? null : `${HOST}:${port}`;
-    return { id, configFile, clientAddress: clientAddress(id, wanted.clientPortBase), httpAddress };
-  });
+    servers.push({
+      id,
+      configFile,
+      clientAddress: clientAddress(id, wanted.clientPortBase),
+      httpAddress,
+    });
+  }
   const connectString = servers.map((server) => server.clientAddress).join(',');
   return { servers, connectString, ...(wanted.tls ? { certsDir } : {}) };
 }

@@ -48,11 +48,11 @@ describe('a server process', () => {
   });
 });
 
-it('files are made with their directories, and absent ones are none', () => {
+it('files are made with their directories, and absent ones are none', async () => {
   const { files } = processEnsembleHost(terminal, []);
   const path = join(directory, 'x', 'y', 'zoo.cfg');
   expect(files.read(path)).toBeNull();
-  files.write(path, 'text');
+  await files.write(path, 'text');
   expect([files.read(path), existsSync(join(directory, 'x', 'y'))]).toEqual(['text', true]);
   expect(() => files.read(directory)).toThrow('EISDIR');
 });

@@ -1,8 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
+import { replaceFile } from '../../io/node/replace-file.ts';
 import { SHUTDOWN_MESSAGE } from '../signals.ts';
 import type { Terminal } from '../terminal.ts';
 import type { ChildServer, EnsembleHost } from './ensemble.ts';
@@ -35,7 +36,7 @@ const files: EnsembleFiles = {
   write: (path, text) => {
     // Closed to others, as the server wants its data directory.
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    writeFileSync(path, text);
+    return replaceFile(path, text, { mode: 0o666 });
   },
 };
 

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { loadConfig } from '../../config/load.ts';
 import { InvocationError } from '../exit-code.ts';
@@ -43,7 +44,7 @@ class Stage extends Kept {
     terminal: this.terminal,
     files: {
       read: (path) => this.files.get(path) ?? null,
-      write: (path, text) => void this.files.set(path, text),
+      write: async (path, text) => void this.files.set(path, text),
     },
     startServer: (configFile) => {
       const server = new FakeServer();
@@ -56,10 +57,11 @@ class Stage extends Kept {
     },
   };
 
-  run(size = 3, clientPortBase = 2181, dir = 'e'): void {
+  run(size = 3, clientPortBase = 2181, dir = 'e'): Promise<void> {
     void runEnsemble({ size, dir, clientPortBase }, this.host).then((code) => {
       this.code = code;
     });
+    return setImmediate();
   }
 
   server(id: number): FakeServer {
@@ -75,22 +77,22 @@ class Stage extends Kept {
   }
 
   async settled(): Promise<number | null> {
-    await Promise.resolve();
+    await setImmediate();
     return this.code;
   }
 }
 
-function started(): Stage {
+async function started(): Promise<Stage> {
   const stage = new Stage();
-  stage.run();
+  await stage.run();
   return stage;
 }
 
 const CONNECT = '127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183';
 
 describe('quoll ensemble', () => {
-  it('gives each server a configuration that Quoll loads, and a myid', () => {
-    const stage = started();
+  it('gives each server a configuration that Quoll loads, and a myid', async () => {
+    const stage = await started();
     for (const id of [1, 2, 3]) {
       const loaded = loadConfig({
         file: `e/server-${id}/zoo.cfg`,
@@ -112,8 +114,8 @@ describe('quoll ensemble', () => {
     expect([...stage.servers.keys()]).toEqual([1, 2, 3].map((id) => `e/server-${id}/zoo.cfg`));
   });
 
-  it('prints one connect string, when all serve', () => {
-    const stage = started();
+  it('prints one connect string, when all serve', async () => {
+    const stage = await started();
     stage.server(1).output('serves');
     stage.server(3).output('serves');
     stage.server(3).output('once more');
@@ -125,9 +127,10 @@ describe('quoll ensemble', () => {
     expect(stage.err).toBe(PIDS);
   });
 
-  it('shows a terminal only warnings and errors, and those of the start once', () => {
+  it('shows a terminal only warnings and errors, and those of the start once', async () => {
     const stage = new Stage();
     void runEnsemble({ size: 3, dir: 'e', clientPortBase: 2181, logs: 'problems' }, stage.host);
+    await stage.settled();
     for (const id of [1, 2, 3]) {
       stage.server(id).log(`{"level":"info","time":${id},"msg":"elected"}`);
       stage.server(id).log(`{"level":"warn","time":${id},"port":1,"msg":"open"}`);
@@ -141,6 +144,7 @@ describe('quoll ensemble', () => {
     const wanted = { size: 1, dir: 'e', clientPortBase: 0, json: true };
     const base = await freePortBase(wanted, stage.host.files);
     void runEnsemble({ ...wanted, clientPortBase: base }, stage.host);
+    await stage.settled();
     stage.allServe();
     const clientAddress = `127.0.0.1:${base}`;
     const httpAddress = `127.0.0.1:${base - 1}`;
@@ -151,14 +155,14 @@ describe('quoll ensemble', () => {
     expect(await freePortBase(wanted, stage.host.files)).toBe(base);
   });
 
-  it('puts the name of the server before each line of a log', () => {
-    const stage = started();
+  it('puts the name of the server before each line of a log', async () => {
+    const stage = await started();
     stage.server(2).log('elected');
     expect(stage.err).toBe('server.2 elected\n');
   });
 
   it('stops all on a signal and waits for the last one', async () => {
-    const stage = started();
+    const stage = await started();
     stage.allServe();
     stage.signal('SIGINT');
     expect([1, 2, 3].map((id) => stage.server(id).stops)).toEqual([1, 1, 1]);
@@ -171,7 +175,7 @@ describe('quoll ensemble', () => {
   });
 
   it('passes a second signal on, and says that not all ended well', async () => {
-    const stage = started();
+    const stage = await started();
     stage.allServe();
     stage.signal('SIGINT');
     stage.server(1).exit(0);
@@ -183,7 +187,7 @@ describe('quoll ensemble', () => {
   });
 
   it('goes on without a server that is lost, and says how to start it again', async () => {
-    const stage = started();
+    const stage = await started();
     stage.allServe();
     stage.server(2).exit(null);
     expect(stage.err).toBe(
@@ -197,14 +201,14 @@ describe('quoll ensemble', () => {
   });
 
   it('ends with an error when no server is left', async () => {
-    const stage = started();
+    const stage = await started();
     stage.allServe();
     stage.allExit(0);
     expect(await stage.settled()).toBe(1);
   });
 
   it('ends, with its code, when a server can’t start', async () => {
-    const stage = started();
+    const stage = await started();
     stage.server(1).output('serves');
     stage.server(2).exit(3);
     expect(stage.err).toBe('error: server.2 exited with code 3\n');
@@ -215,11 +219,11 @@ describe('quoll ensemble', () => {
     expect(stage.out).toBe('');
   });
 
-  it('uses what is there from the last time, edited or not', () => {
-    const stage = started();
+  it('uses what is there from the last time, edited or not', async () => {
+    const stage = await started();
     const path = 'e/server-1/zoo.cfg';
     stage.files.set(path, `${stage.files.get(path)}enforceQuota=true\n`);
-    stage.run(3, 2181, 'e/');
+    await stage.run(3, 2181, 'e/');
     expect(stage.files.get(path)).toContain('enforceQuota=true');
   });
 
@@ -228,10 +232,10 @@ describe('quoll ensemble', () => {
     [5, 2181],
     [3, 2191],
   ])('refuses to make another ensemble of it: size %i, port %i', async (size, port) => {
-    const stage = started();
+    const stage = await started();
     const again = (): unknown => runEnsemble({ size, dir: 'e', clientPortBase: port }, stage.host);
-    expect(again).toThrow(InvocationError);
-    expect(again).toThrow(
+    await expect(again()).rejects.toThrow(InvocationError);
+    await expect(again()).rejects.toThrow(
       'e contains a different ensemble; pass its original --size and --client-port-base',
     );
   });
@@ -243,9 +247,11 @@ describe('quoll ensemble', () => {
     [Number.NaN, 2181],
     [3, 0],
     [3, 64_535],
-  ])('refuses size %d with port %d', (size, clientPortBase) => {
+  ])('refuses size %d with port %d', async (size, clientPortBase) => {
     const { host, files } = new Stage();
-    expect(() => runEnsemble({ size, dir: 'e', clientPortBase }, host)).toThrow(InvocationError);
+    await expect(runEnsemble({ size, dir: 'e', clientPortBase }, host)).rejects.toThrow(
+      InvocationError,
+    );
     expect(files.size).toBe(0);
   });
 });

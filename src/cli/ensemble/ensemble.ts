@@ -41,11 +41,11 @@ export interface EnsembleOutput {
 const PREFIX_COLOURS: readonly Colour[] = ['cyan', 'green', 'yellow'];
 
 /** Runs servers until a signal stops them or none is left. Returns the exit code. */
-export function runEnsemble(
+export async function runEnsemble(
   wanted: EnsembleArguments & EnsembleOutput,
   host: EnsembleHost,
 ): Promise<number> {
-  const ensemble = layOut(wanted, host.files);
+  const ensemble = await layOut(wanted, host.files);
   const run = (): Promise<number> =>
     new Promise((resolve) => new LocalEnsembleRunner(ensemble, wanted, host, resolve).start());
   const dir = ensemble.certsDir;

@@ -1,7 +1,8 @@
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { printable } from '../../base/printable.ts';
+import { replaceFile } from '../../io/node/replace-file.ts';
 
 export const HISTORY_LINES_MAX = 1_000;
 /** A leading space, or a line that can hold credentials: addauth, and ACLs with a password. */
@@ -13,11 +14,14 @@ function historyPath(): string {
 }
 
 /** Newest first. Trims the file when it has grown to twice the limit. */
-export function loadHistory(): string[] {
+export async function loadHistory(): Promise<string[]> {
   try {
     const lines = readFileSync(historyPath(), 'utf8').split(/\r?\n/).filter(Boolean);
     const kept = lines.slice(-HISTORY_LINES_MAX);
-    if (lines.length > 2 * HISTORY_LINES_MAX) writeFileSync(historyPath(), `${kept.join('\n')}\n`);
+    if (lines.length > 2 * HISTORY_LINES_MAX) {
+      // A file in a read-only directory stays as long as it is.
+      await replaceFile(historyPath(), `${kept.join('\n')}\n`, { mode: 0o600 }).catch(() => {});
+    }
     return kept.map(printable).reverse();
   } catch {
     return [];

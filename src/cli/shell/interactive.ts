@@ -15,7 +15,7 @@ export async function runInteractive(shell: Shell, { stdin, stdout }: Stdio): Pr
     input: stdin,
     output: stdout,
     completer,
-    history: loadHistory(),
+    history: await loadHistory(),
     historySize: HISTORY_LINES_MAX,
   });
   let isRunning = false;

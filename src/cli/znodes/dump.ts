@@ -1,6 +1,5 @@
-import { randomUUID } from 'node:crypto';
-import { open, realpath, rename, rm, stat } from 'node:fs/promises';
 import { errorOf } from '../../base/error-of.ts';
+import { removeUnfinishedFiles, replaceFile } from '../../io/node/replace-file.ts';
 import { DUMP_BYTES_MAX, dumpBytesMax, dumpLines, parseDump } from '../../subtree/dump-file.ts';
 import { RAISE_HEAP } from '../../subtree/errors.ts';
 import { slice } from '../../subtree/pace.ts';
@@ -8,6 +7,7 @@ import { HIDDEN_KINDS } from '../../subtree/plan.ts';
 import { readSubtree, type Subtree } from '../../subtree/read.ts';
 import { isBackupHead } from '../data-files/file-kind.ts';
 import { CommandError } from '../exit-code.ts';
+import { withCleanup } from '../signals.ts';
 import { printWarning } from '../terminal.ts';
 import { count } from './format.ts';
 import { parseInput } from './input.ts';
@@ -74,7 +74,9 @@ export async function dump(
       await output.require('the dump is incomplete');
     }
   } else {
-    await replaceFile(file, chunksOf(lines)).catch((error: unknown) => {
+    // The file is private, because znodes often hold secrets.
+    const write = (): Promise<void> => replaceFile(file, chunksOf(lines), { mode: 0o600 });
+    await withCleanup(removeUnfinishedFiles, write).catch((error: unknown) => {
       throw new CommandError(`cannot write ${file}: ${errorOf(error).message}`);
     });
   }
@@ -92,22 +94,4 @@ function* chunksOf(lines: Iterable<string>): Generator<string, void> {
     chunk = '';
   }
   yield chunk;
-}
-
-/** An earlier dump survives a failure. The file is private, because znodes often hold secrets. */
-async function replaceFile(file: string, chunks: Iterable<string>): Promise<void> {
-  const existing = await stat(file).catch(() => null);
-  const isRegular = existing?.isFile() ?? true;
-  const target = existing?.isFile() ? await realpath(file) : file;
-  const written = isRegular ? `${target}.${randomUUID()}.tmp` : target;
-  const handle = await open(written, 'w', 0o600);
-  try {
-    for (const chunk of chunks) await handle.writeFile(chunk);
-    if (!isRegular) return;
-    await handle.sync();
-    await rename(written, target);
-  } finally {
-    await handle.close();
-    if (isRegular) await rm(written, { force: true });
-  }
 }

@@ -15,7 +15,7 @@ import { fallocate } from './fallocate.ts';
 import { fs } from './file-calls.ts';
 import { lockDirectory } from './lock.ts';
 import { type LockLease, leaseCovering } from './lock-lease.ts';
-import { giveToOwner } from './owner.ts';
+import { giveDirectoryToOwner, giveToOwner } from './owner.ts';
 
 const BATCH_NAMES = 1_024;
 const { O_CREAT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR, R_OK, W_OK } = constants;
@@ -96,6 +96,7 @@ export class NodeDisk implements Disk {
       await this.makeMissing(parent);
       await make();
     }
+    await giveDirectoryToOwner(directory);
     await this.syncDirectory(parent);
   }
 

@@ -1,8 +1,10 @@
-import { type FileHandle, open, rename } from 'node:fs/promises';
+import { type FileHandle, open } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import type { Logger } from '../logger.ts';
+import { giveToOwner } from './owner.ts';
+import { replaceFile } from './replace-file.ts';
 import type { Resolved, Resolver, ResolverListener } from './resolver.ts';
 import { sourceAddress } from './source-address.ts';
 
@@ -113,16 +115,12 @@ export class DnsCacheFile implements ResolverListener {
       if (from !== null) entries.push({ ...one, from });
     }
     if (JSON.stringify(entries) === this.saved) return;
-    const temporary = `${this.path}.tmp`;
-    const file = await open(temporary, 'w', 0o600);
-    try {
+    const fill = async (file: FileHandle, path: string): Promise<void> => {
+      await giveToOwner(file.fd, dirname(path));
       const place = await this.placeOf(file);
       await file.writeFile(`${JSON.stringify({ version: VERSION, place, entries })}\n`);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(temporary, this.path);
+    };
+    await replaceFile(this.path, fill, { mode: 0o600, isLocked: true });
     this.saved = JSON.stringify(entries);
   }
 

@@ -1,9 +1,10 @@
 import { randomInt } from 'node:crypto';
 import { lstat, readdir, rm, unlink, writeFile } from 'node:fs/promises';
 import { type DirectoryLock, DiskError } from '../disk.ts';
-import { inspectHost, type LockHost, processExists, startTime } from './lock-host.ts';
+import { inspectHost, type LockHost, startTime } from './lock-host.ts';
 import { isRenewed, LockLease, waitForFencing } from './lock-lease.ts';
 import { isListening, listenIn } from './lock-socket.ts';
+import { processExists } from './process-exists.ts';
 
 /** `lock-<pid>-<number>-<boot>`, with `.<pid scope>` for a lease. */
 const CLAIM = /^lock-(\d+)-(\d+)-([0-9a-f]*)(?:\.([0-9a-f]+))?$/;
