@@ -38,7 +38,8 @@ export function coerceValue(key: ConfigKey, text: string): Coerced | null {
   }
   if (/^(quoll|gossip)\./.test(key.name)) return null;
   if (type.kind === 'integer') return coerceInteger(key, type, text);
-  if (key.property === null) return null;
+  // Versions up to 0.6.0 start with any value of this key.
+  if (key.property === null && key.name !== 'localSessionsEnabled') return null;
   if (type.kind === 'fraction') return coerceFraction(type.min, type.max, text);
   if (type.kind === 'boolean') return coerceBoolean(key.name, text);
   // Only the exact opposite of the default has an effect: `skipACL=YES` keeps ACLs enabled.

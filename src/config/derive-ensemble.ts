@@ -99,12 +99,15 @@ export function deriveEnsembleSettings(d: Derivation): EnsembleSettings {
     syncLimitTicks: ticks(d, 'syncLimit'),
   };
   const tickTimeMs = d.settings.number('tickTime');
+  const hasPriority = d.settings.get('quoll.leaderPriority') !== undefined;
   const cnxTimeoutMs = d.settings.number('cnxTimeout');
   return {
     quorumListenOnAllIPs: d.settings.boolean('quorumListenOnAllIPs'),
     readOnlyMode: d.settings.boolean('readonlymode.enabled'),
+    localSessions: d.settings.boolean('localSessionsEnabled'),
+    bindAttempts: d.settings.number('electionPortBindRetry'),
     leaderServes: d.settings.text('leaderServes') !== 'no',
-    leaderPriority: d.settings.number('quoll.leaderPriority'),
+    leaderPriority: hasPriority ? d.settings.number('quoll.leaderPriority') : null,
     standaloneEnabled: d.settings.boolean('standaloneEnabled'),
     autoReplace: d.settings.boolean('quoll.autoReplace'),
     applyServerLines: applyServerLines(d),

@@ -171,10 +171,14 @@ export interface EnsembleSettings {
   readonly quorumListenOnAllIPs: boolean;
   /** A server without a leader serves reads to clients that ask for that. */
   readonly readOnlyMode: boolean;
+  /** In read-only mode, a session that has only read is told that it has expired. */
+  readonly localSessions: boolean;
+  /** How often to try the quorum port on an IP address that the machine lacks; 0: no limit. */
+  readonly bindAttempts: number;
   /** False: the leader refuses clients. */
   readonly leaderServes: boolean;
-  /** The healthy voter with the highest one leads; 0 leads only until it can hand over. */
-  readonly leaderPriority: number;
+  /** The healthy voter with the highest one leads. Null: the voter's weight decides. */
+  readonly leaderPriority: number | null;
   /** False: reconfig may leave a single voter. */
   readonly standaloneEnabled: boolean;
   /** A voter that returns with an empty data directory is replaced without `quoll replace`. */

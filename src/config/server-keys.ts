@@ -51,6 +51,12 @@ export interface ServerKeys {
   /** Timeout for a new connection to open a session. Default: 10000. */
   readonly 'nio.sessionlessCnxnTimeout'?: number;
   /**
+   * Lets a server in read-only mode report a session that has only read as expired, so that its
+   * client opens a read-only session. Other sessions are still replicated, and opening one costs a
+   * write. Default: false.
+   */
+  readonly localSessionsEnabled?: boolean;
+  /**
    * Lets a member without a leader serve reads to clients that allow read-only mode. Adds `isro` to
    * 4lw.commands.whitelist. A standalone server is never read-only. Default: false.
    */
@@ -356,7 +362,8 @@ export interface ServerKeys {
   readonly leaderServes?: 'yes' | 'no';
   /**
    * Priority of this server as leader. The leadership moves to the healthy voter with the highest
-   * priority. A voter with priority 0 leads only until another can take over. Default: 1.
+   * priority. A voter with priority 0 leads only until another can take over. Default: 1; 0 for a
+   * voter of weight 0.
    */
   readonly 'quoll.leaderPriority'?: number;
   /**
@@ -427,6 +434,12 @@ export interface ServerKeys {
    * attempts wait 2 seconds. Default: 5000.
    */
   readonly cnxTimeout?: number;
+  /**
+   * Attempts, one second apart, to bind the quorum port to an IP address that the machine does not
+   * have yet; 0 means no limit. A host name is tried without a limit, and a port in use fails at
+   * once. Default: 3.
+   */
+  readonly electionPortBindRetry?: number;
   /**
    * Runs this server as a dynamic observer, which needs no server line. Lists `host[:port]` quorum
    * addresses of members (default port 2888). The first start requires an empty data directory; the

@@ -76,9 +76,10 @@ export class Election {
     this.dueTicks = 1 + core.options.random(2 * heartbeatTicks);
   }
 
-  campaignLast(): void {
-    this.extraTicks = Math.ceil(this.core.options.electionTicks / 2);
-    this.dueTicks += this.extraTicks;
+  campaignLast(isLast: boolean): void {
+    const extraTicks = isLast ? Math.ceil(this.core.options.electionTicks / 2) : 0;
+    this.dueTicks += extraTicks - this.extraTicks;
+    this.extraTicks = extraTicks;
   }
 
   /**

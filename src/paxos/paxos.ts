@@ -374,9 +374,9 @@ export class Paxos {
     this.leading?.hastenHeartbeat();
   }
 
-  /** From now on, starts an election only after the other voters have had their turn. */
-  campaignLast(): void {
-    this.election.campaignLast();
+  /** While `isLast`, starts an election only after the other voters have had their turn. */
+  campaignLast(isLast = true): void {
+    this.election.campaignLast(isLast);
   }
 
   /** Resets the election timer after a local stall, during which silence proves nothing. */

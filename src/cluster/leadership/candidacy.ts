@@ -1,3 +1,5 @@
+import type { QuorumSpec } from '../../paxos/quorum.ts';
+
 /** What a member reports about itself as a possible leader. */
 export interface Candidacy {
   /** `quoll.leaderPriority`. */
@@ -6,5 +8,10 @@ export interface Candidacy {
   readonly isHealthy: boolean;
 }
 
-/** The default of `quoll.leaderPriority`, which also stands for versions that report none. */
-export const DEFAULT_PRIORITY = 1;
+/**
+ * The default of `quoll.leaderPriority`, which also stands for versions that report none. ZooKeeper
+ * never elects a voter of weight 0, so its users give that weight to the servers of a standby site.
+ */
+export function defaultPriority({ voters, hierarchical }: QuorumSpec, serverId: number): number {
+  return hierarchical && voters.some(({ id, weight }) => id === serverId && weight === 0) ? 0 : 1;
+}

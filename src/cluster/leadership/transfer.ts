@@ -8,7 +8,7 @@ import { PeerRpcClient } from '../transport/ask.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
-import type { Candidacy } from './candidacy.ts';
+import { type Candidacy, defaultPriority } from './candidacy.ts';
 
 /** Together less than the five seconds for which a command waits. */
 const ASK_MS_MAX = 1_500;
@@ -126,7 +126,10 @@ export class LeaderTransfer {
     const successor = paxos.successors.find((one) => one.id === id);
     if (successor === undefined) return 'does not follow the leader';
     const { priority, isHealthy } = this.options.candidacyOf(id);
-    if (priority === 0) return 'has quoll.leaderPriority=0';
+    if (priority === 0) {
+      const isDefault = defaultPriority(paxos.configuration.quorums, id) === 0;
+      return `has quoll.leaderPriority=0${isDefault ? ', the default for a voter of weight 0' : ''}`;
+    }
     if (!successor.keepsUp) return 'lags behind the leader';
     return isHealthy ? null : 'has a full or stalled disk, or does not reach a quorum';
   }

@@ -16,8 +16,7 @@ import {
   text,
 } from '../key.ts';
 
-const ALL_GLOBAL =
-  'all sessions are replicated; they support everything that local sessions do, and opening one costs a write';
+const ALL_GLOBAL = 'sessions are replicated from the start, so opening one costs a write';
 const BOUNDED = 'globalOutstandingLimit limits requests in flight';
 
 export const clientPort: KeySection = {
@@ -130,12 +129,11 @@ export const sessions: KeySection = {
       '10000',
       'Timeout for a new connection to open a session.',
     ),
-    accepted(
+    honoured(
       'localSessionsEnabled',
       boolean,
       'false',
-      'Enables sessions that are not replicated.',
-      ALL_GLOBAL,
+      'Lets a server in read-only mode report a session that has only read as expired, so that its client opens a read-only session. Other sessions are still replicated, and opening one costs a write.',
       fileKey,
     ),
     accepted(

@@ -99,7 +99,7 @@ export const ensemble: KeySection = {
       int(0),
       '1',
       'Priority of this server as leader. The leadership moves to the healthy voter with the highest priority. A voter with priority 0 leads only until another can take over.',
-      { property: 'quoll.leaderPriority' },
+      { property: 'quoll.leaderPriority', defaultNote: '1; 0 for a voter of weight 0' },
     ),
     honoured(
       'quoll.maxFeatureLevel',
@@ -311,12 +311,11 @@ export const ensemble: KeySection = {
       'Read timeout of election connections.',
       OWN_ELECTION,
     ),
-    accepted(
+    honoured(
       'electionPortBindRetry',
       int(0),
       '3',
-      'Attempts to bind the election port.',
-      'startup fails immediately if the port is in use',
+      'Attempts, one second apart, to bind the quorum port to an IP address that the machine does not have yet; 0 means no limit. A host name is tried without a limit, and a port in use fails at once.',
     ),
     accepted(
       'fastleader.minNotificationInterval',

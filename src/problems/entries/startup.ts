@@ -91,7 +91,7 @@ export const STARTUP: Entries = {
     severity: 'error',
     title: 'the server cannot listen on an address of its server line',
     steps: [
-      'Waiting for the host name is normal while a pod starts.',
+      'Waiting for the host name is normal while a pod starts. If an IP address arrives late at boot, raise `electionPortBindRetry`.',
       'Otherwise free the port, correct the server line, or set `quorumListenOnAllIPs=true`.',
       'If the message says `retrying`, no restart is needed once the port is free.',
     ],
@@ -100,6 +100,7 @@ export const STARTUP: Entries = {
       'The port is in use, the host name does not resolve, or the address belongs to another machine. This also applies to an additional address in the line, and to one that a `reconfig` has set.',
     logs: [
       "waiting for this server's host name to resolve to a local address",
+      'waiting for this machine to get the address in its server line',
       "cannot listen on an address of this server's line",
       'cannot listen on the quorum port',
       'cannot listen on the quorum port, so old servers cannot find this one',

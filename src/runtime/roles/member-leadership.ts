@@ -1,4 +1,4 @@
-import { type Candidacy, DEFAULT_PRIORITY } from '../../cluster/leadership/candidacy.ts';
+import { type Candidacy, defaultPriority } from '../../cluster/leadership/candidacy.ts';
 import {
   isQuorumFull,
   type Space,
@@ -39,6 +39,8 @@ export class MemberLeadership implements VoterDisks {
     const candidacyOf = (id: number): Candidacy => this.candidacyOf(id);
     const placement = new LeaderPlacement({ serverId, replica, logger, candidacyOf });
     const task = schedulerOf(clock).start('leaderPlacement', () => {
+      // A reconfig can change the weight, and with it the priority.
+      replica.paxos.campaignLast(this.priority === 0);
       placement.check(1 + task.takeSkipped());
       if (!placement.hasPreferredVoter) task.rest();
     });
@@ -54,7 +56,13 @@ export class MemberLeadership implements VoterDisks {
       refuse,
     });
     this.transfer.start();
-    if (role.config.leaderPriority === 0) replica.paxos.campaignLast();
+    replica.paxos.campaignLast(this.priority === 0);
+  }
+
+  private get priority(): number {
+    const { role, replica } = this.options;
+    const { quorums } = replica.paxos.configuration;
+    return role.config.leaderPriority ?? defaultPriority(quorums, role.serverId);
   }
 
   get own(): Candidacy {
@@ -62,7 +70,7 @@ export class MemberLeadership implements VoterDisks {
     const { diskStallMs } = role.peerIo.timeouts.configured;
     const isStalled = replica.runAhead.stalledMs > diskStallMs || replica.writes.isHeld;
     const hasGoodDisk = storage.log.hasDiskSpace && !isStalled;
-    return { priority: role.config.leaderPriority, isHealthy: hasGoodDisk && canElect() };
+    return { priority: this.priority, isHealthy: hasGoodDisk && canElect() };
   }
 
   get isQuorumFull(): boolean {
@@ -90,8 +98,9 @@ export class MemberLeadership implements VoterDisks {
   };
 
   private candidacyOf(id: number): Candidacy {
-    const { role, reportedBy, peers } = this.options;
+    const { role, replica, reportedBy, peers } = this.options;
     if (id === role.serverId) return this.own;
-    return reportedBy(id) ?? { priority: DEFAULT_PRIORITY, isHealthy: peers.hasDiskSpace(id) };
+    const priority = defaultPriority(replica.paxos.configuration.quorums, id);
+    return reportedBy(id) ?? { priority, isHealthy: peers.hasDiskSpace(id) };
   }
 }

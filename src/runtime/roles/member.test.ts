@@ -11,6 +11,7 @@ import { MemberRole } from './member.ts';
 
 it('a member that cannot bind its quorum port fails with an error that names its server line', async () => {
   const lines = ['dataDir=/d', 'server.2=192.0.2.1:2888:3888', 'server.3=b:2888:3888'];
+  lines.push('electionPortBindRetry=1');
   const { config } = load({ file: lines.join('\n'), files: { '/d/myid': '2' } });
   const disk = new SimDisk();
   await disk.makeDirectory('/d');

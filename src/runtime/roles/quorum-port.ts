@@ -12,6 +12,15 @@ const LOG_EVERY_ATTEMPTS = 30;
 const NAME_ERRORS = new Set(['ENOTFOUND', 'EAI_AGAIN', 'EAI_FAIL', 'EADDRNOTAVAIL']);
 const IP_LITERAL = /^[\d.]+$|:/;
 
+export type BindIo = Pick<Platform, 'clock' | 'logger' | 'stopped'>;
+
+/** None of this server's addresses could be bound in so many attempts. */
+interface BindFailure {
+  readonly addresses: readonly ServerAddress[];
+  readonly errors: readonly Error[];
+  readonly attempts: number;
+}
+
 export function quorumSockets(
   { quorumListenOnAllIPs }: EnsembleConfig,
   addresses: readonly ServerAddress[],
@@ -42,21 +51,35 @@ export function isWaitingForName(
 export async function openQuorumPort(
   listener: Pick<PeerListener, 'listenOn' | 'port'>,
   config: EnsembleConfig,
-  io: Pick<Platform, 'clock' | 'logger' | 'stopped'>,
+  io: BindIo,
 ): Promise<void> {
   const { serverId, servers } = config;
   const addresses = servers.find(({ id }) => id === serverId)?.addresses;
   if (addresses === undefined) throw new Error(`no server line names server ${serverId}`);
-  for (let attempt = 0; ; attempt++) {
+  for (let attempts = 1; ; attempts++) {
     const errors = await listener.listenOn(quorumSockets(config, addresses));
     if (listener.port !== 0) return;
-    const failure = new QuorumPortError(errors[0], serverId);
-    if (!isWaitingForName(addresses, errors)) throw failure;
-    if (attempt % LOG_EVERY_ATTEMPTS === 0) {
-      const message = "waiting for this server's host name to resolve to a local address";
-      io.logger.warn({ reason: failure.message }, message);
-    }
-    await sleep(io.clock, RETRY_MS);
-    io.stopped?.throwIfAborted();
+    await waitToBindAgain({ addresses, errors, attempts }, config, io);
   }
+}
+
+/** Waits until the next attempt is due. Throws if waiting cannot help, or no attempt is left. */
+export async function waitToBindAgain(
+  { addresses, errors, attempts }: BindFailure,
+  { serverId, bindAttempts }: EnsembleConfig,
+  io: BindIo,
+): Promise<void> {
+  const failure = new QuorumPortError(errors[0], serverId);
+  const awaitsName = isWaitingForName(addresses, errors);
+  const lacksAddress = errors.every((one) => 'code' in one && one.code === 'EADDRNOTAVAIL');
+  const hasAttempts = bindAttempts === 0 || attempts < bindAttempts;
+  if (!awaitsName && !(lacksAddress && hasAttempts)) throw failure;
+  if (attempts % LOG_EVERY_ATTEMPTS === 1) {
+    const fields = { reason: failure.message };
+    if (awaitsName)
+      io.logger.warn(fields, "waiting for this server's host name to resolve to a local address");
+    else io.logger.warn(fields, 'waiting for this machine to get the address in its server line');
+  }
+  await sleep(io.clock, RETRY_MS);
+  io.stopped?.throwIfAborted();
 }

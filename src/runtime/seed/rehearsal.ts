@@ -4,7 +4,12 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import type { Network } from '../../io/network.ts';
 import type { TransportSecurity } from '../../io/transport-security.ts';
 import { isWildcardHost } from '../../protocol/server-line.ts';
-import { isWaitingForName, quorumSockets } from '../roles/quorum-port.ts';
+import {
+  type BindIo,
+  isWaitingForName,
+  quorumSockets,
+  waitToBindAgain,
+} from '../roles/quorum-port.ts';
 import { QuorumPortError } from '../system-errors.ts';
 
 /**
@@ -28,22 +33,30 @@ export function rehearseHandshakes(
   });
 }
 
-/** Throws if this server could not listen for peers. Beside ZooKeeper it tries only the address. */
+/**
+ * Throws if this server could not listen for peers. Beside ZooKeeper it tries only the address.
+ * Otherwise, given `io`, it waits for a missing IP address as a start does.
+ */
 export async function rehearseQuorumPort(
   { ensemble }: ServerConfig,
   network: Network,
   isZooKeeperRunning: boolean,
+  io?: BindIo,
 ): Promise<void> {
   const own = ensemble?.servers.find(({ id }) => id === ensemble.serverId);
   if (ensemble === null || own === undefined) return;
-  const errors: Error[] = [];
-  for (const socket of quorumSockets(ensemble, own.addresses)) {
-    const options = isZooKeeperRunning ? { ...socket, port: 0 } : socket;
-    const listener = await network.listen(options, () => null).catch(errorOf);
-    if (!(listener instanceof Error)) return listener.close();
-    errors.push(listener);
+  const { addresses } = own;
+  for (let attempts = 1; ; attempts++) {
+    const errors: Error[] = [];
+    for (const socket of quorumSockets(ensemble, addresses)) {
+      const options = isZooKeeperRunning ? { ...socket, port: 0 } : socket;
+      const listener = await network.listen(options, () => null).catch(errorOf);
+      if (!(listener instanceof Error)) return listener.close();
+      errors.push(listener);
+    }
+    // The name of a new container may appear in DNS later. ZooKeeper's must be there already.
+    if (!isZooKeeperRunning && isWaitingForName(addresses, errors)) return;
+    if (isZooKeeperRunning || io === undefined) throw new QuorumPortError(errors[0], own.id);
+    await waitToBindAgain({ addresses, errors, attempts }, ensemble, io);
   }
-  // The name of a new container may appear in DNS later. ZooKeeper's must be there already.
-  if (!isZooKeeperRunning && isWaitingForName(own.addresses, errors)) return;
-  throw new QuorumPortError(errors[0], own.id);
 }

@@ -143,7 +143,7 @@ async function rehearse(
       `the take-over would change access control, so ZooKeeper's files are left unfenced: only zkEnv.sh sets ${config.zkEnvAccessKeys.join(', ')}. Copy these settings to zoo.cfg, or to the JVM flags that have other values for them, or remove them from zkEnv.sh`,
     );
   }
-  await rehearseQuorumPort(config, io.network, isZooKeeperRunning);
+  await rehearseQuorumPort(config, io.network, isZooKeeperRunning, io);
   if (io.security === undefined) return;
   const errors = logWarnings(io, await rehearseHandshakes(config, io.security, isZooKeeperRunning));
   if (errors.length === 0) return;

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { Err } from '../../protocol/constants.ts';
 import { serverLine } from '../config.ts';
 import { stall } from '../disk-timing.ts';
 import { Scene } from './scene.test-helper.ts';
@@ -100,5 +101,52 @@ describe('a voter with priority 0', () => {
     expect([stopgap === 1 || stopgap === 2, others]).toEqual([true, []]);
     start(3);
     expect(await leadersIn(2)).toEqual([3]);
+  });
+});
+
+describe('a voter of weight 0', () => {
+  const IDS = [1, 2, 3, 4, 5];
+  const linesWith = (weightless: readonly number[]): string[] => [
+    ...IDS.map((id) => `server.${id}=${serverLine(id, 'participant')}`),
+    'group.1=1:2:3:4:5',
+    ...IDS.map((id) => `weight.${id}=${weightless.includes(id) ? 0 : 1}`),
+  ];
+
+  async function weighted(ownLines: (id: number) => string[] = () => []) {
+    const scene = new Scene();
+    const start = (id: number): void => scene.start(id, [...linesWith([4, 5]), ...ownLines(id)]);
+    for (const id of IDS) start(id);
+    await scene.world.run(15 * SECOND_US);
+    return { scene, start, leader: () => scene.leaders.at(-1) as number };
+  }
+
+  it('is not elected after a crash of the leader', async () => {
+    const { scene, start, leader } = await weighted();
+    for (let round = 0; round < 4; round++) {
+      const crashed = leader();
+      scene.kill(crashed);
+      expect(await scene.electedMeanwhile()).toEqual([expect.toBeOneOf([1, 2, 3])]);
+      start(crashed);
+      await scene.electedMeanwhile();
+    }
+  });
+
+  it('follows the weights of a reconfig', async () => {
+    const { scene, leader } = await weighted(() => ['reconfigEnabled=true']);
+    const weightless = [leader(), (leader() % 3) + 1];
+    expect(await scene.setMembers(1, linesWith(weightless))).toBe(Err.ok);
+    await scene.electedMeanwhile();
+    expect(weightless).not.toContain(leader());
+    scene.kill(leader());
+    const before = scene.leaders.length;
+    // A voter that campaigns last waits for half an election timeout.
+    await scene.world.run(0.2 * SECOND_US);
+    expect(scene.leaders).toHaveLength(before + 1);
+    expect(weightless).not.toContain(leader());
+  });
+
+  it('keeps a priority that its file sets', async () => {
+    const { leader } = await weighted((id) => (id === 4 ? ['quoll.leaderPriority=2'] : []));
+    expect(leader()).toBe(4);
   });
 });

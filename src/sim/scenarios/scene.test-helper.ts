@@ -154,11 +154,26 @@ export class Scene extends Testbed {
   }
 
   /** Sends a reconfig to server `id`, and returns the error code. */
-  async reconfig(
+  reconfig(
     id: number,
     joining: string,
     leaving: string | null,
     auth: string | null = SUPER_AUTH,
+  ): Promise<number> {
+    const request = { joiningServers: joining, leavingServers: leaving, newMembers: null };
+    return this.sendReconfig(id, request, auth);
+  }
+
+  /** The same for a reconfig that replaces all lines, as groups and weights require. */
+  setMembers(id: number, lines: readonly string[]): Promise<number> {
+    const request = { joiningServers: null, leavingServers: null, newMembers: lines.join() };
+    return this.sendReconfig(id, request, SUPER_AUTH);
+  }
+
+  private async sendReconfig(
+    id: number,
+    request: Record<'joiningServers' | 'leavingServers' | 'newMembers', string | null>,
+    auth: string | null,
   ): Promise<number> {
     const { world, network } = this;
     const process = new SimProcess(world, 'client');
@@ -168,7 +183,6 @@ export class Scene extends Testbed {
       auth,
     });
     let err: number | null = null;
-    const request = { joiningServers: joining, leavingServers: leaving, newMembers: null };
     void client.call(Op.reconfig, { ...request, curConfigId: -1 }).then((call) => {
       err = call.err;
     });
