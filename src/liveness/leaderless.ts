@@ -14,6 +14,8 @@ export interface Isolation {
   readonly isLeaderUnreachable: boolean;
   /** The time since contact was lost. The two fields above count from when that was noticed. */
   readonly isolatedMs: number;
+  /** When contact was lost, on the monotonic clock. */
+  readonly lastContactAtMs: number;
   /** It serves read-only clients. */
   readonly isReadOnly: boolean;
   readonly syncLimitMs: number;

@@ -13,6 +13,7 @@ import { Authenticator, type AuthOptions } from '../server/auth.ts';
 import { ChildListCache } from '../server/child-lists.ts';
 import { ConnectionThrottle } from '../server/connection-throttle.ts';
 import type { ServerContext } from '../server/context.ts';
+import { DisconnectedReaders } from '../server/disconnected-readers.ts';
 import { LargeReadScheduler } from '../server/keeper/large-reads.ts';
 import { OutputPool } from '../server/output-pool.ts';
 import { InFlightRequests } from '../server/pending.ts';
@@ -102,6 +103,7 @@ export function createContext(options: ContextOptions): ServerContext {
     refusals,
     policyMonitor: new PolicyMonitor(refusals, replica.clock),
     accounts: new TenantAccounts(replica, config.minSessionTimeoutMs),
+    disconnectedReaders: disconnectedReadersOf(options),
     openBackup: options.openBackup,
     answerOperator: options.answerOperator,
     writable: hasDiskSpace,
@@ -111,6 +113,12 @@ export function createContext(options: ContextOptions): ServerContext {
     memoryFull: () => state.isFull || state.acls.bytesUsed >= memory.aclBytes,
     fourLetterWord,
   };
+}
+
+function disconnectedReadersOf({ config, replica }: ContextOptions): DisconnectedReaders | null {
+  const settings = config.ensemble ?? config.join;
+  const isEnabled = settings?.readOnlyMode === true && settings.localSessions;
+  return isEnabled ? new DisconnectedReaders(replica.state) : null;
 }
 
 export function authOptionsOf(config: ServerConfig, localToken: string | null): AuthOptions {

@@ -95,6 +95,21 @@ describe('a server without a leader', () => {
     expect(ids.size).toBe(3);
   });
 
+  it('tells a reader that its session has expired, with localSessionsEnabled', async () => {
+    const keys = ['readonlymode.enabled=true', 'localSessionsEnabled=true'];
+    ensemble = await TestEnsemble.start([...keys, ...TIMING]);
+    const leader = await ensemble.leader();
+    const [gone = 0, left = 0] = await ensemble.followers();
+    const run = ensemble.run(left);
+    await ensemble.stopServer(gone);
+    const session = await (await run.connect()).openSession({ readOnly: true, timeoutMs: 6_000 });
+    await ensemble.stopServer(leader);
+    await ensemble.until(async () => (await run.word('isro')) === 'ro');
+    const resume = async () => (await run.connect()).openSession({ ...session, readOnly: true });
+    await ensemble.until(async () => (await resume()) !== null);
+    expect(await resume()).toMatchObject({ timeoutMs: 0, readOnly: true });
+  });
+
   it('serves no client unless read-only mode is enabled', async () => {
     const run = await lastOfThree(false);
     await ensemble.until(async () => (await run.word('isro')) === 'null');

@@ -263,6 +263,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   private markClosed(): void {
     this.phase = 'closed';
     this.context.connections.delete(this);
+    this.handshake.noteClosed();
   }
 
   private release(): void {

@@ -7,6 +7,7 @@ import { isLoopbackHost } from '../protocol/server-line.ts';
 import type { SessionAttachment } from '../replica/sessions/attachment.ts';
 import { mayBeRestored } from '../state/ensemble-commands.ts';
 import type { Caller, SessionInfo } from './caller.ts';
+import type { ResumeRequest } from './disconnected-readers.ts';
 import { KeeperFraming, uncountedHandshakeBytes } from './keeper/framing.ts';
 import { readOperatorRequest } from './operator-request.ts';
 
@@ -58,6 +59,8 @@ export class ConnectHandshake {
   isListing = false;
   /** Null unless the client has asked for a session that needs a leader. */
   private timeoutMs: number | null = null;
+  /** Unlike the caller's, it remains when the replica detaches the session. */
+  private attachment: SessionAttachment | null = null;
 
   constructor(caller: Caller, answerWord: WordHandler<string | WordResponse>) {
     this.answerWord = answerWord;
@@ -169,8 +172,11 @@ export class ConnectHandshake {
       return;
     }
     const readOnly = clients === 'read-only';
-    // A logged session cannot be resumed without a quorum.
-    const isRefused = readOnly ? !this.acceptsReadOnly || !isNew : clients === 'existing-only';
+    if (readOnly && this.acceptsReadOnly && !isNew) {
+      this.refuseResume({ high, low, lastZxidSeen, passwordHash: secrets.sha256(password) });
+      return;
+    }
+    const isRefused = readOnly ? !this.acceptsReadOnly : clients === 'existing-only';
     // A second restore of one backup repeats the epochs of the first. The log then decides: it
     // either expires the session, or brings this server up to date before it answers.
     const isAhead = lastZxidSeen > state.zxid && (isNew || !mayBeRestored(state.zxid));
@@ -201,6 +207,26 @@ export class ConnectHandshake {
     else replica.attachSession(caller, high, low, timeoutMs, hash);
   }
 
+  /** A logged session cannot be resumed without a quorum. */
+  private refuseResume(request: ResumeRequest): void {
+    const { caller } = this;
+    const { context } = caller;
+    if (context.disconnectedReaders?.mayReportExpiry(request, context.isolation()) === true) {
+      this.respond(null, true);
+      caller.leave();
+    } else caller.close();
+  }
+
+  /** Call it once the connection can submit no more writes. */
+  noteClosed(): void {
+    const { context, replies } = this.caller;
+    if (this.attachment === null) return;
+    context.disconnectedReaders?.noteClosed(this.attachment, {
+      atMs: context.replica.clock.monotonicMs(),
+      hasRead: replies.lastXid > 0,
+    });
+  }
+
   private open(timeoutMs: number, passwordHash: Uint8Array): void {
     const { caller } = this;
     const { replica } = caller.context;
@@ -215,6 +241,7 @@ export class ConnectHandshake {
   /** Sends the client its session, or reports that it has expired. */
   answer(attachment: SessionAttachment | null): void {
     const { caller } = this;
+    this.attachment = attachment;
     if (attachment?.generation === 1) {
       caller.lastOpcode = Op.createSession;
       caller.replies.recordSessionCreated(this.askedMs);

@@ -150,7 +150,13 @@ describe('sessions', () => {
     const closedAfter = (isolatedMs: number, change: Partial<Isolation> = {}): string[] => {
       const open = all.filter(([, { closed }]) => !closed);
       const flags = { isLeaderUnreachable: false, isReadOnly: false, syncLimitMs: 10_000 };
-      server.isolation = { leaderlessMs: isolatedMs, isolatedMs, ...flags, ...change };
+      server.isolation = {
+        leaderlessMs: isolatedMs,
+        isolatedMs,
+        lastContactAtMs: 0,
+        ...flags,
+        ...change,
+      };
       server.port.drop('leaderless');
       return open.filter(([, { closed }]) => closed).map(([name]) => name);
     };

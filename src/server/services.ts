@@ -15,6 +15,7 @@ import type { AuditLog } from './audit/audit-log.ts';
 import type { Authenticator } from './auth.ts';
 import type { ChildListCache } from './child-lists.ts';
 import type { ConnectionThrottle } from './connection-throttle.ts';
+import type { DisconnectedReaders } from './disconnected-readers.ts';
 import type { LargeReadScheduler } from './keeper/large-reads.ts';
 import type { OperatorHandler } from './operator-request.ts';
 import type { OutputPool } from './output-pool.ts';
@@ -89,6 +90,8 @@ export interface Services {
   readonly refusals: RejectedClientLogger;
   readonly policyMonitor: PolicyMonitor;
   readonly accounts: TenantAccounts;
+  /** Null unless both read-only mode and local sessions are enabled. */
+  readonly disconnectedReaders: DisconnectedReaders | null;
   /** Set while requests are sampled. It must not move the reader, which is at the body. */
   onRequest?: ((opcode: number, reader: Reader, caller: object) => void) | null;
   /** What a policy would do to the clients of all servers. Set when the client port opens. */

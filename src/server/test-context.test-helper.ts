@@ -10,6 +10,7 @@ import { Authenticator } from './auth.ts';
 import { ChildListCache } from './child-lists.ts';
 import { ConnectionThrottle } from './connection-throttle.ts';
 import type { ServerContext, ServerLimits } from './context.ts';
+import { DisconnectedReaders } from './disconnected-readers.ts';
 import { LargeReadScheduler } from './keeper/large-reads.ts';
 import { OutputPool } from './output-pool.ts';
 import { InFlightRequests } from './pending.ts';
@@ -89,6 +90,7 @@ export function createServerContext(
     refusals,
     policyMonitor: new PolicyMonitor(refusals, replica.clock),
     accounts: new TenantAccounts(replica, 2_000),
+    disconnectedReaders: new DisconnectedReaders(replica.state),
     writable: () => true,
     attachable: () => true,
     service: () => serviceState(HEALTHY),

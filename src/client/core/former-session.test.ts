@@ -42,6 +42,28 @@ describe('a session that timed out on the client', () => {
     expect(rig.reconnect().sessionId).toBe(0n);
   });
 
+  it.each([
+    ['before', Rig.attached],
+    ['after', Rig.lost],
+  ])('is still closed if a read-only server reports its expiry %s the timeout', (when, create) => {
+    const rig = create({ canBeReadOnly: true });
+    if (when === 'before') {
+      rig.cut();
+      rig.wake();
+      rig.open();
+      rig.welcome(0, true);
+      rig.wake();
+    }
+    expect(rig.open().sessionId).toBe(0x1234n);
+    rig.welcome(0, true);
+    rig.wake();
+    expect(rig.open().sessionId).toBe(0n);
+    rig.welcome(TIMEOUT_MS, true);
+    expect(rig.session.isReadOnly).toBe(true);
+    rig.cut();
+    expect(rig.reconnect().sessionId).toBe(0x1234n);
+  });
+
   it('blocks a new writable session until it is closed, also with readOnly set', () => {
     const rig = Rig.lost({ canBeReadOnly: true });
     rig.open();

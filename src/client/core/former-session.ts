@@ -40,7 +40,8 @@ export class TimedOutSession {
   /** Whether the response is for the former session, or grants a new one before that is closed. */
   concerns({ readOnly, timeOut }: RecordOf<'ConnectResponse'>): boolean {
     if (this.ticket === null) return false;
-    if (this.isNamed) this.ticket = null;
+    // A read-only server cannot know what the session has sent to the others.
+    if (this.isNamed && readOnly !== true) this.ticket = null;
     return this.isNamed || (timeOut > 0 && readOnly !== true);
   }
 }

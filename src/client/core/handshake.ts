@@ -50,7 +50,11 @@ export class ClientHandshake {
       this.send(Op.closeSession, null);
       return 'closingFormer';
     }
-    if (response.timeOut <= 0) return 'expired';
+    if (response.timeOut <= 0) {
+      // The session may still exist on the servers that have a quorum.
+      if (response.readOnly === true && this.sessionId !== 0n) this.abandonSession();
+      return 'expired';
+    }
     const sessionId = BigInt.asUintN(64, response.sessionId);
     if (this.sessionId !== 0n && sessionId !== this.sessionId) {
       throw new DecodeError('the server resumed a different session');

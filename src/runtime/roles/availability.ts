@@ -70,6 +70,7 @@ export class EnsembleAvailability implements Availability {
   private isolatedChecks = 0;
   /** See `Isolation`. */
   private isolatedMs = 0;
+  private lastContactAtMs = 0;
   private hasLoggedDrop = false;
   private stopChecking: () => void = () => {};
 
@@ -111,6 +112,7 @@ export class EnsembleAvailability implements Availability {
       leaderlessMs: this.hearsLeader ? 0 : this.leaderlessChecks * CHECK_INTERVAL_MS,
       isLeaderUnreachable: this.isolatedChecks >= this.checksBeforeUnreachable,
       isolatedMs: this.isolatedMs,
+      lastContactAtMs: this.lastContactAtMs,
       isReadOnly: this.readOnly,
       syncLimitMs: this.options.ensemble.timeouts.syncLimitMs,
     };
@@ -210,10 +212,12 @@ export class EnsembleAvailability implements Availability {
   private countIsolation(): void {
     const { replica, clock } = this.options;
     const { isInContact } = this;
-    const unansweredMs = replica.leases.reports.unansweredMs(clock.monotonicMs());
+    const nowMs = clock.monotonicMs();
+    const unansweredMs = replica.leases.reports.unansweredMs(nowMs);
     if (isInContact && unansweredMs !== null) {
       this.isolatedChecks = 0;
       this.isolatedMs = unansweredMs;
+      this.lastContactAtMs = nowMs - unansweredMs;
       return;
     }
     if (!isInContact) this.isolatedChecks++;
