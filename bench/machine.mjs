@@ -1,6 +1,8 @@
 // The facts that a figure means nothing without.
+
 import { execFileSync } from 'node:child_process';
 import os from 'node:os';
+import { waitFor } from '../test/lib/waiting.mjs';
 
 /** From here on others take so much of the machine that figures say little, or nothing. */
 const BUSY_SHARE_WARN = 0.25;
@@ -49,4 +51,15 @@ export function describeHardware(facts) {
 
 export function describeMachine(facts) {
   return `${describeHardware(facts)}; load average before: ${facts.loadAverage.toFixed(2)}`;
+}
+
+/** The load average needs about this long to forget a build or an interrupted run. */
+const IDLE_WAIT_MS = 180_000;
+
+export async function waitUntilIdle() {
+  const isIdle = () => busyness(machineFacts(false)) === null;
+  if (isIdle()) return;
+  console.error('Waiting for the machine to become idle.');
+  if (!(await waitFor(isIdle, IDLE_WAIT_MS, 5_000)))
+    throw new Error('the machine is busy; stop its other work, or use --busy');
 }

@@ -15,7 +15,7 @@ import { killAll } from '../test/lib/commands.mjs';
 import { measureBurst } from './bursts.mjs';
 import { casesFor } from './cases.mjs';
 import { compileGenerator, Generator } from './generator.mjs';
-import { busyness, describeMachine, machineFacts } from './machine.mjs';
+import { describeMachine, machineFacts, waitUntilIdle } from './machine.mjs';
 import { OwnServer } from './servers.mjs';
 import { median, quantile } from './stats.mjs';
 
@@ -177,9 +177,8 @@ async function main() {
   const against = options.against?.map(commitOf);
   const commitsOf = ({ name }) => against ?? [BASELINES[name] ?? releasedCommit];
   const atLeast = positive('at-least');
+  if (!options.busy) await waitUntilIdle();
   const machine = machineFacts(false);
-  const busy = busyness(machine);
-  if (busy?.refuse && !options.busy) throw new Error(`${busy.message}. --busy measures anyway.`);
   const directory = scratchDirectory('bench-release');
   process.on('exit', () => {
     killAll();

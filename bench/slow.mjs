@@ -4,11 +4,10 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { projectRoot, releasedCommit } from '../test/lib/builds.mjs';
 import { curatorClassPath } from '../test/lib/jars.mjs';
-import { waitFor } from '../test/lib/waiting.mjs';
 import { measure } from '../test/slow/lib/measure.mjs';
 import { SCENARIOS, scenarioOf } from '../test/slow/lib/scenarios.mjs';
 import { requireLts } from './lts.mjs';
-import { busyness, describeHardware, machineFacts } from './machine.mjs';
+import { describeHardware, machineFacts, waitUntilIdle } from './machine.mjs';
 import { differencesOf, THIS_BUILD } from './slow/faults.mjs';
 import { identityOf, setupOf, titleOf } from './slow/identity.mjs';
 import { describeDifference, tableOf, withTable } from './slow/report.mjs';
@@ -32,8 +31,6 @@ Scenarios: ${SCENARIOS.map(({ name }) => name).join(' ')}
 `;
 /** How long clients and servers may take to recover after a fault. */
 const LIMIT_MS = 40_000;
-/** The load average needs about this long to forget a build or an interrupted run. */
-const IDLE_WAIT_MS = 180_000;
 
 const note = (text) => process.stderr.write(`${text}\n`);
 const buildsIn = (list) =>
@@ -72,14 +69,6 @@ function readOptions() {
   }
   const named = [...new Set(positionals.flatMap(scenariosNamed))];
   return { ...values, atOnce, builds, again, scenarios: named.length > 0 ? named : SCENARIOS };
-}
-
-async function waitUntilIdle() {
-  const isIdle = () => busyness(machineFacts(false)) === null;
-  if (isIdle()) return;
-  note('Waiting for the machine to become idle.');
-  if (!(await waitFor(isIdle, IDLE_WAIT_MS, 5_000)))
-    throw new Error('the machine is busy; stop its other work, or use --busy');
 }
 
 /** `measure` of test/slow, with reports of its progress. */

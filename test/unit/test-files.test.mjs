@@ -1,4 +1,5 @@
 // Every test runs in a CI job, with the committed seed.
+
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { posix, relative } from 'node:path';
@@ -9,11 +10,14 @@ import { listFiles } from '../../tools/ci/changes.mjs';
 import { parseJobs } from '../../tools/ci/job-list.mjs';
 import { planSearch } from '../../tools/ci/search-plan.mjs';
 import { SEED } from '../lib/seed.mjs';
+import { SELECTIONS } from '../slow/lib/goals.mjs';
+import { SCENARIOS } from '../slow/lib/scenarios.mjs';
 
 const read = (path) => readFileSync(path, 'utf8');
 const files = listFiles('.').filter((path) => /\.(tsx?|[cm]?js)$/.test(path) && existsSync(path));
 const scripts = new Set(files.filter((path) => !path.startsWith('src/')));
 const jobs = parseJobs(read('.ci/run.jobs'));
+const releaseJobs = parseJobs(read('.ci/release.jobs'));
 const longJobs = parseJobs(read('.ci/long.jobs'));
 
 const USES_NODE_TEST = /^import .*'(node:test|[./]*lib\/(testing|report)\.mjs)';$/m;
@@ -45,7 +49,7 @@ function scriptsNamedBy(script, words = []) {
 }
 
 it('a job runs each suite of node:test, or a script that loads it', () => {
-  const started = [...jobs, ...longJobs].flatMap(({ command }) => {
+  const started = [...jobs, ...releaseJobs, ...longJobs].flatMap(({ command }) => {
     const words = command.split(/[ ;']/);
     const named = words.filter((word) => scripts.has(word));
     return named.flatMap((script) => [script, ...scriptsNamedBy(script, words)]);
@@ -57,8 +61,24 @@ it('a job runs each suite of node:test, or a script that loads it', () => {
 });
 
 it('no two jobs have the same command', () => {
-  const commands = [...jobs, ...longJobs].map(({ command }) => command);
+  const commands = [...jobs, ...releaseJobs, ...longJobs].map(({ command }) => command);
   expect(commands.filter((command, index) => commands.indexOf(command) < index)).toEqual([]);
+});
+
+it('no group of the release run is planned for more than 30 minutes', () => {
+  const sums = {};
+  for (const { group, seconds } of releaseJobs) sums[group] = (sums[group] ?? 0) + seconds;
+  expect(Object.entries(sums).filter(([, seconds]) => seconds > 1_800)).toEqual([]);
+});
+
+it('the release run has every timed goal, and compares every fault', () => {
+  const wordsAfter = (start) =>
+    releaseJobs.flatMap(({ command }) => command.split(start)[1]?.match(/[\w*-]+/g) ?? []);
+  expect(wordsAfter('slow/run.mjs --timed').sort()).toEqual(Object.keys(SELECTIONS).sort());
+  const compared = new RegExp(
+    `^(${wordsAfter('bench/slow.mjs').join('|').replaceAll('*', '.*')})$`,
+  );
+  expect(SCENARIOS.map(({ name }) => name).filter((name) => !compared.test(name))).toEqual([]);
 });
 
 it('a property without a seed gets the seed of the run', () => {

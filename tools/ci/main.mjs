@@ -1,4 +1,4 @@
-// The job queue behind .ci/run and .ci/long. The first argument is the script that calls it.
+// The job queue behind the scripts in .ci. The first argument is the script that calls it.
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
