@@ -30,6 +30,11 @@ export interface GuardInfo {
   readonly blocksReads: boolean;
 }
 
+/** The warning for whoever takes a guarded subtree as a source. */
+export function incompleteText({ path, label }: Pick<GuardInfo, 'path' | 'label'>): string {
+  return `${path} may be incomplete, because an unfinished ${label} guards it`;
+}
+
 export interface ExactAnnouncement {
   /** Whether the ensemble has reached the feature level of the writes. */
   readonly writes: boolean;

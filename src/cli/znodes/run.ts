@@ -14,6 +14,7 @@ import { CommandError, ExitCode, explain } from '../exit-code.ts';
 import { StandardOutput, type Stdio } from '../stdio.ts';
 import { printFailure, type Terminal } from '../terminal.ts';
 import { CommandSessions, type SessionArguments } from './sessions.ts';
+import { TypedCommand } from './typed-command.ts';
 
 /** The commands whose arguments are znode paths, for completion. */
 export const ZNODE_COMMANDS: WeakSet<Command> = new WeakSet();
@@ -22,6 +23,7 @@ export const ZNODE_COMMANDS: WeakSet<Command> = new WeakSet();
 export interface Run {
   readonly sessions: CommandSessions;
   readonly operands: readonly string[];
+  readonly typed: TypedCommand;
   readonly json: boolean;
   readonly stdin: Stdio['stdin'];
   readonly output: StandardOutput;
@@ -72,6 +74,7 @@ export function sessionsAction<A>(
   ZNODE_COMMANDS.add(command);
   if (session === undefined) addConnectionOptions(command.addOption(serversOption()));
   if (!WITHOUT_JSON.includes(command.name())) command.option('--json', 'print JSON');
+  const typed = new TypedCommand(command, session !== undefined);
   command.action(async () => {
     const args = command.opts<A & SessionArguments & { json?: boolean }>();
     const { json = false } = args;
@@ -80,7 +83,7 @@ export function sessionsAction<A>(
     const streams = { stdin: stdio.stdin, output, terminal };
     try {
       await action(
-        { sessions, operands: command.args, json, ...streams, fail, setExitCode },
+        { sessions, operands: command.args, typed, json, ...streams, fail, setExitCode },
         args,
       ).finally(() => sessions.close());
       await output.flush();

@@ -148,7 +148,7 @@ async function removeAbandoned(directory: string): Promise<void> {
 }
 
 /** Not possible on Windows, on some network file systems, or in a write-only directory. */
-async function syncDirectory(path: string): Promise<void> {
+export async function syncDirectory(path: string): Promise<void> {
   if (process.platform === 'win32') return;
   const directory = await open(path).catch(ignoring('EACCES'));
   await directory
