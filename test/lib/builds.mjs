@@ -25,6 +25,7 @@ export const releasedCommits = [
   'f88a6c9f',
   'f2a0e274',
   'aaaac7ce',
+  '4634cc03',
 ];
 export const releasedCommit = releasedCommits.at(-1);
 

@@ -42,7 +42,12 @@ const upgrade = (scenario, role, id) => restart(scenario, `upgrade ${role}`, id,
 
 const LEVEL = 5;
 /** The releases to which a rollback is tested. */
-const RELEASED_LEVELS = { 'released-f88a6c9f': 4, 'released-f2a0e274': 5, 'released-aaaac7ce': 5 };
+const RELEASED_LEVELS = {
+  'released-f88a6c9f': 4,
+  'released-f2a0e274': 5,
+  'released-aaaac7ce': 5,
+  'released-4634cc03': 5,
+};
 /** A rollback to a release with the current level needs no preparation. */
 const holdOf = (level) => (level === LEVEL ? '' : `quoll.maxFeatureLevel=${level}\n`);
 /** A member holds the level for five seconds after its start, with or without the key. */
