@@ -198,6 +198,8 @@ export interface ServerStatus {
   replicaFacts?(): ReplicaFacts | null;
   readonly enforcesQuota?: boolean;
   readonly isSecurePortClosed?: boolean;
+  /** See `ServerConfig`. */
+  readonly fingerprint?: readonly string[] | undefined;
   limitUsage?(): readonly LimitUsage[];
   /** True while a timeout for peers is longer than configured. */
   isBackedOff?(): boolean;

@@ -111,6 +111,10 @@ export interface ServerConfig {
   readonly ignoredSecurityKeys: readonly string[];
   /** Keys that control access, and that only ZooKeeper's zkEnv.sh sets. They have no effect. */
   readonly zkEnvAccessKeys: readonly string[];
+  /** The path of a zkEnv.sh that exited early, so that its options are unknown. */
+  readonly unreadZkEnv?: string | undefined;
+  /** Tells commands whether their `--config` describes this server. Absent without a file. */
+  readonly fingerprint?: readonly string[];
   readonly keeperExtensions: boolean;
   readonly availabilityZone: string | null;
   readonly multiRead: MultiReadLimits;

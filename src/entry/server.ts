@@ -91,7 +91,7 @@ async function startWith(
   const { logger, stopped } = deps;
   const disk = new NodeDisk();
   const secrets = new NodeSecrets();
-  const token = generateToken(secrets);
+  const token = generateToken(secrets, config.fingerprint);
   const clock = new NodeClock();
   const audit = await openAuditLog(config, clock, logger);
   const gssapi = new NodeGssapi(config.krb5Config);

@@ -21,9 +21,17 @@ export function localAccessPath(dataDir: string): string {
   return `${dataDir.replace(/\/$/, '')}/quoll/${NAME}`;
 }
 
-export function generateToken(secrets: Secrets): string {
+/**
+ * The token ends in the server's `fingerprint`. Older commands reject a third line in the file, and
+ * a separate file would be stale after a start of an older server.
+ */
+export function generateToken(secrets: Secrets, fingerprint: readonly string[] = []): string {
   const hex = (byte: number): string => byte.toString(16).padStart(2, '0');
-  return Array.from(secrets.randomBytes(TOKEN_BYTES), hex).join('');
+  return [Array.from(secrets.randomBytes(TOKEN_BYTES), hex).join(''), ...fingerprint].join('.');
+}
+
+export function fingerprintIn(token: string): string[] {
+  return token.split('.').slice(1);
 }
 
 /** Null if the text is not in the format of `writeLocalAccess`. */

@@ -33,6 +33,8 @@ export interface HealthReport extends Partial<ReplicaFacts> {
   readonly securePort: number;
   /** A TLS port is configured, but no key store. */
   readonly isSecurePortClosed?: boolean | undefined;
+  /** See `ServerConfig`. */
+  readonly fingerprint?: readonly string[] | undefined;
   readonly usedBytes: number;
   readonly volume: Volume | null;
   readonly refusesWrites: boolean;
@@ -73,6 +75,7 @@ export function healthReportOf(status: ServerStatus): HealthReport {
     serverId: conf.serverId,
     securePort: conf.secureClientPort,
     isSecurePortClosed: status.isSecurePortClosed,
+    fingerprint: status.fingerprint,
     usedBytes: usedBytesOf(status, conf),
     volume: status.volume?.() ?? null,
     refusesWrites: hasReason(service, 'disk-full'),

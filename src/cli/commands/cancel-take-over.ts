@@ -3,7 +3,7 @@ import { NodeDisk } from '../../io/node/disk.ts';
 import { cancelTakeOver } from '../../runtime/seed/cancel.ts';
 import type { CommandContext } from '../command.ts';
 import { addConfigFlags } from '../configuration/flags.ts';
-import { loadProcessConfig } from '../configuration/load-config.ts';
+import { loadUnambiguousConfig } from '../configuration/load-config.ts';
 import { ExitCode } from '../exit-code.ts';
 import { printProblems } from '../terminal.ts';
 
@@ -27,7 +27,7 @@ export function registerCancelTakeOver(
     .addHelpText('after', HELP);
   const typed = addConfigFlags(command);
   command.action(async (file: string) => {
-    const { config, problems } = loadProcessConfig(file, typed);
+    const { config, problems } = loadUnambiguousConfig(file, typed);
     if (config === null) {
       printProblems(terminal, problems);
       setExitCode(ExitCode.invocation);

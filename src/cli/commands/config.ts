@@ -3,6 +3,8 @@ import type { CommandContext } from '../command.ts';
 import { printConfig, printKeys } from '../configuration/config-command.ts';
 import { addConfigFlags } from '../configuration/flags.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
+import { ambiguousPaths } from '../configuration/relative-paths.ts';
+import { printWarning } from '../terminal.ts';
 
 const HELP = `
 Takes the same arguments as 'quoll serve', without starting a server.
@@ -38,7 +40,10 @@ export function registerConfig(program: Command, { terminal, setExitCode }: Comm
     .addHelpText('after', HELP);
   const typed = addConfigFlags(command);
   command.action((file: string | undefined, options: ConfigOptions) => {
-    if (options.keys === true) printKeys(keysFormat(options), terminal);
-    else setExitCode(printConfig(loadProcessConfig(file, typed), options, terminal));
+    if (options.keys === true) return printKeys(keysFormat(options), terminal);
+    const loaded = loadProcessConfig(file, typed);
+    // Not an error: zkServer.sh starts and stops a server only if this command accepts its file.
+    for (const doubt of ambiguousPaths(loaded.settings)) printWarning(terminal, doubt);
+    setExitCode(printConfig(loaded, options, terminal));
   });
 }

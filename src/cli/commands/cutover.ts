@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { NodeDisk } from '../../io/node/disk.ts';
 import { requestCutover } from '../../runtime/seed/preload.ts';
 import type { CommandContext } from '../command.ts';
-import { loadProcessConfig } from '../configuration/load-config.ts';
+import { loadUnambiguousConfig } from '../configuration/load-config.ts';
 import { ExitCode } from '../exit-code.ts';
 import { printProblems } from '../terminal.ts';
 
@@ -25,7 +25,7 @@ export function registerCutover(program: Command, { terminal, setExitCode }: Com
     .action(async (path: string) => {
       const { config, problems } = statSync(path, { throwIfNoEntry: false })?.isDirectory()
         ? { config: { dataDir: path }, problems: [] }
-        : loadProcessConfig(path, { flags: [], definitions: [] });
+        : loadUnambiguousConfig(path, { flags: [], definitions: [] });
       if (config === null) {
         printProblems(terminal, problems);
         setExitCode(ExitCode.invocation);

@@ -21,6 +21,7 @@ export function registerExplain(program: Command, { terminal }: CommandContext):
     .command('explain')
     .description('print the steps for a problem or an alert')
     .argument('[code]', 'a code from "quoll status", or the name of an alert')
+    .option('--server <host:port>', 'the server that the printed commands name')
     .option('--json', 'print JSON')
     .addHelpText('after', HELP)
     .action(async (name: string | undefined, { json }: { json?: boolean }) => {

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { addConfigFlags } from '../configuration/flags.ts';
-import { loadProcessConfig } from '../configuration/load-config.ts';
+import { loadUnambiguousConfig } from '../configuration/load-config.ts';
 import { runPreflight } from '../migration/preflight.ts';
 import { localZooKeeperHost } from '../migration/running-zookeeper.ts';
 
@@ -47,7 +47,7 @@ export function registerPreflight(
       passwordPath: clientPasswordFile ?? null,
     };
     const clients = clientCert.map((path) => ({ ...store, path }));
-    const loaded = loadProcessConfig(file, typed);
+    const loaded = loadUnambiguousConfig(file, typed);
     setExitCode(await runPreflight(loaded, terminal, clients, json, localZooKeeperHost));
   });
 }

@@ -1,7 +1,10 @@
 import type { Command } from 'commander';
+import type { ConfigProblem } from '../../config/problem.ts';
 import type { CommandContext } from '../command.ts';
+import { withFingerprint } from '../configuration/fingerprint.ts';
 import { addConfigFlags } from '../configuration/flags.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
+import { isSameFile } from '../configuration/relative-paths.ts';
 import { serve } from '../serve/serve.ts';
 import { processHost } from '../serve/serve-host.ts';
 
@@ -30,6 +33,17 @@ export function registerServe(program: Command, { terminal, setExitCode }: Comma
     .addHelpText('after', HELP);
   const typed = addConfigFlags(command);
   command.action(async (file: string | undefined) => {
-    setExitCode(await serve(loadProcessConfig(file, typed), processHost(terminal)));
+    const loaded = withFingerprint(loadProcessConfig(file, typed), file);
+    const problems = [...ignoredVariable(file), ...loaded.problems];
+    setExitCode(await serve({ ...loaded, problems }, processHost(terminal)));
   });
+}
+
+/** A bare `quoll serve` on a production machine must not open that machine's data. */
+function ignoredVariable(file: string | undefined): ConfigProblem[] {
+  const { QUOLL_CONFIG } = process.env;
+  if (!QUOLL_CONFIG || isSameFile(QUOLL_CONFIG, file ?? '')) return [];
+  const source = { kind: 'environment', variable: 'QUOLL_CONFIG' } as const;
+  const message = `quoll serve ignores this variable; to use ${QUOLL_CONFIG}, pass it as the argument`;
+  return [{ severity: 'warning', source, key: null, message }];
 }

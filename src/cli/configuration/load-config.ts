@@ -1,17 +1,42 @@
 import { type LoadedConfig, loadConfig } from '../../config/load.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
 import { memoryBytes, readFile } from '../../io/node/machine.ts';
 import { environmentEntries } from '../../io/node/process-facts.ts';
 import type { ConfigArguments } from './flags.ts';
+import { refuseAmbiguousPaths } from './relative-paths.ts';
 
 /** The configuration of this process: its arguments, its environment, its files, its machine. */
-export function loadProcessConfig(file: string | undefined, typed: ConfigArguments): LoadedConfig {
+export function loadProcessConfig(
+  file: string | undefined,
+  typed: ConfigArguments,
+  read: (path: string) => string = readFile,
+): LoadedConfig {
   return loadConfig({
     file: file ?? null,
-    readFile,
+    readFile: read,
     environment: process.env,
     definitions: typed.definitions,
     flags: typed.flags,
     memoryBytes: memoryBytes(),
     machineProperties: environmentEntries(),
   });
+}
+
+/** The configuration of any of the file's servers, for a command that names its own target. */
+export function loadWithoutMyid(file: string, { settings }: LoadedConfig): ServerConfig | null {
+  for (const { name } of settings.all()) {
+    const [, id] = /^server\.(\d+)$/.exec(name) ?? [];
+    if (id === undefined) continue;
+    const read = (path: string): string => (path.endsWith('/myid') ? id : readFile(path));
+    const { config } = loadProcessConfig(file, { definitions: [], flags: [] }, read);
+    if (config !== null) return config;
+  }
+  return null;
+}
+
+/** For a command that acts on the file's data directories. */
+export function loadUnambiguousConfig(file: string, typed: ConfigArguments): LoadedConfig {
+  const loaded = loadProcessConfig(file, typed);
+  refuseAmbiguousPaths(loaded.settings);
+  return loaded;
 }

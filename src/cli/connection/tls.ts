@@ -39,7 +39,7 @@ export async function loadTls(
   }
   if (!tlsCa && tlsCaPasswordFile)
     throw new InvocationError('--tls-ca-password-file needs --tls-ca');
-  const isRequested = args.tls || !/^(|false|no|0)$/i.test(QUOLL_TLS);
+  const isRequested = args.tls || (QUOLL_TLS !== '' && !isTlsTurnedOff(env));
   if (!(isRequested || tlsCa || tlsCert || tlsServerName)) return null;
   let name: CommandTls = tlsServerName ? { serverName: tlsServerName } : {};
   if (args.acceptsAnyServerName && !tlsServerName) name = { acceptsAnyName: true };
@@ -55,6 +55,10 @@ export async function loadTls(
     }
     return { ...loaded.tls, ...name };
   };
+}
+
+export function isTlsTurnedOff({ QUOLL_TLS = '' }: Environment): boolean {
+  return /^(false|no|0)$/i.test(QUOLL_TLS);
 }
 
 async function readStores(args: TlsArguments, env: Environment): Promise<Stores> {

@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import type { Directories } from '../../datadir/offline.ts';
-import { loadProcessConfig } from '../configuration/load-config.ts';
+import { loadUnambiguousConfig } from '../configuration/load-config.ts';
 import { InvocationError } from '../exit-code.ts';
 
 export function isDirectory(path: string): boolean {
@@ -20,7 +20,7 @@ export function sourceDirectories(source: string, dataLogDir: string | undefined
 }
 
 function configuredDirectories(file: string): Directories {
-  const { settings } = loadProcessConfig(file, { definitions: [], flags: [] });
+  const { settings } = loadUnambiguousConfig(file, { definitions: [], flags: [] });
   const dataDir = settings.text('dataDir');
   if (dataDir === undefined)
     throw new InvocationError(

@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { InvocationError } from '../exit-code.ts';
-import { setConnectionDefaults } from './connection.ts';
+import { namedServers, setConnectionDefaults } from './connection.ts';
 import { fullName, hasOption, leafCommands } from './options.ts';
 import { OPERANDS, setSourceDefaults } from './sources.ts';
 
@@ -30,10 +30,14 @@ async function setDefaults(command: Command): Promise<void> {
   const file: string | undefined = command.getOptionValue('config');
   if (file === '' && command.getOptionValueSource('config') === 'cli')
     throw new InvocationError('--config has an empty value; check for an unset shell variable');
-  if (!file) return;
+  const isExplain = command.name() === 'explain';
+  if (isExplain && (file || command.opts().server))
+    command.setOptionValue('overrides', { server: namedServers(command) });
+  if (!file || isExplain) return;
   const loaded = loadProcessConfig(file, { definitions: [], flags: [] });
-  setSourceDefaults(command, file, loaded);
+  const ofSource = setSourceDefaults(command, file, loaded);
   const { into, offline } = command.opts();
-  if (hasOption(command, 'tlsCa') && into === undefined && !offline)
-    await setConnectionDefaults(command, file, loaded);
+  const connects = hasOption(command, 'tlsCa') && into === undefined && !offline;
+  const ofServer = connects ? await setConnectionDefaults(command, file, loaded) : {};
+  command.setOptionValue('overrides', { ...ofSource, ...ofServer });
 }

@@ -1,18 +1,27 @@
+import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { formatAddress } from '../../client/connect-string.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Peer } from '../../io/network.ts';
-import { readFile } from '../../io/node/machine.ts';
 import { isWildcardHost } from '../../protocol/server-line.ts';
-import { type LocalAccess, localAccessPath, parseLocalAccess } from '../../runtime/local-access.ts';
+import { loadWithoutMyid } from '../configuration/load-config.ts';
+import { isSameFile, refuseAmbiguousPaths } from '../configuration/relative-paths.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { loadConnection } from '../connection/load.ts';
 import type { ConnectionArguments } from '../connection/options.ts';
-import { environmentServer, parseServer } from '../connection/server-address.ts';
-import { loadTls } from '../connection/tls.ts';
+import { parseServer } from '../connection/server-address.ts';
+import { isTlsTurnedOff, loadTls } from '../connection/tls.ts';
 import { InvocationError } from '../exit-code.ts';
-import { hasOption, invalidFile, setDefault } from './options.ts';
+import {
+  askFingerprint,
+  isLocalHost,
+  isOtherServer,
+  localAccessOf,
+  otherServerError,
+  storedFingerprint,
+} from './local-server.ts';
+import { hasOption, invalidFile, type Overrides, setDefault } from './options.ts';
 import { tlsDefaults } from './tls.ts';
 
 type Arguments = ConnectionArguments & { readonly dataDir?: string };
@@ -22,50 +31,80 @@ export async function setConnectionDefaults(
   command: Command,
   file: string,
   loaded: LoadedConfig,
-): Promise<void> {
-  const { config } = loaded;
+): Promise<Overrides> {
+  const server = namedServers(command);
+  const config = loaded.config ?? (server === undefined ? null : loadWithoutMyid(file, loaded));
   if (config === null) throw invalidFile(file, loaded);
-  const args = command.opts<Arguments>();
-  const named = namedServer(command);
-  const givenTls = await loadTls(args, process.env);
-  const { clientTls } = config;
-  const isSecurePort = named !== null && named.port === clientTls?.securePort?.port;
-  const usesTls = givenTls !== null || isSecurePort || clientTls?.clientPortMode === 'closed';
-  let { host, port } = ownAddress(config, usesTls);
-  if (usesTls && clientTls !== null) {
-    const defaults = await tlsDefaults(
-      clientTls,
-      givenTls && (await givenTls()),
-      named ? [] : [host, ...ownHosts(config)],
-    );
-    command.setOptionValue('tlsDefaults', defaults.tls);
-    host = defaults.host ?? host;
-  }
-  // The token must not go to another server than the file's.
-  if (named !== null || args.dataDir !== undefined) return;
-  const access = localAccessOf(config);
-  if (port === 0 && access !== null) port = parseServer(access.server).port;
-  if (port === 0) throw new InvocationError(`${file} has no fixed client port; pass --server`);
-  const isStatus = command.name() === 'status';
-  const own = { host, port };
-  // Only a server that serves is sure to know the other members.
-  const asksAll = isStatus && !(await isServing(own, command.opts()));
-  const servers = asksAll ? [own, ...otherAddresses(config, usesTls, port)] : [own];
-  setDefault(command, 'server', [...new Set(servers.map(formatAddress))].join());
-  // A command that needs the token reports why it cannot read it.
-  const needsToken = !(isStatus || hasCredentials(args));
-  if (hasOption(command, 'dataDir') && (access !== null || needsToken))
-    setDefault(command, 'dataDir', config.dataDir);
+  const usesTls = await setTlsDefaults(command, config, server);
+  const { dataDir } = command.opts<Arguments>();
+  if (server !== undefined) return { server, dataDir };
+  if (dataDir === undefined) await setOwnServer(command, file, { ...loaded, config }, usesTls);
+  else if (!isSameFile(dataDir, config.dataDir))
+    return { server: localAccessOf(dataDir)?.server, dataDir };
+  return {};
 }
 
 /** A flag wins over a variable, and QUOLL_SERVER wins over QUOLL_CONFIG. */
-function namedServer(command: Command): Peer | null {
-  if (command.getOptionValueSource('server') === 'cli') return parseServer(command.opts().server);
-  const isIgnored = ['config', 'dataDir'].some(
-    (one) => command.getOptionValueSource(one) === 'cli',
-  );
-  const server = isIgnored ? undefined : environmentServer();
-  return server === undefined ? null : parseServer(server);
+export function namedServers(command: Command): string | undefined {
+  const isTyped = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
+  if (isTyped('server')) return command.opts().server;
+  const { QUOLL_SERVER } = process.env;
+  return isTyped('config') || isTyped('dataDir') ? undefined : QUOLL_SERVER || undefined;
+}
+
+/** Returns whether the command uses TLS. */
+async function setTlsDefaults(
+  command: Command,
+  config: ServerConfig,
+  server: string | undefined,
+): Promise<boolean> {
+  const given = await loadTls(command.opts(), process.env);
+  const { clientTls } = config;
+  if (clientTls === null) return given !== null;
+  const isSecurePort =
+    server !== undefined && parseServer(server).port === clientTls.securePort?.port;
+  const isImplied = isSecurePort || clientTls.clientPortMode === 'closed';
+  if (given === null && (!isImplied || isTlsTurnedOff(process.env))) return false;
+  const hosts = server === undefined ? [ownAddress(config, true).host, ...ownHosts(config)] : [];
+  const defaults = await tlsDefaults(clientTls, given && (await given()), hosts);
+  command.setOptionValue('tlsDefaults', defaults);
+  return true;
+}
+
+async function setOwnServer(
+  command: Command,
+  file: string,
+  { config, settings }: LoadedConfig & { readonly config: ServerConfig },
+  usesTls: boolean,
+): Promise<void> {
+  const { dataDir, clientTls } = config;
+  const args = command.opts<Arguments>();
+  if (!usesTls && clientTls?.clientPortMode === 'closed')
+    throw new InvocationError(`${file} has only a TLS port; unset QUOLL_TLS, or pass --server`);
+  // A directory that does not exist supplies no wrong myid, port or token.
+  if (existsSync(dataDir)) refuseAmbiguousPaths(settings, ['dataDir']);
+  const access = localAccessOf(dataDir);
+  const bound = access && parseServer(access.server);
+  const { host, port } = ownAddress(config, usesTls);
+  const own = { host, port: port || (bound?.port ?? 0) };
+  if (own.port === 0) throw new InvocationError(`${file} has no fixed client port; pass --server`);
+  const isLocal = await isLocalHost(host);
+  // `wait` runs before a starting server has replaced the token of its previous start.
+  const stored = command.name() === 'wait' ? [] : storedFingerprint(dataDir);
+  if (isLocal && isOtherServer((await askFingerprint(own, args)) ?? stored, file, settings))
+    throw otherServerError(`at ${formatAddress(own)}`, file, 'name a server with --server');
+  const isStatus = command.name() === 'status';
+  // Only a server that serves is sure to know the other members.
+  const asksAll = isStatus && !(await isServing(own, args));
+  const servers = asksAll ? [own, ...otherAddresses(config, usesTls, own.port)] : [own];
+  setDefault(command, 'server', [...new Set(servers.map(formatAddress))].join());
+  // The token goes only to the server that wrote it. A TLS port may have an address of its own.
+  const isIssuer = isLocal && (usesTls || (await isLocalHost(host, bound?.host)));
+  if (!isIssuer || isOtherServer(stored, file, settings)) return;
+  // A command that needs the token reports why it cannot read it.
+  const needsToken = !(isStatus || hasCredentials(args));
+  if (hasOption(command, 'dataDir') && (access !== null || needsToken))
+    setDefault(command, 'dataDir', dataDir);
 }
 
 function hasCredentials({ auth, authFile, tlsCert, saslUser, jaas, kerberos }: Arguments): boolean {
@@ -96,13 +135,4 @@ function otherAddresses({ ensemble }: ServerConfig, usesTls: boolean, ownPort: n
 async function isServing(server: Peer, args: Arguments): Promise<boolean> {
   const { network } = await loadConnection(args);
   return /^Mode:/m.test(await askWord(network, server, 'srvr').catch(() => ''));
-}
-
-/** Null if the server is stopped, or belongs to another user. */
-function localAccessOf({ dataDir }: ServerConfig): LocalAccess | null {
-  try {
-    return parseLocalAccess(readFile(localAccessPath(dataDir)));
-  } catch {
-    return null;
-  }
 }

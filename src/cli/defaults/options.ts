@@ -3,6 +3,15 @@ import type { LoadedConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { InvocationError } from '../exit-code.ts';
 
+/** What the user has named in place of the file's server and data. */
+export interface Overrides {
+  readonly server?: string | undefined;
+  /** The directory of another server. */
+  readonly dataDir?: string | undefined;
+  /** An archive, backup or copy. */
+  readonly source?: string | undefined;
+}
+
 export function leafCommands(parent: Command): Command[] {
   return parent.commands.flatMap((one) => (one.commands.length > 0 ? leafCommands(one) : one));
 }

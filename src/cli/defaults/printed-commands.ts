@@ -2,26 +2,31 @@ import type { Command } from 'commander';
 import { printable } from '../../base/printable.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import type { Terminal } from '../terminal.ts';
-import { fullName, hasOption, leafCommands } from './options.ts';
+import { fullName, hasOption, leafCommands, type Overrides } from './options.ts';
+import { OPERANDS } from './sources.ts';
 
 /** Their standard output has advice, and no data of users. */
-const ADVISING = /^(status|explain|safe-to-stop|recover|rescue|resolve|restore|check|archive)\b/;
+const ADVISING =
+  /^(status|explain|safe-to-stop|recover|rescue|resolve|restore|check|archive|tenants (apply|rollback|off))\b/;
 /** Placeholders for what the file supplies. */
 const SUPPLIED =
-  / (--data-dir DIR|--(into|from) DATADIR|URL)\b|(?<=^log) DATADIR\b|(?<=^check) DIR\b/g;
+  / (--data-dir DIR|--(into|from) DATADIR)\b|(?<=^(restore|archive \w+)) URL\b|(?<=^log) DATADIR\b|(?<=^check) DIR\b/g;
+const PLACEHOLDERS = { file: 'ZOO.CFG', dataDir: 'DIR', archive: 'URL' } as const;
+/** A command that says where it acts. */
+const TARGETED = / --(server|data-dir|into)\b/;
 /** A command in quotes, which may have been wrapped over several lines. */
 const QUOTED = /(["`])quoll\s+([^"`]+)\1/g;
 /** The part of `quoll explain` that is searched for in logs, and so must stay as it is. */
 const LOG_MESSAGES = /(^Log messages:\n(?:.+\n)*)/m;
 /** The line under a finding of `quoll status`. */
-const POINTER = /More: quoll explain [\w-]+/g;
+const POINTER = /(?<=More: quoll )explain [\w-]+/g;
 
-/** Adds the running command's `--config` to the commands that its advice names. */
+/** Makes the commands in the advice of a command with `--config` act where that command acts. */
 export class SuggestedCommandRewriter {
   /** What the command writes to. */
   readonly terminal: Terminal;
-  private file = '';
-  private names: readonly string[] = [];
+  private running: Command | undefined;
+  private commands: readonly Command[] = [];
   private isAdvising = false;
 
   constructor(target: Terminal) {
@@ -34,32 +39,55 @@ export class SuggestedCommandRewriter {
 
   follow(program: Command): void {
     program.hook('preAction', (_, command) => {
-      const { config = '', json } = command.opts();
-      this.file = json ? '' : config;
+      this.running = command;
       this.isAdvising = ADVISING.test(fullName(command));
-      this.names = leafCommands(program)
-        .filter((one) => hasOption(one, 'config'))
-        .map(fullName);
+      this.commands = leafCommands(program).filter((one) => hasOption(one, 'config'));
     });
   }
 
   private completed(text: string): string {
-    if (this.file === '') return text;
+    const { config, json, overrides } = this.running?.opts() ?? {};
+    if (overrides === undefined || json) return text;
+    const complete = (words: string): string => {
+      const line = words.replace(/\s*\n\s*/g, ' ');
+      const command = this.commands.find((one) => `${line} `.startsWith(`${fullName(one)} `));
+      if (command === undefined || line.includes('--config')) return words;
+      return withTarget(line, command, config, overrides);
+    };
+    const completeAll = (part: string): string =>
+      part
+        .replace(QUOTED, (_, quote, words) => `${quote}quoll ${complete(words)}${quote}`)
+        .replace(POINTER, complete);
     return text
       .split(LOG_MESSAGES)
-      .map((part) => (LOG_MESSAGES.test(part) ? part : this.withOption(part)))
+      .map((part) => (LOG_MESSAGES.test(part) ? part : completeAll(part)))
       .join('');
   }
+}
 
-  private withOption(text: string): string {
-    const option = `--config ${printable(shellWord(this.file))}`;
-    return text
-      .replace(POINTER, (pointer) => `${pointer} ${option}`)
-      .replace(QUOTED, (whole, quote: string, words: string) => {
-        const line = words.replace(/\s*\n\s*/g, ' ').replace(SUPPLIED, '');
-        const takesFile = this.names.some((name) => `${line} `.startsWith(`${name} `));
-        if (!takesFile || line.includes('--config')) return whole;
-        return `${quote}quoll ${line} ${option}${quote}`;
-      });
+/** Where the target is unknown, a placeholder keeps QUOLL_CONFIG from supplying the wrong one. */
+function withTarget(
+  line: string,
+  command: Command,
+  file: string | undefined,
+  { server, dataDir, source }: Overrides,
+): string {
+  const config = option('--config', file);
+  if ((server ?? dataDir ?? source) === undefined) return line.replace(SUPPLIED, '') + config;
+  const name = fullName(command);
+  const kind = OPERANDS[name];
+  if (kind !== undefined) {
+    const rest = line.slice(name.length);
+    return /^( -|$)/.test(rest) ? `${name} ${PLACEHOLDERS[kind]}${rest}` : line;
   }
+  if (TARGETED.test(line)) return line;
+  if ((server ?? dataDir) === undefined) return line + config;
+  const directory = hasOption(command, 'dataDir') ? option('--data-dir', dataDir) : '';
+  const address = option('--server', server ?? (directory ? undefined : 'HOST:PORT'));
+  // The file still supplies the TLS settings.
+  return line + directory + address + config;
+}
+
+function option(flag: string, value: string | undefined): string {
+  return value ? ` ${flag} ${printable(shellWord(value))}` : '';
 }

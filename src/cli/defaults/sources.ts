@@ -1,10 +1,13 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import { isUrl } from '../../config/archive-location.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import type { Settings } from '../../config/settings.ts';
 import type { NamedArchive } from '../backup/archive-source.ts';
+import { refuseAmbiguousPaths } from '../configuration/relative-paths.ts';
 import { InvocationError } from '../exit-code.ts';
-import { fullName, invalidFile, setDefault } from './options.ts';
+import { isOtherServer, otherServerError, storedFingerprint } from './local-server.ts';
+import { fullName, invalidFile, type Overrides, setDefault } from './options.ts';
 
 /** What the file supplies as a command's first argument. */
 export const OPERANDS: Readonly<Record<string, 'file' | 'dataDir' | 'archive'>> = {
@@ -26,13 +29,13 @@ export const OPERANDS: Readonly<Record<string, 'file' | 'dataDir' | 'archive'>> 
  * Fills in the data that a command reads or writes. The file's other keys may be invalid, as they
  * are when `myid` was lost with the disk.
  */
-export function setSourceDefaults(command: Command, file: string, loaded: LoadedConfig): void {
+export function setSourceDefaults(command: Command, file: string, loaded: LoadedConfig): Overrides {
   const { processedArgs: operands } = command;
   const isRescue = command.name() === 'recover' && command.opts().into !== undefined;
   const name = isRescue ? 'rescue' : fullName(command);
   const kind = name === 'undo' ? 'dataDir' : OPERANDS[name];
   if (kind === 'file') operands[0] ??= file;
-  if (kind === 'file' || kind === undefined) return;
+  if (kind === 'file' || kind === undefined || command.opts().release) return {};
   const { settings } = loaded;
   const dataDir = settings.text('dataDir');
   if (dataDir === undefined || settings.get('dataDir')?.source.kind === 'default')
@@ -42,16 +45,36 @@ export function setSourceDefaults(command: Command, file: string, loaded: Loaded
   const source = given ?? (kind === 'archive' ? archive?.url : dataDir);
   if (source === undefined)
     throw new InvocationError(`${file} does not set quoll.archive.url; name the source`);
+  const { into, dryRun, dataLogDir } = command.opts();
+  const readsOwn = given === undefined && kind === 'dataDir';
+  const writesOwn = name === 'restore' && into === undefined && !dryRun;
+  if (readsOwn || writesOwn) {
+    refuseAmbiguousPaths(settings, ['dataDir']);
+    if (isOtherServer(storedFingerprint(dataDir), file, settings))
+      throw otherServerError(`in ${dataDir}`, file, 'name the directory on the command line');
+  }
+  if (name === 'rescue' || (given === undefined && kind === 'archive'))
+    refuseAmbiguousPaths(settings, ['quoll.archive.url']);
   if (name === 'undo') setDefault(command, 'from', source);
   else operands[0] = source;
   if (name === 'restore') setDefault(command, 'into', dataDir);
   if (name === 'rescue') setDefault(command, 'archive', archive);
   // A copy must not be read together with the log or the endpoint of the original.
-  if (resolve(source) === resolve(dataDir))
+  const isOwnData = resolve(source) === resolve(dataDir);
+  if (isOwnData && dataLogDir === undefined) {
+    refuseAmbiguousPaths(settings, ['dataLogDir']);
     setDefault(command, 'dataLogDir', settings.text('dataLogDir'));
-  if (archive !== undefined && resolve(source) === resolve(archive.url)) {
+  }
+  const isOwnArchive = archive !== undefined && resolve(source) === resolve(archive.url);
+  if (isOwnArchive) {
     for (const [option, value] of Object.entries(archive)) setDefault(command, option, value);
   }
+  const isData = OPERANDS[name] === 'dataDir' && !isOwnArchive && !isUrl(source);
+  const directory: string = (name === 'restore' ? into : isData ? source : undefined) ?? dataDir;
+  return {
+    source: isOwnData || isOwnArchive ? undefined : source,
+    dataDir: resolve(directory) === resolve(dataDir) ? undefined : directory,
+  };
 }
 
 function archiveIn(settings: Settings): NamedArchive | undefined {

@@ -11,12 +11,6 @@ import {
 } from '../../security/tls/key-store.ts';
 import { dnsNames, matchesHost } from '../../security/tls/names.ts';
 
-interface TlsDefaults<Tls> {
-  readonly tls: Tls;
-  /** The address to connect to instead, because the certificate has no host name. */
-  readonly host?: string | undefined;
-}
-
 /**
  * The client settings that follow from a server's own stores, for whatever `given` lacks. `hosts`
  * are the server's names, beginning with the one that is dialled; none if the user has named one.
@@ -25,18 +19,17 @@ export async function tlsDefaults(
   config: ClientTlsConfig,
   given: DialerTls | null,
   hosts: readonly string[],
-): Promise<TlsDefaults<DialerTlsSource>> {
+): Promise<DialerTlsSource> {
   let files = await readStores(config);
   let defaults = await currentDefaults(config, given, hosts);
-  const tls = async (): Promise<DialerTls> => {
+  return async (): Promise<DialerTls> => {
     const latest = await readStores(config);
-    if (isDeepStrictEqual(latest, files)) return defaults.tls;
+    if (isDeepStrictEqual(latest, files)) return defaults;
     // Like the server, a long-running command ignores a renewed store that is invalid.
     defaults = await currentDefaults(config, given, hosts).catch(() => defaults);
     files = latest;
-    return defaults.tls;
+    return defaults;
   };
-  return { tls, host: defaults.host };
 }
 
 function readStores({ keyStore, trustStore, outgoing }: ClientTlsConfig): Promise<unknown[]> {
@@ -48,7 +41,7 @@ async function currentDefaults(
   config: ClientTlsConfig,
   given: DialerTls | null,
   hosts: readonly string[],
-): Promise<TlsDefaults<DialerTls>> {
+): Promise<DialerTls> {
   const { keyStore, trustStore } = config.outgoing ?? config;
   const needsCertificate = config.clientAuth === 'need' && given?.cert === undefined;
   const identity = needsCertificate ? await decodeKeyStore(await readStoreFile(keyStore)) : null;
@@ -69,10 +62,9 @@ async function currentDefaults(
     ...(keepsDefaultCas ? {} : { ca: [...own.map(String), ...roots] }),
     ...(identity === null ? {} : pemOf(identity)),
   };
-  if (given?.serverName !== undefined) return { tls };
+  if (given?.serverName !== undefined) return tls;
   const name = certifiedName(served?.chain[0], hosts);
-  if (name === undefined || name === hosts[0]) return { tls };
-  return isIP(name) === 0 ? { tls: { ...tls, serverName: name } } : { tls, host: name };
+  return name === undefined || name === hosts[0] ? tls : { ...tls, serverName: name };
 }
 
 function isRoot(certificate: X509Certificate): boolean {

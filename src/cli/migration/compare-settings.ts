@@ -13,7 +13,8 @@ import {
 } from '../../config/security-keys.ts';
 import type { Setting, Settings } from '../../config/settings.ts';
 import { pathOfUrl } from '../../security/jaas-logins.ts';
-import { isSameFile, type JavaProcess, type ZooKeeperProcess } from './zookeeper-process.ts';
+import { isSameFile } from '../configuration/relative-paths.ts';
+import type { JavaProcess, ZooKeeperProcess } from './zookeeper-process.ts';
 
 /** Quoll's own keys, and the membership, which the preflight compares with ZooKeeper's data. */
 const NOT_COMPARED = /^(quoll\.|gossip\.|server\.|group\.|weight\.|dynamicConfigFile$)/;

@@ -5,9 +5,10 @@ import type { Settings } from '../../config/settings.ts';
 import { VERSION_DIRECTORY } from '../../datadir/zookeeper/directory.ts';
 import type { Peer } from '../../io/network.ts';
 import { Dialer } from '../../io/node/dialer.ts';
+import { isSameFile } from '../configuration/relative-paths.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { compareSettings } from './compare-settings.ts';
-import { findZooKeepers, isSameFile } from './zookeeper-process.ts';
+import { findZooKeepers } from './zookeeper-process.ts';
 
 const NOT_CHECKED_ADVICE =
   "Run the preflight on Linux beside ZooKeeper and as its user, or copy the -D options of ZooKeeper's command line to zoo.cfg yourself";

@@ -5,6 +5,7 @@ import { parseProperties } from '../../base/properties.ts';
 import type { ConfigEntry } from '../../config/collect.ts';
 import { splitDefine, splitWords } from '../../config/jvm-flags.ts';
 import { readFile } from '../../io/node/machine.ts';
+import { isSameFile } from '../configuration/relative-paths.ts';
 
 const MAIN_CLASS = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeerMain|ZooKeeperServerMain)$/;
 const OPTIONS_FILE = /^(?:@(?!@)|-XX:VMOptionsFile=)(.+)$/;
@@ -129,12 +130,6 @@ function configurationOf(jvm: JavaProcess, operands: readonly string[]): ConfigE
     text: value,
     source: { kind: 'file', path, line },
   }));
-}
-
-/** Whether both paths lead to one file or directory, whatever the links and mounts between. */
-export function isSameFile(first: string, second: string): boolean {
-  const [a, b] = [first, second].map((path) => attempt(() => statSync(path, { bigint: true })));
-  return a != null && a.dev === b?.dev && a.ino === b.ino;
 }
 
 function wordsOf(text: string): string[] {

@@ -140,9 +140,12 @@ export class Dialer implements Pick<Network, 'connect'> {
     // Loaded on demand: the command line includes this module, and node:tls slows every start.
     const { connect: connectTls, checkServerIdentity } = process.getBuiltinModule('node:tls');
     const options = { host, port, lookup, ...sni, ...tlsOptions(tls) };
-    if (this.acceptsOwnName(host)) {
-      options.checkServerIdentity = (name, certificate) =>
-        checkServerIdentity(name, certificate) && checkServerIdentity(host, certificate);
+    const acceptsOwn = this.acceptsOwnName(host);
+    if (acceptsOwn || isIP(tls.serverName ?? '') !== 0) {
+      options.checkServerIdentity = (name, certificate) => {
+        const error = checkServerIdentity(tls.serverName || name, certificate);
+        return error && acceptsOwn ? checkServerIdentity(host, certificate) : error;
+      };
     }
     const socket = connectTls(options);
     socket.setNoDelay(true);
@@ -189,6 +192,6 @@ function tlsOptions(tls: CommandTls): ConnectionOptions {
     ...(cert === undefined ? {} : { cert: cert as NonNullable<ConnectionOptions['cert']> }),
     ...(key === undefined ? {} : { key: key as NonNullable<ConnectionOptions['key']> }),
     ...(passphrase === undefined ? {} : { passphrase }),
-    ...(serverName === undefined || serverName === '' ? {} : { servername: serverName }),
+    ...(!serverName || isIP(serverName) !== 0 ? {} : { servername: serverName }),
   };
 }
