@@ -39,10 +39,13 @@ load_environment() {
   file=$ZOOKEEPER_PREFIX/libexec/zkEnv.sh
   [[ -f $file ]] || file=$ZOOBINDIR/zkEnv.sh
   [[ ! -f $file ]] || eval "$(
+    # This stays set if the file ends the subshell.
+    printf 'export ZKENV_UNREAD=%q\n' "$file"
     java() { :; }
     # shellcheck disable=SC1090
     . "$file" >/dev/null </dev/null
     set +eu
+    echo 'unset ZKENV_UNREAD'
     printf 'export ZKENV_%s=%q\n' JVMFLAGS "$SERVER_JVMFLAGS $JVMFLAGS" CLIENT_JVMFLAGS "$CLIENT_JVMFLAGS $JVMFLAGS"
     printf 'zkenv_%s=%q\n' log_dir "$ZOO_LOG_DIR" pid_file "$ZOOPIDFILE"
   )"

@@ -29,7 +29,7 @@ export function deriveConfig(
   settings: Settings,
   machine: Pick<Derivation, 'memoryBytes' | 'readFile' | 'properties'> &
     Pick<HttpConfig, 'jmxExporter'> &
-    Pick<ServerConfig, 'zkEnvAccessKeys'>,
+    Pick<ServerConfig, 'zkEnvAccessKeys' | 'unreadZkEnv'>,
   problems: ConfigProblem[],
 ): Derived {
   const { memoryBytes, readFile, properties } = machine;
@@ -65,6 +65,7 @@ export function deriveConfig(
     ...deriveSecurity(d, clientTls !== null),
     ignoredSecurityKeys: ignoredSecurityKeys(problems),
     zkEnvAccessKeys: machine.zkEnvAccessKeys,
+    unreadZkEnv: machine.unreadZkEnv,
     reconfigEnabled: settings.boolean('reconfigEnabled'),
     logLevel: wordOf(d, 'quoll.logLevel', LOG_LEVELS),
     logFormat: wordOf(d, 'quoll.logFormat', LOG_FORMATS),

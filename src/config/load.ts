@@ -60,10 +60,10 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   const settings = collect(entries, problems);
   const properties = systemProperties(sources, entries);
   const jmxExporter = findJmxExporter(jvmVariables(sources), problems);
-  const zkEnvAccessKeys = reviewZkEnv(sources.environment, settings, problems);
+  const zkEnv = reviewZkEnv(sources.environment, settings, problems);
   const derived: Derived = deriveConfig(
     settings,
-    { ...sources, properties, jmxExporter, zkEnvAccessKeys },
+    { ...sources, properties, jmxExporter, ...zkEnv },
     problems,
   );
   const failed = problems.some((problem) => problem.severity === 'error');

@@ -3,10 +3,12 @@
  * stays behind after a take-over, and Quoll 0.5.0 ignores it, so applying it would let an upgrade
  * revive a super user or lock out the clients.
  */
+
 import { collect } from './collect.ts';
 import { parseJvmFlags } from './jvm-flags.ts';
 import type { ConfigProblem, SettingSource } from './problem.ts';
 import { CHECK_REVOCATION, controlsAccess, isUnsupportedProtection } from './security-keys.ts';
+import type { ServerConfig } from './server-config.ts';
 import type { Settings } from './settings.ts';
 import type { Environment } from './shell-variables.ts';
 
@@ -19,10 +21,15 @@ const OVERRIDDEN_VARIABLES = /(JVMFLAGS|JAVA_TOOL_OPTIONS|JDK_JAVA_OPTIONS)$/;
  * access. zkServer.sh passes the options in a variable.
  */
 export function reviewZkEnv(
-  { ZKENV_JVMFLAGS = '' }: Environment,
+  { ZKENV_JVMFLAGS = '', ZKENV_UNREAD }: Environment,
   settings: Settings,
   problems: ConfigProblem[],
-): string[] {
+): Pick<ServerConfig, 'zkEnvAccessKeys' | 'unreadZkEnv'> {
+  if (ZKENV_UNREAD) {
+    const message = `${ZKENV_UNREAD} exits early, so its JVM options and paths are unknown; correct or remove it`;
+    problems.push({ severity: 'warning', source: SOURCE, key: null, message });
+    return { zkEnvAccessKeys: [], unreadZkEnv: ZKENV_UNREAD };
+  }
   const { properties } = parseJvmFlags(ZKENV_JVMFLAGS);
   const entries = properties.map(({ name, value }) => ({ name, text: value, source: SOURCE }));
   // That property of the JVM is the default of `ssl.crl`, so it comes first.
@@ -39,5 +46,5 @@ export function reviewZkEnv(
     problems.push({ severity: 'warning', source: SOURCE, key: name, message });
     ignored.push(name);
   }
-  return ignored.filter(controlsAccess);
+  return { zkEnvAccessKeys: ignored.filter(controlsAccess) };
 }

@@ -124,6 +124,14 @@ export async function linkedScripts() {
   await assert.rejects(run(inRoot('sh', server, 'start-foreground', 'old.cfg')), {
     stderr: /left unfenced: only zkEnv.sh sets sessionRequireClientSASLAuth/,
   });
+  const zkEnv = readFileSync(`${root}/bin/zkEnv.sh`, 'utf8');
+  for (const end of ['exit 0', 'set -u; : $NOT_SET', 'exec true']) {
+    writeFile(`${root}/bin/zkEnv.sh`, `${end}\n${zkEnv}`);
+    await assert.rejects(run(inRoot('sh', server, 'start-foreground', 'old.cfg')), {
+      stderr: /left unfenced: .*zkEnv.sh exits early/,
+    });
+  }
+  writeFile(`${root}/bin/zkEnv.sh`, zkEnv);
   writeFile(`${conf}/environment`, 'JAVA_OPTS=-Dzookeeper.sessionRequireClientSASLAuth=true');
   start('linked', inRoot('sh', server, 'start-foreground'));
   await until('it serves', () => run(inRoot('sh', server, 'status')).catch(() => false));

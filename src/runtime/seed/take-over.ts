@@ -138,6 +138,11 @@ async function rehearse(
   io: TakeOverIo,
   isZooKeeperRunning: boolean,
 ): Promise<void> {
+  if (config.unreadZkEnv !== undefined) {
+    throw new CredentialsError(
+      `the take-over may change access control, so ZooKeeper's files are left unfenced: ${config.unreadZkEnv} exits early. Let it run to its end, or copy its -D options to zoo.cfg and rename it`,
+    );
+  }
   if (config.zkEnvAccessKeys.length > 0) {
     throw new CredentialsError(
       `the take-over would change access control, so ZooKeeper's files are left unfenced: only zkEnv.sh sets ${config.zkEnvAccessKeys.join(', ')}. Copy these settings to zoo.cfg, or to the JVM flags that have other values for them, or remove them from zkEnv.sh`,
