@@ -1,3 +1,4 @@
+import { lineDifferences } from '../cluster/bootstrap/texts.ts';
 import type { EnsembleConfig } from '../config/server-config.ts';
 import { isVoterIn } from '../paxos/configuration.ts';
 import { printEnsemble } from '../protocol/ensemble-text.ts';
@@ -29,6 +30,17 @@ export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
     voters: () => paxos.configuration.quorums.voters.length,
     quorumSizes: () => paxos.configuration.quorums,
     isConnected: options.isConnected,
+    connectedTo: () =>
+      (state.membership?.members ?? ensemble.servers)
+        .map(({ id }) => id)
+        .filter(options.isConnected),
+    differingLine: () => {
+      if (state.membership === null || !options.hasMembershipMismatch()) return undefined;
+      const { desiredServers: servers = ensemble.servers, hierarchical, serverId } = ensemble;
+      const files = printEnsemble({ servers, hierarchical }, 0);
+      const decided = membershipText({ ...state.membership, version: 0 });
+      return lineDifferences(files, decided, [serverId], 'the ensemble')[0];
+    },
     followers: () => (paxos.role === 'leader' ? followersOf(options) : null),
     leaderUptimeMs: () => replica.clock.monotonicMs() - stats.ledSinceMs,
     get elections() {

@@ -62,6 +62,10 @@ export interface EnsembleStatus {
   quorumSizes?(): { readonly electionSize: number; readonly writeSize: number };
   /** Whether this server has a peer connection to that one. */
   isConnected?(serverId: number): boolean;
+  /** The members to whose quorum ports this server is connected. */
+  connectedTo?(): number[];
+  /** A line in which this server's files differ from the membership, in words. */
+  differingLine?(): string | undefined;
   /** Null unless this server leads. */
   followers(): readonly FollowerStatus[] | null;
   /** How long it has been leading. */

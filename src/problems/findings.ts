@@ -54,6 +54,10 @@ export const FINDINGS = {
     'note',
     "Check that they can connect to each other's quorum ports, and have the same server lines.",
   ],
+  'one-way-connection': [
+    'note',
+    "If this lasts, open that port in the firewall, and check its address in the callers' server lines.",
+  ],
   'archive-settings-differ': [
     'note',
     'Give all voters the same value. The voter with the lowest id decides whether they restore.',

@@ -44,6 +44,9 @@ export interface HealthReport extends Partial<ReplicaFacts> {
   readonly sequenceCounter?: number | undefined;
   /** Absent if the server does not archive. */
   readonly archive?: ArchiveHealth | undefined;
+  /** See `EnsembleStatus`. Both are absent up to version 0.6.0. */
+  readonly connectedTo?: readonly number[] | undefined;
+  readonly differingLine?: string | undefined;
   readonly ensemble: {
     readonly membership: string;
     /** 0 means a majority. */
@@ -83,6 +86,8 @@ export function healthReportOf(status: ServerStatus): HealthReport {
     diagnosis: status.diagnosis?.() ?? undefined,
     sequenceCounter: status.sequenceCounter?.(),
     archive: archiveHealth(status),
+    connectedTo: ensemble?.connectedTo?.(),
+    differingLine: ensemble?.differingLine?.(),
     ensemble: ensemble && {
       membership: ensemble.membershipText(),
       electionSize,

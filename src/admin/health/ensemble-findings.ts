@@ -1,4 +1,11 @@
-import { type EnsemblePoll, isActive, shortVersion } from './facts.ts';
+import {
+  type EnsemblePoll,
+  hasAny,
+  isActive,
+  type PolledMember,
+  REJECTED,
+  shortVersion,
+} from './facts.ts';
 import { featureLevelOf } from './feature-level.ts';
 import { finding, type HealthFinding, isReplicated, reasonFinding } from './finding.ts';
 
@@ -22,6 +29,7 @@ export function* ensembleFindings({ members, quorum }: EnsemblePoll): Generator<
       'hlth is unavailable, so disk and membership problems can be missed, and majority quorums are assumed',
     );
   }
+  yield* oneWayFindings({ members, quorum });
   const replicated = members.flatMap(({ service }) => service?.reasons.filter(isReplicated) ?? []);
   for (const reason of new Map(replicated.map((one) => [one.code, one])).values())
     yield reasonFinding(null, reason);
@@ -40,6 +48,24 @@ export function* ensembleFindings({ members, quorum }: EnsemblePoll): Generator<
   const versions = new Set(members.flatMap((member) => shortVersion(member) ?? []));
   if (versions.size > 1)
     yield finding('mixed-versions', `versions differ: ${[...versions].join(', ')}`);
+}
+
+/** Each server dials the other, so a connection in only one direction points to a closed port. */
+function* oneWayFindings({ members, quorum }: EnsemblePoll): Generator<HealthFinding> {
+  const isVoter = ({ id }: PolledMember): boolean =>
+    quorum?.voters.some((one) => one.id === id) === true;
+  const reaches = (from: PolledMember, to: PolledMember): boolean | undefined =>
+    from.health?.connectedTo?.some((id) => id === to.id);
+  const listed = members.filter((one) => one.id !== undefined && !hasAny(one, REJECTED));
+  for (const to of listed) {
+    const callers = listed
+      .filter((from) => isVoter(from) || isVoter(to))
+      .filter((from) => reaches(from, to) === false && reaches(to, from));
+    if (callers.length === 0) continue;
+    const names = callers.map(({ id }) => `server ${id}`).join(', ');
+    const message = `no connection from ${names} to the quorum port of server ${to.id}, although the other direction works`;
+    yield finding('one-way-connection', message);
+  }
 }
 
 /** An observer with a server line receives the log from the leader, which any voter can become. */

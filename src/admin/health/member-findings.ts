@@ -30,7 +30,8 @@ export function* memberFindings(
   }
   for (const reason of service?.reasons ?? []) {
     if (isReplicated(reason) || (isActive(member) && isMirrored(reason, members))) continue;
-    const own = reasonFinding(name, reason);
+    const detail = reason.code === 'membership-mismatch' && member.health?.differingLine;
+    const own = reasonFinding(name, detail ? { ...reason, detail } : reason);
     if (ISOLATED.includes(reason.code) && presences.isRejectedByVoter(member)) {
       yield { ...own, advice: 'This follows from the rejected credentials above.' };
     } else if (reason.code === 'no-quorum' && presences.hasWorkingLeader) {

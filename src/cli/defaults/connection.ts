@@ -4,7 +4,6 @@ import { formatAddress } from '../../client/connect-string.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Peer } from '../../io/network.ts';
-import { isWildcardHost } from '../../protocol/server-line.ts';
 import { loadWithoutMyid } from '../configuration/load-config.ts';
 import { isSameFile, refuseAmbiguousPaths } from '../configuration/relative-paths.ts';
 import { askWord } from '../connection/ask-word.ts';
@@ -13,6 +12,9 @@ import type { ConnectionArguments } from '../connection/options.ts';
 import { parseServer } from '../connection/server-address.ts';
 import { isTlsTurnedOff, loadTls } from '../connection/tls.ts';
 import { InvocationError } from '../exit-code.ts';
+import { statusHost } from '../status/host.ts';
+import { probe, probeAny } from '../status/probe.ts';
+import { clientAddresses, ownAddress } from './addresses.ts';
 import {
   askFingerprint,
   isLocalHost,
@@ -96,7 +98,9 @@ async function setOwnServer(
   const isStatus = command.name() === 'status';
   // Only a server that serves is sure to know the other members.
   const asksAll = isStatus && !(await isServing(own, args));
-  const servers = asksAll ? [own, ...otherAddresses(config, usesTls, own.port)] : [own];
+  const servers = asksAll
+    ? [own, ...(await otherAddresses(config, usesTls, own.port, args))]
+    : [own];
   setDefault(command, 'server', [...new Set(servers.map(formatAddress))].join());
   // The token goes only to the server that wrote it. A TLS port may have an address of its own.
   const isIssuer = isLocal && (usesTls || (await isLocalHost(host, bound?.host)));
@@ -111,25 +115,26 @@ function hasCredentials({ auth, authFile, tlsCert, saslUser, jaas, kerberos }: A
   return [auth, authFile, tlsCert, saslUser, jaas, kerberos].some(Boolean);
 }
 
-function ownAddress(config: ServerConfig, usesTls: boolean): Peer {
-  const plain = { host: config.clientPortAddress, port: config.clientPort };
-  const { host, port } = (usesTls ? config.clientTls?.securePort : null) ?? plain;
-  return { host: host === undefined || isWildcardHost(host) ? 'localhost' : host, port };
-}
-
 function ownHosts({ ensemble, standaloneLine }: ServerConfig): string[] {
   const line = ensemble?.servers.find(({ id }) => id === ensemble.serverId) ?? standaloneLine;
   return line?.addresses.map(({ host }) => host) ?? [];
 }
 
-/** A server whose line has no client port is assumed to use the same port as this one. */
-function otherAddresses({ ensemble }: ServerConfig, usesTls: boolean, ownPort: number): Peer[] {
+/** One address for each other server: of several, one that answers. */
+async function otherAddresses(
+  { ensemble }: ServerConfig,
+  usesTls: boolean,
+  ownPort: number,
+  args: Arguments,
+): Promise<Peer[]> {
+  const host = statusHost(await loadConnection(args));
   const others = ensemble?.servers.filter(({ id }) => id !== ensemble.serverId) ?? [];
-  return others.flatMap(({ addresses, client, secureClient }) => {
-    const listed = usesTls ? secureClient : client;
-    const host = [listed?.host, addresses[0]?.host].find((one) => one && !isWildcardHost(one));
-    return host === undefined ? [] : { host, port: listed?.port ?? ownPort };
+  const chosen = others.map(async (line) => {
+    const peers = clientAddresses(line, usesTls, ownPort);
+    if (peers.length < 2) return peers;
+    return (await probeAny(peers, (peer) => probe(host, peer))).peer ?? [];
   });
+  return (await Promise.all(chosen)).flat();
 }
 
 async function isServing(server: Peer, args: Arguments): Promise<boolean> {

@@ -11,7 +11,7 @@ import {
 } from '../../protocol/ensemble-text.ts';
 import { isLoopbackHost, isWildcardHost } from '../../protocol/server-line.ts';
 import { parseMembers } from './members.ts';
-import { field, probe, probeSeed, type StatusHost } from './probe.ts';
+import { field, probe, probeAny, probeSeed, type StatusHost } from './probe.ts';
 
 const PARALLEL_MAX = 64;
 
@@ -38,7 +38,7 @@ function bestSource(probes: readonly ProbeResult[]): ProbeResult | undefined {
   return known.find(({ mode }) => mode === 'leader') ?? known.find(({ mode }) => mode) ?? known[0];
 }
 
-function parseMembership(text = ''): EnsembleText | null {
+export function parseMembership(text = ''): EnsembleText | null {
   const parsed = parseEnsemble(parseProperties(text).lines.map(({ key, value }) => [key, value]));
   return 'key' in parsed || parsed.servers.length === 0 ? null : parsed;
 }
@@ -58,38 +58,47 @@ async function expand(
   const rows = mbrs.startsWith('status\t') ? parseMembers(mbrs) : [];
   const hereId = Number(rows.find(({ here }) => here === 'here')?.server);
   const unmatched = new Set(seeds);
-  const ask = async (peer: Peer | undefined, id?: number): Promise<ProbeResult> => {
-    const seed =
-      seeds.find(
-        (one) =>
-          id !== undefined &&
-          id === (one.id ?? (one === source ? hereId : null)) &&
-          !isOtherEnsemble(one, source),
-      ) ?? seeds.find((one) => isSameAddress(one.peer, peer));
-    if (seed !== undefined) unmatched.delete(seed);
-    if (seed === undefined && peer !== undefined) return probe(host, peer);
-    return seed ?? { error: 'its client port is unknown; add its address to --server' };
+  const ask = async (peers: readonly Peer[], id?: number): Promise<ProbeResult> => {
+    const seedAt = (peer: Peer): ProbeResult | undefined =>
+      seeds.find((one) => isSameAddress(one.peer, peer));
+    const known = seeds.find(
+      (one) =>
+        id !== undefined &&
+        id === (one.id ?? (one === source ? hereId : null)) &&
+        !isOtherEnsemble(one, source),
+    );
+    if (known !== undefined) {
+      unmatched.delete(known);
+      return known;
+    }
+    return probeAny(peers, async (peer) => {
+      const seed = seedAt(peer);
+      if (seed !== undefined) unmatched.delete(seed);
+      return seed ?? probe(host, peer);
+    });
   };
   const isSecure = health?.securePort === origin.port;
-  const addressOf = (server: NamedServer): Peer | undefined =>
-    clientAddress(server, { servers, rows, origin, isSecure });
+  const addressesOf = (server: NamedServer): Peer[] =>
+    server.addresses
+      .flatMap((one) => clientAddress(server, one.host, { servers, rows, origin, isSecure }) ?? [])
+      .filter((peer, i, all) => all.findIndex((one) => isSameAddress(one, peer)) === i);
   const named = await mapInBatches(servers, async (server): Promise<PolledMember> => {
     const { id } = server;
-    const address = addressOf(server);
-    const found = await ask(address, id);
+    const found = await ask(addressesOf(server), id);
     if (isOtherEnsemble(found, source)) return { ...asOtherEnsemble(found), id };
     const isExpected = found.id === undefined ? found.mode !== 'standalone' : found.id === id;
     if (isExpected) return { ...found, id };
     // A guessed address may be the other member's own.
     const isOwnAddress = servers.some(
-      (other) => other.id === found.id && isSameAddress(addressOf(other), address),
+      (other) =>
+        other.id === found.id && addressesOf(other).some((one) => isSameAddress(one, found.peer)),
     );
     if (isOwnAddress) return { id, error: 'another server answers at its client address' };
     const other = found.id === undefined ? 'a standalone server' : `server ${found.id}`;
     return { id, error: `${other} answers at its client address`, obstacle: 'other-member' };
   });
   const dynamic = await mapInBatches(joinedIn(mbrs), async (peer): Promise<PolledMember> => {
-    const found = await ask(isSecure ? { ...peer, port: origin.port } : peer);
+    const found = await ask([isSecure ? { ...peer, port: origin.port } : peer]);
     return { ...found, id: undefined, isDynamic: true };
   });
   const { electionSize = 0, writeSize = 0 } = health?.ensemble ?? {};
@@ -130,14 +139,17 @@ interface AddressHints {
 }
 
 /** A server line need not name a client port. Gossip may, and most ensembles use the same one. */
-function clientAddress(server: NamedServer, hints: AddressHints): Peer | undefined {
+function clientAddress(
+  server: NamedServer,
+  quorumHost: string,
+  hints: AddressHints,
+): Peer | undefined {
   const { servers, rows, origin, isSecure } = hints;
-  const quorumHost = server.addresses[0]?.host ?? '';
   const secure = isSecure || server.client === null ? server.secureClient : undefined;
   const clientHost = (secure ?? server.client)?.host;
   const name = clientHost && !isWildcardHost(clientHost) ? clientHost : quorumHost;
   const isShared = servers.some(
-    (other) => other !== server && other.addresses[0]?.host === quorumHost,
+    (other) => other !== server && other.addresses.some(({ host }) => host === quorumHost),
   );
   const gossiped = rows
     .find((row) => row.server === `${server.id}`)

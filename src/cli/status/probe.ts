@@ -49,6 +49,20 @@ export async function probe(host: StatusHost, peer: Peer): Promise<ProbeResult> 
   return { peer, mode, id, version, usedBytes, service, membership, health, followers, votesWith };
 }
 
+/** Asks at the addresses of one server in turn, until it answers. */
+export async function probeAny(
+  peers: readonly Peer[],
+  ask: (peer: Peer) => Promise<ProbeResult>,
+): Promise<ProbeResult> {
+  let failure: ProbeResult | undefined;
+  for (const peer of peers) {
+    const found = await ask(peer);
+    if (found.error === undefined) return found;
+    if (failure === undefined || found.obstacle !== undefined) failure = found;
+  }
+  return failure ?? { error: 'its client port is unknown; add its address to --server' };
+}
+
 async function explainClosed(host: StatusHost, peer: Peer, error: string): Promise<ProbeResult> {
   if (!(await host.closesAtOnce?.(peer))) return { peer, error, obstacle: 'tls-mismatch' };
   return {

@@ -51,6 +51,7 @@ async function check(
       membershipText: () => LINES,
       hasMembershipMismatch: () => fault === 'edited',
       followers: () => (id === 1 ? followers : null),
+      connectedTo: () => [1, 2, 3].filter((peer) => faults[peer - 1] !== 'closed'),
       admission: () => ({ votesWith: fault === 'unlinked' ? [1] : [1, 2, 3] }),
     };
     const volume = { totalBytes: 1e9, freeBytes: fault === 'low' ? 1e7 : 5e8 };
@@ -242,4 +243,21 @@ it('never promises a failure after which the broken links leave no leader', () =
     }),
     { numRuns: 40 },
   );
+});
+
+it('notes a quorum port that the others cannot connect to', async () => {
+  expect(await check(['', '', 'closed'])).toContain('one-way-connection');
+});
+
+it('finds a server at its second address', async () => {
+  const lines = [1, 2, 3].map((id) => `server.${id}=a${id}:2888:3888|b${id}:2888:3888`).join('\n');
+  const ask = async ({ host }: { host: string }, word: string) => {
+    if (host.startsWith('a')) throw new Error('timed out');
+    if (word === 'conf') return `serverId=${host[1]}\nmembership: \n${lines}`;
+    return `Zookeeper version: 3.9.3\nMode: ${host === 'b1' ? 'leader' : 'follower'}\n`;
+  };
+  const seeds = ['b1', 'a2'].map((host) => ({ host, port: 2181 }));
+  const { status, members } = reportOf(await pollEnsemble({ ask }, seeds));
+  expect(members.map(({ address }) => address)).toEqual(['b1:2181', 'b2:2181', 'b3:2181']);
+  expect(status).toBe('healthy');
 });

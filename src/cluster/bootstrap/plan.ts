@@ -1,5 +1,6 @@
 import type { Timeouts } from '../../config/timeouts.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
+import { bracketed } from '../../protocol/server-line.ts';
 import { isBound } from '../../state/membership.ts';
 import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import type { LineageNote } from '../lineage/note.ts';
@@ -23,10 +24,12 @@ import {
 } from './creation.ts';
 import type { BootstrapNote, ReportedEnsemble } from './note.ts';
 import { chooseSeed, epochAfter, type Seed } from './seeds.ts';
-import { type OwnText, sameBootstrapText } from './texts.ts';
+import { lineDifferences, type OwnText, sameBootstrapText } from './texts.ts';
 
 /** Servers that are started together, or a replacement, take less. */
 const LASTING_MS = 10_000;
+/** Keeps the reason short in a large ensemble. */
+const CAUSES_NAMED_MAX = 4;
 
 /** What a server without an ensemble knows from its files and its data directory. */
 export interface EmptyServer extends CreationPolicy {
@@ -224,8 +227,11 @@ function planCreation(
  * wrong myid, and would take the place of the one that is there.
  */
 function hasSameLines(facts: JoinFacts, { serverId, reply }: AnsweredPoll<BootstrapNote>): boolean {
-  const owners = facts.askedBy.has(serverId) ? [serverId, facts.serverId] : [serverId];
-  return sameBootstrapText(reply.text, facts.text, owners);
+  return sameBootstrapText(reply.text, facts.text, ownersOf(facts, serverId));
+}
+
+function ownersOf({ askedBy, serverId }: JoinFacts, peer: number): number[] {
+  return askedBy.has(peer) ? [peer, serverId] : [peer];
 }
 
 function archiveWait(
@@ -247,6 +253,7 @@ function archiveWait(
 
 export interface BootstrapObstacle {
   readonly code: 'several-ensembles' | 'awaiting-admission' | 'bootstrap-blocked';
+  readonly detail?: string;
   readonly servers: readonly number[];
 }
 
@@ -261,7 +268,25 @@ export function obstacleOf(
   if (reason === 'admission') return { code: 'awaiting-admission', servers };
   const ready = serverIdsOf(answering(notes).filter((one) => hasSameLines(facts, one)));
   const missing = serverIdsOf(notes).filter((id) => !ready.includes(id));
-  return { code: 'bootstrap-blocked', servers: [...servers, ...missing] };
+  const causes = serverIdsOf(notes).flatMap((id) => causeAt(id, facts, notes) ?? []);
+  const detail = causes.slice(0, CAUSES_NAMED_MAX).join('; ');
+  return { code: 'bootstrap-blocked', servers: [...servers, ...missing], detail };
+}
+
+/** The line in which a peer differs, or the direction in which no connection succeeds. */
+function causeAt(id: number, facts: JoinFacts, notes: Notes): string | undefined {
+  const name = `server ${id}`;
+  const own = notes.filter(({ serverId }) => serverId === id);
+  const [answer] = answering(own);
+  if (answer !== undefined) {
+    const [line] = lineDifferences(facts.text, answer.reply.text, ownersOf(facts, id), name);
+    if (line !== undefined || facts.askedBy.has(id)) return line;
+    return `${name} answers, but has not connected to the quorum port of this server`;
+  }
+  if (own.some(({ state }) => state === 'refused')) return undefined;
+  const addresses = own.map(({ address }) => `${bracketed(address.host)}:${address.port}`);
+  const reverse = facts.askedBy.has(id) ? ', although that server has connected to this one' : '';
+  return `it cannot reach ${name} at ${addresses.join(' or ')}${reverse}`;
 }
 
 /** Of all voters, this one included. */

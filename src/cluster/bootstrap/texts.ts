@@ -28,6 +28,22 @@ export function sameBootstrapText(a: string, b: string, owners: readonly number[
   );
 }
 
+/** Each line for which `sameBootstrapText` fails, in words. `name` is the source of `theirs`. */
+export function lineDifferences(
+  ours: string,
+  theirs: string,
+  owners: readonly number[],
+  name: string,
+): string[] {
+  const byKey = (text: string): Map<string, string> =>
+    new Map(text.split('\n').map((row) => [row.replace(/=.*/, ''), row]));
+  const [here, there] = [byKey(ours), byKey(theirs)];
+  return [...new Set([...here.keys(), ...there.keys()])].flatMap((key) => {
+    const [own, other] = [here.get(key) ?? `no ${key}`, there.get(key) ?? `no ${key}`];
+    return sameRow(own, other, owners) ? [] : `this server has ${own}, but ${name} has ${other}`;
+  });
+}
+
 /** The servers for slot 1: each with the peer addresses that another server's file has for it. */
 export function publishedServers(
   servers: readonly NamedServer[],

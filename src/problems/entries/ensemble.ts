@@ -96,6 +96,11 @@ export const STATUS: Entries = {
     clients: 'Nothing, until that voter becomes the leader. Then the observer stops serving.',
     causes: "They cannot connect to each other, or one of them does not list the other's address.",
   },
+  'one-way-connection': {
+    title: 'two servers connect in only one direction',
+    clients: LESS_TOLERANT,
+    causes: 'A quorum port is blocked, or a server has just restarted.',
+  },
   'several-leaders': {
     title: 'several servers are leaders or standalone',
     clients: 'If the servers belong to different ensembles, clients see different data.',

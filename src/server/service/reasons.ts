@@ -312,7 +312,8 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   'bootstrap-blocked': {
     ...LEADERLESS,
     message: 'it has found no ensemble, and cannot create one yet',
-    advice: 'Start all listed servers with the same server lines. Its log has the details.',
+    advice:
+      'Start all listed servers with the same server lines, and open their quorum ports to each other. Its log has the details.',
   },
   'awaiting-archive': {
     ...LEADERLESS,
