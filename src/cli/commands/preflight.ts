@@ -7,8 +7,8 @@ import { localZooKeeperHost } from '../migration/running-zookeeper.ts';
 
 const HELP = `
 Run it on each machine while ZooKeeper serves, with the user, environment and arguments that
-'quoll serve' will have. It loads the configuration, credentials and data, tries the handshakes
-with itself and the other servers, compares its settings with ZooKeeper's, and changes nothing.
+'quoll serve' will have. It loads the configuration, credentials and data, tries all servers' ports
+and handshakes, compares its settings and server lines with ZooKeeper's, and changes no data.
 
 Examples:
   quoll preflight /etc/zookeeper/conf/zoo.cfg

@@ -28,6 +28,7 @@ import {
   printWarning,
   type Terminal,
 } from '../terminal.ts';
+import { checkNetwork } from './preflight-network.ts';
 import { type Check, startChecks } from './preflight-start.ts';
 import { checkRunningZooKeeper, type ZooKeeperHost } from './running-zookeeper.ts';
 
@@ -51,10 +52,17 @@ export async function runPreflight(
     if (isJson) data = factsOf(found);
     else terminal.out(`${describe(found)}${BACKUP_NOTE}\n`);
   });
+  // After the data has been read, which would delay the answers of the other servers.
+  const { warnings = [], notChecked = [] } =
+    loaded.config && host ? await checkNetwork(loaded.config, host) : {};
+  for (const { what, advice } of warnings) printWarning(terminal, `${what}. ${advice}`);
   const ready = code === ExitCode.ok;
-  if (isJson) printJson(terminal, { ready, data });
+  if (isJson) printJson(terminal, { ready, data, notChecked });
   else if (loaded.config !== null) {
+    for (const text of notChecked) terminal.out(`Not checked: ${text}.\n`);
     terminal.out(`This server is ${ready ? 'ready' : 'not ready'} for the take-over.\n`);
+    if (ready && warnings.length > 0)
+      terminal.out('The network or other server lines may block it: see the warnings.\n');
   }
   return code;
 }

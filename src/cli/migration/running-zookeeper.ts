@@ -8,18 +8,20 @@ import { Dialer } from '../../io/node/dialer.ts';
 import { isSameFile } from '../configuration/relative-paths.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { compareSettings } from './compare-settings.ts';
+import { type PeerHost, realPeerHost } from './preflight-network.ts';
 import { findZooKeepers } from './zookeeper-process.ts';
 
 const NOT_CHECKED_ADVICE =
   "Run the preflight on Linux beside ZooKeeper and as its user, or copy the -D options of ZooKeeper's command line to zoo.cfg yourself";
 
 /** The ways in which the preflight observes a running ZooKeeper. */
-export interface ZooKeeperHost {
+export interface ZooKeeperHost extends PeerHost {
   readonly procDirectory: string;
   askConf(server: Peer): Promise<string>;
 }
 
 export const localZooKeeperHost: ZooKeeperHost = {
+  ...realPeerHost,
   procDirectory: '/proc',
   askConf: (server) => askWord(new Dialer(null), server, 'conf'),
 };
