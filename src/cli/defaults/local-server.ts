@@ -1,5 +1,5 @@
 /** Whether the server on this machine is the one that a file describes. */
-import dns from 'node:dns';
+import { lookup } from 'node:dns';
 import { networkInterfaces } from 'node:os';
 import { promisify } from 'node:util';
 import { parseBoundedJson } from '../../base/json-size.ts';
@@ -65,7 +65,7 @@ export function otherServerError(where: string, file: string, advice: string): I
 /** Whether the name leads only to this machine, and to `bound` if the server listens only there. */
 export async function isLocalHost(host: string, bound = 'localhost'): Promise<boolean> {
   if (host === 'localhost' || host === bound) return true;
-  const found = await promisify(dns.lookup)(host, { all: true }).catch(() => []);
+  const found = await promisify(lookup)(host, { all: true }).catch(() => []);
   const addresses = found.map(({ address }) => address);
   const isBound = bound === 'localhost' ? addresses.length > 0 : addresses.includes(bound);
   return isBound && addresses.every((one) => isLoopbackHost(one) || hasInterface(one));

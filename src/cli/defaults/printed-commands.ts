@@ -6,11 +6,13 @@ import { fullName, hasOption, leafCommands, type Overrides } from './options.ts'
 import { OPERANDS } from './sources.ts';
 
 /** Their standard output has advice, and no data of users. */
-const ADVISING =
-  /^(status|explain|safe-to-stop|recover|rescue|resolve|restore|check|archive|tenants (apply|rollback|off))\b/;
+const ADVISING = [
+  /^(status|explain|safe-to-stop|recover|rescue|resolve|restore|check|archive)\b/,
+  /^tenants (apply|rollback|off)/,
+];
 /** Placeholders for what the file supplies. */
-const SUPPLIED =
-  / (--data-dir DIR|--(into|from) DATADIR)\b|(?<=^(restore|archive \w+)) URL\b|(?<=^log) DATADIR\b|(?<=^check) DIR\b/g;
+const SUPPLIED_OPTIONS = / (--data-dir DIR|--(into|from) DATADIR)\b/g;
+const SUPPLIED_OPERAND = /((?<=^restore|^archive \w+) URL|(?<=^log) DATADIR|(?<=^check) DIR)\b/;
 const PLACEHOLDERS = { file: 'ZOO.CFG', dataDir: 'DIR', archive: 'URL' } as const;
 /** A command that says where it acts. */
 const TARGETED = / --(server|data-dir|into)\b/;
@@ -40,7 +42,7 @@ export class SuggestedCommandRewriter {
   follow(program: Command): void {
     program.hook('preAction', (_, command) => {
       this.running = command;
-      this.isAdvising = ADVISING.test(fullName(command));
+      this.isAdvising = ADVISING.some((names) => names.test(fullName(command)));
       this.commands = leafCommands(program).filter((one) => hasOption(one, 'config'));
     });
   }
@@ -73,7 +75,8 @@ function withTarget(
   { server, dataDir, source }: Overrides,
 ): string {
   const config = option('--config', file);
-  if ((server ?? dataDir ?? source) === undefined) return line.replace(SUPPLIED, '') + config;
+  if ((server ?? dataDir ?? source) === undefined)
+    return line.replace(SUPPLIED_OPTIONS, '').replace(SUPPLIED_OPERAND, '') + config;
   const name = fullName(command);
   const kind = OPERANDS[name];
   if (kind !== undefined) {

@@ -37,9 +37,11 @@ export function lineDifferences(
 ): string[] {
   const byKey = (text: string): Map<string, string> =>
     new Map(text.split('\n').map((row) => [row.replace(/=.*/, ''), row]));
-  const [here, there] = [byKey(ours), byKey(theirs)];
+  const here = byKey(ours);
+  const there = byKey(theirs);
   return [...new Set([...here.keys(), ...there.keys()])].flatMap((key) => {
-    const [own, other] = [here.get(key) ?? `no ${key}`, there.get(key) ?? `no ${key}`];
+    const own = here.get(key) ?? `no ${key}`;
+    const other = there.get(key) ?? `no ${key}`;
     return sameRow(own, other, owners) ? [] : `this server has ${own}, but ${name} has ${other}`;
   });
 }
