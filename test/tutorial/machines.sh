@@ -1,5 +1,5 @@
 # Stands in for three machines with systemd, for the manual's procedures. Each machine is the
-# directory $SITE/HOST. The test replaces /etc with /proc/self/cwd/etc in the manual's commands.
+# directory $SITE/HOST. The test puts /proc/self/cwd before the manual's /etc and /var.
 
 quoll() { "$NODE" "$PROGRAM" "$@"; }
 
@@ -15,13 +15,12 @@ scp() {
   cp "${@:1:$#-1}" "$SITE/${target%%:*}/${target#*:/proc/self/cwd/}"
 }
 
-chown() { test -e "$2"; }
+chown() { test -e "${*: -1}"; }
+
+install() { mkdir -p "${@:4}"; }
 
 # Runs the commands of deploy/systemd/quoll.service, but does not ignore their failure.
 systemctl() {
-  set -a
-  . etc/default/quoll
-  set +a
   if [ "$1" = restart ]; then quoll safe-to-stop --config etc/quoll/zoo.cfg --timeout 60; fi
   if [ "$1" != start ]; then
     kill "$(cat pid)"
@@ -30,7 +29,7 @@ systemctl() {
   if [ "$1" != stop ]; then
     # These machines share their network, so each must bind to its own address.
     if grep -q ^secureClientPort= etc/quoll/zoo.cfg && ! grep -q ^secureClientPortAddress= etc/quoll/zoo.cfg; then
-      echo "secureClientPortAddress=${PWD##*/}" >> etc/quoll/zoo.cfg
+      printf '\nsecureClientPortAddress=%s\n' "${PWD##*/}" >> etc/quoll/zoo.cfg
     fi
     (flock 9 && exec "$NODE" "$PROGRAM" serve etc/quoll/zoo.cfg) 9>> pid >> log 2>&1 < /dev/null &
     echo $! > pid

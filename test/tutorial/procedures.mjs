@@ -15,9 +15,13 @@ import { removeOnSuccess, test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
 const NUMBERS = [1, 2, 3];
+const CHECKLIST = ['docs/operating/production.md', 'A complete configuration'];
+const [CONFIGURATION] = blocksOf(...CHECKLIST, 'properties');
+const CONFIG = '--config /etc/quoll/zoo.cfg';
+const DATA = 'var/lib/quoll';
 
-/** Three running servers, and `run` for the commands that an operator types. */
-async function startSite(t, network) {
+/** Three running servers that the checklist has set up, and `run` for the commands that an operator types. */
+async function startSite(t, network, configuration = CONFIGURATION) {
   const directory = scratchDirectory('procedures');
   removeOnSuccess(directory);
   const hosts = NUMBERS.map((n) => `zk${n}`);
@@ -36,45 +40,38 @@ async function startSite(t, network) {
   };
   const machines = readFileSync(new URL('machines.sh', import.meta.url), 'utf8');
 
+  const adapted = (text) =>
+    text.replace(/\/(etc|var)\//g, '/proc/self/cwd$&').replaceAll('/mnt/', `${directory}/mnt/`);
+
   async function run(commands) {
-    const adapted = commands.replaceAll('/etc/', '/proc/self/cwd/etc/');
-    const script = `set -e\n${machines}\n${adapted}`;
+    const script = `set -e\n${machines}\n${adapted(commands)}`;
     return (await promisify(execFile)('bash', ['-c', script], { cwd: directory, env })).stdout;
   }
 
-  function configure(ids) {
-    for (const [i, host] of hosts.entries()) {
-      for (const name of ['data', 'etc/quoll', 'etc/default'])
-        mkdirSync(pathOf(host, name), { recursive: true });
-      const lines = [
-        'dataDir=data',
-        'clientPort=2181',
-        'admin.enableServer=false',
-        ...hosts.map((peer, k) => `server.${ids[k]}=${peer}:2888:3888;${peer}:2181`),
-      ];
-      // Without a final newline, as some editors save a file.
-      writeFileSync(pathOf(host, 'etc/quoll/zoo.cfg'), lines.join('\n'));
-      writeFileSync(pathOf(host, 'etc/default/quoll'), 'TZ=UTC');
-      writeFileSync(pathOf(host, 'data/myid'), `${ids[i]}\n`);
-    }
-  }
-
   const everywhere = (command) => run(`for n in 1 2 3; do ssh zk$n ${command}; done`);
-  const isHealthy = () => run('quoll status --server zk1:2181').then(Boolean, () => false);
+  const isHealthy = () => run(`ssh zk1 quoll status ${CONFIG}`).then(Boolean, () => false);
   async function start() {
     await everywhere('systemctl start quoll');
-    await run('for n in 1 2 3; do quoll wait --server zk$n:2181 --timeout 90; done');
+    await everywhere(`quoll wait ${CONFIG} --timeout 90`);
     await eventually('the ensemble is healthy', isHealthy, 60_000, 500);
   }
 
-  configure(NUMBERS);
+  for (const host of hosts) mkdirSync(join(directory, host));
+  // The machines would share the HTTP port. Some editors save a file without a final newline.
+  const text = configuration.replace('enableServer=true', 'enableServer=false').trimEnd();
+  writeFileSync(join(directory, 'zoo.cfg'), adapted(text));
+  await run(blocksOf(...CHECKLIST)[0]);
   t.after(() => run('for n in 1 2 3; do ssh zk$n systemctl stop quoll || true; done'));
   await start();
-  return { hosts, addresses, pathOf, run, everywhere, configure, start };
+  return { hosts, addresses, pathOf, run, everywhere, start };
 }
 
-async function clientOf(t, { addresses }) {
-  const zk = await connect(addresses.map((host) => `${host}:2181`).join(), {
+async function clientOf(t, { addresses, pathOf }) {
+  const [ca, own] = ['ca', 'client-admin'].map((name) =>
+    readFileSync(pathOf('quoll-certs', `${name}.pem`)),
+  );
+  const zk = await connect(`${addresses[0]}:2281`, {
+    tls: { ca, cert: own, key: own, serverName: 'zk1' },
     sessionTimeoutMs: 40_000,
   });
   t.after(() => zk.close());
@@ -101,9 +98,7 @@ async function servedFingerprint(host, store) {
 async function renewCertificates(site) {
   const storeOf = (n) => readFileSync(site.pathOf('quoll-certs', `server-${n}.pem`), 'utf8');
   const before = NUMBERS.map(storeOf);
-  const login =
-    'export QUOLL_TLS_CA=quoll-certs/ca.pem QUOLL_TLS_CERT=quoll-certs/client-admin.pem';
-  await site.run([login, ...blocksOf('docs/operating/security.md', 'Renew secrets')].join('\n'));
+  await site.run(blocksOf('docs/operating/security.md', 'Renew secrets').join('\n'));
   for (const [i, address] of site.addresses.entries()) {
     const store = storeOf(i + 1);
     ok(store !== before[i], `server-${i + 1}.pem is unchanged`);
@@ -114,8 +109,13 @@ async function renewCertificates(site) {
   await site.run('ssh zk2 systemctl restart quoll');
 }
 
-test('"Set up TLS" and "Renew certificates" need no downtime', { timeout: 900_000 }, async (t) => {
-  const site = await startSite(t, '127.9.1');
+test('"Set up TLS" leads to the TLS settings of the checklist', { timeout: 900_000 }, async (t) => {
+  const plaintext = CONFIGURATION.replace(/^ssl.*\n/gm, '')
+    .replace('secureClientPort=2281', 'clientPort=2181')
+    .replace(/(zk\d)(.*);;2281/g, '$1$2;$1:2181');
+  const site = await startSite(t, '127.9.1', plaintext);
+  await site.run('rm -r quoll-certs');
+  await site.everywhere('rm /etc/quoll/{ca,server}.pem');
   await site.run('quoll create /kept before --server zk1:2181');
   const steps = blocksOf('docs/operating/security.md', 'Set up TLS');
   equal(steps.length, 5);
@@ -132,39 +132,45 @@ test('"Set up TLS" and "Renew certificates" need no downtime', { timeout: 900_00
   for (const [i, host] of site.hosts.entries()) {
     const reply = await fourLetterWord(2181, 'srvr', site.addresses[i]).catch(() => '');
     ok(!reply, `${host} has a plaintext port`);
-    const lines = readFileSync(site.pathOf(host, 'etc/quoll/zoo.cfg'), 'utf8').split('\n');
-    deepEqual(
-      lines.filter((line) => /^(sslQuorum|portUnification)=/.test(line)),
-      ['sslQuorum=true'],
-    );
+    const text = readFileSync(site.pathOf(host, 'etc/quoll/zoo.cfg'), 'utf8');
+    const tlsLines = (all) => all.match(/^(ssl|portUnification).*/gm).sort();
+    deepEqual(tlsLines(text.replaceAll('/proc/self/cwd', '')), tlsLines(CONFIGURATION));
   }
-  await renewCertificates(site);
+});
+
+test('"Renew certificates" replaces those that are served', { timeout: 900_000 }, async (t) => {
+  await renewCertificates(await startSite(t, '127.9.3'));
 });
 
 test('"Renumber the servers" keeps the data and the sessions', { timeout: 900_000 }, async (t) => {
   const site = await startSite(t, '127.9.2');
   const zk = await clientOf(t, site);
   await site.everywhere('systemctl stop quoll');
-  const printed = await site.everywhere('quoll recover data --into new');
+  const printed = await site.everywhere(`quoll recover /${DATA} --into new`);
   const positions = [...printed.matchAll(/configuration (\d+), ballot (\d+)\.(\d+), slot (\d+)/g)];
   equal(positions.length, 3);
   const ranks = positions.map(([, ...parts]) => parts.map((part) => part.padStart(9, '0')).join());
   const chosen = site.hosts[ranks.indexOf(ranks.toSorted().at(-1))];
   for (const host of site.hosts)
-    renameSync(site.pathOf(host, 'data/quoll'), site.pathOf(host, 'old'));
+    renameSync(site.pathOf(host, `${DATA}/quoll`), site.pathOf(host, 'old'));
   // One id stays in use, but on another machine.
   const ids = [12, 3, 11];
-  cpSync(site.pathOf(chosen, 'new/quoll'), site.pathOf(site.hosts[1], 'data/quoll'), {
+  cpSync(site.pathOf(chosen, 'new/quoll'), site.pathOf(site.hosts[1], `${DATA}/quoll`), {
     recursive: true,
   });
-  site.configure(ids);
+  for (const [i, host] of site.hosts.entries()) {
+    const file = site.pathOf(host, 'etc/quoll/zoo.cfg');
+    const text = readFileSync(file, 'utf8').replace(/(?<=^server\.)\d/gm, (n) => ids[n - 1]);
+    writeFileSync(file, text);
+    writeFileSync(site.pathOf(host, `${DATA}/myid`), `${ids[i]}\n`);
+  }
   await site.start();
 
   await eventually('the client is connected', () => zk.state === 'connected');
   await zk.setData('/kept', 'after', { version: 0 });
   equal((await zk.exists('/held')).ephemeralOwner, zk.sessionId);
   const voters = async () => {
-    const text = await site.run('quoll get /zookeeper/config --server zk1:2181');
+    const text = await site.run(`ssh zk1 quoll get /zookeeper/config ${CONFIG}`);
     return [...text.matchAll(/^server\.(\d+)=.*participant/gm)].map(([, id]) => Number(id));
   };
   await eventually('all servers vote', async () => (await voters()).length === 3, 60_000, 500);
