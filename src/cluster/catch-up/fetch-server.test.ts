@@ -55,6 +55,7 @@ class Bench {
         const entries = readable.filter((each) => each >= slot).map(entryAt);
         return entries[0]?.slot === slot ? entries : null;
       },
+      logBytes: () => 0,
       openNewestSnapshot: async () => {
         this.opened++;
         const close = async () => void this.opened--;

@@ -16,6 +16,10 @@ import type { PeerListener } from '../transport/listener.ts';
 const CHUNK_BYTES = 262_144;
 /** The most bytes buffered for a receiver before sending pauses. */
 const AHEAD_BYTES = 4_194_304;
+/** A snapshot replaces a log of more than this many times its size, plus `SAVED_BYTES_MIN`. */
+const LOG_FACTOR_MIN = 1.5;
+/** A smaller saving is not worth the restart of the receiver's replica. */
+const SAVED_BYTES_MIN = 2_097_152;
 
 /** The log and snapshots that peers can fetch. */
 export interface FetchSource {
@@ -27,6 +31,8 @@ export interface FetchSource {
   /** The log on disk is decided up to this slot, and can no longer change. */
   readonly decidedSlot: number;
   readLog(fromSlot: number, maxBytes: number): Promise<Entry[] | null>;
+  /** About how many bytes the log has from one slot up to another. */
+  logBytes(fromSlot: number, toSlot: number): number;
   /** The latest decided entry at or before `slot` whose hash is known without reading the log. */
   anchorUpTo(slot: number): Anchor | null;
   /** Lets a peer compare histories where the hashes have been trimmed. */
@@ -77,18 +83,19 @@ export function serveFetches(
         doubtedSlot = slot;
         return true;
       };
-      return new FetchRequestHandler(frames, source, logger, () => {}, isDoubtful);
+      return new FetchRequestHandler(hello, frames, source, logger, () => {}, isDoubtful);
     }
     // A thousand observers may ask at once. Limit them, because decisions depend on the members.
     if (forObservers >= OBSERVER_FETCHES_MAX)
       return 'too many observers are catching up from this server';
     forObservers++;
-    return new FetchRequestHandler(frames, source, logger, () => forObservers--);
+    return new FetchRequestHandler(hello, frames, source, logger, () => forObservers--);
   });
 }
 
 /** Answers one peer's catch-up request with decided entries or a snapshot. */
 class FetchRequestHandler implements FrameHandler {
+  private readonly prefersSnapshot: boolean;
   private readonly frames: FrameStream;
   private readonly source: FetchSource;
   private readonly logger: Logger;
@@ -102,12 +109,14 @@ class FetchRequestHandler implements FrameHandler {
   private stopWaiting: () => void = () => {};
 
   constructor(
+    hello: Hello,
     frames: FrameStream,
     source: FetchSource,
     logger: Logger,
     onClosed: () => void,
     isDoubtful: (slot: number) => boolean = () => false,
   ) {
+    this.prefersSnapshot = hello.prefersSnapshot === true;
     this.frames = frames;
     this.isDoubtful = isDoubtful;
     this.onClosed = onClosed;
@@ -156,6 +165,7 @@ class FetchRequestHandler implements FrameHandler {
         await this.sendSnapshot(slot);
         break;
       }
+      if (slot === fromSlot && (await this.sendsSnapshotInstead(after))) break;
       const decided = entries.filter((entry) => entry.slot <= decidedSlot);
       const last = decided[decided.length - 1];
       if (last === undefined) break;
@@ -166,6 +176,23 @@ class FetchRequestHandler implements FrameHandler {
     this.frames.begin(FrameType.fetchEnd);
     this.frames.end();
     this.frames.finish();
+  }
+
+  /** Sends the newest snapshot if the receiver allows it and the log after `after` is much longer. */
+  private async sendsSnapshotInstead(after: Anchor): Promise<boolean> {
+    const { source } = this;
+    const slot = after.slot + 1;
+    if (!this.prefersSnapshot) return false;
+    if (source.logBytes(slot, source.decidedSlot) < SAVED_BYTES_MIN) return false;
+    // The log can serve the peer even if the snapshot is unreadable.
+    const snapshot = await source.openNewestSnapshot().catch(() => null);
+    if (snapshot === null) return false;
+    await snapshot.close();
+    const logBytesMin = LOG_FACTOR_MIN * snapshot.bytes + SAVED_BYTES_MIN;
+    if (source.logBytes(slot, snapshot.slot) < logBytesMin) return false;
+    if (after.slot > 0) this.sendEntries(after, [], after);
+    await this.sendSnapshot(slot);
+    return true;
   }
 
   /** The anchor of the entries, which the receiver compares with its own log. */

@@ -55,6 +55,8 @@ export interface FetcherOptions {
   readonly target: FetchTarget;
   /** A peer whose volume was last used with none of these addresses sends only an anchor. */
   readonly addresses?: () => readonly string[];
+  /** A snapshot may replace a longer log, because installing it would disconnect no client. */
+  readonly prefersSnapshot?: () => boolean;
   /** The peer's log after `after` does not fit the log here. */
   readonly onRefused?: (from: number, after: Anchor) => void;
   /** Resolves to true if `theirs` contradicts the history here, which ends the transfer. */
@@ -94,6 +96,8 @@ export class Fetcher {
   /** The index of the first peer to try; `next` counts attempts since the last success. */
   private first = 0;
   private next = 0;
+  /** A snapshot was offered and not installed, so the next transfer takes the log if it can. */
+  private hasSnapshotFailed = false;
   private readonly pause: FetchBackoff;
 
   constructor(options: FetcherOptions) {
@@ -127,7 +131,11 @@ export class Fetcher {
       this.pause.beginRound();
     }
     this.next++;
-    const transfer = new IncomingTransfer(this.options, peer, (helped) => {
+    const prefersSnapshot = !this.hasSnapshotFailed && this.options.prefersSnapshot?.() === true;
+    const options = { ...this.options, hello: { ...this.options.hello, prefersSnapshot } };
+    const transfer = new IncomingTransfer(options, peer, (helped) => {
+      // An installed snapshot ends this replica instance, and the fetcher with it.
+      this.hasSnapshotFailed = transfer.wasOfferedSnapshot || (this.hasSnapshotFailed && !helped);
       if (this.current === transfer) this.current = null;
       if (helped) this.next = 0;
       if (transfer.spaceError !== null) this.pause.onNoSpace(transfer.spaceError);
@@ -158,6 +166,7 @@ class IncomingTransfer implements FrameHandler {
   doubtedMs = Number.NEGATIVE_INFINITY;
   /** Set if the disk had no space for the snapshot. */
   spaceError: DiskError | null = null;
+  wasOfferedSnapshot = false;
   private readonly options: FetcherOptions;
   private readonly onEnd: (helped: boolean) => void;
   private frames: FrameStream | null = null;
@@ -174,6 +183,8 @@ class IncomingTransfer implements FrameHandler {
   private tasksLeft = 0;
   /** Whether the transfer has brought entries or a snapshot. */
   private helped = false;
+  /** Whether the peer has another entry where the log here ends. */
+  private wasRefused = false;
   private isOver = false;
 
   constructor(options: FetcherOptions, peer: PeerAddress, onEnd: (helped: boolean) => void) {
@@ -251,6 +262,7 @@ class IncomingTransfer implements FrameHandler {
     const after = { slot: payload.f64(), hash: takeBytes(payload, HASH_BYTES) };
     const hash = takeBytes(payload, HASH_BYTES);
     if (!this.options.target.learn(after, takeEntries(payload), hash)) {
+      this.wasRefused ||= after.slot === this.options.target.learnFrom.slot;
       this.options.onRefused?.(this.peer.serverId, after);
       this.compare(historyAfter(after, payload));
       return;
@@ -274,10 +286,13 @@ class IncomingTransfer implements FrameHandler {
     const hash = takeBytes(payload, HASH_BYTES).slice();
     const announced = { slot, hash, zxid: payload.f64(), bytes: payload.f64() };
     this.bytesLeft = announced.bytes;
+    this.wasOfferedSnapshot = true;
     const theirs = historyAfter(null, payload);
     // A sender that knows no anchor may still know the ballots.
     this.compare(theirs);
     this.inOrder(async () => {
+      // A snapshot that only saves bytes must not hide a divergence, which the log would show.
+      if (this.wasRefused && this.options.hello.prefersSnapshot === true) this.finish();
       if (this.isOver) return;
       this.sink = await this.options.target.beginInstall(announced, theirs.ballots);
       const { serverId: server } = this.peer;

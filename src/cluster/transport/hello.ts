@@ -77,6 +77,8 @@ export interface Hello {
   readonly process?: Uint8Array | undefined;
   /** The sender handles session frames on this connection. Needs `process`. Not up to 0.4.0. */
   readonly offersReturnPath?: boolean;
+  /** A fetch may be answered with a snapshot to save bytes. Needs `process`. Not up to 0.6.0. */
+  readonly prefersSnapshot?: boolean;
 }
 
 /** A received hello. */
@@ -87,7 +89,8 @@ export interface Greeting extends Hello {
 
 /**
  * `magic:i32 version:i32 purpose:u8 clusterId:16 serverId:i32 identity:16 toServerId:i32
- * line:ustring level:i32 [serverLines:buffer [process:16 [offersReturnPath:bool]]]`
+ * line:ustring level:i32 [serverLines:buffer [process:16 [offersReturnPath:bool
+ * [prefersSnapshot:bool]]]]`
  */
 export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_SUPPORTED): void {
   writer.i32(MAGIC);
@@ -103,7 +106,9 @@ export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_
   if (serverLines !== undefined || process !== undefined) writer.buffer(serverLines ?? null);
   if (process === undefined) return;
   writer.raw(process);
-  if (hello.offersReturnPath === true) writer.bool(true);
+  const { offersReturnPath = false, prefersSnapshot = false } = hello;
+  if (offersReturnPath || prefersSnapshot) writer.bool(offersReturnPath);
+  if (prefersSnapshot) writer.bool(true);
 }
 
 export function decodeHello(reader: Reader): Greeting {
@@ -125,6 +130,7 @@ export function decodeHello(reader: Reader): Greeting {
     serverLines: reader.remaining > 0 ? reader.buffer()?.slice() : undefined,
     process: reader.remaining > 0 ? takeId(reader) : undefined,
     offersReturnPath: reader.remaining > 0 && reader.bool(),
+    prefersSnapshot: reader.remaining > 0 && reader.bool(),
   };
 }
 

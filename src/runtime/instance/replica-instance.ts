@@ -422,6 +422,7 @@ export class ReplicaInstance {
       restartFromSnapshot: (install) => this.restartFromSnapshot(install),
       startOver: (request) => this.startOver(request),
       mayRestart: () => this.mayRestart(),
+      hasClients: () => [...this.context.connections].some(({ phase }) => phase === 'ready'),
       writeSnapshot: () => {
         if (storage.snapshots.newestSlot < this.replica.state.slot) this.repairWithSnapshot();
       },

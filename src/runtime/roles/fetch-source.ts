@@ -1,6 +1,7 @@
 import type { FetchSource } from '../../cluster/catch-up/fetch-server.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
+import { logBytesBetween } from '../../storage/log-size.ts';
 import { GENESIS_HASH } from '../../storage/record.ts';
 import type { PeeringOptions } from './peering.ts';
 
@@ -19,6 +20,7 @@ export function fetchSource(
       return replica.paxos.storedSlot;
     },
     readLog: (fromSlot, maxBytes) => storage.readLog(fromSlot, maxBytes),
+    logBytes: (fromSlot, toSlot) => logBytesBetween(storage.log, fromSlot, toSlot),
     openNewestSnapshot: () => storage.openNewestSnapshot(),
     writeSnapshot,
     onSnapshot: () => void replica.stats.snapshotsSent++,

@@ -27,6 +27,7 @@ export interface PeeringOptions {
   readonly startOver: StartOver;
   /** False if the instance is already shutting down or restarting. */
   readonly mayRestart: () => boolean;
+  readonly hasClients: () => boolean;
   /** Writes a snapshot, because a peer needs a newer one. */
   readonly writeSnapshot: () => void;
 }
