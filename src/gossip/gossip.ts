@@ -108,6 +108,21 @@ export class Gossip {
     return this.tree.fanout;
   }
 
+  /** Their addresses. */
+  get fedAddresses(): string[] {
+    return this.tree.fed.map(({ meta }) => meta.address);
+  }
+
+  /** Whether a long entry is arriving, here or on the way from the root. */
+  get isReceiving(): boolean {
+    return this.tree.isReceiving;
+  }
+
+  /** Call at least every other tick while a long frame, which may hold the next entry, arrives. */
+  noteReceiving(): void {
+    this.tree.noteReceiving();
+  }
+
   /** All membership rumours have been sent often enough, so a leaving member may stop. */
   get isQuiet(): boolean {
     return this.core.rumours.size === 0;

@@ -52,6 +52,7 @@ export interface LinkRequest {
   readonly slot: number;
 }
 
+/** The answer to a link request. A feeder repeats it while it waits for a long entry. */
 export interface Linked {
   readonly type: 'linked';
   readonly isAccepted: boolean;

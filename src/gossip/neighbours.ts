@@ -25,6 +25,12 @@ export interface Neighbour {
   round: number;
   /** It has refused to feed us, so prefer others until this tick. */
   refusesUntil: number;
+  /** The oldest slot that it has announced and that we still lack, with the tick. */
+  ahead: { readonly slot: number; readonly at: number } | null;
+  /** How many such slots in a row arrived in a later tick. */
+  leads: number;
+  /** We have pruned it, so it is slower than its number of hops suggests. */
+  wasSlower: boolean;
   heardAt: number;
   announcedAt: number;
   announcedLast: number;
@@ -200,6 +206,9 @@ export class Neighbours {
       last: 0,
       round: 0,
       refusesUntil: 0,
+      ahead: null,
+      leads: 0,
+      wasSlower: false,
       heardAt: now,
       announcedAt: -1_000_000,
       announcedLast: -1,

@@ -1,6 +1,6 @@
 import type { GossipState } from './core.ts';
 import type { LogTail } from './log-tail.ts';
-import type { MemberId } from './member.ts';
+import { isRoot, type MemberId } from './member.ts';
 import type { Neighbour, Neighbours } from './neighbours.ts';
 
 /** The most missing-slot marks that are tracked. Beyond that, the last one is advanced. */
@@ -17,6 +17,12 @@ const FETCH_TICKS = 200;
 
 /** A member that lags by this many graft timeouts changes its feeder, even if entries arrive. */
 const LAGGING = 10;
+
+/** The longest wait, in graft timeouts, for an entry whose bytes are arriving. */
+const RECEIVING = 20;
+
+/** A neighbour is tried as the feeder after it was ahead of the feeder this many times in a row. */
+const LEADS_MIN = 3;
 
 /**
  * Tracks missing entries and requests them. An announced entry that does not arrive in time is
@@ -35,6 +41,7 @@ export class LogGapRepair {
   private nonNeighbours = 0;
   private movedAt = 0;
   private changedAt = 0;
+  private receivingAt = Number.NEGATIVE_INFINITY;
   private quietUntil = 0;
 
   constructor(core: GossipState, tail: LogTail, neighbours: Neighbours) {
@@ -60,16 +67,39 @@ export class LogGapRepair {
     this.tick();
   }
 
+  /** Whether a long entry is on its way. A request would only add a copy of it. */
+  get isReceiving(): boolean {
+    return this.core.now - this.receivingAt < this.core.tuning.graftTicks;
+  }
+
+  /** Returns true for the first call in a tick. */
+  noteReceiving(): boolean {
+    const isNews = this.receivingAt < this.core.now;
+    this.receivingAt = this.core.now;
+    return isNews;
+  }
+
   /** New entries came from `from`. */
   moved(from: MemberId | null): void {
     this.movedAt = this.core.now;
     this.quietUntil = 0;
     this.nonNeighbours = 0;
     this.tried.clear();
+    this.countLeads();
     this.marks = this.marks.filter(({ slot }) => slot > this.tail.last);
     if (this.wanted === null || this.wanted.to !== from) return;
     if (this.marks.length === 0) this.wanted = null;
     else this.wanted.at = this.core.now;
+  }
+
+  /** Announcements overtake a long entry on any path, so that says nothing about distance. */
+  private countLeads(): void {
+    for (const each of this.neighbours.all) {
+      const { ahead } = each;
+      if (ahead === null || ahead.slot > this.tail.last) continue;
+      each.ahead = null;
+      each.leads = ahead.at < this.core.now && !this.isReceiving ? each.leads + 1 : 0;
+    }
   }
 
   /** Extends the waits. If they began again, a member that keeps stalling would request nothing. */
@@ -120,16 +150,32 @@ export class LogGapRepair {
     if (best !== null) this.ask(best.id, true);
   }
 
-  /**
-   * Grafts to a neighbour that is much nearer to a root than the feeder. The slower gets pruned.
-   */
-  considers({ id, last, round, refusesUntil }: Neighbour): void {
+  /** Grafts to a neighbour that seems better than the feeder. The slower of the two gets pruned. */
+  considers(neighbour: Neighbour): void {
+    const { core } = this;
+    if (core.isRoot || neighbour.id === this.feeder || core.now < neighbour.refusesUntil) return;
+    if (core.now - this.changedAt < core.tuning.digestTicks || this.isReceiving) return;
+    if (neighbour.leads < LEADS_MIN && !this.isNearer(neighbour)) return;
+    neighbour.leads = 0;
+    this.ask(neighbour.id, true);
+  }
+
+  /** Without a feeder, the next entry would wait for a graft, so any step towards a root will do. */
+  private isNearer({ id, last, round, wasSlower }: Neighbour): boolean {
     const { core, tail } = this;
-    if (core.isRoot || id === this.feeder || this.marks.length > 0) return;
-    if (core.now < refusesUntil || core.now - this.changedAt < core.tuning.digestTicks) return;
-    const own = tail.roundOf(last);
-    if (own === null || own - (round + 1) < core.tuning.optimiseRounds) return;
-    this.ask(id, true);
+    if (this.marks.length > 0) return false;
+    const own = tail.roundOf(last) ?? 0;
+    if (this.feeder !== null) return !wasSlower && own - (round + 1) >= core.tuning.optimiseRounds;
+    const member = core.memberTable.find(id);
+    return round < own || (member !== undefined && isRoot(member.meta));
+  }
+
+  /** A neighbour's announcement says whether it feeds us, even while there is nothing to push. */
+  noteFeeding(id: MemberId, isFeed: boolean): void {
+    const isAsked = this.wanted?.to === id && this.wanted.feed && this.marks.length === 0;
+    if (isAsked) this.wanted = null;
+    if (isFeed && !this.core.isRoot) this.feeder ??= id;
+    else if (isAsked || this.feeder === id) this.refusedBy(id);
   }
 
   get isBehind(): boolean {
@@ -140,13 +186,14 @@ export class LogGapRepair {
     const { core, tail, wanted } = this;
     const [mark] = this.marks;
     if (mark === undefined || core.isRoot || core.now < this.quietUntil) return;
+    const { graftTicks } = core.tuning;
+    if (this.isReceiving && core.now - mark.at < RECEIVING * graftTicks) return;
     if (wanted !== null) {
       if (core.now - wanted.at < core.tuning.wantTicks) return;
       this.tried.add(wanted.to);
       this.wanted = null;
       if (this.feeder === wanted.to) this.feeder = null;
     }
-    const { graftTicks } = core.tuning;
     const isMoving = core.now - this.movedAt < graftTicks;
     const limitTicks = isMoving ? LAGGING * graftTicks : graftTicks;
     if (core.now - mark.at < limitTicks) return;

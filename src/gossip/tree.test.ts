@@ -98,6 +98,18 @@ describe('the tree', () => {
     expect(lone.gossip.feeder).toBe(idOf(3));
   });
 
+  it('waits up to five seconds for an entry that its feeder is still receiving', () => {
+    const notice = { type: 'linked', isAccepted: true } as const;
+    const lone = linked(3, [3], { silentTicks: 1e9 })
+      .hears(push(log.slice(0, 1)), 1)
+      .hears(have(2), 2);
+    expect(lone.hears(notice, 2).said('linked')).toEqual([]);
+    expect(lone.hears(notice, 1).said('linked')).toMatchObject([{ to: idOf(3) }]);
+    for (let i = 0; i < 99; i++) lone.hears(notice, 1).ticks(1);
+    expect(lone.said('want')).toEqual([]);
+    expect(lone.ticks(1).said('want')).toMatchObject([{ to: idOf(2) }]);
+  });
+
   it('immediately requests a slot that a local client waits for', () => {
     const lone = linked(1)
       .hears(have(3), 1)

@@ -4,7 +4,7 @@ import { BroadcastSender } from './broadcast-sender.ts';
 import type { GossipState } from './core.ts';
 import type { BroadcastEntry } from './entry.ts';
 import { LogTail } from './log-tail.ts';
-import type { MemberId } from './member.ts';
+import type { GossipMember, MemberId } from './member.ts';
 import type { Have, LinkRequest, LogMessage, Push } from './messages.ts';
 import { type LinkHooks, type Neighbour, Neighbours } from './neighbours.ts';
 import { LogGapRepair } from './repair.ts';
@@ -47,6 +47,28 @@ export class BroadcastTree implements LinkHooks {
 
   get fanout(): number {
     return this.sender.fanout;
+  }
+
+  /** The neighbours that this member pushes the log to. */
+  get fed(): GossipMember[] {
+    const fed = [...this.neighbours.all].filter(({ feeds }) => feeds);
+    return fed.flatMap(({ id }) => this.core.memberTable.find(id) ?? []);
+  }
+
+  get isReceiving(): boolean {
+    return this.repair.isReceiving;
+  }
+
+  /**
+   * The members below this one wait for the same entry. They are told with a repeated `linked`,
+   * which versions up to 0.6.0 ignore, whereas they count a new type as a malformed message.
+   */
+  noteReceiving(): void {
+    if (!this.repair.noteReceiving()) return;
+    for (const { id, meta } of this.fed) {
+      if (id !== this.feeder)
+        this.core.send(id, meta.address, { type: 'linked', isAccepted: true });
+    }
   }
 
   limitFanout(max: number): void {
@@ -102,6 +124,7 @@ export class BroadcastTree implements LinkHooks {
         this.neighbours.onLink(from, message);
         return;
       case 'linked':
+        if (from === this.feeder && message.isAccepted) this.noteReceiving();
         this.neighbours.onLinked(from, message.isAccepted);
         return;
       case 'unlink':
@@ -193,6 +216,8 @@ export class BroadcastTree implements LinkHooks {
   private refuse(from: MemberId): void {
     const member = this.core.memberTable.find(from);
     if (from === this.repair.feeder || member === undefined) return;
+    const neighbour = this.neighbours.find(from);
+    if (neighbour !== undefined) neighbour.wasSlower = true;
     this.core.send(from, member.meta.address, { type: 'prune' });
   }
 
@@ -204,6 +229,7 @@ export class BroadcastTree implements LinkHooks {
   private onHave(from: MemberId, have: Have): void {
     const { core, tail, repair } = this;
     const neighbour = this.neighbours.find(from);
+    if (neighbour !== undefined) repair.noteFeeding(from, have.isFeed);
     if (have.first > tail.last + 1 || have.last <= tail.last) repair.lacks(from);
     if (neighbour === undefined) {
       const member = core.memberTable.find(from);
@@ -215,9 +241,11 @@ export class BroadcastTree implements LinkHooks {
     }
     const { first, last, round } = have;
     Object.assign(neighbour, { first, last, round, heardAt: core.now });
-    if (!have.isFeed && repair.feeder === from) repair.refusedBy(from);
-    if (last > tail.last) repair.mark(last);
-    else repair.considers(neighbour);
+    if (last > tail.last) {
+      neighbour.ahead ??= { slot: last, at: core.now };
+      repair.mark(last);
+    }
+    repair.considers(neighbour);
     if (neighbour.feeds) this.sender.feed(neighbour);
   }
 

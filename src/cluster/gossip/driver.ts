@@ -115,6 +115,8 @@ export class GossipDriver implements Flushable {
       secrets,
       frames,
       receive: ({ from, message }) => this.step((gossip) => gossip.receive(from, message, null)),
+      keptAddresses: () => this.gossip?.fedAddresses ?? [],
+      onReceiving: () => this.ticks?.wake(),
     });
     const socket = await this.open(streams, host, port);
     // The keys may have been rotated while the ports were opening.
@@ -186,6 +188,11 @@ export class GossipDriver implements Flushable {
     this.step((gossip) => gossip.need(slot));
   }
 
+  /** A long frame of the log is arriving by another route. */
+  noteReceiving(): void {
+    this.step((gossip) => gossip.noteReceiving());
+  }
+
   /** A snapshot was installed. */
   reset(anchor: Anchor): void {
     this.publisher.reset(anchor);
@@ -221,6 +228,10 @@ export class GossipDriver implements Flushable {
   /** Publishes this turn's announced entries as one batch. */
   flush(): void {
     this.step((gossip) => this.publisher.publish(gossip));
+  }
+
+  private get isReceiving(): boolean {
+    return this.running?.streams.isReceiving === true;
   }
 
   private get isTalking(): boolean {
@@ -286,6 +297,7 @@ export class GossipDriver implements Flushable {
     this.missedMs = 0;
     this.step((gossip) => {
       if (missed > 0) gossip.stalled(missed);
+      if (this.isReceiving) gossip.noteReceiving();
       // Tick after a stall too: on a starved machine every timer is late.
       gossip.tick();
     });
@@ -293,7 +305,7 @@ export class GossipDriver implements Flushable {
   }
 
   private sleepIfIdle(): void {
-    const idleTicks = this.isSaving ? 0 : (this.gossip?.idleTicks ?? 0);
+    const idleTicks = this.isSaving || this.isReceiving ? 0 : (this.gossip?.idleTicks ?? 0);
     // Work that is due between two shared wake-ups waits for the later one.
     this.ticks?.sleep(idleTicks > 0 ? (idleTicks + 1) * GOSSIP_TICK_MS : 0);
   }

@@ -36,7 +36,7 @@ export interface OutStreamOptions {
 
 /** An outgoing connection to one member. It does not reconnect. */
 export class OutStream implements FrameHandler {
-  /** The time of the last `send`. */
+  /** The time of the last `send` or keepalive. */
   usedMs: number;
   private readonly options: OutStreamOptions;
   private readonly giveUp: () => void;
@@ -95,6 +95,14 @@ export class OutStream implements FrameHandler {
       this.queue.push(message);
       this.queuedBytes += frameBytes(message);
     } else this.write(message);
+  }
+
+  /** Keeps the receiver, and any firewall on the way, from closing a quiet connection. */
+  keepAlive(): void {
+    if (this.challenge === null) return;
+    this.usedMs = this.options.io.nowMs();
+    this.stream?.begin(FrameType.alive);
+    this.stream?.end();
   }
 
   close(): void {

@@ -57,6 +57,8 @@ class End {
     this.streams = new GossipStreams({
       io: { network: this.network, checksums, turn, logger: silentLogger, ...peerTime(nowMs) },
       clock,
+      keptAddresses: () => [],
+      onReceiving: () => {},
       secrets,
       frames: this.frames,
       receive: ({ message }: Frame) => this.got.push(message),

@@ -3,7 +3,7 @@ import type { Reader } from '../../base/reader.ts';
 import type { Frame } from '../../gossip/codec.ts';
 import type { GossipMessage } from '../../gossip/messages.ts';
 import type { Clock } from '../../io/clock.ts';
-import type { Listener, Stream } from '../../io/network.ts';
+import type { Listener, Stream, StreamHandler } from '../../io/network.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { Secrets } from '../../io/secrets.ts';
 import { type FrameHandler, FrameStream, FrameType } from '../transport/frames.ts';
@@ -25,6 +25,10 @@ export interface GossipStreamsOptions {
   readonly secrets: Secrets;
   readonly frames: GossipFrameCodec;
   readonly receive: (frame: Frame) => void;
+  /** The streams to these addresses stay open, so that no entry waits for a handshake. */
+  readonly keptAddresses: () => readonly string[];
+  /** `isReceiving` has become true. */
+  readonly onReceiving: () => void;
 }
 
 /** Gossip's TCP streams: one per peer and direction, opened on demand. */
@@ -36,6 +40,8 @@ export class GossipStreams {
   private readonly unauthenticated = new Set<FrameStream>();
   /** The incoming connections that have authenticated. */
   private readonly known = new Set<FrameStream>();
+  /** Those of them whose last read ended inside a long frame. */
+  private readonly receiving = new Set<FrameStream>();
   private readonly prng = new Prng(1);
   private listener: Listener | null = null;
   private stopSweep: () => void = () => {};
@@ -53,6 +59,11 @@ export class GossipStreams {
 
   get count(): number {
     return this.outgoing.size + this.known.size;
+  }
+
+  get isReceiving(): boolean {
+    for (const stream of this.receiving) if (stream.isReceivingLongFrame) return true;
+    return false;
   }
 
   send(address: string, message: GossipMessage): void {
@@ -97,7 +108,7 @@ export class GossipStreams {
     return oldest !== null;
   }
 
-  private accept(stream: Stream): FrameStream | null {
+  private accept(stream: Stream): StreamHandler | null {
     if (this.known.size >= INCOMING_MAX) return null;
     // Evict one, so that connections that never authenticate cannot block the others. Choose at
     // random: evicting the oldest would leave a distant peer no time to authenticate during a
@@ -111,6 +122,7 @@ export class GossipStreams {
       onClose: () => {
         this.unauthenticated.delete(opened);
         this.known.delete(opened);
+        this.receiving.delete(opened);
       },
     });
     const { handler } = opened;
@@ -127,7 +139,28 @@ export class GossipStreams {
     this.unauthenticated.add(opened);
     opened.begin(FrameType.gossipChallenge).raw(challenge);
     opened.end();
-    return opened;
+    return {
+      onData: (bytes) => this.read(opened, bytes),
+      onDrain: () => opened.onDrain(),
+      onClose: () => opened.onClose(),
+    };
+  }
+
+  private read(stream: FrameStream, bytes: Uint8Array): void {
+    stream.onData(bytes);
+    if (!stream.isReceivingLongFrame || !this.known.has(stream)) {
+      this.receiving.delete(stream);
+      return;
+    }
+    this.receiving.add(stream);
+    this.options.onReceiving();
+  }
+
+  private keepOpen(usedBeforeMs: number): void {
+    for (const address of this.options.keptAddresses()) {
+      const stream = this.outgoing.get(address) ?? this.dial(address);
+      if (stream?.isIdle === true && stream.usedMs < usedBeforeMs) stream.keepAlive();
+    }
   }
 
   private sweep(stalledMs: number): void {
@@ -135,6 +168,7 @@ export class GossipStreams {
     const { gossipIdleMs, gossipSilenceMs } = timeouts.configured;
     const nowMs = this.options.io.nowMs();
     for (const [text, untilMs] of this.refused) if (nowMs >= untilMs) this.refused.delete(text);
+    this.keepOpen(nowMs - gossipIdleMs);
     for (const stream of [...this.outgoing.values()]) {
       // A stopped process keeps its connections open, which would pin the data queued for it.
       const quietMsMax = stream.isIdle ? gossipIdleMs : gossipSilenceMs;

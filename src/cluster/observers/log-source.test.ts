@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { LogSourceSelector } from './log-source.ts';
 
 let nowMs = 0;
-const tree = { isThere: true };
+const tree = { isThere: true, isReceiving: false };
 
 beforeEach(() => {
   nowMs = 0;

@@ -1,11 +1,15 @@
 /** The delay before the tree is tried again. It doubles with each failure. */
 const TRIAL_MS_MIN = 2_000;
 const TRIAL_MS_MAX = 64_000;
+/** A slot may be this many times as late while its bytes are arriving. */
+const RECEIVING_FACTOR = 5;
 
 /** The broadcast tree, as one observer sees it. */
 export interface BroadcastTreeStatus {
   /** The observer has neighbours in the tree, and the tree continues from the local log. */
   readonly isThere: boolean;
+  /** A long entry is arriving, here or on the way from the root. */
+  readonly isReceiving: boolean;
 }
 
 /**
@@ -51,7 +55,8 @@ export class LogSourceSelector {
   }
 
   private failed(nowMs: number): boolean {
-    const isLate = this.missing !== null && nowMs - this.missing.sinceMs > this.lagMsMax;
+    const lagMsMax = this.lagMsMax * (this.tree.isReceiving ? RECEIVING_FACTOR : 1);
+    const isLate = this.missing !== null && nowMs - this.missing.sinceMs > lagMsMax;
     if (this.tree.isThere && !isLate) {
       // The tree has worked for a long time, so reset the backoff.
       if (nowMs - this.trialAtMs > TRIAL_MS_MAX) this.trialMs = TRIAL_MS_MIN;

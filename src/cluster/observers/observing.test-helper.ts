@@ -46,6 +46,9 @@ export class TestVoter {
     readonly listeners: Set<(digest: StateDigest) => void>;
   } = { own: [], listeners: new Set() };
   readonly paxos: { isOverdue: boolean } = { isOverdue: false };
+  /** How long it takes to answer a read index request. */
+  leaderAwayMs = 0;
+  connections = 0;
   heldUpMs = 0;
   isCatchingUp = false;
   reachesLeader = true;
@@ -59,8 +62,12 @@ export class TestVoter {
     const io = { ...world.io, network, turn: this.turn };
     this.listener = new PeerListener(io, id);
     const identity = new Uint8Array(16).fill(id);
-    const refuse = ({ clusterId }: Hello) =>
-      clusterId?.[0] === CLUSTER[0] ? null : 'it belongs to another ensemble';
+    const refuse = ({ clusterId }: Hello) => {
+      this.connections++;
+      return clusterId?.[0] === CLUSTER[0] ? null : 'it belongs to another ensemble';
+    };
+    this.relay.ask = (observer, _, number) =>
+      void clock.after(this.leaderAwayMs, () => observer.sendReadIndex(number, 0));
     const applied = { slot: 0, hash: new Uint8Array(32) };
     const { listener } = this;
     const isCatchingUp = () => this.isCatchingUp;
@@ -161,7 +168,10 @@ export class TestObserver {
 export class TestWorld {
   readonly clock: SimClock = new SimClock();
   readonly network: MemoryNetwork = new MemoryNetwork(this.clock);
-  readonly tree: { isThere: boolean } = { isThere: false };
+  readonly tree: { isThere: boolean; isReceiving: boolean } = {
+    isThere: false,
+    isReceiving: false,
+  };
   readonly warnings: unknown[] = [];
   readonly io: Omit<PeerIo, 'network' | 'turn'> = {
     checksums: NO_CHECKSUMS,

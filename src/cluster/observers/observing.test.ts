@@ -4,6 +4,7 @@ import { Writer } from '../../base/writer.ts';
 import { CommandHeader, CommandKind } from '../../state/command.ts';
 import { Identities } from '../../state/identities.ts';
 import { CLUSTER, TestObserver, TestWorld, testEntry } from './observing.test-helper.ts';
+import { betterVoters } from './voter-choice.ts';
 
 const BALLOT = { round: 3, replica: 1 };
 
@@ -187,6 +188,57 @@ describe('an observer', () => {
   });
 });
 
+describe('the voter of an observer', () => {
+  function settled(awayMs: readonly number[]) {
+    const world = worldLedBy(1);
+    for (const voter of world.voters) voter.leaderAwayMs = awayMs[voter.id - 1] ?? 0;
+    const observer = world.observer(300);
+    world.clock.advance(20_000);
+    const connections = () => world.voters.reduce((sum, voter) => sum + voter.connections, 0);
+    return { world, observer, connections };
+  }
+
+  it('changes only for a large and lasting gain', () => {
+    const { world, observer } = settled([100, 100, 100]);
+    const former = world.voter(observer.voter);
+    for (let i = 0; i < 20; i++) {
+      former.leaderAwayMs = i % 2 === 0 ? 400 : 115;
+      world.clock.advance(2_000);
+      expect(observer.voter).toBe(former.id);
+    }
+    former.leaderAwayMs = 200;
+    world.clock.advance(15_000);
+    expect(observer.voter).toBe(5 - former.id);
+    expect(observer.told).not.toContain('leader null');
+  });
+
+  it('is the near follower again soon after a long outage of it', () => {
+    const { world, observer } = settled([0, 300, 0]);
+    expect(observer.voter).toBe(3);
+    world.voter(3).isCatchingUp = true;
+    world.clock.advance(200_000);
+    expect(observer.voter).toBe(1);
+    world.voter(3).isCatchingUp = false;
+    world.clock.advance(35_000);
+    expect(observer.voter).toBe(3);
+  });
+
+  it.each([
+    [0, 0],
+    [100, 10],
+  ])('at %i ms causes at most %i connections in five minutes', (ms, count) => {
+    const { world, connections } = settled([ms, ms, ms]);
+    const before = connections();
+    world.clock.advance(300_000);
+    expect(connections() - before).toBeLessThanOrEqual(count);
+  });
+
+  it('is any of the equally near followers', () => {
+    const paths = [0, 1, 3, 40].map((ms, i) => ({ serverId: i + 1, ms }));
+    expect(betterVoters({ serverId: 5, ms: 300 }, paths, 1)).toEqual(paths.slice(1, 3));
+  });
+});
+
 describe('the state of an observer', () => {
   const mine = { slot: 128, high: 1, low: 2 };
   const other = { ...mine, low: 3 };
@@ -197,7 +249,7 @@ describe('the state of an observer', () => {
     world.clock.advance(1_000);
     for (const voter of world.voters) voter.digest(others.includes(voter.id) ? other : mine);
     observer.upstream.sendDigests(1, BALLOT, [mine]);
-    world.clock.advance(5_000);
+    world.clock.advance(10_000);
     return { observer, wrong: observer.told.filter((line) => line.startsWith('wrong')) };
   }
 

@@ -11,6 +11,7 @@ import { type Hello, Purpose } from '../transport/hello.ts';
 import { logRefusal, type PeerIo } from '../transport/listener.ts';
 import { OutageEndDetector } from '../transport/outage.ts';
 import type { PeerAddress } from '../transport/peers.ts';
+import { PathProbes } from './path-probes.ts';
 
 /** Events of an observer's link. */
 export interface UpstreamListener {
@@ -20,6 +21,7 @@ export interface UpstreamListener {
   /** The network has returned after an outage, but TCP may keep the link waiting. */
   onOutageEnded(link: UpstreamLink): void;
   onRelayEpoch(link: UpstreamLink): void;
+  onReadIndex(link: UpstreamLink, number: number, slot: number): void;
   /** Any frame that does not concern the link itself. */
   onNews(link: UpstreamLink, type: number, payload: Reader): void;
 }
@@ -27,7 +29,12 @@ export interface UpstreamListener {
 /** An observer's connection to one member, from the first attempt to its end. */
 export class UpstreamLink implements FrameHandler {
   readonly member: PeerAddress;
+  readonly attempt: number;
+  readonly path: PathProbes = new PathProbes();
+  /** An upper bound of the round trip to the member, once it has sent its welcome. */
+  roundTripMs = 0;
   isWelcome = false;
+  isOver = false;
   /** The member is silent, and only a raised limit keeps the link open. */
   isOverdue = false;
   /** The member is sending decided entries. */
@@ -43,9 +50,9 @@ export class UpstreamLink implements FrameHandler {
   ballot: Ballot = NO_BALLOT;
   frames: FrameStream | null = null;
   private readonly io: PeerIo;
-  private readonly listener: UpstreamListener;
+  private readonly listener: UpstreamListener | null;
   private refusal: string | null = null;
-  private isOver = false;
+  private greetedAtMs = 0;
   private outages: OutageEndDetector | null = null;
   private readonly end: () => void;
 
@@ -54,21 +61,24 @@ export class UpstreamLink implements FrameHandler {
     readonly clock: Clock;
     readonly member: PeerAddress;
     readonly hello: Omit<Hello, 'purpose' | 'toServerId'>;
-    readonly listener: UpstreamListener;
+    /** Null for a trial link, which only measures the path. */
+    readonly listener: UpstreamListener | null;
     /** Which of the member's addresses is tried. */
     readonly attempt: number;
   }) {
     const { io, clock, member, listener, attempt } = options;
     this.io = io;
     this.member = member;
+    this.attempt = attempt;
     this.listener = listener;
     const { serverId: toServerId, addresses } = member;
     const address = addresses[attempt % addresses.length] ?? { host: '', port: 0 };
     const hello = { ...options.hello, purpose: Purpose.observing, toServerId };
     const taken = (frames: FrameStream): FrameHandler => {
       this.frames = frames;
+      this.greetedAtMs = io.nowMs();
       const silenceMs = io.timeouts.configured.upstreamSilence.normalMs;
-      const onReturned = (): void => listener.onOutageEnded(this);
+      const onReturned = (): void => listener?.onOutageEnded(this);
       this.outages = new OutageEndDetector({
         io,
         clock,
@@ -149,6 +159,10 @@ export class UpstreamLink implements FrameHandler {
     }
   }
 
+  probe(): void {
+    if (this.leaderId !== null) this.requestReadIndex(this.path.begin(this.io.nowMs()));
+  }
+
   requestReadIndex(number: number): void {
     if (this.frames === null) return;
     const writer = this.frames.begin(FrameType.observerReadIndex);
@@ -165,13 +179,17 @@ export class UpstreamLink implements FrameHandler {
         return;
       case FrameType.welcome:
         this.isWelcome = true;
-        this.listener.onWelcome(this);
+        this.roundTripMs = this.io.nowMs() - this.greetedAtMs;
+        this.listener?.onWelcome(this);
         return;
       case FrameType.relayEpoch:
         this.takeRelayEpoch(payload);
         return;
+      case FrameType.readIndex:
+        this.takeReadIndex(payload.f64(), payload.f64());
+        return;
       default:
-        this.listener.onNews(this, type, payload);
+        this.listener?.onNews(this, type, payload);
     }
   }
 
@@ -181,11 +199,20 @@ export class UpstreamLink implements FrameHandler {
     this.over();
   }
 
+  private takeReadIndex(number: number, slot: number): void {
+    if (number >= 0) {
+      this.listener?.onReadIndex(this, number, slot);
+      return;
+    }
+    this.path.answered(number, this.io.nowMs());
+    this.roundTripMs = Math.min(this.roundTripMs, this.path.ms);
+  }
+
   private takeRelayEpoch(payload: Reader): void {
     this.relayEpoch = payload.f64();
     this.leaderId = serverOfTag(payload.i32() >>> 0);
     this.ballot = takeBallot(payload);
-    this.listener.onRelayEpoch(this);
+    this.listener?.onRelayEpoch(this);
   }
 
   private over(): void {
@@ -193,10 +220,10 @@ export class UpstreamLink implements FrameHandler {
     this.isOver = true;
     const { serverId } = this.member;
     const { refusal } = this;
-    if (refusal !== null) {
+    if (refusal !== null && this.listener !== null) {
       const fields = { server: serverId, reason: refusal };
       logRefusal(this.io.logger, fields, 'connection rejected by peer');
     }
-    this.listener.onGone(this);
+    this.listener?.onGone(this);
   }
 }

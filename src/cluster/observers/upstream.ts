@@ -18,6 +18,8 @@ import type { PeerAddress } from '../transport/peers.ts';
 import { LogDivergenceCheck } from './history-check.ts';
 import { type BroadcastTreeStatus, LogSourceSelector } from './log-source.ts';
 import { ObserverDigestCheck } from './observer-digest-check.ts';
+import { PathSurvey } from './path-survey.ts';
+import { SlotPuller } from './slot-puller.ts';
 import { UpstreamLink, type UpstreamListener } from './upstream-link.ts';
 
 const HASH_BYTES = 32;
@@ -26,10 +28,6 @@ const CHECK_EVERY_MS = SCHEDULE.upstream.periodMs;
 const CHECKS_PER_KEEPALIVE = 5;
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 1_000;
-/** The minimum wait before leaving a member that has become the leader, as it may not stay so. */
-const MOVE_CHECKS = 10;
-/** The tree usually delivers within this time. A slot that a client awaits is then pulled. */
-const PULL_AFTER_MS = 5;
 /** Checks before leaving a member that has no leader, since others may have one. */
 const LEADERLESS_CHECKS = 5;
 
@@ -49,8 +47,8 @@ export interface UpstreamOptions {
 }
 
 /**
- * An observer's connection to the ensemble: one link, to a follower if possible. When it breaks,
- * another voter is tried, and all requests in flight are resent in order.
+ * An observer's connection to the ensemble: one link, to a voter with a short path to the leader.
+ * When it breaks, another voter is tried, and all requests in flight are resent in order.
  */
 export class Upstream implements PeerPort, UpstreamListener {
   /**
@@ -60,6 +58,8 @@ export class Upstream implements PeerPort, UpstreamListener {
   reportedSlot = 0;
   private readonly options: UpstreamOptions;
   private readonly broadcast: LogSourceSelector;
+  private readonly survey: PathSurvey;
+  private readonly pulls: SlotPuller;
   private readonly digestCheck = new ObserverDigestCheck();
   private readonly histories = new LogDivergenceCheck();
   /** The last voter whose state was found to differ. */
@@ -71,13 +71,8 @@ export class Upstream implements PeerPort, UpstreamListener {
   private nextVoter: number;
   private retryMs = RETRY_MS_MIN;
   private stopRetry: () => void = () => {};
-  private stopPull: (() => void) | null = null;
-  /** The highest slot that a local client is waiting for. */
-  private wantedSlot = 0;
   private stopChecks: () => void = () => {};
   private checks = 0;
-  /** Consecutive checks at which the link led to the leader itself. */
-  private checksAtLeader = 0;
   /** Consecutive checks at which no leader was known. */
   private checksLeaderless = 0;
   /** Consecutive checks at which `candidate` still waited for its welcome. */
@@ -95,6 +90,18 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.nextVoter = options.random(1_000_000);
     const { nowMs, timeouts } = options.io;
     this.broadcast = new LogSourceSelector(options.tree, nowMs, timeouts.configured.treeLagMs);
+    this.survey = new PathSurvey({
+      nowMs,
+      random: options.random,
+      voters: () => options.voters().filter(({ serverId }) => !this.isDoubted(serverId)),
+      dialTrial: (member, attempt) => this.dial(member, attempt, null),
+    });
+    this.pulls = new SlotPuller({
+      clock: options.clock,
+      tree: options.tree,
+      link: () => (this.broadcast.isUsed ? this.current : null),
+      decidedSlot: () => this.replica?.paxos.decidedSlot ?? 0,
+    });
   }
 
   start(replica: Replica): void {
@@ -107,7 +114,8 @@ export class Upstream implements PeerPort, UpstreamListener {
   stop(): void {
     this.stopChecks();
     this.stopRetry();
-    this.stopPull?.();
+    this.pulls.stop();
+    this.survey.restart();
     this.replica = null;
     this.candidate?.close();
     this.current?.close();
@@ -147,6 +155,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   }
 
   forward(_to: number, _ballot: Ballot, chunk: Chunk): void {
+    this.pulls.noteForwarded(chunk.commands.at);
     this.current?.forward(chunk);
   }
 
@@ -184,7 +193,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.current = link;
     this.candidate = null;
     this.retryMs = RETRY_MS_MIN;
-    this.failures = this.checksAtLeader = this.checksLeaderless = 0;
+    this.failures = this.checksLeaderless = 0;
     this.isPaused = false;
     this.gone = null;
     former?.close();
@@ -214,8 +223,16 @@ export class Upstream implements PeerPort, UpstreamListener {
 
   onRelayEpoch(link: UpstreamLink): void {
     if (link !== this.current) return;
+    if (link.leaderId !== this.leaderId) this.survey.restart();
     this.leaderId = link.leaderId ?? this.leaderId;
     this.replica?.follow(link.leaderId, link.ballot);
+  }
+
+  onReadIndex(link: UpstreamLink, number: number, slot: number): void {
+    const { replica } = this;
+    if (link !== this.current || replica === null) return;
+    replica.inbox.onReadIndex(number, slot);
+    this.takeProgress(replica, slot, true);
   }
 
   onNews(link: UpstreamLink, type: number, payload: Reader): void {
@@ -235,9 +252,6 @@ export class Upstream implements PeerPort, UpstreamListener {
         return;
       case FrameType.confirmReport:
         replica.inbox.onReportConfirmed(payload.f64(), takeWithheld(payload));
-        return;
-      case FrameType.readIndex:
-        this.takeIndex(replica, payload.f64(), payload.f64());
         return;
       case FrameType.progress: {
         const slot = payload.f64();
@@ -269,26 +283,11 @@ export class Upstream implements PeerPort, UpstreamListener {
     if (right !== null) this.replica?.digests.onDigestMismatch(right);
   }
 
-  private takeIndex(replica: Replica, number: number, slot: number): void {
-    replica.inbox.onReadIndex(number, slot);
-    this.takeProgress(replica, slot, true);
-  }
-
   private takeProgress(replica: Replica, slot: number, isWaitedFor: boolean): void {
     const { decidedSlot } = replica.paxos;
     this.broadcast.heard(slot, decidedSlot);
     if (!isWaitedFor || !this.broadcast.isUsed || slot <= decidedSlot) return;
-    this.wantedSlot = Math.max(slot, this.wantedSlot);
-    this.stopPull ??= this.options.clock.after(PULL_AFTER_MS, () => this.pull(replica));
-  }
-
-  /**
-   * Requests the awaited slots from the voter, so that write latency does not depend on the tree.
-   */
-  private pull(replica: Replica): void {
-    this.stopPull = null;
-    const { decidedSlot } = replica.paxos;
-    if (decidedSlot < this.wantedSlot) this.current?.pull(decidedSlot, this.wantedSlot);
+    this.pulls.want(slot);
   }
 
   private learn(link: UpstreamLink, replica: Replica, payload: Reader): void {
@@ -308,8 +307,7 @@ export class Upstream implements PeerPort, UpstreamListener {
 
   /** Connects to the next voter in turn, and to the leader only after the followers have failed. */
   private seek(): void {
-    const { io, clock, hello, voters } = this.options;
-    const all = voters();
+    const all = this.options.voters();
     const present = this.current?.member.serverId ?? this.gone;
     this.gone = null;
     const others = all.filter(({ serverId }) => serverId !== present);
@@ -321,9 +319,18 @@ export class Upstream implements PeerPort, UpstreamListener {
       if (this.current === null) this.retry();
       return;
     }
+    this.survey.restart();
+    this.moveTo(member, Math.floor(attempt / all.length));
+  }
+
+  private moveTo(member: PeerAddress, attempt: number): void {
     this.checksUnwelcome = 0;
-    const options = { io, clock, hello, member, listener: this };
-    this.candidate = new UpstreamLink({ ...options, attempt: Math.floor(attempt / all.length) });
+    this.candidate = this.dial(member, attempt, this);
+  }
+
+  private dial(member: PeerAddress, attempt: number, listener: this | null): UpstreamLink {
+    const { io, clock, hello } = this.options;
+    return new UpstreamLink({ io, clock, hello, member, listener, attempt });
   }
 
   private retry(): void {
@@ -352,7 +359,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     current.sign();
     this.catchUp();
     this.leaveDoubted(current);
-    this.leaveLeader(current);
+    this.shortenPath(current);
   }
 
   private giveUpUnwelcome(): void {
@@ -403,19 +410,20 @@ export class Upstream implements PeerPort, UpstreamListener {
    * If this voter's state differs from the local one, moves to the next to find out which is wrong.
    */
   private leaveDoubted({ member: { serverId } }: UpstreamLink): void {
-    const isDoubted = this.digestCheck.differs(serverId) || this.histories.differs(serverId);
-    if (this.candidate !== null || !isDoubted) return;
+    if (this.candidate !== null || !this.isDoubted(serverId)) return;
     const message = 'observer state differs from its upstream server; checking with another server';
     if (serverId !== this.doubted) this.options.io.logger.warn({ server: serverId }, message);
     this.doubted = serverId;
     this.seek();
   }
 
-  /** Moves away from the leader, which should not spend its bandwidth on observers. */
-  private leaveLeader({ member, leaderId }: UpstreamLink): void {
-    const { voters, random } = this.options;
-    this.checksAtLeader = member.serverId === leaderId ? this.checksAtLeader + 1 : 0;
-    const isDue = this.checksAtLeader > MOVE_CHECKS && random(MOVE_CHECKS) === 0;
-    if (isDue && this.candidate === null && voters().length > 1) this.seek();
+  private isDoubted(serverId: number): boolean {
+    return this.digestCheck.differs(serverId) || this.histories.differs(serverId);
+  }
+
+  private shortenPath(link: UpstreamLink): void {
+    if (link !== this.current || link.leaderId === null || this.candidate !== null) return;
+    const better = this.survey.step(link);
+    if (better !== undefined) this.moveTo(better.member, better.attempt);
   }
 }

@@ -82,6 +82,9 @@ const KEPT_BYTES_MAX = 4_194_304;
  * would pin the slab.
  */
 export const PASSING_BYTES_MAX = 128;
+/** An incomplete frame counts as long from this size, and as arriving for this long after a read. */
+const LONG_BYTES_MIN = 4_096;
+const ARRIVING_MS = 1_000;
 const passing = new SlabAllocator();
 
 /** A standalone `refused` frame, for a peer whose handshake has failed. */
@@ -148,6 +151,7 @@ export class FrameStream implements StreamHandler, Flushable {
   private filled = 0;
   private reads = 0;
   private rawBytesRead: number | undefined;
+  private hasPartialRecord = false;
   /** When the first bytes of the arriving frame were received. */
   private begunMs = 0;
   private readonly reader = new Reader();
@@ -258,6 +262,7 @@ export class FrameStream implements StreamHandler, Flushable {
   onData(bytes: Uint8Array): void {
     this.heardMs = this.now();
     this.rawBytesRead = this.stream.rawBytesRead;
+    this.hasPartialRecord = false;
     let at = 0;
     while (at < bytes.length && !this.isClosed) at = this.take(bytes, at);
     if (this.body === null) return;
@@ -273,8 +278,15 @@ export class FrameStream implements StreamHandler, Flushable {
     const { rawBytesRead } = this.stream;
     if (rawBytesRead === this.rawBytesRead) return;
     this.rawBytesRead = rawBytesRead;
+    this.hasPartialRecord = true;
     this.heardMs = this.now();
     this.partialReads++;
+  }
+
+  /** Also true between the bursts of TCP's slow start, which are a round trip apart. */
+  get isReceivingLongFrame(): boolean {
+    const isInside = this.hasPartialRecord || this.filled >= LONG_BYTES_MIN;
+    return isInside && this.now() - this.heardMs < ARRIVING_MS;
   }
 
   /** The incomplete frame: the bytes that have arrived, in how many reads and what time. */

@@ -147,6 +147,10 @@ export class PeerConnections implements PeerPort, Connections {
     }
   }
 
+  isReceivingLongFrame(id: number): boolean {
+    return this.incoming.get(id)?.frames.isReceivingLongFrame === true;
+  }
+
   redial(id: number): void {
     this.outgoing.get(id)?.redial();
   }

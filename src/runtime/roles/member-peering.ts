@@ -118,7 +118,8 @@ export class MemberPeering implements Peering {
     this.fetcher = new Fetcher({
       io: peerIo,
       clock: io.clock,
-      hello: { clusterId, serverId, identity, line },
+      hello: { clusterId, serverId, identity, line, process },
+      prefersSnapshot: () => !options.hasClients(),
       peers: () => this.allowedSources(),
       addresses: () => this.admission.directory.known,
       conflicts: (from, address, theirs) => this.admission.conflicts(from, address, theirs),
@@ -274,6 +275,9 @@ export class MemberPeering implements Peering {
     this.admission.tick();
     this.slowness.tick(ticks);
     this.peers.noteArrivals((id, { arriving }) => this.slowness.noteArriving(id, arriving));
+    const { leaderId } = replica.paxos;
+    if (leaderId !== null && this.peers.isReceivingLongFrame(leaderId))
+      this.gossip?.driver?.noteReceiving();
     replica.tick(stalledMs);
     this.unsteady.tick(replica.paxos, this.peers);
   }

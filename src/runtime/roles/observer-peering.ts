@@ -65,7 +65,8 @@ export class ObserverPeering implements Peering {
     this.fetcher = new Fetcher({
       io: peerIo,
       clock,
-      hello,
+      hello: { ...hello, process: role.process },
+      prefersSnapshot: () => !options.hasClients(),
       peers: () => [...this.neighbours(), ...this.members(false)],
       target: this.target,
       onRefused: (from, after) => this.peers.refused(from, after),
@@ -84,6 +85,9 @@ export class ObserverPeering implements Peering {
       tree: {
         get isThere() {
           return peering.hasTree;
+        },
+        get isReceiving() {
+          return peering.gossip?.driver?.gossip?.isReceiving === true;
         },
       },
       onLost: () => this.rediscover(),
@@ -154,7 +158,10 @@ export class ObserverPeering implements Peering {
 
   private tick(replica: Replica, stalledMs: number, ticks: number): void {
     this.slowness.tick(ticks);
-    this.peers.noteArrivals((id, { arriving }) => this.slowness.noteArriving(id, arriving));
+    this.peers.noteArrivals((id, frames) => {
+      this.slowness.noteArriving(id, frames.arriving);
+      if (frames.isReceivingLongFrame) this.gossip?.driver?.noteReceiving();
+    });
     replica.tick(stalledMs);
   }
 
