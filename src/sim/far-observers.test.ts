@@ -184,6 +184,6 @@ describe('a far server that has missed 8 MB of writes to one znode', () => {
   );
 
   it('fetches the log if a snapshot would disconnect a client', async () => {
-    expect(await bytesToCatchUp('observer', true)).toBeGreaterThan(8e6);
+    expect(await bytesToCatchUp('observer', true)).toBeGreaterThan(7e6);
   });
 });

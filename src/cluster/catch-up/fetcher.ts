@@ -1,4 +1,5 @@
 import type { Anchor } from '../../base/anchor.ts';
+import { equalBytes } from '../../base/bytes.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import { DiskError } from '../../io/disk.ts';
@@ -184,7 +185,7 @@ class IncomingTransfer implements FrameHandler {
   /** Whether the transfer has brought entries or a snapshot. */
   private helped = false;
   /** Whether the peer has another entry where the log here ends. */
-  private wasRefused = false;
+  private hasDiverged = false;
   private isOver = false;
 
   constructor(options: FetcherOptions, peer: PeerAddress, onEnd: (helped: boolean) => void) {
@@ -262,7 +263,9 @@ class IncomingTransfer implements FrameHandler {
     const after = { slot: payload.f64(), hash: takeBytes(payload, HASH_BYTES) };
     const hash = takeBytes(payload, HASH_BYTES);
     if (!this.options.target.learn(after, takeEntries(payload), hash)) {
-      this.wasRefused ||= after.slot === this.options.target.learnFrom.slot;
+      const own = this.options.target.learnFrom;
+      this.hasDiverged ||=
+        after.slot === own.slot && !equalBytes(after.hash, 0, own.hash, 0, HASH_BYTES);
       this.options.onRefused?.(this.peer.serverId, after);
       this.compare(historyAfter(after, payload));
       return;
@@ -292,7 +295,7 @@ class IncomingTransfer implements FrameHandler {
     this.compare(theirs);
     this.inOrder(async () => {
       // A snapshot that only saves bytes must not hide a divergence, which the log would show.
-      if (this.wasRefused && this.options.hello.prefersSnapshot === true) this.finish();
+      if (this.hasDiverged && this.options.hello.prefersSnapshot === true) this.finish();
       if (this.isOver) return;
       this.sink = await this.options.target.beginInstall(announced, theirs.ballots);
       const { serverId: server } = this.peer;
