@@ -1,9 +1,9 @@
 import { PairMap } from '../base/pair-map.ts';
-import { BucketQueue } from './bucket-queue.ts';
+import { BucketQueue, type Queued } from './bucket-queue.ts';
 import type { SessionKey, Touch } from './messages.ts';
 
 /** The leader's view of a session, which expires a timeout after the latest of three times. */
-export interface Timer extends SessionKey {
+export interface Timer extends SessionKey, Queued {
   timeoutMs: number;
   /** The session's last attachment, or its last activity on this replica. */
   heardMs: number;
@@ -106,6 +106,8 @@ export class SessionExpiryQueue {
         stalledUntilMs: NEVER,
         age: 0,
         resetMark: NEVER,
+        bucket: null,
+        bucketIndex: 0,
       };
       this.timers.set(high, low, timer);
     }

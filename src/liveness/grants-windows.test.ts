@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LeaseGrantPlanner } from './grants.ts';
+import { CONGESTED_TOUCHES, LeaseGrantPlanner } from './grants.ts';
 import { leaseOf } from './lease.test-helper.ts';
 import type { SessionLease } from './lease.ts';
 
@@ -23,15 +23,44 @@ it('a window covers four round trips, and shrinks gradually after a slow one', (
   expect([70, 0, 0].map(windowAfter)).toEqual([280, 210, 200]);
 });
 
-describe('the grant of a session in use', () => {
-  const inUse = { usedMs: 1_000, reportedMs: 1_000, grantedMs: 1_200 };
+describe('a standing grant', () => {
+  const standing = { reportedMs: 1_000, grantedMs: 1_200 };
 
   it('is renewed half-way', () => {
-    expect([1_099, 1_100].map((nowMs) => windowAt(nowMs, inUse))).toEqual([null, 200]);
+    expect([1_099, 1_100].map((nowMs) => windowAt(nowMs, standing))).toEqual([null, 200]);
   });
 
+  it.each([
+    [CONGESTED_TOUCHES - 1, 1_000, 300],
+    [CONGESTED_TOUCHES, 1_000, undefined],
+    [CONGESTED_TOUCHES, 1_005, 300],
+  ])('on a slow link with %d touches in flight, heard at %d, gets %s', (touches, heardMs, ms) => {
+    const grants = grantsOf();
+    grants.noteUnconfirmed(200, touches);
+    expect(grants.next(leaseOf({ ...standing, heardMs }), false, 1, 1_010)?.windowMs).toBe(ms);
+  });
+
+  it.each([
+    [10, 1_590],
+    [150, 1_450],
+    [400, 1_300],
+  ])('with heartbeats of %d ms stands until %d', (heartbeatMs, untilMs) => {
+    const grants = new LeaseGrantPlanner(400, heartbeatMs);
+    expect([untilMs - 1, untilMs].map((ms) => grants.isStanding(leaseOf(), ms))).toEqual([
+      true,
+      false,
+    ]);
+  });
+
+  it.each([{ hasMoved: true }, { isInputEnded: true }, { state: 'closed' } as const])(
+    'is taken back with %o',
+    (fields) => {
+      expect(windowAt(1_300, { ...standing, grantedMs: 1_400, ...fields })).toBe(-100);
+    },
+  );
+
   it('is renewed at once if its report may be lost', () => {
-    expect(windowAt(1_010, { ...inUse, reportedMs: Number.NEGATIVE_INFINITY })).toBe(200);
+    expect(windowAt(1_010, { ...standing, reportedMs: Number.NEGATIVE_INFINITY })).toBe(200);
   });
 
   it('is repeated for a waiting client, and is neither shortened nor revoked by that', () => {
@@ -40,10 +69,10 @@ describe('the grant of a session in use', () => {
   });
 });
 
-describe('the grant of an idle session', () => {
+describe('a grant that no longer stands', () => {
   it('is sent only after new activity, within a third of the timeout', () => {
     const windowSince = (reportedMs: number, nowMs: number) =>
-      windowAt(nowMs, { reportedMs, grantedMs: 1_200 });
+      windowAt(nowMs, { reportedMs, grantedMs: 1_200, hasMoved: true });
     expect([windowSince(1_000, 1_100), windowSince(999, 1_400), windowSince(999, 1_401)]).toEqual([
       null,
       -200,
@@ -54,6 +83,7 @@ describe('the grant of an idle session', () => {
   it('is shortened to its slack, which also shortens the confirmed window', () => {
     const one = leaseOf({
       reportedMs: 1_000,
+      hasMoved: true,
       confirmedUntilMs: 1_300,
       grantedMs: 1_300,
     });
@@ -73,33 +103,5 @@ describe('the grant of an idle session', () => {
 
   it('is repeated, and not extended, for as long as the leader withholds it', () => {
     expect(windowAt(1_900, { grantedMs: 1_200, isWithheld: true })).toBe(-700);
-  });
-});
-
-describe('the grant for a ping that is expected at 1,400', () => {
-  const expecting = { pingAfterMs: 400, reportedMs: 1_000, grantedMs: 1_200 };
-
-  it('is examined at its start, and from then on at its end', () => {
-    const grants = grantsOf();
-    const dueAt = (nowMs: number) =>
-      (grants.pingDeadlineOf(leaseOf(expecting), nowMs) ?? 0) - grants.leadMs;
-    expect([1_299, 1_300].map(dueAt)).toEqual([1_300, 1_500]);
-  });
-
-  it('is repeated only if its report may be lost', () => {
-    const windowSince = (reportedMs: number) =>
-      windowAt(1_350, { ...expecting, reportedMs, grantedMs: 1_500 });
-    expect([1_300, Number.NEGATIVE_INFINITY].map(windowSince)).toEqual([null, 150]);
-  });
-
-  it('is not requested for a withheld session', () => {
-    const windowIf = (isWithheld: boolean) => windowAt(1_300, { ...expecting, isWithheld });
-    expect([false, true].map(windowIf)).toEqual([200, -100]);
-  });
-
-  it('needs a slack of at least four heartbeats', () => {
-    const windowWith = (heartbeatMs: number) =>
-      new LeaseGrantPlanner(400, heartbeatMs).next(leaseOf(expecting), false, 1, 1_300)?.windowMs;
-    expect([50, 51].map(windowWith)).toEqual([200, undefined]);
   });
 });

@@ -29,11 +29,11 @@ class Pair {
   }
 
   /** True if the request is answered. */
-  request(nowMs: number, isUse = true): boolean {
+  request(nowMs: number): boolean {
     const { leases, lease } = this;
     const isCovered = lease.covers(nowMs);
     if (!isCovered) leases.hold(lease);
-    if (isCovered) leases.noteActivity(lease, nowMs, isUse);
+    if (isCovered) leases.noteActivity(lease, nowMs);
     else leases.noteInput(lease, nowMs);
     return isCovered;
   }
@@ -117,8 +117,9 @@ function runSchedule(prng: Prng): number {
   let [trustedMs, answers] = [0, 0];
   for (; nowMs < 20_000; nowMs += STEP_MS) {
     if (nowMs >= levelAtMs) pair.leases.hasGrants = true;
+    if (prng.chance(0.002)) pair.leases.reportAgain();
     for (const event of events.get(nowMs) ?? []) event();
-    if (prng.chance(requestChance) && pair.request(nowMs, prng.chance(0.5))) {
+    if (prng.chance(requestChance) && pair.request(nowMs)) {
       trustedMs = nowMs + TIMEOUT_MS;
       answers++;
     }
@@ -144,10 +145,11 @@ it('a replica gives up a grant when it shortens it, even if a confirmation follo
   pair.leases.hasGrants = true;
   pair.request(0);
   const long = pair.report(1_900);
-  const short = pair.report(2_000);
-  expect([long, short].map((one) => one?.touches[0]?.grant?.windowMs)).toEqual([400, -1_800]);
-  pair.leases.confirmed(long?.number ?? 0, [], 2_010);
-  expect(pair.request(2_020)).toBe(false);
+  pair.lease.noteMoved();
+  const short = pair.report(2_100);
+  expect([long, short].map((one) => one?.touches[0]?.grant?.windowMs)).toEqual([400, -1_900]);
+  pair.leases.confirmed(long?.number ?? 0, [], 2_110);
+  expect(pair.request(2_120)).toBe(false);
 });
 
 it('a report that a new leader has ignored does not lengthen the next grant', () => {

@@ -1,3 +1,4 @@
+import type { Queued } from './bucket-queue.ts';
 import { EXPIRY_SLACK } from './expiry.ts';
 
 export const NEVER: number = Number.NEGATIVE_INFINITY;
@@ -7,12 +8,10 @@ export const FOREVER: number = Number.POSITIVE_INFINITY;
 export type LeaseState =
   /** Its last grant has been sent. Activity of its client makes it `due`. */
   | 'idle'
-  /** The next report examines it, and makes it `idle`, `expecting` or `renewing`. */
+  /** The next report examines it, and makes it `idle` or `renewing`. */
   | 'due'
-  /** The session is in use. It becomes `due` when its grant is half over, or the use has ended. */
+  /** Its grant stands. It becomes `due` when that is half over, or the client's ping is overdue. */
   | 'renewing'
-  /** Like `idle`, but it also becomes `due` shortly before and after its next ping should come. */
-  | 'expecting'
   /**
    * A request waits for a grant. A confirmation that covers the request makes it `due`. Its
    * connection is closed a timeout after the last byte.
@@ -37,20 +36,24 @@ export interface SessionActivity {
 }
 
 /** A replica's permission to answer a session on one connection. Only this folder writes to it. */
-export class SessionLease implements LeasedSession {
+export class SessionLease implements LeasedSession, Queued {
   readonly high: number;
   readonly low: number;
   readonly generation: number;
   readonly timeoutMs: number;
   state: LeaseState = 'idle';
+  bucket: Queued['bucket'] = null;
+  bucketIndex = 0;
   /** This replica's timer for the session, which counts while the replica leads. */
   timer: SessionActivity;
   /** When the client was last known, or taken, to be alive. No answer is later than this. */
   heardMs: number;
-  /** When the last request other than a ping arrived. */
-  usedMs: number = NEVER;
-  /** After how much silence the client has last sent a ping. */
-  pingAfterMs: number = FOREVER;
+  /**
+   * The session was attached on another server. As in ZooKeeper, this connection stays open for
+   * reads and pings: if it were closed, its client would take the session back at once. Apply
+   * rejects its writes by their generation, which closes it. It may still end the session.
+   */
+  hasMoved = false;
   /** When input last arrived, or a backlog that no tenant's limit holds last became shorter. */
   inputMs: number;
   /** The client has closed its side of the connection. */
@@ -59,6 +62,8 @@ export class SessionLease implements LeasedSession {
   reportedMs: number = NEVER;
   /** The end of the last grant that was sent, or `FOREVER` before the first. */
   grantedMs: number = FOREVER;
+  /** The end of a grant that was taken back, until the leader confirms that; else `NEVER`. */
+  revokedUntilMs: number = NEVER;
   /** The end of the confirmed grant: G in the README. */
   confirmedUntilMs: number;
   /** Reports with a lower number carry grants that have been shortened since. */
@@ -84,6 +89,10 @@ export class SessionLease implements LeasedSession {
 
   noteArrival(nowMs: number): void {
     this.inputMs = nowMs;
+  }
+
+  noteMoved(): void {
+    this.hasMoved = true;
   }
 
   /** Whether a request that has arrived by then may be answered. */

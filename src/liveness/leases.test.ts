@@ -44,7 +44,7 @@ class Follower extends SessionLeases<SessionLease> {
   }
 }
 
-/** One idle session, reported and confirmed at 1,000. */
+/** One session, reported and confirmed at 1,000. */
 function settled(hasGrants = true) {
   const follower = new Follower(hasGrants);
   const one = follower.open();
@@ -201,7 +201,7 @@ describe('a held request', () => {
   it("under a tenant's limit renews its session for a timeout, apart from stalls", () => {
     const { follower, one } = settled();
     expect([follower.keepAlive(one, 2_299, 100), one.timer.heardMs]).toEqual([true, 2_299]);
-    expect([follower.keepAlive(one, 2_300, 0), one.usedMs]).toEqual([false, 2_299]);
+    expect([follower.keepAlive(one, 2_300, 0), one.heardMs]).toEqual([false, 2_299]);
   });
 });
 
@@ -307,9 +307,8 @@ describe('a session that the leader withholds', () => {
 
   it('loses the rest of its grant, and is reported again without a request', () => {
     const { follower, one } = settled();
-    follower.noteActivity(one, 1_050, false);
-    follower.exchange(1_050, [one]);
-    expect([one.covers(1_050), follower.beat(1_060)]).toEqual([false, { 1: 190 }]);
+    follower.exchange(1_100, [one]);
+    expect([one.covers(1_100), follower.beat(1_110)]).toEqual([false, { 1: 200 }]);
   });
 });
 
@@ -320,7 +319,7 @@ describe('the session of a closed connection', () => {
     ['no more once that is withheld', true, null],
   ])('is reported %s', (_, isWithheld, repeated) => {
     const follower = new Follower();
-    const one = follower.open({ usedMs: 1_000 });
+    const one = follower.open();
     follower.close(one);
     expect(follower.beat(1_010)).toEqual({ 1: 190 });
     if (isWithheld !== null) follower.confirm(1_010, isWithheld ? [one] : []);
@@ -359,30 +358,25 @@ describe('the session of a closed connection', () => {
 });
 
 describe('reports', () => {
-  it('renew a session in use half-way, and take the rest back when the use has ended', () => {
-    const { follower, one } = settled();
-    follower.noteActivity(one, 1_000, true);
-    const windows = [];
-    for (let nowMs = 1_010; nowMs < 2_000; nowMs += 10) {
-      const windowMs = follower.beat(nowMs)?.[1];
-      if (windowMs !== undefined) windows.push(`${windowMs} at ${nowMs}`);
-      follower.confirm(nowMs);
-    }
-    expect([windows, one.state]).toEqual([['200 at 1100', '200 at 1200', '-100 at 1300'], 'idle']);
-  });
-
   it('examine no session that is idle or has enough of its grant left', () => {
     const { follower, one } = settled();
-    const used = follower.open({ usedMs: 1_000 });
+    const idle = follower.open({ hasMoved: true });
     follower.exchange(1_000);
-    follower.noteActivity(used, 1_050, true);
+    follower.noteActivity(one, 1_050);
     follower.heartbeat(1_099);
-    expect([one.state, used.state, follower.nextHeartbeatMs]).toEqual(['idle', 'renewing', 1_100]);
+    expect([idle.state, one.state, follower.nextHeartbeatMs]).toEqual(['idle', 'renewing', 1_100]);
+  });
+
+  it('count their touches until they are confirmed', () => {
+    const { follower } = held();
+    for (const nowMs of [1_410, 1_420]) follower.beat(nowMs);
+    follower.confirmed(3, [], 1_420);
+    expect(follower.reports.touchesInFlight).toBe(1);
   });
 
   it('name an active session at most every eighth of its timeout without grants', () => {
     const { follower, one } = settled(false);
-    follower.noteActivity(one, 1_100, true);
+    follower.noteActivity(one, 1_100);
     expect([1_149, 1_150, 1_300].map((ms) => follower.beat(ms))).toEqual([null, { 1: 'none' }, {}]);
   });
 
@@ -403,17 +397,17 @@ describe('reports', () => {
       3_000,
       FOREVER,
     ]);
-    expect([1_149, 1_150].map((ms) => settled().follower.beat(ms))).toEqual([null, {}]);
+    expect([1_149, 1_150].map((ms) => settled(false).follower.beat(ms))).toEqual([null, {}]);
   });
 
   it('are repeated at every heartbeat until a new leader has confirmed one', () => {
     const { follower } = settled();
     follower.reportAgain();
     expect(follower.takeReportRequest()).toBe(false);
-    expect([follower.beat(1_010), follower.beat(1_020)]).toEqual([{ 1: 190 }, {}]);
+    expect([follower.beat(1_010), follower.beat(1_020)]).toEqual([{ 1: 200 }, {}]);
     expect(follower.reports.unansweredMs(1_020)).toBeNull();
     follower.confirm(1_020);
-    expect([follower.reports.unansweredMs(1_030), follower.beat(1_030)]).toEqual([0, { 1: 170 }]);
+    expect([follower.reports.unansweredMs(1_030), follower.beat(1_030)]).toEqual([0, { 1: 200 }]);
   });
 
   it('count as unanswered from the oldest, or from the last confirmation', () => {
@@ -433,7 +427,7 @@ describe('a replica without peers', () => {
     expect(follower.enterStandalone()).toEqual([one]);
     follower.reportAgain();
     const later = follower.open({ heardMs: 9_000 });
-    follower.noteActivity(one, 9_000, false);
+    follower.noteActivity(one, 9_000);
     expect([later.covers(1e9), follower.maySend(one, 1e9), one.state]).toEqual([
       true,
       true,
@@ -452,7 +446,7 @@ describe('a replica without peers', () => {
 
 it('activity restarts the local timer, also that of a new leadership, and never moves it back', () => {
   const { follower, one } = settled();
-  for (const nowMs of [1_100, 1_050]) follower.noteActivity(one, nowMs, false);
+  for (const nowMs of [1_100, 1_050]) follower.noteActivity(one, nowMs);
   const timers = [one.timer, { heardMs: 500 }, { heardMs: 1_500 }];
   for (const timer of timers) one.follow(timer);
   expect(timers.map(({ heardMs }) => heardMs)).toEqual([1_100, 1_100, 1_500]);
@@ -470,9 +464,9 @@ describe('a heartbeat is needed', () => {
       expect(follower.nextHeartbeatMs).toBe(NEVER);
   });
 
-  it('when the use of a session ends, even if most of its grant is left', () => {
+  it('when a ping is overdue, even if most of its grant is left', () => {
     const follower = new Follower();
-    follower.open({ usedMs: 750 });
+    follower.open({ heardMs: 460 });
     follower.exchange(1_000);
     expect(follower.nextHeartbeatMs).toBe(1_050);
   });
@@ -482,83 +476,49 @@ it('a new leader is told of every connected session that has been active recentl
   const { follower, one } = settled(false);
   follower.reportAgain();
   expect(follower.beat(1_401)).toEqual({});
-  follower.noteActivity(one, 1_500, false);
+  follower.noteActivity(one, 1_500);
   follower.exchange(1_500);
   follower.reportAgain();
   expect(follower.beat(1_510)).toEqual({ 1: 'none' });
 });
 
-describe('a client that pings regularly', () => {
-  /** Its last ping came at 2,000, after this much silence. */
-  function pinging(silentMs = 400) {
-    const follower = new Follower();
-    const one = follower.open({ heardMs: 2_000 - silentMs, confirmedUntilMs: 2_000 });
-    follower.noteActivity(one, 2_000, false);
-    follower.exchange(2_000);
-    /** Each grant in these heartbeats, with the times of its report and its end. */
-    const grants = (fromMs: number, toMs: number) => {
-      const found = [];
-      for (let nowMs = fromMs; nowMs <= toMs; nowMs += 10) {
-        const windowMs = follower.beat(nowMs)?.[1];
-        if (windowMs !== undefined) found.push([nowMs, nowMs + windowMs]);
-        follower.confirm(nowMs);
-      }
-      return found;
-    };
-    return { follower, one, grants };
+describe('a quiet client', () => {
+  /** The end of each grant in these heartbeats, all of which are confirmed. */
+  function grantsOf(follower: Follower, fromMs: number, toMs: number) {
+    const found = [];
+    for (let nowMs = fromMs; nowMs <= toMs; nowMs += 10) {
+      const windowMs = follower.beat(nowMs)?.[1];
+      if (windowMs !== undefined) found.push(nowMs + windowMs);
+      follower.confirm(nowMs);
+    }
+    return found;
   }
 
-  it('finds a grant when its next ping arrives', () => {
-    const { follower, one, grants } = pinging();
-    expect(grants(2_010, 2_400)).toEqual([[2_300, 2_500]]);
-    expect(one.covers(2_400)).toBe(true);
-    follower.noteActivity(one, 2_400, false);
-    expect(grants(2_410, 2_800)).toEqual([
-      [2_410, 2_600],
-      [2_700, 2_900],
-    ]);
+  it.each([100, 400, 580])('always has a grant if it pings every %d ms', (everyMs) => {
+    const { follower, one } = settled();
+    for (let nowMs = 1_010; nowMs < 3_000; nowMs += 10) {
+      expect(one.covers(nowMs)).toBe(true);
+      if ((nowMs - 1_000) % everyMs === 0) follower.noteActivity(one, nowMs);
+      grantsOf(follower, nowMs, nowMs);
+    }
+  });
+
+  it('expires no later for its renewals if it dies', () => {
+    const { follower, one } = settled();
+    expect(grantsOf(follower, 1_010, 3_000)).toEqual([1_300, 1_400, 1_500, 1_600, 1_700, 1_200]);
+    expect([one.state, one.timer.heardMs]).toEqual(['idle', 1_000]);
   });
 
   it.each([
-    [250, 2_150],
-    [400, 2_300],
-    [499, 2_300],
-  ])('every %i ms expires no later for that if it dies', (silentMs, startMs) => {
-    const { one, grants } = pinging(silentMs);
-    expect(grants(2_010, 3_000)).toEqual([
-      [startMs, startMs + 200],
-      [startMs + 200, 2_200],
-    ]);
-    expect(one.state).toBe('idle');
+    ['again if that report may be lost', false, 1_650, [1_250]],
+    ['only once if that is confirmed', true, 1_650, []],
+    ['no more after a stall', false, 9_000, []],
+  ])('has its grant taken back %s', (_, isConfirmed, nowMs, grants) => {
+    const { follower } = settled();
+    grantsOf(follower, 1_010, 1_580);
+    expect(follower.beat(1_590)).toEqual({ 1: -390 });
+    if (isConfirmed) follower.confirm(1_590);
+    follower.reportAgain();
+    expect(grantsOf(follower, nowMs, nowMs + 500)).toEqual(grants);
   });
-
-  it('loses that grant when its connection closes', () => {
-    const { follower, one, grants } = pinging();
-    grants(2_010, 2_300);
-    follower.close(one);
-    expect(grants(2_310, 3_000)).toEqual([[2_310, 2_200]]);
-  });
-
-  it.each([200, 500])('every %i ms gets no grant in advance', (silentMs) => {
-    expect(pinging(silentMs).grants(2_010, 3_000)).toEqual([]);
-  });
-
-  it('gets none on a link that is too slow to take it back in time', () => {
-    const { follower, grants } = pinging();
-    follower.send(2_010, true);
-    follower.confirm(2_290);
-    expect(grants(2_300, 3_000)).toEqual([]);
-  });
-});
-
-it.each([
-  ['a ping', 'expecting', false, true],
-  ['another request', 'idle', true, true],
-  ['a ping without grants', 'idle', false, false],
-])('a silence that ends with %s leaves the lease %s', (_, state, isUse, hasGrants) => {
-  const { follower, one } = settled(hasGrants);
-  follower.noteActivity(one, 1_400, isUse);
-  follower.exchange(1_400);
-  follower.exchange(1_700);
-  expect(one.state).toBe(state);
 });

@@ -9,6 +9,8 @@ it('reports a waiting resume every eighth of its timeout, for one timeout or unt
     timeoutMs: 4_000,
     askedMs: 1_000,
     client: {},
+    bucket: null,
+    bucketIndex: 0,
   }));
   for (const resume of [waiting, applied]) resumes.add(resume);
   resumes.delete(applied);

@@ -1,9 +1,9 @@
-import { BucketQueue } from './bucket-queue.ts';
+import { BucketQueue, type Queued } from './bucket-queue.ts';
 import { RESUMING_GENERATION, type SessionKey, type Touch } from './messages.ts';
 import { REPORT_SHARE } from './report-log.ts';
 
 /** A request to resume a session, whose password is right. */
-export interface Resume extends SessionKey {
+export interface Resume extends SessionKey, Queued {
   readonly timeoutMs: number;
   readonly askedMs: number;
   /** A client that has closed its side of the connection has most likely given up. */

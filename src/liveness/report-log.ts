@@ -20,6 +20,8 @@ export class SentSessionReports<L> {
   lastNumber: number;
   /** When the latest confirmed report was sent. */
   confirmedMs: number = NEVER;
+  /** How many touches the unconfirmed reports have. */
+  touchesInFlight = 0;
   /** When its confirmation arrived. */
   private answeredMs = NEVER;
   private lastSentMs = NEVER;
@@ -69,6 +71,7 @@ export class SentSessionReports<L> {
   add(touches: readonly LeaseTouch<L>[], nowMs: number): SentReport<L> {
     const report = { number: ++this.lastNumber, touches, leftMs: nowMs };
     this.lastSentMs = nowMs;
+    this.touchesInFlight += touches.length;
     this.inFlight.set(report.number, report);
     return report;
   }
@@ -81,6 +84,7 @@ export class SentSessionReports<L> {
     const skipped: SentReport<L>[] = [];
     for (const earlier of this.inFlight.values()) {
       this.inFlight.delete(earlier.number);
+      this.touchesInFlight -= earlier.touches.length;
       if (earlier === report) break;
       skipped.push(earlier);
     }
@@ -90,6 +94,7 @@ export class SentSessionReports<L> {
   /** The reports in flight may be lost. `isRepeating`: their sessions will be reported again. */
   discard(isRepeating: boolean): void {
     this.inFlight.clear();
+    this.touchesInFlight = 0;
     this.mayBeIgnored = isRepeating;
   }
 

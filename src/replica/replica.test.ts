@@ -364,7 +364,7 @@ describe('replicas that decide together', () => {
     for (let i = 0; i < 100; i++) {
       group.clock.advance(100);
       if (living.attachment !== null) {
-        group.replica(one).leases.noteActivity(living.attachment, group.clock.monotonicMs(), false);
+        group.replica(one).leases.noteActivity(living.attachment, group.clock.monotonicMs());
       }
     }
     const { sessions } = group.replica(two).state;

@@ -16,7 +16,7 @@ it('after the whole ensemble stalls, expires only sessions whose clients are gon
   group.asleep.clear();
   // The leader resumes first, before any report from its peers has arrived.
   group.replica(leader).sweepSessions(3 * TIMEOUT_MS);
-  group.replica(follower).leases.noteActivity(attachment, group.clock.monotonicMs(), false);
+  group.replica(follower).leases.noteActivity(attachment, group.clock.monotonicMs());
   group.clock.advance(1_000);
   // The follower cannot know that the leader discounts the stall, so the client must reattach.
   expect(alive.told).toEqual(['attached', 'detached']);
@@ -25,9 +25,7 @@ it('after the whole ensemble stalls, expires only sessions whose clients are gon
   for (let i = 0; i < 9; i++) {
     group.clock.advance(1_000);
     if (alive.attachment !== null)
-      group
-        .replica(follower)
-        .leases.noteActivity(alive.attachment, group.clock.monotonicMs(), false);
+      group.replica(follower).leases.noteActivity(alive.attachment, group.clock.monotonicMs());
   }
   expect(alive.told).toEqual(['attached', 'detached', 'attached']);
   expect(gone.told).toContain('detached');

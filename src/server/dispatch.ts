@@ -33,8 +33,7 @@ export function handleRequest(caller: Caller, reader: Reader): void {
   if (operation.kind !== 'auth') {
     const { attachment, context, nowMs } = caller;
     caller.lastOpcode = opcode;
-    if (attachment !== null)
-      context.replica.leases.noteActivity(attachment, nowMs, opcode !== Op.ping);
+    if (attachment !== null) context.replica.leases.noteActivity(attachment, nowMs);
   }
   if (operation.kind !== 'write' && operation.kind !== 'internal') {
     caller.context.counters.operations.add(opcode);

@@ -78,7 +78,7 @@ export class OutOfOrderPingResponder implements PingCounts {
     if (attachment !== null) {
       // `onFresh` calls this again.
       if (!liveness.mayAnswer(attachment, nowMs)) return;
-      leases.noteActivity(attachment, nowMs, false);
+      leases.noteActivity(attachment, nowMs);
     }
     // The reply has no zxid. Some clients restore their watches from the last zxid of any reply,
     // and would miss events if it had overtaken a setWatches.

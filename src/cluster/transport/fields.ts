@@ -127,7 +127,7 @@ function takeTouches(reader: Reader): Touch[] {
   if (reader.remaining === 0) return touches;
   return touches.map((touch) => {
     const grant = { generation: reader.i32(), serial: reader.f64(), windowMs: reader.i32() };
-    return grant.generation === NO_GRANT ? touch : { ...touch, grant };
+    return grant.generation === NO_GRANT ? touch : { high: touch.high, low: touch.low, grant };
   });
 }
 

@@ -27,12 +27,6 @@ export class SessionAttachment extends SessionLease {
   readonly client: AttachedClient;
   /** The number of the last write submitted. */
   sequence = 0;
-  /**
-   * The session was attached on another server. As in ZooKeeper, this connection stays open for
-   * reads and pings: if it were closed, its client would take the session back at once. Apply
-   * rejects its writes by their generation, which closes it. It may still end the session.
-   */
-  hasMoved = false;
 
   constructor(
     outcome: ApplyOutcome,

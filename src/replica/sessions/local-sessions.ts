@@ -98,6 +98,8 @@ export class ConnectedSessions {
         timeoutMs: session.timeoutMs,
         askedMs: request.askedMs,
         client,
+        bucket: null,
+        bucketIndex: 0,
       };
     this.submit(opening, CommandKind.attachSession, high, low, session?.generation ?? 0);
   }
@@ -136,7 +138,7 @@ export class ConnectedSessions {
     const { sessionHigh: high, sessionLow: low } = outcome;
     const before = this.attachments.get(high, low);
     if (opening === undefined) {
-      if (before !== undefined) before.hasMoved = true;
+      if (before !== undefined) before.noteMoved();
       return;
     }
     if (before !== undefined) this.disconnect(before);

@@ -57,9 +57,9 @@ export const TENANT_BUGS: readonly PlantedBug[] = [
     layer: 'server',
     breaks: 'no session expires because a rate limit holds its requests',
     edits: [
-      edit('liveness/leases.ts', 'this.noteActivity(lease, nowMs, true);', ''),
-      edit('liveness/leases.ts', 'nowMs;\n    this.noteActivity(lease, nowMs, false);', 'nowMs;'),
-      edit('server/early-pings.ts', 'leases.noteActivity(attachment, nowMs, false);', ''),
+      edit('liveness/leases.ts', 'false;\n    this.noteActivity(lease, nowMs);', 'false;'),
+      edit('liveness/leases.ts', 'nowMs;\n    this.noteActivity(lease, nowMs);', 'nowMs;'),
+      edit('server/early-pings.ts', 'leases.noteActivity(attachment, nowMs);', ''),
     ],
     // In an ensemble, waiting for the leader's confirmation renews the session too.
     focus: { ...held, servers: 1, faults: ['kill'] },

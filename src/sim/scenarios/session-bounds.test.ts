@@ -112,6 +112,15 @@ describe('a dead client loses its session within the timeout plus one tick', () 
   });
 });
 
+it('a quiet session that dies with its server ends within the timeout plus a tick of that', async () => {
+  const site = await Site.open('follower');
+  await site.pass(TIMEOUT_MS / 4);
+  site.silence();
+  site.home.powerOff();
+  site.activeMs = site.nowMs;
+  expect(await site.expiresAfterMs()).toBeLessThan(TIMEOUT_MS + TICK_MS);
+});
+
 describe('the old slack of a quarter of the timeout', () => {
   it('applies below feature level 3', async () => {
     const site = await Site.open('follower', 2);
@@ -122,13 +131,13 @@ describe('the old slack of a quarter of the timeout', () => {
 });
 
 describe.each(ROLES.slice(1))('the %s', (role) => {
-  it('answers a session that is in use without asking the leader', async () => {
+  it('answers a session that pings without asking the leader', async () => {
     const site = await Site.open(role);
     const leader = [site.cluster.leader?.name ?? ''];
     const all = site.cluster.everyone.map(({ name }) => name);
     site.network.links.change(leader, all, { latencyUs: 50_000 });
     await site.readFor(1_000);
-    for (const idleMs of [100, 700, 2_000]) {
+    for (const idleMs of [100, 700, 3_000, 5_000]) {
       await site.pass(idleMs);
       expect(await site.read()).toBeLessThan(10);
     }
