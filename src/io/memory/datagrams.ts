@@ -73,6 +73,7 @@ class SimDatagramSocket implements BoundSocket {
     const target = host.network.find(to.host);
     if (!this.isOpen || target === null) return;
     const link = links.of(host.name, target.name);
+    link.sentBytes += bytes.length;
     const content = new Uint8Array(bytes);
     for (let copies = prng.chance(duplication) ? 2 : 1; copies > 0; copies--) {
       if (prng.chance(link.loss)) continue;

@@ -14,6 +14,8 @@ export interface NetworkLink {
   hasProxy: boolean;
   /** If set, streams are sent in segments through this interface, and `bytesPerMs` is unused. */
   uplink: Uplink | null;
+  /** Of streams and datagrams, without retransmissions. */
+  sentBytes: number;
 }
 
 /** A host's network interface. Its connections take turns, one segment each. */
@@ -25,7 +27,7 @@ export interface Uplink {
 }
 
 /** A healthy link: half a millisecond of round-trip time, and 1 GB/s. */
-const GOOD: NetworkLink = {
+const GOOD: Omit<NetworkLink, 'sentBytes'> = {
   isCut: false,
   latencyUs: 200,
   jitterUs: 50,
@@ -45,7 +47,7 @@ export class NetworkLinks {
     let link = this.links.get(key);
     if (link === undefined) {
       // A host reaches itself without a wire.
-      link = { ...GOOD, ...(from === to ? { latencyUs: 10, jitterUs: 1 } : {}) };
+      link = { ...GOOD, sentBytes: 0, ...(from === to ? { latencyUs: 10, jitterUs: 1 } : {}) };
       this.links.set(key, link);
     }
     return link;

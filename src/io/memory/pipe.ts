@@ -110,6 +110,7 @@ export class Pipe {
 
   private take(bytes: Uint8Array): void {
     this.unacknowledgedBytes += bytes.length;
+    this.link.sentBytes += bytes.length;
     const { prng, fragmentation } = this.sender.host.network;
     const splits = bytes.length > 1 && prng.chance(fragmentation);
     const length = splits ? prng.between(1, bytes.length - 1) : bytes.length;

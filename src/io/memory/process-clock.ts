@@ -5,6 +5,8 @@ import type { SimProcess } from './process.ts';
 export interface MachineClock {
   /** Milliseconds that the wall clock is ahead of the true time. */
   wallAheadMs: number;
+  /** Milliseconds that the monotonic clock has skipped. Pending timers ignore them. */
+  monotonicAheadMs?: number;
   /** Its seconds for one true second. */
   readonly rate: number;
 }
@@ -33,7 +35,9 @@ export class ProcessClock implements Clock {
   }
 
   monotonicMs(): number {
-    return this.uptimeMs + ((this.process.world.nowUs - this.bornUs) * this.machine.rate) / 1_000;
+    const { rate, monotonicAheadMs = 0 } = this.machine;
+    const ranMs = ((this.process.world.nowUs - this.bornUs) * rate) / 1_000;
+    return this.uptimeMs + monotonicAheadMs + ranMs;
   }
 
   /** Runs after all events that have arrived, as Node's check phase follows its poll phase. */
