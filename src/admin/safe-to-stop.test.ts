@@ -23,7 +23,9 @@ function judge(faults: string[], serverId: number, quorum = {}, cuts: string[] =
         isDiskStalled: faults[id - 1].includes('stalled'),
         conditions: faults[id - 1].includes('rejected by 1')
           ? [{ code: 'peer-handshake-failed', servers: [1] }]
-          : [],
+          : faults[id - 1] === 'unreadable key'
+            ? [{ code: 'reload-failed' }]
+            : [],
       }),
       followers: id === 1 ? followers : null,
       votesWith:
@@ -102,4 +104,11 @@ it('tells whether a quorum would outlast a restart that corrects the credentials
 
 it('allows the restart of a rejected server that is already out of service', () => {
   expect(judge(['', '', 'stalled, rejected by 1'], 3).safe).toBe(true);
+});
+
+it('warns if the server that is to stop cannot read its key', () => {
+  const faults = ['', '', 'unreadable key'];
+  const message = expect.stringMatching(/warning: .*may fail to restart/);
+  expect(judge(faults, 3)).toMatchObject({ safe: true, message });
+  expect(judge(faults, 2).message).not.toContain('warning');
 });

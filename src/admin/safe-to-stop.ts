@@ -1,5 +1,5 @@
 import { type QuorumSpec, Quorums } from '../paxos/quorum.ts';
-import { hasReason, type ServiceState } from '../server/service/state.ts';
+import { hasReason, reasonText, type ServiceState } from '../server/service/state.ts';
 import type { FollowerStatus } from './status.ts';
 import {
   type BrokenLink,
@@ -52,8 +52,25 @@ export function unknownVerdict(message: string): StopVerdict {
   return { safe: false, code: 'unknown', message, ...NO_VOTERS };
 }
 
+/** The quorum does not depend on the server's return, so this changes only the message. */
+export function withRestartWarning(verdict: StopVerdict, service?: ServiceState): StopVerdict {
+  const reason = service?.reasons.find(({ code }) => code === 'reload-failed');
+  if (reason === undefined) return verdict;
+  const warning = `warning: the server reports that ${reasonText(reason)}; run "quoll explain reload-failed"`;
+  return { ...verdict, message: `${verdict.message}; ${warning}` };
+}
+
 /** Whether the other voters can elect a leader and accept writes without `serverId`. */
 export function judgeStop(
+  spec: QuorumSpec,
+  serverId: number,
+  reports: readonly VoterReport[],
+): StopVerdict {
+  const own = reports.find(({ id }) => id === serverId);
+  return withRestartWarning(judgeQuorum(spec, serverId, reports), own?.service);
+}
+
+function judgeQuorum(
   spec: QuorumSpec,
   serverId: number,
   reports: readonly VoterReport[],

@@ -4,6 +4,7 @@ import {
   STANDALONE,
   type StopVerdict,
   unknownVerdict,
+  withRestartWarning,
 } from '../../admin/safe-to-stop.ts';
 import { formatAddress } from '../../client/connect-string.ts';
 import type { Peer } from '../../io/network.ts';
@@ -16,8 +17,10 @@ export async function stopVerdict(host: StatusHost, peer: Peer, id?: number): Pr
   const asked = members.find((member) => member.peer === peer);
   const address = formatAddress(peer);
   if (asked?.error !== undefined) return unknownVerdict(`${address}: ${asked.error}`);
-  if (asked?.mode === 'standalone' && quorum === null) return STANDALONE;
-  if (id === undefined && asked?.mode === 'observer') return NOT_A_VOTER;
+  if (asked?.mode === 'standalone' && quorum === null)
+    return withRestartWarning(STANDALONE, asked.service);
+  if (id === undefined && asked?.mode === 'observer')
+    return withRestartWarning(NOT_A_VOTER, asked.service);
   if (quorum === null) {
     return unknownVerdict(
       `${address} does not report the membership: it is starting, or hlth (ZooKeeper: conf) is not in 4lw.commands.whitelist`,
