@@ -19,6 +19,8 @@ const VERSION = 1;
 const NONCE = new Uint8Array(CIPHER_NONCE_BYTES);
 const KEY_ID_PURPOSE = utf8Encode('quoll archive key id');
 const NO_KEY = new Uint8Array(0);
+/** The key id of an object that is not encrypted. */
+export const NO_KEY_ID = '00000000';
 
 export interface ArchiveIo {
   readonly checksums: Checksums;
@@ -43,7 +45,8 @@ export class ArchiveObjects {
   readonly io: ArchiveIo;
   /** Whether `get` has found an object corrupt. */
   hasReadCorrupt = false;
-  private readonly ring: ArchiveKeys;
+  /** Its `keys` is another array after each change of the key file. */
+  readonly ring: ArchiveKeys;
 
   constructor(store: ObjectStore, ring: ArchiveKeys, io: ArchiveIo) {
     this.store = store;
@@ -136,7 +139,7 @@ export class ArchiveObjects {
     const secret = this.ring.keys.find((one) => hexOf(this.idOf(one)) === id);
     if (secret !== undefined) return secret;
     const [what, advice] =
-      id === hexOf(this.idOf(NO_KEY))
+      id === NO_KEY_ID
         ? ['the object is not encrypted', 'To accept it, add the line "plain" to the key file']
         : [`the object is encrypted with key ${id}`, 'Specify a key file that contains this key'];
     throw new StorageError('foreign', `${this.store.name}/${key}`, -1, -1, what, advice);

@@ -131,7 +131,10 @@ async function startWith(
     checksums: new NodeChecksums(),
     gunzip: nodeGunzip,
     hostName: hostName(),
-    openS3: (location) => new S3Store(location),
+    openS3: (location) =>
+      new S3Store(location, (reason) =>
+        logger.warn({ reason }, 'cannot renew the AWS credentials'),
+      ),
     probeWriters,
     rewriteFile,
     readServerLines: async (path) => serverLinesIn(await readFileAsync(path)),

@@ -4,6 +4,9 @@ import { SEED } from '../lib/seed.mjs';
 
 fc.configureGlobal({ seed: SEED });
 
+// Without credentials, the AWS SDK would ask the machine's metadata service for its role.
+process.env.AWS_EC2_METADATA_DISABLED = 'true';
+
 beforeEach(({ task }) => {
   if (task.retry) throw new Error('a failed test is never retried; fix the cause of its failure');
 });

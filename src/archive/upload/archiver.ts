@@ -7,6 +7,7 @@ import { GENESIS, pointOf } from '../names.ts';
 import { LogUpload } from './log-upload.ts';
 import { LivenessMarkWriter } from './marks.ts';
 import { MissingArchiveDetector } from './missing-archive.ts';
+import type { MissingKeys } from './missing-keys.ts';
 import { ResumePointFile } from './resume-point-file.ts';
 import type { UploadOptions } from './source.ts';
 import { UploadTaskScheduler } from './task-scheduler.ts';
@@ -45,6 +46,8 @@ export interface ArchiveStatus {
   readonly restoresAtBootstrap: boolean;
   /** What would block `restoreAtBootstrap`. Only the uploader checks the histories. */
   readonly restoreObstacle: string | null;
+  /** Only the uploader checks the keys. */
+  readonly missingKeys: MissingKeys | null;
   /** Obsolete objects that the store forbids the uploader to delete. */
   readonly undeleted: number;
   /** For how long the uploader has had to keep objects beyond the retention. */
@@ -157,6 +160,10 @@ export class Archiver implements ArchiveStatus {
       return unknownKeyId === null ? null : `quoll.archive.keyFile lacks key ${unknownKeyId}`;
     if (this.marks.isUnreadable) return 'the store forbids reading objects';
     return this.tasks.maintenance.restoreCheck.obstacle;
+  }
+
+  get missingKeys(): MissingKeys | null {
+    return this.isUploader ? this.tasks.maintenance.missingKeys : null;
   }
 
   get undeleted(): number {

@@ -11,6 +11,7 @@ import { restAfterListingMs } from '../tuning.ts';
 import { ArchiveCleanup } from './cleanup.ts';
 import { linkStrayHeads } from './links.ts';
 import type { MissingArchiveDetector } from './missing-archive.ts';
+import { findMissingKeys, keyIdsOf, type MissingKeys } from './missing-keys.ts';
 import { RestoreCheck } from './restore-check.ts';
 import type { UploadOptions } from './source.ts';
 import type { UploadProgress } from './upload-progress.ts';
@@ -42,12 +43,16 @@ export class ArchiveMaintenance {
   snapshotSlot = 0;
   /** Monotonic time before which no full run begins; 0 while the archive is short. */
   restsUntilMs = 0;
+  /** As of the last listing. */
+  missingKeys: MissingKeys | null = null;
   readonly cleanup: ArchiveCleanup;
   readonly restoreCheck: RestoreCheck;
   private readonly options: UploadOptions;
   private readonly progress: UploadProgress;
   private readonly writer: ObjectWriter;
   private readonly presence: MissingArchiveDetector;
+  /** The keys of the last full listing, and of the shorter ones since. */
+  private readonly retainedKeyIds = new Set<string>();
   private hasOrigins = false;
   /** Monotonic time at which `checkTip` last requested a snapshot because it was over budget. */
   private uncheckedSnapshotMs = Number.NEGATIVE_INFINITY;
@@ -107,6 +112,7 @@ export class ArchiveMaintenance {
     this.isSuspended = false;
     await linkStrayHeads(catalog, this.progress, this.writer, this.cleanup.cutPoints);
     const chain = await this.ownChain(catalog, tip);
+    this.retainedKeyIds.clear();
     const need = this.needOf(catalog, chain, tip);
     onNeed(need);
     if (chain === null) return;
@@ -144,7 +150,10 @@ export class ArchiveMaintenance {
   private needOf(catalog: Catalog, own: Chain | null, tip: LogPoint): SnapshotNeed | null {
     const { objects, clock, retentionMs, tuning, source } = this.options;
     const chain = own ?? { head: tip, objects: catalog.leadingTo(tip) };
-    const range = rangesOf(catalog, chain).at(-1);
+    const ranges = rangesOf(catalog, chain);
+    for (const id of keyIdsOf(ranges)) this.retainedKeyIds.add(id);
+    this.missingKeys = findMissingKeys(objects, ranges, this.retainedKeyIds);
+    const range = ranges.at(-1);
     const fresh = { minSlot: tip.slot, isUrgent: false };
     if (range === undefined || range.break !== null) return { ...fresh, isUrgent: true };
     if (own === null) return null;

@@ -23,6 +23,7 @@ export class UploadTaskScheduler {
   private snapshotEvents = 0;
   private isMaintaining = false;
   private isCheckingTip = false;
+  private checkedKeys: readonly Uint8Array[];
   private dueMs = 0;
   private failures = 0;
   private isStopped = false;
@@ -38,12 +39,17 @@ export class UploadTaskScheduler {
     this.progress = progress;
     this.writer = writer;
     this.onFailure = onFailure;
+    this.checkedKeys = options.objects.ring.keys;
     this.maintenance = new ArchiveMaintenance(options, progress, writer, presence);
   }
 
   /** A server that has stopped uploading still sees its own snapshot through. */
   tick(isUploader: boolean): void {
     this.snapshot?.tick();
+    const { keys } = this.options.objects.ring;
+    // A changed key file may have lost a key, and nothing can then be restored without a snapshot.
+    if (keys !== this.checkedKeys) this.checkSoon();
+    this.checkedKeys = keys;
     const isWanted = isUploader || (this.unprotectedSinceMs !== null && this.snapshot === null);
     const nowMs = this.options.clock.monotonicMs();
     if (!isWanted || nowMs < this.dueMs || this.isCheckingTip) return;

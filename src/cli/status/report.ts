@@ -67,11 +67,13 @@ function archiveOf({ members }: EnsemblePoll): StatusReport['archive'] {
   return { lagMs: best.lagMs, uploader: best.isUploader ? best.id : null, failing };
 }
 
-function archiveLine({ archive }: StatusReport): string {
+function archiveLine({ archive, findings }: StatusReport): string {
   if (archive === null) return '';
   const { lagMs, uploader, failing } = archive;
   if (failing && lagMs === 0) return 'archive: requests are failing\n';
-  const lag = lagMs === 0 ? 'up to date' : `${(lagMs / 1_000).toFixed(1)} s behind`;
+  const lacksKey = findings.some(({ code }) => /^archive-(old-)?key-missing$/.test(code));
+  const current = lacksKey ? 'a key is missing' : 'up to date';
+  const lag = lagMs === 0 ? current : `${(lagMs / 1_000).toFixed(1)} s behind`;
   const by = uploader === null ? '' : `, server ${uploader} uploads`;
   return `archive: ${printable(lag + (failing ? ', requests are failing' : by))}\n`;
 }

@@ -9,23 +9,30 @@ import { S3Store } from './s3-store.ts';
 const profile = (id: string) =>
   `[default]\naws_access_key_id=${id}\naws_secret_access_key=secret-${id}\n`;
 
-/** A store that accepts one key. It also exchanges a token for the key of the same name. */
+/**
+ * A store that accepts one key. It also exchanges a token for the key of the same name, and stands
+ * in for the instance's metadata service.
+ */
 async function start() {
   const directory = mkdtempSync(join(tmpdir(), 'quoll-aws-'));
-  const site = { validKey: 'MONDAY', connections: 0 };
+  const site = { validKey: 'MONDAY', connections: 0, isStsDown: false, failures: [] as string[] };
   const server = createServer(async (request, response) => {
     const { method, url, headers } = request;
     const form = new URLSearchParams((await request.toArray()).join(''));
     const Expiration = new Date(Date.now() + 3_600_000).toISOString();
-    if (url === '/container') {
+    if (url === '/latest/api/token' || url?.endsWith('/security-credentials/')) {
+      response.end('role');
+    } else if (url === '/container' || url?.endsWith('/security-credentials/role')) {
       response.end(
         JSON.stringify({
-          AccessKeyId: headers.authorization,
+          AccessKeyId: headers.authorization ?? 'INSTANCE',
           SecretAccessKey: 's',
           Token: 't',
           Expiration,
         }),
       );
+    } else if (method === 'POST' && site.isStsDown) {
+      response.writeHead(503).end();
     } else if (method === 'POST') {
       response.end(`<Response><AssumeRoleWithWebIdentityResult><Credentials>
         <AccessKeyId>${form.get('WebIdentityToken')}</AccessKeyId>
@@ -42,6 +49,7 @@ async function start() {
   for (const name of Object.keys(process.env))
     if (name.startsWith('AWS_')) vi.stubEnv(name, undefined);
   vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
+  vi.stubEnv('AWS_EC2_METADATA_SERVICE_ENDPOINT', endpoint);
   vi.stubEnv('AWS_ENDPOINT_URL', endpoint);
   vi.stubEnv('AWS_MAX_ATTEMPTS', '1');
   /** Replaces the file that the variable names. */
@@ -52,11 +60,15 @@ async function start() {
   };
   write('AWS_SHARED_CREDENTIALS_FILE', '');
   write('AWS_CONFIG_FILE', '');
-  const store = new S3Store({ bucket: 'b', prefix: '', endpoint, region: 'r', pathStyle: true });
+  const store = new S3Store(
+    { bucket: 'b', prefix: '', endpoint, region: 'r', pathStyle: true },
+    (reason) => site.failures.push(reason),
+  );
   onTestFinished(() => {
     store.close();
     server.close();
     vi.unstubAllEnvs();
+    vi.useRealTimers();
     rmSync(directory, { recursive: true });
   });
   return { site, endpoint, write, put: () => store.put('key', Uint8Array.of(1)) };
@@ -91,3 +103,36 @@ it.each(['AWS_WEB_IDENTITY_TOKEN_FILE', 'AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE'
     await expect(put().catch(put)).resolves.toBeUndefined();
   },
 );
+
+it("takes the instance's role only after the file is removed and its key has ended", async () => {
+  const { site, write, put } = await start();
+  vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'false');
+  write('AWS_SHARED_CREDENTIALS_FILE', profile('MONDAY'));
+  await put();
+  for (const half of ['', '[default]\naws_access_key_id=HALF']) {
+    write('AWS_SHARED_CREDENTIALS_FILE', half);
+    await put();
+  }
+  expect(site.failures).toEqual([expect.stringContaining('incomplete')]);
+  site.validKey = 'INSTANCE';
+  await expect(put().catch(put)).rejects.toThrow('ExpiredToken');
+  rmSync(process.env.AWS_SHARED_CREDENTIALS_FILE as string);
+  await put();
+});
+
+it('reports a failed renewal, and repeats it although no file changes', async () => {
+  const { site, write, put } = await start();
+  vi.useFakeTimers({ toFake: ['performance'] });
+  write('AWS_CONFIG_FILE', profile('MONDAY'));
+  await put();
+  write('TOKEN_FILE', 'TUESDAY');
+  const role = `role_arn=arn:aws:iam::1:role/backup\nweb_identity_token_file=${process.env.TOKEN_FILE}`;
+  write('AWS_CONFIG_FILE', `[default]\n${role}\n`);
+  site.isStsDown = true;
+  await put();
+  site.isStsDown = false;
+  site.validKey = 'TUESDAY';
+  vi.advanceTimersByTime(30_000);
+  await put();
+  expect(site.failures).toHaveLength(1);
+});

@@ -42,11 +42,13 @@ export class S3Store implements ObjectStore {
     get: (key, id) => this.download(key, id),
   };
   private readonly location: S3Location;
+  private readonly onRenewalFailure: (reason: string) => void;
   private readonly inFlight = new Set<AbortController>();
   private opened: Promise<{ sdk: Sdk; clients: RenewingS3Client }> | null = null;
   private isClosed = false;
 
-  constructor(location: S3Location) {
+  constructor(location: S3Location, onRenewalFailure: (reason: string) => void = () => {}) {
+    this.onRenewalFailure = onRenewalFailure;
     this.location = location;
     this.name = `s3://${location.bucket}/${location.prefix}`.replace(/\/$/, '');
   }
@@ -162,7 +164,7 @@ export class S3Store implements ObjectStore {
     const secrets = [process.env.AWS_SECRET_ACCESS_KEY, process.env.AWS_SESSION_TOKEN];
     try {
       if (this.isClosed) throw new Error('the store is closed');
-      this.opened ??= openClient(this.location);
+      this.opened ??= openClient(this.location, this.onRenewalFailure);
       const done = this.opened.then(async ({ sdk, clients }) => {
         const client = await clients.current();
         // The client caches them, so the request is signed with these.
@@ -187,7 +189,10 @@ export class S3Store implements ObjectStore {
   }
 }
 
-async function openClient(location: S3Location): Promise<{ sdk: Sdk; clients: RenewingS3Client }> {
+async function openClient(
+  location: S3Location,
+  onRenewalFailure: (reason: string) => void,
+): Promise<{ sdk: Sdk; clients: RenewingS3Client }> {
   // The SDK is bundled, so its notice about the Node.js versions of later releases does not apply.
   process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
   const sdk = await import('@aws-sdk/client-s3');
@@ -217,7 +222,7 @@ async function openClient(location: S3Location): Promise<{ sdk: Sdk; clients: Re
       ...config,
       ...(previous && { requestHandler: previous.config.requestHandler }),
     });
-  return { sdk, clients: new RenewingS3Client(create) };
+  return { sdk, clients: new RenewingS3Client(create, onRenewalFailure) };
 }
 
 /** Object Lock requires a checksum. Compatible stores accept MD5, which FIPS mode lacks. */

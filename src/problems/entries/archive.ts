@@ -3,6 +3,7 @@ import { type Entries, type OwnEntry, UNAFFECTED } from '../problem.ts';
 const FAILURES = 'docs/operating/archive.md#failures';
 const EMPTY_SERVERS = 'docs/operating/archive.md#empty-servers';
 const DELETED_OBJECTS = 'docs/operating/archive.md#restore-deleted-objects';
+const ENCRYPTION = 'docs/operating/archive.md#encryption';
 const WARNING = { severity: 'warning', clients: UNAFFECTED } as const;
 
 export const ARCHIVE: Entries = {
@@ -22,6 +23,21 @@ export const ARCHIVE: Entries = {
       'The store is unreachable, is full or refuses the credentials, or the server cannot read its own transaction log. The message is logged once a minute.',
     logs: ['archive request failed'],
     see: [FAILURES],
+  },
+  'archive-credentials-not-renewed': {
+    ...WARNING,
+    title: 'the server keeps its previous AWS credentials',
+    steps: ['Fix what the field `reason` names. The server tries again after 30 seconds.'],
+    causes: 'The credentials file is incomplete, or the service that issues credentials fails.',
+    logs: ['cannot renew the AWS credentials'],
+  } satisfies OwnEntry,
+  'archive-key-missing': {
+    causes: 'The key file was overwritten. The server uploads a snapshot with its new key.',
+    see: [ENCRYPTION],
+  },
+  'archive-old-key-missing': {
+    causes: 'A key was removed before the objects that it encrypts had expired.',
+    see: [ENCRYPTION],
   },
   'archive-missing': {
     steps: [

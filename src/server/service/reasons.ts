@@ -145,6 +145,8 @@ export type ReasonCode =
   | 'archive-failing'
   | 'archive-missing'
   | 'archive-restore-blocked'
+  | 'archive-key-missing'
+  | 'archive-old-key-missing'
   | 'archive-retention-overdue'
   | 'archive-objects-undeletable'
   | 'archive-maintenance-suspended'
@@ -594,6 +596,19 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'an automatic restore from the archive is blocked',
     advice:
       'Add the missing key or permission, or compare the hosts and last uploads of the histories with "quoll archive list URL", and delete only the outdated ones with "quoll archive remove URL --history ID".',
+  },
+  'archive-key-missing': {
+    ...WARNING,
+    isLogged: true,
+    message: 'a restore from the archive needs a key that the key file lacks',
+    advice: 'Add the previous key as the last line of quoll.archive.keyFile on every server.',
+  },
+  // If the key is lost, this lasts for the retention period, and must not stop restart scripts.
+  'archive-old-key-missing': {
+    ...NOTE,
+    isLogged: true,
+    message: 'earlier states in the archive need a key that the key file lacks',
+    advice: 'Add the previous key as the last line of quoll.archive.keyFile on every server.',
   },
   'archive-retention-overdue': {
     ...WARNING,

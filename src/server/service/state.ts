@@ -49,6 +49,7 @@ export interface ArchiveFacts {
   readonly error?: string | null;
   readonly isMissing?: boolean;
   readonly restoreObstacle?: string | null;
+  readonly missingKeys?: Record<'ofNewestState' | 'ofAnyState', readonly string[]> | null;
   readonly isRetentionOverdue?: boolean;
   readonly hasUndeletable?: boolean;
   readonly isMaintenanceSuspended?: boolean;
@@ -192,6 +193,11 @@ function archiveConditions({ archive }: ServiceFacts): Condition[] {
   const blocked: Condition[] =
     restoreObstacle === null ? [] : [{ code: 'archive-restore-blocked', detail: restoreObstacle }];
   const conditions = [...failing, ...behind, ...blocked];
+  const { ofNewestState = [], ofAnyState = [] } = archive.missingKeys ?? {};
+  if (ofAnyState.length > 0) {
+    const code = ofNewestState.length > 0 ? 'archive-key-missing' : 'archive-old-key-missing';
+    conditions.push({ code, detail: `key ${ofAnyState.join(', ')}` });
+  }
   if (archive.isRetentionOverdue) conditions.push({ code: 'archive-retention-overdue' });
   if (archive.hasUndeletable) conditions.push({ code: 'archive-objects-undeletable' });
   if (archive.isMaintenanceSuspended) conditions.push({ code: 'archive-maintenance-suspended' });

@@ -3,10 +3,11 @@ import { type IndexObject, indexObject } from '../../archive/names.ts';
 import { removeHistory } from '../../archive/remove.ts';
 import { ARCHIVE_TUNING } from '../../archive/tuning.ts';
 import type { Archiver } from '../../archive/upload/archiver.ts';
+import { utf8Encode } from '../../base/utf8.ts';
 import { Bucket } from '../archive/bucket.ts';
 import { ARCHIVE_URL, Ensemble, Site } from '../archive/site.test-helper.ts';
 import { drain, expectCurrent, reasons, writing } from '../archive/steps.test-helper.ts';
-import { KEY_FILE } from '../config.ts';
+import { KEY_FILE, KEY_LINES } from '../config.ts';
 import type { SimServer } from '../server.ts';
 
 const SHORT = 'quoll.archive.retention=20s';
@@ -272,4 +273,23 @@ describe('standby servers', () => {
     (ensemble.uploaders[0] as SimServer).kill();
     await expectCurrent(site, ensemble, 8);
   });
+});
+
+test('a key that the key file has lost is reported until it is back or no longer needed', async () => {
+  const { site, ensemble } = await writing(1, [SHORT, `quoll.archive.keyFile=${KEY_FILE}`]);
+  const [server] = ensemble.servers as [SimServer];
+  const newKey = `${'B'.repeat(42)}A=\n`;
+  const save = (lines: string) => {
+    server.disk.machineFiles = new Map([[KEY_FILE, utf8Encode(lines)]]);
+  };
+  const untilReported = (code: string, seconds: number) =>
+    site.until(() => reasons(ensemble).join() === code, seconds);
+  save(newKey);
+  await untilReported('archive-key-missing', 7);
+  await untilReported('archive-old-key-missing', 10);
+  save(newKey + KEY_LINES);
+  await untilReported('', 7);
+  save(newKey);
+  await untilReported('archive-old-key-missing', 7);
+  await untilReported('', 40);
 });
