@@ -1,7 +1,7 @@
 import type { LogPosition } from '../datadir/log/record.ts';
 import type { OnProgress } from '../datadir/progress.ts';
 import type { LogSource } from '../datadir/restore.ts';
-import { unusable } from '../datadir/unusable.ts';
+import { unusable, WrongSourceError } from '../datadir/unusable.ts';
 import type { ObjectStore } from '../io/object-store.ts';
 import { StorageError } from '../storage/errors.ts';
 import { ArchivedLog } from './archived-log.ts';
@@ -144,7 +144,11 @@ export class Archive {
     const found = id === undefined ? this.candidates : this.histories.filter((h) => hasId(h, id));
     if (found.length === 1) return found[0] as ArchivedHistory;
     if (this.histories.length === 0)
-      throw unusable(this.name, 'the archive is empty', 'Check the URL and the endpoint');
+      throw new WrongSourceError(
+        this.name,
+        'the archive is empty',
+        'Check the URL and the endpoint',
+      );
     const ids = (found.length > 0 ? found : this.histories).map((history) => history.id).join(', ');
     const what =
       found.length > 0
@@ -152,7 +156,10 @@ export class Archive {
         : id === undefined
           ? `the archive has only removed histories: ${ids}`
           : `the archive has no history ${id}, only ${ids}`;
-    throw unusable(this.name, what, 'Compare them with "quoll archive list", and use --history');
+    const advice = 'Compare them with "quoll archive list", and use --history';
+    // With several histories, there is data that an empty server must not replace.
+    if (found.length > 0) throw unusable(this.name, what, advice);
+    throw new WrongSourceError(this.name, what, advice);
   }
 
   /** The `from` of `restore`, for the state at `until` or at the end of the history. */

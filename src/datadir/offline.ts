@@ -18,7 +18,7 @@ import type { ReplicaIdentity, StorageOptions } from '../storage/types.ts';
 import { misplacedQuollError } from '../storage/unloaded-data.ts';
 import { recover } from './recover.ts';
 import type { Pause } from './snapshot-loader.ts';
-import { unusable } from './unusable.ts';
+import { WrongSourceError } from './unusable.ts';
 
 /** What operations on the directory of a stopped server need. */
 export interface OfflineIo {
@@ -47,7 +47,11 @@ export async function requireData(
   if (await isFormatted(io.disk, paths.own)) return;
   const misplaced = misplacedQuollError(paths, await findQuollData(io, paths));
   if (misplaced !== null) throw misplaced;
-  throw unusable(dataDir, 'directory contains no Quoll data', 'Specify the dataDir of a server');
+  throw new WrongSourceError(
+    dataDir,
+    'directory contains no Quoll data',
+    'Specify the dataDir of a server',
+  );
 }
 
 /** Keeps the server's id, unless the target has one. Call it before the target is complete. */

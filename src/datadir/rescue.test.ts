@@ -183,7 +183,9 @@ describe('the survivor of an ensemble that has lost its majority', () => {
     const ensemble = await survivorOfThree();
     const [from, into] = [1, 2].map((id) => `${ensemble.directory(id)}/data`) as [string, string];
     const failing = new NodeDisk();
-    failing.lock = (path) => Promise.reject(new DiskError('EIO', path, 'unreadable'));
+    const lock = failing.lock.bind(failing);
+    failing.lock = (path) =>
+      path.startsWith(from) ? Promise.reject(new DiskError('EIO', path, 'unreadable')) : lock(path);
     await expect(rescued(from, into, failing)).rejects.toThrow('unreadable');
     const start = TestRun.start([], { directory: ensemble.directory(2) });
     await expect(start).rejects.toThrow('"quoll rescue" did not finish');

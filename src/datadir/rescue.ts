@@ -24,7 +24,7 @@ export interface RescueOptions extends OfflineIo {
   readonly from: Directories;
   /** The dataDir of the new server. */
   readonly into: string;
-  /** Runs before anything is written to `into`, and may throw to prevent that. */
+  /** May throw to refuse the source, which leaves `into` as it was. */
   readonly verify?: ((log: SurvivingLog) => Promise<void>) | undefined;
 }
 
@@ -46,13 +46,19 @@ export async function rescue(options: RescueOptions): Promise<Rescued> {
   await requireData(options, from);
   await refuseUnfinished(disk, from.dataDir);
   const source = { dataDir: from.dataDir, dataLogDir: await logDirOf(disk, from) };
-  const verified = verify && (await loadSuccessor(options, source, verify));
+  let refusal: unknown;
+  const check = async (log: SurvivingLog): Promise<void> =>
+    verify?.(log).catch((error: unknown) => {
+      refusal = error;
+      throw error;
+    });
   const load = async (): Promise<Rescued & SeedContent> => {
-    const loaded = verified ?? (await loadSuccessor(options, source));
+    const loaded = await loadSuccessor(options, source, check);
     await copyMyid(disk, from.dataDir, into);
     return loaded;
   };
-  const seeded = await seedDirectory(options, { dataDir: into }, 'rescue', load);
+  const isRefusal = (error: unknown): boolean => error === refusal;
+  const seeded = await seedDirectory(options, { dataDir: into }, 'rescue', load, isRefusal);
   const { configurationId, ballot, slot, isCorrupt, znodes, zxid, timeMs } = seeded;
   return { configurationId, ballot, slot, isCorrupt, znodes, zxid, timeMs };
 }

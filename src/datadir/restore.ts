@@ -21,7 +21,7 @@ import { randomSeedOf } from './recover.ts';
 import { type SeedContent, seedDirectory } from './seed.ts';
 import { SnapshotLoader } from './snapshot-loader.ts';
 import { type ReplayBase, type ReplayLog, StoredLogReader } from './stored-log.ts';
-import { unusable } from './unusable.ts';
+import { WrongSourceError } from './unusable.ts';
 import { epochOf, zxidText } from './zookeeper/format.ts';
 import type { ZooKeeperRestoreSource } from './zookeeper/restore-source.ts';
 
@@ -67,33 +67,38 @@ export const OLD_POLICY =
   'the tenant policy of that time is restored too, with any grant that was revoked since; review it with "quoll tenants show"';
 
 /** Makes a new data directory from a backup, an archive or another data directory. */
-export async function restore(options: RestoreOptions): Promise<Restored> {
-  const { from, into, disk, onProgress } = options;
+export function restore(options: RestoreOptions): Promise<Restored> {
+  const { into } = options;
+  const load = (): Promise<Restored> => loadRestored(options);
+  return into === null ? load() : seedDirectory(options, { dataDir: into }, 'restore', load);
+}
+
+/** The part of `restore` that `seedDirectory` calls when it has locked and marked the target. */
+export async function loadRestored(options: RestoreOptions): Promise<Restored> {
+  const { from, into, disk } = options;
   if ('dataDir' in from && !('past' in from)) {
+    if (into !== null && (await disk.idOf(into)) === (await disk.idOf(from.dataDir)))
+      throw new WrongSourceError(into, 'the source is also the target', 'Specify another source');
     await refuseUnfinished(disk, from.dataDir);
     await requireData(options, from);
   }
-  const load = async (): Promise<Restored> => {
-    const { state, ancestors, warnings = [], endsEarly = false } = await loadSource(options);
-    const { zxid, timeMs } = state;
-    await options.onLoaded?.(state);
-    const expiredSessions = expireSessions(state);
-    state.disband();
-    raiseAbove(state, Math.max(options.above ?? 0, epochOf(zxid)), nameOf(from));
-    if (into !== null && 'dataDir' in from) await copyMyid(disk, from.dataDir, into);
-    if (into !== null) onProgress?.({ step: `writing ${into}`, done: 0, total: 0 });
-    return {
-      state,
-      zxid,
-      timeMs,
-      endsEarly,
-      expiredSessions,
-      warnings: state.policy === null ? warnings : [...warnings, OLD_POLICY],
-      ancestors,
-      seed: { kind: 'restore', epoch: 0, acceptedEpoch: epochOf(state.zxid), zxid },
-    };
+  const { state, ancestors, warnings = [], endsEarly = false } = await loadSource(options);
+  const { zxid, timeMs } = state;
+  await options.onLoaded?.(state);
+  const expiredSessions = expireSessions(state);
+  state.disband();
+  raiseAbove(state, Math.max(options.above ?? 0, epochOf(zxid)), nameOf(from));
+  if (into !== null && 'dataDir' in from) await copyMyid(disk, from.dataDir, into);
+  return {
+    state,
+    zxid,
+    timeMs,
+    endsEarly,
+    expiredSessions,
+    warnings: state.policy === null ? warnings : [...warnings, OLD_POLICY],
+    ancestors,
+    seed: { kind: 'restore', epoch: 0, acceptedEpoch: epochOf(state.zxid), zxid },
   };
-  return into === null ? load() : seedDirectory(options, { dataDir: into }, 'restore', load);
 }
 
 function nameOf(from: RestoreOptions['from']): string {
@@ -194,7 +199,7 @@ export async function replayUntil(
 ): Promise<{ base: ReplayBase; state: State; end: Anchor; endsEarly: boolean }> {
   const limit = { zxid: Number.POSITIVE_INFINITY, timeMs: Number.POSITIVE_INFINITY, ...until };
   const start = await loadBase(log, limit);
-  const tooEarly = unusable(
+  const tooEarly = new WrongSourceError(
     name,
     `the retained log starts later, after zxid ${zxidText(log.bases[0]?.zxid ?? 0)}`,
     advice,
@@ -214,10 +219,11 @@ export async function replayUntil(
   }
   // The first state of a history has no time.
   if (Number.isFinite(limit.timeMs) && state.timeMs === 0) throw tooEarly;
-  if (state.zxid === 0) throw unusable(name, 'the log has no transaction to restore', advice);
+  if (state.zxid === 0)
+    throw new WrongSourceError(name, 'the log has no transaction to restore', advice);
   if (Number.isFinite(limit.zxid) && state.zxid !== limit.zxid) {
     const what = `the log has no zxid ${zxidText(limit.zxid)}; the replay stopped at ${zxidText(state.zxid)}`;
-    throw unusable(name, what, 'Look up the zxid with "quoll log"');
+    throw new WrongSourceError(name, what, 'Look up the zxid with "quoll log"');
   }
   return { base, state, end, endsEarly };
 }

@@ -14,7 +14,8 @@ import type { ReplicaIdentity } from '../storage/types.ts';
 import { markFinished, markUnfinished, unfinishedCommand } from '../storage/unfinished.ts';
 import { removeAncestors, writeAncestors } from './ancestors.ts';
 import { type Directories, type OfflineIo, openLog, withStorage } from './offline.ts';
-import { unusable } from './unusable.ts';
+import { withTargetLock } from './target-lock.ts';
+import { isRefusedSource, unusable } from './unusable.ts';
 
 const MARKER = 'seed';
 /** The marker's text while the directory is being filled or emptied by a starting server. */
@@ -40,34 +41,54 @@ export interface StagedState {
 /**
  * Makes a new data directory whose history starts with a snapshot. It can be served standalone or
  * offered to a new ensemble. After a failure no server starts on it, and a second call replaces it.
+ * If `load` refuses its source, the directory stays as it was. `isRefusal` adds to those errors.
  */
 export async function seedDirectory<T extends SeedContent>(
   io: OfflineIo,
   target: Directories,
   command: 'import' | 'restore' | 'rescue',
   load: () => Promise<T>,
+  isRefusal: (error: unknown) => boolean = () => false,
 ): Promise<T> {
+  const { dataDir } = target;
+  await refuseZooKeeperTarget(io.disk, target, command);
+  // Also before the lock, which creates a file, and fails on a full or read-only volume.
+  await refuseData(io, target);
+  return withTargetLock(io.disk, pathsOf(dataDir).own, async (disk) => {
+    await refuseData({ ...io, disk }, target);
+    const wasUnfinished = (await unfinishedCommand(disk, dataDir)) !== null;
+    // Before the source is read: that takes longest, and can fail or be interrupted too.
+    await markUnfinished(disk, dataDir, command);
+    const content = await load().catch(async (error: unknown) => {
+      if (!wasUnfinished && (isRefusedSource(error) || isRefusal(error)))
+        await markFinished(disk, dataDir);
+      throw error;
+    });
+    await writeContent({ ...io, disk }, target, content);
+    await markFinished(disk, dataDir);
+    return content;
+  });
+}
+
+async function refuseData(io: OfflineIo, target: Directories): Promise<void> {
+  if (!(await holdsData(io, target))) return;
+  const advice = 'Specify a directory that is empty or does not exist';
+  throw unusable(target.dataDir, 'target directory already contains data', advice);
+}
+
+async function writeContent(
+  io: OfflineIo,
+  target: Directories,
+  content: SeedContent,
+): Promise<void> {
   const { disk, secrets } = io;
   const { dataDir } = target;
-  await refuseZooKeeperTarget(disk, target, command);
-  if (await holdsData(io, target)) {
-    throw unusable(
-      dataDir,
-      'target directory already contains data',
-      'Specify a directory that is empty or does not exist',
-    );
-  }
-  // Before the source is read: that takes longest, and can fail or be interrupted too.
-  await markUnfinished(disk, dataDir, command);
-  const content = await load();
   await removeSeedFiles(disk, dataDir);
   await removeIdentity(disk, dataDir);
   const identity = { clusterId: secrets.randomBytes(16), replicaId: secrets.randomBytes(16) };
   await writeAncestors(io, dataDir, content.ancestors ?? []);
   await formatWith(io, target, identity, content.state);
   await writeSeed(disk, dataDir, content.seed ?? SPENT);
-  await markFinished(disk, dataDir);
-  return content;
 }
 
 /** Refuses a target whose files ZooKeeper may still use. An import also refuses fenced ones. */

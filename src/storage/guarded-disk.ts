@@ -21,7 +21,7 @@ export class DataDirGuardedDisk implements Disk {
    * `Storage.isInPlace` whenever storage has been opened.
    */
   isInPlace: () => Promise<boolean> = () => Promise.resolve(true);
-  private readonly own: string;
+  protected readonly own: string;
 
   constructor(disk: Disk, dataDir: string) {
     this.unguarded = disk;

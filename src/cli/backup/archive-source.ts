@@ -18,7 +18,7 @@ import { printable } from '../../base/printable.ts';
 import { decodeTextFile } from '../../base/text-file.ts';
 import { type ArchiveLocation, isUrl, parseLocation } from '../../config/archive-location.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
-import { unusable } from '../../datadir/unusable.ts';
+import { WrongSourceError } from '../../datadir/unusable.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { S3Store } from '../../io/node/s3-store.ts';
 import { ObjectStoreError } from '../../io/object-store.ts';
@@ -100,7 +100,9 @@ export async function withArchive<T>(
     printWarning(terminal, printable(text));
   };
   const direct =
-    location.kind === 's3' ? new S3Store(location) : new DirectoryStore(io.disk, location.path);
+    location.kind === 's3'
+      ? new S3Store(location, (reason) => warn(`cannot renew the AWS credentials: ${reason}`))
+      : new DirectoryStore(io.disk, location.path);
   const store = new RetryingStore(direct, io.clock, ({ message }) =>
     warn(`${message}; trying again`),
   );
@@ -131,7 +133,7 @@ export async function withArchive<T>(
 async function withHidden(visible: Archive): Promise<Archive> {
   const revealed = await reveal(visible, Date.now());
   if (revealed !== null) return revealed;
-  throw unusable(visible.name, NO_VERSIONS, 'Omit --hidden');
+  throw new WrongSourceError(visible.name, NO_VERSIONS, 'Omit --hidden');
 }
 
 /** The visible objects can be used whatever the store answers about the others. */

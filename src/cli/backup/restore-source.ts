@@ -8,7 +8,8 @@ import { type LaterObserver, visitLater } from '../../datadir/later.ts';
 import type { LogPosition } from '../../datadir/log/record.ts';
 import type { Directories } from '../../datadir/offline.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
-import { type Restored, type RestoreOptions, restore } from '../../datadir/restore.ts';
+import { loadRestored, type Restored, type RestoreOptions } from '../../datadir/restore.ts';
+import { seedDirectory } from '../../datadir/seed.ts';
 import { type ReplayLog, StoredLogReader } from '../../datadir/stored-log.ts';
 import {
   listFiles,
@@ -72,10 +73,37 @@ export function restoreFrom(
   options: SourceArguments,
   terminal: Terminal,
 ): Promise<Restored> {
-  return withSource(source, options, terminal, ({ from, onProgress, highestEpoch }) => {
-    const above = Math.max(epochOf(options.above ?? 0), highestEpoch);
-    return restore({ ...offlineIo(), from, into, onProgress, above });
+  const io = offlineIo();
+  const load = (): Promise<Restored> =>
+    withSource(source, options, terminal, ({ from, onProgress, highestEpoch }) => {
+      const above = Math.max(epochOf(options.above ?? 0), highestEpoch);
+      return loadRestored({ ...io, from, into, onProgress, above });
+    });
+  if (into === null) return load();
+  return withProgress((onProgress) => {
+    const loadForWriting = async (): Promise<Restored> => {
+      const restored = await load();
+      onProgress({ step: `writing ${into}`, done: 0, total: 0 });
+      return restored;
+    };
+    return seedDirectory(io, { dataDir: into }, 'restore', loadForWriting, isWrongArgument);
   });
+}
+
+/** A pipe has delivered something else than a backup, possibly because its writer has failed. */
+class PipedInputError extends InvocationError {}
+
+function isWrongArgument(error: unknown): boolean {
+  return error instanceof InvocationError && !(error instanceof PipedInputError);
+}
+
+function requirePipedBackup(file: string): void {
+  try {
+    if (isBackupFile(file, 'the input')) return;
+  } catch (error) {
+    throw error instanceof InvocationError ? new PipedInputError(error.message) : error;
+  }
+  throw new PipedInputError('the input is not a backup from "quoll backup"');
 }
 
 export async function withSource<T>(
@@ -134,8 +162,8 @@ export async function withSource<T>(
   return withTemporaryDirectory(`${tmpdir()}/quoll-restore-`, async (directory) => {
     const file = `${directory}/input`;
     await pipeline(openPipe(source), createWriteStream(file));
-    if (isBackupFile(file, 'the input')) return run({ file });
-    throw new InvocationError('the input is not a backup from "quoll backup"');
+    requirePipedBackup(file);
+    return run({ file });
   });
 }
 

@@ -1,14 +1,16 @@
 import type { Command } from 'commander';
 import { printable } from '../../base/printable.ts';
-import { exportZooKeeper } from '../../datadir/zookeeper/export.ts';
+import { EXPORT_MARKER, exportZooKeeper } from '../../datadir/zookeeper/export.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import type { CommandContext } from '../command.ts';
 import { sourceDirectories } from '../data-files/data-source.ts';
 import { offlineIo } from '../data-files/offline.ts';
+import { reportingUnfinished } from '../data-files/unfinished-target.ts';
 import { InvocationError } from '../exit-code.ts';
 import { withProgress } from '../progress.ts';
 import { positionFields } from '../recovery/rescue.ts';
 import { printJson, printWarning, type Terminal } from '../terminal.ts';
+import { TypedCommand } from '../znodes/typed-command.ts';
 
 const HELP = `
 Writes a data directory that ZooKeeper 3.8 to 3.10 start on. The source keeps its data, but must
@@ -33,7 +35,7 @@ interface ExportArguments {
 }
 
 export function registerExport(program: Command, { terminal }: CommandContext): void {
-  program
+  const command = program
     .command('export')
     .description("convert a stopped server's data into a ZooKeeper data directory")
     .argument('<source>', "Quoll's dataDir or zoo.cfg")
@@ -42,19 +44,27 @@ export function registerExport(program: Command, { terminal }: CommandContext): 
     .option('--no-fence', 'for a rehearsal: let Quoll start on the source again')
     .option('--drop-policy', 'export although ZooKeeper will not enforce the tenant policy')
     .option('--json', 'print the result as JSON')
-    .addHelpText('after', HELP)
-    .action((source: string, options: ExportArguments) => runExport(source, options, terminal));
+    .addHelpText('after', HELP);
+  const typed = new TypedCommand(command, false);
+  command.action((source: string, options: ExportArguments) =>
+    runExport(source, options, typed.text(), terminal),
+  );
 }
 
 async function runExport(
   source: string,
   { into, dataLogDir, fence, dropPolicy = false, json }: ExportArguments,
+  rerun: string,
   terminal: Terminal,
 ): Promise<void> {
   if (into === '') throw new InvocationError('--into needs a directory');
   const from = sourceDirectories(source, dataLogDir);
-  const result = await withProgress((onProgress) =>
-    exportZooKeeper({ ...offlineIo(), from, into, fence, dropPolicy, onProgress }),
+  const fenced = `Quoll will not start on the source while ${from.dataDir}/quoll/exported exists.`;
+  const target = { into, marker: EXPORT_MARKER, rerun: fence ? `${rerun}. ${fenced}` : rerun };
+  const result = await reportingUnfinished(target, terminal, () =>
+    withProgress((onProgress) =>
+      exportZooKeeper({ ...offlineIo(), from, into, fence, dropPolicy, onProgress }),
+    ),
   );
   const { znodes, sessions, configurationId, ballot, slot, requiredFlags, guarded } = result;
   const zxid = zxidText(result.zxid);
@@ -68,10 +78,7 @@ async function runExport(
         `Position: configuration ${configurationId}, ballot ${ballot.round}.${ballot.replica}, slot ${slot}. In an ensemble, give every ZooKeeper the highest export.\n` +
         "Give ZooKeeper's user ownership of the files, and start it without any old transaction log.\n",
     );
-    if (fence)
-      terminal.out(
-        `Quoll will not start on the source while ${from.dataDir}/quoll/exported exists.\n`,
-      );
+    if (fence) terminal.out(`${fenced}\n`);
   }
   if (requiredFlags.length > 0)
     printWarning(terminal, `this data needs ZooKeeper to run with ${requiredFlags.join(' ')}`);

@@ -9,9 +9,11 @@ import { nodeGunzip } from '../../io/node/gunzip.ts';
 import type { CommandContext } from '../command.ts';
 import { sourceDirectories } from '../data-files/data-source.ts';
 import { offlineIo, offlineTreeBytes } from '../data-files/offline.ts';
+import { reportingUnfinished } from '../data-files/unfinished-target.ts';
 import { InvocationError } from '../exit-code.ts';
 import { withProgress } from '../progress.ts';
 import { bytesText, columns, printJson, printWarning, type Terminal } from '../terminal.ts';
+import { TypedCommand } from '../znodes/typed-command.ts';
 
 const HELP = `
 Reads the snapshots and logs of ZooKeeper 3.4 to 3.10, and keeps every znode, stat, ACL, quota and
@@ -37,7 +39,7 @@ interface ImportArguments {
 }
 
 export function registerImport(program: Command, { terminal }: CommandContext): void {
-  program
+  const command = program
     .command('import')
     .description("convert ZooKeeper's data directory into a new Quoll data directory")
     .argument('<source>', "ZooKeeper's dataDir or zoo.cfg")
@@ -47,13 +49,17 @@ export function registerImport(program: Command, { terminal }: CommandContext): 
     .option('--ignore-digest', 'only warn about a digest mismatch, as ZooKeeper does')
     .option('--drop-sessions', 'leave out sessions and their ephemeral znodes')
     .option('--json', 'print the result as JSON')
-    .addHelpText('after', HELP)
-    .action((source: string, options: ImportArguments) => runImport(source, options, terminal));
+    .addHelpText('after', HELP);
+  const typed = new TypedCommand(command, false);
+  command.action((source: string, options: ImportArguments) =>
+    runImport(source, options, typed.text(), terminal),
+  );
 }
 
 async function runImport(
   source: string,
   options: ImportArguments,
+  rerun: string,
   terminal: Terminal,
 ): Promise<void> {
   const into = options.dryRun ? null : options.into;
@@ -61,16 +67,18 @@ async function runImport(
     throw new InvocationError('specify --into <dir> or --dry-run');
   const from = sourceDirectories(source, options.dataLogDir);
   const maxTreeBytes = offlineTreeBytes();
-  const data = await withProgress((onProgress) =>
-    importZooKeeper({
-      ...options,
-      ...offlineIo(),
-      gunzip: nodeGunzip,
-      from,
-      into,
-      maxTreeBytes,
-      onProgress,
-    }),
+  const data = await reportingUnfinished({ into, rerun }, terminal, () =>
+    withProgress((onProgress) =>
+      importZooKeeper({
+        ...options,
+        ...offlineIo(),
+        gunzip: nodeGunzip,
+        from,
+        into,
+        maxTreeBytes,
+        onProgress,
+      }),
+    ),
   );
   for (const warning of data.warnings) printWarning(terminal, warning);
   if (options.json) return printJson(terminal, { into, ...summaryFields(data) });

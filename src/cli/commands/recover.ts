@@ -7,10 +7,12 @@ import {
   clientOf,
   type OperatorTarget,
 } from '../connection/operator-options.ts';
+import { reportingUnfinished } from '../data-files/unfinished-target.ts';
 import { InvocationError } from '../exit-code.ts';
 import { adviseOnStopped, type RecoverArguments, recoverQuorum } from '../recovery/recover.ts';
 import { type RescueArguments, runRescue } from '../recovery/rescue.ts';
 import { type ResolveArguments, resolveConflict } from '../recovery/resolve.ts';
+import { TypedCommand } from '../znodes/typed-command.ts';
 
 const RECOVER_HELP = `
 Use this when a majority of the voters has permanently lost its data. Run it against a surviving
@@ -64,10 +66,12 @@ export function registerRecover(program: Command, { terminal, stdio }: CommandCo
     .option('--into <dir>', 'with [dir]: the dataDir of the new server; must be empty or absent')
     .option('--data-log-dir <dir>', 'with [dir]: the dataLogDir, when the log is kept elsewhere')
     .addOption(keep.choices(['this']))
-    .option('--accept-loss', 'recover although the archive has later writes')
+    .option('--accept-loss', 'recover although the archive may have later writes')
     .option('-n, --dry-run', 'only compare the servers and say what may be lost')
     .option('--json', 'print the result as JSON');
-  addTargetOptions(command.option('-y, --yes', 'do not ask for confirmation'))
+  addTargetOptions(command.option('-y, --yes', 'do not ask for confirmation'));
+  const typed = new TypedCommand(command, false);
+  command
     .addHelpText('after', RECOVER_HELP)
     .action(async (dir: string | undefined, options: Arguments) => {
       const { into, dataLogDir, dryRun, keep, dataDir, server } = options;
@@ -83,7 +87,9 @@ export function registerRecover(program: Command, { terminal, stdio }: CommandCo
         throw new InvocationError(
           'a stopped server needs both its directory and --into; for a running one, use --data-dir',
         );
-      await runRescue(dir, { ...options, into }, terminal);
+      await reportingUnfinished({ into, rerun: typed.text() }, terminal, () =>
+        runRescue(dir, { ...options, into }, terminal),
+      );
     });
 }
 

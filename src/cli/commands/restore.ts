@@ -1,13 +1,17 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import { printable } from '../../base/printable.ts';
 import { propertyLine } from '../../base/properties.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
+import { incompleteText } from '../../protocol/exact.ts';
 import { addArchiveOptions } from '../backup/archive-source.ts';
 import { restoreFrom, type SourceArguments } from '../backup/restore-source.ts';
 import type { CommandContext } from '../command.ts';
 import { parseLogPosition, parseZxid, pointText } from '../data-files/log-position.ts';
+import { reportingUnfinished } from '../data-files/unfinished-target.ts';
 import { InvocationError } from '../exit-code.ts';
 import { columns, printJson, printWarning } from '../terminal.ts';
+import { TypedCommand } from '../znodes/typed-command.ts';
 
 const HELP = `
 Creates a data directory for a standalone server or a member. For an ensemble, stop all old servers,
@@ -43,45 +47,50 @@ export function registerRestore(program: Command, { terminal }: CommandContext):
     .option('--data-log-dir <dir>', "the source's dataLogDir, when the log is kept elsewhere")
     .option('-n, --dry-run', 'read and verify everything, but write nothing')
     .option('--json', 'print the result as JSON');
-  addArchiveOptions(command)
-    .addHelpText('after', HELP)
-    .action(async (source: string, options: RestoreArguments) => {
-      const into = options.dryRun ? null : options.into;
-      if (into === undefined || into === '')
-        throw new InvocationError('specify --into <dir> or --dry-run');
-      const restored = await restoreFrom(source, into, options, terminal);
-      const { zxid, timeMs, state, expiredSessions, warnings } = restored;
-      for (const warning of warnings) printWarning(terminal, warning);
-      const { until } = options;
-      if (restored.endsEarly && until !== undefined && 'timeMs' in until) {
-        const seconds = Math.ceil((until.timeMs - timeMs) / 1_000);
-        const end = `the source ends at ${pointText(restored)}, ${seconds} s before --until`;
-        printWarning(terminal, `${end}; any writes in between are not restored`);
-      }
-      // The first state of a history has no time.
-      const time = timeMs === 0 ? null : new Date(timeMs).toISOString();
-      if (options.json) {
-        return printJson(terminal, {
-          into,
-          zxid: zxidText(zxid),
-          time,
-          newZxidsAbove: zxidText(state.zxid),
-          znodes: state.tree.count,
-          expiredSessions,
-        });
-      }
-      terminal.out(
-        columns([
-          ['Position', `zxid ${zxidText(zxid)}${time === null ? '' : `, ${time}`}`],
-          ['New zxids', `above ${zxidText(state.zxid)}`],
-          ['Znodes', String(state.tree.count)],
-          ['Sessions', `${expiredSessions} expired`],
-        ]),
-      );
-      terminal.out(
-        into === null
-          ? 'Dry run: nothing was written.\n'
-          : `Restored. Start Quoll with ${propertyLine('dataDir', resolve(into))}\n`,
-      );
-    });
+  const typed = new TypedCommand(addArchiveOptions(command), false);
+  command.addHelpText('after', HELP).action(async (source: string, options: RestoreArguments) => {
+    const into = options.dryRun ? null : options.into;
+    if (into === undefined || into === '')
+      throw new InvocationError('specify --into <dir> or --dry-run');
+    const { until } = options;
+    // An age such as 15m would mean a later state in the next run.
+    const fixed = until && 'timeMs' in until && new Date(until.timeMs).toJSON();
+    const rerun = typed.text(fixed ? { until: fixed } : {});
+    const restored = await reportingUnfinished({ into, rerun }, terminal, () =>
+      restoreFrom(source, into, options, terminal),
+    );
+    const { zxid, timeMs, state, expiredSessions, warnings } = restored;
+    for (const warning of warnings) printWarning(terminal, warning);
+    for (const guard of state.guards) printWarning(terminal, printable(incompleteText(guard)));
+    if (restored.endsEarly && until !== undefined && 'timeMs' in until) {
+      const seconds = Math.ceil((until.timeMs - timeMs) / 1_000);
+      const end = `the source ends at ${pointText(restored)}, ${seconds} s before --until`;
+      printWarning(terminal, `${end}; any writes in between are not restored`);
+    }
+    // The first state of a history has no time.
+    const time = timeMs === 0 ? null : new Date(timeMs).toISOString();
+    if (options.json) {
+      return printJson(terminal, {
+        into,
+        zxid: zxidText(zxid),
+        time,
+        newZxidsAbove: zxidText(state.zxid),
+        znodes: state.tree.count,
+        expiredSessions,
+      });
+    }
+    terminal.out(
+      columns([
+        ['Position', `zxid ${zxidText(zxid)}${time === null ? '' : `, ${time}`}`],
+        ['New zxids', `above ${zxidText(state.zxid)}`],
+        ['Znodes', String(state.tree.count)],
+        ['Sessions', `${expiredSessions} expired`],
+      ]),
+    );
+    terminal.out(
+      into === null
+        ? 'Dry run: nothing was written.\n'
+        : `Restored. Start Quoll with ${propertyLine('dataDir', resolve(into))}\n`,
+    );
+  });
 }

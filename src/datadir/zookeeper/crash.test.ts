@@ -85,3 +85,18 @@ it('only reads the source of an import', async () => {
   await IMPORT.run(disk);
   expect([...operations].sort()).toEqual(['close', 'list', 'open', 'read', 'size']);
 });
+
+it.each([IMPORT, EXPORT])('a stalled $name keeps a second one out', async (command) => {
+  const { disk } = await readerOf(sample().files());
+  if (command === EXPORT) await IMPORT.run(disk);
+  const rename = disk.rename.bind(disk);
+  const refusals: string[] = [];
+  disk.rename = async function stall(from, to) {
+    disk.rename = rename;
+    refusals.push(await command.run(disk).then(() => `ran before ${to}`, String));
+    disk.rename = stall;
+    return rename(from, to);
+  };
+  await command.run(disk);
+  expect(new Set(refusals)).toEqual(new Set([expect.stringContaining('ELOCKED')]));
+});

@@ -10,7 +10,8 @@ import { markExported } from '../export-fence.ts';
 import { copyMyid, type Directories, type OfflineIo, requireData } from '../offline.ts';
 import type { OnProgress } from '../progress.ts';
 import { loadStopped, type Rescued } from '../rescue.ts';
-import { unusable } from '../unusable.ts';
+import { withTargetLock } from '../target-lock.ts';
+import { isRefusedSource, unusable, WrongSourceError } from '../unusable.ts';
 import { VERSION_DIRECTORY } from './directory.ts';
 import { epochOf } from './format.ts';
 import { largestDataBytes, REQUEST_OVERHEAD_BYTES } from './largest-znode.ts';
@@ -18,6 +19,7 @@ import { snapshotBlocks } from './snapshot-writer.ts';
 
 /** ZooKeeper takes this file for a corrupt log and exits, instead of starting empty. */
 const UNFINISHED = 'log.7ffffffffffffffe';
+export const EXPORT_MARKER: string = `${VERSION_DIRECTORY}/${UNFINISHED}`;
 const UNFINISHED_TEXT = '"quoll export" did not finish writing this directory. Run it again.\n';
 
 export interface ExportOptions extends OfflineIo {
@@ -41,11 +43,29 @@ export interface Exported extends Rescued {
 
 /** Writes the data of a stopped server as a ZooKeeper data directory. */
 export async function exportZooKeeper(options: ExportOptions): Promise<Exported> {
-  const { disk, from, into, fence = true, onProgress } = options;
+  const { disk, from, into } = options;
   const directory = `${into}/${VERSION_DIRECTORY}`;
   await requireData(options, from);
   await refuseUnfinished(disk, from.dataDir);
-  await prepare(disk, into, directory);
+  // Also before the lock, which creates the directory and a file.
+  await findLeftovers(disk, into, directory);
+  return withTargetLock(disk, directory, async (locked) => {
+    const { files, wasUnfinished } = await findLeftovers(locked, into, directory);
+    for (const name of files) await locked.remove(`${directory}/${name}`);
+    await writeMarker(locked, directory, UNFINISHED, UNFINISHED_TEXT);
+    const exported = await write({ ...options, disk: locked }, directory).catch(
+      async (error: unknown) => {
+        if (!wasUnfinished && isRefusedSource(error)) await removeMarker(locked, directory);
+        throw error;
+      },
+    );
+    await removeMarker(locked, directory);
+    return exported;
+  });
+}
+
+async function write(options: ExportOptions, directory: string): Promise<Exported> {
+  const { disk, from, into, fence = true, onProgress } = options;
   onProgress?.({ step: `reading ${from.dataDir}`, done: 0, total: 0 });
   const {
     state,
@@ -56,7 +76,7 @@ export async function exportZooKeeper(options: ExportOptions): Promise<Exported>
       const what = 'the data has a tenant policy, which ZooKeeper cannot enforce';
       const advice =
         'Every client could use all znodes that their ACLs leave open. To accept that, pass --drop-policy';
-      throw unusable(from.dataDir, what, advice);
+      throw new WrongSourceError(from.dataDir, what, advice);
     }
     if (fence) await markExported(disk, from.dataDir);
   });
@@ -75,17 +95,19 @@ export async function exportZooKeeper(options: ExportOptions): Promise<Exported>
   for (const name of ['acceptedEpoch', 'currentEpoch'])
     await writeMarker(disk, directory, name, String(epochOf(zxid)));
   await copyMyid(disk, from.dataDir, into);
-  await disk.remove(`${directory}/${UNFINISHED}`);
-  await disk.syncDirectory(directory);
   const guarded = state.guards.map(({ path }) => path);
   const sessions = state.sessions.size;
   return { ...position, zxid, sessions, requiredFlags: requiredFlags(state), guarded };
 }
 
-/** Refuses existing data, and clears what an interrupted export has left. */
-async function prepare(disk: Disk, into: string, directory: string): Promise<void> {
+/** What an interrupted export has left. Throws if the target has other data. */
+async function findLeftovers(
+  disk: Disk,
+  into: string,
+  directory: string,
+): Promise<{ files: string[]; wasUnfinished: boolean }> {
   const names = await listIfThere(disk, directory);
-  const others = names.filter((name) => !name.startsWith(UNFINISHED));
+  const others = names.filter((name) => !name.startsWith(UNFINISHED) && !name.startsWith('lock-'));
   const isOwn = (name: string): boolean =>
     names.includes(UNFINISHED) && /^(snapshot\.|(accepted|current)Epoch)/.test(name);
   if (!others.every(isOwn) || (await listIfThere(disk, into)).includes('quoll')) {
@@ -95,9 +117,12 @@ async function prepare(disk: Disk, into: string, directory: string): Promise<voi
       'Specify a directory that is empty or does not exist',
     );
   }
-  await disk.makeDirectory(directory);
-  for (const name of others) await disk.remove(`${directory}/${name}`);
-  await writeMarker(disk, directory, UNFINISHED, UNFINISHED_TEXT);
+  return { files: others, wasUnfinished: names.includes(UNFINISHED) };
+}
+
+async function removeMarker(disk: Disk, directory: string): Promise<void> {
+  await disk.remove(`${directory}/${UNFINISHED}`);
+  await disk.syncDirectory(directory);
 }
 
 function requiredFlags({ tree }: State): string[] {

@@ -4,7 +4,7 @@ import { ignoredZooKeeperFiles, misplacedZooKeeperError } from '../../storage/un
 import { FENCE_NAME } from '../../storage/zookeeper-fence.ts';
 import { copyMyid, type Directories, type OfflineIo } from '../offline.ts';
 import { seedDirectory } from '../seed.ts';
-import { unusable } from '../unusable.ts';
+import { WrongSourceError } from '../unusable.ts';
 import { locateDirectories, VERSION_DIRECTORY } from './directory.ts';
 import { ZXIDS_PER_EPOCH } from './format.ts';
 import { findMisplacedData } from './misplaced.ts';
@@ -40,7 +40,7 @@ async function read(options: ImportOptions): Promise<ZooKeeperData> {
   if (misplaced !== null) throw misplaced;
   if (files.length === 0) {
     const { inside } = await findMisplacedData(disk, [from.dataDir]);
-    throw unusable(
+    throw new WrongSourceError(
       from.dataDir,
       'directory contains no ZooKeeper snapshot or log',
       inside.length === 0
@@ -51,7 +51,7 @@ async function read(options: ImportOptions): Promise<ZooKeeperData> {
   const hasLogs = files.some(({ kind, placement }) => kind === 'log' && placement === 'in-place');
   // Nothing in a snapshot shows that later transactions exist in another directory.
   if (!hasLogs && from.dataLogDir === undefined) {
-    throw unusable(
+    throw new WrongSourceError(
       from.dataDir,
       'directory contains no transaction log',
       'Specify --data-log-dir. To import only the snapshot, set it to this directory',
@@ -63,7 +63,7 @@ async function read(options: ImportOptions): Promise<ZooKeeperData> {
     directories.logs !== directories.snapshots &&
     !directories.logs.endsWith(VERSION_DIRECTORY)
   ) {
-    throw unusable(
+    throw new WrongSourceError(
       directories.logs,
       'directory contains no transaction log',
       'Check dataLogDir, and that its volume is mounted',

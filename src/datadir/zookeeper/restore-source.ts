@@ -6,7 +6,7 @@ import { StorageError } from '../../storage/errors.ts';
 import { withFile } from '../../storage/files.ts';
 import type { LaterObserver } from '../later.ts';
 import type { LogPosition } from '../log/record.ts';
-import { unusable } from '../unusable.ts';
+import { unusable, WrongSourceError } from '../unusable.ts';
 import { convert } from './conversion.ts';
 import { listFiles, logsFrom, type ZooKeeperFile } from './directory.ts';
 import { corruption, gapText, isCorruption, opensEpoch, zxidText } from './format.ts';
@@ -68,7 +68,7 @@ export class ZooKeeperRestoreSource {
       if (!isReached) replay.checkComplete();
       if (Number.isFinite(limit.zxid) && replay.zxid !== limit.zxid) {
         const what = `the log has no zxid ${zxidText(limit.zxid)}; the replay stopped at ${zxidText(replay.zxid)}`;
-        throw unusable(directories.logs, what, 'Look up the zxid with "quoll log"');
+        throw new WrongSourceError(directories.logs, what, 'Look up the zxid with "quoll log"');
       }
       mismatch = replay.mismatch;
       if (!isExact) continue;

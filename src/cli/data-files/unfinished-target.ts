@@ -1,0 +1,55 @@
+import { existsSync, rmdirSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { printable } from '../../base/printable.ts';
+import { isDiskError } from '../../io/disk.ts';
+import { withCleanup } from '../signals.ts';
+import { printWarning, type Terminal } from '../terminal.ts';
+
+export interface FilledTarget {
+  /** Null for a dry run. */
+  readonly into: string | null;
+  /** The file in `into` that keeps a server from starting. The default is Quoll's. */
+  readonly marker?: string;
+  /** The command that finishes the directory, in quotes. It ends the warning. */
+  readonly rerun: string;
+}
+
+/**
+ * Runs a command that fills a data directory. If it fails or is interrupted, this reports an
+ * unfinished directory, and removes the empty directories that the command has created.
+ */
+export async function reportingUnfinished<T>(
+  { into, marker = 'quoll/unfinished', rerun }: FilledTarget,
+  terminal: Terminal,
+  fill: () => Promise<T>,
+): Promise<T> {
+  if (into === null) return fill();
+  const path = resolve(into, marker);
+  const created = missingDirectories(dirname(path));
+  const report = (): void => {
+    const text = `${into} is unfinished, and no server will start on it. To finish it, run ${rerun}`;
+    if (existsSync(path)) printWarning(terminal, printable(text));
+  };
+  try {
+    return await withCleanup(report, fill);
+  } catch (error) {
+    // The marker of a locked directory belongs to a command that is still running.
+    if (!isDiskError(error, 'ELOCKED')) report();
+    for (const directory of created) removeIfEmpty(directory);
+    throw error;
+  }
+}
+
+/** The directory and those above it that do not exist, the deepest first. */
+function missingDirectories(directory: string): string[] {
+  if (existsSync(directory) || dirname(directory) === directory) return [];
+  return [directory, ...missingDirectories(dirname(directory))];
+}
+
+function removeIfEmpty(directory: string): void {
+  try {
+    rmdirSync(directory);
+  } catch {
+    // It has files, or was never created.
+  }
+}
