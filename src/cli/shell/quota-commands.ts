@@ -65,12 +65,14 @@ async function warnIfNotEnforced(
 
 /** Servers count a znode against the nearest quota only, so nested quotas would not hold. */
 async function refuseNesting(zk: Client, path: string): Promise<void> {
+  const parents: string[] = [];
   for (let end = path.indexOf('/', 1); end !== -1; end = path.indexOf('/', end + 1)) {
-    const parent = path.slice(0, end);
-    if (await zk.getQuota(parent)) {
-      throw new CommandError(`${path} has a parent ${parent} which has a quota`);
-    }
+    parents.push(path.slice(0, end));
   }
+  const quotas = await Promise.all(parents.map((one) => zk.getQuota(one)));
+  const parent = parents.find((_, i) => quotas[i] !== null);
+  if (parent !== undefined)
+    throw new CommandError(`${path} has a parent ${parent} which has a quota`);
   try {
     for await (const visit of traverse(zk, path === '/' ? ROOT : ROOT + path)) {
       if (visit.depth === 0 || !visit.children.includes(LIMITS_NODE)) continue;

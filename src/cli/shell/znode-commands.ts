@@ -6,7 +6,8 @@ import { type AclList, parseAcl, permsText } from '../../subtree/acl.ts';
 import { hashPasswords, lacksHash } from '../../subtree/digest.ts';
 import { CommandError } from '../exit-code.ts';
 import { hexDump, statText } from '../znodes/format.ts';
-import { statOf, traverse } from '../znodes/traverse.ts';
+import { pipelined } from '../znodes/pipelined.ts';
+import { statOf, traverse, type Visit } from '../znodes/traverse.ts';
 import { removeSubtree, setOrCreate } from '../znodes/write.ts';
 import {
   expectedVersion,
@@ -176,8 +177,10 @@ async function setAcl(call: Invocation): Promise<void> {
   if (!options.has('R')) return printStatIfAsked(call, await zk.setACL(path, acl, version));
   const failures: Error[] = [];
   const collect = (error: Error): number => failures.push(error);
-  for await (const visit of traverse(zk, path, { onDenied: collect })) {
-    await zk.setACL(visit.path, acl, version).catch(collect);
+  const change = (visit: Visit): Promise<unknown> =>
+    zk.setACL(visit.path, acl, version).catch((error: Error) => error);
+  for await (const [, outcome] of pipelined(traverse(zk, path, { onDenied: collect }), change)) {
+    if (outcome instanceof Error) collect(outcome);
   }
   throwAll(failures);
 }

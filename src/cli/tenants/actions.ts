@@ -1,4 +1,5 @@
 import { errorOf } from '../../base/error-of.ts';
+import { CLIENT_TREE_REQUESTS_MAX } from '../../base/limits.ts';
 import { printable } from '../../base/printable.ts';
 import type { Client } from '../../client/client.ts';
 import { ZooKeeperError } from '../../client/errors.ts';
@@ -206,7 +207,7 @@ async function reviewWith(
 }
 
 /** A tenant may create its own path, but nothing above it. */
-async function createAncestors(
+export async function createAncestors(
   zk: Client,
   { paths }: PolicyDocument,
   terminal: Terminal,
@@ -218,18 +219,32 @@ async function createAncestors(
       ancestors.add(path.slice(0, at));
     }
   }
-  for (const path of ancestors) {
-    try {
-      // An ACL may hide a znode from the local user, and NoAuth then means that it exists.
-      if (await zk.exists(path).catch((error) => hasCode(error, Err.noAuth))) continue;
-      await zk.create(path);
-      terminal.out(`Created ${printable(path)}.\n`);
-    } catch (error) {
-      if (hasCode(error, Err.nodeExists)) continue;
-      const reason = `cannot create ${path}: ${errorOf(error).message}`;
-      throw new CommandError(printable(`the policy is applied, but the command ${reason}`));
-    }
+  const all = [...ancestors];
+  for (let from = 0; from < all.length; from += CLIENT_TREE_REQUESTS_MAX) {
+    await createMissing(zk, all.slice(from, from + CLIENT_TREE_REQUESTS_MAX), terminal);
   }
+}
+
+/** Parents come first in `paths`, and the server applies the pipelined creates in that order. */
+async function createMissing(
+  zk: Client,
+  paths: readonly string[],
+  terminal: Terminal,
+): Promise<void> {
+  // An ACL may hide a znode from the local user, and NoAuth then means that it exists.
+  const found = await Promise.all(
+    paths.map((path) => zk.exists(path).catch((error) => hasCode(error, Err.noAuth))),
+  );
+  const missing = paths.filter((_, i) => !found[i]);
+  const outcomes = await Promise.allSettled(missing.map((path) => zk.create(path)));
+  let reason: string | null = null;
+  for (const [i, outcome] of outcomes.entries()) {
+    if (outcome.status === 'fulfilled') terminal.out(`Created ${printable(outcome.value)}.\n`);
+    else if (!hasCode(outcome.reason, Err.nodeExists))
+      reason ??= `cannot create ${missing[i]}: ${errorOf(outcome.reason).message}`;
+  }
+  if (reason !== null)
+    throw new CommandError(printable(`the policy is applied, but the command ${reason}`));
 }
 
 function hasCode(error: unknown, code: number): boolean {

@@ -2,6 +2,7 @@ import { matchesGlob } from '../../base/glob.ts';
 import { NoAuthError, NoNodeError } from '../../client/errors.ts';
 import { bytesText, columns } from '../terminal.ts';
 import { statJson } from './format.ts';
+import { pipelined } from './pipelined.ts';
 import type { ZnodeRun } from './run.ts';
 import { traverse, type Visit } from './traverse.ts';
 
@@ -39,10 +40,15 @@ export async function find(run: ZnodeRun, args: FindArguments): Promise<void> {
   const { depth, contains, ephemeral, minBytes = 0 } = args;
   const glob = args.name ?? '*';
   const bytesMin = Math.max(minBytes, Buffer.byteLength(contains ?? ''));
-  for await (const visit of traverse(zk, path, { depth, onDenied: fail })) {
-    if (!matchesGlob(glob, visit.name) || (visit.stat?.dataLength ?? 0) < bytesMin) continue;
-    if (ephemeral && !visit.stat?.ephemeralOwner) continue;
-    if (contains && !(await hasText(run, visit.path, contains))) continue;
+  const bytesOf = ({ stat }: Visit): number => stat?.dataLength ?? 0;
+  const test = (visit: Visit): Promise<boolean> | null => {
+    if (!matchesGlob(glob, visit.name) || bytesOf(visit) < bytesMin) return null;
+    if (ephemeral && !visit.stat?.ephemeralOwner) return null;
+    return contains ? hasText(run, visit.path, contains) : Promise.resolve(true);
+  };
+  const visits = traverse(zk, path, { depth, onDenied: fail });
+  for await (const [visit, isMatch] of pipelined(visits, test, bytesOf)) {
+    if (!isMatch) continue;
     if (json) output.json(visitJson(visit));
     else output.line(visit.path);
     if (!(await output.flush())) return;
