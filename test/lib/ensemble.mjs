@@ -230,9 +230,14 @@ export class Ensemble {
   #settingsFor(member, ids) {
     if (member.role === 'standalone') return this.#settings;
     if (member.role === 'joined') {
-      const addresses = ids.map((id) => `127.0.0.1:${this.members.get(id).quorumPort}`);
-      const gossip = { 'gossip.port': member.electionPort, 'gossip.address': '127.0.0.1' };
-      return { ...this.#settings, 'gossip.join': addresses.join(','), ...gossip };
+      const addresses = ids.map((id) => `${this.member(id).host}:${this.member(id).quorumPort}`);
+      const gossip = { 'gossip.port': member.electionPort, 'gossip.address': member.host };
+      return {
+        clientPortAddress: member.host,
+        ...this.#settings,
+        'gossip.join': addresses.join(','),
+        ...gossip,
+      };
     }
     const lines = Object.fromEntries(ids.map((id) => [`server.${id}`, this.lineOf(id)]));
     const defaults = { initLimit: 10, syncLimit: 5, clientPortAddress: member.host };

@@ -1,8 +1,8 @@
 """Joins two new TAP devices, and delays the packets that the first one sends.
 
-Usage: delay.py NEAR FAR DELAY_MS SPARED_ADDRESS
+Usage: delay.py NEAR FAR DELAY_MS SPARED_ADDRESS...
 
-It stands in for netem, which many kernels lack. ARP and packets to the spared address pass at once.
+It stands in for netem, which many kernels lack. ARP and packets to a spared address pass at once.
 """
 import collections
 import fcntl
@@ -33,7 +33,7 @@ def send(fd, frame):
 
 near, far = tap(sys.argv[1]), tap(sys.argv[2])
 delay = float(sys.argv[3]) / 1000
-spared = socket.inet_aton(sys.argv[4])
+spared = {socket.inet_aton(address) for address in sys.argv[4:]}
 delayed = collections.deque()
 print("ready", flush=True)
 while True:
@@ -42,7 +42,7 @@ while True:
         frame = os.read(fd, 65536)
         if fd == far:
             send(near, frame)
-        elif frame[12:14] != IPV4 or frame[30:34] == spared:
+        elif frame[12:14] != IPV4 or frame[30:34] in spared:
             send(far, frame)
         else:
             delayed.append((time.monotonic() + delay, frame))

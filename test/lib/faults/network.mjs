@@ -28,15 +28,20 @@ export class Network {
   #name = `site${this.#number}`;
   #table = `bridge ${this.#name}`;
   #roundTripMs;
+  #sites;
   #holders = new Map();
   #helpers = [];
 
-  /** `roundTripMs` delays the packets between servers, and needs Python. */
-  static async create({ roundTripMs = 0 }) {
+  /**
+   * `roundTripMs` delays the packets between servers, and needs Python. Each of `sites` lists the
+   * ids of servers with no delay between them.
+   */
+  static async create({ roundTripMs = 0, sites = [] }) {
     if (process.env.QUOLL_PRIVATE_NETWORK === undefined)
       throw new Error('import faults/private-network.mjs before creating a network');
     const network = new Network();
     network.#roundTripMs = roundTripMs;
+    network.#sites = sites;
     await network.#addBridge();
     return network;
   }
@@ -48,7 +53,7 @@ export class Network {
     await eventually('a namespace exists', () => namespaceOf(holder.pid) !== namespaceOf('self'));
     const device = this.#deviceOf(id);
     const port = `port${this.#number}-${id}`;
-    await this.#addCable(device, port);
+    await this.#addCable(id, device, port);
     await shell(`ip link set ${device} netns ${holder.pid}
       ip link set ${port} master ${this.#name} up`);
     const ip = this.#ipOf(id);
@@ -119,6 +124,19 @@ export class Network {
     return Number(/packets (\d+)/.exec(await nft(`list counter ${this.#table} dropped`))[1]);
   }
 
+  /** Starts to count the bytes of IP packets between two groups of servers, in both directions. */
+  async countBetween(some, others) {
+    const keys = some.flatMap((a) =>
+      others.flatMap((b) => [this.#keyOf([a, b]), this.#keyOf([b, a])]),
+    );
+    const rule = `ip saddr . ip daddr { ${keys.join()} } counter name between`;
+    await nft(`add counter ${this.#table} between; add rule ${this.#table} prerouting ${rule}`);
+  }
+
+  async countedBytes() {
+    return Number(/bytes (\d+)/.exec(await nft(`list counter ${this.#table} between`))[1]);
+  }
+
   /** Limits what host `id` sends. */
   async limitBandwidth(id, mbit) {
     const bucket = `tbf rate ${mbit}mbit burst 64k latency 50ms`;
@@ -170,12 +188,14 @@ export class Network {
     }`);
   }
 
-  async #addCable(device, port) {
+  async #addCable(id, device, port) {
     if (this.#roundTripMs === 0) {
       await shell(`ip link add ${device} type veth peer name ${port}`);
       return;
     }
-    const args = [device, port, String(this.#roundTripMs / 2), this.#ipOf(CLIENTS)];
+    const site = this.#sites.find((ids) => ids.includes(id)) ?? [];
+    const spared = [CLIENTS, ...site].map((one) => this.#ipOf(one));
+    const args = [device, port, String(this.#roundTripMs / 2), ...spared];
     const cable = launch(['python3', join(import.meta.dirname, 'delay.py'), ...args]);
     this.#helpers.push(cable);
     cable.stderr.pipe(process.stderr);
