@@ -3,7 +3,7 @@ import type { Peer } from '../../io/network.ts';
 import { Dialer } from '../../io/node/dialer.ts';
 import { readFile } from '../../io/node/machine.ts';
 import { type Authentication, loadAuthentication } from './authentication.ts';
-import type { ConnectionArguments } from './options.ts';
+import type { ConnectionArguments, TlsArguments } from './options.ts';
 import { loadTls } from './tls.ts';
 
 /** How a command reaches servers: pass it to `connectOnce`, or its network to `askWord`. */
@@ -32,6 +32,11 @@ export async function loadEnsembleConnection(
   const authentication = loadAuthentication(args, process.env, readFile);
   const isFound = (host: string): boolean => given.every((peer) => peer.host !== host);
   return { network: await dialerOf(args, process.env, isFound), authentication };
+}
+
+/** For four-letter words. It leaves the credential files unread, because they may be pipes. */
+export function loadDialer(args: TlsArguments): Promise<Dialer> {
+  return dialerOf(args, process.env, () => false);
 }
 
 async function dialerOf(

@@ -1,12 +1,16 @@
 /** `--config` and QUOLL_CONFIG: what a command line leaves out comes from a server's zoo.cfg. */
+
 import { type Command, Option } from 'commander';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { InvocationError } from '../exit-code.ts';
+import { parseLocation } from '../znodes/sessions.ts';
 import { namedServers, setConnectionDefaults } from './connection.ts';
 import { fullName, hasOption, leafCommands } from './options.ts';
 import { OPERANDS, setSourceDefaults } from './sources.ts';
 
 const HELP = "take addresses, TLS settings, directories and the archive from a server's file";
+/** Their second argument is the destination, which may be `host:port/path`. */
+const COPYING: readonly string[] = ['cp', 'mv', 'load'];
 
 /** Adds the option to every command that connects to a server or reads a server's data. */
 export function addConfigOption(program: Command): void {
@@ -39,5 +43,7 @@ async function setDefaults(command: Command): Promise<void> {
   const { into, offline } = command.opts();
   const connects = hasOption(command, 'tlsCa') && into === undefined && !offline;
   const ofServer = connects ? await setConnectionDefaults(command, file, loaded) : {};
-  command.setOptionValue('overrides', { ...ofSource, ...ofServer });
+  const [, destination = ''] = COPYING.includes(command.name()) ? command.args : [];
+  const server = parseLocation(destination)?.servers ?? ofServer.server;
+  command.setOptionValue('overrides', { ...ofSource, ...ofServer, server });
 }

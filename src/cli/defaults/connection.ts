@@ -7,7 +7,7 @@ import type { Peer } from '../../io/network.ts';
 import { loadWithoutMyid } from '../configuration/load-config.ts';
 import { isSameFile, refuseAmbiguousPaths } from '../configuration/relative-paths.ts';
 import { askWord } from '../connection/ask-word.ts';
-import { loadConnection } from '../connection/load.ts';
+import { loadDialer } from '../connection/load.ts';
 import type { ConnectionArguments } from '../connection/options.ts';
 import { parseServer } from '../connection/server-address.ts';
 import { isTlsTurnedOff, loadTls } from '../connection/tls.ts';
@@ -127,7 +127,7 @@ async function otherAddresses(
   ownPort: number,
   args: Arguments,
 ): Promise<Peer[]> {
-  const host = statusHost(await loadConnection(args));
+  const host = statusHost({ network: await loadDialer(args), authentication: {} });
   const others = ensemble?.servers.filter(({ id }) => id !== ensemble.serverId) ?? [];
   const chosen = others.map(async (line) => {
     const peers = clientAddresses(line, usesTls, ownPort);
@@ -138,6 +138,6 @@ async function otherAddresses(
 }
 
 async function isServing(server: Peer, args: Arguments): Promise<boolean> {
-  const { network } = await loadConnection(args);
+  const network = await loadDialer(args);
   return /^Mode:/m.test(await askWord(network, server, 'srvr').catch(() => ''));
 }

@@ -16,7 +16,7 @@ import {
 } from '../../runtime/local-access.ts';
 import { fingerprintOf } from '../configuration/fingerprint.ts';
 import { askWord } from '../connection/ask-word.ts';
-import { loadConnection } from '../connection/load.ts';
+import { loadDialer } from '../connection/load.ts';
 import type { TlsArguments } from '../connection/options.ts';
 import { InvocationError } from '../exit-code.ts';
 
@@ -40,7 +40,7 @@ export function storedFingerprint(dataDir: string): string[] {
 /** Null if the server does not answer `hlth`. */
 export async function askFingerprint(server: Peer, args: TlsArguments): Promise<string[] | null> {
   try {
-    const { network } = await loadConnection(args);
+    const network = await loadDialer(args);
     const text = await askWord(network, server, 'hlth', ANSWER_TIMEOUT_MS);
     const { fingerprint } = Object(parseBoundedJson(text));
     return Array.isArray(fingerprint) ? fingerprint : [];
