@@ -108,10 +108,15 @@ export const OUTSTANDING_BYTES_MAX = 4_194_304;
 export const COMMANDS_PENDING_BYTES_MAX = 67_108_864;
 
 /**
- * Reads of one connection that are queued after its own writes. They all run as soon as the write
- * completes, so their replies together must fit OUTPUT_MAX_BYTES.
+ * Reads of one connection that wait for its own writes or for a barrier. If a write follows, they
+ * all run at once, so their replies together must fit OUTPUT_MAX_BYTES.
  */
 export const REQUESTS_DEFERRED_MAX = 64;
+/**
+ * The same limit while the expected replies are below OUTPUT_HIGH_WATER_BYTES together. It is half
+ * of the requests that CONNECTION_BYTES_PER_TURN allows.
+ */
+export const SMALL_REQUESTS_DEFERRED_MAX = 1_024;
 
 /** Output buffers kept for reuse: how many small ones, and the total size of those that grew. */
 export const OUTPUT_POOL_SMALL_BUFFERS = 16_384;

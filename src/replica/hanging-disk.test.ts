@@ -128,7 +128,7 @@ describe.each(['leader', 'follower'])('a %s with a stalled disk', (role) => {
     write('/a', 1);
     const seen: boolean[] = [];
     client.onBarrier = () => void seen.push(group.has(id, '/a'));
-    replica.requestBarrier(client);
+    replica.requestBarrier(client, 0);
     group.clock.advance(100);
     expect(seen).toEqual([true]);
   });

@@ -187,7 +187,7 @@ describe('replicas that decide together', () => {
     group.create(leader, writer, '/a');
     group.clock.advance(10);
     expect(writer.told).toEqual(['attached', 'reply 1']);
-    group.replica(one).requestBarrier(reader);
+    group.replica(one).requestBarrier(reader, 0);
     group.clock.advance(200);
     expect([group.has(one, '/a'), reader.told]).toEqual([false, ['attached']]);
     group.store(one).automatic = true;
@@ -201,7 +201,7 @@ describe('replicas that decide together', () => {
     const leader = group.leader();
     const reader = group.client(leader);
     for (const follower of group.followers()) group.cutLink(leader, follower);
-    group.replica(leader).requestBarrier(reader);
+    group.replica(leader).requestBarrier(reader, 0);
     group.clock.advance(50);
     expect(group.replica(leader).pendingSyncs).toBe(1);
     group.heal();
@@ -219,7 +219,7 @@ describe('replicas that decide together', () => {
     for (let i = 1; i <= 4; i++) {
       group.create(one, writer, `/${i}`);
       group.clock.advance(10);
-      if (i === 2) group.replica(one).requestBarrier(reader);
+      if (i === 2) group.replica(one).requestBarrier(reader, 0);
     }
     group.store(one).automatic = true;
     group.store(one).finish();
@@ -258,7 +258,7 @@ describe('replicas that decide together', () => {
     const [one] = group.followers();
     const reader = group.client(one);
     group.cutLink(leader, one);
-    group.replica(one).requestBarrier(reader);
+    group.replica(one).requestBarrier(reader, 0);
     group.clock.advance(100);
     group.heal();
     expect(reader.told).toEqual(['attached']);
@@ -275,7 +275,7 @@ describe('replicas that decide together', () => {
     let asked = 0;
     while (!ids.some((id) => group.replica(id).isLeading)) {
       for (const [i, id] of ids.entries()) {
-        group.replica(id).requestBarrier(clients[i] as TestClient);
+        group.replica(id).requestBarrier(clients[i] as TestClient, 0);
       }
       asked++;
       group.clock.advance(1);
@@ -292,7 +292,7 @@ describe('replicas that decide together', () => {
     const [one] = group.followers();
     const reader = group.client(one, 20_000);
     group.cutOff(leader);
-    group.replica(one).requestBarrier(reader);
+    group.replica(one).requestBarrier(reader, 0);
     group.clock.advance(1);
     // The last that came from it: it had proposed a hundred writes, and told others of its vote.
     group.replica(one).inbox.onReadIndex(1, group.replica(one).state.slot + 100);
@@ -305,7 +305,7 @@ describe('replicas that decide together', () => {
     const leader = group.leader();
     const client = group.client(leader);
     group.cutOff(leader);
-    group.replica(leader).requestBarrier(client);
+    group.replica(leader).requestBarrier(client, 0);
     group.clock.advance(3_000);
     expect(client.told).toEqual(['attached']);
   });

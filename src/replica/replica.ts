@@ -80,7 +80,7 @@ export class Replica {
   readonly digests: DigestCheck;
   readonly relay: ObserverRelay = new ObserverRelay();
   private readonly forwarder: Forwarder;
-  private readonly applier: Applier;
+  readonly applier: Applier;
   private readonly leader: LeaderTracker;
   readonly inbox: PeerInbox;
   readonly timer: ConsensusTimer;
@@ -264,6 +264,8 @@ export class Replica {
       proposals: this.proposals,
       outbox: this.outbox,
       relay: this.relay,
+      readIndexes: this.readIndexes,
+      readDelay: this.readDelay,
       audit: this.options.audit,
       onSoftQuota: this.options.onSoftQuota,
       onMark: () => this.turn.wake(),
@@ -399,17 +401,17 @@ export class Replica {
     return this.leadership.pendingSyncs;
   }
 
-  /** Calls `client.onBarrier` once everything decided before this call is applied here. */
-  requestBarrier(client: AttachedClient): void {
-    this.readIndexes.request(client);
+  /** Calls `client.onBarrier(id)` once everything decided before this call is applied here. */
+  requestBarrier(client: AttachedClient, id: number): void {
+    this.readIndexes.request(client, id);
     this.turn.wake();
   }
 
-  /** True if a read should wait for writes in flight; `onBarrier` then ends the wait. */
-  delayRead(client: AttachedClient, nowMs: number): boolean {
+  /** True if a read should wait for writes in flight; `onBarrier(id)` then ends the wait. */
+  delayRead(client: AttachedClient, id: number, nowMs: number): boolean {
     const { paxos, state } = this;
     if (paxos.isAlone || paxos.lastSlot <= state.slot || paxos.leaderId === null) return false;
-    return this.readDelay.begin(client, paxos.lastSlot, nowMs);
+    return this.readDelay.begin(client, id, paxos.lastSlot, nowMs);
   }
 
   /** Proposes to remove an empty container or an expired TTL node. Leader only. */

@@ -3,6 +3,7 @@ import {
   OUTSTANDING_BYTES_MAX,
   OUTSTANDING_REQUESTS_MAX,
   REQUESTS_DEFERRED_MAX,
+  SMALL_REQUESTS_DEFERRED_MAX,
 } from '../base/limits.ts';
 import { Op } from '../protocol/constants.ts';
 import type { Caller } from './caller.ts';
@@ -40,7 +41,8 @@ function limitOf(caller: Caller): Stall | null {
   const { pending, context } = caller;
   const isAtOwnLimit =
     pending.count >= OUTSTANDING_REQUESTS_MAX ||
-    pending.requests >= REQUESTS_DEFERRED_MAX ||
+    pending.requests >= SMALL_REQUESTS_DEFERRED_MAX ||
+    (pending.requests >= REQUESTS_DEFERRED_MAX && pending.replyBytes >= OUTPUT_HIGH_WATER_BYTES) ||
     pending.hasCostlyRead ||
     pending.byteCount + pending.writeBytes >= OUTSTANDING_BYTES_MAX;
   if (isAtOwnLimit) return 'earlier-requests';
@@ -86,13 +88,13 @@ export function isMute({ attachment, context, phase }: Caller): boolean {
 }
 
 /**
- * A write must not be submitted while an earlier request waits for a barrier. Its outcome could
- * arrive before the leader reports the barrier's slot. Its reply would then overtake the earlier
- * one, and the reads in between would see a later write of the session. The same applies after
- * requests that wait for the client to read.
+ * Earlier reads must run before a write is applied, so they cannot pause once it is submitted. A
+ * write therefore waits for reads that have paused for the client, and for barriers whose reads are
+ * large enough to do so.
  */
-export function waitsForBarrier({ pending }: Caller, opcode: number): boolean {
-  return (pending.barriers > 0 || pending.isHeld) && operationOf(opcode).kind === 'write';
+export function waitsForReads({ pending }: Caller, opcode: number): boolean {
+  const willPause = pending.barriers > 0 && pending.replyBytes > OUTPUT_HIGH_WATER_BYTES;
+  return (willPause || pending.isHeld) && operationOf(opcode).kind === 'write';
 }
 
 /**

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { REQUESTS_DEFERRED_MAX, SMALL_REQUESTS_DEFERRED_MAX } from '../base/limits.ts';
 import { Reader } from '../base/reader.ts';
-import { Op } from '../protocol/constants.ts';
-import type { AttachedClient } from '../replica/sessions/attachment.ts';
+import { Err, Op } from '../protocol/constants.ts';
 import {
   connectRequest,
   createBody,
@@ -10,67 +10,128 @@ import {
   request,
   setBody,
 } from './server.test-helper.ts';
-import { concat, TestServer } from './test-server.test-helper.ts';
+import { TestServer } from './test-server.test-helper.ts';
+
+const get = (xid: number) => request(xid, Op.getData, pathBody('/a', false));
+const set = (xid: number, data: string) => request(xid, Op.setData, setBody('/a', data));
+const sync = (xid: number) => request(xid, Op.sync, pathBody('/'));
 
 /** A server whose barriers the test completes, as if a remote leader had to be asked. */
-function serverWithBarriers() {
-  const server = new TestServer();
+function serverWithBarriers(data = 'old') {
+  const server = new TestServer({ frameBytesMax: 1_000_000 });
   const peer = server.client();
+  const other = server.client();
+  server.exchange(other, request(1, Op.create, createBody('/a', data)));
   const { readIndexes } = server.replica;
-  const barriers: AttachedClient[] = readIndexes.gathering;
   // Set only now, because a standalone server becomes leader without an election.
   Object.defineProperty(server.replica.paxos, 'isAlone', { value: false });
   readIndexes.takeIndexRequest = () => null;
-  return { server, peer, barriers };
+  const answerOldest = (): void => {
+    const { client, id } = readIndexes.gathering.shift();
+    client.onBarrier(id);
+    server.clock.settle();
+  };
+  const answered = (): number[] => replies(peer).map(({ xid }) => xid);
+  const [connection] = server.context.connections;
+  return { server, peer, other, connection, answerOldest, answered };
 }
 
-describe('requests after a sync', () => {
-  it('are answered in order, each from the state at its position, if the leader is slow', () => {
-    const { server, peer, barriers } = serverWithBarriers();
-    server.exchange(peer, request(1, Op.create, createBody('/a', 'old')));
-    peer.send(
-      concat([
-        request(2, Op.sync, pathBody('/a')),
-        request(3, Op.getData, pathBody('/a', false)),
-        request(4, Op.setData, setBody('/a', 'new')),
-        request(5, Op.getData, pathBody('/a', false)),
-      ]),
-    );
-    server.clock.settle();
-    expect(replies(peer).map(({ xid }) => xid)).toEqual([1]);
-    barriers.shift()?.onBarrier();
-    server.clock.settle();
-    const told = replies(peer).slice(1);
-    const dataOf = (body: Uint8Array): string | null => new Reader(body).ustring();
-    expect(told.map(({ xid }) => xid)).toEqual([2, 3, 4, 5]);
-    expect([1, 3].map((i) => dataOf(told[i]?.body as Uint8Array))).toEqual(['old', 'new']);
+describe('a sync whose read index is late', () => {
+  it('runs with its reads just before a later write is applied', () => {
+    const { server, peer, other, answered } = serverWithBarriers();
+    expect(server.exchange(peer, sync(1), get(2), sync(3))).toEqual([]);
+    other.send(set(2, 'other'));
+    const told = server.exchange(peer, set(4, 'own'), get(5));
+    expect(answered()).toEqual([1, 2, 3, 4, 5]);
+    expect([1, 4].map((i) => new Reader(told[i].body).ustring())).toEqual(['other', 'own']);
   });
 
-  it('wait for each of several barriers', () => {
-    const { server, peer, barriers } = serverWithBarriers();
-    const [one, two] = [request(1, Op.sync, pathBody('/')), request(2, Op.sync, pathBody('/'))];
-    peer.send(concat([one, two, request(3, Op.create, createBody('/b', ''))]));
-    server.clock.settle();
-    barriers.shift()?.onBarrier();
-    server.clock.settle();
-    expect(replies(peer).map(({ xid }) => xid)).toEqual([1]);
-    barriers.shift()?.onBarrier();
-    server.clock.settle();
-    expect(replies(peer).map(({ xid }) => xid)).toEqual([1, 2, 3]);
+  it('runs before a later close', () => {
+    const { server, peer, answered } = serverWithBarriers();
+    server.exchange(peer, sync(1), get(2), request(3, Op.closeSession));
+    expect(answered()).toEqual([1, 2, 3]);
+  });
+
+  it('runs before a later write that is logged as a rejection', () => {
+    const { server, peer } = serverWithBarriers();
+    server.context.memoryFull = () => true;
+    const told = server.exchange(peer, sync(1), set(2, 'x'.repeat(4_000)));
+    expect(told.map(({ err }) => err)).toEqual([Err.ok, Err.quotaExceeded]);
+  });
+
+  it('is not released by a write that is refused before it reaches the log', () => {
+    const { server, peer, answerOldest, answered } = serverWithBarriers();
+    expect(server.exchange(peer, sync(1), request(2, Op.setData), sync(3))).toEqual([]);
+    answerOldest();
+    expect(answered()).toEqual([1, 2]);
+    server.exchange(peer, request(4, Op.setData), set(5, ''));
+    expect(answered()).toEqual([1, 2, 3, 4, 5]);
+  });
+
+  it('is not released by an earlier write, its duplicate or the index of an earlier sync', () => {
+    const { server, peer, connection, answerOldest, answered } = serverWithBarriers();
+    server.exchange(peer, sync(1), set(2, ''), sync(3));
+    connection.beforeWrite(1);
+    answerOldest();
+    expect(answered()).toEqual([1, 2]);
+    answerOldest();
+    expect(answered()).toEqual([1, 2, 3]);
+  });
+
+  it('does not end the check of a later large write', () => {
+    const { server, peer, connection, answerOldest, answered } = serverWithBarriers();
+    const malformed = request(3, Op.setData, pathBody(`/${'x'.repeat(5_000)}`));
+    server.exchange(peer, sync(1), set(2, ''), malformed);
+    answerOldest();
+    expect(connection.wait).toBe('write-check');
+    answerOldest();
+    expect(answered()).toEqual([1, 2, 3]);
+  });
+});
+
+describe('deferred reads', () => {
+  const list = (xid: number) => request(xid, Op.getChildren, pathBody('/', false));
+  const times = (length: number, read: typeof get) => Array.from({ length }, (_, i) => read(i + 2));
+
+  it.each([
+    ['small values', 100, get, SMALL_REQUESTS_DEFERRED_MAX],
+    ['medium values', 4_096, get, 1 + 256],
+    ['large values', 100_000, get, REQUESTS_DEFERRED_MAX],
+    ['children', 0, list, 1 + REQUESTS_DEFERRED_MAX],
+  ])('of %s are limited by their expected replies', (_, bytes, read, count) => {
+    const { server, peer, connection } = serverWithBarriers('x'.repeat(bytes));
+    server.exchange(peer, sync(1), ...times(1_100, read));
+    expect(connection.outstanding).toBe(count);
+  });
+
+  it('are limited by the size of a pending write', () => {
+    const { peer, connection } = serverWithBarriers();
+    for (const frame of [set(1, 'x'.repeat(30_000)), ...times(100, get)]) peer.send(frame);
+    expect(connection.outstanding).toBe(1 + REQUESTS_DEFERRED_MAX);
+  });
+
+  it('keep their connection if another session enlarges the value meanwhile', () => {
+    const { server, peer, other, connection } = serverWithBarriers();
+    peer.reading = false;
+    server.exchange(peer, sync(1), ...times(1_000, get));
+    other.send(set(2, 'x'.repeat(900_000)));
+    server.exchange(peer, set(1_002, ''));
+    expect([connection.phase, connection.outstanding]).toEqual(['ready', 0]);
+    expect(connection.unsentBytes).toBeGreaterThan(800_000_000);
+    expect(server.context.pool.unreadBytes).toBeLessThan(2_000_000);
   });
 });
 
 describe('a delayed read', () => {
-  const get = (xid: number) => request(xid, Op.getData, pathBody('/a', false));
-
   function serverWithDelay(data = '') {
     const server = new TestServer({ frameBytesMax: 1_000_000 });
     const peer = server.client();
     peer.send(request(1, Op.create, createBody('/a', data)));
     server.clock.settle();
-    const delayed: AttachedClient[] = [];
-    server.replica.delayRead = (client) =>
-      delayed.push(client) === 1 && server.replica.readDelay.begin(client, Infinity, Infinity);
+    const delayed: (() => void)[] = [];
+    server.replica.delayRead = (client, id) =>
+      delayed.push(() => client.onBarrier(id)) === 1 &&
+      server.replica.readDelay.begin(client, id, Infinity, Infinity);
     return { server, peer, delayed };
   }
 
@@ -79,7 +140,7 @@ describe('a delayed read', () => {
     const xids = [2, 3, 4, 5, 6, 7, 8, 9];
     peer.reading = false;
     server.exchange(peer, ...xids.map(get), request(10, Op.setData, setBody('/a', '')));
-    delayed[0]?.onBarrier();
+    delayed[0]();
     server.clock.settle();
     expect([...server.context.connections][0]?.heldBytes).toBeLessThan(2_000_000);
     peer.resumeReading();
@@ -95,7 +156,7 @@ describe('a delayed read', () => {
     const leases = [...server.replica.expiry.values()];
     const nowMs = server.clock.monotonicMs();
     for (const lease of leases) lease.heardMs = nowMs;
-    delayed[0]?.onBarrier();
+    delayed[0]();
     expect(leases.map(({ heardMs }) => heardMs)).toEqual([nowMs]);
   });
 

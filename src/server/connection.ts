@@ -28,7 +28,7 @@ import { elapsedMs, PendingKind, PendingRequests } from './pending.ts';
 import type { TenantAccount } from './policy/accounts.ts';
 import { TenantGate } from './policy/gate.ts';
 import { recordOutcome } from './policy/record-use.ts';
-import type { WritePrecheck } from './policy/screen.ts';
+import { PRECHECK_BARRIER, type WritePrecheck } from './policy/screen.ts';
 import type { ClientUseRecord } from './policy/use-record.ts';
 import { type ReplyOwner, ReplyWriter } from './replies.ts';
 import type { PortServices } from './services.ts';
@@ -69,6 +69,8 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   isPrompt = false;
   isBulk = false;
   isInputEnded = false;
+  /** The number of this connection's last applied write. */
+  private appliedSequence = 0;
   /** The last flush did nothing, because the session may have expired. `onFresh` repeats it. */
   private owesFlush = false;
   /** Set while a request waits for earlier watch events. It cancels the limit on that wait. */
@@ -303,12 +305,24 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     else this.phase = 'ready';
   }
 
+  /**
+   * A write follows in the log whatever was decided before it was submitted, so it passes the
+   * barriers ahead of it. A duplicate of an earlier write may be older than they are.
+   */
+  beforeWrite(sequence: number): void {
+    if (this.phase === 'closed' || this.pending.barriers === 0) return;
+    if (sequence <= this.appliedSequence) return;
+    this.pending.passBarriersBeforeWrite();
+    drainPending(this, this.frames.reader, this.context.replica.appliedMs);
+  }
+
   onOutcome(outcome: ApplyOutcome): void {
     this.sendEvents();
     // A connection that is closing has had its last reply, and has nothing pending.
     if (this.phase === 'closed' || this.phase === 'leaving') return;
     if (CHECKS) check(this.pending.kind === PendingKind.write, 'outcomes arrive in order');
     const { xid, extra: arrivedUs } = this.pending;
+    this.appliedSequence = outcome.sequence;
     this.frames.gate?.applied(outcome);
     this.pending.pop();
     recordOutcome(this, outcome);
@@ -322,9 +336,10 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     return this.pending.count > 1 || this.frames.isPaused || this.frames.isWaiting;
   }
 
-  onBarrier(): void {
+  onBarrier(id: number): void {
     if (this.phase === 'closed' || this.phase === 'leaving') return;
-    if (this.frames.screen?.passBarrier() !== true) this.pending.passBarrier();
+    if (id === PRECHECK_BARRIER) this.frames.screen?.passBarrier();
+    else this.pending.passBarrier(id);
     drainPending(this, this.frames.reader, this.context.replica.clock.monotonicMs());
     // A write that follows it can be read now, at the end of the turn.
     this.markDirty();

@@ -6,7 +6,7 @@ import { authorize } from './authorize.ts';
 import type { Caller } from './caller.ts';
 import { needsLeader, type OpcodeEntry, operationOf } from './opcodes.ts';
 import { elapsedMs, PendingKind } from './pending.ts';
-import { isWideListing } from './reads.ts';
+import { costOfRead } from './read-cost.ts';
 
 /**
  * Authorizes one request of an established session, then runs or defers it. The reader is at the
@@ -44,8 +44,8 @@ export function handleRequest(caller: Caller, reader: Reader): void {
   } else if (operation.kind === 'write' || operation.kind === 'auth') {
     operation.handler(caller, reader, xid, opcode);
   } else if (needsBarrier(caller, operation)) {
+    caller.context.replica.requestBarrier(caller, caller.pending.pushed);
     defer(caller, reader, from, PendingKind.barrier);
-    caller.context.replica.requestBarrier(caller);
   } else if (caller.pending.count > 0) {
     defer(caller, reader, from, PendingKind.request);
     if (opcode === Op.ping) caller.pings.addDeferred();
@@ -93,13 +93,15 @@ function mustWait(caller: Caller): boolean {
 
 /** An auth packet that arrives later must not change what the request may read. */
 function defer(caller: Caller, reader: Reader, from: number, kind: number): void {
-  caller.pending.pushRequest(reader.bytes, from, reader.end, caller.nowMs * 1000, kind);
+  const { replyBytes, isCostly } = costOfRead(caller, reader, caller.lastOpcode);
+  caller.pending.pushRequest(reader.bytes, from, reader.end, caller.nowMs * 1000, kind, replyBytes);
   caller.deferredIdentities.push(caller.identities);
-  if (isWideListing(caller, reader, caller.lastOpcode)) caller.pending.hasCostlyRead = true;
+  if (isCostly) caller.pending.hasCostlyRead = true;
 }
 
 /** False for a ping that has had its reply. */
 function runDeferred(caller: Caller, reader: Reader): boolean {
+  caller.context.replica.applier.countRead();
   caller.followPolicy();
   const xid = reader.i32();
   const opcode = reader.i32();
@@ -114,7 +116,8 @@ function runDeferred(caller: Caller, reader: Reader): boolean {
 
 /** A read-only session defers nothing, because `rejectReadOnly` replies at once. */
 function delaysRead(caller: Caller): boolean {
-  return caller.readOnlySession === null && caller.context.replica.delayRead(caller, caller.nowMs);
+  const { readOnlySession, context, pending, nowMs } = caller;
+  return readOnlySession === null && context.replica.delayRead(caller, pending.pushed, nowMs);
 }
 
 /** True if everything that was decided before the request arrived must be applied first. */

@@ -9,7 +9,7 @@ import { DecodeError, Reader } from '../base/reader.ts';
 import type { Stream } from '../io/network.ts';
 import type { Work } from '../io/slices.ts';
 import { Op } from '../protocol/constants.ts';
-import { exceedsLimits, stallOf, stallOfUnconfirmed, waitsForBarrier } from './back-pressure.ts';
+import { exceedsLimits, stallOf, stallOfUnconfirmed, waitsForReads } from './back-pressure.ts';
 import type { Caller } from './caller.ts';
 import { handleRequest } from './dispatch.ts';
 import { OutOfOrderPingResponder, type WaitingInput } from './early-pings.ts';
@@ -235,7 +235,7 @@ export class FrameReader implements HeldInput, WaitingInput {
     const { caller, gate } = this;
     // The handshake has no opcode, and a request without one is refused when it is handled.
     const opcode = caller.phase === 'ready' && at + 4 <= to ? view.getInt32(at) : null;
-    if (opcode !== null && waitsForBarrier(caller, opcode)) return 'earlier-requests';
+    if (opcode !== null && waitsForReads(caller, opcode)) return 'earlier-requests';
     if (caller.waitsForEvents()) return 'watch-events';
     if (this.hasUsedShare()) return 'turn';
     if (opcode === null) return null;

@@ -15,6 +15,9 @@ export class OutputBatch {
   sharedBytes = 0;
   /** The part of `sharedBytes` whose memory is reserved elsewhere, and not counted in the pool. */
   reservedBytes = 0;
+  /** The part of `sharedBytes` that repeats a body of this batch, and so needs no memory. */
+  repeatedBytes = 0;
+  private bodies: Set<Uint8Array> | null = null;
   private onFreed: (() => void)[] | null = null;
   private shared: SharedBody[] | null = null;
 
@@ -23,6 +26,11 @@ export class OutputBatch {
   }
 
   share(at: number, bytes: Uint8Array, pool: OutputPool): void {
+    if (this.shared !== null) {
+      this.bodies ??= new Set(this.shared.map((body) => body.bytes));
+      if (this.bodies.has(bytes)) this.repeatedBytes += bytes.length;
+      else this.bodies.add(bytes);
+    }
     this.shared ??= [];
     this.shared.push({ at, bytes, isReserved: false });
     this.sharedBytes += bytes.length;
@@ -67,7 +75,7 @@ export class OutputBatch {
     if (this.shared === null) return;
     for (const { bytes, isReserved } of this.shared) if (!isReserved) pool.releaseShared(bytes);
     for (const onFreed of this.onFreed ?? []) onFreed();
-    this.shared = this.onFreed = null;
-    this.sharedBytes = this.reservedBytes = 0;
+    this.shared = this.bodies = this.onFreed = null;
+    this.sharedBytes = this.reservedBytes = this.repeatedBytes = 0;
   }
 }

@@ -51,7 +51,9 @@ export class OutputQueue {
     const leavingBytes = Math.max(leaving.length - this.taken - leaving.reservedBytes, 0);
     const bytes = gathering.length - gathering.reservedBytes + leavingBytes;
     if (bytes <= OUTPUT_HIGH_WATER_BYTES) return false;
-    if (bytes > OUTPUT_MAX_BYTES) return true;
+    // Many deferred reads may return one value that was small when they arrived.
+    const repeatedBytes = gathering.repeatedBytes + Math.min(leaving.repeatedBytes, leavingBytes);
+    if (bytes - repeatedBytes > OUTPUT_MAX_BYTES) return true;
     // Output that only waits for its turn in the send queue is not the client's fault.
     const isUnread = this.unreadBytes > OUTPUT_HIGH_WATER_BYTES && !this.canSend;
     return isUnread && this.pool.unreadBytes > this.pool.unreadBytesMax;

@@ -9,13 +9,13 @@ export const PendingKind = {
   request: 2,
   /** Rejected before it reached the log. The reply waits for its turn. */
   error: 3,
-  /** Waits for a barrier, and then becomes a `request`. */
+  /** Waits for a barrier or for a later write's turn in the log, and then becomes a `request`. */
   barrier: 4,
   /** A large read that runs over several turns. No request follows it. */
   running: 5,
 } as const;
 
-export const FIELDS = 5;
+export const FIELDS = 6;
 const NO_BYTES = new Uint8Array(0);
 const NO_VIEW = viewOf(NO_BYTES);
 
@@ -43,11 +43,17 @@ export class PendingRequests {
   /** At first within the 64 bytes that V8 keeps on its heap, where allocation is cheap. */
   private ring = new Int32Array(FIELDS * 2);
   private head = 0;
+  /** Entries pushed so far, those that have left included. It is the id of the next entry. */
+  pushed = 0;
   count = 0;
   /** Requests among them that are executed later. */
   requests = 0;
   /** Total size of the writes among them. */
   writeBytes = 0;
+  /** The size of the largest write since none was pending. */
+  largestWriteBytes = 0;
+  /** Expected size of the replies to the requests that are executed later. */
+  replyBytes = 0;
   /** Those among them that wait for a barrier. */
   barriers = 0;
   /** Deferred requests all run in one turn, so none is read after a costly one until it has run. */
@@ -117,14 +123,11 @@ export class PendingRequests {
     this.ring[at + 3] = extra;
     this.ring[at + 4] = writeBytes;
     this.writeBytes += writeBytes;
+    if (writeBytes > this.largestWriteBytes) this.largestWriteBytes = writeBytes;
     this.count++;
+    this.pushed++;
     this.inFlight.requests++;
     this.account?.addPending(1, writeBytes);
-  }
-
-  /** Entries pushed so far, those that have left included. */
-  get pushed(): number {
-    return this.popped + this.count;
   }
 
   /** The entry pushed last is a large request; its bytes are in flight until it is popped. */
@@ -140,11 +143,14 @@ export class PendingRequests {
     to: number,
     arrivedUs: number,
     kind: number = PendingKind.request,
+    replyBytes = 0,
   ): void {
     const length = to - from;
     if (this.bytesTo + length > this.bytes.length) this.makeRoom(length);
     copyBytes(source, from, to, this.bytes, this.bytesTo);
     this.push(kind, arrivedUs, this.bytesTo, this.bytesTo + length);
+    this.ring[this.wrap(this.head + (this.count - 1) * FIELDS) + 5] = replyBytes;
+    this.replyBytes += replyBytes;
     this.bytesTo += length;
     this.requests++;
     if (kind === PendingKind.barrier) this.barriers++;
@@ -155,13 +161,21 @@ export class PendingRequests {
     this.hasCostlyRead = true;
   }
 
-  /** The oldest barrier has been passed: it waits for its turn like any request. */
-  passBarrier(): void {
-    for (let i = 0, at = this.head; i < this.count; i++, at = (at + FIELDS) % this.ring.length) {
-      if (this.ring[at] !== PendingKind.barrier) continue;
-      this.ring[at] = PendingKind.request;
-      this.barriers--;
-      return;
+  /** The entry now waits for its turn like any request. No effect if a write has released it. */
+  passBarrier(id: number): void {
+    if (id < this.popped) return;
+    if (CHECKS) check(id < this.pushed, 'a barrier is released after it was added');
+    const at = this.wrap(this.head + (id - this.popped) * FIELDS);
+    if (this.ring[at] !== PendingKind.barrier) return;
+    this.ring[at] = PendingKind.request;
+    this.barriers--;
+  }
+
+  /** Passes the barriers ahead of the oldest write. */
+  passBarriersBeforeWrite(): void {
+    for (let i = 0; i < this.count; i++) {
+      if (this.ring[this.wrap(this.head + i * FIELDS)] === PendingKind.write) return;
+      this.passBarrier(this.popped + i);
     }
   }
 
@@ -169,6 +183,7 @@ export class PendingRequests {
     if (CHECKS) check(this.count > 0, 'a reply answers a pending request');
     if (this.kind === PendingKind.request) {
       this.bytesFrom = this.extra;
+      this.replyBytes -= this.ring[this.head + 5] as number;
       this.requests--;
       if (this.requests === 0) {
         this.bytesFrom = this.bytesTo = 0;
@@ -178,6 +193,7 @@ export class PendingRequests {
     if (this.large.length > 0 && this.large[0] === this.popped) this.releaseLarge();
     const writeBytes = this.ring[this.head + 4] as number;
     this.writeBytes -= writeBytes;
+    if (this.writeBytes === 0) this.largestWriteBytes = 0;
     this.account?.addPending(-1, -writeBytes);
     this.head = this.wrap(this.head + FIELDS);
     this.count--;
@@ -191,7 +207,7 @@ export class PendingRequests {
     this.inFlight.requests -= this.count;
     this.account?.addPending(-this.count, -this.writeBytes);
     this.popped += this.count;
-    this.writeBytes = 0;
+    this.writeBytes = this.largestWriteBytes = this.replyBytes = 0;
     this.count = this.requests = this.barriers = 0;
     this.bytesFrom = this.bytesTo = 0;
   }

@@ -46,6 +46,7 @@ function checkPending({ pending, phase, deferredIdentities }: Connection): void 
   check(pending.barriers === barriers, 'the requests that wait for a barrier are counted');
   check(pending.requests === deferred, 'the deferred requests are counted');
   check(deferred > 0 || pending.byteCount === 0, 'only deferred requests keep their bytes');
+  check(deferred > 0 || pending.replyBytes === 0, 'only deferred requests expect reply bytes');
   if (phase !== 'leaving')
     check(deferredIdentities.length === deferred, 'each deferred request has its identities');
 }

@@ -1,4 +1,3 @@
-import { CONNECTION_BYTES_PER_TURN } from '../base/limits.ts';
 import type { Reader } from '../base/reader.ts';
 import { utf8Decode } from '../base/utf8.ts';
 import { Err, Op } from '../protocol/constants.ts';
@@ -7,7 +6,6 @@ import type { Caller } from './caller.ts';
 import { announceChanges } from './change-requests.ts';
 import { announceExact } from './exact-requests.ts';
 import { isKeeperPath, readKeeperNode } from './keeper/features.ts';
-import { keeperReadCost } from './keeper/reads.ts';
 import { readRules } from './policy/requests.ts';
 import {
   exceedsWatchLimit,
@@ -16,27 +14,9 @@ import {
   WATCH_REFUSED,
 } from './watch-limits.ts';
 
-/** Encoding a list of this many children lists or returns very many znodes. */
-const WIDE_CHILDREN_MIN = 4_096;
 /** The watchers of a znode all read it again after a change. So many would delay other clients. */
 const POPULAR_WATCHERS = 128;
 const MULTI_HEADER_BYTES = 9;
-
-/** True if the read at the reader's position takes about a connection's share of a turn. */
-export function isWideListing(caller: Caller, reader: Reader, opcode: number): boolean {
-  const { context } = caller;
-  const isKeepers =
-    opcode === Op.multiRead
-      ? caller.hasReadKeeperFlags
-      : opcode >= Op.filteredList && opcode <= Op.listRecursive;
-  if (isKeepers) return keeperReadCost(caller, reader, opcode) >= CONNECTION_BYTES_PER_TURN;
-  if (opcode !== Op.getChildren && opcode !== Op.getChildren2 && opcode !== Op.getExact)
-    return false;
-  const length = reader.remaining >= 4 ? reader.view.getInt32(reader.at) : 0;
-  if (length <= 0 || length > reader.remaining - 4) return false;
-  const row = context.state.find(reader.bytes, reader.at + 4, reader.at + 4 + length);
-  return row !== 0 && context.state.tree.childCount(row) >= WIDE_CHILDREN_MIN;
-}
 
 /** ZooKeeper's form. */
 export function multiRead(caller: Caller, reader: Reader): number {

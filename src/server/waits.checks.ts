@@ -78,8 +78,8 @@ function awaitsBarrier(caller: Waiting): boolean {
   const { replica } = caller.context;
   const indexes = replica['readIndexes'];
   return (
-    indexes['gathering'].includes(caller) ||
-    indexes['asked'].some(({ clients }) => clients.includes(caller)) ||
+    indexes['gathering'].some(({ client }) => client === caller) ||
+    indexes['asked'].some(({ barriers }) => barriers.some(({ client }) => client === caller)) ||
     replica['readDelay']['delayed'].some(({ reader }) => reader === caller)
   );
 }

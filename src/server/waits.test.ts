@@ -164,7 +164,7 @@ it('a deferred read runs although its wait for events ended while the leader was
   const peer = server.use(A);
   const writer = server.use(B);
   const { readDelay } = server.replica;
-  server.replica.delayRead = (client) => readDelay.begin(client, Infinity, Infinity);
+  server.replica.delayRead = (client, id) => readDelay.begin(client, id, Infinity, Infinity);
   server.exchange(peer, get('/n'));
   server.replica.delayRead = () => false;
   pauseCommand(server, writer);

@@ -62,10 +62,7 @@ function submit(
     refuse(caller, xid, Err.systemError);
     return;
   }
-  if (CHECKS) {
-    const { barriers, isHeld } = caller.pending;
-    check(barriers === 0 && !isHeld, 'no write overtakes a request that waits');
-  }
+  if (CHECKS) check(!caller.pending.isHeld, 'no write follows a read that waits for the client');
   caller.pending.push(
     PendingKind.write,
     xid,

@@ -71,13 +71,7 @@ const STEPS: Readonly<Record<string, Step>> = {
   stampede: (actor) =>
     Promise.all(Array.from({ length: STAMPEDE_CALLS }, () => actor.get(REGISTERS[0] as string))),
   stream,
-  pipeline: (actor) =>
-    Promise.all(
-      Array.from({ length: 6 }, (_, i) => {
-        const path = REGISTERS[0] as string;
-        return i % 2 === 0 ? actor.set(path, actor.freshValue()) : actor.get(path);
-      }),
-    ),
+  pipeline,
 };
 
 export const STEP_NAMES: readonly string[] = Object.keys(STEPS);
@@ -109,6 +103,17 @@ async function stream(actor: WorkloadClient): Promise<unknown> {
     calls.push(actor.set(actor.prng.pick(REGISTERS), actor.freshValue()));
     await actor.client.pause(actor.prng.exponential(20));
   }
+  return Promise.all(calls);
+}
+
+/** Sends writes and reads together. The next write may pass a sync before its read index does. */
+function pipeline(actor: WorkloadClient): Promise<unknown> {
+  const path = REGISTERS[0] as string;
+  const calls = [1, 2, 3].flatMap(() => [
+    actor.set(path, actor.freshValue()),
+    ...(actor.prng.chance(0.3) ? [actor.sync(path)] : []),
+    actor.get(path),
+  ]);
   return Promise.all(calls);
 }
 

@@ -32,6 +32,8 @@ class Bench {
     state: this.state,
     clock: this.clock,
     delivery: {
+      hasBarriers: false,
+      announce: () => {},
       deliver: ({ sequence }) => {
         this.told.push(sequence);
         this.onOutcome(sequence);
@@ -49,6 +51,19 @@ class Bench {
 }
 
 describe('the applier', () => {
+  it('ends its slice after one command if the reads that follow it use up the time', () => {
+    const bench = new Bench();
+    let nowMs = 0;
+    bench.clock.monotonicMs = () => nowMs;
+    bench.onOutcome = () => {
+      for (let i = 0; i < 1_000; i++) bench.applier.countRead();
+      nowMs += 3;
+    };
+    bench.applier.add([entry(1, 1, 10)]);
+    bench.applier.run();
+    expect(bench.told).toEqual([1]);
+  });
+
   it('reports each outcome, each slot after its last command, and when it is idle', () => {
     const bench = new Bench();
     bench.applier.add([entry(1, 1, 2), entry(2, 3, 0), entry(3, 3, 1)]);

@@ -12,8 +12,11 @@ const CLOCK_EVERY_COMMANDS = 16;
 /** A long command, such as a large multi, counts as one more per 2 KiB. */
 const COMMAND_BYTES_LOG2 = 11;
 
-/** An outcome is valid until one of the two returns true. `resume` is called once a turn. */
+/** An outcome is valid until `deliver` or `resume` returns true. `resume` is called once a turn. */
 export interface OutcomeSink {
+  /** While this is true, `announce` gets each command before it is applied. */
+  readonly hasBarriers: boolean;
+  announce(command: Reader): void;
   deliver(outcome: ApplyOutcome, appliedMs: number): boolean;
   resume(outcome: ApplyOutcome, appliedMs: number): boolean;
 }
@@ -71,6 +74,11 @@ export class Applier {
 
   run(): void {
     if (!this.running && this.decided.length > 0) this.slice();
+  }
+
+  /** Deferred reads run between commands, and count towards the time slice like commands. */
+  countRead(): void {
+    this.untimed++;
   }
 
   private slice(): void {
@@ -131,11 +139,14 @@ export class Applier {
     const { reader, command } = this;
     if (reader.bytes !== entry.body) openEntry(reader, entry);
     this.state.beginEntry(entry.hash);
+    // A barrier that is added later precedes no write of this entry.
+    const { hasBarriers } = this.delivery;
     while (reader.remaining > 0) {
       const length = reader.i32();
       const from = reader.at;
       reader.skip(length);
       command.reset(reader.bytes, reader.view, from, from + length);
+      if (hasBarriers) this.delivery.announce(command);
       const outcome = this.state.apply(command);
       this.untimed += 1 + (length >>> COMMAND_BYTES_LOG2) + outcome.visitedZnodes;
       if (!this.delivery.deliver(outcome, this.appliedMs)) {

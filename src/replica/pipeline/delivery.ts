@@ -1,5 +1,6 @@
+import { DecodeError, type Reader } from '../../base/reader.ts';
 import { Err, Op } from '../../protocol/constants.ts';
-import { CommandKind } from '../../state/command.ts';
+import { CommandHeader, CommandKind } from '../../state/command.ts';
 import type { ApplyOutcome, ExceededQuota } from '../../state/outcome.ts';
 import type { State } from '../../state/state.ts';
 import type { DigestHistory } from '../digests/digest-points.ts';
@@ -9,6 +10,8 @@ import { isTransaction, type ReplicaStats } from '../stats.ts';
 import type { WatchManager } from '../watches/watches.ts';
 import type { Outbox } from './outbox.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
+import type { ReadDelay } from './read-delay.ts';
+import type { ReadIndexQueue } from './read-index-queue.ts';
 import type { ObserverRelay } from './relay.ts';
 
 export interface OutcomeDispatcherOptions {
@@ -22,6 +25,8 @@ export interface OutcomeDispatcherOptions {
   readonly proposals: ProposalQueue;
   readonly outbox: Outbox;
   readonly relay: ObserverRelay;
+  readonly readIndexes: ReadIndexQueue;
+  readonly readDelay: ReadDelay;
   /** A chunk marker was applied, which may unblock confirmations or held-back chunks. */
   readonly onMark: () => void;
   /** A write has replaced or removed the tenant policy, or failed to. */
@@ -35,9 +40,33 @@ export interface OutcomeDispatcherOptions {
 /** Passes each command's outcome to watches, sessions, the audit log and the outbox. */
 export class OutcomeDispatcher {
   private readonly options: OutcomeDispatcherOptions;
+  private readonly header = new CommandHeader();
 
   constructor(options: OutcomeDispatcherOptions) {
     this.options = options;
+  }
+
+  get hasBarriers(): boolean {
+    return !this.options.readIndexes.isEmpty || !this.options.readDelay.isEmpty;
+  }
+
+  /** Tells a connection that its write is applied next. Does not move the reader. */
+  announce(command: Reader): void {
+    const { header } = this;
+    const { at } = command;
+    try {
+      header.decode(command);
+    } catch (error) {
+      // Apply decides what a malformed command means, alike on all replicas.
+      if (error instanceof DecodeError) return;
+      throw error;
+    } finally {
+      command.at = at;
+    }
+    if (header.kind !== CommandKind.write && header.kind !== CommandKind.reject) return;
+    const attachment = this.options.sessions.get(header.sessionHigh, header.sessionLow);
+    if (attachment?.generation === header.generation && header.sequence <= attachment.sequence)
+      attachment.client.beforeWrite?.(header.sequence);
   }
 
   /**

@@ -4,6 +4,7 @@ type Reader = Pick<AttachedClient, 'onBarrier' | 'isPipelining'>;
 
 interface DelayedRead {
   readonly reader: Reader;
+  readonly id: number;
   readonly slot: number;
   readonly sinceMs: number;
 }
@@ -29,10 +30,14 @@ export class ReadDelay {
   /** A delay timed out, and nothing has been applied since. */
   private isStalled = false;
 
-  /** True if the read must wait for `onBarrier`. `slot` has been received but not applied. */
-  begin(reader: Reader, slot: number, nowMs: number): boolean {
+  get isEmpty(): boolean {
+    return this.delayed.length === 0;
+  }
+
+  /** True if the read must wait for `onBarrier(id)`. `slot` has been received but not applied. */
+  begin(reader: Reader, id: number, slot: number, nowMs: number): boolean {
     if (this.isStalled || (this.repaidAtMs.get(reader) ?? nowMs) > nowMs + WINDOW_MS) return false;
-    this.delayed.push({ reader, slot, sinceMs: nowMs });
+    this.delayed.push({ reader, id, slot, sinceMs: nowMs });
     return true;
   }
 
@@ -49,12 +54,12 @@ export class ReadDelay {
   }
 
   private releaseOldest(nowMs: number): void {
-    const { reader, sinceMs } = this.delayed.shift() as DelayedRead;
+    const { reader, id, sinceMs } = this.delayed.shift() as DelayedRead;
     const fromMs = Math.max(this.repaidAtMs.get(reader) ?? sinceMs, sinceMs);
     // One long delay must not disable the mechanism for seconds.
     const delayMs = Math.min(nowMs - sinceMs, DELAY_MS_MAX);
     const share = reader.isPipelining === true ? PIPELINED_TIME_SHARE : TIME_SHARE;
     this.repaidAtMs.set(reader, fromMs + delayMs / share);
-    reader.onBarrier();
+    reader.onBarrier(id);
   }
 }

@@ -3,7 +3,7 @@ import { TestClient } from '../group.test-helper.ts';
 import { ReadIndexQueue } from './read-index-queue.ts';
 
 function asked(readIndexes: ReadIndexQueue, ...clients: TestClient[]): number {
-  for (const client of clients) readIndexes.request(client);
+  for (const client of clients) readIndexes.request(client, 0);
   const number = readIndexes.takeIndexRequest(0);
   if (number === null) throw new Error('there is nothing to ask');
   return number;
@@ -51,7 +51,7 @@ describe('barriers', () => {
     const clients = [new TestClient(), new TestClient(), new TestClient()] as const;
     const [a, b, c] = clients;
     const old = [asked(readIndexes, a), asked(readIndexes, b)];
-    readIndexes.request(c);
+    readIndexes.request(c, 0);
     readIndexes.askAgain();
     const number = readIndexes.takeIndexRequest(0) as number;
     // The previous leader knew only slot 3, and the new one may have decided more.

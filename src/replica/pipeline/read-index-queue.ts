@@ -1,10 +1,15 @@
 import type { AttachedClient } from '../sessions/attachment.ts';
 
+interface Barrier {
+  readonly client: AttachedClient;
+  readonly id: number;
+}
+
 /** The barriers requested in one turn. They share one read index request. */
 interface Group {
   /** Its request, and the repetitions of it. */
   readonly numbers: number[];
-  readonly clients: readonly AttachedClient[];
+  readonly barriers: readonly Barrier[];
   askedMs: number;
   /** The read index, or null until the leader has answered. */
   slot: number | null;
@@ -21,9 +26,9 @@ const RETRY_MS = 1_000;
  * valid only for the group that asked. A leader change voids the answers and repeats the requests.
  */
 export class ReadIndexQueue {
-  /** The clients that the next request will cover. */
-  private gathering: AttachedClient[] = [];
-  /** The requests that have been sent, each with its waiting clients. */
+  /** The barriers that the next request will cover. */
+  private gathering: Barrier[] = [];
+  /** The requests that have been sent, each with its barriers. */
   private asked: Group[] = [];
   private lastNumber: number;
   private isRetryDue = false;
@@ -36,8 +41,8 @@ export class ReadIndexQueue {
     return this.gathering.length === 0 && this.asked.length === 0;
   }
 
-  request(client: AttachedClient): void {
-    this.gathering.push(client);
+  request(client: AttachedClient, id: number): void {
+    this.gathering.push({ client, id });
   }
 
   /** Closes the current group and returns its request number, or null if no client is waiting. */
@@ -51,7 +56,7 @@ export class ReadIndexQueue {
     }
     this.isRetryDue = false;
     if (this.gathering.length === 0) return number;
-    this.asked.push({ numbers: [number], clients: this.gathering, askedMs: nowMs, slot: null });
+    this.asked.push({ numbers: [number], barriers: this.gathering, askedMs: nowMs, slot: null });
     this.gathering = [];
     return number;
   }
@@ -68,7 +73,7 @@ export class ReadIndexQueue {
   askAgain(): void {
     const open = this.asked.filter(({ slot }) => slot === null);
     this.asked = this.asked.filter(({ slot }) => slot !== null);
-    this.gathering = [...open.flatMap(({ clients }) => clients), ...this.gathering];
+    this.gathering = [...open.flatMap(({ barriers }) => barriers), ...this.gathering];
   }
 
   /**
@@ -93,7 +98,7 @@ export class ReadIndexQueue {
       const first = this.asked[0];
       if (first === undefined || first.slot === null || first.slot > appliedSlot) return;
       this.asked.shift();
-      for (const client of first.clients) client.onBarrier();
+      for (const { client, id } of first.barriers) client.onBarrier(id);
     }
   }
 }

@@ -14,8 +14,10 @@ export interface AttachedClient extends Watcher {
   readonly isPipelining?: boolean;
   /** The client has closed its side of the connection, and can send no request or ping. */
   readonly isInputEnded?: boolean;
-  /** This connection's oldest read barrier has been released. */
-  onBarrier(): void;
+  /** The read barrier that the connection gave this id has been released. */
+  onBarrier(id: number): void;
+  /** A write with this number, or a duplicate, is applied next. Called only while barriers wait. */
+  beforeWrite?(sequence: number): void;
   /** The leader has confirmed a report, so held output can be retried. */
   onFresh(): void;
   /** The session has expired, or may have, or a newer local connection has taken it over. */

@@ -14,6 +14,8 @@ import { pathUsage } from './usage.ts';
 
 /** A smaller write costs the log about as much as its rejection would. */
 export const SCREENED_BYTES_MIN = 4_096;
+/** The id of the precheck's barrier. The ids of pending requests are not negative. */
+export const PRECHECK_BARRIER = -1;
 
 /**
  * Keeps the data of refused writes out of the log. A large write that the local state would refuse
@@ -46,17 +48,14 @@ export class WritePrecheck implements Screen {
     if (this.phase === 'awaitsWrites' && caller.pending.count === 0) {
       const { replica } = caller.context;
       this.phase = replica.paxos.isAlone ? 'current' : 'awaitsIndex';
-      if (this.phase === 'awaitsIndex') replica.requestBarrier(caller);
+      if (this.phase === 'awaitsIndex') replica.requestBarrier(caller, PRECHECK_BARRIER);
     }
     if (this.phase === 'current') return null;
     return this.phase === 'awaitsWrites' ? 'earlier-requests' : 'write-check';
   }
 
-  /** Returns whether the barrier was this screen's. No other is pending beside one of those. */
-  passBarrier(): boolean {
-    if (this.phase !== 'awaitsIndex') return false;
-    this.phase = 'current';
-    return true;
+  passBarrier(): void {
+    if (this.phase === 'awaitsIndex') this.phase = 'current';
   }
 
   /** The frame has been handled. */
