@@ -105,6 +105,11 @@ export class Paxos {
     return this.core.stored;
   }
 
+  /** The last slot on this replica's disk, decided or not. */
+  get durableSlot(): number {
+    return this.core.durable;
+  }
+
   /** The entries that wait for the disk, as a share of the limit for running ahead. */
   get unwrittenShare(): number {
     return this.core.unwrittenShare;

@@ -18,6 +18,7 @@ import type { ReplicaOptions } from './options.ts';
 import { PeerInbox } from './peer-inbox.ts';
 import { Applier } from './pipeline/applier.ts';
 import { CommandEncoder } from './pipeline/command-encoder.ts';
+import { DecisionForecast } from './pipeline/decision-forecast.ts';
 import { OutcomeDispatcher } from './pipeline/delivery.ts';
 import { Forwarder } from './pipeline/forwarder.ts';
 import { GroupCommit } from './pipeline/group-commit.ts';
@@ -71,6 +72,7 @@ export class Replica {
   private readonly leadership: LeaderDuties;
   private readonly readIndexes: ReadIndexQueue;
   private readonly readDelay = new ReadDelay();
+  private readonly forecast: DecisionForecast;
   private readonly received = new ReceivedBuffers();
   readonly writes: DiskWriteQueue;
   readonly runAhead: StalledDiskRunAhead;
@@ -90,6 +92,7 @@ export class Replica {
     const { serverId, state, paxos, clock, peers, flags, firstNumber, onFatal } = options;
     this.options = options;
     this.readIndexes = new ReadIndexQueue(options.messageNumberBase);
+    this.forecast = new DecisionForecast(clock);
     this.state = state;
     this.paxos = paxos;
     this.clock = clock;
@@ -411,7 +414,8 @@ export class Replica {
   delayRead(client: AttachedClient, id: number, nowMs: number): boolean {
     const { paxos, state } = this;
     if (paxos.isAlone || paxos.lastSlot <= state.slot || paxos.leaderId === null) return false;
-    return this.readDelay.begin(client, id, paxos.lastSlot, nowMs);
+    const slot = this.forecast.slotToAwait(paxos.decidedSlot, paxos.lastSlot, nowMs);
+    return slot > state.slot && this.readDelay.begin(client, id, slot, nowMs);
   }
 
   /** Proposes to remove an empty container or an expired TTL node. Leader only. */
@@ -558,7 +562,11 @@ export class Replica {
     const { options } = this;
     const output = this.paxos.drain();
     for (const { to, message } of output.sends) options.peers.send(to, message);
-    if (output.decided.length > 0) options.onDecided?.(output.decided);
+    const lastDecided = output.decided.at(-1);
+    if (lastDecided !== undefined) {
+      this.forecast.noteDecided(lastDecided.slot);
+      options.onDecided?.(output.decided);
+    }
     this.applier.add(output.decided);
     if (output.fetchFrom !== null) options.peers.fetch(output.fetchFrom);
     this.leader.noteLeader();
@@ -567,13 +575,14 @@ export class Replica {
   }
 
   private written(write: number, append: AppendReport | null): void {
+    this.paxos.written(write);
     if (append !== null) {
       const nowMs = this.clock.monotonicMs();
       const tookMs = nowMs - append.startedMs;
       this.groupCommit.noteAppend(tookMs, nowMs);
       this.stats.noteAppend(tookMs, append.bytes, this.options.slowAppends);
+      this.forecast.noteDurable(this.paxos.durableSlot, this.paxos.decidedSlot, nowMs);
     }
-    this.paxos.written(write);
     this.runAhead.update();
     this.advance();
   }

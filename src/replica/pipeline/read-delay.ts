@@ -10,7 +10,7 @@ interface DelayedRead {
 }
 
 /** A slower write points to a stalled disk or a lost leader, and neither may block reads. */
-const DELAY_MS_MAX = 20;
+export const DELAY_MS_MAX = 20;
 /** Under constant writes every read would wait, so each connection gets this share of time. */
 const TIME_SHARE = 1 / 10;
 /** A delay that also holds up the requests after the read costs much more throughput. */
