@@ -1,3 +1,6 @@
+import { CHECKS } from './check.ts';
+import { checkU64 } from './widths.checks.ts';
+
 const TWO_32 = 4_294_967_296;
 
 /**
@@ -75,6 +78,7 @@ export function copyWords(
  * Node.js 24 stops inlining a `setInt32` that has seen another number, and then allocates for it.
  */
 export function setI64(view: DataView, at: number, value: number): void {
+  if (CHECKS) checkU64(value);
   view.setInt32(at, (value / TWO_32) | 0);
   view.setInt32(at + 4, value | 0);
 }

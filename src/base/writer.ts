@@ -1,5 +1,7 @@
 import { copyBytes, copyWords, partOf, viewOf } from './bytes.ts';
+import { CHECKS } from './check.ts';
 import { utf8Length, utf8Write } from './utf8.ts';
+import { checkI32, checkI64, checkU8 } from './widths.checks.ts';
 
 const TWO_32 = 4_294_967_296;
 
@@ -49,6 +51,7 @@ export class Writer {
   }
 
   u8(value: number): void {
+    if (CHECKS) checkU8(value);
     this.reserve(1);
     this.bytes[this.at++] = value;
   }
@@ -58,6 +61,7 @@ export class Writer {
   }
 
   i32(value: number): void {
+    if (CHECKS) checkI32(value);
     this.reserve(4);
     this.view.setInt32(this.at, value);
     this.at += 4;
@@ -65,6 +69,7 @@ export class Writer {
 
   /** A 64-bit integer that a number holds exactly (|value| ≤ 2^53). */
   i64(value: number): void {
+    if (CHECKS) checkI64(value);
     this.reserve(8);
     this.view.setInt32(this.at, Math.floor(value / TWO_32));
     this.view.setInt32(this.at + 4, value | 0);
@@ -123,6 +128,7 @@ export class Writer {
 
   /** Overwrites four bytes written before, as a length that is known only now. */
   patchI32(at: number, value: number): void {
+    if (CHECKS) checkI32(value);
     this.view.setInt32(at, value);
   }
 

@@ -58,7 +58,7 @@ export async function saveHistory(
   const records = history.save(oldest.at).filter((part) => part.length > 0);
   let crc = checksums.crc32(header.bytes, CRC_BYTES, header.at, 0);
   for (const part of records) crc = checksums.crc32(part, 0, part.length, crc);
-  header.patchI32(0, crc);
+  header.patchI32(0, crc | 0);
   const path = pathOf(place);
   try {
     await removeIfThere(disk, path);

@@ -64,7 +64,7 @@ export function encodeFrame(
   message: GossipMessage,
 ): void {
   writer.u8(FORMAT);
-  writer.i32(cluster);
+  writer.i32(cluster | 0);
   writer.u8(TYPES.indexOf(message.type));
   putMemberId(writer, from);
   putFields(writer, message);

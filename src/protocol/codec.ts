@@ -1,3 +1,4 @@
+import { CHECKS, check } from '../base/check.ts';
 import { DecodeError, type Reader } from '../base/reader.ts';
 import type { Writer } from '../base/writer.ts';
 import {
@@ -136,6 +137,10 @@ function decodeBigint(reader: Reader): bigint {
 }
 
 function encodeBigint(writer: Writer, value: bigint): void {
+  if (CHECKS) {
+    // A session id may be signed or unsigned.
+    check(value >= -(2n ** 63n) && value < 2n ** 64n, 'an encoded bigint fits in 64 bits');
+  }
   writer.reserve(8);
   writer.view.setBigInt64(writer.at, value);
   writer.at += 8;

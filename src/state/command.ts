@@ -1,4 +1,6 @@
+import { CHECKS } from '../base/check.ts';
 import { DecodeError, type Reader } from '../base/reader.ts';
+import { checkI32, checkU8, checkU16 } from '../base/widths.checks.ts';
 import type { Writer } from '../base/writer.ts';
 
 /**
@@ -109,6 +111,12 @@ export class CommandHeader {
 
   /** Writes the header and the identities; the caller appends the body. */
   encode(writer: Writer, identities: Uint8Array): void {
+    if (CHECKS) {
+      checkU8(this.kind);
+      checkU16(this.flags);
+      checkI32(this.generation);
+      checkI32(this.cxid);
+    }
     writer.reserve(COMMAND_HEADER_BYTES + identities.length);
     const at = writer.at;
     const view = writer.view;

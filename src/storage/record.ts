@@ -1,5 +1,7 @@
 import { viewOf } from '../base/bytes.ts';
+import { CHECKS } from '../base/check.ts';
 import { LOG_BODY_BYTES_MAX } from '../base/limits.ts';
+import { checkU32, checkU64 } from '../base/widths.checks.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { LogEntry } from './types.ts';
 
@@ -138,6 +140,7 @@ export function encodeHeader(
   setU64(view, at + 88, entry.round);
   view.setUint32(at + 96, entry.kind);
   view.setUint32(at + 100, entry.replica);
+  if (CHECKS) checkU32(entry.replica);
   view.setUint32(at, checksums.crc32(bytes, at + 4, at + RECORD_HEADER_BYTES, 0));
 }
 
@@ -196,6 +199,7 @@ export const MAGIC_WORD: number = new Int32Array(
 )[0] as number;
 
 export function setU64(view: DataView, at: number, value: number): void {
+  if (CHECKS) checkU64(value);
   view.setUint32(at, Math.floor(value / TWO_32));
   view.setUint32(at + 4, value % TWO_32);
 }

@@ -1,4 +1,6 @@
 import { equalBytes, viewOf } from '../../base/bytes.ts';
+import { CHECKS } from '../../base/check.ts';
+import { checkU32 } from '../../base/widths.checks.ts';
 import type { BroadcastEntry } from '../../gossip/entry.ts';
 import type { ChainHash, Entry } from '../../paxos/entry.ts';
 
@@ -14,6 +16,7 @@ export function toCarried(entry: Entry, previous: Uint8Array): BroadcastEntry {
   const view = viewOf(body);
   view.setUint8(0, entry.kind);
   view.setUint32(1, entry.replica);
+  if (CHECKS) checkU32(entry.replica);
   view.setFloat64(5, entry.round);
   body.set(entry.body, HEAD_BYTES);
   return { slot: entry.slot, previous, hash: new Uint8Array(entry.hash), body };

@@ -1,3 +1,5 @@
+import { CHECKS } from '../../base/check.ts';
+import { checkU16 } from '../../base/widths.checks.ts';
 import type { Stream } from '../../io/network.ts';
 import type { HandshakeChannel } from '../../io/transport-security.ts';
 
@@ -23,6 +25,7 @@ export class AuthMessageChannel implements HandshakeChannel {
     const { length } = message;
     if (length > MESSAGE_BYTES_MAX) throw new Error('handshake message is too long');
     this.stream.write(new Uint8Array([AUTH_MESSAGE, length >> 8, length & 0xff, ...message]));
+    if (CHECKS) checkU16(length);
   }
 
   async receive(): Promise<Uint8Array> {

@@ -120,7 +120,7 @@ function writeRequest(writer: Writer, write: Write): void {
       return;
     case Op.removeRecursive:
       writer.buffer(bytesOf(write.path));
-      writer.i32(write.limit ?? -1);
+      writer.i32((write.limit ?? -1) | 0);
       return;
     case Op.checkStat:
       writer.buffer(bytesOf(write.path));
