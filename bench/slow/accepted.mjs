@@ -46,13 +46,6 @@ export const ACCEPTED = {
     (isDisconnection(difference) || difference.record === 'readMs') &&
     isOnLaggingFollower(difference) &&
     difference.scenario === 'follower-lag-16',
-  'Writers on a follower that cannot write': (difference) =>
-    difference.record === 'disconnections' &&
-    !isAgainstZooKeeper(difference) &&
-    difference.scenario === 'follower-mtu' &&
-    difference.isFaulty &&
-    // Each group of clients has one writer.
-    Math.min(...difference.ours) === 1,
   'Garbage collection with very little CPU time': (difference) =>
     (isDisconnection(difference) || difference.record === 'readMs') &&
     isAgainstZooKeeper(difference) &&
