@@ -1,15 +1,17 @@
 import { expect, it } from 'vitest';
 import { ConfirmationLagLimit } from './lag-limit.ts';
+import { LagMeter } from './lag-meter.ts';
 
 const LIMIT_MS = 1_000;
 
 /** The replica has applied slot 10. */
 function setUp() {
   const confirmed: number[] = [];
-  const limit = new ConfirmationLagLimit(LIMIT_MS, ({ number }) => confirmed.push(number));
+  const meter = new LagMeter();
+  const limit = new ConfirmationLagLimit(meter, LIMIT_MS, ({ number }) => confirmed.push(number));
   const add = (number: number, decidedSlot: number, nowMs: number, endedSlot = 0): void =>
     limit.add({ number, decidedSlot, endedSlot, withheld: [] }, 10, nowMs);
-  return { limit, confirmed, add };
+  return { meter, limit, confirmed, add };
 }
 
 it('lets confirmations overtake the log only up to the limit', () => {
@@ -45,9 +47,11 @@ it('lets no confirmation overtake the end of its session, or an earlier confirma
 });
 
 it('does not wait for the slots of an earlier leader, whose log may conflict', () => {
-  const { limit, confirmed, add } = setUp();
+  const { meter, limit, confirmed, add } = setUp();
   add(1, 99, 0);
+  meter.forget();
   limit.forget();
-  add(2, 10, 100);
+  add(2, 11, 100);
+  limit.applied(11);
   expect(confirmed).toEqual([2]);
 });

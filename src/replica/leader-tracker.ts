@@ -91,6 +91,7 @@ export class LeaderTracker {
       schedulerOf(clock).noteChange();
       if (forwarder.leaderId === serverId) this.stopLeading();
       this.options.received.forget();
+      liveness.lag.forget();
       forwarder.leaderId = leaderId;
       forwarder.leaderBallot = ballot;
       readIndexes.discardAnswers();

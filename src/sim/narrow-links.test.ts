@@ -116,19 +116,42 @@ it('the observer of such a follower stops answering too, and moves to another vo
   const { ensemble, seen, isAnswered, joinOthers } = await withLaggingFollower('observer');
   await ensemble.pass(10_000);
   expect(isAnswered()).toBe(true);
-  const reasons = [];
-  for (let i = 0; i < 170; i++) {
-    await ensemble.pass(100);
-    reasons.push(...ensemble.reasons);
-  }
+  await ensemble.pass(17_000);
   expect(seen.stalestMs).toBeLessThan(10_000 + 7_500);
   expect(isAnswered()).toBe(false);
-  // The follower measures its lag by confirmations, which end when its only observer leaves.
-  expect(reasons).toContain('catching-up');
   joinOthers();
   await ensemble.pass(3_000);
-  expect(isAnswered()).toBe(true);
+  expect([isAnswered(), ensemble.reasons]).toEqual([true, ['catching-up']]);
   expect(ensemble.lostSessions).toBe(0);
+});
+
+it.each([
+  ['follower', 18_000],
+  ['observer', 28_000],
+])('a lagging %s without clients is not ready', async (kind, limitMs) => {
+  const ensemble = new SlowEnsemble(1, [], Number(kind === 'observer'));
+  await ensemble.pass(3_000);
+  const { leader, servers, joined } = ensemble.cluster;
+  const slow = joined[0] ?? servers.find((one) => one !== leader);
+  assert(leader !== null && slow !== undefined, 'there is no leader');
+  const writer = ensemble.clientAt(leader, 30_000);
+  await ensemble.until(writer.sync('/'));
+  await ensemble.pass(2_000);
+  const uplink = { bytesPerMs: 12, segmentBytes: 1_000, busyUntilUs: 0 };
+  ensemble.network.links.change(ensemble.names, [slow.name], { uplink });
+
+  ensemble.keepBusy([writer], () => writer.setData('/', new Uint8Array(10_000)));
+  const service = () => slow.status?.service();
+  await ensemble.pass(8_000);
+  expect(service()?.acceptsSessions).toBe(true);
+  await ensemble.pass(limitMs - 8_000);
+  for (let i = 0; i < 10; i++) {
+    expect(service()).toMatchObject({ acceptsSessions: false, countsForQuorum: false });
+    await ensemble.pass(500);
+  }
+  ensemble.heal();
+  await ensemble.pass(5_000);
+  expect(service()?.acceptsSessions).toBe(true);
 });
 
 const SERVERS = ['follower', 'observer'] as const;

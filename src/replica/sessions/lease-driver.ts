@@ -1,6 +1,7 @@
 import type { Clock } from '../../io/clock.ts';
 import { each, slicesOf } from '../../io/slices.ts';
 import { ConfirmationLagLimit } from '../../liveness/lag-limit.ts';
+import { LagMeter } from '../../liveness/lag-meter.ts';
 import type { SessionLeases } from '../../liveness/leases.ts';
 import { type Confirmation, RESETS_DECIDED, type Withheld } from '../../liveness/messages.ts';
 import { WritePathMonitor } from '../../liveness/write-path.ts';
@@ -27,6 +28,7 @@ export interface LeaseDriverOptions {
 
 /** Feeds the follower's side of the liveness core with events, and performs its actions. */
 export class LeaseDriver {
+  readonly lag: LagMeter = new LagMeter();
   readonly lagLimit: ConfirmationLagLimit;
   readonly writePath: WritePathMonitor;
   private readonly leases: SessionLeases<SessionAttachment>;
@@ -41,8 +43,10 @@ export class LeaseDriver {
     this.options = options;
     this.leases = options.leases;
     this.writePath = new WritePathMonitor(options.syncLimitMs);
-    this.lagLimit = new ConfirmationLagLimit(options.syncLimitMs, ({ number, withheld }) =>
-      this.confirm(number, withheld),
+    this.lagLimit = new ConfirmationLagLimit(
+      this.lag,
+      options.syncLimitMs,
+      ({ number, withheld }) => this.confirm(number, withheld),
     );
   }
 
@@ -84,6 +88,15 @@ export class LeaseDriver {
     if (relay.hasReports && forwarder.mayReport) forwarder.report(leases.reports.skipNumber(), []);
   }
 
+  /** Sends an empty report if the lag cannot be measured without its confirmation. */
+  sampleLag(nowMs: number, isDynamic: boolean): void {
+    const { leases, forwarder } = this.options;
+    if (!this.lag.takeSampleRequest(nowMs) || !forwarder.isRemote || !forwarder.mayReport) return;
+    const number = leases.reports.skipNumber();
+    if (isDynamic) this.lag.probeSent(number);
+    forwarder.report(number, []);
+  }
+
   /** From the leader, on a path that may have overtaken entries. */
   receive(confirmation: Confirmation): void {
     const { leases, sessions, state, clock } = this.options;
@@ -98,6 +111,7 @@ export class LeaseDriver {
   /** A confirmation takes effect, here and on the dynamic observers whose reports it covers. */
   confirm(number: number, withheld: readonly Withheld[]): void {
     const { leases, sessions, state, clock, relay } = this.options;
+    this.lag.probeAnswered(number);
     if (number === RESETS_DECIDED) leases.retryWithheld();
     const remaining = withheld.filter(({ untilSlot }) => untilSlot > state.slot);
     const { resumed, lapsed } = leases.confirmed(number, remaining, clock.monotonicMs());

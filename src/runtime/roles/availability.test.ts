@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { STANDALONE_CONFIGURATION } from '../../cluster/voters.ts';
 import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import { SimClock } from '../../io/memory/clock.ts';
+import { LagMeter } from '../../liveness/lag-meter.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { HEALTHY, serviceState } from '../../server/service/state.ts';
 import { DiskFaultPolicy } from '../disk/policy.ts';
@@ -68,6 +69,8 @@ function roleOf(
     replica: Object.assign(replica, {
       paxos,
       handOver,
+      state: { slot: 0 },
+      liveness: { lag: new LagMeter(), sampleLag: () => {} },
       writes: { isHeld: false },
       leases: {
         reports: {

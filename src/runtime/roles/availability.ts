@@ -76,11 +76,14 @@ export class EnsembleAvailability implements Availability {
 
   constructor(options: AvailabilityOptions) {
     this.options = options;
+    const { writeDelayMs, syncLimitMs } = options.ensemble.timeouts;
     this.lag = new LagMonitor({
       lastSlot: () => options.replica.paxos.lastSlot,
       leaderDecidedSlot: () => options.leaderDecidedSlot?.() ?? 0,
       awaitsSnapshot: () => options.awaitsSnapshot?.() === true,
-      limitMs: options.ensemble.timeouts.writeDelayMs,
+      lagMs: () => options.replica.liveness.lag.lagMs,
+      // Beyond `syncLimit` a member holds its clients' requests. A dynamic observer does not.
+      limitMs: options.isDynamic === true ? writeDelayMs : syncLimitMs,
     });
     this.lostLeaderMs = options.clock.monotonicMs();
   }
@@ -152,9 +155,8 @@ export class EnsembleAvailability implements Availability {
 
   /** A new session is an entry of the leader, which a member accepts only on top of its log. */
   private get hasLeadersLog(): boolean {
-    const { paxos, isLagging } = this.options.replica;
+    const { paxos } = this.options.replica;
     if (this.lag.isBehind) return false;
-    if (isLagging) return false;
     return this.options.isDynamic === true || sameBallot(paxos.accepted, paxos.ballot);
   }
 
@@ -166,7 +168,7 @@ export class EnsembleAvailability implements Availability {
       this.checkLeaderReachable();
       this.checkIsolation(drop);
       if (this.options.replica.areWritesBlocked) this.dropWriters(drop);
-      this.lag.check(CHECK_INTERVAL_MS);
+      this.checkLag();
       if (!this.mayRefuseClients && ++this.checks % CHECKS_PER_SERVICE_STATE !== 0) return;
       const refusesClients = disconnectsAtOnce(service());
       if (refusesClients && !this.refusing) drop('all');
@@ -183,6 +185,14 @@ export class EnsembleAvailability implements Availability {
     const { ensemble, replica, disk, isContested } = this.options;
     if (this.refusing || disk.refusesClients || isContested?.() === true) return true;
     return !ensemble.leaderServes && replica.paxos.role === 'leader';
+  }
+
+  private checkLag(): void {
+    const { replica, clock, leaderDecidedSlot, isDynamic } = this.options;
+    const nowMs = clock.monotonicMs();
+    replica.liveness.lag.noteDecided(leaderDecidedSlot?.() ?? 0, replica.state.slot, nowMs);
+    replica.liveness.sampleLag(nowMs, isDynamic === true);
+    this.lag.check();
   }
 
   private dropWriters(drop: Drop): void {

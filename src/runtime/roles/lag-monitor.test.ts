@@ -1,21 +1,26 @@
 import { expect, it } from 'vitest';
+import { LagMeter } from '../../liveness/lag-meter.ts';
 import { LagMonitor } from './lag-monitor.ts';
 
 type Step = [lastSlot: number, leaderDecidedSlot: number, awaitsSnapshot?: boolean];
 
-/** Runs a check each second, with a limit of three. `B` marks the steps in which it is behind. */
+/** Runs a check at each step, with a limit below three steps. `B` means behind. */
 function verdicts(steps: Step[]): string {
   const log = { lastSlot: 0, leaderDecidedSlot: 0 };
   let awaitsSnapshot = false;
+  const meter = new LagMeter();
   const watch = new LagMonitor({
     lastSlot: () => log.lastSlot,
     leaderDecidedSlot: () => log.leaderDecidedSlot,
     awaitsSnapshot: () => awaitsSnapshot,
-    limitMs: 3_000,
+    lagMs: () => meter.lagMs,
+    limitMs: 250,
   });
-  const marks = steps.map((step) => {
+  const marks = steps.map((step, i) => {
     [log.lastSlot, log.leaderDecidedSlot, awaitsSnapshot = false] = step;
-    watch.check(1_000);
+    meter.applied(log.lastSlot);
+    meter.noteDecided(log.leaderDecidedSlot, log.lastSlot, 100 * i);
+    watch.check();
     return watch.isBehind ? 'B' : '.';
   });
   return marks.join('');

@@ -2,7 +2,9 @@ export interface LagMonitorOptions {
   readonly lastSlot: () => number;
   readonly leaderDecidedSlot: () => number;
   readonly awaitsSnapshot: () => boolean;
-  /** How long a decided entry may take to arrive at a follower that has caught up before. */
+  /** See `LagMeter`. */
+  readonly lagMs: () => number;
+  /** The lag that a follower may have once it has caught up. */
   readonly limitMs: number;
 }
 
@@ -13,42 +15,25 @@ export interface LagMonitorOptions {
  */
 export class LagMonitor {
   private readonly options: LagMonitorOptions;
-  /** It has reached `awaitedSlot` since it last had no leader or needed a snapshot. */
-  private hasCaughtUp = false;
-  /** The leader's decided slot at an earlier check. Under load, the latest may always be ahead. */
-  private awaitedSlot: number | null = null;
-  /** Counted in checks, so that a pause of this process is not taken for lag. */
-  private waitedMs = 0;
+  /** The leader's decided slot when this server found it, or after a snapshot or a long lag. */
+  private awaitedSlot = Number.POSITIVE_INFINITY;
 
   constructor(options: LagMonitorOptions) {
     this.options = options;
   }
 
   get isBehind(): boolean {
-    const { lastSlot, leaderDecidedSlot, awaitsSnapshot, limitMs } = this.options;
-    if (awaitsSnapshot()) return true;
-    const lacksEntries = lastSlot() < leaderDecidedSlot();
-    return lacksEntries && (!this.hasCaughtUp || this.waitedMs >= limitMs);
+    const { lastSlot, leaderDecidedSlot, awaitsSnapshot, lagMs, limitMs } = this.options;
+    if (awaitsSnapshot() || lagMs() > limitMs) return true;
+    return lastSlot() < Math.min(this.awaitedSlot, leaderDecidedSlot());
   }
 
-  check(intervalMs: number): void {
-    const { lastSlot, leaderDecidedSlot, awaitsSnapshot, limitMs } = this.options;
+  check(): void {
+    const { leaderDecidedSlot, awaitsSnapshot, lagMs, limitMs } = this.options;
+    const slot = leaderDecidedSlot();
     // The slot is 0 until a leader has reported it.
-    if (leaderDecidedSlot() === 0 || awaitsSnapshot()) {
-      this.hasCaughtUp = false;
-      this.awaitedSlot = null;
-      this.waitedMs = 0;
-      return;
-    }
+    const startsOver = slot === 0 || awaitsSnapshot() || lagMs() > limitMs;
     // A new leader may have decided less than a leader with a conflicting log had reported.
-    this.awaitedSlot = Math.min(this.awaitedSlot ?? Infinity, leaderDecidedSlot());
-    if (lastSlot() < this.awaitedSlot) {
-      this.waitedMs += intervalMs;
-      return;
-    }
-    // After a long wait, the entries that were decided meanwhile must arrive in time too.
-    this.hasCaughtUp = this.waitedMs < limitMs;
-    this.awaitedSlot = leaderDecidedSlot();
-    this.waitedMs = 0;
+    this.awaitedSlot = startsOver ? Number.POSITIVE_INFINITY : Math.min(this.awaitedSlot, slot);
   }
 }
