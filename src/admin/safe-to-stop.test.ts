@@ -19,6 +19,7 @@ function judge(faults: string[], serverId: number, quorum = {}, cuts: string[] =
       service: serviceState({
         ...HEALTHY,
         phase: faults[id - 1] === 'stopping' ? 'stopping' : 'running',
+        lagMs: faults[id - 1] === 'late' ? 4_000 : 300,
         isDiskFull: faults[id - 1] === 'full',
         isDiskStalled: faults[id - 1].includes('stalled'),
         conditions: faults[id - 1].includes('rejected by 1')
@@ -43,6 +44,7 @@ it.each([
   ['stopping', 'is not serving'],
   ['full', 'has a full disk'],
   ['stalled', 'has a stalled disk'],
+  ['late', 'is not caught up'],
   ['slow', 'is not caught up'],
   ['partitioned', 'is not caught up'],
   ['uncounted', 'is not caught up'],

@@ -1,5 +1,6 @@
 import { type QuorumSpec, Quorums } from '../paxos/quorum.ts';
 import { hasReason, reasonText, type ServiceState } from '../server/service/state.ts';
+import { excessiveLag } from './lag-limits.ts';
 import type { FollowerStatus } from './status.ts';
 import {
   type BrokenLink,
@@ -9,8 +10,6 @@ import {
   type VoteLinks,
 } from './vote-links.ts';
 
-/** Far more than a leader has in flight to a healthy follower. */
-export const LAG_SLOTS_MAX = 1_000;
 const FULL_DISK = ['disk-full', 'reserve-in-use', 'awaiting-disk-space'] as const;
 
 /** What a voter says about itself. */
@@ -159,6 +158,7 @@ function whyNotReady(id: number, reports: readonly VoterReport[]): string | null
   }
   if (report.followers !== null) return null;
   const link = reports.flatMap(({ followers }) => followers ?? []).find((one) => one.id === id);
-  const isInSync = link?.isConnected && link.isSynced && link.lagSlots <= LAG_SLOTS_MAX;
+  const lag = excessiveLag({ lagMs: service.lagMs, lagSlots: link?.lagSlots });
+  const isInSync = link?.isConnected && link.isSynced && lag === null;
   return (isInSync ?? report.isCaughtUp) ? null : 'is not caught up';
 }

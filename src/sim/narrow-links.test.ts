@@ -144,6 +144,7 @@ it.each([
   const service = () => slow.status?.service();
   await ensemble.pass(8_000);
   expect(service()?.acceptsSessions).toBe(true);
+  expect(service()?.lagMs).toBeGreaterThan(4_000);
   await ensemble.pass(limitMs - 8_000);
   for (let i = 0; i < 10; i++) {
     expect(service()).toMatchObject({ acceptsSessions: false, countsForQuorum: false });

@@ -1,9 +1,10 @@
+import { excessiveLag } from '../lag-limits.ts';
 import { judgeStop, STANDALONE, type StopVerdict, type VoterReport } from '../safe-to-stop.ts';
 import { brokenLinks, brokenLinksText } from '../vote-links.ts';
 import { ensembleFindings, observerFindings } from './ensemble-findings.ts';
 import { type EnsemblePoll, type PolledMember, REJECTED } from './facts.ts';
 import { finding, type HealthFinding } from './finding.ts';
-import { LAG_MAX, memberFindings } from './member-findings.ts';
+import { memberFindings } from './member-findings.ts';
 import { outageOf } from './outage.ts';
 import { MemberReachability, memberIdsOf } from './reachability.ts';
 import { recoveryAdvice, withRecovery } from './recovery-advice.ts';
@@ -124,5 +125,7 @@ function summaryOf(
 
 function reportOf({ id, lag, service, followers = null, votesWith }: PolledMember): VoterReport[] {
   if (id === undefined || service === undefined) return [];
-  return [{ id, service, followers, isCaughtUp: lag !== undefined && lag <= LAG_MAX, votesWith }];
+  const isCaughtUp =
+    lag !== undefined && excessiveLag({ lagMs: service.lagMs, transactions: lag }) === null;
+  return [{ id, service, followers, isCaughtUp, votesWith }];
 }

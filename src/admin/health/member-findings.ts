@@ -1,11 +1,9 @@
 import { addressText } from '../../cluster/gossip/address.ts';
 import type { Reason } from '../../server/service/state.ts';
-import { LAG_SLOTS_MAX } from '../safe-to-stop.ts';
+import { excessiveLag } from '../lag-limits.ts';
 import { hasAny, isActive, type PolledMember, REJECTED } from './facts.ts';
 import { finding, type HealthFinding, isReplicated, reasonFinding } from './finding.ts';
 import type { MemberReachability, Reachability } from './reachability.ts';
-
-export const LAG_MAX = 10_000;
 
 /** A server whose credentials are rejected has one of these reasons as a result. */
 const ISOLATED: readonly string[] = [
@@ -41,13 +39,13 @@ export function* memberFindings(
   }
   if (member.health?.isSecurePortClosed)
     yield finding('tls-port-closed', `${name} has no key store, so its TLS port is closed`);
-  const { lagSlots = 0 } = presences.linkOf(member) ?? {};
+  const votes = presence === 'up' && service?.countsForQuorum === true;
+  const lagSlots = votes ? presences.linkOf(member)?.lagSlots : 0;
+  const behind = excessiveLag({ lagMs: service?.lagMs, lagSlots, transactions: lag });
   if (isActive(member) && presence !== 'up' && !followsWithoutVote(member, members)) {
     yield finding('lagging', `${name} is not in sync with the leader`);
-  } else if (lag > LAG_MAX) {
-    yield finding('lagging', `${name} is ${lag} transactions behind the leader`);
-  } else if (presence === 'up' && service?.countsForQuorum && lagSlots > LAG_SLOTS_MAX) {
-    yield finding('lagging', `${name} is ${lagSlots} log entries behind the leader`);
+  } else if (behind !== null && isActive(member)) {
+    yield finding('lagging', `${name} is ${behind} behind the leader`);
   }
 }
 

@@ -102,6 +102,7 @@ export class EnsembleAvailability implements Availability {
       isVoter: isVoterIn(paxos.configuration, ensemble.serverId),
       hasLeader: replica.hasLeader && !this.isStuckInElection,
       hasLeadersLog: this.hasLeadersLog,
+      lagMs: Math.round(replica.liveness.lag.lagMs),
       reachesLeader: !this.isLeaderUnreachable,
       isReadOnly: this.readOnly,
       leavesClientsToFollowers: !ensemble.leaderServes && paxos.role === 'leader',

@@ -29,6 +29,8 @@ export interface ReplicationFacts {
   readonly isVoter: boolean;
   readonly hasLeader: boolean;
   readonly hasLeadersLog: boolean;
+  /** See `LagMeter`. Absent on a standalone server. */
+  readonly lagMs?: number;
   readonly reachesLeader: boolean;
   readonly isReadOnly: boolean;
   /** It leads, and has `leaderServes=no`. */
@@ -121,6 +123,8 @@ export interface ServiceState {
   /** It answers connected clients, if only their reads. ZooKeeper calls this "serving". */
   readonly servesReads: boolean;
   readonly clients: ClientHandling;
+  /** See `LagMeter`. Absent up to version 0.6.0, and on a standalone server. */
+  readonly lagMs?: number | undefined;
   /** The most severe first. */
   readonly reasons: readonly Reason[];
 }
@@ -137,6 +141,7 @@ export function serviceState(facts: ServiceFacts): ServiceState {
     countsForQuorum: facts.isVoter && rows.every((row) => row.countsForQuorum),
     servesReads: clients === 'read-only' || !isInterrupted,
     clients,
+    lagMs: facts.lagMs,
     reasons: conditions.map(reasonOf),
   };
 }

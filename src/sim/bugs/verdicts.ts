@@ -90,7 +90,7 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     ...after([]),
     name: 'safe-to-stop refuses while a follower lags by one entry',
     breaks: WORKS,
-    edits: [edit('admin/safe-to-stop.ts', 'link.lagSlots <= LAG_SLOTS_MAX', 'link.lagSlots === 0')],
+    edits: [edit('admin/safe-to-stop.ts', 'lag === null', 'link.lagSlots === 0')],
     isFast: true,
   },
   {
