@@ -2,6 +2,7 @@ import type { Prng } from '../base/prng.ts';
 import { SECTOR_BYTES } from '../io/memory/inode.ts';
 import { LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import type { SimServer } from './server.ts';
+import { strikeAll } from './staggered.ts';
 import { stalledDisk } from './stalled-disk.ts';
 import { takingTurns } from './taking-turns.ts';
 import type { Victims } from './victims.ts';
@@ -24,6 +25,21 @@ function stopping(stop: (server: SimServer, victims: Victims) => void): Fault {
     const server = oneOf(victims);
     stop(server, victims);
     return () => victims.cluster.startLater(server, victims.prng.between(1, 50_000));
+  };
+}
+
+/** A fault of all servers, which need not begin in the same instant. */
+function ofAll(
+  begin: (server: SimServer) => void,
+  end: (server: SimServer, victims: Victims) => void,
+): Fault {
+  return (victims) => {
+    const { cluster, network, prng } = victims;
+    const cancel = strikeAll(network.world, prng, cluster.everyone, begin);
+    return () => {
+      cancel();
+      for (const server of cluster.everyone) end(server, victims);
+    };
   };
 }
 
@@ -191,12 +207,14 @@ function pauseClient({ clients, prng }: Victims): () => void {
 export const FAULTS: Readonly<Record<string, Fault>> = {
   kill: stopping((server) => server.kill()),
   powerOff: stopping((server) => server.powerOff()),
-  powerOffAll: (victims) => {
-    for (const server of victims.cluster.everyone) server.powerOff();
-    return () => {
-      for (const server of victims.cluster.everyone) victims.cluster.startLater(server);
-    };
-  },
+  powerOffAll: ofAll(
+    (server) => server.powerOff(),
+    (server, { cluster }) => cluster.startLater(server),
+  ),
+  pauseAll: ofAll(
+    (server) => server.pause(),
+    (server) => server.resume(),
+  ),
   shutDown: stopping((server) => server.shutDown()),
   pause,
   pauseClient,

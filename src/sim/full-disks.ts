@@ -2,6 +2,7 @@ import type { SimWorld } from '../io/memory/world.ts';
 import { Err } from '../protocol/constants.ts';
 import type { WorkloadClient } from './actor.ts';
 import type { SimCluster } from './cluster.ts';
+import { strikeAll } from './staggered.ts';
 
 /** Within the smallest `jute.maxbuffer` that is drawn. */
 const VALUE = 'x'.repeat(1_500);
@@ -21,13 +22,16 @@ export async function fillAllDisks(
   filler: WorkloadClient,
 ): Promise<string | null> {
   const { prng } = filler;
-  for (const { disk } of cluster.everyone)
+  let roomyDisks = cluster.everyone.length;
+  strikeAll(world, prng, cluster.everyone, ({ disk }) => {
     disk.capacityBytes = disk.usedBytes() + prng.pick([0, 1_000, 20_000]);
+    roomyDisks--;
+  });
   let isFull = false;
   const fill = async (): Promise<void> => {
     while (!isFull) {
       const { outcome, err } = await filler.create(`/fill-${filler.freshValue()}`, VALUE);
-      isFull ||= outcome === 'answered' && err === Err.systemError;
+      isFull ||= roomyDisks === 0 && outcome === 'answered' && err === Err.systemError;
       await filler.client.pause(10);
     }
   };

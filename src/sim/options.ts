@@ -54,6 +54,8 @@ export interface Options extends NemesisOptions {
   readonly backToNormal: boolean;
   /** Only with `backToNormal`: after the other faults, all disks are full for a while. */
   readonly fillsDisks: boolean;
+  /** Only with `backToNormal`: at the end, all clocks advance by 25 days, and then past 50. */
+  readonly skipsWeeks: boolean;
   /** Never drawn: disks lose synced data. A test uses it to show that the checkers notice. */
   readonly forgetfulDisks: boolean;
 }
@@ -151,6 +153,7 @@ function withPassingFaults(options: Options, prng: Prng): Options {
     lies: false,
     detectsOnly: false,
     fillsDisks: prng.chance(0.5),
+    skipsWeeks: prng.chance(0.5),
   };
 }
 
@@ -268,6 +271,7 @@ function drawRun(root: Prng, seed: number, said: Partial<Options>): Options {
     archive: false,
     backToNormal: false,
     fillsDisks: false,
+    skipsWeeks: false,
     lies: true,
     ...said,
   };

@@ -2,7 +2,7 @@ import { AssertionError } from '../base/assert.ts';
 import { ReplacedError } from '../cluster/bootstrap/ensemble-bootstrap.ts';
 import { DEFAULT_TIMEOUTS } from '../config/timeouts.ts';
 import { DiskError, isDiskError } from '../io/disk.ts';
-import { type NetworkWorld, SimNetwork } from '../io/memory/network.ts';
+import { type NetworkWorld, type SimHost, SimNetwork } from '../io/memory/network.ts';
 import { SimProcess } from '../io/memory/process.ts';
 import { ProcessClock } from '../io/memory/process-clock.ts';
 import { Trace } from '../io/memory/trace.ts';
@@ -24,6 +24,7 @@ import {
   type Inspected,
   NORMAL_AFTER_MS,
 } from './checkers/back-to-normal.ts';
+import { checkRest } from './checkers/rest.ts';
 import { SimCiphers } from './ciphers.ts';
 import { SimClient } from './client.ts';
 import { type Failure, SimCluster } from './cluster.ts';
@@ -36,6 +37,7 @@ import { moveNearWraps, WORN_SESSIONS } from './near-wraps.ts';
 import { Nemesis } from './nemesis.ts';
 import { ReconfigOperator } from './operator.ts';
 import type { Options } from './options.ts';
+import { measureIdle, skipWeeks } from './resting.ts';
 import type { SimPlatform, SimServer } from './server.ts';
 import { changePolicies } from './tenant-workload.ts';
 import { Testbed } from './testbed.ts';
@@ -78,6 +80,7 @@ export class Simulation {
   private readonly cluster: SimCluster;
   private readonly history = new ClientHistory();
   private readonly clients: SimProcess[] = [];
+  private readonly clientHosts = new Map<SimProcess, SimHost>();
   private nemesis: Nemesis | null = null;
   private readonly deployer: Deployer | undefined;
   private readonly archive: SimArchive | null;
@@ -121,7 +124,11 @@ export class Simulation {
 
   async run(): Promise<Result> {
     try {
-      return await this.runPhases();
+      const result = await this.runPhases();
+      if (!this.options.backToNormal || result.verdict !== Verdict.ok) return result;
+      const unrest = (await this.comeToRest()).map((breach) => `at rest: ${breach}`);
+      const reasons = [...this.findings(), ...unrest];
+      return this.result(reasons.length === 0 ? Verdict.ok : Verdict.correctness, reasons);
     } catch (error) {
       return this.result(Verdict.crash, [error instanceof Error ? `${error.stack}` : `${error}`]);
     }
@@ -208,6 +215,21 @@ export class Simulation {
       await world.run(SETTLING_MS * 1_000, this.hasFindings);
     if (this.hasFindings()) return [];
     return [...breaches, ...checkCleanedUp(servers())].map((breach) => `back to normal: ${breach}`);
+  }
+
+  /** Ends all clients, and compares the ensemble with one that never had any. */
+  private async comeToRest(): Promise<string[]> {
+    const { testbed, cluster, network, options } = this;
+    for (const [process, host] of this.clientHosts) {
+      process.kill();
+      network.closeAllOf(process, host);
+    }
+    const fresh = new Simulation({ ...options, level: LEVEL_SUPPORTED }, testbed.platform);
+    fresh.cluster.start();
+    const freshUse = await measureIdle(fresh.testbed, fresh.cluster);
+    const breaches = checkRest(await measureIdle(testbed, cluster), freshUse);
+    if (!options.skipsWeeks) return breaches;
+    return [...breaches, ...(await skipWeeks(testbed, cluster, tickTimeOf(options.lines)))];
   }
 
   private hasRaisedLevel(): boolean {
@@ -314,6 +336,7 @@ export class Simulation {
     const rate = isCareless ? CARELESS_RATE : 1 + (world.prng.fraction() - 0.5) / 50;
     this.clients.push(process);
     const host = network.addHost(name);
+    this.clientHosts.set(process, host);
     history.addresses.set(name, host.address);
     const client = new SimClient({
       name,

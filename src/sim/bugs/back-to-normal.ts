@@ -4,6 +4,7 @@ import { edit, FAST_ELECTIONS, type PlantedBug } from './bug.ts';
 const CALM: Partial<Options> = {
   backToNormal: true,
   fillsDisks: false,
+  skipsWeeks: false,
   faults: [],
   safetyMs: 1_000,
   clients: 1,
@@ -37,6 +38,36 @@ export const BACK_TO_NORMAL_BUGS: readonly PlantedBug[] = [
     ],
     focus: FULL_DISKS,
     isFast: true,
+  },
+  {
+    name: 'a closed lease that was withheld is reported forever',
+    layer: 'sessions',
+    breaks: 'an ensemble without clients comes to rest',
+    edits: [
+      edit(
+        'liveness/leases.ts',
+        'lease.isWithheld = false;\n    lease.revokedUntilMs',
+        "lease.isWithheld &&= lease.state === 'closed';\n    lease.revokedUntilMs",
+      ),
+    ],
+    focus: {
+      ...CALM,
+      clients: 3,
+      timeoutsMs: [4_000, 4_000, 4_000],
+      steps: ['closeSession'],
+      faults: ['slowDisk'],
+      faultEveryMs: 300,
+      safetyMs: 6_000,
+      thinkMs: 20,
+    },
+    isFast: true,
+  },
+  {
+    name: 'the sweep for expired sessions keeps its time in 32 bits',
+    layer: 'sessions',
+    breaks: 'a lock expires on time after 50 days',
+    edits: [edit('liveness/expiry.ts', 'floor(nowMs / this', 'floor((nowMs >>> 0) / this')],
+    focus: { ...CALM, skipsWeeks: true },
   },
   {
     name: 'a limit that has refused a request stays full',
