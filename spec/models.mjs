@@ -26,7 +26,8 @@ export const MODELS = [
     name: 'reconfiguration',
     bounds: [{ ROUNDS: 3, SLOTS: 2 }],
     long: LONGER,
-    rules: ['STOP_SIGN_IS_LAST', 'RESET_BALLOT', 'NEW_IDENTITY'],
+    rules: ['STOP_SIGN_IS_LAST', 'RESET_BALLOT', 'NEW_IDENTITY', 'ENDORSER_DECIDES'],
+    boundsFor: { ENDORSER_DECIDES: { ROUNDS: 3, SLOTS: 3 } },
     ...paxos,
   },
   {
@@ -48,7 +49,13 @@ export const MODELS = [
     ],
     rules: [
       ...['WATERMARK', 'MARKED_PROMISE', 'FRESH_BALLOT', 'MARKED_REPLY', 'ABSTAIN'],
-      ...['START_STATE', 'SAVED_START_STATE', 'SAVED_MARK', 'A_PEER_REMEMBERS'],
+      ...[
+        'START_STATE',
+        'SAVED_START_STATE',
+        'SAVED_MARK',
+        'MARKED_ENDORSEMENT',
+        'A_PEER_REMEMBERS',
+      ],
     ],
     ...paxos,
   },

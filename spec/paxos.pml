@@ -72,6 +72,12 @@ byte historyLength;
 #ifndef confirms
 #define confirms(f, l) true
 #endif
+#ifndef mayEndorse
+#define mayEndorse(f) true
+#endif
+#ifndef mayReuseBallot
+#define mayReuseBallot(l) false
+#endif
 #ifndef mayFetch
 #define mayFetch(x, source) true
 #endif
@@ -303,10 +309,58 @@ inline read(l, f) {
   }
 }
 
+/* One endorsed request for a read index, which may stay in the network for any time: its sender,
+   its ballot, and the number of entries that were decided when the sync arrived. */
+byte asker, askedUnder, askedLength;
+
+/* Rule ENDORSER_DECIDES (Leader.decidesWith): an endorsement replaces the heartbeat only if its
+   sender and the leader are a write quorum. */
+#ifdef WITHOUT_ENDORSER_DECIDES
+#define decidesWith(l, f) true
+#else
+#define decidesWith(l, f) isVoter(f, s[l].config)
+#endif
+
+/* A leader's read index includes its opening and never falls, and a request does not outlast the
+   process to which it was sent. A request that is covered already cannot fail, and so is no step. */
+#define openingOf(l) \
+  (s[l].opening > 0 || roundOf(s[l].promised) == 1 -> s[l].opening : s[l].last + 1)
+#define leadsUnder(l, ballot) (s[l].leads && s[l].promised == (ballot))
+#if !defined(REPLAYABLE)
+#define mayFail(l, ballot) \
+  (leadsUnder(l, ballot) -> isStale(l) && openingOf(l) < historyLength : mayReuseBallot(l))
+#elif defined(WITHOUT_ENDORSER_DECIDES) || defined(WITHOUT_MARKED_ENDORSEMENT)
+#define mayFail(l, ballot) (leadsUnder(l, ballot) && s[l].last < historyLength)
+#else
+#define mayFail(l, ballot) false
+#endif
+
+/* Paxos.endorses. The follower endorses after the sync has arrived, so at worst in that moment. */
+inline ask(f, l) {
+  d_step {
+    askedUnder == 0 && historyLength > 0 && s[f].accepted > 0 && s[f].accepted % 4 == l &&
+    inContact(f, l) && mayFollow(f, l) && s[f].promised == s[f].accepted && mayEndorse(f) &&
+    mayFail(l, s[f].accepted) ->
+    printf("ask %d %d\n", f, l);
+    asker = f; askedUnder = s[f].accepted; askedLength = historyLength
+  }
+}
+
+/* The leader answers without a heartbeat. Property FRESH_READS. */
+inline answer(l, f) {
+  d_step {
+    asker == f && leadsUnder(l, askedUnder) && isOpen(l) && decidesWith(l, f) &&
+    readIndex(l) < askedLength ->
+    printf("answer %d %d\n", l, f);
+    assert(false)
+  }
+}
+
 /* A model has one process for each ordered pair of servers, A and B, and then one for each server.
    Spin interleaves their steps in every possible order. */
 #define PAIRS (SERVERS * (SERVERS - 1))
 #define PAIR byte A = _pid / (SERVERS - 1); byte B = (A + 1 + _pid % (SERVERS - 1)) % SERVERS
-#define PAIR_STEPS :: elect(A, B) :: send(A, B) :: ack(A, B) :: fetch(A, B) :: read(A, B)
+#define PAIR_STEPS :: elect(A, B) :: send(A, B) :: ack(A, B) :: fetch(A, B) :: read(A, B) \
+  :: ask(A, B) :: answer(A, B)
 #define SERVER byte A = _pid - PAIRS
 #define SERVER_STEPS :: d_step { !hasBegun && A < FIRST_LEADERS -> begin(A) } :: propose(A)

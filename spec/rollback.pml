@@ -77,9 +77,15 @@ bool aPeerRemembers;      /* for the assumption only: no server knows this */
 #define confirms(f, l) hasVote(f, l)
 #endif
 
+/* Rule MARKED_ENDORSEMENT (Acceptor.endorses): it endorses no ballot until it is repaired. */
+#ifndef WITHOUT_MARKED_ENDORSEMENT
+#define mayEndorse(f) (f != V || !isMarked)
+#endif
+
 /* After the rollback, voter 0 may lead under a ballot that it has used before, with other
    entries. */
 #define entryFlags(l) (l == V && volume == restored -> 64 : 0)
+#define mayReuseBallot(l) (l == V && volume == restored)
 
 #define afterElection(l) noteElection(l)
 #define afterSend(f, l) noteLog(f, l)

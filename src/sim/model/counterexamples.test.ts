@@ -22,7 +22,7 @@ describe.each(MODELS.filter(({ name }) => name !== 'lineage'))('$name', (model) 
       (model.name === 'quorums' ? new QuorumsReplay(bounds) : new Replay()).run(steps);
     expect(replay()).toEqual([]);
     SWITCH_OFF[rule]();
-    expect(replay()).toEqual([/^read .*\n$/m.test(steps) ? 'FRESH_READS' : 'AGREEMENT']);
+    expect(replay()).toEqual([/^(read|answer) .*\n$/m.test(steps) ? 'FRESH_READS' : 'AGREEMENT']);
   });
 });
 

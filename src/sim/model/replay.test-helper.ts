@@ -1,7 +1,7 @@
 import { hexOf } from '../../base/bytes.ts';
 import { Writer } from '../../base/writer.ts';
 import type { PeerReport } from '../../cluster/admission/report.ts';
-import { compareBallots } from '../../paxos/ballot.ts';
+import { type Ballot, compareBallots, sameBallot } from '../../paxos/ballot.ts';
 import { beginStopSign, type Configuration } from '../../paxos/configuration.ts';
 import type { Election } from '../../paxos/election.ts';
 import { EntryKind } from '../../paxos/entry.ts';
@@ -35,6 +35,8 @@ export class Replay {
   protected restoreVolume = (): void => {};
   /** The peer for whose welcome the restored server waits. */
   private awaited: ModelServer | null = null;
+  /** An endorsed request for a read index, and the entries that were decided before it. */
+  private asked: { readonly ballot: Ballot; readonly decided: number } | null = null;
   private proposals = 0;
 
   private readonly steps: Record<string, Step> = {
@@ -77,6 +79,16 @@ export class Replay {
     },
     fetch: (server, source) => server.fetch(source),
     read: (leader, follower) => this.read(leader, follower),
+    ask: ({ paxos }) => {
+      const ballot = paxos.accepted;
+      if (paxos.endorses(ballot)) this.asked = { ballot, decided: this.history.length };
+    },
+    answer: ({ paxos }, follower) => {
+      const { asked } = this;
+      if (asked === null || !paxos.isOpen || !sameBallot(paxos.ballot, asked.ballot)) return;
+      if (paxos.decidesWith(follower.id) && paxos.readIndex < asked.decided)
+        this.violated.add('FRESH_READS');
+    },
     restart: (server) => this.restart(server),
     copy: (server) => {
       this.restoreVolume = server.copyVolume();

@@ -39,6 +39,9 @@ export const SWITCH_OFF: Record<string, () => void> = {
     ),
   DURABLE_VOTE: () => replace(Leader, 'ownVote', ({ core }) => core.slots.lastSlot),
   READ_INDEX: () => replaceGetter(Leader, 'readIndex', ({ core }) => core.decided),
+  ENDORSER_DECIDES: () => replace(Leader, 'decidesWith', () => true),
+  MARKED_ENDORSEMENT: () =>
+    replace(Acceptor, 'endorses', (acceptor, _, ballot) => acceptor.follows(ballot)),
   STOP_SIGN_IS_LAST: () => {
     replaceGetter(PaxosState, 'openStopSign', () => null);
     replace(PaxosState, 'mayEnter', () => true);
