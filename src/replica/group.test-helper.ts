@@ -298,8 +298,10 @@ export class TestGroup {
       },
       confirmReport: (to, confirmation) =>
         deliver(to, (replica) => replica.inbox.onConfirmation(confirmation)),
-      requestReadIndex: (to, ballot, number) =>
-        deliver(to, (replica) => replica.inbox.onReadIndexRequest(from, ballot, number)),
+      requestReadIndex: (to, ballot, number, isEndorsed) =>
+        deliver(to, (replica) =>
+          replica.inbox.onReadIndexRequest(from, ballot, number, isEndorsed),
+        ),
       sendReadIndex: (to, number, slot) =>
         deliver(to, (replica) => replica.inbox.onReadIndex(number, slot)),
       sendDigests: (to, ballot, digests) => {

@@ -501,6 +501,16 @@ describe('an answer from the leader', () => {
     expect(bench.confirm()).toEqual(['index 2 11 5']);
   });
 
+  it('needs no probe only if a peer that completes a write quorum endorses the request', () => {
+    const bench = new Bench();
+    bench.paxos.decidesWith = (peer?: number) => peer === 2;
+    bench.leadership.onReadIndexRequest(3, 10, true);
+    bench.leadership.onReadIndexRequest(2, 11, false);
+    bench.leadership.onReadIndexRequest(2, 12, true);
+    expect(bench.told.splice(0)).toEqual(['index 2 12 5']);
+    expect(bench.confirm()).toEqual(['index 3 10 5', 'index 2 11 5']);
+  });
+
   it('is the read index at the time when each request arrived', () => {
     const bench = new Bench();
     bench.leadership.onReadIndexRequest(2, 11);

@@ -193,9 +193,14 @@ export class LeaderDuties {
     return this.questions.length + this.earlyIndexRequests.length;
   }
 
-  onReadIndexRequest(peer: number, number: number): void {
+  /**
+   * `isEndorsed`: the peer had promised no higher ballot after its sync arrived. If the two are a
+   * write quorum, no other leader can have decided anything by then, and no heartbeat is needed.
+   */
+  onReadIndexRequest(peer: number, number: number, isEndorsed = false): void {
     const slot = this.paxos.readIndex;
-    this.questions.push({ probe: this.paxos.confirm(), peer, number, slot });
+    if (isEndorsed && this.paxos.decidesWith(peer)) this.peers.sendReadIndex(peer, number, slot);
+    else this.questions.push({ probe: this.paxos.confirm(), peer, number, slot });
   }
 
   /** Age resets up to this mark are decided. */

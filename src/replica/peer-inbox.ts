@@ -117,10 +117,10 @@ export class PeerInbox {
     turn.wake();
   }
 
-  onReadIndexRequest(from: number, ballot: Ballot, number: number): void {
+  onReadIndexRequest(from: number, ballot: Ballot, number: number, isEndorsed = false): void {
     const { leader, paxos, leadership, turn } = this.options;
     if (!leader.leadsUnder(ballot)) return;
-    if (paxos.isOpen) leadership.onReadIndexRequest(from, number);
+    if (paxos.isOpen) leadership.onReadIndexRequest(from, number, isEndorsed);
     else if (!leader.wasOpen) leadership.earlyIndexRequests.push({ peer: from, number });
     turn.wake();
   }

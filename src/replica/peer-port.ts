@@ -26,7 +26,7 @@ export interface PeerPort {
   /** Absent, or dropped for a peer, if it could not overtake a heartbeat. */
   requestEndorsement?(to: number, ballot: Ballot, request: number): void;
   endorse?(to: number, ballot: Ballot, request: number): void;
-  requestReadIndex(to: number, ballot: Ballot, number: number): void;
+  requestReadIndex(to: number, ballot: Ballot, number: number, isEndorsed?: boolean): void;
   sendReadIndex(to: number, number: number, slot: number): void;
   sendDigests(to: number, ballot: Ballot, digests: readonly StateDigest[]): void;
   sendDigestMismatch(to: number, ballot: Ballot, digest: StateDigest): void;

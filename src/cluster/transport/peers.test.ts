@@ -146,13 +146,14 @@ it('messages arrive unchanged, and a long report is split into bounded frames', 
   const digest = { slot: 2 ** 33, high: -5, low: 7 };
   one.peers.sendDigests(2, BALLOT, [digest, { ...digest, low: -1 }]);
   one.peers.sendDigestMismatch(2, BALLOT, digest);
-  one.peers.requestReadIndex(2, BALLOT, 5);
+  // Server 2 has not reached this process at its listed address, and ignores the endorsement.
+  one.peers.requestReadIndex(2, BALLOT, 5, true);
   one.peers.sendReadIndex(2, 5, 2 ** 34);
   await expect.poll(() => two.ears.heard.length).toBe(4);
   expect(two.ears.heard).toEqual([
     [1, BALLOT, [digest, { ...digest, low: -1 }]],
     [1, BALLOT, digest],
-    [1, BALLOT, 5],
+    [1, BALLOT, 5, false],
     [5, 2 ** 34],
   ]);
   const { reports } = two.ears;
@@ -334,6 +335,16 @@ it.each(['no encryption', 'SASL over TLS'])(
     expect(one.ears.returnPaths).toEqual([2, 2]);
   },
 );
+
+it('a request for a read index is endorsed only if it has the flag', async () => {
+  const { one, two, poll } = await pair('no encryption');
+  one.peers.requestReadIndex(2, BALLOT, 5);
+  one.peers.requestReadIndex(2, BALLOT, 6, true);
+  await poll(() => two.ears.heard).toEqual([
+    [1, BALLOT, 5, false],
+    [1, BALLOT, 6, true],
+  ]);
+});
 
 it('a peer that offers no return path gets only the frames that it knows', async () => {
   const { one, two, poll } = await pair('no encryption', 1);

@@ -262,10 +262,11 @@ export class PeerConnections implements PeerPort, Connections {
     sendEndorsementFrame(this.returnPathTo(to), FrameType.endorsement, ballot, request);
   }
 
-  requestReadIndex(to: number, ballot: Ballot, number: number): void {
+  requestReadIndex(to: number, ballot: Ballot, number: number, isEndorsed = false): void {
     this.write(to, FrameType.requestReadIndex, (writer) => {
       putBallot(writer, ballot);
       writer.f64(number);
+      if (isEndorsed) writer.bool(true);
     });
   }
 
@@ -449,9 +450,13 @@ export class PeerConnections implements PeerPort, Connections {
       case FrameType.confirmReport:
         receiveSessionFrame(replica.inbox, from, type, payload, false);
         return;
-      case FrameType.requestReadIndex:
-        replica.inbox.onReadIndexRequest(from, takeBallot(payload), payload.f64());
+      case FrameType.requestReadIndex: {
+        const [ballot, number] = [takeBallot(payload), payload.f64()];
+        // A clone of the voter knows nothing of the original's promises.
+        const isEndorsed = payload.remaining > 0 && payload.bool() && this.isOneProcess(from);
+        replica.inbox.onReadIndexRequest(from, ballot, number, isEndorsed);
         return;
+      }
       case FrameType.readIndex:
         replica.inbox.onReadIndex(payload.f64(), payload.f64());
         return;

@@ -122,9 +122,9 @@ export class Forwarder {
 
   private ask(number: number | null): void {
     const { leaderId, leaderBallot } = this;
-    const { serverId, peers, leadership } = this.options;
+    const { serverId, peers, leadership, paxos } = this.options;
     if (leaderId === null || number === null) return;
     if (leaderId === serverId) leadership.onReadIndexRequest(leaderId, number);
-    else peers.requestReadIndex(leaderId, leaderBallot, number);
+    else peers.requestReadIndex(leaderId, leaderBallot, number, paxos.endorses(leaderBallot));
   }
 }
