@@ -1,5 +1,5 @@
 /**
- * An item's place in its one queue, which alone writes these fields. Every lease moves several times
+ * An item's place in its one queue, which alone writes these fields. A lease moves several times
  * a second, and a hash table of all items would be most of that cost.
  */
 export interface Queued {

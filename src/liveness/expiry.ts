@@ -132,7 +132,7 @@ export class SessionExpiryQueue {
     return timer;
   }
 
-  /** Drops the grants of unknown sessions that end by then. A timer that starts later covers them. */
+  /** Drops the grants of unknown sessions that end by then. A later timer outlasts them. */
   forgetUnknown(byMs: number): void {
     for (const { high, low, untilMs } of this.unknown.values())
       if (untilMs <= byMs) this.unknown.delete(high, low);
