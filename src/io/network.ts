@@ -72,6 +72,12 @@ export interface Peer {
   readonly port: number;
 }
 
+/**
+ * How long a dial waits for one address of a name before it tries the next. The default of Node.js
+ * 20 is 250 ms, which is less than a round trip to a far site.
+ */
+export const ADDRESS_ATTEMPT_MS = 500;
+
 export interface Network {
   listen(options: ListenOptions, accept: AcceptStream): Promise<Listener>;
   /**

@@ -65,8 +65,10 @@ export class UpstreamLink implements FrameHandler {
     readonly listener: UpstreamListener | null;
     /** Which of the member's addresses is tried. */
     readonly attempt: number;
+    /** The TCP connection or a handshake has completed. */
+    readonly onProgress: () => void;
   }) {
-    const { io, clock, member, listener, attempt } = options;
+    const { io, clock, member, listener, attempt, onProgress } = options;
     this.io = io;
     this.member = member;
     this.attempt = attempt;
@@ -77,6 +79,7 @@ export class UpstreamLink implements FrameHandler {
     const taken = (frames: FrameStream): FrameHandler => {
       this.frames = frames;
       this.greetedAtMs = io.nowMs();
+      onProgress();
       const silenceMs = io.timeouts.configured.upstreamSilence.normalMs;
       const onReturned = (): void => listener?.onOutageEnded(this);
       this.outages = new OutageEndDetector({
@@ -90,7 +93,9 @@ export class UpstreamLink implements FrameHandler {
       });
       return this;
     };
-    this.end = dialLink(io, clock, address, hello, taken, () => this.over());
+    this.end = dialLink(io, clock, address, hello, taken, () => this.over(), {
+      onHandshake: onProgress,
+    });
   }
 
   close(): void {

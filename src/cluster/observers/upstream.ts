@@ -330,7 +330,10 @@ export class Upstream implements PeerPort, UpstreamListener {
 
   private dial(member: PeerAddress, attempt: number, listener: this | null): UpstreamLink {
     const { io, clock, hello } = this.options;
-    return new UpstreamLink({ io, clock, hello, member, listener, attempt });
+    const onProgress = (): void => {
+      if (listener !== null) this.checksUnwelcome = 0;
+    };
+    return new UpstreamLink({ io, clock, hello, member, listener, attempt, onProgress });
   }
 
   private retry(): void {

@@ -1,5 +1,6 @@
 import { connect, createServer, type Socket } from 'node:net';
 import {
+  ADDRESS_ATTEMPT_MS,
   ALL_ADDRESSES,
   type Listener,
   type ListenOptions,
@@ -47,7 +48,13 @@ export class NodeNetwork implements Network {
     let handler: StreamHandler | null = null;
     const onData = (bytes: Uint8Array): void => handler?.onData(bytes);
     const onread = sharedReading(onData);
-    const options = { host: peer.host, port: peer.port, noDelay: true, lookup: peerLookup };
+    const options = {
+      host: peer.host,
+      port: peer.port,
+      noDelay: true,
+      lookup: peerLookup,
+      autoSelectFamilyAttemptTimeout: ADDRESS_ATTEMPT_MS,
+    };
     const socket = connect(onread === null ? options : { ...options, onread });
     if (onread === null) socket.on('data', onData);
     if (!this.keepsAlive) socket.unref();

@@ -1,12 +1,13 @@
 import { isIP, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import type {
-  Listener,
-  ListenOptions,
-  Network,
-  Peer,
-  Stream,
-  StreamHandler,
+import {
+  ADDRESS_ATTEMPT_MS,
+  type Listener,
+  type ListenOptions,
+  type Network,
+  type Peer,
+  type Stream,
+  type StreamHandler,
 } from '../../io/network.ts';
 import { peerLookup } from '../../io/node/lookups.ts';
 import { listenTcp } from '../../io/node/network.ts';
@@ -51,10 +52,11 @@ export class TlsNetwork implements Network {
     failed: (error: Error) => void,
     reached?: () => void,
   ): () => void {
+    const tcp = { lookup: peerLookup, autoSelectFamilyAttemptTimeout: ADDRESS_ATTEMPT_MS };
     const socket = process.getBuiltinModule('node:tls').connect({
       host,
       port,
-      lookup: peerLookup,
+      ...tcp,
       ...(isIP(host) === 0 ? { servername: host } : {}),
       secureContext: this.options.context.outgoing.material.secureContext,
       rejectUnauthorized: true,
