@@ -21,6 +21,7 @@ export type Cause =
   | 'unlisted-address'
   | 'awaiting-listed-voters'
   | 'rolled-back'
+  | 'rolled-back-with-conflict'
   | 'unresolved-names'
   | 'no-quorum'
   | 'corrupt-log'
@@ -73,6 +74,8 @@ export function diagnose(facts: DiagnosisFacts): Diagnosis {
   const rules = new Quorums(quorums);
   const isQuorum = (ids: readonly number[]): boolean =>
     rules.isElectionQuorum(new Set(ids)) && rules.isWriteQuorum(new Set(ids));
+  if (conflicts.length > 0 && admission.isRolledBack === true)
+    return found('rolled-back-with-conflict', conflicts);
   if (conflicts.length > 0) return found('conflicting-history', conflicts);
   if (unlisted.length > 0) return found('unlisted-address', unlisted);
   if (unlistedBy.length > 0) return found('unlisted-address', [serverId]);

@@ -42,6 +42,8 @@ export interface PollResult<T> {
   readonly address: Peer;
   /** The outcome of the latest question that has ended. */
   readonly state: 'unasked' | 'reply' | 'refused' | 'silent';
+  /** A question has ended otherwise than by a timeout, if only by a refused connection. */
+  readonly hasReacted: boolean;
   /** The reason of a refusal, until the next reply. */
   readonly refusal: string | null;
   /** The latest reply, which outlasts silence, and its age. */
@@ -52,6 +54,7 @@ export type AnsweredPoll<T> = PollResult<T> & { readonly reply: T };
 
 interface Row<T> {
   state: PollResult<T>['state'];
+  hasReacted: boolean;
   refusal: string | null;
   reply: T | null;
   repliedMs: number;
@@ -90,8 +93,8 @@ export class PeerPoll {
   read<T extends Topic>(topic: T, peers: readonly PeerAddress[]): PollResult<Replies[T]>[] {
     const nowMs = this.self.peerIo.nowMs();
     return targetsOf(peers).map((target) => {
-      const { state, refusal, reply, repliedMs } = this.row(topic, target);
-      return { ...target, state, refusal, reply, ageMs: nowMs - repliedMs };
+      const { state, hasReacted, refusal, reply, repliedMs } = this.row(topic, target);
+      return { ...target, state, hasReacted, refusal, reply, ageMs: nowMs - repliedMs };
     });
   }
 
@@ -203,6 +206,7 @@ export class PeerPoll {
     const question = { ...QUESTIONS[topic], hello, onLateReply, onHandshake };
     const answer = await this.asker.ask<Replies[T]>(target.address, question);
     row.inFlight--;
+    row.hasReacted ||= answer.kind !== 'silent' || !answer.isUnanswered;
     // A peer that has meanwhile answered an earlier question is slow, not silent.
     if (answer.kind === 'silent' && row.lateReplies > lateReplies) return row.reply;
     if (number > row.ended) {
@@ -240,6 +244,7 @@ export class PeerPoll {
       };
       this.rows.set(key, {
         state: 'unasked',
+        hasReacted: false,
         refusal: null,
         reply: null,
         lateReplies: 0,
@@ -271,6 +276,12 @@ export function latest<T>(sightings: readonly PollResult<T>[]): AnsweredPoll<T>[
       newest.set(one.serverId, one as AnsweredPoll<T>);
   }
   return [...newest.values()];
+}
+
+/** The servers that may only be far: they have not replied, and an address has not refused. */
+export function awaitedIn(sightings: readonly PollResult<unknown>[]): number[] {
+  const replied = serverIdsOf(latest(sightings));
+  return serverIdsOf(sightings.filter((one) => !one.hasReacted && !replied.includes(one.serverId)));
 }
 
 export function serverIdsOf(sightings: readonly Pick<Target, 'serverId'>[]): number[] {

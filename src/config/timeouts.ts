@@ -28,11 +28,11 @@ export interface ConnectionLimits {
   readonly welcome: AdaptiveLimit;
   /** Silence on a connection between members, or from a dynamic observer. */
   readonly linkSilence: AdaptiveLimit;
-  /** A question with a connection of its own, from the dial to the reply. */
+  /** Each step of a question with a connection of its own: connect, handshakes and reply. */
   readonly question: AdaptiveLimit;
   /** The same for the bootstrap note, which includes the first log entry. */
   readonly longQuestion: AdaptiveLimit;
-  /** From a dynamic observer's dial to its welcome. A stopped process never answers. */
+  /** Each step from a dynamic observer's dial to its welcome. A stopped process never answers. */
   readonly upstreamWelcome: AdaptiveLimit;
   /** Silence from an observer's voter. It is short, because switching voters is cheap. */
   readonly upstreamSilence: AdaptiveLimit;
@@ -88,6 +88,11 @@ export interface Timeouts extends ConnectionLimits {
   readonly diskWriteDelayMs: number;
   /** How long a starting server waits for peers that neither answer nor refuse the connection. */
   readonly startGraceMs: number;
+  /**
+   * Each check of a start waits this long for a silent address, even if earlier checks have used up
+   * `startGraceMs`, or the peer has answered at another address.
+   */
+  readonly startCheckMs: number;
   /** How long another replica must answer at a voter's address before it takes over the vote. */
   readonly replaceAfterMs: number;
   /**
@@ -183,7 +188,8 @@ export function deriveTimeouts(settings: TimingSettings): Timeouts {
     diskLongStallMs: stretched(10_000),
     writeDelayMs: Math.max(stretched(5_000), 2 * syncLimitMs),
     diskWriteDelayMs: stretched(5_000),
-    startGraceMs: extraMs > 0 ? electionTimeoutMs : 500,
+    startGraceMs: Math.max(5_000, electionTimeoutMs),
+    startCheckMs: extraMs > 0 ? electionTimeoutMs : 500,
     replaceAfterMs: stretched(2_000),
     reconfigSyncMs: stretched(1_500),
     treeLagMs: stretched(1_000),

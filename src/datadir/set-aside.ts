@@ -19,6 +19,8 @@ const STAYING = [
 
 /** The reason for a standalone history without any transaction. It has nothing to inspect. */
 export const UNUSED = 'unused-standalone';
+/** The reason for a log that conflicts with that of a leader. */
+export const CONFLICTING = 'conflicting-history';
 
 export interface SetAsideCause {
   /** A constant word, fit for a metric's label, such as `conflicting-history`. */

@@ -9,10 +9,11 @@ import {
 } from './facts.ts';
 import { finding, type HealthFinding } from './finding.ts';
 import { type MemberReachability, memberIdsOf } from './reachability.ts';
-import { withRecovery } from './recovery-advice.ts';
+import { lateRollbackAdvice, withRecovery } from './recovery-advice.ts';
 import { rejectionsOfQuorum } from './rejections.ts';
 
 const SEE_BELOW = 'See the findings below.';
+const START_FIRST = 'Start all voters, and go on only if they elect no leader. ';
 const NO_SERVICE = finding('no-service', 'no server is known to be serving requests');
 const NO_WRITES = finding('no-writes', 'too few servers have a disk that accepts writes');
 
@@ -43,6 +44,12 @@ export function outageOf(
   const message = `no quorum: ${count} of ${quorum.voters.length} voters are known to be serving`;
   const general = finding('no-quorum', message);
   if (rejection !== undefined) return { ...general, advice: rejection.advice };
+  const rollback = lateRollbackAdvice(poll);
+  if (rollback !== null) {
+    const start = members.some(({ error }) => error !== undefined) ? START_FIRST : '';
+    const explained = `${message}, because a rollback was noticed only after an election`;
+    return { ...general, message: explained, advice: start + rollback };
+  }
   const { advice = general.advice, cause = 'no-quorum' } =
     members.find((one) => !isActive(one) && one.health?.diagnosis)?.health?.diagnosis ?? {};
   return { ...general, advice: withRecovery(advice, cause, recovery) };

@@ -1,4 +1,5 @@
 import { Quorums } from '../../paxos/quorum.ts';
+import { MOVE_AWAY } from '../../storage/advice.ts';
 import { type EnsemblePoll, hasAny, isActive, type PolledMember } from './facts.ts';
 import { rejectionsOfQuorum } from './rejections.ts';
 
@@ -15,7 +16,35 @@ const PASSING: readonly string[] = [
   'awaiting-disk-space',
   'no-election',
 ];
-const ADVISED: readonly string[] = [...LOST, 'no-quorum', 'no-election'];
+const ADVISED: readonly string[] = [
+  ...LOST,
+  'no-quorum',
+  'no-election',
+  'rolled-back-with-conflict',
+  'set-aside-without-leader',
+];
+
+/**
+ * The way out of a rollback that was noticed only after an election, or null. It names the copy to
+ * recover, because the other survivors lack acknowledged writes.
+ */
+export function lateRollbackAdvice({ members }: EnsemblePoll): string | null {
+  const reasons = members.flatMap(({ id, service }) =>
+    (service?.reasons ?? []).map((reason) => ({ id, ...reason })),
+  );
+  const find = (code: string) => reasons.find((one) => one.code === code);
+  const aim = 'To keep the writes that were acknowledged before the rollback';
+  const [objector] = find('rolled-back-with-conflict')?.servers ?? [];
+  if (objector !== undefined)
+    return `${aim}, run "quoll recover --keep this" on server ${objector}, then "quoll status" again.`;
+  const emptied = find('set-aside-without-leader');
+  if (emptied === undefined || find('rolled-back') === undefined) return null;
+  return (
+    `${aim}, stop all servers, and run "quoll recover DATADIR/quoll/${emptied.detail} --into NEW" on server ${emptied.id}. ` +
+    `On every server, ${MOVE_AWAY}: it may have writes from after the rollback. ` +
+    `Then move NEW/quoll into the dataDir of server ${emptied.id}, and start all servers.`
+  );
+}
 
 /**
  * The sentence that suggests `quoll recover`, or null. That command can lose writes, so it is
@@ -23,7 +52,7 @@ const ADVISED: readonly string[] = [...LOST, 'no-quorum', 'no-election'];
  */
 export function recoveryAdvice(poll: EnsemblePoll): string | null {
   const { members, quorum } = poll;
-  if (members.some(isActive)) return null;
+  if (members.some(isActive) || lateRollbackAdvice(poll) !== null) return null;
   const isQuorum = (isCounted: (member?: PolledMember) => boolean): boolean => {
     if (quorum === null) return false;
     const ids = quorum.voters.map(({ id }) => id);

@@ -1,7 +1,7 @@
 import type { Timeouts } from '../../config/timeouts.ts';
 import { type Configuration, isVoterIn } from '../../paxos/configuration.ts';
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
-import { answering, type PollResult, serverIdsOf } from '../peer-poll.ts';
+import { answering, awaitedIn, type PollResult, serverIdsOf } from '../peer-poll.ts';
 import type { ProbeReply } from '../reconciler/probe.ts';
 import { sameId } from '../transport/hello.ts';
 
@@ -17,9 +17,11 @@ export interface Voters {
 export interface ElectionFacts extends Voters {
   readonly clusterId: Uint8Array;
   readonly waitedMs: number;
+  /** See `StartWait`. */
+  readonly isWaitOver: boolean;
   readonly timeouts: Timeouts;
   readonly hasLeader: boolean;
-  /** The server has answered, or cannot be reached. */
+  /** The server has answered, or all its addresses refuse. */
   readonly hasTried: (id: number) => boolean;
   /** The server takes this one for a duplicate, and so has not said what it remembers. */
   readonly isRefusedBy: (id: number) => boolean;
@@ -45,11 +47,11 @@ export function planElection(
   probes: readonly PollResult<ProbeReply>[],
   before: ElectionPlan | null,
 ): ElectionPlan {
-  const { configuration, clusterId, waitedMs, timeouts } = facts;
+  const { configuration, clusterId, waitedMs, isWaitOver, timeouts } = facts;
   const isUnheard = (id: number): boolean =>
     facts.isRefusedBy(id)
-      ? waitedMs < timeouts.duplicateGraceMs
-      : waitedMs < timeouts.startGraceMs && !facts.hasTried(id);
+      ? !isWaitOver || waitedMs < timeouts.duplicateGraceMs
+      : !isWaitOver && !facts.hasTried(id);
   const voters = before?.unheard.length === 0 ? [] : configuration.quorums.voters;
   const ours = answering(probes).filter(
     ({ serverId, reply }) =>
@@ -89,7 +91,8 @@ function missingAnswers(
   if (asked.length === 0) return null;
   const missing = asked.filter((id) => !answered.includes(id));
   // An empty server's answer must not decide before a slower one with a later configuration.
-  const isEarly = waitedMs < facts.timeouts.startGraceMs;
+  if (!facts.isWaitOver && awaitedIn(probes).length > 0) return missing;
+  const isEarly = waitedMs < facts.timeouts.startCheckMs;
   if (isEarly && probes.some(({ state }) => state === 'unasked')) return missing;
   const voters = listedVoters(facts);
   // The file's sizes and groups mean nothing once some of its voters have been removed.

@@ -7,6 +7,7 @@ import type { LineageNote } from '../lineage/note.ts';
 import {
   type AnsweredPoll,
   answering,
+  awaitedIn,
   latest,
   type PollResult,
   serverIdsOf,
@@ -111,6 +112,7 @@ export function planJoin(
   );
   if (ensembles.length > 0) return planChoice(facts, notes, ensembles);
   if (facts.contactAgeMs < facts.timeouts.contactMs) return FOR_PEERS;
+  if (facts.waitedMs < facts.timeouts.startGraceMs && awaitedIn(notes).length > 0) return FOR_PEERS;
   // An observer may have the only remaining data, so one that runs or is starting must answer.
   if (unheard(notes).some((id) => !isAbsent(notes, id))) return FOR_PEERS;
   return planCreation(facts, notes, archive);
@@ -131,13 +133,22 @@ function planChoice(facts: JoinFacts, notes: Notes, ensembles: readonly JoinDeci
   if (newest === undefined) return FOR_PEERS;
   const isMember = newest.ensemble.members.some((one) => sameId(one.identity, identity));
   // A silent address may be another ensemble's.
-  const isEarly = facts.ensembleAgeMs < facts.timeouts.startGraceMs;
+  const isEarly = facts.ensembleAgeMs < facts.timeouts.startCheckMs;
   // Even a quorum's notes may be a clone's.
   const isOpen = lineages.some(
     (one) => one.state === 'unasked' && (!hasQuorum || members.includes(one.serverId)),
   );
-  if (isOpen && isEarly && !isMember) return FOR_PEERS;
+  if (!isMember && ((isOpen && isEarly) || awaitsLineage(facts, notes))) return FOR_PEERS;
   return planEntrance(facts, newest, unheard(notes).length > 0);
+}
+
+/** A peer that has been silent since the start is not waited for again once an ensemble appears. */
+function awaitsLineage(facts: JoinFacts, notes: Notes): boolean {
+  const { lineages, waitedMs, ensembleAgeMs, timeouts } = facts;
+  const silent = awaitedIn(notes);
+  return awaitedIn(lineages).some(
+    (id) => (silent.includes(id) ? waitedMs : ensembleAgeMs) < timeouts.startGraceMs,
+  );
 }
 
 /** If another replica has this server's id, its promises are not on this disk. */
@@ -202,7 +213,9 @@ function planCreation(
     const epoch = epochAfter(creation.seeds);
     return archiveWait({ origin: 'restore', isCreator: true, epoch }, archive, present) ?? creation;
   }
-  const isGone = (id: number): boolean => isAbsent(notes, id) && !serverIdsOf(fresh).includes(id);
+  // A far peer's note may be outdated before its next one arrives.
+  const running = serverIdsOf([...fresh, ...answering(notes)]);
+  const isGone = (id: number): boolean => isAbsent(notes, id) && !running.includes(id);
   const unreachable = new Set(serverIdsOf(notes).filter(isGone));
   const view = { serverId, voters, empty: new Set(identities.keys()), unreachable, waitedMs };
   const uncounted = serverIdsOf(present.filter(({ reply }) => reply.ranStandalone));

@@ -26,7 +26,7 @@ export interface LineageState {
 export interface StepFacts extends Omit<LineageFacts, 'releasedMs'> {
   /** By which `quoll resolve` names this process. */
   readonly runId: number;
-  /** The outcome of the latest question at each listed address. */
+  /** The outcome of the latest question at each listed address; `unasked` after only timeouts. */
   readonly listed: readonly PollResult<LineageNote>['state'][];
   /** A replica instance runs, so `listed` includes the addresses in the log. */
   readonly isRunning: boolean;

@@ -5,6 +5,7 @@ import { dial } from './dial.ts';
 import { type FrameHandler, type FrameStream, FrameType } from './frames.ts';
 import type { Hello } from './hello.ts';
 import type { PeerIo } from './listener.ts';
+import { StepTimer } from './step-timer.ts';
 
 /** A request that consists of a hello and is answered with one frame. */
 export interface RpcRequest<T> {
@@ -12,7 +13,7 @@ export interface RpcRequest<T> {
   readonly replyType: number;
   /** Decodes the reply. A `DecodeError` makes the peer count as silent. */
   readonly decode: (payload: Reader) => T;
-  /** A fixed deadline, for a question whose answer a user waits for. Absent: `limit` applies. */
+  /** A fixed limit, for a question whose answer a user waits for. Absent: `limit` applies. */
   readonly timeoutMs?: number;
   readonly limit?: 'question' | 'longQuestion';
   /**
@@ -33,8 +34,8 @@ export interface RpcRequest<T> {
 export type RpcResult<T> =
   | { readonly kind: 'reply'; readonly reply: T }
   | { readonly kind: 'refused'; readonly reason: string }
-  /** No connection, or no valid reply in time. */
-  | { readonly kind: 'silent' };
+  /** No connection, or no valid reply in time. `isUnanswered`: not even a refusal has come. */
+  | { readonly kind: 'silent'; readonly isUnanswered?: boolean };
 
 /** Asks servers one question per connection. */
 export class PeerRpcClient {
@@ -47,62 +48,67 @@ export class PeerRpcClient {
     this.clock = clock;
   }
 
-  /** Never rejects. */
+  /**
+   * Never rejects. The limit applies to each step, because a secure connection to a far peer takes
+   * up to nine round trips, while a dead or hung peer should cost the limit only once.
+   */
   ask<T>(address: Peer, question: RpcRequest<T>): Promise<RpcResult<T>> {
     const { hello, replyType, decode, timeoutMs, limit = 'question', isLong = false } = question;
     const { onWelcome, request, onLateReply } = question;
     const { timeouts, nowMs } = this.io;
-    const askedMs = nowMs();
+    const steps = new StepTimer(this.clock, nowMs);
     const limitMs = timeoutMs ?? timeouts.limitMs(limit, address);
     const { normalMs } = timeouts.configured[limit];
     return new Promise((resolve) => {
       let isOverdue = false;
       const overdue = (): void => {
         isOverdue = true;
-        resolve({ kind: 'silent' });
+        resolve({ kind: 'silent', isUnanswered: true });
       };
       const cancelOverdue =
-        onLateReply !== undefined && limitMs > normalMs
-          ? this.clock.after(normalMs, overdue)
-          : null;
+        onLateReply !== undefined && limitMs > normalMs ? steps.after(normalMs, overdue) : null;
       let isInHandshake = false;
       const noteHandshake = (isRunning: boolean): void => {
         if (isRunning !== isInHandshake) question.onHandshake?.(isRunning);
         isInHandshake = isRunning;
       };
-      const finish = (): void => {
+      const finish = (isUnanswered = false): void => {
         if (!this.inFlight.delete(finish)) return;
         noteHandshake(false);
         cancelTimeout();
         cancelOverdue?.();
         close();
-        resolve({ kind: 'silent' });
+        resolve({ kind: 'silent', ...(isUnanswered && { isUnanswered }) });
       };
       const onFrame = (type: number, payload: Reader): void => {
-        timeouts.waited(limit, address, nowMs() - askedMs);
+        timeouts.waited(limit, address, steps.longestMs);
         if (type === replyType && isOverdue) onLateReply?.(decode(payload));
         else if (type === replyType) resolve({ kind: 'reply', reply: decode(payload) });
         if (type === FrameType.refused)
           resolve({ kind: 'refused', reason: payload.ustring() ?? '' });
         finish();
       };
-      const cancelTimeout = this.clock.after(limitMs, () => {
+      const cancelTimeout = steps.after(limitMs, () => {
         if (timeoutMs === undefined) timeouts.timedOut(limit, address, limitMs);
-        finish();
+        finish(true);
       });
       const handler = (frames: FrameStream): FrameHandler => {
+        steps.next();
         noteHandshake(false);
         // The hello is written when this callback returns.
         if (request) this.clock.afterTurn(() => this.inFlight.has(finish) && request(frames));
         return {
           onFrame: (type, payload) =>
             type === FrameType.welcome && onWelcome ? onWelcome(frames) : onFrame(type, payload),
-          onClose: finish,
+          onClose: () => finish(),
         };
       };
       const close = dial(this.io, this.clock, address, hello, handler, finish, {
         isTrusted: isLong,
-        onHandshake: () => noteHandshake(true),
+        onHandshake: () => {
+          steps.next();
+          noteHandshake(true);
+        },
       });
       this.inFlight.add(finish);
     });

@@ -16,14 +16,14 @@ export function dialLink(
   address: Peer,
   hello: Hello,
   handler: (frames: FrameStream) => FrameHandler,
-  failed: () => void,
+  failed: (isUnanswered: boolean) => void,
   dialOptions: Omit<DialOptions, 'isEager'> = {},
 ): () => void {
   let isOpen = false;
   let stopProbe: (() => void) | null = null;
   const onReturned = (): void => {
     end();
-    if (!isOpen) failed();
+    if (!isOpen) failed(true);
   };
   const startProbe = (): void => {
     stopProbe ??= probePeer({ io, clock, address, hello, isSilent: () => true, onReturned });
@@ -44,9 +44,9 @@ export function dialLink(
       },
     };
   };
-  const fail = (): void => {
+  const fail = (isUnanswered: boolean): void => {
     stopProbe?.();
-    failed();
+    failed(isUnanswered);
   };
   const onHandshake = (): void => {
     startProbe();

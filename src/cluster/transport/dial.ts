@@ -8,6 +8,9 @@ import { PROBE_EVERY_MS, probeNetwork } from './outage.ts';
 import { failedCredential, refusedCredential } from './rejections.ts';
 import { isRunningAt } from './running-check.ts';
 
+/** Without an answer from the peer's host, these say nothing about whether the peer runs. */
+const UNANSWERED = /\b(ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN))\b/;
+
 export interface DialOptions {
   /** An untrusted peer may send only short frames. */
   readonly isTrusted?: boolean;
@@ -21,7 +24,8 @@ export interface DialOptions {
 
 /**
  * Opens one connection to a peer, for one purpose. Either `handler` gets the connection and its
- * close event, or `failed` is called. The returned function closes it.
+ * close event, or `failed` is called, with false if the address has refused the connection or does
+ * not resolve. The returned function closes it.
  */
 export function dial(
   io: PeerIo,
@@ -29,7 +33,7 @@ export function dial(
   address: Peer,
   hello: Hello,
   handler: (frames: FrameStream) => FrameHandler,
-  failed: () => void,
+  failed: (isUnanswered: boolean) => void,
   { isTrusted = true, isBrief = false, isEager = false, onHandshake }: DialOptions = {},
 ): () => void {
   let frames: FrameStream | null = null;
@@ -71,7 +75,7 @@ export function dial(
   const fail = (error?: Error): void => {
     stopTimers();
     noteFailure(attempt, handshakes, error);
-    failed();
+    failed(error === undefined || isUnanswered(error));
   };
   const reached = (): void => {
     endPhase();
@@ -94,6 +98,14 @@ export function dial(
     if (frames === null) abandon();
     else frames.destroy();
   };
+}
+
+/** A name with several addresses fails with one error for each. */
+function isUnanswered(error: Error): boolean {
+  const errors: Error[] = error instanceof AggregateError ? error.errors : [error];
+  // A host without IPv6 has no route to a name's IPv6 address, whatever the peer does.
+  const routed = errors.filter(({ message }) => !message.includes('ENETUNREACH'));
+  return routed.length === 0 || routed.some(({ message }) => UNANSWERED.test(message));
 }
 
 interface Attempt {

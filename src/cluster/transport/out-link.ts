@@ -70,9 +70,11 @@ export class OutLink {
   /** Where the current attempt has begun a TLS or SASL handshake. */
   private handshakeAt: Peer | null = null;
   private outages: OutageEndDetector | null = null;
-  private dialledMs = 0;
+  /** When the current attempt began to connect, or began its latest handshake. */
+  private stepBegunAtMs = 0;
   private nextAddress = 0;
-  private failures = 0;
+  /** The configured addresses that have refused or closed a connection, or do not resolve. */
+  private readonly refusing = new Set<Peer>();
   /** Attempts since a server last answered at any address. */
   private unanswered = 0;
   private retryMs = RETRY_MS_MIN;
@@ -108,9 +110,9 @@ export class OutLink {
     );
   }
 
-  /** The server has answered, or an attempt at each of its configured addresses has failed. */
+  /** The server has answered, or each configured address has refused. A timeout is neither. */
   get hasTried(): boolean {
-    return this.frames !== null || this.failures >= this.options.addresses.length;
+    return this.latest !== null || this.options.addresses.every((one) => this.refusing.has(one));
   }
 
   /** Closes a connection that has been silent for its limit, and for at least `leastMs`. */
@@ -155,7 +157,7 @@ export class OutLink {
       !isProgressing &&
       this.dialled === null &&
       this.frames === null &&
-      io.nowMs() - this.dialledMs > io.timeouts.configured.handshake.normalMs;
+      io.nowMs() - this.stepBegunAtMs > io.timeouts.configured.handshake.normalMs;
     if (!(this.isWaiting || isOverdue) || this.isClosed) return;
     this.giveUp();
     this.dial();
@@ -170,7 +172,7 @@ export class OutLink {
 
   private receive(frames: FrameStream, address: Peer, type: number, payload: Reader): void {
     if (type === FrameType.refused) {
-      this.refuse(frames, payload.ustring() ?? '');
+      this.refuse(frames, address, payload.ustring() ?? '');
       return;
     }
     if (type !== FrameType.welcome) {
@@ -184,7 +186,7 @@ export class OutLink {
     const reason = sameId(identity, this.options.identity ?? identity)
       ? (this.options.check?.(welcome) ?? null)
       : 'peer identity does not match the ensemble configuration';
-    if (reason !== null) this.refuse(frames, reason);
+    if (reason !== null) this.refuse(frames, address, reason);
     if (frames !== this.dialled) return;
     frames.trust();
     const wait = this.options.beforeOpen?.(welcome) ?? null;
@@ -259,15 +261,20 @@ export class OutLink {
     this.connect(welcome.address, false);
   }
 
-  private refuse(frames: FrameStream, reason: string): void {
+  private refuse(frames: FrameStream, address: Peer, reason: string): void {
     const { io } = this.options;
     if (!this.loggedReasons.has(reason) && this.loggedReasons.size < REASONS_MAX) {
       this.loggedReasons.add(reason);
       logRefusal(io.logger, { server: this.serverId, reason }, 'connection rejected by peer');
     }
     this.refusal = reason;
+    this.noteRefusing(address);
     this.retryMs = RETRY_MS_MAX;
     frames.destroy();
+  }
+
+  private noteRefusing(address: Peer): void {
+    if (this.options.addresses.includes(address)) this.refusing.add(address);
   }
 
   private dial(): void {
@@ -276,7 +283,7 @@ export class OutLink {
     // Try configured addresses first, so that forged ones cannot divert the connection.
     const all = [...addresses, ...(seenAt?.() ?? [])];
     const address = all[this.nextAddress++ % all.length];
-    this.dialledMs = io.nowMs();
+    this.stepBegunAtMs = io.nowMs();
     if (address === undefined) {
       // The server has to call first.
       this.isWaiting = true;
@@ -294,28 +301,28 @@ export class OutLink {
       this.unanswered = 0;
       return {
         onFrame: (type, payload) => this.receive(frames, address, type, payload),
-        onClose: () => this.closed(frames),
+        onClose: () => {
+          // A proxy in front of a stopped server accepts the connection, and then closes it.
+          if (!frames.isDestroyed) this.noteRefusing(address);
+          this.closed(frames);
+        },
       };
     };
     const onHandshake = (): void => {
       this.handshakeAt = address;
+      this.stepBegunAtMs = io.nowMs();
+    };
+    const failed = (isUnanswered: boolean): void => {
+      if (!isUnanswered) this.noteRefusing(address);
+      this.attemptFailed();
     };
     this.handshakeAt = null;
     const dialOptions = { isTrusted: false, isBrief, onHandshake };
-    this.giveUp = dialLink(
-      io,
-      clock,
-      address,
-      hello,
-      begin,
-      () => this.attemptFailed(),
-      dialOptions,
-    );
+    this.giveUp = dialLink(io, clock, address, hello, begin, failed, dialOptions);
   }
 
   private retry(): void {
     if (this.isClosed) return;
-    this.failures++;
     this.isWaiting = true;
     this.giveUp = this.options.clock.after(this.retryMs, () => this.dial());
     this.retryMs = Math.min(this.retryMs * 2, RETRY_MS_MAX);

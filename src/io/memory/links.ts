@@ -41,6 +41,8 @@ const GOOD: Omit<NetworkLink, 'sentBytes'> = {
 /** All links between hosts, by name; each direction is one of its own. */
 export class NetworkLinks {
   private readonly links = new Map<string, NetworkLink>();
+  /** The latency that a link between two sites has even when it is healthy. */
+  private readonly distancesUs = new Map<NetworkLink, number>();
 
   of(from: string, to: string): NetworkLink {
     const key = `${from}>${to}`;
@@ -57,8 +59,17 @@ export class NetworkLinks {
   change(from: readonly string[], to: readonly string[], change: Partial<NetworkLink>): void {
     for (const source of from) {
       for (const target of to) {
-        if (source !== target) Object.assign(this.of(source, target), change);
+        if (source !== target) this.assign(this.of(source, target), change);
       }
+    }
+  }
+
+  /** Gives the two sides a lasting round trip: `change` adds its latency, and `heal` keeps it. */
+  setDistance(one: readonly string[], other: readonly string[], roundTripMs: number): void {
+    const links = one.flatMap((a) => other.flatMap((b) => [this.of(a, b), this.of(b, a)]));
+    for (const link of links) {
+      this.distancesUs.set(link, roundTripMs * 500);
+      this.assign(link, { latencyUs: GOOD.latencyUs });
     }
   }
 
@@ -71,7 +82,12 @@ export class NetworkLinks {
   heal(): void {
     for (const [key, link] of this.links) {
       const [from, to] = key.split('>');
-      if (from !== to) Object.assign(link, GOOD, { hasProxy: link.hasProxy });
+      if (from !== to) this.assign(link, { ...GOOD, hasProxy: link.hasProxy });
     }
+  }
+
+  private assign(link: NetworkLink, change: Partial<NetworkLink>): void {
+    Object.assign(link, change);
+    if (change.latencyUs !== undefined) link.latencyUs += this.distancesUs.get(link) ?? 0;
   }
 }

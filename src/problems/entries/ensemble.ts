@@ -304,6 +304,20 @@ export const ELECTIONS: Entries = {
     logs: ['data directory was rolled back: a peer remembers votes that it lacks'],
     see: ['docs/operating/copied-volumes.md', QUORUM_LOSS],
   },
+  'rolled-back-with-conflict': {
+    causes:
+      'The named voter answered only after the rolled-back server had taken part in an election. Both logs may have acknowledged writes, so Quoll does not choose.',
+    logsMessage: true,
+    see: [QUORUM_LOSS],
+  },
+  'set-aside-without-leader': {
+    steps: [
+      'If a voter was rolled back, stop all servers, and rescue the set-aside directory with `quoll recover DIR --into NEW`.',
+    ],
+    causes:
+      'That leader has stopped, or has learned that it was rolled back. `quoll recover` on a running server does not read set-aside data.',
+    see: [QUORUM_LOSS],
+  },
   'slow-link': {
     clients: `${SLOWER} No data is lost.`,
     causes:

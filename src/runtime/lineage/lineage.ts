@@ -22,7 +22,7 @@ import {
   type StepFacts,
   stepLineage,
 } from '../../cluster/lineage/step.ts';
-import { type PeerPoll, type PollResult, serverIdsOf } from '../../cluster/peer-poll.ts';
+import { awaitedIn, type PeerPoll, type PollResult, serverIdsOf } from '../../cluster/peer-poll.ts';
 import { FrameType } from '../../cluster/transport/frames.ts';
 import { type Hello, Purpose, sameId } from '../../cluster/transport/hello.ts';
 import type { PeerIo, PeerListener } from '../../cluster/transport/listener.ts';
@@ -199,12 +199,17 @@ export class LineageDriver {
     return this.isLooking || this.plan.holdsElections || this.departure !== null;
   }
 
-  /** A starting server first looks for relatives, but a silent address delays it only briefly. */
+  /** A starting server first looks for relatives, while it loads and its other checks run. */
   get isLooking(): boolean {
     if (this.state.look !== 'waiting') return false;
-    const { ancestorCallMs, startGraceMs } = this.timeouts;
+    const { ancestorCallMs, startCheckMs, startGraceMs } = this.timeouts;
     const lookedMs = this.io.clock.monotonicMs() - this.startedMs;
-    return lookedMs < (this.ancestors.length > 0 ? ancestorCallMs : startGraceMs);
+    if (lookedMs < (this.ancestors.length > 0 ? ancestorCallMs : startCheckMs)) return true;
+    return lookedMs < startGraceMs && awaitedIn(this.listedPolls).length > 0;
+  }
+
+  private get listedPolls(): PollResult<LineageNote>[] {
+    return this.self.peerPoll.read('lineage', this.neighbors.peers());
   }
 
   /** True for an ancestor or a sibling. */
@@ -330,7 +335,7 @@ export class LineageDriver {
       note: this.note,
       runId: this.runId,
       neighbors: neighbors.all,
-      listed: self.peerPoll.read('lineage', neighbors.peers()).map(({ state }) => state),
+      listed: this.listedPolls.map(({ state, hasReacted }) => (hasReacted ? state : 'unasked')),
       isRunning: instance !== null,
       nowMs: this.io.clock.monotonicMs(),
       timeouts: this.timeouts,

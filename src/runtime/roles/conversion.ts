@@ -1,5 +1,5 @@
 import { type ConversionNeeds, planConversion } from '../../cluster/bootstrap/plan-conversion.ts';
-import { answering, serverIdsOf } from '../../cluster/peer-poll.ts';
+import { answering, awaitedIn, serverIdsOf } from '../../cluster/peer-poll.ts';
 import { peerAddresses, soleVoter } from '../../cluster/voters.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { unusable } from '../../datadir/unusable.ts';
@@ -40,7 +40,7 @@ export async function convertStandaloneData(
   recovered: Recovered,
 ): Promise<Recovered | StartOverRequest> {
   const { role, storage } = options;
-  await awaitEmptyQuorum(options);
+  await role.startWait.during(() => awaitEmptyQuorum(options));
   if (role.lineage.departure !== null) return role.lineage.departure;
   if (!hasOtherVoters(recovered.hardState.configuration, role.serverId)) return recovered;
   const hardState = { ...recovered.hardState, configuration: soleVoter(role.serverId) };
@@ -64,8 +64,12 @@ async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
     isRelative: (clusterId: Uint8Array) => lineage.isRelative(clusterId),
   };
   let logged = '';
+  let awaitsSilentPeer = false;
   for (;;) {
-    const probes = await peerPoll.ask('probe', peers);
+    // Waiting for one more timeout would outlast the start's wait.
+    if (awaitsSilentPeer) peerPoll.poll('probe', peers, 0, () => {});
+    else await peerPoll.ask('probe', peers);
+    const probes = peerPoll.read('probe', peers);
     const empty = serverIdsOf(answering(probes).filter(({ reply }) => reply.clusterId === null));
     if (needs === 'quorum-of-new-voters')
       await peerPoll.ask(
@@ -85,7 +89,8 @@ async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
         'To keep this data, stop all the other servers, and do so on each of them';
       throw unusable(dataDir, PEERS_HAVE_DATA, advice);
     }
-    const isFree = !lineage.isLooking && !lineage.refusesClients;
+    awaitsSilentPeer = !role.startWait.isOver && awaitedIn(probes).length > 0;
+    const isFree = !awaitsSilentPeer && !lineage.isLooking && !lineage.refusesClients;
     if (lineage.departure !== null || (plan.kind === 'convert' && isFree)) return;
     io.stopped?.throwIfAborted();
     onWait(plan.missing);

@@ -19,7 +19,7 @@ import type { Connections } from '../../cluster/transport/gate.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';
 import { peerAddresses, serversInFiles } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import { setAside } from '../../datadir/set-aside.ts';
+import { CONFLICTING, setAside } from '../../datadir/set-aside.ts';
 import type { Peer } from '../../io/network.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { sameBallot } from '../../paxos/ballot.ts';
@@ -121,6 +121,7 @@ export class MemberAdmission {
     const { paxos } = replica;
     const history = { paxos, memory, readLog: storage.readLog.bind(storage) };
     this.running = { replica, history, startedMs: clock.monotonicMs() };
+    role.startWait.begin();
     this.gate.start(replica, config.forceSync);
     paxos.abstain(this.abstains);
     this.stops = [
@@ -131,6 +132,7 @@ export class MemberAdmission {
 
   stop(): void {
     for (const stop of this.stops) stop();
+    if (this.running !== null) this.options.role.startWait.end();
     this.running = null;
     this.gate.stop();
   }
@@ -229,6 +231,7 @@ export class MemberAdmission {
       knownVoters: memory.knownVoters,
       clusterId: storage.identity.clusterId,
       waitedMs: io.clock.monotonicMs() - startedMs,
+      isWaitOver: role.startWait.isOver,
       timeouts: role.peerIo.timeouts.configured,
       hasLeader: replica.hasLeader,
       hasTried: (id: number) => connections().hasTried(id),
@@ -288,7 +291,7 @@ export class MemberAdmission {
     if (leader === null || replica.hasLeader || canElect(replica) || !mayRestart()) return;
     const { decidedSlot } = replica.paxos;
     const cause = {
-      reason: 'conflicting-history',
+      reason: CONFLICTING,
       detail: `decided up to slot ${decidedSlot}; server ${leader} leads with a conflicting log`,
     };
     const change = async (): Promise<void> => {

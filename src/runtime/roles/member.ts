@@ -20,6 +20,7 @@ import { type KnownMember, serveBootstrap } from '../../cluster/bootstrap/note.t
 import type { BootstrapObstacle } from '../../cluster/bootstrap/plan.ts';
 import { type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
 import { publishedServers } from '../../cluster/bootstrap/texts.ts';
+import { answering } from '../../cluster/peer-poll.ts';
 import { serveProbes } from '../../cluster/reconciler/probe.ts';
 import type { ServerLines } from '../../cluster/reconciler/server-lines.ts';
 import { NonMemberIdentities } from '../../cluster/transport/non-members.ts';
@@ -35,10 +36,11 @@ import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts
 import type { Directories } from '../../datadir/offline.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Restored } from '../../datadir/restore.ts';
-import { listSetAside, UNUSED } from '../../datadir/set-aside.ts';
+import { CONFLICTING, listSetAside, type SetAside, UNUSED } from '../../datadir/set-aside.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { printEnsemble } from '../../protocol/ensemble-text.ts';
 import { hasWildcard, type ServerLine } from '../../protocol/server-line.ts';
+import type { Condition } from '../../server/service/state.ts';
 import { LEVEL_SUPPORTED, Level } from '../../state/ensemble.ts';
 import { type Member, type Membership, membershipText } from '../../state/membership.ts';
 import { loadOrCreateIdentity } from '../../storage/identity.ts';
@@ -82,7 +84,8 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   seed: Seed | undefined;
   /** Null without an archive. */
   readonly gate: BootstrapGate | null;
-  private ranStandalone = false;
+  /** The data that an empty server had earlier, oldest first. */
+  private setAside: readonly SetAside[] = [];
   private handoff: Uint8Array | null = null;
   private cancelHandoffTimer = (): void => {};
   /** The servers that a conversion of standalone data waits for; null outside a conversion. */
@@ -168,6 +171,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const unregister = status.report(() => [
       ...watch.conditions,
       ...rejectedCredentials(this),
+      ...this.setAsideWithoutLeader(),
       ...(this.awaitedByConversion !== null && !this.lineage.refusesClients
         ? [{ code: 'awaiting-empty-voters', servers: this.awaitedByConversion } as const]
         : []),
@@ -176,6 +180,15 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       watch.stop();
       unregister();
     };
+  }
+
+  /** The leader for which this server gave up its log may have been a rolled-back voter. */
+  private setAsideWithoutLeader(): Condition[] {
+    const last = this.setAside.at(-1);
+    if (last?.reason !== CONFLICTING || this.obstacle?.code !== 'awaiting-admission') return [];
+    const peers = answering(this.peerPoll.read('lineage', this.lineage.neighbors.peers()));
+    if (peers.some(({ reply }) => reply.hasLeader)) return [];
+    return [{ code: 'set-aside-without-leader', detail: `set-aside/${last.number}` }];
   }
 
   withConfiguration(recovered: Recovered): Recovered {
@@ -260,11 +273,11 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const quorums = config.majorityBootstrap ? configurationOf(config).quorums : undefined;
     const policy = { quorums, mayHaveGrown: config.mayHaveGrown === true };
     const awaitsReplacement = config.autoReplace && this.reconciles;
-    this.bootstrapper = new EnsembleBootstrap({
+    const bootstrapper = new EnsembleBootstrap({
       ...options,
       ...policy,
       awaitsReplacement,
-      ranStandalone: this.ranStandalone,
+      ranStandalone: this.setAside.some(({ reason }) => reason === UNUSED),
       seed: this.seed,
       commit,
       gate: this.gate,
@@ -273,7 +286,8 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       isFormatted,
       others,
     });
-    return this.bootstrapper.enter();
+    this.bootstrapper = bootstrapper;
+    return this.startWait.during(() => bootstrapper.enter());
   }
 
   genesisBody(
@@ -294,8 +308,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
     const { config, io, serverId } = this;
     io.logger.info({ server: serverId }, 'empty data directory: waiting for peers to bootstrap');
-    const earlier = await listSetAside(io.disk, this.lineage.directories);
-    this.ranStandalone = earlier.some(({ reason }) => reason === UNUSED);
+    this.setAside = await listSetAside(io.disk, this.lineage.directories);
     serveProbes(this, clusterId, { onLeader: (hello) => this.bootstrapper?.noteMember(hello) });
     const result = await this.negotiate(undefined, clusterId !== null);
     const restored = this.gate?.permit?.restored ?? null;

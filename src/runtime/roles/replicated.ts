@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { PeerPoll } from '../../cluster/peer-poll.ts';
+import { StartWait } from '../../cluster/start-wait.ts';
 import { Purpose } from '../../cluster/transport/hello.ts';
 import { type PeerIo, PeerListener } from '../../cluster/transport/listener.ts';
 import { configurationOf } from '../../cluster/voters.ts';
@@ -28,6 +29,7 @@ export abstract class ReplicatedRole {
   readonly peerIo: PeerIo;
   readonly listener: PeerListener;
   readonly peerPoll: PeerPoll;
+  readonly startWait: StartWait;
   abstract readonly lineage: LineageDriver | null;
   protected readonly io: Io;
   protected readonly dataDir: string;
@@ -44,6 +46,7 @@ export abstract class ReplicatedRole {
     const peerIo = createPeerIo(io, config.timeouts);
     this.peerIo = { ...peerIo, network: notingNameFailures(peerIo.network, this.unresolvedHosts) };
     this.listener = new PeerListener(this.peerIo, config.serverId);
+    this.startWait = new StartWait(this.peerIo.timeouts.configured, this.peerIo.nowMs);
     this.peerPoll = new PeerPoll(this, io.clock);
   }
 

@@ -84,6 +84,8 @@ export type ReasonCode =
   | 'unlisted-address'
   | 'awaiting-listed-voters'
   | 'rolled-back'
+  | 'rolled-back-with-conflict'
+  | 'set-aside-without-leader'
   | 'unresolved-names'
   | 'no-quorum'
   | 'corrupt-log'
@@ -223,7 +225,19 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   'rolled-back': {
     ...LEADERLESS,
     message: 'no leader to repair this server, whose data directory was rolled back',
-    advice: `Start all voters, and check the network between them. ${RUN_STATUS}`,
+    advice: `Start all voters, and check the network between them. A voter that has just set its data aside may have the only copy of acknowledged writes: see "quoll explain set-aside-without-leader". ${RUN_STATUS}`,
+  },
+  'rolled-back-with-conflict': {
+    ...LEADERLESS,
+    message:
+      'no leader: this server was rolled back, and has since decided entries that conflict with the log of a voter',
+    advice: `Keep all data directories. Start all voters. ${RUN_STATUS}`,
+  },
+  'set-aside-without-leader': {
+    ...LEADERLESS,
+    isLogged: true,
+    message: 'it has set its data aside for a leader with a conflicting log, which no longer leads',
+    advice: `Keep all data directories. Start all voters. ${RUN_STATUS}`,
   },
   'unresolved-names': {
     ...LEADERLESS,

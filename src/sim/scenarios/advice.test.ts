@@ -72,7 +72,8 @@ interface Case {
   serving?: number[];
 }
 
-const CASES: Record<Cause, Case[]> = {
+/** late-rollback.test.ts follows the advice for the remaining cause. */
+const CASES: Record<Exclude<Cause, 'rolled-back-with-conflict'>, Case[]> = {
   'no-quorum': [
     {
       accident: (site) => site.kill(2, 3),
