@@ -5,6 +5,7 @@ import { configOf, errorsOf, load, warningsOf } from './load.test-helper.ts';
 it.each([
   ['peerType=OBSERVER', { ensemble: null }],
   ['ssl.clientAuth=', { ensemble: null }],
+  ['localSessionsEnabled=yes', { ensemble: null }],
   ['skipACL=true', { skipACL: false }],
   ['skipACL=YES', { skipACL: false }],
   ['forceSync=false', { forceSync: true }],
