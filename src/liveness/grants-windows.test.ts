@@ -59,6 +59,17 @@ describe('a standing grant', () => {
     },
   );
 
+  it.each([
+    [50, 1_000, false, 170],
+    [51, 1_000, false, 200],
+    [50, 1_001, false, 200],
+    [50, 1_000, true, 200],
+  ])('keeps its phase only if quiet on a fast link (%d, %d, %s)', (tookMs, heardMs, waits, ms) => {
+    const grants = grantsOf();
+    grants.noteRoundTrip(tookMs);
+    expect(grants.next(leaseOf({ ...standing, heardMs }, 800), waits, 1, 1_130)?.windowMs).toBe(ms);
+  });
+
   it('is renewed at once if its report may be lost', () => {
     expect(windowAt(1_010, { ...standing, reportedMs: Number.NEGATIVE_INFINITY })).toBe(200);
   });

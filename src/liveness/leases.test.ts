@@ -367,6 +367,17 @@ describe('reports', () => {
     expect([idle.state, one.state, follower.nextHeartbeatMs]).toEqual(['idle', 'renewing', 1_100]);
   });
 
+  it('spread the renewals of sessions that were due together', () => {
+    const follower = new Follower();
+    for (let index = 0; index < 40; index++) follower.open({ low: 16 * index });
+    const sizes = [];
+    for (let nowMs = 1_000; nowMs < 1_400; nowMs += 10) {
+      sizes.push(Object.keys(follower.beat(nowMs) ?? {}).length);
+      follower.confirm(nowMs);
+    }
+    expect([sizes[0], new Set(sizes.slice(20))]).toEqual([40, new Set([4])]);
+  });
+
   it('count their touches until they are confirmed', () => {
     const { follower } = held();
     for (const nowMs of [1_410, 1_420]) follower.beat(nowMs);
