@@ -17,7 +17,10 @@ scp() {
 
 chown() { test -e "${*: -1}"; }
 
-install() { mkdir -p "${@:4}"; }
+install() {
+  shift 3
+  mkdir -p "${@#/proc/self/cwd/}"
+}
 
 # Runs the commands of deploy/systemd/quoll.service, but does not ignore their failure.
 systemctl() {
