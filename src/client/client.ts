@@ -21,6 +21,7 @@ import { Call, ERR_CLOSING } from './core/call.ts';
 import type { SessionState } from './core/deliveries.ts';
 import { createIfAbsent } from './create-if-absent.ts';
 import type { As, Decoded } from './data.ts';
+import { deleteRecursive } from './delete-recursive.ts';
 import type { CallOptions, SessionDriver } from './engine.ts';
 import { errorOf, type ZooKeeperError } from './errors.ts';
 import { KeeperExtensions } from './extensions.ts';
@@ -35,13 +36,7 @@ import { getQuota, type Quota, type QuotaLimits, removeQuota, setQuota } from '.
 import { type NodeData, nothing } from './reply.ts';
 import type { StateChange } from './state-change.ts';
 import { StateStream } from './state-stream.ts';
-import {
-  type CreateRecursiveOptions,
-  createRecursive,
-  deleteRecursive,
-  readTree,
-  walk,
-} from './tree.ts';
+import { type CreateRecursiveOptions, createRecursive, readTree, walk } from './tree.ts';
 import { unlessAborted, within, withOneDeadline } from './within.ts';
 import { WritableServerSearch } from './writable-server-search.ts';
 
@@ -245,8 +240,8 @@ export class Client extends Operations {
   }
 
   /**
-   * Deletes a znode and its descendants. Does nothing if it does not exist. On Quoll it is atomic
-   * for up to 50,000 znodes that all grant the DELETE permission.
+   * Deletes a znode and its descendants. Does nothing if it does not exist. It is atomic if the
+   * subtree fits one transaction. After a partial deletion, the error has `isOutcomeUnknown`.
    */
   async deleteRecursive(path: string, options: CallOptions = {}): Promise<void> {
     if (path === '/' && this.chroot === '') {

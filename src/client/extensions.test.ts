@@ -114,7 +114,7 @@ it('deletes znode by znode if the server refuses the whole', async () => {
     submit.call(this, call, nowMs);
   });
   await zk.deleteRecursive('/1');
-  expect(sent().filter((op) => op === Op.delete)).toHaveLength(9);
+  expect(sent().filter((op) => op !== Op.getChildren)).toEqual([Op.removeRecursive, Op.multi]);
   expect(await zk.getChildren('/')).toEqual(['zookeeper']);
 });
 
@@ -152,5 +152,5 @@ it('asks again after a move, and takes no extension along', async () => {
   await zk.connected();
   sent();
   await zk.deleteRecursive('/p');
-  expect(sent()).toEqual(['discovery', Op.getChildren, Op.getChildren, Op.delete, Op.delete]);
+  expect(sent()).toEqual(['discovery', Op.getChildren, Op.getChildren, Op.multi]);
 });

@@ -1,26 +1,17 @@
 import { CLIENT_TREE_REQUESTS_MAX } from '../base/limits.ts';
 import { childPath } from '../base/path.ts';
-import { Err, Op } from '../protocol/constants.ts';
 import type { Sendable } from './byte-stream.ts';
-import { Call } from './core/call.ts';
 import { createIfAbsent } from './create-if-absent.ts';
 import type { As, Decoded } from './data.ts';
-import { NoAuthError, NoNodeError, NotEmptyError, ZooKeeperError } from './errors.ts';
+import { NoAuthError, NoNodeError } from './errors.ts';
 import { type KeeperExtensions, UNAVAILABLE } from './extensions.ts';
 import { type Listing, listAtOnce, readEach } from './listing.ts';
 import type { CreateOptions, Operations } from './operations.ts';
 import type { CallOptions } from './options.ts';
-import { type NodeData, nothing } from './reply.ts';
+import type { NodeData } from './reply.ts';
 
 /** Bounds the retries when other clients keep changing the tree. */
-const ROUNDS_MAX = 20;
-/** Leaves the limit of an atomic delete to the server. */
-const ANY_COUNT = 2 ** 31 - 1;
-/**
- * Single deletes may succeed after these: they have no size limit, and do not need the DELETE
- * permission on a leaf. Otherwise they report the znode that is at fault.
- */
-const REFUSED_WHOLE: ReadonlySet<number> = new Set([Err.notEmpty, Err.noAuth, Err.badArguments]);
+export const ROUNDS_MAX = 20;
 
 export interface CreateRecursiveOptions<A extends As> extends CreateOptions<A> {
   /** The mode of missing parents, which are created without data. Default: `persistent`. */
@@ -82,52 +73,6 @@ function ancestors(path: string): string[] {
     found.push(path.slice(0, at));
   }
   return found;
-}
-
-/** Deletes a subtree in one transaction if the server can, and otherwise znode by znode. */
-export async function deleteRecursive(
-  zk: Operations,
-  extensions: KeeperExtensions,
-  path: string,
-  options: CallOptions,
-): Promise<void> {
-  const newCall = (): Call => {
-    const call = new Call(Op.removeRecursive, path, nothing);
-    call.argument = ANY_COUNT;
-    return call;
-  };
-  try {
-    if ((await extensions.run('removeRecursive', path, newCall, options)) !== UNAVAILABLE) return;
-  } catch (error) {
-    if (!(error instanceof ZooKeeperError && REFUSED_WHOLE.has(error.code))) throw error;
-  }
-  await deleteEach(zk, path, options);
-}
-
-/**
- * Deletes a znode and its descendants, children first. The deletes are pipelined, because a
- * session's requests are applied in order. Znodes that are added meanwhile cause another round.
- */
-async function deleteEach(zk: Operations, path: string, options: CallOptions): Promise<void> {
-  for (let round = 1; ; round++) {
-    const paths: string[] = [];
-    for await (const found of walk(zk, path, options)) paths.push(found);
-    paths.reverse();
-    let isBusy = false;
-    for (let from = 0; from < paths.length; from += CLIENT_TREE_REQUESTS_MAX) {
-      const deleted = paths
-        .slice(from, from + CLIENT_TREE_REQUESTS_MAX)
-        .map((one) => zk.delete(one, options));
-      for (const outcome of await Promise.allSettled(deleted)) {
-        if (outcome.status === 'fulfilled' || outcome.reason instanceof NoNodeError) continue;
-        if (!(outcome.reason instanceof NotEmptyError) || round === ROUNDS_MAX) {
-          throw outcome.reason;
-        }
-        isBusy = true;
-      }
-    }
-    if (!isBusy) return;
-  }
 }
 
 /** The path and its descendants, each parent before its children. Not an atomic snapshot. */

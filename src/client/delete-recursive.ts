@@ -1,0 +1,181 @@
+import { CLIENT_TREE_REQUESTS_MAX } from '../base/limits.ts';
+import { parentPath } from '../base/path.ts';
+import { utf8Decode, utf8Encode } from '../base/utf8.ts';
+import { Err, Op, Perm } from '../protocol/constants.ts';
+import { RULES_PATH, type SubtreeRules } from '../protocol/policy.ts';
+import { Call } from './core/call.ts';
+import { errorOf, ZooKeeperError } from './errors.ts';
+import { type KeeperExtensions, UNAVAILABLE } from './extensions.ts';
+import type { Operations } from './operations.ts';
+import type { CallOptions } from './options.ts';
+import { nothing, readStat } from './reply.ts';
+import { ROUNDS_MAX, walk } from './tree.ts';
+
+/** Leaves the limit of an atomic delete to the server. */
+const ANY_COUNT = 2 ** 31 - 1;
+/** Ordinary deletes have no size limit, and do not need the DELETE permission on a leaf. */
+const REFUSED_WHOLE = [Err.notEmpty, Err.noAuth, Err.badArguments];
+/** Another client has changed the subtree since it was listed. */
+const OUTDATED = [Err.noNode, Err.notEmpty];
+/** Single deletes may pass a server that is full, or that has a lower limit for requests. */
+const REFUSED_MULTI = [Err.systemError, Err.connectionLoss, Err.marshallingError];
+/** What a delete takes in a multi besides its path. The multi's own header and end take as much. */
+const PART_BYTES = 17;
+
+/** Deletes a subtree in one transaction if it fits, and otherwise znode by znode. */
+export async function deleteRecursive(
+  zk: Operations,
+  extensions: KeeperExtensions,
+  path: string,
+  options: CallOptions,
+): Promise<void> {
+  const newCall = (): Call => {
+    const call = new Call(Op.removeRecursive, path, nothing);
+    call.argument = ANY_COUNT;
+    return call;
+  };
+  const removal = extensions.run('removeRecursive', path, newCall, options);
+  if ((await removal.catch(ignoring(REFUSED_WHOLE, UNAVAILABLE))) === UNAVAILABLE)
+    await new ListedDeletion(zk, extensions, path, options).run();
+}
+
+function hasCode(error: unknown, codes: readonly number[]): error is ZooKeeperError {
+  return error instanceof ZooKeeperError && codes.includes(error.code);
+}
+
+function ignoring<T>(codes: readonly number[], result: T): (error: unknown) => T {
+  return (error) => {
+    if (!hasCode(error, codes)) throw error;
+    return result;
+  };
+}
+
+/** Pipelines the steps. None is still running when this rejects. */
+async function inWindows<T>(items: readonly T[], step: (item: T) => Promise<void>): Promise<void> {
+  for (let from = 0; from < items.length; from += CLIENT_TREE_REQUESTS_MAX) {
+    const steps = items.slice(from, from + CLIENT_TREE_REQUESTS_MAX).map(step);
+    for (const outcome of await Promise.allSettled(steps))
+      if (outcome.status === 'rejected') throw outcome.reason;
+  }
+}
+
+/** Lists a subtree, and deletes it with ZooKeeper's own requests. */
+class ListedDeletion {
+  private readonly zk: Operations;
+  private readonly engine: KeeperExtensions['engine'];
+  private readonly root: string;
+  private readonly options: CallOptions;
+  private deleted = 0;
+  /** A write has got no reply. */
+  private isInDoubt = false;
+
+  constructor(zk: Operations, { engine }: KeeperExtensions, root: string, options: CallOptions) {
+    this.zk = zk;
+    this.engine = engine;
+    this.root = root;
+    this.options = options;
+  }
+
+  /** Znodes that are added meanwhile cause another round. */
+  async run(): Promise<void> {
+    try {
+      for (let round = 1; ; round++) {
+        const paths: string[] = [];
+        for await (const found of walk(this.zk, this.root, this.options)) paths.push(found);
+        paths.reverse();
+        if (paths.length === 0 || (round === 1 && (await this.deleteAtOnce(paths)))) return;
+        if (round === 1) await Promise.all([this.checkPolicy(), this.checkAcls(paths)]);
+        if (await this.deleteEach(paths, round === ROUNDS_MAX)) return;
+      }
+    } catch (error) {
+      throw this.withEffect(error);
+    }
+  }
+
+  /** False if single deletes may still succeed. */
+  private async deleteAtOnce(paths: readonly string[]): Promise<boolean> {
+    const { chroot, requestBytesMax } = this.engine.session.options;
+    const multi = this.zk.multi();
+    let bytes = PART_BYTES;
+    for (const path of paths) {
+      bytes += PART_BYTES + utf8Encode(chroot + path).length;
+      if (bytes >= requestBytesMax) return false;
+      multi.delete(path);
+    }
+    try {
+      await multi.commit(this.options);
+      return true;
+    } catch (error) {
+      if (!hasCode(error, [...OUTDATED, ...REFUSED_MULTI])) throw error;
+      this.isInDoubt = error.isOutcomeUnknown;
+      return false;
+    }
+  }
+
+  private async checkPolicy(): Promise<void> {
+    const { engine, root: path } = this;
+    const absolute = engine.session.options.chroot + (path === '/' ? '' : path);
+    const call = new Call(Op.getData, RULES_PATH + absolute, (reader) => {
+      const data = reader.buffer();
+      // A real znode at that path has a zxid.
+      const isRules = data !== null && readStat(reader).czxid === 0;
+      return isRules ? JSON.parse(utf8Decode(data, 0, data.length)) : null;
+    });
+    call.isAbsolute = true;
+    const rules = await engine
+      .enqueue<SubtreeRules | null>(call, this.options)
+      .catch(ignoring([Err.noNode, Err.noAuth, Err.badArguments], null));
+    if (rules === null || (rules.protectedBy === null && !rules.forbidsDelete)) return;
+    const note = 'the tenant policy does not let this client delete all of it';
+    throw errorOf({ code: Err.noAuth, operation: 'deleteRecursive', path, note });
+  }
+
+  /** The server judges each restrictive ACL once, in a multi that cannot succeed. */
+  private async checkAcls(paths: readonly string[]): Promise<void> {
+    const { zk, options } = this;
+    const children = new Map<string, string>();
+    for (const path of paths) children.set(path === this.root ? '' : parentPath(path), path);
+    const judged = new Set<string>();
+    await inWindows([...children], async ([parent, child]) => {
+      // The parent of the root may be outside the chroot.
+      const reading = parent === '' ? undefined : zk.getACL(parent, options);
+      const acl = (await reading?.catch(ignoring([Err.noNode, Err.noAuth], null)))?.acl;
+      const isOpen = acl?.some(({ scheme, perms }) => scheme === 'world' && perms & Perm.delete);
+      const key = JSON.stringify(acl ?? parent);
+      if (isOpen || judged.has(key)) return;
+      judged.add(key);
+      const probe = zk.multi().delete(child).delete(child).commit(options);
+      await probe.catch(ignoring([...OUTDATED, ...REFUSED_MULTI], null));
+    });
+  }
+
+  /** False if a znode has new children. The server applies pipelined deletes in order. */
+  private async deleteEach(paths: readonly string[], isLastRound: boolean): Promise<boolean> {
+    let isComplete = true;
+    await inWindows(paths, async (path) => {
+      try {
+        await this.zk.delete(path, this.options);
+        this.deleted++;
+      } catch (error) {
+        this.isInDoubt ||= error instanceof ZooKeeperError && error.isOutcomeUnknown;
+        if (!hasCode(error, isLastRound ? [Err.noNode] : OUTDATED)) throw error;
+        isComplete &&= error.code === Err.noNode;
+      }
+    });
+    return isComplete;
+  }
+
+  /** Callers take an error without `isOutcomeUnknown` for a write that had no effect. */
+  private withEffect(error: unknown): unknown {
+    const { deleted, isInDoubt, root } = this;
+    if (!(error instanceof ZooKeeperError) || error === this.options.signal?.reason) return error;
+    if (deleted === 0 && !isInDoubt) return error;
+    const { code, operation, path } = error;
+    const note = isInDoubt
+      ? `${root} may be partly deleted`
+      : `${root} is partly deleted: ${deleted} of its znodes are gone`;
+    const details = { code, operation, path, note, cause: error };
+    // Set afterwards, or the message would say that a refused request may have been applied.
+    return Object.assign(errorOf(details), { isOutcomeUnknown: true });
+  }
+}
