@@ -124,13 +124,19 @@ it.each([
     const hidden = await zk.create('/app/a/7/hidden', '', { acl: ANN_ONLY });
     expect(await post('delete?path=/app', { znodes: 10 ** 6 })).toMatchObject({ status: 403 });
     await zk.delete(hidden);
+    await zk.create(hidden);
+    await zk.setACL('/app/a/7', [{ scheme: 'world', id: 'anyone', perms: 17 }]);
+    for (const body of [{ dryRun: true }, { znodes: 10 ** 6 }])
+      expect(await post('delete?path=/app', body)).toMatchObject({ status: 403 });
+    await zk.setACL('/app/a/7', [{ scheme: 'world', id: 'anyone', perms: 31 }]);
+    await zk.delete(hidden);
     const result = { znodes: JOB_ZNODES_MAX + 1_004, ephemerals: 1, bytes: 4 };
     expect(await post('delete?path=/app', { dryRun: true })).toMatchObject(result);
     expect(await post('delete?path=/app', { znodes: result.znodes - 1 })).toMatchObject({
       status: 409,
     });
     const deletedAt = new Set<number | null>();
-    for (const path of ['/app', '/app/a/7'])
+    for (const path of ['/app', '/app/a/10000'])
       await zk.exists(path, { watch: ({ zxid }) => deletedAt.add(zxid) });
     const streaming = http.with({ headers: { accept: 'application/x-ndjson' } });
     const response = await streaming.open('POST', 'subtree/delete?path=/app', {

@@ -6,7 +6,7 @@
 import { isWithin, parentPath } from '../base/path.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
-import { type AclList, entryText } from './acl.ts';
+import { type AclList, entryText, isOpenFor } from './acl.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { eachPaced } from './pace.ts';
 import { rulesOf } from './policy.ts';
@@ -44,7 +44,7 @@ export interface PlannedAccess {
   /** The znodes whose ACL is set afterwards. */
   readonly acls?: readonly string[];
   /** The existing znodes that the changes touch, and their parents within the subtree. */
-  readonly current: ReadonlyMap<string, LiveZnode>;
+  readonly current: ReadonlyMap<string, Pick<LiveZnode, 'acl' | 'stat' | 'perms'>>;
 }
 
 /** Throws `noAuth`, with `outcome` at the end of the message. */
@@ -166,10 +166,6 @@ class PermissionChecker {
 /** The znode whose ACL decides. */
 function subjectOf({ kind, path }: Need): string {
   return kind === 'create' || kind === 'delete' ? parentPath(path) : path;
-}
-
-function isOpenFor(acl: AclList, perm: number): boolean {
-  return acl.some(({ scheme, perms }) => scheme === 'world' && perms & perm);
 }
 
 function cached<T>(cache: Map<string, T>, key: string, compute: () => T): T {

@@ -27,6 +27,10 @@ export function isSameAcl(a: AclList, b: AclList): boolean {
   return a === b || (a.length === b.length && a.every(isEqual)) || key(a) === key(b);
 }
 
+export function isOpenFor(acl: AclList, perm: number): boolean {
+  return acl.some(({ scheme, perms }) => scheme === 'world' && perms & perm);
+}
+
 /** Parses `scheme:id:perms,...`. Like zkCli, it reports a malformed part and skips it. */
 export function parseAcl(text: string, report: (problem: string) => void): AclEntry[] {
   return splitEntries(text).flatMap((entry) => parseEntry(entry, report));

@@ -1,15 +1,19 @@
 import { ANY_VERSION } from '../base/znode-version.ts';
 import type { AclEntry } from '../protocol/acl.ts';
 import { Err, Perm } from '../protocol/constants.ts';
+import { checkAccess } from './access.ts';
 import { type AclList, isSameAcl } from './acl.ts';
 import { isRedacted } from './digest.ts';
-import { requestError, SubtreeError, uncheckedAclError, unless } from './errors.ts';
-import { mapPaced, sortByPath } from './pace.ts';
+import { hasCode, requestError, SubtreeError, uncheckedAclError, unless } from './errors.ts';
+import { byPath, mapPaced, sortByPath } from './pace.ts';
 import { checkPath } from './paths.ts';
 import { type Listed, type ListOptions, listSubtree } from './read.ts';
 import { PhaseRunner } from './steps.ts';
 import type { TreeClient } from './tree.ts';
+import { needsCredentials } from './unreadable.ts';
 import { asConflict } from './write.ts';
+
+const UNCHANGED = 'nothing was changed';
 
 export interface AclEdit {
   /**
@@ -59,23 +63,31 @@ export async function changeAcls(
   edit: AclEdit,
   options: AclOptions = {},
 ): Promise<AclReport> {
-  const listed = await listAcls(tree, root, options);
+  // An interrupted run may have taken this client's permissions from some of the znodes.
+  const refuse = (error: unknown, znodes: readonly Listed[] = []): never => {
+    if (!hasCode(error, 'noAuth') || options.recursive === false) throw error;
+    const problem = error.message.replace(`; ${UNCHANGED}`, '');
+    throw needsCredentials(problem, edit.mode === 'remove' ? znodes : [edit, ...znodes]);
+  };
+  const listed = await listAcls(tree, root, options).catch(refuse);
+  const editsDigests = edit.acl.some(({ scheme }) => scheme === 'digest');
   const changes = await mapPaced(listed, ({ path, acl, stat }) => {
-    if (acl.some(isRedacted) && edit.mode !== 'set') {
-      throw requestError(Err.noAuth, 'set the ACL of', path);
-    }
     const after = edited(acl, edit);
+    if (acl.some(isRedacted) && edit.mode !== 'set' && (editsDigests || !isSameAcl(after, acl)))
+      refuse(requestError(Err.noAuth, 'set the ACL of', path), listed);
     if (after.length === 0) {
-      throw new SubtreeError(
-        'invalidACL',
-        `the ACL of ${path} would be empty; nothing was changed`,
-      );
+      throw new SubtreeError('invalidACL', `the ACL of ${path} would be empty; ${UNCHANGED}`);
     }
     if (isSameAcl(after, acl)) return null;
     // The result of `set` does not depend on the ACL that was read.
     if (stat.aversion === ANY_VERSION && edit.mode !== 'set') throw uncheckedAclError(path);
     return { path, before: acl, after, aversion: stat.aversion };
   });
+  if (options.recursive !== false) {
+    const acls = changes.map(({ path }) => path);
+    const work = { root, changes: [], acls, current: await byPath(listed) };
+    await checkAccess(tree, work, UNCHANGED, options).catch((error) => refuse(error, listed));
+  }
   const lockedOut = await mapPaced(changes, ({ path, before, after }) =>
     grantsAdmin(before) && !grantsAdmin(after) ? path : null,
   );

@@ -28,6 +28,8 @@ import { needsWrap, wrappingWrites } from './version-wrap.ts';
 export interface WriteTarget extends Znode {
   readonly action: 'create' | 'update' | 'unchanged' | 'skip';
   readonly current: LiveZnode | null;
+  /** An interrupted run has created it, and this client cannot read it. */
+  readonly isRecreated?: boolean;
 }
 
 export interface ZnodeWrites {
@@ -102,13 +104,13 @@ async function familiesOf(
   advances: boolean,
 ): Promise<Map<string, Family>> {
   const families = new Map<string, Family>();
-  await eachPaced(targets, ({ path, action }) => {
+  await eachPaced(targets, ({ path, action, isRecreated }) => {
     if (path === '/') return;
     const parent = parentPath(path);
     const family = families.get(parent) ?? { least: 0, created: 0, advances };
     families.set(parent, family);
     family.least = Math.max(family.least, numberAfter(path));
-    if (action === 'create') family.created++;
+    if (action === 'create' && !isRecreated) family.created++;
   });
   return families;
 }
@@ -133,6 +135,9 @@ function changesOf(
 ): PlannedChange[] {
   const change = changeOf(target, exact);
   if (change === null) return [];
+  // The parent has counted this child already.
+  if (change.kind === 'create' && target.isRecreated)
+    return [{ ...change, replaces: true, exact: { counter: 0, ...exact, advancesParent: false } }];
   if (exact === undefined || requestBytes(tree, [change]) <= tree.requestBytesMax)
     return withWrap(tree, target, change);
   // An exact create is a little longer, so data at the limit needs the ordinary one.

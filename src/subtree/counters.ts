@@ -7,12 +7,14 @@
 import { childPath } from '../base/path.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
 import { unless } from './errors.ts';
-import type { StepOptions } from './steps.ts';
+import { PhaseRunner, type StepOptions } from './steps.ts';
 import { type PlannedChange, requestBytes, type TreeClient } from './tree.ts';
 
 /** For all counters of one write together. */
 export const COUNTER_STEPS_MAX = 100_000;
 const STEPS_PER_REQUEST = 500;
+/** Two changes each, so that a shared multi is no longer than a batch of data. */
+const SHARED_STEPS_MAX = 250;
 /** The leading zero tells a sequence number from a Unix time. */
 const SEQUENCE_SUFFIX = /0\d{9}$/;
 
@@ -68,7 +70,7 @@ export function stepChanges(parent: string, steps: number): PlannedChange[] {
 }
 
 /** The multis that raise a counter. */
-export function* stepBatches(
+function* stepBatches(
   tree: TreeClient,
   { path, steps }: PlannedCounter,
 ): Generator<PlannedChange[], void> {
@@ -77,8 +79,54 @@ export function* stepBatches(
   for (let left = steps; left > 0; left -= batch) yield stepChanges(path, Math.min(left, batch));
 }
 
+/** Counters that need only a few steps share a multi, instead of a round trip for each. */
+function groupsOf(tree: TreeClient, counters: readonly PlannedCounter[]): PlannedCounter[][] {
+  const groups: PlannedCounter[][] = [];
+  let room = 0;
+  for (const counter of counters.filter(({ steps }) => steps > 0)) {
+    const stepBytes = requestBytes(tree, stepChanges(counter.path, 1));
+    const bytes = counter.steps * Math.max(stepBytes, tree.requestBytesMax / SHARED_STEPS_MAX);
+    if (bytes > room) {
+      groups.push([]);
+      room = tree.requestBytesMax;
+    }
+    groups.at(-1)?.push(counter);
+    room -= bytes;
+  }
+  return groups;
+}
+
+/** The multis that raise these counters, unless one is denied. */
+export function counterBatches(
+  tree: TreeClient,
+  counters: readonly PlannedCounter[],
+): PlannedChange[][] {
+  return groupsOf(tree, counters).flatMap((group) => {
+    const batches = group.flatMap((counter) => [...stepBatches(tree, counter)]);
+    return group.length === 1 ? batches : [batches.flat()];
+  });
+}
+
+/** Returns those that an ACL or a quota denies. */
+export async function raiseCounters(
+  tree: TreeClient,
+  counters: readonly PlannedCounter[],
+  { signal }: StepOptions,
+): Promise<Set<PlannedCounter>> {
+  const denied = new Set<PlannedCounter>();
+  for (const group of groupsOf(tree, counters)) {
+    signal?.throwIfAborted();
+    const shared = group.length > 1 && tree.commit(counterBatches(tree, group).flat());
+    if (shared && (await unless(shared, 'noNode', 'noAuth', 'quotaExceeded')) !== null) continue;
+    await new PhaseRunner({}, 'write', null).each(group, async (counter) => {
+      if (!(await raiseCounter(tree, counter, { signal }))) denied.add(counter);
+    });
+  }
+  return denied;
+}
+
 /** Returns false if the ACL or a quota denies it. */
-export async function raiseCounter(
+async function raiseCounter(
   tree: TreeClient,
   counter: PlannedCounter,
   { signal }: StepOptions,

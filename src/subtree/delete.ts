@@ -1,14 +1,18 @@
 import { RECURSIVE_DELETE_PATH_BYTES_MAX, RECURSIVE_DELETE_ZNODES_MAX } from '../base/limits.ts';
-import { hasCode, SubtreeError, unless } from './errors.ts';
-import { deepestFirst } from './pace.ts';
+import { parentPath } from '../base/path.ts';
+import { Perm } from '../protocol/constants.ts';
+import { entryText, isOpenFor } from './acl.ts';
+import { hasCode, isInDoubt, SubtreeError, unless } from './errors.ts';
+import { guardedError, guardsOf, overlapping } from './guard.ts';
+import { byPath, deepestFirst, eachPaced, mapPaced } from './pace.ts';
 import { checkWritable } from './paths.ts';
 import { checkDeletable } from './policy.ts';
-import { type ListOptions, listSubtree } from './read.ts';
-import { PhaseRunner } from './steps.ts';
-import type { TreeClient } from './tree.ts';
+import { type Listed, type ListOptions, listSubtree } from './read.ts';
+import { PhaseRunner, type StepOptions } from './steps.ts';
+import { type PlannedChange, requestBytes, type TreeClient } from './tree.ts';
 
 export interface DeleteOptions extends ListOptions {
-  /** Only counts. */
+  /** Only counts, and checks the permissions. */
   readonly dryRun?: boolean | undefined;
   /** The count that the user confirmed. A larger subtree fails with `conflict`, and stays whole. */
   readonly confirmedZnodes?: number | undefined;
@@ -38,15 +42,14 @@ export async function deleteSubtree(
     const message = `${root} now has ${listed.length} znodes instead of ${confirmedZnodes}; nothing was deleted`;
     throw new SubtreeError('conflict', message);
   }
-  const steps = new PhaseRunner(options, 'delete', listed.length);
   options.signal?.throwIfAborted();
   const pathBytes = listed.reduce((sum, { path }) => sum + Buffer.byteLength(path), 0);
-  const isDone = options.dryRun || (await deleteAtOnce(tree, root, listed.length, pathBytes));
-  for (const level of isDone ? [] : await deepestFirst(listed)) {
-    await steps.each(level, ({ path }) =>
-      unless(tree.commit([{ kind: 'delete', path }]), 'noNode'),
-    );
-  }
+  const isDone =
+    !options.dryRun &&
+    ((await deleteAtOnce(tree, root, listed.length, pathBytes)) ||
+      (await deleteInOneMulti(tree, listed)));
+  if (!isDone) await checkDeletions(tree, root, await samplesOf(listed), options);
+  if (!isDone && !options.dryRun) await deleteEach(tree, root, listed, options);
   return {
     znodes: listed.length,
     ephemerals: listed.filter(({ stat }) => stat.ephemeralOwner !== 0n).length,
@@ -79,4 +82,71 @@ export async function deleteAtOnce(
       `${root} has grown since it was counted, and was not deleted`,
     );
   }
+}
+
+/** False if single deletes may still succeed, as they do if another client has deleted a znode. */
+async function deleteInOneMulti(tree: TreeClient, listed: readonly Listed[]): Promise<boolean> {
+  const changes = await mapPaced(listed, ({ path }): PlannedChange => ({ kind: 'delete', path }));
+  if (requestBytes(tree, changes) > tree.requestBytesMax) return false;
+  return (await unless(tree.commit(changes.reverse()), 'noNode')) !== null;
+}
+
+/** One child for each ACL that a parent has. */
+async function samplesOf(listed: readonly Listed[]): Promise<Iterable<string>> {
+  const parents = await byPath(listed);
+  const samples = new Map<string, string>();
+  await eachPaced(listed, ({ path }) => {
+    const parent = parents.get(parentPath(path));
+    if (parent !== undefined) samples.set(parent.acl.map(entryText).join(), path);
+    parents.delete(parentPath(path));
+  });
+  return samples.values();
+}
+
+/**
+ * Throws if a guard or an ACL would stop the deletion of a subtree halfway. `samples` has one child
+ * for each ACL that a parent in the subtree has.
+ */
+export async function checkDeletions(
+  tree: TreeClient,
+  root: string,
+  samples: Iterable<string>,
+  { signal }: StepOptions,
+): Promise<void> {
+  const [guard] = overlapping(guardsOf(tree, await tree.announcement()), root);
+  if (guard !== undefined) throw guardedError(guard);
+  await new PhaseRunner({ signal }, 'compare', null).each([root, ...samples], async (path) => {
+    const parent = await unless(tree.getAcl(parentPath(path)), 'noAuth', 'noNode');
+    if (parent !== null && isOpenFor(parent.acl, Perm.delete)) return;
+    // The second deletion cannot succeed.
+    const deletion: PlannedChange = { kind: 'delete', path };
+    await unless(tree.commit([deletion, deletion]), 'noNode', 'notEmpty');
+  });
+}
+
+async function deleteEach(
+  tree: TreeClient,
+  root: string,
+  listed: readonly Listed[],
+  options: StepOptions,
+): Promise<void> {
+  const steps = new PhaseRunner(options, 'delete', listed.length);
+  let deleted = 0;
+  try {
+    for (const level of await deepestFirst(listed)) {
+      await steps.each(level, async ({ path }) => {
+        if ((await unless(tree.commit([{ kind: 'delete', path }]), 'noNode')) !== null) deleted++;
+      });
+    }
+  } catch (error) {
+    throw afterDeleting(error, root, deleted);
+  }
+}
+
+/** Adds to a failure what has been deleted before it. */
+export function afterDeleting(error: unknown, root: string, deleted: number): unknown {
+  if (!(error instanceof SubtreeError) || deleted === 0) return error;
+  const amount = isInDoubt(error) ? `at least ${deleted}` : deleted;
+  const effect = `${root} is partly deleted: ${amount} of its znodes are gone`;
+  return new SubtreeError(error.code, `${error.message}; ${effect}`);
 }

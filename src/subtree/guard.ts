@@ -5,7 +5,7 @@ import { type ExactAnnouncement, GuardAction, type GuardInfo } from '../protocol
 import { SubtreeError, unless } from './errors.ts';
 import { checkPath, rebase } from './paths.ts';
 import { PhaseRunner } from './steps.ts';
-import type { PlannedChange, TreeClient } from './tree.ts';
+import { isRecreation, type PlannedChange, type TreeClient } from './tree.ts';
 
 export const UNDO_LABEL = 'undo';
 /** For a guarded batch whose connection is lost, or whose request times out. */
@@ -21,6 +21,14 @@ export function guardsOf(
     if (isWithin(guard.path, base)) return { ...guard, path: rebase(guard.path, base, '/') };
     return isWithin(base, guard.path) ? { ...guard, path: '/' } : [];
   });
+}
+
+/** Those above, at and below a path. */
+export function overlapping<G extends { readonly path: string }>(
+  guards: readonly G[],
+  root: string,
+): G[] {
+  return guards.filter(({ path }) => isWithin(path, root) || isWithin(root, path));
 }
 
 export function guardedError({ path, label, isSessionOpen }: GuardInfo): SubtreeError {
@@ -39,7 +47,10 @@ export function witnessOf(
   guarded: readonly string[],
 ): PlannedChange | undefined {
   return batch.find(
-    ({ kind, path }) => kind !== 'raise' && guarded.some((top) => isWithin(path, top)),
+    (change) =>
+      change.kind !== 'raise' &&
+      !isRecreation(change) &&
+      guarded.some((top) => isWithin(change.path, top)),
   );
 }
 

@@ -1,4 +1,5 @@
 import { parentPath } from '../base/path.ts';
+import { Err } from '../protocol/constants.ts';
 import { ATOMIC_CHANGES_MAX, fitsOneRequest } from './batches.ts';
 import { needsSetAcl } from './changes.ts';
 import {
@@ -9,7 +10,7 @@ import {
   type Removal,
 } from './check.ts';
 import { stepChanges } from './counters.ts';
-import { ConcurrentWriteError, hasCode, SubtreeError, unless } from './errors.ts';
+import { ConcurrentWriteError, hasCode, requestError, SubtreeError, unless } from './errors.ts';
 import { isMarker, isStaying, MoveMarkers, unmarkedError } from './move-markers.ts';
 import { checkSeparatePaths, checkSeparateZnodes } from './overlap.ts';
 import { byPath, deepestFirst, mapPaced } from './pace.ts';
@@ -17,7 +18,7 @@ import { checkWritable, rebase, somePaths } from './paths.ts';
 import { planWrite, type WritePlan } from './plan.ts';
 import { refuseEntries } from './policy.ts';
 import { QuotaTransfer } from './quotas.ts';
-import { type ReadOptions, readSubtree } from './read.ts';
+import { findZnode, type ReadOptions, readSubtree } from './read.ts';
 import { inWindows, type Round } from './rounds.ts';
 import { PhaseRunner, type StepOptions, windowsOf } from './steps.ts';
 import type { LiveZnode, PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
@@ -62,7 +63,8 @@ export async function moveSubtree(
 ): Promise<MoveReport> {
   checkSeparatePaths(from, to);
   checkWritable(from.tree, from.path);
-  const read = await readSubtree(from.tree, from.path, options);
+  const read = await unless(readSubtree(from.tree, from.path, options), 'noNode');
+  if (read === null) return moveRemainingQuotas(from, to, options);
   const znodes = await mapPaced(read.znodes, (znode) => (isMarker(znode) ? null : znode));
   const doomed = await deletable(znodes, options);
   if (!options.force) await refuseEntries(from.tree, from.path);
@@ -101,6 +103,8 @@ export async function moveSubtree(
   if (doomed[0] !== undefined && (await source.markers.isDenied(doomed[0].path)))
     throw unmarkedError(doomed[0].path, 'nothing was moved');
   const isAtomic = multi !== null && (await moveAtomically(source, plan, multi, options));
+  if (isAtomic)
+    options.onProgress?.({ phase: 'delete', done: doomed.length, total: doomed.length });
   const report = isAtomic
     ? await reportOf(plan)
     : await applyPlan(to.tree, multi === null ? plan : await check(null), options);
@@ -110,6 +114,33 @@ export async function moveSubtree(
   const outcome = isAtomic ? whole : await deleteUnchanged(source, to.tree, options);
   await quotas.removeUnused(options);
   return { ...report, ...outcome };
+}
+
+/** A move that is interrupted after its last znode leaves only the quotas in the source. */
+async function moveRemainingQuotas(
+  from: SubtreeLocation,
+  to: SubtreeLocation,
+  options: MoveOptions,
+): Promise<MoveReport> {
+  const missing = requestError(Err.noNode, 'read', from.path);
+  if ((await unless(findZnode(to.tree, to.path, false), 'noAuth')) === null) throw missing;
+  const quotas = new QuotaTransfer(from, to);
+  await quotas.plan(options);
+  if (quotas.isEmpty) {
+    const message = `${missing.message}; ${to.path} exists, so an earlier move may be complete`;
+    throw new SubtreeError('noNode', message);
+  }
+  if ((options.existing ?? 'refuse') === 'refuse')
+    throw new SubtreeError(
+      'nodeExists',
+      `${to.path} already exists, and only a quota is left of ${from.path}`,
+    );
+  if (!options.dryRun) {
+    await quotas.copy();
+    await quotas.removeUnused(options);
+  }
+  const lists = { created: [], updated: [], skipped: [], skippedEphemerals: [], counters: [] };
+  return { ...lists, unchanged: 0, deleted: 0, kept: [] };
 }
 
 interface Source {

@@ -1,9 +1,10 @@
 import { isWithin, parentPath } from '../base/path.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
-import type { ExactAnnouncement } from '../protocol/exact.ts';
+import type { ExactAnnouncement, GuardInfo } from '../protocol/exact.ts';
 import { isSameAcl } from './acl.ts';
+import { type Ancestor, ancestorsOf, missingAncestors, unclosedAncestors } from './ancestors.ts';
 import { type WriteTarget, writesOf, type ZnodeWrites } from './changes.ts';
-import { lacksHash } from './digest.ts';
+import { isRedacted, lacksHash } from './digest.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { guardedError, guardsOf, UNDO_LABEL } from './guard.ts';
 import { eachPaced, mapPaced } from './pace.ts';
@@ -12,12 +13,14 @@ import { findZnode, isSameData, type Subtree } from './read.ts';
 import { PhaseRunner, type StepOptions } from './steps.ts';
 import { hasTemporaryEntry } from './temporary-acl.ts';
 import {
+  isRecreation,
   type LiveZnode,
   type PlannedChange,
   requestBytes,
   type TreeClient,
   type Znode,
 } from './tree.ts';
+import { checkRecreatable, unreadableError } from './unreadable.ts';
 
 const CREATE_REFUSALS = ['nodeExists', 'noNode', 'noAuth', 'quotaExceeded', 'guarded'] as const;
 
@@ -47,8 +50,10 @@ export interface WritePlanOptions extends StepOptions {
 export interface Known {
   /** All znodes of the destination. */
   readonly current?: ReadonlyMap<string, LiveZnode>;
+  /** Those that `current` lacks, because this client cannot read them. */
+  readonly unreadable?: ReadonlySet<string>;
   /** How to create the ancestors of the destination, if they are missing. */
-  readonly ancestors?: readonly Znode[];
+  readonly ancestors?: readonly Ancestor[];
 }
 
 export interface WritePlan extends ZnodeWrites {
@@ -88,16 +93,20 @@ export async function planWrite(
   });
   await tree.sync();
   const announcement = await tree.announcement();
-  const inherited = inheritedGuards(tree, announcement, to, wanted, label);
-  const isExact = announcement !== null;
-  const current = known.current ?? (await readExisting(tree, wanted, options, isExact));
-  const ancestors =
-    wanted[0] && !current.has(to) ? await missingAncestors(tree, wanted[0], known) : [];
-  const all = ancestors.concat(wanted);
+  const guards = inheritedGuards(tree, announcement, to, wanted, label);
+  const own = guards.filter((guard) => guard.label === label);
+  const unreadable = new Set(known.unreadable);
+  const current =
+    known.current ?? (await readExisting(tree, wanted, options, announcement !== null, unreadable));
+  await checkRecreatable(unreadable, wanted, own);
+  const ancestors = wanted[0] ? ancestorsOf(wanted[0], known.ancestors) : [];
+  const unclosed = await unclosedAncestors(tree, ancestors, current.get(to), own[0]);
+  const all = (current.has(to) ? [] : await missingAncestors(tree, ancestors)).concat(wanted);
   const lostTtls = await refusedTtls(tree, all, current);
   const targets = await mapPaced(all, (znode) => {
     const lifetime = lostTtls.has(znode.path) ? undefined : znode.lifetime;
-    return targetOf(znode, lifetime, current.get(znode.path) ?? null, options);
+    const target = targetOf(znode, lifetime, current.get(znode.path) ?? null, options);
+    return unreadable.has(znode.path) ? { ...target, isRecreated: true } : target;
   });
   const conflicts = await mapPaced(targets, ({ action, path }) =>
     action === 'skip' ? path : null,
@@ -108,15 +117,18 @@ export async function planWrite(
   }
   const mode = { hasExactWrites: announcement?.writes === true, isUndo: label === UNDO_LABEL };
   const writes = await writesOf(tree, targets, mode);
+  for (const change of writes.changes.filter(isRecreation))
+    if (requestBytes(tree, [change]) > tree.requestBytesMax)
+      throw unreadableError(change.path, wanted);
   const plan = {
     ...writes,
     root: to,
     label,
-    targets,
+    targets: unclosed.concat(targets),
     current,
     skippedEphemerals,
     announcement,
-    inherited,
+    inherited: guards.map(({ path }) => path),
     lostTtls,
   };
   return { ...plan, notes: options.exact ? notesOf(source, plan) : [] };
@@ -187,7 +199,7 @@ function inheritedGuards(
   root: string,
   wanted: readonly Znode[],
   label: string,
-): string[] {
+): GuardInfo[] {
   return guardsOf(tree, announcement).flatMap((guard) => {
     const { path } = guard;
     if (path !== root && isWithin(root, path)) throw guardedError(guard);
@@ -195,30 +207,38 @@ function inheritedGuards(
     if (label !== UNDO_LABEL && !wanted.some((znode) => znode.path === path)) return [];
     if (guard.label !== label && (guard.isSessionOpen || guard.label === UNDO_LABEL))
       throw guardedError(guard);
-    return path;
+    return guard;
   });
 }
 
+/** Adds the znodes that it cannot compare to `unreadable`. */
 async function readExisting(
   tree: TreeClient,
   wanted: readonly Znode[],
   options: WritePlanOptions,
   isExact: boolean,
+  unreadable: Set<string>,
 ): Promise<Map<string, LiveZnode>> {
   const { existing = 'refuse' } = options;
   const current = new Map<string, LiveZnode>();
   const children = new Map<string, Znode[]>();
   const steps = new PhaseRunner(options, 'compare', wanted.length);
   for (let level = wanted.slice(0, 1); level.length > 0; ) {
-    await steps.each(level, async ({ path, acl, isEphemeral }) => {
-      const znode = await findZnode(tree, path, acl !== null, isExact);
+    await steps.each(level, async ({ path, data, acl, isEphemeral }) => {
+      const znode = await findZnode(tree, path, acl !== null, isExact).catch((error: unknown) => {
+        if (!hasCode(error, 'noAuth')) throw error;
+        unreadable.add(path);
+        return null;
+      });
       if (znode === null) return;
       if (existing === 'refuse') throw new SubtreeError('nodeExists', `${path} already exists`);
       // It would take the copy with it when its session ends.
       if (znode.isEphemeral && !isEphemeral && existing !== 'skip') {
         throw new SubtreeError('conflict', `${path} is ephemeral; nothing was written`);
       }
-      current.set(path, znode);
+      const mayBeSame = znode.acl?.some(isRedacted) && isSameData(data, znode.data);
+      if (mayBeSame && existing !== 'skip') unreadable.add(path);
+      else current.set(path, znode);
     });
     if (current.size > 0 && children.size === 0) {
       await eachPaced(wanted.slice(1), (znode) => {
@@ -229,31 +249,6 @@ async function readExisting(
     level = level.flatMap(({ path }) => (current.has(path) && children.get(path)) || []);
   }
   return current;
-}
-
-/** Unless they are known, they get the ACL of the root, as with a recursive create. */
-async function missingAncestors(
-  tree: TreeClient,
-  root: Znode,
-  { ancestors }: Known,
-): Promise<Znode[]> {
-  const missing: Znode[] = [];
-  for (let path = parentPath(root.path); path !== '/'; path = parentPath(path)) {
-    if (await exists(tree, path)) break;
-    const plain = { path, data: new Uint8Array(), acl: root.acl, isEphemeral: false };
-    missing.unshift(ancestors?.find((one) => one.path === path) ?? plain);
-  }
-  return missing;
-}
-
-async function exists(tree: TreeClient, path: string): Promise<boolean> {
-  try {
-    await unless(tree.getAcl(path), 'noAuth');
-    return true;
-  } catch (error) {
-    if (hasCode(error, 'noNode')) return false;
-    throw error;
-  }
 }
 
 /** The TTLs of the znodes to be created, if the server has TTL znodes disabled. */

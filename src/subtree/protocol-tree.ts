@@ -18,6 +18,7 @@ import { rebase } from './paths.ts';
 import {
   type ExactFields,
   expectsMinusOne,
+  isRecreation,
   type ListingOptions,
   type LiveZnode,
   type PlannedChange,
@@ -171,6 +172,7 @@ function aclRecords(acl: AclList): RecordOf<'ACL'>[] {
 
 /** To require version -1, one operation writes the znode, and the next requires version 0. */
 function multiOps(change: PlannedChange, path: string): MultiOp[] {
+  if (isRecreation(change)) return [multiOp({ kind: 'delete', path }, path), multiOp(change, path)];
   if (!expectsMinusOne(change)) return [multiOp(change, path)];
   const written = { path, version: 0 };
   if (change.kind !== 'set') {

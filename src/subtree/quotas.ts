@@ -73,6 +73,15 @@ function fieldOf({ data }: LiveZnode, name: string): number | null {
   return digits === undefined ? null : Number(digits);
 }
 
+/** The znodes from `mirror` upwards that are empty once it has lost so many children. */
+async function emptiedParents(tree: TreeClient, mirror: string, lost: number): Promise<string[]> {
+  const paths: string[] = [];
+  for (let at = mirror; at !== QUOTAS; at = parentPath(at)) paths.push(at);
+  const znodes = await Promise.all(paths.map((at) => unless(findZnode(tree, at, false), 'noAuth')));
+  const kept = znodes.findIndex((znode, i) => znode?.stat.numChildren !== (i === 0 ? lost : 1));
+  return kept < 0 ? paths : paths.slice(0, kept);
+}
+
 /** Gives the quotas of a subtree to its copy. */
 export class QuotaTransfer {
   private readonly from: SubtreeLocation;
@@ -82,6 +91,10 @@ export class QuotaTransfer {
   constructor(from: SubtreeLocation, to: SubtreeLocation) {
     this.from = from;
     this.to = to;
+  }
+
+  get isEmpty(): boolean {
+    return this.quotas.length === 0;
   }
 
   /** Changes nothing. Unless forced, it throws if this client may not set them. */
@@ -129,15 +142,15 @@ export class QuotaTransfer {
     for (const { path, limits } of this.quotas) {
       if ((await findZnode(this.from.tree, path, false)) !== null) continue;
       const mirror = parentPath(limits.path);
-      const remove = (one: string): Promise<unknown> =>
-        unless(tree.commit([{ kind: 'delete', path: one }]), 'noNode');
-      if ((await unless(remove(limits.path).then(Boolean), 'noAuth')) === null) {
+      const remove = (paths: readonly string[]): Promise<void> =>
+        tree.commit(paths.map((one) => ({ kind: 'delete', path: one })));
+      const stats = await findZnode(tree, childPath(mirror, STATS), false);
+      const own = stats === null ? [limits.path] : [limits.path, stats.path];
+      // In one transaction, because a rerun finds a quota only by its limits.
+      const all = own.concat(await emptiedParents(tree, mirror, own.length));
+      if ((await unless(remove(all), 'notEmpty', 'noAuth', 'noNode')) !== null) continue;
+      if ((await unless(unless(remove(own), 'noNode').then(Boolean), 'noAuth')) === null)
         onNote?.(`the ACL of ${mirror} keeps the old quota of ${path}, which limits no znode`);
-        continue;
-      }
-      await remove(childPath(mirror, STATS));
-      for (let at = mirror; at !== QUOTAS; at = parentPath(at))
-        await unless(remove(at), 'notEmpty', 'noAuth');
     }
   }
 

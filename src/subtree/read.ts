@@ -1,10 +1,11 @@
-import { childPath, isWithin, parentPath } from '../base/path.ts';
+import { childPath, parentPath } from '../base/path.ts';
 import { Err } from '../protocol/constants.ts';
+import { incompleteText } from '../protocol/exact.ts';
 import type { Stat } from '../protocol/records.ts';
 import type { AclList } from './acl.ts';
 import { isRedacted } from './digest.ts';
 import { hasCode, RAISE_HEAP, requestError, SubtreeError, unless } from './errors.ts';
-import { guardedError, guardsOf } from './guard.ts';
+import { guardedError, guardsOf, overlapping } from './guard.ts';
 import { eachPaced, mapPaced, sortByPath } from './pace.ts';
 import { checkPath, isReserved } from './paths.ts';
 import { PhaseRunner, type StepOptions } from './steps.ts';
@@ -40,8 +41,10 @@ export interface ReadOptions extends ListOptions {
   readonly bytesMax?: number | undefined;
   /** False leaves ACLs out. */
   readonly acl?: boolean | undefined;
-  /** Also reads a subtree that an undo has left half-restored. */
+  /** Also reads a subtree that an undo has left half-restored, and warns of no guard. */
   readonly ignoresGuards?: boolean | undefined;
+  /** Gets the znodes whose data or password hashes are hidden, which are then left out. */
+  readonly unreadable?: Set<string> | undefined;
 }
 
 export interface Listed {
@@ -76,18 +79,22 @@ export async function readSubtree(
   await tree.sync();
   const announcement = await tree.announcement();
   const isExact = announcement !== null;
-  const guard = guardsOf(tree, announcement).find(
-    ({ path, blocksReads }) => blocksReads && (isWithin(path, root) || isWithin(root, path)),
-  );
-  if (guard !== undefined && !options.ignoresGuards) throw guardedError(guard);
+  const guards = options.ignoresGuards ? [] : overlapping(guardsOf(tree, announcement), root);
+  const blocking = guards.find(({ blocksReads }) => blocksReads);
+  if (blocking !== undefined) throw guardedError(blocking);
   const budget = (): ReadBudget => new ReadBudget(root, options, ZNODE_HEAP_BYTES);
   const visit = (path: string): Promise<LiveZnode> => readZnode(tree, path, acl, isExact);
   const read =
-    (isExact ? await snapshot(tree, budget()) : null) ??
+    (isExact ? await unless(snapshot(tree, budget()), 'noAuth') : null) ??
     (await walk(tree, budget(), visit, isExact));
+  // Another command may have started or finished during the read.
+  if (isExact && !options.ignoresGuards && options.onNote !== undefined)
+    guards.push(...overlapping(guardsOf(tree, await tree.announcement()), root));
+  for (const note of new Set(guards.map(incompleteText))) options.onNote?.(note);
   const znodes = await mapPaced(read, (znode) => {
     if (!acl) return znode.acl === null ? znode : { ...znode, acl: null };
     if (!znode.acl?.some(isRedacted)) return znode;
+    if (options.unreadable?.add(znode.path)) return null;
     const message = `the ACL of ${znode.path} hides its password hashes from this user; authenticate with the admin permission, or leave ACLs out`;
     throw new SubtreeError('noAuth', message);
   });
@@ -230,6 +237,7 @@ async function walk<T extends Visited>(
         found.push(znode);
         for (const name of children) next.push(childPath(path, name));
       } catch (error) {
+        if (hasCode(error, 'noAuth') && options.unreadable?.add(path)) return;
         if (path === root || !hasCode(error, 'noNode')) throw error;
       }
     });

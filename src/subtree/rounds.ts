@@ -11,7 +11,7 @@ import {
   fitsOneRequest,
   stagesOf,
 } from './batches.ts';
-import { stepBatches } from './counters.ts';
+import { counterBatches } from './counters.ts';
 import { unguardedText, witnessOf } from './guard.ts';
 import { eachPaced } from './pace.ts';
 import type { WritePlan } from './plan.ts';
@@ -65,7 +65,7 @@ export async function roundsOf(
       rounds.push({ requests, renewal: isRetried ? guarding(next) : undefined });
     });
   }
-  const steps = plan.counters.flatMap((counter) => [...stepBatches(tree, counter)]);
+  const steps = counterBatches(tree, plan.counters);
   return rounds.concat(
     stages.length === 0 ? { requests: [plan.changes] } : [],
     inWindows(steps, 1),

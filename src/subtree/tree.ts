@@ -43,6 +43,8 @@ export type PlannedChange =
       readonly data: Data;
       readonly acl: AclList;
       readonly isEphemeral?: boolean;
+      /** The znode exists, and is deleted in the same transaction. */
+      readonly replaces?: boolean;
       readonly lifetime?: Lifetime | undefined;
       readonly exact?: (ExactFields & { readonly advancesParent: boolean }) | undefined;
     }
@@ -114,11 +116,15 @@ export function expectsMinusOne(change: PlannedChange): boolean {
   return (change.kind === 'set' || change.kind === 'delete') && change.version === ANY_VERSION;
 }
 
+export function isRecreation(change: PlannedChange): boolean {
+  return change.kind === 'create' && change.replaces === true;
+}
+
 /** An upper bound for the size of the changes in a request. */
 export function requestBytes({ chroot }: TreeClient, changes: readonly PlannedChange[]): number {
   let bytes = 0;
   for (const change of changes) {
-    const operations = expectsMinusOne(change) ? 2 : 1;
+    const operations = expectsMinusOne(change) || isRecreation(change) ? 2 : 1;
     bytes += operations * (OVERHEAD_BYTES + Buffer.byteLength(chroot + change.path));
     if (change.kind === 'set' || change.kind === 'create') bytes += change.data?.length ?? 0;
     if (change.kind !== 'create') continue;

@@ -14,7 +14,9 @@ import { checkWritable } from './paths.ts';
 import { planWrite, type WritePlan } from './plan.ts';
 import { findZnode, isSameData, type ReadOptions, readSubtree, ZNODE_HEAP_BYTES } from './read.ts';
 import { PhaseRunner, type StepOptions, windowsOf } from './steps.ts';
-import type { LiveZnode, Stamps, TreeClient, Znode } from './tree.ts';
+import { hasTemporaryEntry } from './temporary-acl.ts';
+import { isRecreation, type LiveZnode, type Stamps, type TreeClient, type Znode } from './tree.ts';
+import { unreadableError } from './unreadable.ts';
 import { applyPlan, type WriteReport } from './write.ts';
 
 /** Leaders' clocks differ, so a znode that seems only a little older proves nothing. */
@@ -80,8 +82,9 @@ export async function planUndo(
   const { heapBytesMax = Number.POSITIVE_INFINITY, onlyMissing = false } = options;
   const keepsNew = options.keepsNew || onlyMissing;
   const heapLeft = heapBytesMax - earlier.znodes.length * EARLIER_HEAP_BYTES;
-  const read = readSubtree(tree, root, { ...options, heapBytesMax: heapLeft, ignoresGuards: true });
-  const live = (await unless(read, 'noNode'))?.znodes ?? [];
+  const unreadable = new Set<string>();
+  const reading = { ...options, heapBytesMax: heapLeft, ignoresGuards: true, unreadable };
+  const live = (await unless(readSubtree(tree, root, reading), 'noNode'))?.znodes ?? [];
   const current = await byPath(live);
   const then = await byPath(live.length === 0 ? [] : earlier.znodes);
   const ephemerals = await mapPaced(live, ({ path, isEphemeral }) => (isEphemeral ? path : null));
@@ -101,12 +104,14 @@ export async function planUndo(
     exact: true,
     label: UNDO_LABEL,
   } as const;
-  const write = await planWrite({ root, znodes }, tree, root, planOptions, { current, ancestors });
+  const known = { current, ancestors, unreadable };
+  const write = await planWrite({ root, znodes }, tree, root, planOptions, known);
   const held = new Set(['/']);
   for (const path of ephemerals)
     for (let at = path; !held.has(at); at = parentPath(at)) held.add(at);
   const isNew = ({ path }: LiveZnode): boolean => !then.has(path) && !held.has(path);
   const doomed = await mapPaced(keepsNew ? [] : live, (znode) => (isNew(znode) ? znode : null));
+  if (unreadable.size > 0 && doomed.length === 0) await checkCreatedByUndo(unreadable, write, then);
   const contradictions = await mapPaced(live, (znode) =>
     contradicts(znode, then.get(znode.path), earlier) ? znode.path : null,
   );
@@ -122,6 +127,24 @@ export async function planUndo(
     ),
     contradiction: contradictions[0] ?? null,
   };
+}
+
+/**
+ * An undo also sets the ACLs of existing znodes, whose versions and counters a recreation could
+ * lower. It does that after all other writes, and they are never below a parent that it creates.
+ */
+async function checkCreatedByUndo(
+  unreadable: ReadonlySet<string>,
+  { changes, current, targets }: WritePlan,
+  then: ReadonlyMap<string, Znode>,
+): Promise<void> {
+  if (changes.some((change) => change.kind !== 'raise' && !isRecreation(change))) return;
+  await eachPaced(unreadable, (path) => {
+    const acl = current.get(parentPath(path))?.acl ?? [];
+    const wanted = then.get(parentPath(path))?.acl ?? acl;
+    if (acl.length === wanted.length || !hasTemporaryEntry(acl, wanted))
+      throw unreadableError(path, targets);
+  });
 }
 
 /** The operator must learn before confirming that the undo will be neither atomic nor guarded. */

@@ -102,6 +102,7 @@ export function plannedGrowthOf(
   change: PlannedChange,
   current: Pick<PlannedAccess['current'], 'get'>,
 ): Amounts {
+  if (change.kind === 'create' && change.replaces) return { znodes: 0, bytes: 0 };
   if (change.kind === 'create') return { znodes: 1, bytes: change.data?.length ?? 0 };
   const before = current.get(change.path)?.stat.dataLength ?? 0;
   if (change.kind === 'delete') return { znodes: -1, bytes: -before };

@@ -1,3 +1,5 @@
+import { nameOf, parentPath } from '../base/path.ts';
+import { type AclList, isSameAcl } from './acl.ts';
 import {
   BATCH_CHANGES,
   type BatchStage,
@@ -8,7 +10,8 @@ import {
 } from './batches.ts';
 import { needsSetAcl } from './changes.ts';
 import { type CheckedPlan, checkPlan } from './check.ts';
-import { type Counter, raiseCounter } from './counters.ts';
+import { type Counter, raiseCounters } from './counters.ts';
+import { isRedacted } from './digest.ts';
 import {
   ConcurrentWriteError,
   hasCode,
@@ -23,8 +26,9 @@ import { somePaths } from './paths.ts';
 import { planWrite, type WritePlan, type WritePlanOptions } from './plan.ts';
 import { findZnode, type ReadOptions, readSubtree, type Subtree } from './read.ts';
 import { PhaseRunner, type StepOptions } from './steps.ts';
-import { TemporaryAcls } from './temporary-acl.ts';
+import { closedParents, TemporaryAcls } from './temporary-acl.ts';
 import type { PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
+import { needsCredentials, probeRecreations } from './unreadable.ts';
 
 export interface ApplyOptions extends StepOptions {
   /** Gives the guards up after a failure, for a caller that cannot release them later. */
@@ -111,6 +115,17 @@ export async function reportOf(
   };
 }
 
+/** False if `applyPlan` certainly writes all of it in one transaction. */
+export async function mayTakeSeveralWrites(tree: TreeClient, plan: CheckedPlan): Promise<boolean> {
+  return (
+    !fitsOneRequest(tree, plan.changes) ||
+    plan.isReordered ||
+    plan.counters.some(({ steps }) => steps > 0) ||
+    plan.targets.some(needsSetAcl) ||
+    (await closedParents(plan.changes)).size > 0
+  );
+}
+
 /** Writes in one multi if it can, and otherwise in several under a guard. */
 export async function applyPlan(
   tree: TreeClient,
@@ -163,7 +178,12 @@ class PlanExecutor {
     const { tree, plan, options, guards } = this;
     const { changes, hasQuota: isSingly } = plan;
     options.signal?.throwIfAborted();
-    await guards.holdOnly([]);
+    try {
+      await guards.holdOnly([]);
+      await probeRecreations(tree, changes);
+    } catch (error) {
+      throw hasCode(error, 'noAuth') ? needsCredentials(error.message, plan.targets) : error;
+    }
     if (fitsOneRequest(tree, changes)) {
       await check?.();
       // Within a multi, a quota does not see the space that the deletions free.
@@ -207,17 +227,17 @@ class PlanExecutor {
   }
 
   async raiseCounters(): Promise<Counter[]> {
-    const counters: Counter[] = [];
-    for (const counter of this.plan.counters) {
-      const isAllowed = await raiseCounter(this.tree, counter, this.options);
-      if (!isAllowed && counter.isRaised) this.options.onNote?.(lowCounterText(counter));
-      counters.push({ ...counter, isRaised: counter.isRaised && isAllowed });
-    }
-    return counters;
+    const denied = await raiseCounters(this.tree, this.plan.counters, this.options);
+    return this.plan.counters.map((counter) => {
+      if (!denied.has(counter) || !counter.isRaised) return counter;
+      this.options.onNote?.(lowCounterText(counter));
+      return { ...counter, isRaised: false };
+    });
   }
 
+  /** A signal does not stop this: a rerun may be unable to read a znode that has its final ACL. */
   async setAcls(): Promise<void> {
-    const { tree, plan, temporary } = this;
+    const { plan, temporary } = this;
     const raised = new Map<string, number>();
     await eachPaced(plan.changes, (change) => {
       const stat =
@@ -227,13 +247,26 @@ class PlanExecutor {
     const targets = await mapPaced(plan.targets, (one) =>
       temporary.aversions.has(one.path) || needsSetAcl(one) ? one : null,
     );
-    await new PhaseRunner(this.options, 'acl', targets.length).each(
+    await new PhaseRunner({ onProgress: this.options.onProgress }, 'acl', targets.length).each(
       targets,
       ({ path, acl, current }) => {
         const before = current?.stat.aversion ?? temporary.aversions.get(path) ?? 0;
-        return tree.setAcl(path, acl ?? [], Math.max(before, raised.get(path) ?? before));
+        return this.setAclOnce(path, acl ?? [], Math.max(before, raised.get(path) ?? before));
       },
     );
+  }
+
+  private async setAclOnce(path: string, acl: AclList, aversion: number): Promise<void> {
+    const { tree, plan } = this;
+    if ((await unless(tree.setAcl(path, acl, aversion), 'connectionLoss')) !== null) return;
+    try {
+      await tree.setAcl(path, acl, aversion);
+    } catch (error) {
+      if (!hasCode(error, 'badVersion', 'noAuth')) throw error;
+      // The first request has been applied if the ACL is right, or now hides from this client.
+      const now = await unless(findZnode(tree, path, true, plan.announcement !== null), 'noAuth');
+      if (now?.acl && !isSameAcl(now.acl, acl) && !now.acl.some(isRedacted)) throw error;
+    }
   }
 
   /** `delays.ts` predicts how long a delay these attempts outlast. */
@@ -262,7 +295,13 @@ class PlanExecutor {
 }
 
 async function isApplied(tree: TreeClient, change: PlannedChange): Promise<boolean> {
-  const znode = await findZnode(tree, change.path, false, true);
-  if (change.kind === 'set') return znode?.stat.version !== change.version;
-  return (znode !== null) === (change.kind === 'create');
+  const { path, kind } = change;
+  try {
+    const znode = await findZnode(tree, path, false, true);
+    if (kind === 'set') return znode?.stat.version !== change.version;
+    return (znode !== null) === (kind === 'create');
+  } catch (error) {
+    if (kind !== 'create' || !hasCode(error, 'noAuth')) throw error;
+    return (await tree.getExactChildren(parentPath(path))).includes(nameOf(path));
+  }
 }

@@ -5,7 +5,12 @@ import { RECURSIVE_DELETE_ZNODES_MAX } from '../../../base/limits.ts';
 import { Err } from '../../../protocol/constants.ts';
 import { kindOf, NodeKind } from '../../../state/node-kind.ts';
 import type { Row } from '../../../state/tree/layout.ts';
-import { deleteAtOnce, deleteSubtree } from '../../../subtree/delete.ts';
+import {
+  afterDeleting,
+  checkDeletions,
+  deleteAtOnce,
+  deleteSubtree,
+} from '../../../subtree/delete.ts';
 import { requestError, SubtreeError, unless } from '../../../subtree/errors.ts';
 import { checkWritable } from '../../../subtree/paths.ts';
 import { checkDeletable } from '../../../subtree/policy.ts';
@@ -35,26 +40,33 @@ export async function deleteRecursively(
   }
   checkWritable(job.tree, path);
   await checkDeletable(job.tree, path);
-  const { pathBytes, ...counted } = await count(view, path);
+  const { pathBytes, samples, ...counted } = await count(view, path);
+  await checkDeletions(job.tree, path, samples.values(), job.options);
   if (confirmed === null) return counted;
   if (counted.znodes > confirmed) {
     const message = `${path} now has ${counted.znodes} znodes instead of ${confirmed}; nothing was deleted`;
     throw new SubtreeError('conflict', message);
   }
   if (await deleteAtOnce(job.tree, path, counted.znodes, pathBytes)) return counted;
-  return deleteInParts(view, job, path, counted.znodes);
+  const deleted = { znodes: 0, ephemerals: 0, bytes: 0 };
+  await deleteInParts(view, job, path, counted.znodes, deleted).catch((error: unknown) => {
+    throw afterDeleting(error, path, deleted.znodes);
+  });
+  return deleted;
 }
 
 function sizeOf({ tree }: AuthorizedTreeView, row: Row): number {
   return tree.descendantCount(row) + 1;
 }
 
+/** `samples` has one child for each ACL of a parent. */
 async function count(
   view: AuthorizedTreeView,
   path: string,
-): Promise<Deletion & { pathBytes: number }> {
+): Promise<Deletion & { pathBytes: number; samples: Map<number, string> }> {
   const { tree } = view;
   const counted = { znodes: 0, ephemerals: 0, bytes: 0, pathBytes: 0 };
+  const samples = new Map<number, string>();
   let top = view.find(path);
   for (let row = tree.firstRow; row < tree.endRow; row++) {
     if (view.shouldPause()) {
@@ -64,6 +76,8 @@ async function count(
     if (!view.mayList(row, top)) continue;
     if (!view.mayRead(row)) throw requestError(Err.noAuth, 'read', view.path(row));
     counted.znodes++;
+    const parentAcl = tree.acl(tree.parent(row));
+    if (!samples.has(parentAcl)) samples.set(parentAcl, view.path(row));
     // More znodes than this are deleted in parts, whatever their paths.
     if (counted.znodes <= RECURSIVE_DELETE_ZNODES_MAX)
       counted.pathBytes += Buffer.byteLength(view.path(row));
@@ -71,19 +85,20 @@ async function count(
     if (kindOf(tree.ownerHigh(row), tree.ownerLow(row)) === NodeKind.ephemeral)
       counted.ephemerals++;
   }
-  return counted;
+  return { ...counted, samples };
 }
 
+/** Adds each part to `deleted`. */
 async function deleteInParts(
   view: AuthorizedTreeView,
   job: SubtreeJob,
   root: string,
   total: number,
-): Promise<Deletion> {
+  deleted: Record<keyof Deletion, number>,
+): Promise<void> {
   const { signal, onProgress } = job.options;
   // The view has picked the parts from this server's current state.
   const tree = { ...job.unlimitedTree, sync: async () => {} };
-  const deleted = { znodes: 0, ephemerals: 0, bytes: 0 };
   const remove = async (path: string): Promise<void> => {
     const part = await unless(
       deleteSubtree(tree, path, { signal, znodesMax: JOB_ZNODES_MAX }),
@@ -95,7 +110,7 @@ async function deleteInParts(
     await view.pauseWithoutRows();
     const top = view.find(root);
     if (deleted.znodes + sizeOf(view, top) > total) {
-      const message = `another client is creating znodes below ${root}; stopped after deleting ${deleted.znodes}`;
+      const message = `another client is creating znodes below ${root}`;
       throw new SubtreeError('conflict', message);
     }
     parts = nextParts(view, top);
@@ -103,7 +118,6 @@ async function deleteInParts(
       if (outcome.status === 'rejected') throw outcome.reason;
     onProgress?.({ phase: 'delete', done: deleted.znodes, total });
   }
-  return deleted;
 }
 
 /** Small subtrees with a common parent; or `top` itself once it is small. */
