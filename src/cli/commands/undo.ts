@@ -12,7 +12,7 @@ Shows the difference and asks, then restores the data and ACLs of the subtree, a
 znodes that were created since. Ephemeral znodes and the rest of the tree stay as they are;
 the command names the clients that must be restarted to register again.
 Sequence numbers and versions are not issued twice. Other clients cannot use a half-restored
-subtree: after an interruption, run the command again with the same zxid, or with --release.
+subtree: after an interruption, run the command that it printed, or give it up with --release.
 
 Examples:
   quoll undo /app --from /var/lib/quoll --until 0x200000a41
@@ -33,7 +33,7 @@ export function registerUndo(program: Command, context: CommandContext): void {
     .option('--only-missing', 'only recreate missing znodes, while clients go on using the others')
     .option(
       '--force',
-      "accept another ensemble's source, unknown writes between its end and --until, or a sequence counter that stays too low",
+      "accept another ensemble's source, a half-written one, unknown writes between its end and --until, or a sequence counter that stays too low",
     )
     .addOption(releaseOption())
     .option('-q, --brief', 'show only the paths of the difference')

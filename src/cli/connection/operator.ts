@@ -24,6 +24,16 @@ const SILENCE_MS_MAX = 15_000;
 const COMPARING: readonly string[] = ['plan-recovery', 'recover', 'resolve'];
 const COMPARING_MS_MAX = 30_000;
 
+/** The requests that change something, each with the command that shows its outcome. */
+const OUTCOME_CHECKS: Partial<Record<OperatorCommand['command'], string>> = {
+  shed: 'sessions',
+  'end-session': 'sessions',
+  'begin-archive': 'status',
+  'transfer-leadership': 'status',
+  recover: 'status',
+  resolve: 'status',
+};
+
 /** The server could not be reached, or closed the connection without an answer. */
 export class NoAnswerError extends CommandError {
   override readonly code = 'unreachable';
@@ -50,9 +60,13 @@ export class OperatorClient {
     const { server, host, credentials } = this;
     const request = encodeOperatorRequest(JSON.stringify({ ...command, credentials }));
     const timeoutMs = COMPARING.includes(command.command) ? COMPARING_MS_MAX : undefined;
+    const check = OUTCOME_CHECKS[command.command];
+    const doubt = check ? `. It may have carried out the request; check with "quoll ${check}"` : '';
     const text = await askWord(host.network, parseServer(server), request, timeoutMs).catch(
       (error: unknown) => {
-        throw new NoAnswerError(`${server}: ${errorOf(error).message}`);
+        // The errors of connecting have a code, and a timeout has none.
+        const isUnsent = 'code' in errorOf(error);
+        throw new NoAnswerError(`${server}: ${errorOf(error).message}${isUnsent ? '' : doubt}`);
       },
     );
     let reply: OperatorReply<OperatorResults[C['command']]>;
@@ -60,7 +74,7 @@ export class OperatorClient {
       reply = Object(parseBoundedJson(text));
     } catch {
       throw new NoAnswerError(
-        `${server} gave no answer: it needs TLS, or is not Quoll 0.2.0 or later`,
+        `${server} gave no answer: it needs TLS, or is not Quoll 0.2.0 or later, or the connection was lost${doubt}`,
       );
     }
     if ('result' in reply) return reply.result;

@@ -12,6 +12,10 @@ const OTHER_KINDS: readonly (readonly [RegExp, string])[] = [
   [/^ZKSN/, 'is a snapshot of ZooKeeper; convert its directory with "quoll import"'],
   [/^.{4}QLOG/s, 'is one segment of a log; specify the dataDir'],
   [/"format"\s*:\s*"quoll-subtree"/, 'is a dump; write it with "quoll load"'],
+  [
+    /^\{"format":"quoll-undo"/,
+    'is the source of an unfinished undo; pass it to "quoll undo --from"',
+  ],
 ];
 
 export type FileKind = 'backup' | 'zookeeper-log' | 'configuration';

@@ -40,7 +40,9 @@ export function failureText(error: unknown): string {
     if (message.includes('; ')) return message;
   }
   const prefix = PREFIXES.get(code);
-  return prefix === undefined ? keeperMessage(error) : `${prefix}${path}`;
+  const text = prefix === undefined ? keeperMessage(error) : `${prefix}${path}`;
+  // zkCli's line alone would pass for a refusal.
+  return error.isOutcomeUnknown ? `${text}\n${message}` : text;
 }
 
 function pathProblem(path: string): string {

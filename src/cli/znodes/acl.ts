@@ -92,7 +92,7 @@ export async function showOrChangeAcl(run: ZnodeRun, args: AclArguments): Promis
   };
   const { changed, unchanged } = await withSteps(
     (steps) => changeAcls(tree, path, { mode, acl }, { ...steps, recursive, dryRun, onLockOut }),
-    recursive ? 'other ACLs may have changed; the command can be repeated' : '',
+    recursive && !dryRun ? run.typed.text() : '',
   );
   if (json) {
     const changes = changed.map((change) => ({

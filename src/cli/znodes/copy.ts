@@ -13,11 +13,10 @@ import {
   writeSubtree,
 } from '../../subtree/write.ts';
 import { CommandError, InvocationError } from '../exit-code.ts';
-import { printWarning } from '../terminal.ts';
 import { readDump } from './dump.ts';
 import { follow } from './follow.ts';
 import { count } from './format.ts';
-import { type Run, withoutTrailingSlash } from './run.ts';
+import { type Run, warner, withoutTrailingSlash } from './run.ts';
 import { requireLocation } from './sessions.ts';
 import { withSteps } from './steps.ts';
 import { printReport } from './write-report.ts';
@@ -59,10 +58,6 @@ function writeOptions(args: CopyArguments): WriteOptions {
     dryRun: args.dryRun,
     exact: args.exact,
   };
-}
-
-export function warner({ terminal }: Run): (note: string) => void {
-  return (note) => printWarning(terminal, printable(note));
 }
 
 /** Gives up an interrupted run. */
@@ -114,7 +109,7 @@ export async function move(run: Run, args: CopyArguments): Promise<void> {
   );
   if (kept.length === 0) return;
   throw new CommandError(
-    `another client wrote to the source during the move, so ${somePaths(kept)} stayed there; stop that client, and run the command again with --overwrite`,
+    `another client wrote to the source during the move, so ${somePaths(kept)} stayed there; stop that client, and finish the move with ${run.typed.text({ merge: false, overwrite: true })}`,
     { code: 'conflict' },
   );
 }
@@ -137,17 +132,20 @@ export async function load(run: Run, args: CopyArguments): Promise<void> {
 
 async function transfer<R extends WriteReport>(
   run: Run,
-  { dryRun = false }: CopyArguments,
+  { dryRun = false, overwrite, skipExisting }: CopyArguments,
   work: (steps: StepOptions) => Promise<R>,
 ): Promise<R> {
-  const ifPartial = 'it is partly done; run the command again with --merge or --overwrite';
+  const finishing = run.typed.text({ merge: !overwrite && !skipExisting });
   const report = await withSteps(
     (steps) => work({ ...steps, onNote: warner(run) }),
-    dryRun ? '' : ifPartial,
+    dryRun ? '' : finishing,
   ).catch((error: unknown) => {
     const isRefusal = error instanceof SubtreeError && !(error instanceof ConcurrentWriteError);
     const advice = isRefusal && ADVICE[error.code];
-    throw advice ? new CommandError(`${error.message}; ${advice}`, { cause: error }) : error;
+    if (!advice) throw error;
+    const resuming =
+      error.code === 'nodeExists' ? `, or to finish an interrupted run: ${finishing}` : '';
+    throw new CommandError(`${error.message}; ${advice}${resuming}`, { cause: error });
   });
   printReport(run, report, dryRun);
   await run.output.flush();

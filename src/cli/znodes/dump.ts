@@ -11,7 +11,7 @@ import { withCleanup } from '../signals.ts';
 import { printWarning } from '../terminal.ts';
 import { count } from './format.ts';
 import { parseInput } from './input.ts';
-import { type Run, withoutTrailingSlash } from './run.ts';
+import { type Run, warner, withoutTrailingSlash } from './run.ts';
 import { type Location, requireLocation } from './sessions.ts';
 import { inputHeapBytes, withSteps } from './steps.ts';
 
@@ -39,13 +39,15 @@ function refuseBackup(first: Buffer): void {
 }
 
 export async function readLocation(
-  { sessions }: Run,
+  run: Run,
   location: Location,
   side: 'source' | 'destination',
   { acl }: SelectionArguments,
 ): Promise<Subtree> {
-  const { tree, path } = await sessions.place(location, side);
-  return withSteps((steps) => readSubtree(tree, withoutTrailingSlash(path), { ...steps, acl }));
+  const { tree, path } = await run.sessions.place(location, side);
+  return withSteps((steps) =>
+    readSubtree(tree, withoutTrailingSlash(path), { ...steps, acl, onNote: warner(run) }),
+  );
 }
 
 /** Applies `--no-acl` and `--no-ephemerals`. The root always stays. */

@@ -183,7 +183,10 @@ class ContinuousCopy {
     });
     const existing = (await unless(readSubtree(to.tree, to.path, reading), 'noNode'))?.znodes ?? [];
     checkDestination(existing, overwrite);
-    const source = await readSubtree(from.tree, from.path, reading);
+    const source = await readSubtree(from.tree, from.path, {
+      ...reading,
+      onNote: this.options.onNote,
+    });
     this.compareZxids();
     const first = await planFirstCopy(source, to, existing, reading);
     return { ...first, source, wasInUse: isInUse(existing) };

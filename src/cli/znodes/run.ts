@@ -12,7 +12,7 @@ import { addConnectionOptions } from '../connection/options.ts';
 import { serversOption } from '../connection/servers.ts';
 import { CommandError, ExitCode, explain } from '../exit-code.ts';
 import { StandardOutput, type Stdio } from '../stdio.ts';
-import { printFailure, type Terminal } from '../terminal.ts';
+import { printFailure, printWarning, type Terminal } from '../terminal.ts';
 import { CommandSessions, type SessionArguments } from './sessions.ts';
 import { TypedCommand } from './typed-command.ts';
 
@@ -109,6 +109,10 @@ export function znodeAction<A>(
     const path = isWrite ? given : withoutTrailingSlash(given);
     await action({ ...run, zk: await run.sessions.client(), path, operands }, args);
   });
+}
+
+export function warner({ terminal }: Run): (note: string) => void {
+  return (note) => printWarning(terminal, printable(note));
 }
 
 /** Only for reads: in `rm -r /app/$name` a trailing slash means an unset variable. */

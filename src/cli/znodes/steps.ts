@@ -17,22 +17,26 @@ const LABELS: Readonly<Record<PhaseProgress['phase'], string>> = {
   acl: 'setting ACLs',
 };
 
+/** The failure of a command that may have written something. */
+export class UnfinishedError extends CommandError {}
+
 export function inputHeapBytes(): number {
   return memoryBudget(processMemory()).inputBytes;
 }
 
 /**
- * Runs a subtree operation with a status line, and stops it between requests on Ctrl-C. An error
- * gets `ifPartial` appended if the operation may have written something.
+ * Runs a subtree operation with a status line, and stops it between requests on Ctrl-C. If it may
+ * have written something, its error says how far it got, and names the `finishing` command.
  */
 export async function withSteps<T>(
   work: (steps: ListOptions) => Promise<T>,
-  ifPartial = '',
+  finishing = '',
 ): Promise<T> {
-  let hasWritten = false;
+  let reached = '';
   const run = (signal: AbortSignal, show: OnProgress): Promise<T> => {
     const onProgress = ({ phase, done, total }: PhaseProgress): void => {
-      hasWritten ||= phase !== 'read' && phase !== 'compare';
+      if (phase !== 'read' && phase !== 'compare')
+        reached = ` (${LABELS[phase]}: at least ${done} of ${total})`;
       // A new text is drawn at once, so the count changes in steps.
       const soFar = total === null && done >= 1_000 ? `: ${done - (done % 1_000)} znodes` : '';
       show({ step: LABELS[phase] + soFar, done, total: total ?? 0 });
@@ -42,7 +46,8 @@ export async function withSteps<T>(
   try {
     return await interruptible((signal) => withProgress((show) => run(signal, show)));
   } catch (error) {
-    if (ifPartial === '' || !(hasWritten || isInDoubt(error))) throw error;
-    throw new CommandError(`${errorOf(error).message}; ${ifPartial}`, { cause: error });
+    if (finishing === '' || (reached === '' && !isInDoubt(error))) throw error;
+    const advice = `it may be partly done${reached}; finish it with ${finishing}`;
+    throw new UnfinishedError(`${errorOf(error).message}; ${advice}`, { cause: error });
   }
 }

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { dirname, resolve } from 'node:path';
+import { parentPath } from '../../base/path.ts';
 import { ZooKeeperError } from '../../client/errors.ts';
 import type { Multi } from '../../client/multi.ts';
 import type { Stat } from '../../protocol/records.ts';
@@ -10,6 +11,7 @@ import { count } from './format.ts';
 import { parseInput, readInput, requestLimit } from './input.ts';
 import type { Run } from './run.ts';
 import { parseTransaction, type TransactionOperation } from './transaction-file.ts';
+import { namingCheck } from './write.ts';
 
 /** A file is larger than its request if it has base64, comments or UTF-16. */
 const FILE_FACTOR = 4;
@@ -30,7 +32,13 @@ export async function transact(run: Run, args: TransactionArguments): Promise<vo
   // The server evaluates the operations in order, and this last one rolls them back.
   if (dryRun) multi.check(`/${randomUUID()}`);
   const results: readonly unknown[] = await multi.commit().catch((error: unknown) => {
-    if (!(error instanceof ZooKeeperError) || error.failedPart === null) throw error;
+    if (!(error instanceof ZooKeeperError) || error.failedPart === null) {
+      // One write shows the outcome of all.
+      const write = dryRun ? undefined : operations.find(({ kind }) => kind !== 'check');
+      if (write === undefined) throw error;
+      const isSet = write.kind === 'set';
+      return namingCheck(isSet ? 'get' : 'ls', isSet ? write.path : parentPath(write.path))(error);
+    }
     const failed = operations[error.failedPart.index];
     if (failed === undefined) return [];
     const { message } = requestError(error.code, failed.kind, failed.path);

@@ -1,36 +1,33 @@
 import { printable } from '../../base/printable.ts';
-import type { LogPosition } from '../../datadir/log/record.ts';
-import { OLD_POLICY, restore } from '../../datadir/restore.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
-import type { State } from '../../state/state.ts';
+import { incompleteText } from '../../protocol/exact.ts';
+import type { CheckedPlan } from '../../subtree/check.ts';
 import { ConcurrentWriteError } from '../../subtree/errors.ts';
 import { checkPath, checkWritable, somePaths } from '../../subtree/paths.ts';
 import {
   applyUndo,
   checkUndo,
-  type Earlier,
   planUndo,
   recreateMissing,
+  type UndoOptions,
   type UndoPlan,
 } from '../../subtree/undo.ts';
-import { announce, refuseLowCounters } from '../../subtree/write.ts';
-import { isBackupSource, type SourceArguments, withSource } from '../backup/restore-source.ts';
+import { announce, mayTakeSeveralWrites, refuseLowCounters } from '../../subtree/write.ts';
 import { confirm } from '../connection/operator.ts';
 import { pointText } from '../data-files/log-position.ts';
-import { offlineIo } from '../data-files/offline.ts';
 import { CommandError, InvocationError } from '../exit-code.ts';
 import { printWarning } from '../terminal.ts';
-import { release, warner } from './copy.ts';
+import { release } from './copy.ts';
 import { printDifferences } from './diff.ts';
-import { earlierSubtree, laterObserver, ownersIn } from './earlier.ts';
 import { count } from './format.ts';
-import { findLostEphemerals, lostEphemeralsLines, type Owner } from './lost-ephemerals.ts';
+import { findLostEphemerals, lostEphemeralsLines } from './lost-ephemerals.ts';
 import { findOvershoot } from './overshoot.ts';
-import type { Run } from './run.ts';
-import { withSteps } from './steps.ts';
+import { type Run, warner } from './run.ts';
+import { UnfinishedError, withSteps } from './steps.ts';
+import { UndoResumption } from './undo-resumption.ts';
+import { loadSource, type UndoSource, type UndoSourceArguments } from './undo-source.ts';
 
-export interface UndoArguments extends SourceArguments {
-  readonly from?: string;
+export interface UndoArguments extends UndoSourceArguments {
   readonly keepNew?: boolean;
   readonly onlyMissing?: boolean;
   readonly force?: boolean;
@@ -40,24 +37,26 @@ export interface UndoArguments extends SourceArguments {
   readonly release?: boolean;
 }
 
-interface Source {
-  readonly earlier: Earlier;
-  readonly owners: readonly Owner[];
-  /** `--until`, if the source ends before that. */
-  readonly unreached: LogPosition | undefined;
-}
-
 export async function undo(run: Run, args: UndoArguments): Promise<void> {
   const { output, terminal, json, sessions } = run;
   const [root = ''] = run.operands;
   checkPath(root);
-  if (args.release) return release(run, { tree: await sessions.tree(), path: root });
+  if (args.release) {
+    const unfinished = await UndoResumption.find(run, args, root);
+    await release(run, { tree: await sessions.tree(), path: root });
+    return unfinished.release();
+  }
   if (args.from === undefined) throw new InvocationError('specify --from <source>, or --release');
   const first = await sessions.tree();
   checkWritable(first, root);
+  const resumption = await UndoResumption.find(run, args, root);
+  resumption.refuseRelativeTime();
   // Loading can take minutes, and garbage collection pauses the process.
   await sessions.close();
-  const source = await load(run, args.from, args, first.chroot);
+  const source = await loadSource(run, args.from, args, first.chroot).catch((error: unknown) => {
+    resumption.warnOfSaved();
+    throw error;
+  });
   const { earlier } = source;
   const tree = await sessions.tree();
   const options = { keepsNew: args.keepNew, onlyMissing: args.onlyMissing };
@@ -87,78 +86,54 @@ export async function undo(run: Run, args: UndoArguments): Promise<void> {
   if (args.dryRun) return;
   if (plan.differences.length > 0 && !args.yes)
     await confirm(`Change ${count(plan.differences.length, 'znode')}?`, terminal, run.stdin);
-  // Also without differences: an interrupted run may have left low counters, or its guard.
-  const { counters, created } = await withSteps(async (steps) => {
-    const all = { ...steps, ...options, onNote };
-    if (plan.onlyMissing) return recreateMissing(earlier, tree, plan, all);
-    return { ...(await applyUndo(tree, plan, all)), created: counts.create };
-  }, 'it is partly done; run the command again').catch((error: unknown) => {
-    if (!(error instanceof ConcurrentWriteError) || plan.onlyMissing) throw error;
-    const advice = 'stop that client, or use --only-missing to leave existing znodes alone';
-    throw new CommandError(`${error.message}; ${advice}`, { cause: error });
-  });
+  if (await mayTakeSeveralWrites(tree, plan.write)) await resumption.save(source, !args.yes);
+  const { counters, created } = await write(run, source, plan, options, resumption);
   if (json)
     output.json({ zxid: zxidText(earlier.zxid), ...counts, create: created, lostEphemerals });
   else output.line(`${count(created + counts.update + counts.delete, 'znode')} changed`);
   if (!args.force)
-    refuseLowCounters(counters, 'the data is restored; run it again with more permissions');
+    refuseLowCounters(
+      counters,
+      `the data is restored; with more permissions, finish it with ${resumption.finishing(earlier.zxid)}`,
+    );
+  await resumption.complete(earlier.zxid);
 }
 
-async function load(run: Run, from: string, args: UndoArguments, chroot: string): Promise<Source> {
-  const { until, ...others } = args;
-  const [root = ''] = run.operands;
-  const isBackup = isBackupSource(from, args);
-  if (!isBackup && until === undefined)
-    throw new InvocationError('specify --until with a zxid or a time; "quoll log" lists them');
-  const options = isBackup ? others : args;
-  const warnings: string[] = [];
-  const loaded = await withSource(
-    from,
-    options,
-    run.terminal,
-    async ({ from: source, onProgress, laterLogs }) => {
-      // In a function of its own, so that the restored state is freed before the log is read again.
-      const read = async (): Promise<Source> => {
-        let owners: Owner[] = [];
-        const onLoaded = async (state: State): Promise<void> => {
-          owners = await ownersIn(state, chroot, root);
-        };
-        const io = { ...offlineIo(), onProgress, onLoaded };
-        const restored = await restore({ ...io, from: source, into: null });
-        // An undo leaves the tenant policy as it is.
-        warnings.push(...restored.warnings.filter((warning) => warning !== OLD_POLICY));
-        const order =
-          until && ('zxid' in until ? restored.zxid - until.zxid : restored.timeMs - until.timeMs);
-        if (isBackup && (order ?? 0) > 0)
-          throw new InvocationError(`the backup is of ${pointText(restored)}, after --until`);
-        const earlier = await earlierSubtree(restored, chroot, root);
-        const isShort = isBackup ? (order ?? 0) < 0 : restored.endsEarly;
-        if (earlier !== null) return { earlier, owners, unreached: isShort ? until : undefined };
-        const where = isShort ? ', where the source ends' : '';
-        throw new CommandError(
-          `${root} did not exist at ${pointText(restored)}${where}, or was ephemeral`,
-        );
-      };
-      const result = await read();
-      const logs = await laterLogs();
-      if (logs.length === 0) return result;
-      onProgress({ step: 'looking for later sequence numbers', done: 0, total: 0 });
-      const observer = await laterObserver(result.earlier, result.owners, chroot);
-      for (const visit of logs) warnings.push(...(await visit(result.earlier.zxid, observer)));
-      return result;
-    },
-  );
-  for (const warning of warnings) printWarning(run.terminal, warning);
-  return loaded;
+/** Also runs without differences: an interrupted run may have left low counters, or its guard. */
+function write(
+  run: Run,
+  { earlier }: UndoSource,
+  plan: UndoPlan<CheckedPlan>,
+  options: UndoOptions,
+  resumption: UndoResumption,
+): ReturnType<typeof recreateMissing> {
+  return withSteps(async (steps) => {
+    const tree = await run.sessions.tree();
+    const all = { ...steps, ...options, onNote: warner(run) };
+    if (plan.onlyMissing) return recreateMissing(earlier, tree, plan, all);
+    return { ...(await applyUndo(tree, plan, all)), created: countsOf(plan).create };
+  }, resumption.finishing(earlier.zxid)).catch(async (error: unknown) => {
+    if (!(error instanceof UnfinishedError)) await resumption.withdraw();
+    if (!(error instanceof ConcurrentWriteError) || plan.onlyMissing) throw error;
+    const advice = 'stop that client, or use --only-missing to leave existing znodes alone';
+    throw new CommandError(`${error.message}; ${advice}`, { cause: error });
+  });
 }
 
 async function checkSource(
-  { sessions }: Run,
-  { earlier, unreached }: Source,
+  run: Run,
+  { earlier, unreached, guards }: UndoSource,
   { contradiction, live, differences }: UndoPlan,
   isForced: boolean,
 ): Promise<void> {
+  const { sessions } = run;
   const point = pointText(earlier);
+  for (const guard of guards) {
+    const problem = `as of ${point}, ${incompleteText(guard)}`;
+    const advice = 'choose another point, or use --force to accept that';
+    if (!isForced) throw new CommandError(`${problem}; ${advice}`, { code: 'guarded' });
+    warner(run)(problem);
+  }
   if (contradiction !== null && !isForced) {
     throw new CommandError(
       `the source seems to be of another ensemble: ${contradiction} is older than ${point}, but the source lacks that znode; use --force if that is intended`,

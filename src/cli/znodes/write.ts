@@ -1,6 +1,8 @@
+import { errorOf } from '../../base/error-of.ts';
 import { JUTE_MAXBUFFER_DEFAULT } from '../../base/limits.ts';
 import { parentPath } from '../../base/path.ts';
-import { NodeExistsError, NoNodeError } from '../../client/errors.ts';
+import { shellWord } from '../../base/shell-word.ts';
+import { NodeExistsError, NoNodeError, ZooKeeperError } from '../../client/errors.ts';
 import type { NodeOptions } from '../../client/node-options.ts';
 import type { AclEntry } from '../../protocol/acl.ts';
 import type { Stat } from '../../protocol/records.ts';
@@ -8,12 +10,13 @@ import { deleteSubtree } from '../../subtree/delete.ts';
 import { hasCode } from '../../subtree/errors.ts';
 import { checkDeletable } from '../../subtree/policy.ts';
 import { CommandError, InvocationError } from '../exit-code.ts';
+import { interruptible } from '../signals.ts';
 import { type DigestArguments, usableAcl } from './acl.ts';
 import { clientTree } from './client-tree.ts';
 import { count, statJson } from './format.ts';
 import { readInput, requestLimit } from './input.ts';
 import type { ZnodeRun } from './run.ts';
-import { withSteps } from './steps.ts';
+import { UnfinishedError, withSteps } from './steps.ts';
 import { statOf } from './traverse.ts';
 
 interface DataArguments extends DigestArguments {
@@ -35,6 +38,15 @@ async function readData(
   return readInput(file ?? '-', stdin, requestLimit(maxRequestBytes));
 }
 
+/** For a write that is unsafe to repeat: if its reply is lost, the error says where to look. */
+export function namingCheck(command: 'ls' | 'get', path: string): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof ZooKeeperError && error.isOutcomeUnknown)) throw error;
+    const advice = `before you repeat it, check with "quoll ${command} ${shellWord(path)}"`;
+    throw new CommandError(`${error.message}; ${advice}`, { cause: error });
+  };
+}
+
 export async function set(
   run: ZnodeRun,
   args: DataArguments & { ifVersion?: number; create?: boolean },
@@ -50,7 +62,9 @@ export async function set(
   }
   const stat = args.create
     ? await setOrCreate(zk, path, data, aclOf(run, args))
-    : await zk.setData(path, data, { version: args.ifVersion ?? -1 });
+    : await zk
+        .setData(path, data, { version: args.ifVersion ?? -1 })
+        .catch(namingCheck('get', path));
   if (json) output.json({ path, stat: statJson(stat) });
 }
 
@@ -113,7 +127,8 @@ export async function create(run: ZnodeRun, args: CreateArguments): Promise<void
     acl: aclOf(run, args),
     ...(args.ttl === undefined ? {} : { ttlMs: args.ttl }),
   };
-  const path = await zk[args.parents ? 'createRecursive' : 'create'](run.path, data, options);
+  const creation = zk[args.parents ? 'createRecursive' : 'create'](run.path, data, options);
+  const path = await creation.catch(namingCheck('ls', parentPath(run.path)));
   if (json) output.json({ path });
   else output.line(path);
 }
@@ -127,7 +142,7 @@ export async function remove(
   let deleted = true;
   try {
     if (args.dryRun) return await countSubtree(run);
-    if (args.recursive) await removeSubtree(zk, path);
+    if (args.recursive) await removeInterruptibly(run);
     else await zk.delete(path, { version: args.ifVersion ?? -1 });
   } catch (error) {
     if (!(args.force && (error instanceof NoNodeError || hasCode(error, 'noNode')))) throw error;
@@ -143,14 +158,35 @@ async function countSubtree({ sessions, path, json, output }: ZnodeRun): Promise
   else output.line(`would delete ${count(found.znodes, 'znode')} (${found.ephemerals} ephemeral)`);
 }
 
+async function removeInterruptibly({ zk, path, typed }: ZnodeRun): Promise<void> {
+  try {
+    await interruptible((signal) => removeSubtree(zk, path, signal));
+  } catch (error) {
+    const isUnfinished =
+      error instanceof ZooKeeperError ? error.isOutcomeUnknown : error instanceof UnfinishedError;
+    if (!isUnfinished) throw error;
+    const advice = `finish it with ${typed.text({ force: true })}`;
+    throw new CommandError(`${errorOf(error).message}; ${advice}`, { cause: error });
+  }
+}
+
 /** Throws NoNodeError. A subtree may take any time, but a lost session ends the deletion. */
-export async function removeSubtree(zk: ZnodeRun['zk'], path: string): Promise<void> {
+export async function removeSubtree(
+  zk: ZnodeRun['zk'],
+  path: string,
+  signal?: AbortSignal,
+): Promise<void> {
   await statOf(zk, path);
   await checkDeletable(clientTree(zk, JUTE_MAXBUFFER_DEFAULT), path);
+  signal?.throwIfAborted();
   const abort = new AbortController();
+  const giveUp = (cause: Error): void =>
+    abort.abort(
+      new UnfinishedError(`${cause.message}; the subtree may be partly deleted`, { cause }),
+    );
+  signal?.addEventListener('abort', () => giveUp(signal.reason));
   const stop = zk.onState(({ state }) => {
-    if (state !== 'lost') return;
-    abort.abort(new CommandError('the session expired; the subtree may be partly deleted'));
+    if (state === 'lost') giveUp(new CommandError('the session expired'));
   });
   const limits = { signal: abort.signal, timeoutMs: Number.POSITIVE_INFINITY };
   await zk.deleteRecursive(path, limits).finally(stop);
