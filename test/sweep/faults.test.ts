@@ -1,0 +1,189 @@
+/** Outcomes that need more than a stop and a rerun: refusals, lost sources and the passing of time. */
+import { cpSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { expect, it, onTestFinished } from 'vitest';
+import { runWithStdio } from '../../src/cli/stdio.test-helper.ts';
+import { connect } from '../../src/entry/client.ts';
+import { deleteSubtree } from '../../src/subtree/delete.ts';
+import { intercepted, plain, raise, treeOf } from '../../src/subtree/subtree.test-helper.ts';
+import { copySubtree } from '../../src/subtree/write.ts';
+import { createApp, loseApp, SMALL_BATCHES } from './server-rows.ts';
+import { atServerWrite } from './stops.ts';
+import { login, only, SweepTestbed } from './testbed.ts';
+
+const READABLE = [...only('app'), { scheme: 'world', id: 'anyone', perms: 1 }];
+
+function test(name: string, body: (testbed: SweepTestbed) => Promise<void>): void {
+  it(name, () => SweepTestbed.with([], body));
+}
+
+function quoll({ relay }: SweepTestbed, ...args: string[]) {
+  return runWithStdio([...args, '--server', relay.address]);
+}
+
+function killed(testbed: SweepTestbed, args: string[], at = 4) {
+  return atServerWrite(testbed, [...args, '--server', testbed.relay.address], { at, how: 'kill' });
+}
+
+function savedFile(testbed: SweepTestbed): string {
+  const [key = ''] = Object.keys(testbed.listing());
+  return testbed.file(key.slice('file '.length));
+}
+
+for (const [size, maxRequestBytes] of [
+  ['one transaction', 100_000],
+  ['several', 200],
+] as const) {
+  test(`a refused delete of ${size} deletes nothing`, async (testbed) => {
+    await createApp(testbed);
+    await testbed.zk.setACL('/app/config', READABLE);
+    const before = await testbed.znodes();
+    const zk = await connect(testbed.server, { maxRequestBytes });
+    onTestFinished(() => zk.close());
+    const refusal = { name: 'NoAuthError', isOutcomeUnknown: false };
+    await expect(zk.deleteRecursive('/app')).rejects.toMatchObject(refusal);
+    for (const dryRun of [true, false]) {
+      const deletion = deleteSubtree(treeOf(zk, maxRequestBytes), '/app', { dryRun });
+      await expect(deletion).rejects.toMatchObject({ code: 'noAuth' });
+    }
+    expect(await testbed.znodes()).toEqual(before);
+    await zk.addAuth('digest', login('app').slice('digest:'.length));
+    await testbed.zk.setACL('/app/state', READABLE.slice(1));
+    await zk.deleteRecursive('/app');
+    expect(await zk.exists('/app')).toBeNull();
+  });
+
+  test(`a delete of ${size} with a protected znode deletes nothing`, async (testbed) => {
+    await createApp(testbed);
+    const policy = { tenants: [], paths: { '/app/config': { protect: true } } };
+    writeFileSync(testbed.file('policy'), JSON.stringify(policy));
+    await testbed.asSuper('tenants', 'apply', testbed.file('policy'));
+    const before = await testbed.znodes();
+    const zk = await connect(testbed.server, { maxRequestBytes });
+    onTestFinished(() => zk.close());
+    await expect(zk.deleteRecursive('/app')).rejects.toMatchObject({ name: 'NoAuthError' });
+    expect(await testbed.znodes()).toEqual(before);
+  });
+}
+
+test('a delete that fails halfway says so', async (testbed) => {
+  await createApp(testbed);
+  await testbed.zk.setACL('/app/state', READABLE);
+  const zk = await connect(testbed.server, { maxRequestBytes: 200 });
+  onTestFinished(() => zk.close());
+  const lock = () => testbed.zk.setACL('/app', READABLE);
+  const effect = '/app is partly deleted: 4 of its znodes are gone';
+  await expect(deleteSubtree(intercepted(treeOf(zk, 200), lock), '/app')).rejects.toThrow(effect);
+  await testbed.zk.deleteRecursive('/app');
+  await createApp(testbed);
+  await testbed.zk.setACL('/app/state', READABLE);
+  const remove = zk.delete.bind(zk);
+  zk.delete = (...args) => lock().then(() => remove(...args));
+  await expect(zk.deleteRecursive('/app')).rejects.toMatchObject({
+    name: 'NoAuthError',
+    isOutcomeUnknown: true,
+    message: expect.stringContaining(effect),
+  });
+});
+
+test('a refused recursive ACL change changes nothing', async (testbed) => {
+  await createApp(testbed);
+  await testbed.zk.setACL('/app/config', READABLE);
+  const before = await testbed.znodes();
+  const { err } = await quoll(testbed, 'acl', '-r', '/app', '--set', 'world:anyone:ra');
+  expect(err).toMatch(/nothing was changed.*credentials of digest:app$/m);
+  expect(await testbed.znodes()).toEqual(before);
+});
+
+test('an undo finishes from its saved source once the log is gone', async (testbed) => {
+  const copy = `${testbed.dataDir}-copy`;
+  const args = ['undo', ...(await loseApp(testbed))].with(3, copy);
+  cpSync(testbed.dataDir, copy, { recursive: true, filter: (path) => !statSync(path).isSocket() });
+  const { text } = await killed(testbed, args);
+  const file = savedFile(testbed);
+  expect(text).toContain(file);
+  if (process.platform !== 'win32') expect(statSync(file).mode & 0o777).toBe(0o600);
+  rmSync(copy, { recursive: true });
+  mkdirSync(copy);
+  expect(await quoll(testbed, ...args)).toMatchObject({
+    code: 3,
+    err: expect.stringContaining(file),
+  });
+  const resumed = args.with(3, file);
+  for (const wrong of [resumed.with(1, '/other'), resumed.with(5, '0x1')])
+    expect((await quoll(testbed, ...wrong)).code).toBe(2);
+  const whole = readFileSync(file, 'utf8');
+  for (const corrupt of [whole.replace(/.*\n$/, ''), whole.replace('"counter":4', '"counter":3')]) {
+    writeFileSync(file, corrupt);
+    expect((await quoll(testbed, ...resumed)).code).toBe(3);
+  }
+  writeFileSync(file, whole);
+  expect(await quoll(testbed, ...resumed)).toMatchObject({ code: 0 });
+  expect(await testbed.znodes()).toMatchObject({
+    'counter /app/queue': 4,
+    'version /app/state': 1,
+  });
+  expect(testbed.listing()).toEqual({});
+});
+
+for (const sign of ['guard', 'saved source']) {
+  test(`a relative time is refused while an undo has left its ${sign}`, async (testbed) => {
+    const args = ['undo', ...(await loseApp(testbed))];
+    await killed(testbed, args, sign === 'guard' ? 4 : 1);
+    if (sign === 'guard') rmSync(savedFile(testbed));
+    const relative = [...args.with(5, '1ms'), '--force'];
+    const before = await testbed.znodes();
+    expect((await quoll(testbed, ...relative)).err).toMatch(/is unfinished.*--until (ZXID|0x)/);
+    expect(await testbed.znodes()).toEqual(before);
+    await quoll(testbed, 'undo', '/app', '--release');
+    expect(testbed.listing()).toEqual({});
+    expect((await quoll(testbed, ...relative)).err).not.toContain('is unfinished');
+  });
+}
+
+test('--release keeps the saved source of another ensemble', async (testbed) => {
+  await killed(testbed, ['undo', ...(await loseApp(testbed))]);
+  await SweepTestbed.with([], async (other) => {
+    other.setVariable('TMPDIR', testbed.files);
+    expect((await quoll(other, 'undo', '/app', '--release')).code).toBe(0);
+  });
+  expect(savedFile(testbed)).toMatch(/\.undo$/);
+});
+
+test("a rerun recreates nothing under another user's guard", async (testbed) => {
+  const args = ['undo', ...(await loseApp(testbed, READABLE))];
+  await killed(testbed, [...args, '--auth', login('operator')], 7);
+  const before = await testbed.znodes();
+  expect(before).toHaveProperty(['znode /app/config/a']);
+  expect((await quoll(testbed, ...args)).err).toContain('credentials of digest:app');
+  expect(await testbed.znodes()).toEqual(before);
+});
+
+test('a half-written subtree does not pass for a whole one', async (testbed) => {
+  await createApp(testbed);
+  await killed(testbed, ['cp', '/app', '/half', ...SMALL_BATCHES]);
+  const backup = testbed.file('b.qsnap');
+  await testbed.asSuper('backup', backup);
+  const err = expect.stringContaining('/half may be incomplete, because an unfinished cp');
+  for (const args of [
+    ['dump', '/'],
+    ['dump', '/half/config'],
+    ['cp', '/half', '/copy'],
+  ])
+    expect(await quoll(testbed, ...args)).toMatchObject({ code: 0, err });
+  expect(await runWithStdio(['restore', backup, '--dry-run'])).toMatchObject({ code: 0, err });
+  await quoll(testbed, 'cp', '/app', '/half', '--merge');
+  const undo = (...args: string[]) => quoll(testbed, 'undo', '--from', backup, '--yes', ...args);
+  expect(await undo('/half')).toMatchObject({ code: 1, err });
+  expect(await undo('/half', '--force')).toMatchObject({ code: 0, err });
+  expect(await undo('/app')).toMatchObject({ code: 0, err: expect.not.stringContaining('/half') });
+});
+
+test('the counters of many parents take one request without exact writes', async (testbed) => {
+  const { zk } = testbed;
+  for (let i = 0; i < 30; i++) await raise(zk, await zk.createRecursive(`/app/${i}`), 3);
+  let requests = 0;
+  const tree = intercepted(plain(treeOf(zk)), () => requests++);
+  await copySubtree({ tree, path: '/app' }, { tree, path: '/new' });
+  expect(requests).toBe(2);
+  expect(await testbed.znodes()).toMatchObject({ 'counter /new/0': 3, 'counter /new/29': 3 });
+});
