@@ -49,6 +49,12 @@ describe('a pre-vote starts', () => {
     expect(disconnected.ticksToPreVote()).toBe(2 + 20);
   });
 
+  it('at the usual time once it no longer campaigns last', () => {
+    const solo = new Solo(LATEST);
+    for (const isLast of [true, true, false]) solo.paxos.campaignLast(isLast);
+    expect(solo.ticksToPreVote()).toBe(10);
+  });
+
   it('after a timeout that is drawn once, and not at every tick', () => {
     const draws = [19];
     const solo = following({ random: (below) => (below === 20 ? (draws.pop() ?? 0) : 0) });
