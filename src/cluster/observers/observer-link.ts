@@ -11,7 +11,7 @@ import type { Replica } from '../../replica/replica.ts';
 import { openingZxidOf } from '../../state/session-commands.ts';
 import { putBallot, putDigests, putWithheld, takeReport, takeRest } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
-import type { Greeting } from '../transport/hello.ts';
+import { type Greeting, sameId } from '../transport/hello.ts';
 import type { PeerTimeouts } from '../transport/peer-timeouts.ts';
 import type { ObserverLogTail } from './tail.ts';
 
@@ -70,6 +70,12 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     this.sendDigests(digests.own);
     digests.listeners.add(this.onDigest);
     this.reportDisks();
+  }
+
+  /** Whether the same process has opened this link. Versions up to 0.6.0 name no process. */
+  isFrom({ process }: Greeting): boolean {
+    const own = this.options.hello.process;
+    return own !== undefined && process !== undefined && sameId(own, process);
   }
 
   close(): void {

@@ -94,6 +94,7 @@ export class ObserverMaster {
     const reason = this.options.refuse(hello) ?? this.refuse(hello, replica.state.level);
     if (reason !== null) return reason;
     const origin = hello.serverId;
+    this.links.get(origin)?.close();
     const { tail } = this;
     const link = new ObserverLink({
       hello,
@@ -115,8 +116,8 @@ export class ObserverMaster {
 
   /**
    * Chunk markers identify an observer by its 31-bit number, so two with the same number cannot
-   * connect here. One that reconnects must wait until its old connection times out, because it
-   * could also be a copy of the data directory.
+   * connect here. A process replaces its own link, since an outage during a survey leaves one at
+   * every voter. Another must wait until that times out: it could run a copy of the data directory.
    */
   private refuse(hello: Greeting, level: number): string | null {
     if (hello.level < level)
@@ -126,6 +127,7 @@ export class ObserverMaster {
     if (present === undefined) {
       return this.links.size < OBSERVERS_MAX ? null : 'observer limit reached on this server';
     }
+    if (present.isFrom(hello)) return null;
     if (sameId(present.identity, hello.identity)) {
       return 'an observer with the same identity is already connected; do not start a copy of a data directory';
     }

@@ -210,7 +210,7 @@ export class TestWorld {
   }
 
   /** An observer that sends only its hello. The returned array collects the rejection reasons. */
-  silentObserver(voter: number, clusterId: Uint8Array): string[] {
+  silentObserver(voter: number, clusterId: Uint8Array, process?: Uint8Array): string[] {
     const { clock, network } = this;
     const refusals: string[] = [];
     const identity = new Uint8Array(16).fill(77);
@@ -222,7 +222,7 @@ export class TestWorld {
       onClose: () => {},
     };
     const io = { ...this.io, network, turn: new EventLoopTurn(clock) };
-    const hello = { ...about, toServerId: voter };
+    const hello = { ...about, toServerId: voter, process };
     const address = { host: `zk${voter}`, port: 2888 };
     dial(
       io,

@@ -399,6 +399,15 @@ describe('a voter', () => {
     expect(world.warnings).toContain('another observer already uses id 300');
   });
 
+  it('lets a process replace the link that it has left behind, but no other process', () => {
+    const world = worldLedBy(1);
+    const refusals = [1, 1, 2].map((id) =>
+      world.silentObserver(1, CLUSTER, new Uint8Array(16).fill(id)),
+    );
+    expect(refusals).toEqual([[], [], [expect.stringContaining('same identity')]]);
+    expect(world.voter(1).observers.count).toBe(1);
+  });
+
   it('disconnects a silent observer', () => {
     const world = worldLedBy(1);
     const { observers } = world.voter(1);

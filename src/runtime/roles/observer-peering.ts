@@ -59,13 +59,19 @@ export class ObserverPeering implements Peering {
     const { clock, secrets } = io;
     const peering = this;
     const { clusterId } = storage.identity;
-    const hello = { clusterId, serverId: config.serverId, identity, line: '' };
+    const hello = {
+      clusterId,
+      serverId: config.serverId,
+      identity,
+      line: '',
+      process: role.process,
+    };
     this.slowness = new SlownessMonitor(peerIo.nowMs);
     this.target = new CatchUpReceiver(options);
     this.fetcher = new Fetcher({
       io: peerIo,
       clock,
-      hello: { ...hello, process: role.process },
+      hello,
       prefersSnapshot: () => !options.hasClients(),
       peers: () => [...this.neighbours(), ...this.members(false)],
       target: this.target,
