@@ -18,13 +18,13 @@ const USAGE = `npm run sim -- --seed S [--runs N] [options]
   --options      print what the seed has drawn
   --NAME VALUE   set an option that the seed would draw: servers, clients, safetyMs, thinkMs,
                  faultEveryMs, fragmentation, livenessMs, detectsOnly, deploys, accidents, lies,
-                 archive, ageBits, steps=a,b,c, faults=a,b,c
+                 archive, ageBits, sites, roundTripMs, steps=a,b,c, faults=a,b,c
 
 npm run sim -- --reads 0,1,2,4 [--eventCostUs 25]
   Reads a second of three voters and so many observers, where that is what an event costs them: a
   line of JSON each.
 
-npm run sim -- --verdicts --seed S [--runs N] [--trace] [--servers N] [--faults a,b,c]
+npm run sim -- --verdicts --seed S [--runs N] [--trace] [--servers N] [--sites N] [--faults a,b,c]
   Leaves faults in place, and tests ready, safe to stop, healthy and the advice as predictions.
 
 Ends with 0 if all is well, 127 after a crash, 128 without progress, 129 if something was wrong.`;

@@ -4,10 +4,11 @@ import { ACCIDENT_NAMES } from './accidents/accidents.ts';
 import { DEPLOYED_MAX } from './deployer.ts';
 import { ENSEMBLE_FAULTS, FAULTS, WIPE } from './faults.ts';
 import type { NemesisOptions } from './nemesis.ts';
+import { drawSites, ONE_SITE, type SiteLayout } from './sites.ts';
 import { STEP_NAMES } from './workload.ts';
 
 /** The parameters of a run. They are drawn from the seed, unless the command line sets them. */
-export interface Options extends NemesisOptions {
+export interface Options extends NemesisOptions, SiteLayout {
   readonly seed: number;
   /** Initial members, observers included. */
   readonly servers: number;
@@ -67,6 +68,8 @@ const LIVENESS_ELECTION_TIMEOUTS = 4;
 const ACCIDENT_SHARE = 0.23;
 const ARCHIVE_SHARE = 0.25;
 const AGED_SHARE = 0.2;
+/** To find the peers, connect, elect a leader, catch up, open a session and write. */
+const START_ROUND_TRIPS = 20;
 
 /**
  * Swarm testing (Groce et al., ISSTA 2012): each run leaves out about half of the features, because
@@ -142,7 +145,19 @@ export function drawOptions(seed: number, said: Partial<Options> = {}): Options 
   // Drawn last, so that it does not change the other draws.
   const ageBits = said.ageBits ?? (root.chance(AGED_SHARE) && isFree ? root.pick([31, 32]) : 0);
   // Aging moves the same counters as `nearWraps`.
-  return ageBits > 0 ? { ...young, ageBits, nearWraps: false } : young;
+  const aged = ageBits > 0 ? { ...young, ageBits, nearWraps: false } : young;
+  return { ...atSites(aged, drawSites(root.fork(), said, isFree && hasPeers)), ...said };
+}
+
+function atSites(options: Options, layout: SiteLayout): Options {
+  const { roundTripMs } = layout;
+  const elections = options.deploys ? 3 : 1;
+  return {
+    ...options,
+    ...layout,
+    safetyMs: options.safetyMs + START_ROUND_TRIPS * roundTripMs,
+    livenessMs: options.livenessMs + elections * START_ROUND_TRIPS * roundTripMs,
+  };
 }
 
 /** Leaves out what destroys data or needs an operator's command. */
@@ -266,6 +281,7 @@ function drawRun(root: Prng, seed: number, said: Partial<Options>): Options {
     sealed: prng.chance(0.3),
     level: faults.includes('upgrade') ? prng.between(1, LEVEL_SUPPORTED - 1) : LEVEL_SUPPORTED,
     ageBits: 0,
+    ...ONE_SITE,
     deploys: false,
     accidents: false,
     archive: false,

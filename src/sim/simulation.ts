@@ -1,4 +1,5 @@
 import { AssertionError } from '../base/assert.ts';
+import { Prng } from '../base/prng.ts';
 import { ReplacedError } from '../cluster/bootstrap/ensemble-bootstrap.ts';
 import { DEFAULT_TIMEOUTS } from '../config/timeouts.ts';
 import { DiskError, isDiskError } from '../io/disk.ts';
@@ -39,6 +40,7 @@ import { ReconfigOperator } from './operator.ts';
 import type { Options } from './options.ts';
 import { measureIdle, skipWeeks } from './resting.ts';
 import type { SimPlatform, SimServer } from './server.ts';
+import { placeAtSites } from './sites.ts';
 import { changePolicies } from './tenant-workload.ts';
 import { Testbed } from './testbed.ts';
 import { act, cleanUp, visit } from './workload.ts';
@@ -137,6 +139,8 @@ export class Simulation {
   private async runPhases(): Promise<Result> {
     const { options, world, network, cluster } = this;
     if (options.ageBits > 0) await ageDisks(this.testbed, cluster, options.ageBits);
+    const hosts = cluster.everyone.map(({ name }) => name);
+    placeAtSites(network.links, hosts, options, new Prng(options.seed));
     cluster.start();
     for (const timeoutMs of options.timeoutsMs) this.runs(this.addActor(timeoutMs));
     if (options.steps.includes('tenants')) this.runs(this.administerTenants());
@@ -313,15 +317,18 @@ export class Simulation {
 
   private addAccidents(nemesis: Nemesis): OperatorAccidents {
     const { world, network, cluster, deployer, options } = this;
+    // A confirmation may take two round trips, and is valid for a quarter of the session timeout.
+    const timeoutMs = Math.max(OPERATOR_TIMEOUT_MS, 12 * options.roundTripMs);
     return new OperatorAccidents({
       world,
       network,
       cluster,
       nemesis,
       deployer,
+      layout: options,
       mayReconfigure: options.faults.includes('reconfigure'),
       addClient: (name, servers, history = this.history) =>
-        this.addClient(name, OPERATOR_TIMEOUT_MS, { servers, history }),
+        this.addClient(name, timeoutMs, { servers, history }),
       run: (program) => this.runs(program),
     });
   }

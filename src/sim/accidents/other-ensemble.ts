@@ -5,6 +5,7 @@ import { CLIENT_PORT } from '../config.ts';
 import { isMember } from '../fault-budget.ts';
 import { ClientHistory } from '../history.ts';
 import type { SimServer } from '../server.ts';
+import { placeAtSites } from '../sites.ts';
 import { act } from '../workload.ts';
 import { checkConflicts, type MemberRecord } from './conflicts.ts';
 import { addressOf, NO_HOOKS } from './copies.ts';
@@ -47,6 +48,8 @@ export class OtherEnsemble {
       ([id, role]) => `server.${id}=${name}-${id}:2888:3888:${role};${CLIENT_PORT}`,
     );
     this.members = [...roles.keys()].map((id) => this.addMember(id, lines));
+    const hosts = this.servers.map((server) => server.name);
+    placeAtSites(site.options.network.links, hosts, site.options.layout, site.prng);
     const client = site.options.addClient(`${name}-client`, this.addresses, new ClientHistory());
     site.options.run(act(client, ['write'], THINK_MS, () => site.isOver));
   }

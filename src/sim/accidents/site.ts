@@ -10,6 +10,7 @@ import type { Deployer } from '../deployer.ts';
 import type { ClientHistory } from '../history.ts';
 import type { Nemesis } from '../nemesis.ts';
 import type { SimServer } from '../server.ts';
+import type { SiteLayout } from '../sites.ts';
 
 const POLL_MS = 20;
 
@@ -20,6 +21,7 @@ export interface AccidentContextOptions {
   readonly cluster: SimCluster;
   readonly nemesis: Nemesis;
   readonly deployer: Deployer | undefined;
+  readonly layout: SiteLayout;
   /** True if the run includes the `reconfigure` fault. */
   readonly mayReconfigure: boolean;
   /** Without `history`, the client's calls are checked against the source's log. */

@@ -1,8 +1,10 @@
 import { assert } from '../../base/assert.ts';
+import { Prng } from '../../base/prng.ts';
 import type { SimDisk } from '../../io/memory/disk.ts';
 import { Trace } from '../../io/memory/trace.ts';
 import { SimWorld } from '../../io/memory/world.ts';
 import type { ReasonCode } from '../../server/service/reasons.ts';
+import { drawSites, type SiteLayout } from '../sites.ts';
 import { type MatrixCase, type VolumeKind, wrongCount } from './cases.ts';
 import type { Site, Write } from './site.test-helper.ts';
 import {
@@ -14,9 +16,9 @@ import {
   prepare,
 } from './volumes.test-helper.ts';
 
-/** Relatives have this many rounds, of a second each, to agree on which of them takes writes. */
-const GRACE_ROUNDS = 10;
-const ACCIDENT_ROUNDS = 15;
+/** Relatives have this long to agree on which of them takes writes. */
+const GRACE_US = 10_000_000;
+const LATE_ROUNDS = 5;
 const UNDO_ROUNDS_MAX = 25;
 const FAILOVER_ROUNDS_MAX = 6;
 /** These say that a server does not serve, but not why. */
@@ -70,10 +72,9 @@ class Accident {
     for (const address of restarted) this.removed.set(address, site.stop(address));
     for (const address of restarted) this.mount(address);
     const late: Write[][] = [];
-    for (let i = 0; i < ACCIDENT_ROUNDS; i++) {
-      const writes = await this.round(this.own);
-      if (i >= GRACE_ROUNDS) late.push(writes);
-    }
+    const agreedAtUs = site.world.nowUs + GRACE_US;
+    while (site.world.nowUs < agreedAtUs) await this.round(this.own);
+    while (late.length < LATE_ROUNDS) late.push(await this.round(this.own));
     this.checkService(late);
     this.checkCause();
   }
@@ -184,10 +185,15 @@ export async function runMatrixCase(
   matrixCase: MatrixCase,
   seed: number,
   print: ((line: string) => void) | null = null,
+  given: Partial<SiteLayout> = {},
 ): Promise<void> {
   const world = new SimWorld(seed, new Trace(print));
-  const accident = new Accident(matrixCase, await prepare(world, matrixCase));
-  world.trace.note(world.nowUs, 'operator', 'mounts', { wrong: wrongCount(matrixCase) });
+  const prepared = await prepare(world, matrixCase);
+  const placing = new Prng(seed);
+  const layout = drawSites(placing, given);
+  prepared.production.spread(layout, placing);
+  const accident = new Accident(matrixCase, prepared);
+  world.trace.note(world.nowUs, 'operator', 'mounts', { wrong: wrongCount(matrixCase), ...layout });
   await accident.happen();
   world.trace.note(world.nowUs, 'operator', 'undoes the accident');
   await accident.undo();

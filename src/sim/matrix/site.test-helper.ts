@@ -1,3 +1,4 @@
+import type { Prng } from '../../base/prng.ts';
 import { rescue } from '../../datadir/rescue.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
 import type { SimHost } from '../../io/memory/network.ts';
@@ -6,12 +7,15 @@ import type { ServiceState } from '../../server/service/state.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { CLIENT_PORT, serverLinesFor } from '../config.ts';
 import type { SimServer } from '../server.ts';
+import { placeAtSites, type SiteLayout } from '../sites.ts';
 import { PLATFORM, realClient } from '../testbed.test-helper.ts';
 import { Testbed } from '../testbed.ts';
 import type { MatrixCase } from './cases.ts';
 
 const RESTART_US = 2_000_000;
 const ATTEMPT_MS = 1_000;
+/** To open a session, have it confirmed, and write, through a follower. */
+const ATTEMPT_ROUND_TRIPS = 5;
 
 /** A write that a server acknowledged. */
 export interface Write {
@@ -35,6 +39,7 @@ export class Site extends Testbed {
   private readonly machines: Machine[];
   private readonly lines: readonly string[];
   private readonly versions: MatrixCase['versions'];
+  private attemptMs = ATTEMPT_MS;
 
   /** The hosts are named `prefix` and a number. */
   constructor(world: SimWorld, { volumes, versions }: MatrixCase, prefix: string) {
@@ -52,6 +57,16 @@ export class Site extends Testbed {
       ...serverLinesFor({ size: volumes.length, prefix }),
       ...(versions === 'held' ? [`quoll.maxFeatureLevel=${LEVEL_SUPPORTED - 1}`] : []),
     ];
+  }
+
+  spread(layout: SiteLayout, prng: Prng): void {
+    placeAtSites(
+      this.network.links,
+      this.machines.map(({ host }) => host.name),
+      layout,
+      prng,
+    );
+    this.attemptMs = ATTEMPT_MS + ATTEMPT_ROUND_TRIPS * layout.roundTripMs;
   }
 
   /** Starts a server with this `myid` on a copy of `volume`, in place of the one that ran there. */
@@ -121,11 +136,11 @@ export class Site extends Testbed {
     await this.wait(0.5);
   }
 
-  /** Tries one write through each server at once, which takes a second. */
+  /** Tries one write through each server at once, which takes a second, or more across sites. */
   async round(label: string): Promise<Write[]> {
     const accepting = this.addresses.filter((address) => this.service(address)?.acceptsSessions);
     const attempts = Promise.all(
-      accepting.map((address) => this.attempt(address, `${label}-${address}.`, ATTEMPT_MS)),
+      accepting.map((address) => this.attempt(address, `${label}-${address}.`, this.attemptMs)),
     );
     await new Promise(setImmediate);
     await this.wait(1);

@@ -6,7 +6,8 @@ import { MATRIX, type MatrixCase, nameOf, wrongCount } from '../matrix/cases.ts'
 import { runMatrixCase } from '../matrix/run.test-helper.ts';
 
 /** QUOLL_MATRIX is a regular expression for the names of the cases. `.` runs all of them. */
-const { QUOLL_MATRIX: pattern, QUOLL_TRACE } = process.env;
+const { QUOLL_MATRIX: pattern, QUOLL_TRACE, QUOLL_ROUND_TRIP_MS } = process.env;
+const LAYOUT = QUOLL_ROUND_TRIP_MS ? { roundTripMs: Number(QUOLL_ROUND_TRIP_MS) } : {};
 
 function sample(cases: readonly MatrixCase[], count: number): MatrixCase[] {
   const prng = new Prng(SEED);
@@ -22,5 +23,10 @@ function chosen(): readonly MatrixCase[] {
 }
 
 it.each(chosen().map((one) => [nameOf(one), one] as const))('%s', (_, matrixCase) =>
-  runMatrixCase(matrixCase, SEED + MATRIX.indexOf(matrixCase), QUOLL_TRACE ? console.log : null),
+  runMatrixCase(
+    matrixCase,
+    SEED + MATRIX.indexOf(matrixCase),
+    QUOLL_TRACE ? console.log : null,
+    LAYOUT,
+  ),
 );

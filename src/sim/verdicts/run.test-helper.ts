@@ -1,4 +1,5 @@
 import { Prng } from '../../base/prng.ts';
+import { drawSites, placeAtSites, type SiteLayout } from '../sites.ts';
 import { Clients } from './clients.test-helper.ts';
 import { Commands } from './commands.test-helper.ts';
 import { Deployment, type Shape } from './deployment.test-helper.ts';
@@ -12,7 +13,7 @@ import {
 import { Predictions, type Tally } from './predictions.test-helper.ts';
 import { testRollingRestart, testUnderLoad, testWorking } from './working.test-helper.ts';
 
-export interface VerdictOptions {
+export interface VerdictOptions extends Partial<SiteLayout> {
   /** Default: drawn. */
   readonly servers?: number;
   /** Default: drawn. */
@@ -71,7 +72,16 @@ export async function runVerdicts(
   const shape = drawShape(prng.fork(), options);
   const faults = options.faults ?? drawFaults(prng.fork(), shape.voters);
   const site = new Deployment(seed, shape, print);
-  site.say('run', JSON.stringify({ ...shape, faults }));
+  // A generator of its own, so that `--sites` does not change the other draws.
+  const placing = new Prng(~seed >>> 0);
+  const layout = drawSites(placing, options, options.faults === undefined);
+  placeAtSites(
+    site.network.links,
+    site.servers.map(({ name }) => name),
+    layout,
+    placing,
+  );
+  site.say('run', JSON.stringify({ ...shape, ...layout, faults }));
   const commands = new Commands(site);
   const clients = new Clients(site);
   const predictions = new Predictions(site, commands, clients);
