@@ -80,7 +80,7 @@ export class Replica {
   readonly commands: CommandEncoder;
   private readonly proposer: Proposer;
   readonly digests: DigestCheck;
-  readonly relay: ObserverRelay = new ObserverRelay();
+  readonly relay: ObserverRelay;
   private readonly forwarder: Forwarder;
   readonly applier: Applier;
   private readonly leader: LeaderTracker;
@@ -106,6 +106,7 @@ export class Replica {
       options.heartbeatMs ?? 0,
       options.messageNumberBase,
     );
+    this.relay = new ObserverRelay(firstNumber);
     this.outbox = new Outbox(firstNumber);
     this.proposals = new ProposalQueue(clock, flags);
     this.digests = new DigestCheck({

@@ -46,6 +46,20 @@ function relayWith(...origins: number[]) {
 const touch = (low: number) => ({ high: 0, low });
 
 describe('the relay', () => {
+  it('ignores a read index that an earlier instance of its replica requested', () => {
+    const ears = new Ears(300);
+    const relays = [new ObserverRelay(2 ** 20), new ObserverRelay(2 ** 21)];
+    const [earlier, own] = relays.map((relay, number) => {
+      relay.leaderIs(1, BALLOT);
+      relay.add(ears);
+      relay.ask(ears, ears.relayEpoch, number);
+      return relay.takeIndexRequest() as number;
+    });
+    relays[1].answered(earlier, 5);
+    relays[1].answered(own, 9);
+    expect(ears.told.filter((line) => line.startsWith('index'))).toEqual(['index 1 is 9']);
+  });
+
   it("merges the observers' reports into one, without duplicate sessions", () => {
     const { relay, ears } = relayWith(300, 301);
     const [one, two] = ears as [Ears, Ears];

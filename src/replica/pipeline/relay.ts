@@ -59,7 +59,12 @@ export class ObserverRelay {
   private asking: Asked[] = [];
   /** The observers' read index requests that each request of this replica covers, by its number. */
   private readonly questions = new Map<number, readonly Asked[]>();
-  private lastIndexRequest = 0;
+  private lastIndexRequest: number;
+
+  /** `firstNumber` must differ between instances, because the leader may answer an earlier one. */
+  constructor(firstNumber = 0) {
+    this.lastIndexRequest = -firstNumber;
+  }
 
   get hasReports(): boolean {
     return this.gathering.size > 0;
