@@ -78,3 +78,12 @@ it.each<[Partial<ServiceFacts>, string[]]>([
     reasons: codes.map((code) => ({ code, severity: 'warning' })),
   });
 });
+
+it('a blocked take-over reports its obstacle in place of a slow start', () => {
+  const conditions = [{ code: 'bootstrap-blocked' as const }];
+  const starting = serviceState({ ...HEALTHY, phase: 'starting' });
+  expect(serviceState({ ...HEALTHY, phase: 'starting', conditions })).toMatchObject({
+    ...starting,
+    reasons: conditions,
+  });
+});

@@ -150,7 +150,10 @@ function conditionsOf(facts: ServiceFacts): Condition[] {
   const { phase, conditions } = facts;
   const isExplained = conditions.some(({ code }) => REASONS[code].isLeaderless);
   const codes: ReasonCode[] = [];
-  if (phase === 'bootstrapping') codes.push(...(isExplained ? [] : [phase]));
+  // A take-over waits for its peers while it is still starting.
+  const isBlocked =
+    phase === 'starting' && conditions.some(({ code }) => code === 'bootstrap-blocked');
+  if (phase === 'bootstrapping' || isBlocked) codes.push(...(isExplained ? [] : [phase]));
   else if (phase !== 'running') codes.push(phase === 'stopped' ? 'stopping' : phase);
   else if (facts.isReadOnly) codes.push('read-only');
   else if (!facts.hasLeader && !isExplained) codes.push('no-leader');
