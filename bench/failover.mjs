@@ -18,7 +18,11 @@ export function longestGapMs(ackedAtMs, faultAtMs) {
 
 /** One write after the other, each at the moment the one before is acknowledged. */
 export async function measureGap(addresses, fault, durations = {}) {
-  const { beforeMs = BEFORE_FAULT_MS, afterMs = AFTER_FAULT_MS } = durations;
+  const {
+    beforeMs = BEFORE_FAULT_MS,
+    afterMs = AFTER_FAULT_MS,
+    acksAfterMin = ACKS_AFTER_FAULT,
+  } = durations;
   const session = new Session(addresses);
   await session.create('/failover');
   const ackedAtMs = [];
@@ -33,7 +37,7 @@ export async function measureGap(addresses, fault, durations = {}) {
       fault();
     }
     const acksAfter = acks - acksBefore;
-    if (acksAfter > ACKS_AFTER_FAULT && nowMs - faultAtMs > afterMs) break;
+    if (acksAfter > acksAfterMin && nowMs - faultAtMs > afterMs) break;
     await session.set('/failover', GIVE_UP_MS);
     ackedAtMs.push(performance.now());
   }

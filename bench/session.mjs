@@ -11,7 +11,9 @@ const NODE_EXISTS = -110;
 
 export class Session {
   constructor(addresses) {
-    this.ports = addresses.map((address) => Number(address.split(':')[1]));
+    this.servers = addresses
+      .map((address) => address.split(':'))
+      .map(([host, port]) => ({ host, port: Number(port) }));
     this.session = null;
     this.zxid = 0;
     this.link = null;
@@ -54,11 +56,11 @@ export class Session {
   async attach() {
     const deadline = performance.now() + SESSION_TIMEOUT_MS;
     for (let i = 0; ; i++) {
-      const port = this.ports[i % this.ports.length];
+      const server = this.servers[i % this.servers.length];
       try {
         const { session, zxid } = this;
         const link = await Connection.open(
-          port,
+          server,
           session,
           zxid,
           SESSION_TIMEOUT_MS,

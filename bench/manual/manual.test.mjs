@@ -34,7 +34,14 @@ test('the pages have a marker for every section', () => {
 test.runIf(published.includes(`Measured with Quoll ${version} `))(
   'the pages have every row (npm run bench:manual)',
   () => {
-    const titles = Object.values(TABLES).flatMap(({ rows }) => Object.keys(rows));
+    // A separate part is published by itself, so its markers are empty until its first run.
+    const isDue = ([name, { rows }]) =>
+      Object.values(rows).some((source) => TIMED_PARTS.includes(source.split('/')[0])) ||
+      !published.includes(`<!-- bench:${name} -->\n\n<!-- /bench -->`);
+    const titles = Object.entries(TABLES)
+      .filter(isDue)
+      .map(([, table]) => table)
+      .flatMap(({ rows }) => Object.keys(rows));
     expect(titles.filter((title) => !published.includes(`\n| ${title} | `))).toEqual([]);
   },
 );
@@ -63,6 +70,15 @@ test('a table has the medians, wide ranges and ratios of the measured rows', () 
   ]);
 });
 
+test('a cell of round trips has both systems', () => {
+  const sides = Object.keys(TABLES.roundTrips.columns).flatMap((place, i) => [
+    [`${place}.quoll`, [i + 0.02]],
+    [`${place}.zookeeper`, [1, 2.06, 9]],
+  ]);
+  const sites = resultOf('write', 'round trips', Object.fromEntries(sides));
+  expect(tableText(TABLES.roundTrips, { sites })).toContain('| Write | 0.0 / 2.1 | 1.0 / 2.1 |');
+});
+
 test('results of two machines or versions are not mixed', () => {
   for (const change of [{ version: '2' }, { machine: { ...machine, cpu: 'another' } }])
     expect(() => sectionsOf({ ...timed, tls: { ...timed.tls, ...change } })).toThrow(
@@ -75,9 +91,14 @@ test('a result from another Node.js than the LTS is not published', () => {
   expect(() => sectionsOf({ ...timed, tls })).toThrow('the result of tls is from v20.19.0');
 });
 
-test('the timed tables are replaced together, and the counted one by itself', () => {
+test('the timed tables are replaced together, and those of a separate part by themselves', () => {
   const counted = { 'archive-requests': { ...timed.tls, version: '0' } };
-  expect(Object.keys(sectionsOf(timed))).toEqual(SECTIONS.filter((name) => name !== 'requests'));
+  const ofSites = ['sitesHeadline', 'roundTrips', 'sites'];
+  const separate = [...ofSites, 'requests'];
+  expect(Object.keys(sectionsOf(timed))).toEqual(
+    SECTIONS.filter((name) => !separate.includes(name)),
+  );
+  expect(Object.keys(sectionsOf({ sites: timed.tls }))).toEqual(ofSites);
   expect(sectionsOf({ loads: timed.loads, ...counted })).toEqual({
     requests: expect.stringMatching(/\n\nCounted with Quoll 0\.$/),
   });

@@ -1,7 +1,7 @@
 // The commands behind the manual's figures. `args` has the sizes that the tables' titles state,
 // `smoke` replaces them with tiny ones, and `minutes` is the usual time on two cores.
-// A part that `isCount` measures no speed. It runs only when it is named, and its table says itself
-// which version it describes.
+// A part that `isSeparate` hardly depends on the machine's speed. It runs only when it is named, and
+// its tables say themselves which version they describe.
 
 const cases = (names) => names.split(' ').flatMap((name) => ['--case', name]);
 const words = (text) => text.split(' ');
@@ -10,6 +10,7 @@ const words = (text) => text.split(' ');
 export const FAILOVERS = { killed: 9, hung: 5 };
 /** Short, because every sample restarts a server, and elections are rare in any JVM. */
 export const FAILOVER_WARM_UP_SECONDS = 1;
+export const ROUND_TRIP_MS = 150;
 /** Hides the SHA instructions of x86-64 from OpenSSL: bit 29 of the second capability vector. */
 export const SHA_MASK = '~0x0:~0x20000000';
 
@@ -91,8 +92,17 @@ export const PARTS = {
   ),
   'archive-requests': {
     ...script(30, 'archive.mjs requests', '--seconds 300', '--seconds 1'),
-    isCount: true,
+    isSeparate: true,
+  },
+  sites: {
+    ...script(
+      3,
+      `sites.mjs --round-trip ${ROUND_TRIP_MS}`,
+      '--samples 5 --failovers 3',
+      '--samples 1 --failovers 1',
+    ),
+    isSeparate: true,
   },
 };
 
-export const TIMED_PARTS = Object.keys(PARTS).filter((name) => !PARTS[name].isCount);
+export const TIMED_PARTS = Object.keys(PARTS).filter((name) => !PARTS[name].isSeparate);

@@ -1,12 +1,16 @@
 // The tables of the README and the manual, and their Markdown.
 import { ZOOKEEPER_VERSION } from '../servers.mjs';
 import { formatNumber, median } from '../stats.mjs';
-import { headlineNote, heapNote, RANGE_MAX } from './texts.mjs';
+import { ROUND_TRIP_MS } from './parts.mjs';
+import { headlineNote, heapNote, RANGE_MAX, sitesNote } from './texts.mjs';
 
 export const PEERS = { quoll: 'Quoll', zookeeper: `ZooKeeper ${ZOOKEEPER_VERSION}` };
 const comparison = (rows) => ({ columns: PEERS, ratio: ['quoll', 'zookeeper'], rows });
 
-/** `rows` maps a title to `PART/FIGURE`, and `note(results)` follows the table. See pages.mjs. */
+/**
+ * `rows` maps a title to `PART/FIGURE`, and `note(results)` follows the table. `cellOf(figure,
+ * column)` replaces the usual cells. See pages.mjs.
+ */
 export const TABLES = {
   headline: {
     columns: PEERS,
@@ -120,6 +124,44 @@ export const TABLES = {
       '`restore` of a million znodes and a million writes from S3': 'archive/restore',
     },
   },
+  sitesHeadline: {
+    columns: PEERS,
+    rows: {
+      [`Latency of a write, with round trips of ${ROUND_TRIP_MS} ms between the servers`]:
+        'sites/write-latency',
+    },
+  },
+  roundTrips: {
+    columns: {
+      leader: 'Leader',
+      followerOf3: 'Follower of 3',
+      followerOf5: 'Follower of 5',
+      observer: 'Far observer',
+    },
+    cellOf: ({ samples }, place) =>
+      Object.keys(PEERS)
+        .map((system) => median(samples[`${place}.${system}`]).toFixed(1))
+        .join(' / '),
+    rows: {
+      Read: 'sites/read',
+      'First ping': 'sites/ping',
+      '`addAuth`': 'sites/auth',
+      Write: 'sites/write',
+      'New session': 'sites/session',
+      Close: 'sites/close',
+      'Lock hand-over': 'sites/lock',
+      '`sync`': 'sites/sync',
+    },
+  },
+  sites: {
+    ...comparison({
+      'Pause in writes, leader of three sites killed': 'sites/failover',
+      'Traffic with four far observers: an idle second': 'sites/idle-bytes',
+      'The same: each write of 1 kB': 'sites/small-bytes',
+      'The same: a write of 500 kB': 'sites/large-bytes',
+    }),
+    note: sitesNote,
+  },
   requests: {
     columns: { requests: 'Billed requests a day', dollars: 'Cost in 30 days' },
     note: (results) => `Counted with Quoll ${results['archive-requests'].version}.`,
@@ -151,7 +193,8 @@ function valuesText(values, unit, digits) {
 }
 
 /** The samples of a shared machine support three digits at most, and two if they differ widely. */
-function cell(samples, side, unit) {
+function cell({ samples: sides, unit }, side) {
+  const samples = sides[side];
   const middle = median(samples);
   if (side === 'dollars') return `$${middle.toFixed(2)}`;
   const lowest = Math.min(...samples);
@@ -161,15 +204,15 @@ function cell(samples, side, unit) {
 }
 
 /** A row that has not been measured is left out. */
-export function tableText({ columns, ratio, rows }, results) {
+export function tableText({ columns, ratio, rows, cellOf = cell }, results) {
   const head = ['Case', ...Object.values(columns), ...(ratio ? ['Ratio'] : [])];
   const lines = [head, head.map(() => '---')];
   for (const [title, source] of Object.entries(rows)) {
     const [part, name] = source.split('/');
     const figure = results[part]?.figures[name];
     if (figure === undefined) continue;
-    const { samples, unit } = figure;
-    const cells = Object.keys(columns).map((side) => cell(samples[side], side, unit));
+    const { samples } = figure;
+    const cells = Object.keys(columns).map((side) => cellOf(figure, side));
     const [over, under] = ratio?.map((side) => median(samples[side])) ?? [];
     lines.push([title, ...cells, ...(ratio ? [`${formatNumber(over / under)}×`] : [])]);
   }

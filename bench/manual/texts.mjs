@@ -1,6 +1,7 @@
 // The sentences that describe the tables. They are written with the tables, so that a page never
 // describes a method other than that of its figures.
 import { COLLECTOR_SHARE_MAX, HEAP_STEP_MIB } from '../heap.mjs';
+import { describeHardware } from '../machine.mjs';
 import { HEAP_GIB } from '../servers.mjs';
 import { COMPILER_CORES_MAX, SLICE_SECONDS } from '../warm-up.mjs';
 import { FAILOVER_WARM_UP_SECONDS, FAILOVERS, SHA_MASK } from './parts.mjs';
@@ -18,6 +19,9 @@ export const heapNote = (results) =>
 
 export const headlineNote = (results) =>
   `Each system runs three servers, and fsyncs every write before it replies. Values have 100 bytes unless stated, and single requests go to a follower. A figure is a median, and the range follows where the samples differ widely. ${heapNote(results)}`;
+
+export const sitesNote = ({ sites }) =>
+  `Both tables were measured with Quoll ${sites.version} on ${describeHardware(sites.machine)}.`;
 
 /** Each takes the results of all timed parts. */
 export const TEXTS = {

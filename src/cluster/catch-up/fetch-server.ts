@@ -178,7 +178,7 @@ class FetchRequestHandler implements FrameHandler {
     this.frames.finish();
   }
 
-  /** Sends the newest snapshot if the receiver allows it and the log after `after` is much longer. */
+  /** Sends the newest snapshot if the receiver allows it and the log is much longer. */
   private async sendsSnapshotInstead(after: Anchor): Promise<boolean> {
     const { source } = this;
     const slot = after.slot + 1;

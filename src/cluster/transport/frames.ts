@@ -82,7 +82,7 @@ const KEPT_BYTES_MAX = 4_194_304;
  * would pin the slab.
  */
 export const PASSING_BYTES_MAX = 128;
-/** An incomplete frame counts as long from this size, and as arriving for this long after a read. */
+/** A partial frame counts as long from this size, and as arriving for this long after a read. */
 const LONG_BYTES_MIN = 4_096;
 const ARRIVING_MS = 1_000;
 const passing = new SlabAllocator();
