@@ -3,7 +3,7 @@ import { SlowEnsemble } from './scenarios/slow.test-helper.ts';
 import type { SimServer } from './server.ts';
 
 const ROUND_TRIP_MS = 600;
-/** Long enough for a grant to end, and too short for a ping. */
+/** Much longer than a grant, and too short for a ping. */
 const IDLE_MS = 8_500;
 const SESSION_MS = 30_000;
 
@@ -31,13 +31,13 @@ describe('at a round trip of 600 ms', () => {
     ['follower', 3, 1],
     ['leader', 5, 1],
     ['follower', 5, 2],
-  ] as const)('a request to a %s of %i takes %i after an idle time', async (role, n, count) => {
+  ] as const)('a quiet client of a %s of %i writes in %i, reads in 0', async (role, n, count) => {
     const { ensemble, client, roundTripsOf, write } = await distant(n, role);
     await ensemble.pass(IDLE_MS);
     expect(await roundTripsOf(Promise.all([write(), write(), write()]))).toBe(count);
     expect(await roundTripsOf(write())).toBe(count);
     await ensemble.pass(IDLE_MS);
-    expect(await roundTripsOf(client.exists('/a'))).toBe(count);
+    expect(await roundTripsOf(client.exists('/a'))).toBe(0);
   });
 
   it('a follower of three answers the reads of a busy 6 s session at once', async () => {
