@@ -181,7 +181,7 @@ export function deriveTimeouts(settings: TimingSettings): Timeouts {
     fetchIdleMs: Math.min(Math.max(stretched(120_000), initLimitMs), TIMER_MS_MAX),
     observerReconnectMs: stretched(5_000),
     voterStoppedMs: stretched(10_000),
-    replacedConnectMs: stretched(2_000),
+    replacedConnectMs: stretched(5_000),
     replacedCatchUpMs: Math.max(stretched(60_000), initLimitMs),
     diskStallMs: stretched(1_000),
     diskSlowMs: stretched(400),
