@@ -5,7 +5,7 @@ import { AccidentContext, type AccidentContextOptions } from './site.ts';
 import { type VolumeSnapshot, VolumeSnapshots } from './volumes.ts';
 
 /** After the last fault, for accidents to end and for other ensembles to converge. */
-const LIMIT_US = 30_000_000;
+const LIMIT_US = 35_000_000;
 
 interface Stage {
   readonly site: AccidentContext;

@@ -1,4 +1,5 @@
 import { parsePeerNotes, peerNotesPath } from '../../cluster/admission/peer-notes.ts';
+import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import { toleratesDiskLoss } from '../fault-budget.ts';
 import type { SimServer } from '../server.ts';
 import type { AccidentContext } from './site.ts';
@@ -8,6 +9,8 @@ import type { VolumeSnapshot, VolumeSnapshots } from './volumes.ts';
 const KEEPALIVES_MS = 1_200;
 /** Long enough for an election. */
 const ELECTION_MS = 2_000;
+/** A voter that starts behind a partition waits this long before its vote can do harm. */
+const START_MS = DEFAULT_TIMEOUTS.startGraceMs;
 const RECOVERY_MS = 8_000;
 
 /**
@@ -29,7 +32,7 @@ export async function rollBack(site: AccidentContext, volumes: VolumeSnapshots):
   if (isCutOff) cutOff(site, [server]);
   start();
   if (isCutOff) {
-    await site.sleep(prng.between(100, ELECTION_MS));
+    await site.sleep(prng.pick([0, START_MS, START_MS]) + prng.between(100, ELECTION_MS));
     site.options.network.links.heal();
   }
   if (cluster.servers.includes(server)) site.options.run(awaitRepair(site, server));
@@ -66,7 +69,7 @@ export async function rollBackWithoutLeader(
     const bringBackAhead = await takeAway(site, ahead);
     await bringBackLagging(ahead);
     start();
-    await site.sleep(ELECTION_MS);
+    await site.sleep(START_MS + ELECTION_MS);
     await bringBackAhead([]);
   }
   resume();
@@ -147,7 +150,7 @@ async function deposeLeader(
   return async () => {
     links.heal();
     cutOff(site, others);
-    await site.sleep(site.prng.between(0, 500));
+    await site.sleep(START_MS - site.prng.between(0, 500));
     leader.resume();
     await site.sleep(ELECTION_MS);
     links.heal();

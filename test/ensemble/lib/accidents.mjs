@@ -44,9 +44,9 @@ export function create(ensemble, id, path) {
 }
 
 /** Once the servers listen, tries for a while to write through each. Returns a problem, or null. */
-export async function expectNoWrite(ensemble, ids) {
+export async function expectNoWrite(ensemble, ids, extraMs = 0) {
   for (const id of ids) await ensemble.listening(id);
-  const deadline = performance.now() + electionsMs;
+  const deadline = performance.now() + electionsMs + extraMs;
   while (performance.now() < deadline) {
     for (const id of ids) {
       if (await tryCreate(ensemble.port(id), '/unexpected')) return `server ${id} accepted a write`;

@@ -34,7 +34,8 @@ export async function run(context) {
     for (const id of [2, 3]) ensemble.signal(id, 'SIGSTOP');
     await ensemble.start(1, { wait: false });
     report.check('it accepts no write while its peers are silent', [
-      await expectNoWrite(ensemble, [1]),
+      // Any starting server waits five seconds for silent peers.
+      await expectNoWrite(ensemble, [1], 5000),
     ]);
 
     for (const id of [2, 3]) ensemble.signal(id, 'SIGCONT');
