@@ -112,9 +112,9 @@ export class BroadcastSender {
   get dueAt(): number {
     const { digestTicks, haveTicks } = this.core.tuning;
     let dueAt = Number.POSITIVE_INFINITY;
-    for (const { announcedAt, announcedLast, feeds } of this.neighbours.all) {
+    for (const { announcedAt, newsAt, announcedLast, feeds } of this.neighbours.all) {
       const hasNews = !feeds && announcedLast < this.tail.last;
-      dueAt = Math.min(dueAt, announcedAt + (hasNews ? haveTicks : digestTicks));
+      dueAt = Math.min(dueAt, hasNews ? newsAt + haveTicks : announcedAt + digestTicks);
     }
     return dueAt;
   }
@@ -130,10 +130,11 @@ export class BroadcastSender {
   private announceInTime(neighbour: Neighbour): void {
     const { core, tail } = this;
     if (neighbour.announcedLast >= tail.last) return;
-    if (core.now - neighbour.announcedAt >= core.tuning.haveTicks) this.say(neighbour);
+    if (core.now - neighbour.newsAt >= core.tuning.haveTicks) this.say(neighbour);
   }
 
   say(neighbour: Neighbour): void {
+    if (neighbour.announcedLast < this.tail.last) neighbour.newsAt = this.core.now;
     neighbour.announcedAt = this.core.now;
     neighbour.announcedLast = this.tail.last;
     this.tell(neighbour.id, neighbour);

@@ -29,10 +29,13 @@ export interface Neighbour {
   ahead: { readonly slot: number; readonly at: number } | null;
   /** How many such slots in a row arrived in a later tick. */
   leads: number;
+  firstLeadAt: number;
   /** We have pruned it, so it is slower than its number of hops suggests. */
   wasSlower: boolean;
   heardAt: number;
   announcedAt: number;
+  /** When a new slot was last announced to it. A keepalive does not delay the next one. */
+  newsAt: number;
   announcedLast: number;
   /** When its last `want` was answered. */
   servedAt: number;
@@ -208,9 +211,11 @@ export class Neighbours {
       refusesUntil: 0,
       ahead: null,
       leads: 0,
+      firstLeadAt: 0,
       wasSlower: false,
       heardAt: now,
       announcedAt: -1_000_000,
+      newsAt: -1_000_000,
       announcedLast: -1,
       servedAt: -1_000_000,
     };

@@ -21,8 +21,12 @@ const LAGGING = 10;
 /** The longest wait, in graft timeouts, for an entry whose bytes are arriving. */
 const RECEIVING = 20;
 
-/** A neighbour is tried as the feeder after it was ahead of the feeder this many times in a row. */
+/** After the last byte of a long entry, a far root may need a round trip to learn the decision. */
+const DECISION_TICKS = 15;
+
+/** A neighbour is tried as the feeder once it has been ahead this often in a row, and this long. */
 const LEADS_MIN = 3;
+const LEAD_TICKS_MIN = 60;
 
 /**
  * Tracks missing entries and requests them. An announced entry that does not arrive in time is
@@ -41,7 +45,7 @@ export class LogGapRepair {
   private nonNeighbours = 0;
   private movedAt = 0;
   private changedAt = 0;
-  private receivingAt = Number.NEGATIVE_INFINITY;
+  private receivingUntil = 0;
   private quietUntil = 0;
 
   constructor(core: GossipState, tail: LogTail, neighbours: Neighbours) {
@@ -69,13 +73,14 @@ export class LogGapRepair {
 
   /** Whether a long entry is on its way. A request would only add a copy of it. */
   get isReceiving(): boolean {
-    return this.core.now - this.receivingAt < this.core.tuning.graftTicks;
+    return this.core.now < this.receivingUntil;
   }
 
   /** Returns true for the first call in a tick. */
   noteReceiving(): boolean {
-    const isNews = this.receivingAt < this.core.now;
-    this.receivingAt = this.core.now;
+    const until = this.core.now + DECISION_TICKS;
+    const isNews = this.receivingUntil < until;
+    this.receivingUntil = until;
     return isNews;
   }
 
@@ -86,6 +91,7 @@ export class LogGapRepair {
     this.nonNeighbours = 0;
     this.tried.clear();
     this.countLeads();
+    this.receivingUntil = Math.min(this.receivingUntil, this.movedAt + this.core.tuning.graftTicks);
     this.marks = this.marks.filter(({ slot }) => slot > this.tail.last);
     if (this.wanted === null || this.wanted.to !== from) return;
     if (this.marks.length === 0) this.wanted = null;
@@ -98,6 +104,7 @@ export class LogGapRepair {
       const { ahead } = each;
       if (ahead === null || ahead.slot > this.tail.last) continue;
       each.ahead = null;
+      if (each.leads === 0) each.firstLeadAt = ahead.at;
       each.leads = ahead.at < this.core.now && !this.isReceiving ? each.leads + 1 : 0;
     }
   }
@@ -155,12 +162,14 @@ export class LogGapRepair {
     const { core } = this;
     if (core.isRoot || neighbour.id === this.feeder || core.now < neighbour.refusesUntil) return;
     if (core.now - this.changedAt < core.tuning.digestTicks || this.isReceiving) return;
-    if (neighbour.leads < LEADS_MIN && !this.isNearer(neighbour)) return;
+    const { leads, firstLeadAt } = neighbour;
+    const isFaster = leads >= LEADS_MIN && core.now - firstLeadAt >= LEAD_TICKS_MIN;
+    if (!isFaster && !this.isNearer(neighbour)) return;
     neighbour.leads = 0;
     this.ask(neighbour.id, true);
   }
 
-  /** Without a feeder, the next entry would wait for a graft, so any step towards a root will do. */
+  /** Without a feeder, the next entry would wait for a graft, so any hop less will do. */
   private isNearer({ id, last, round, wasSlower }: Neighbour): boolean {
     const { core, tail } = this;
     if (this.marks.length > 0) return false;

@@ -240,6 +240,8 @@ export class BroadcastTree implements LinkHooks {
       return;
     }
     const { first, last, round } = have;
+    // Under packet loss any neighbour is ahead now and then, but none is always.
+    if (last > neighbour.last && last <= tail.last) neighbour.leads = 0;
     Object.assign(neighbour, { first, last, round, heardAt: core.now });
     if (last > tail.last) {
       neighbour.ahead ??= { slot: last, at: core.now };
