@@ -60,6 +60,7 @@ describe('a grant', () => {
     const { expiry } = started();
     for (const windowMs of [100, 2 ** 31 - 1, 300])
       expiry.touch({ high: 0, low: 7, grant: { generation: 1, serial: 1, windowMs } }, 0);
+    expiry.touch({ high: 0, low: 8 }, 0);
     expect([8, 7].map((low) => expiry.start(0, low, 1_000, 0).fixedMs)).toEqual([
       Number.NEGATIVE_INFINITY,
       2 ** 31 - 1,

@@ -108,6 +108,12 @@ describe('a grant that no longer stands', () => {
     expect(windowAt(1_700, { confirmedUntilMs: 1_250 })).toBe(-450);
   });
 
+  it('is taken back once, and the longest grant that the leader may have is remembered', () => {
+    const one = leaseOf({ reportedMs: 1_000, grantedMs: 1_500, revokedUntilMs: 2_000 });
+    const windows = [1_600, 1_700].map((ms) => grantsOf().next(one, false, 1, ms)?.windowMs);
+    expect([windows, one.revokedUntilMs]).toEqual([[-400, undefined], 2_000]);
+  });
+
   it('fits 32 bits however long ago it has ended', () => {
     expect(windowAt(2 ** 32, { grantedMs: 1_200, isWithheld: true })).toBe(-(2 ** 31));
   });
