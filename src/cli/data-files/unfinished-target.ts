@@ -1,4 +1,4 @@
-import { existsSync, rmdirSync } from 'node:fs';
+import { existsSync, readdirSync, rmdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { printable } from '../../base/printable.ts';
 import { isDiskError } from '../../io/disk.ts';
@@ -26,9 +26,15 @@ export async function reportingUnfinished<T>(
   if (into === null) return fill();
   const path = resolve(into, marker);
   const created = missingDirectories(dirname(path));
+  const isMarked = (): boolean => existsSync(path) || existsSync(`${path}.tmp`);
+  const hadResult = !isMarked() && hasSnapshots(dirname(path));
   const report = (): void => {
     const text = `${into} is unfinished, and no server will start on it. To finish it, run ${rerun}`;
-    if (existsSync(path)) printWarning(terminal, printable(text));
+    if (isMarked()) printWarning(terminal, printable(text));
+    else if (!hadResult && hasSnapshots(dirname(path))) {
+      const doubt = `${into} is completely written, but may be marked as unfinished after a power failure`;
+      printWarning(terminal, printable(doubt));
+    }
   };
   try {
     return await withCleanup(report, fill);
@@ -37,6 +43,16 @@ export async function reportingUnfinished<T>(
     if (!isDiskError(error, 'ELOCKED')) report();
     for (const directory of created) removeIfEmpty(directory);
     throw error;
+  }
+}
+
+/** In Quoll's layout or in ZooKeeper's. */
+function hasSnapshots(directory: string): boolean {
+  try {
+    const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
+    return names.some((name) => /\.qsnap$|^snapshot\./.test(name));
+  } catch {
+    return false;
   }
 }
 

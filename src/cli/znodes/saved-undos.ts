@@ -2,15 +2,18 @@
  * Where unfinished undos keep their sources. An undo's own writes cause snapshots, after which the
  * server purges the log that a second run would need.
  */
+
 import { createHash } from 'node:crypto';
-import { lstat, mkdir, readdir, realpath } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { lstat, mkdir, readdir, realpath, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve, sep } from 'node:path';
 import { errorOf } from '../../base/error-of.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
-import { syncDirectory } from '../../io/node/replace-file.ts';
+import { removeUnfinishedFiles, syncDirectory } from '../../io/node/replace-file.ts';
 import type { GuardInfo } from '../../protocol/exact.ts';
 import { rebase } from '../../subtree/paths.ts';
+import { withCleanup } from '../signals.ts';
 import { readUndoHeader, type UndoContent, type UndoHeader, writeUndoFile } from './undo-file.ts';
 
 export interface SavedUndo extends UndoHeader {
@@ -62,7 +65,13 @@ export async function saveUndo(
         throw new Error(`${parent} is in the data directory`);
       const file = join(await privateDirectory(parent, true), name);
       const header = { ...facts, finishing: finishingFrom(file) };
-      await writeUndoFile(file, header, content);
+      const isNew = !existsSync(file);
+      const write = (): Promise<void> => writeUndoFile(file, header, content);
+      await withCleanup(removeUnfinishedFiles, write).catch(async (error: unknown) => {
+        // The file may be there without being durable.
+        if (isNew) await rm(file, { force: true });
+        throw error;
+      });
       return { ...header, file };
     } catch (error) {
       reasons.push(errorOf(error).message);

@@ -84,7 +84,11 @@ export async function replaceFile(
   } finally {
     unfinished.delete(temporary);
   }
-  if (!options.isCache) await syncDirectory(directory);
+  if (options.isCache) return;
+  await syncDirectory(directory).catch((error: Error) => {
+    error.message += '; the file has its new content, which may be lost in a power failure';
+    throw error;
+  });
 }
 
 export function isWrittenInPlace(path: string, stats: Stats | undefined): boolean {
