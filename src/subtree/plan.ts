@@ -1,5 +1,6 @@
 import { isWithin, parentPath } from '../base/path.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
+import { Perm } from '../protocol/constants.ts';
 import type { ExactAnnouncement, GuardInfo } from '../protocol/exact.ts';
 import { isSameAcl } from './acl.ts';
 import { type Ancestor, ancestorsOf, missingAncestors, unclosedAncestors } from './ancestors.ts';
@@ -237,7 +238,9 @@ async function readExisting(
         throw new SubtreeError('conflict', `${path} is ephemeral; nothing was written`);
       }
       const mayBeSame = znode.acl?.some(isRedacted) && isSameData(data, znode.data);
-      if (mayBeSame && existing !== 'skip') unreadable.add(path);
+      // An admin sees `user:x` only if that is the stored id, which `overwrite` can correct.
+      const mayCorrect = existing === 'overwrite' && (znode.perms ?? Perm.admin) & Perm.admin;
+      if (mayBeSame && existing !== 'skip' && !mayCorrect) unreadable.add(path);
       else current.set(path, znode);
     });
     if (current.size > 0 && children.size === 0) {
