@@ -35,7 +35,8 @@ export interface Reference {
 }
 
 const REFUSAL = /nothing (was|has been) \w+|nothing changed/;
-const EFFECT = /partly|may have|may be|is applied|were deleted|is incomplete/;
+const EFFECT =
+  /partly|may have|may be|is applied|were deleted|is incomplete|is unfinished|^created /m;
 const FINISHING = /(?:finish|continue)[^"\n]*"quoll ([^"]+)"/gi;
 /** A refusal may name credentials, and the next one a command. */
 const RERUNS_MAX = 3;
@@ -55,7 +56,11 @@ export function runUninterrupted(row: SweepRow): Promise<Reference> {
     const { code, text, writes } = await row.stopper(testbed, args, { at: 0, how: 'kill' });
     strictEqual(code, 0, text);
     const expected = await observe(row, testbed);
-    ok(writes > 0 && differences(row, before, expected).length > 0, 'the row changes nothing');
+    const changed = differences(row, before, expected);
+    ok(
+      writes > 0 && changed.some((key) => row.whole?.test(key) ?? true),
+      'the row changes nothing',
+    );
     return { writes, expected };
   });
 }
@@ -71,11 +76,23 @@ export function violationAt(row: SweepRow, stop: Stop, expected: Observed): Prom
       const stopped = await observe(row, testbed);
       checkStopped(row, first, { before, stopped, expected });
       const isDone = differences(row, stopped, expected).length === 0;
+      const hasBegun = differences(row, stopped, before).some((key) => !key.startsWith('file '));
+      if (row.kind === 'steps' && stop.how !== 'kill' && first.code !== 0 && hasBegun && !isDone)
+        ok(finishingCommand(first.text, args), 'no command to finish it is printed');
       if (first.code !== 0 && !(row.kind === 'once' && isDone)) {
-        const next = (first.code !== null && finishingCommand(first.text, args)) || args;
+        const next = (stop.how !== 'kill' && finishingCommand(first.text, args)) || args;
         await finish(row, testbed, next, expected, printed);
       }
-      deepStrictEqual(differences(row, await observe(row, testbed), expected), []);
+      // A file that the disk refuses to delete can only be reported.
+      const isReported = (key: string): boolean =>
+        first.text.includes(
+          `cannot delete ${testbed.file(/^file ([^:]+)/.exec(key)?.[1] ?? '?')},`,
+        );
+      const wrong = differences(row, await observe(row, testbed), expected);
+      deepStrictEqual(
+        wrong.filter((key) => !isReported(key)),
+        [],
+      );
       doesNotMatch(printed.join(), new RegExp(PASSWORD), 'a password is printed');
       return null;
     } catch (error) {
@@ -104,7 +121,6 @@ function checkStopped(
   if (changed.length === 0) return;
   doesNotMatch(text, REFUSAL, `a refusal has changed ${changed[0]}`);
   match(text, EFFECT, `the failure does not mention its effect on ${changed[0]}`);
-  if (kind === 'steps') ok(finishingCommand(text, []), 'no command to finish it is printed');
   if (kind === 'once') match(text, /"quoll (ls|get|tenants show)\b/, 'no check is named');
 }
 

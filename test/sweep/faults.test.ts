@@ -1,5 +1,8 @@
 /** Outcomes that need more than a stop and a rerun: refusals, lost sources and the passing of time. */
+import { execFile, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { runWithStdio } from '../../src/cli/stdio.test-helper.ts';
 import { connect } from '../../src/entry/client.ts';
@@ -7,7 +10,7 @@ import { deleteSubtree } from '../../src/subtree/delete.ts';
 import { intercepted, plain, raise, treeOf } from '../../src/subtree/subtree.test-helper.ts';
 import { copySubtree } from '../../src/subtree/write.ts';
 import { createApp, loseApp, SMALL_BATCHES } from './server-rows.ts';
-import { atServerWrite } from './stops.ts';
+import { atServerWrite, BIN } from './stops.ts';
 import { login, only, SweepTestbed } from './testbed.ts';
 
 const READABLE = [...only('app'), { scheme: 'world', id: 'anyone', perms: 1 }];
@@ -124,6 +127,27 @@ test('an undo finishes from its saved source once the log is gone', async (testb
   });
   expect(testbed.listing()).toEqual({});
 });
+
+/** As in the chart's pods, where /var/tmp is a volume. The mounts exist only for the command. */
+const READ_ONLY_ROOT = `
+  mount --bind "$1" /var/tmp; mount -o "remount,bind,$2" /var/tmp; shift 2
+  mount --rbind /tmp /tmp; mount -o remount,bind,ro /tmp; mount -o remount,bind,ro /
+  cd /; unset TMPDIR; exec "$@"`;
+const IN_POD = ['--map-root-user', '--mount', 'sh', '-ec', READ_ONLY_ROOT, 'sh'];
+const CAN_MOUNT = spawnSync('unshare', [...IN_POD, '/var/tmp', 'rw', 'true']).status === 0;
+
+it.runIf(CAN_MOUNT && ![BIN, tmpdir()].some((path) => path.startsWith('/var/tmp'))).each([
+  ['rw', /finish it with .* --from \/var\/tmp\/quoll-undo-0\//],
+  ['ro', /cannot save the earlier state: .*\nIf the undo is interrupted/],
+])('an undo works with a read-only root, and /var/tmp mounted %s', (access, text) =>
+  SweepTestbed.with([], async (testbed) => {
+    const undo = [process.execPath, BIN, 'undo', ...(await loseApp(testbed))];
+    const args = [...IN_POD, testbed.files, access, ...undo, '--server', testbed.server];
+    expect((await promisify(execFile)('unshare', args)).stderr).toMatch(text);
+    expect(await testbed.znodes()).toMatchObject({ 'counter /app/queue': 4 });
+    expect(testbed.listing()).toEqual({});
+  }),
+);
 
 for (const sign of ['guard', 'saved source']) {
   test(`a relative time is refused while an undo has left its ${sign}`, async (testbed) => {

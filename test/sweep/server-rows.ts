@@ -70,8 +70,8 @@ function transfers([name, acl]: [string, Acl]): SweepRow[] {
   const load = (...flags: string[]): Prepare => {
     return async (testbed) => {
       await createApp(testbed, acl);
-      await testbed.asSuper('dump', '/app', testbed.file('app.json'), ...flags);
-      return [testbed.file('app.json'), '/new', ...SMALL_BATCHES];
+      await testbed.asSuper('dump', '/app', testbed.file('app.dump'), ...flags);
+      return [testbed.file('app.dump'), '/new', ...SMALL_BATCHES];
     };
   };
   return [

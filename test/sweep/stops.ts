@@ -8,7 +8,7 @@ import { Kept } from '../../src/cli/terminal.test-helper.ts';
 import { Client } from '../../src/client/client.ts';
 import type { SweepTestbed } from './testbed.ts';
 
-const BIN = fileURLToPath(new URL('../../dist/quoll.cjs', import.meta.url));
+export const BIN: string = fileURLToPath(new URL('../../dist/quoll.cjs', import.meta.url));
 const PRELOAD = fileURLToPath(new URL('stop-at-file-write.cjs', import.meta.url));
 
 /**

@@ -1,0 +1,153 @@
+/** The commands that write files. */
+import { chownSync, cpSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { runWithStdio } from '../../src/cli/stdio.test-helper.ts';
+import { connect } from '../../src/entry/client.ts';
+import { TestRun } from '../../src/runtime/running-server.test-helper.ts';
+import { StorageError } from '../../src/storage/errors.ts';
+import { contents } from '../../src/subtree/subtree.test-helper.ts';
+import type { SweepRow } from './contract.ts';
+import { createApp, loseApp } from './server-rows.ts';
+import { atFileWrite } from './stops.ts';
+import type { Observed, SweepTestbed } from './testbed.ts';
+
+const NOBODY = 65_534;
+
+function row(
+  command: string,
+  variant: string,
+  prepare: SweepRow['prepare'],
+  traits: Partial<SweepRow> = {},
+): SweepRow {
+  return { command, variant, stopper: atFileWrite, kind: 'repeatable', prepare, ...traits };
+}
+
+/** As root, the command then has to keep another user's ownership. */
+function owned(path: string): string {
+  if (process.getuid?.() === 0) chownSync(path, NOBODY, NOBODY);
+  return path;
+}
+
+async function oldFile(testbed: SweepTestbed, name: string): Promise<string> {
+  await createApp(testbed);
+  writeFileSync(testbed.file(name), 'old', { mode: 0o600 });
+  return owned(testbed.file(name));
+}
+
+function into(testbed: SweepTestbed): string[] {
+  mkdirSync(testbed.file('new'));
+  return ['--into', owned(testbed.file('new'))];
+}
+
+function copyFiles(from: string, to: string): void {
+  cpSync(from, to, { recursive: true, filter: (path) => !statSync(path).isSocket() });
+}
+
+/** The sources lie outside the files that are compared. */
+async function backupOf(testbed: SweepTestbed): Promise<string> {
+  await createApp(testbed);
+  await testbed.asSuper('backup', `${testbed.files}.qsnap`);
+  return `${testbed.files}.qsnap`;
+}
+
+async function stoppedDirectory(testbed: SweepTestbed): Promise<string> {
+  const directory = `${testbed.files}.stopped`;
+  const run = await TestRun.start(['preAllocSize=1024'], { directory });
+  await testbed.offline(
+    'create',
+    '-p',
+    '/app/a',
+    'data',
+    '--server',
+    `127.0.0.1:${run.server.port}`,
+  );
+  await run.end(true);
+  return `${directory}/data`;
+}
+
+/** What a server would serve from the new directory. Its refusal to start counts as a guard. */
+async function served(testbed: SweepTestbed): Promise<Observed> {
+  const directory = `${testbed.files}.served`;
+  copyFiles(testbed.file('new'), `${directory}/data`);
+  try {
+    const run = await TestRun.start(['preAllocSize=1024'], { directory });
+    const zk = await connect(`127.0.0.1:${run.server.port}`);
+    const result = JSON.stringify(await contents(zk, '/app'));
+    await zk.close();
+    await run.end(true);
+    return { ...testbed.listing(), result };
+  } catch (error) {
+    if (!(error instanceof StorageError)) throw error;
+    return { ...testbed.listing(), 'guard new': 'a server refuses it' };
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
+/** Whether the command's dry run accepts the file or directory. */
+function readBy(command: string, name: string): Partial<SweepRow> {
+  const observe = async (testbed: SweepTestbed): Promise<Observed> => {
+    // An export has no log.
+    const log = command === 'import' ? ['--data-log-dir', testbed.file(name)] : [];
+    const { code, out } = await runWithStdio([
+      command,
+      testbed.file(name),
+      ...log,
+      '--dry-run',
+      '--json',
+    ]);
+    return { ...testbed.listing(), result: code === 0 ? JSON.parse(out).znodes : 'refused' };
+  };
+  return { observe, whole: /^result/ };
+}
+
+const NEW_DIRECTORY = { observe: served, whole: /^result/, kind: 'steps' } as const;
+
+const fromStopped: SweepRow['prepare'] = async (testbed) => [
+  await stoppedDirectory(testbed),
+  ...into(testbed),
+];
+
+export const FILE_ROWS: readonly SweepRow[] = [
+  row(
+    'dump',
+    'over a file',
+    async (testbed) => ['/app', await oldFile(testbed, 'app.json'), '--server', testbed.server],
+    { whole: /^file app/ },
+  ),
+  row(
+    'backup',
+    'over a file',
+    async (testbed) => [
+      await oldFile(testbed, 'b.qsnap'),
+      '--force',
+      '--data-dir',
+      testbed.dataDir,
+    ],
+    readBy('restore', 'b.qsnap'),
+  ),
+  row(
+    'undo',
+    'its saved source',
+    async (testbed) => [...(await loseApp(testbed)), '--server', testbed.server],
+    { kind: 'steps', whole: /^znode/ },
+  ),
+  row('certs', 'a new CA', async (testbed) => ['--dir', testbed.file('certs')]),
+  row(
+    'restore',
+    'a backup',
+    async (testbed) => [await backupOf(testbed), ...into(testbed)],
+    NEW_DIRECTORY,
+  ),
+  row('recover', 'a stopped server', fromStopped, NEW_DIRECTORY),
+  row('export', 'a stopped server', fromStopped, readBy('import', 'new')),
+  row(
+    'import',
+    'an export',
+    async (testbed) => {
+      const source = `${testbed.files}.exported`;
+      await testbed.offline('export', await stoppedDirectory(testbed), '--into', source);
+      return [source, '--data-log-dir', source, ...into(testbed)];
+    },
+    NEW_DIRECTORY,
+  ),
+];

@@ -1,0 +1,49 @@
+import { expect, it } from 'vitest';
+import { fullName, leafCommands } from '../../src/cli/defaults/options.ts';
+import { createProgram } from '../../src/cli/program.ts';
+import { Kept } from '../../src/cli/terminal.test-helper.ts';
+import { SEED } from '../lib/seed.mjs';
+import { runUninterrupted, type SweepRow, violationAt } from './contract.ts';
+import { FILE_ROWS } from './file-rows.ts';
+import { OPERATOR_ROWS } from './operator-rows.ts';
+import { SERVER_ROWS } from './server-rows.ts';
+import { type Stop, WAYS } from './stops.ts';
+import { REASONS, UNCHECKED } from './without-rows.ts';
+
+const STOPS_ALL = process.env.QUOLL_SWEEP === 'all';
+const ROW_TIMEOUT_MS = 1_800_000;
+const ROWS: readonly SweepRow[] = [...SERVER_ROWS, ...OPERATOR_ROWS, ...FILE_ROWS];
+
+/** Evenly spread, from a write that differs between rows, ways and seeds. */
+function stopsOf(row: SweepRow, writes: number): Stop[] {
+  // Each stop at a file write starts a process.
+  const sample = FILE_ROWS.includes(row) ? 1 : 2;
+  const stride = STOPS_ALL ? 1 : Math.ceil(writes / sample);
+  return WAYS.flatMap((how, way) =>
+    Array.from({ length: writes }, (_, i) => ({ how, at: i + 1 })).filter(
+      ({ at }) => (at + 41 * way + 17 * (SEED + ROWS.indexOf(row))) % stride === 0,
+    ),
+  );
+}
+
+it('has a row or a reason for each command, or lists it as unchecked', () => {
+  const program = createProgram({ terminal: new Kept().terminal, setExitCode: () => {} });
+  const swept = new Set(ROWS.map(({ command }) => command));
+  const listed = [...swept, ...Object.values(REASONS).flat(), ...UNCHECKED];
+  expect(listed.sort()).toEqual(leafCommands(program).map(fullName).sort());
+});
+
+for (const row of ROWS) {
+  // The path of a file descriptor comes from /proc.
+  it.runIf(process.platform === 'linux' || !FILE_ROWS.includes(row))(
+    `${row.command}: ${row.variant}`,
+    async () => {
+      const { writes, expected } = await runUninterrupted(row);
+      const violations: (string | null)[] = [];
+      for (const stop of stopsOf(row, writes))
+        violations.push(await violationAt(row, stop, expected));
+      expect(violations.filter(Boolean).join('\n'), `of ${violations.length} stops`).toBe('');
+    },
+    ROW_TIMEOUT_MS,
+  );
+}

@@ -1,0 +1,26 @@
+/** The commands that need no row, by reason. */
+export const REASONS: Readonly<Record<string, readonly string[]>> = {
+  'changes nothing': [
+    ...'status explain wait safe-to-stop top members preflight log config version'.split(' '),
+    ...'ls get exists stat watch tree find du diff completion'.split(' '),
+    ...['sessions list', 'archive list', 'archive verify'],
+    ...['tenants show', 'tenants suggest', 'tenants check', 'tenants digest'],
+  ],
+  'runs a server, which test/disk and test/durability stop at its writes': ['serve'],
+  'only waits, and appends messages to its log': ['pre-stop'],
+  'changes only statistics or connections, which are not stored': ['4lw', 'shed'],
+  'creates znodes that the server deletes after its session': ['lock', 'bench'],
+  'is another name of "recover DIR --into NEW"': ['rescue'],
+};
+
+/** These change something and have no row, so the sweep says nothing about them. Add none. */
+export const UNCHECKED: readonly string[] = [
+  'archive begin',
+  'archive remove',
+  'cancel-take-over',
+  'check',
+  'cutover',
+  'ensemble',
+  'replace',
+  'resolve',
+];
