@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { eventually } from '../../test/lib/waiting.mjs';
 import { Connection } from '../../test/lib/wire.mjs';
+import { PING_AFTER_MS } from '../open-loop.mjs';
 import { sleep } from '../processes.mjs';
 import { write } from './operations.mjs';
 
@@ -15,19 +16,21 @@ const STRAGGLERS_MS = 2_000;
 export async function measureTraffic(ensemble) {
   const servers = [await ensemble.find('leader'), ...ensemble.observers];
   const [writer, ...readers] = await Promise.all(servers.map((one) => Connection.open(one)));
+  const pings = [writer, ...readers].map((one) =>
+    setInterval(() => one.ping(), PING_AFTER_MS).unref(),
+  );
   const kilobytesOf = async (work) => {
     const before = await ensemble.farBytes();
     await work();
     return ((await ensemble.farBytes()) - before) / 1_000;
   };
   const replicate = async ({ count, bytes }) => {
-    for (let i = 0; i < count; i++) {
+    const writes = Array.from({ length: count }, async (_, i) => {
+      await sleep(i * PAUSE_MS);
       const data = randomBytes(bytes / 2).toString('hex');
-      await Promise.all([
-        write(writer, { kind: 'set', path: '/', data, version: -1 }),
-        sleep(PAUSE_MS),
-      ]);
-    }
+      await write(writer, { kind: 'set', path: '/', data, version: -1 });
+    });
+    await Promise.all(writes);
     for (const reader of readers) {
       const hasAll = async () =>
         (await reader.getChildren('/')) && reader.lastZxid >= writer.lastZxid;
@@ -38,6 +41,7 @@ export async function measureTraffic(ensemble) {
   const idle = await kilobytesOf(() => sleep(1_000 * IDLE_SECONDS));
   const small = await kilobytesOf(() => replicate(SMALL));
   const large = await kilobytesOf(() => replicate(LARGE));
+  for (const timer of pings) clearInterval(timer);
   for (const connection of [writer, ...readers]) connection.drop();
   return {
     'idle-bytes': { unit: 'kB', value: idle / IDLE_SECONDS },

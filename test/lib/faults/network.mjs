@@ -198,7 +198,7 @@ export class Network {
     const args = [device, port, String(this.#roundTripMs / 2), ...spared];
     const cable = launch(['python3', join(import.meta.dirname, 'delay.py'), ...args]);
     this.#helpers.push(cable);
-    cable.stderr.pipe(process.stderr);
+    cable.stderr.on('data', (text) => process.stderr.write(text));
     await Promise.race([once(cable.stdout, 'data'), cable.ended]);
   }
 }
