@@ -81,6 +81,15 @@ function some<T>(prng: Prng, all: readonly T[]): T[] {
   return chosen.length > 0 ? chosen : [prng.pick(all)];
 }
 
+function drawFaults(prng: Prng, servers: number): string[] {
+  if (prng.chance(0.05)) return [];
+  const several = servers > 2 ? [...Object.keys(ENSEMBLE_FAULTS), WIPE] : [];
+  // It comes with `pause`, because a draw of its own would change the scenarios' later draws.
+  const single = Object.keys(FAULTS).filter((name) => name !== 'pauseAll');
+  const drawn = some(prng, [...single, ...several]);
+  return drawn.includes('pause') ? [...drawn, 'pauseAll'] : drawn;
+}
+
 /** Mostly three, the usual size in production. */
 function drawSize(prng: Prng): number {
   return prng.pick([3, 3, 3, 3, 3, 1, 5]);
@@ -232,9 +241,7 @@ function drawRun(root: Prng, seed: number, said: Partial<Options>): Options {
   const servers = said.servers ?? drawSize(prng);
   const clients = prng.between(1, 6);
   const detectsOnly = servers < 3 && prng.chance(0.1);
-  const several = [...Object.keys(ENSEMBLE_FAULTS), WIPE];
-  const possible = [...Object.keys(FAULTS), ...(servers > 2 ? several : [])];
-  const faults = said.faults ?? (prng.chance(0.05) ? [] : some(prng, possible));
+  const faults = said.faults ?? drawFaults(prng, servers);
   const reconfigures = faults.includes('reconfigure');
   const observers = servers > 3 || (servers > 2 && prng.chance(0.1)) ? prng.below(2) : 0;
   const spares = reconfigures ? prng.between(0, 2) : 0;
