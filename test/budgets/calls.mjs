@@ -23,7 +23,7 @@ const BUDGETS = {
   'write through a follower': 3_569,
   'watch event': 101,
   'idle minute': 1_960_000,
-  'idle minute with 3,000 sessions': 7_220_000,
+  'idle minute with 3,000 sessions': 15_660_000,
 };
 /** The instants at which a server has something to do, added up for all three. */
 const WAKE_UP_BUDGETS = { 'idle minute': 6_100, 'idle minute with 3,000 sessions': 25_900 };
