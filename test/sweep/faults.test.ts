@@ -88,6 +88,16 @@ test('a delete that fails halfway says so', async (testbed) => {
   });
 });
 
+test('a create that is denied below its new parent says so', async (testbed) => {
+  for (const args of [
+    ['create', '-p', '/a/b'],
+    ['set', '-c', '/c/d'],
+  ]) {
+    const { err } = await quoll(testbed, ...args, 'data', '--acl', 'world:anyone:r');
+    expect(err).toContain(`parents of ${args[2]} may have been created`);
+  }
+});
+
 test('a refused recursive ACL change changes nothing', async (testbed) => {
   await createApp(testbed);
   await testbed.zk.setACL('/app/config', READABLE);

@@ -2,7 +2,13 @@ import { errorOf } from '../../base/error-of.ts';
 import { JUTE_MAXBUFFER_DEFAULT } from '../../base/limits.ts';
 import { parentPath } from '../../base/path.ts';
 import { shellWord } from '../../base/shell-word.ts';
-import { NodeExistsError, NoNodeError, ZooKeeperError } from '../../client/errors.ts';
+import {
+  NoAuthError,
+  NodeExistsError,
+  NoNodeError,
+  QuotaExceededError,
+  ZooKeeperError,
+} from '../../client/errors.ts';
 import type { NodeOptions } from '../../client/node-options.ts';
 import type { AclEntry } from '../../protocol/acl.ts';
 import type { Stat } from '../../protocol/records.ts';
@@ -15,7 +21,7 @@ import { type DigestArguments, usableAcl } from './acl.ts';
 import { clientTree } from './client-tree.ts';
 import { count, statJson } from './format.ts';
 import { readInput, requestLimit } from './input.ts';
-import type { ZnodeRun } from './run.ts';
+import { warner, type ZnodeRun } from './run.ts';
 import { UnfinishedError, withSteps } from './steps.ts';
 import { statOf } from './traverse.ts';
 
@@ -47,6 +53,18 @@ export function namingCheck(command: 'ls' | 'get', path: string): (error: unknow
   };
 }
 
+/** New parents can use up a quota, or have an ACL that denies the next creation. */
+function notingParents(run: ZnodeRun, { acl }: DataArguments): (error: unknown) => never {
+  return (error) => {
+    const isLate =
+      error instanceof QuotaExceededError ||
+      (error instanceof NoAuthError && (acl !== undefined || error.path !== run.path));
+    if (isLate && parentPath(run.path) !== '/')
+      warner(run)(`missing parents of ${run.path} may have been created`);
+    throw error;
+  };
+}
+
 export async function set(
   run: ZnodeRun,
   args: DataArguments & { ifVersion?: number; create?: boolean },
@@ -61,7 +79,7 @@ export async function set(
     );
   }
   const stat = args.create
-    ? await setOrCreate(zk, path, data, aclOf(run, args))
+    ? await setOrCreate(zk, path, data, aclOf(run, args)).catch(notingParents(run, args))
     : await zk
         .setData(path, data, { version: args.ifVersion ?? -1 })
         .catch(namingCheck('get', path));
@@ -127,7 +145,9 @@ export async function create(run: ZnodeRun, args: CreateArguments): Promise<void
     acl: aclOf(run, args),
     ...(args.ttl === undefined ? {} : { ttlMs: args.ttl }),
   };
-  const creation = zk[args.parents ? 'createRecursive' : 'create'](run.path, data, options);
+  const creation = args.parents
+    ? zk.createRecursive(run.path, data, options).catch(notingParents(run, args))
+    : zk.create(run.path, data, options);
   const path = await creation.catch(namingCheck('ls', parentPath(run.path)));
   if (json) output.json({ path });
   else output.line(path);
