@@ -26,7 +26,7 @@ const BUDGETS = {
   'idle minute with 3,000 sessions': 15_660_000,
 };
 /** The instants at which a server has something to do, added up for all three. */
-const WAKE_UP_BUDGETS = { 'idle minute': 6_100, 'idle minute with 3,000 sessions': 25_900 };
+const WAKE_UP_BUDGETS = { 'idle minute': 4_750, 'idle minute with 3,000 sessions': 25_900 };
 const ALLOWANCE = 0.03;
 /** An optimizer removes allocations at unpredictable times, and its inlined calls go uncounted. */
 const FLAGS = ['--no-opt', '--no-maglev', '--sampling-heap-profiler-suppress-randomness'];
