@@ -29,6 +29,8 @@ export class LogSourceSelector {
   private trialMs = TRIAL_MS_MIN;
   /** The slot that is missing, and since when; null: none is. */
   private missing: { readonly slot: number; readonly sinceMs: number } | null = null;
+  /** The first slot that the voter has reported. It may have been decided long before. */
+  private backlogSlot: number | null = 0;
 
   constructor(tree: BroadcastTreeStatus, nowMs: () => number, lagMsMax: number) {
     this.lagMsMax = lagMsMax;
@@ -37,8 +39,13 @@ export class LogSourceSelector {
     this.trialAtMs = nowMs() + TRIAL_MS_MIN;
   }
 
+  voterLost(): void {
+    this.backlogSlot = null;
+  }
+
   /** The voter reports that `slot` is decided. The local log reaches `decidedSlot`. */
   heard(slot: number, decidedSlot: number): void {
+    this.backlogSlot ??= slot;
     if (slot <= decidedSlot) return;
     this.missing ??= { slot, sinceMs: this.nowMs() };
   }
@@ -47,15 +54,17 @@ export class LogSourceSelector {
   changes(decidedSlot: number, isFed: boolean): boolean {
     const nowMs = this.nowMs();
     if (this.missing !== null && this.missing.slot <= decidedSlot) this.missing = null;
-    if (this.isUsed) return this.failed(nowMs);
+    if (this.isUsed) return this.failed(decidedSlot, nowMs);
     if (!isFed || !this.tree.isThere || nowMs < this.trialAtMs) return false;
     this.isUsed = true;
     this.missing = null;
     return true;
   }
 
-  private failed(nowMs: number): boolean {
-    const lagMsMax = this.lagMsMax * (this.tree.isReceiving ? RECEIVING_FACTOR : 1);
+  private failed(decidedSlot: number, nowMs: number): boolean {
+    // A root that lags is always receiving, and the observer may have left it for that lag.
+    const awaitsLongEntry = this.tree.isReceiving && decidedSlot >= (this.backlogSlot ?? 0);
+    const lagMsMax = this.lagMsMax * (awaitsLongEntry ? RECEIVING_FACTOR : 1);
     const isLate = this.missing !== null && nowMs - this.missing.sinceMs > lagMsMax;
     if (this.tree.isThere && !isLate) {
       // The tree has worked for a long time, so reset the backoff.

@@ -212,6 +212,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     }
     this.current = null;
     this.reportedSlot = 0;
+    this.broadcast.voterLost();
     this.gone = link.member.serverId;
     this.replica?.follow(null, NO_BALLOT);
     if (this.candidate === null) this.seek();
