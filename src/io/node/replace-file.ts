@@ -41,6 +41,8 @@ const DESCRIPTOR = /^\/dev\/(stdout|stderr|fd\/\d+)$|^\/proc\/\w+\/fd\/\d+$/;
 const TEMPORARY = /^\.quoll-(\d+)-(\d+)-\w*\.tmp$/;
 /** A process on another host cannot be asked whether it still runs. */
 const ABANDONED_AFTER_MS = 86_400_000;
+/** A change of owner is not allowed, or the file system or user namespace has no such owner. */
+const CHOWN_REFUSALS = ['EPERM', 'EACCES', 'EINVAL', 'ENOTSUP', 'ENOSYS'];
 const STICKY = 0o1000;
 
 const unfinished = new Set<string>();
@@ -120,8 +122,12 @@ async function keepAccess(
   let bits = old.mode & (keptBits ?? 0);
   try {
     // Only root can give a file to another user.
-    await file.chown(old.uid, old.gid).catch(() => file.chown(-1, old.gid));
+    await file.chown(old.uid, old.gid).catch((error: NodeJS.ErrnoException) => {
+      if (!CHOWN_REFUSALS.includes(error.code ?? '')) throw error;
+      return file.chown(-1, old.gid);
+    });
   } catch (error) {
+    if (!CHOWN_REFUSALS.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
     // The file has another group now. That group must not read a secret, and the old group must
     // not lose a file that is meant to be shared.
     if ((mode & 0o077) === 0) bits &= 0o700;
