@@ -1,9 +1,21 @@
 /** The commands that write files. */
-import { chownSync, cpSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+
+import {
+  chownSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { runWithStdio } from '../../src/cli/stdio.test-helper.ts';
 import { connect } from '../../src/entry/client.ts';
+import { NodeDisk } from '../../src/io/node/disk.ts';
 import { TestRun } from '../../src/runtime/running-server.test-helper.ts';
 import { StorageError } from '../../src/storage/errors.ts';
+import { append, recover } from '../../src/storage/storage.test-helper.ts';
 import { contents } from '../../src/subtree/subtree.test-helper.ts';
 import type { SweepRow } from './contract.ts';
 import { createApp, loseApp } from './server-rows.ts';
@@ -107,6 +119,28 @@ const fromStopped: SweepRow['prepare'] = async (testbed) => [
   ...into(testbed),
 ];
 
+/** Later segments exist, so the flipped bit is not taken for a torn write. */
+async function corruptLog(testbed: SweepTestbed): Promise<string[]> {
+  const dataDir = testbed.file('data');
+  const { storage } = await recover(new NodeDisk(), { dataDir });
+  for (let i = 0; i < 40; i++) await append(storage, [new Uint8Array(700).fill(i + 1)]);
+  await storage.close();
+  const log = `${dataDir}/quoll/log`;
+  const segment = `${log}/${readdirSync(log).sort()[1]}`;
+  writeFileSync(
+    segment,
+    readFileSync(segment).map((byte, at) => (at === 2_000 ? byte ^ 1 : byte)),
+  );
+  return [dataDir, '--accept-loss'];
+}
+
+/** The entries that stay, and the files with the removed ones. */
+async function checked(testbed: SweepTestbed): Promise<Observed> {
+  const { code, out } = await runWithStdio(['check', testbed.file('data'), '--json']);
+  const saved = Object.entries(testbed.listing()).filter(([key]) => key.endsWith('.qlog.lost'));
+  return { ...Object.fromEntries(saved), result: code === 0 ? JSON.parse(out).entries : 'corrupt' };
+}
+
 export const FILE_ROWS: readonly SweepRow[] = [
   row(
     'dump',
@@ -150,4 +184,5 @@ export const FILE_ROWS: readonly SweepRow[] = [
     },
     NEW_DIRECTORY,
   ),
+  row('check', 'accepting a loss', corruptLog, { observe: checked, whole: /^result/ }),
 ];

@@ -18,7 +18,6 @@ export const UNCHECKED: readonly string[] = [
   'archive begin',
   'archive remove',
   'cancel-take-over',
-  'check',
   'cutover',
   'ensemble',
   'replace',

@@ -9,7 +9,14 @@ import { pathsOf } from '../../storage/files.ts';
 import { openStorage } from '../../storage/storage.ts';
 import type { RecoveryReport } from '../../storage/types.ts';
 import { ExitCode } from '../exit-code.ts';
-import { bytesText, columns, paint, printFailure, type Terminal } from '../terminal.ts';
+import {
+  bytesText,
+  columns,
+  paint,
+  printFailure,
+  printWarning,
+  type Terminal,
+} from '../terminal.ts';
 
 export interface CheckArguments {
   readonly dataLogDir?: string;
@@ -44,8 +51,14 @@ export async function runCheck(
       printFailure(terminal, noLogAdvice(dataDir));
       return ExitCode.invocation;
     }
-    loss = await cutAtCorruption(place);
-    report = await checkAlone(place);
+    try {
+      loss = await cutAtCorruption(place);
+      report = await checkAlone(place);
+    } catch (error) {
+      if (loss !== null || !isDiskError(error, 'ELOCKED'))
+        printWarning(terminal, 'the log may be partly truncated; the same command continues that');
+      throw error;
+    }
   }
   if (options.json === true) terminal.out(asJson(reportAsJson(dataDir, report, loss)));
   else printReport(dataDir, report, loss, terminal);
