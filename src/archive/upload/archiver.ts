@@ -75,13 +75,13 @@ export class Archiver implements ArchiveStatus {
   private readonly options: UploadOptions;
   private readonly progress: UploadProgress;
   private readonly writer: ObjectWriter;
-  private readonly follower: ArchiveTipTracker;
-  private readonly log: LogUpload;
-  private readonly tasks: UploadTaskScheduler;
-  private readonly note: ResumePointFile;
-  private readonly presence: MissingArchiveDetector;
-  private readonly marks: LivenessMarkWriter;
-  private readonly warnings: LogRateLimiter;
+  private readonly tipTracker: ArchiveTipTracker;
+  private readonly logUpload: LogUpload;
+  private readonly taskScheduler: UploadTaskScheduler;
+  private readonly resumePoint: ResumePointFile;
+  private readonly missingDetector: MissingArchiveDetector;
+  private readonly markWriter: LivenessMarkWriter;
+  private readonly warningLimiter: LogRateLimiter;
   private task: PeriodicTask | null = null;
   private isRunning = false;
   private isBusy = false;
@@ -94,43 +94,49 @@ export class Archiver implements ArchiveStatus {
   private hasUploadFailed = false;
   private uploadsAtLook = 0;
   private rivalProgress = '';
-  /** Monotonic times. `quietMs`: no other server has been seen to upload since then. */
-  private checkpointMs = 0;
-  private quietMs = Number.NEGATIVE_INFINITY;
+  /** Monotonic times. `quietSinceMs`: no other server has been seen to upload since then. */
+  private checkpointAtMs = 0;
+  private quietSinceMs = Number.NEGATIVE_INFINITY;
   private lookedMs: number | null = null;
-  private logUploadedMs = Number.NEGATIVE_INFINITY;
+  private logUploadedAtMs = Number.NEGATIVE_INFINITY;
   private unansweredSinceMs: number | null = null;
-  private retryMs = 0;
+  private retryAtMs = 0;
   /** When the other servers last had time to continue from a slot that this one had trimmed. */
-  private deferredMs = Number.NEGATIVE_INFINITY;
+  private deferredAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: UploadOptions) {
     this.options = options;
     this.progress = new UploadProgress(options.source.storage);
     const report = (error: Error): void => this.report(error);
-    this.presence = new MissingArchiveDetector(
+    this.missingDetector = new MissingArchiveDetector(
       options,
       hexOf(options.source.storage.identity.clusterId),
       report,
     );
-    this.writer = new ObjectWriter(options, this.progress, this.presence);
-    this.follower = new ArchiveTipTracker(options, this.progress, this.writer, this.presence);
-    this.marks = new LivenessMarkWriter(options, this.progress, this.writer, report);
-    this.log = new LogUpload(options, this.progress, this.writer);
-    this.tasks = new UploadTaskScheduler(
+    this.writer = new ObjectWriter(options, this.progress, this.missingDetector);
+    this.tipTracker = new ArchiveTipTracker(
       options,
       this.progress,
       this.writer,
-      this.presence,
+      this.missingDetector,
+    );
+    this.markWriter = new LivenessMarkWriter(options, this.progress, this.writer, report);
+    this.logUpload = new LogUpload(options, this.progress, this.writer);
+    this.taskScheduler = new UploadTaskScheduler(
+      options,
+      this.progress,
+      this.writer,
+      this.missingDetector,
       report,
     );
-    this.note = new ResumePointFile(options, this.progress, report);
-    this.warnings = new LogRateLimiter(options.clock, WARN_EVERY_MS);
+    this.resumePoint = new ResumePointFile(options, this.progress, report);
+    this.warningLimiter = new LogRateLimiter(options.clock, WARN_EVERY_MS);
   }
 
   get lagMs(): number {
     const { nowMs } = this;
-    const sinceMs = this.tasks.unprotectedSinceMs ?? this.presence.missingSinceMs ?? nowMs;
+    const sinceMs =
+      this.taskScheduler.unprotectedSinceMs ?? this.missingDetector.missingSinceMs ?? nowMs;
     return Math.round(nowMs - Math.min(sinceMs, this.progress.pendingSinceMs ?? nowMs));
   }
 
@@ -140,13 +146,14 @@ export class Archiver implements ArchiveStatus {
 
   get error(): string | null {
     const { nowMs } = this;
-    if (this.failuresInRow > 0 || this.tasks.unprotectedSinceMs !== null) return this.lastError;
+    if (this.failuresInRow > 0 || this.taskScheduler.unprotectedSinceMs !== null)
+      return this.lastError;
     const isSilent = nowMs - (this.unansweredSinceMs ?? nowMs) > UNANSWERED_MS;
     return isSilent ? 'the store has not answered since the server started' : null;
   }
 
   get isMissing(): boolean {
-    return this.presence.missingSinceMs !== null;
+    return this.missingDetector.missingSinceMs !== null;
   }
 
   get restoresAtBootstrap(): boolean {
@@ -154,24 +161,24 @@ export class Archiver implements ArchiveStatus {
   }
 
   get restoreObstacle(): string | null {
-    const { unknownKeyId } = this.follower;
+    const { unknownKeyId } = this.tipTracker;
     if (!this.restoresAtBootstrap) return null;
     if (!this.isUploader)
       return unknownKeyId === null ? null : `quoll.archive.keyFile lacks key ${unknownKeyId}`;
-    if (this.marks.isUnreadable) return 'the store forbids reading objects';
-    return this.tasks.maintenance.restoreCheck.obstacle;
+    if (this.markWriter.isUnreadable) return 'the store forbids reading objects';
+    return this.taskScheduler.maintenance.restoreCheck.obstacle;
   }
 
   get missingKeys(): MissingKeys | null {
-    return this.isUploader ? this.tasks.maintenance.missingKeys : null;
+    return this.isUploader ? this.taskScheduler.maintenance.missingKeys : null;
   }
 
   get undeleted(): number {
-    return this.isUploader ? this.tasks.maintenance.cleanup.undeleted : 0;
+    return this.isUploader ? this.taskScheduler.maintenance.cleanup.undeleted : 0;
   }
 
   get overdueMs(): number {
-    return this.isUploader ? this.tasks.maintenance.cleanup.overdueMs : 0;
+    return this.isUploader ? this.taskScheduler.maintenance.cleanup.overdueMs : 0;
   }
 
   get isRetentionOverdue(): boolean {
@@ -179,16 +186,16 @@ export class Archiver implements ArchiveStatus {
   }
 
   get hasUndeletable(): boolean {
-    const { undeletedMs } = this.tasks.maintenance.cleanup;
+    const { undeletedMs } = this.taskScheduler.maintenance.cleanup;
     return this.isUploader && undeletedMs > OVERDUE_PERIODS * this.options.tuning.maintenanceMs;
   }
 
   get isMaintenanceSuspended(): boolean {
-    return this.isUploader && this.tasks.maintenance.isSuspended;
+    return this.isUploader && this.taskScheduler.maintenance.isSuspended;
   }
 
   get isDateInDoubt(): boolean {
-    return this.isUploader && this.tasks.maintenance.cleanup.isDateInDoubt;
+    return this.isUploader && this.taskScheduler.maintenance.cleanup.isDateInDoubt;
   }
 
   get uploads(): number {
@@ -201,7 +208,7 @@ export class Archiver implements ArchiveStatus {
 
   start(): void {
     this.isRunning = true;
-    this.checkpointMs = this.nowMs;
+    this.checkpointAtMs = this.nowMs;
     this.task = schedulerOf(this.options.clock).start('archive', () => {
       const wasBusy = this.isBusy;
       this.tick();
@@ -213,7 +220,7 @@ export class Archiver implements ArchiveStatus {
   applied(slot: number, hash: Uint8Array): void {
     this.progress.applied(slot, hash);
     if (this.task?.isAsleep === true) {
-      this.checkpointMs = this.nowMs;
+      this.checkpointAtMs = this.nowMs;
       this.task.wake();
     }
     if (this.wantsCheckpoint) this.takeCheckpoint();
@@ -221,19 +228,19 @@ export class Archiver implements ArchiveStatus {
 
   /** A peer has uploaded the object with this name. */
   onAnnounced(name: string): void {
-    this.follower.onAnnounced(name);
+    this.tipTracker.onAnnounced(name);
   }
 
   /** Gives up a missing archive, and begins a new one with a snapshot. Returns its URL. */
   begin(): string {
     const url = this.options.objects.store.name;
     this.options.logger.warn({ url }, 'beginning a new archive');
-    this.tasks.unprotectedSinceMs ??= this.presence.missingSinceMs;
-    this.presence.forget();
-    this.tasks.maintenance.restsUntilMs = 0;
-    this.tasks.checkSoon();
+    this.taskScheduler.unprotectedSinceMs ??= this.missingDetector.missingSinceMs;
+    this.missingDetector.forget();
+    this.taskScheduler.maintenance.restsUntilMs = 0;
+    this.taskScheduler.checkSoon();
     this.lastError = null;
-    this.retryMs = 0;
+    this.retryAtMs = 0;
     return url;
   }
 
@@ -245,8 +252,8 @@ export class Archiver implements ArchiveStatus {
     while (this.isRunning && this.failuresInRow === 0 && this.nowMs < deadlineMs) {
       this.tick();
       const isRestorable =
-        this.progress.pendingSinceMs === null && this.tasks.unprotectedSinceMs === null;
-      if (isRestorable && !this.presence.isSaving) return;
+        this.progress.pendingSinceMs === null && this.taskScheduler.unprotectedSinceMs === null;
+      if (isRestorable && !this.missingDetector.isSaving) return;
       await sleep(clock, FLUSH_POLL_MS);
     }
     const message = 'stopping before the last writes are archived';
@@ -257,9 +264,9 @@ export class Archiver implements ArchiveStatus {
     this.isRunning = false;
     this.isUploader = false;
     this.task?.stop();
-    this.tasks.stop();
-    this.note.stop();
-    this.presence.stop();
+    this.taskScheduler.stop();
+    this.resumePoint.stop();
+    this.missingDetector.stop();
     this.options.objects.store.close();
   }
 
@@ -269,17 +276,17 @@ export class Archiver implements ArchiveStatus {
 
   private takeCheckpoint(): void {
     this.wantsCheckpoint = false;
-    this.progress.add(this.options.source.checkpoint(), this.checkpointMs);
-    this.checkpointMs = this.nowMs;
+    this.progress.add(this.options.source.checkpoint(), this.checkpointAtMs);
+    this.checkpointAtMs = this.nowMs;
   }
 
   private tick(): void {
     if (this.options.source.isApplying()) this.wantsCheckpoint = true;
     else this.takeCheckpoint();
-    this.note.tick();
+    this.resumePoint.tick();
     // Maintenance would find the archive incomplete before the first mark.
-    this.tasks.tick(this.isUploader && this.marks.last !== null && !this.isFlushing);
-    if (this.isBusy || this.progress.newest === null || this.nowMs < this.retryMs) return;
+    this.taskScheduler.tick(this.isUploader && this.markWriter.last !== null && !this.isFlushing);
+    if (this.isBusy || this.progress.newest === null || this.nowMs < this.retryAtMs) return;
     this.isBusy = true;
     this.step()
       .catch((error: unknown) => this.fail(errorOf(error)))
@@ -289,9 +296,9 @@ export class Archiver implements ArchiveStatus {
   }
 
   private async step(): Promise<void> {
-    if (!this.note.isLoaded) await this.note.load();
-    if (!this.presence.isLoaded) {
-      await this.presence.load();
+    if (!this.resumePoint.isLoaded) await this.resumePoint.load();
+    if (!this.missingDetector.isLoaded) {
+      await this.missingDetector.load();
       this.unansweredSinceMs = this.nowMs;
     }
     // Maintenance may have noticed it.
@@ -347,25 +354,26 @@ export class Archiver implements ArchiveStatus {
     const waitMs = this.isFlushing || tip === null ? 0 : intervalMs;
     const dueMs =
       pendingSinceMs === null
-        ? this.quietMs + 1.5 * tuning.markMs
-        : Math.max(pendingSinceMs + waitMs, this.quietMs);
+        ? this.quietSinceMs + 1.5 * tuning.markMs
+        : Math.max(pendingSinceMs + waitMs, this.quietSinceMs);
     return this.nowMs >= dueMs + this.graceMs;
   }
 
   private async watch(): Promise<void> {
     const isFirst = this.lookedMs === null;
-    if (!isFirst && (await this.follower.follow())) this.onRival();
+    if (!isFirst && (await this.tipTracker.follow())) this.onRival();
     if (!this.isOverdue && this.sinceLookMs < this.options.tuning.maintenanceMs) return;
     const { rival } = await this.look();
     // After an outage every server is overdue, so the wait by rank starts again.
-    if (isFirst) this.quietMs = this.nowMs;
+    if (isFirst) this.quietSinceMs = this.nowMs;
     if (rival !== null) this.onRival();
-    if (this.isOverdue && !this.canContinue && (await this.isLagging())) this.quietMs = this.nowMs;
+    if (this.isOverdue && !this.canContinue && (await this.isLagging()))
+      this.quietSinceMs = this.nowMs;
     if (!this.isOverdue || !this.isRunning) return;
-    if (!this.canContinue) this.deferredMs = this.nowMs;
+    if (!this.canContinue) this.deferredAtMs = this.nowMs;
     this.isUploader = true;
-    this.marks.reset();
-    this.tasks.checkSoon();
+    this.markWriter.reset();
+    this.taskScheduler.checkSoon();
     const level = this.failuresInRow === 0 && !this.isFlushing ? 'info' : 'debug';
     this.options.logger[level](
       { url: this.options.objects.store.name },
@@ -375,9 +383,9 @@ export class Archiver implements ArchiveStatus {
 
   /** An uploader that cannot read its log still writes marks, which must not delay a takeover. */
   private onRival(): void {
-    const position = `${this.follower.confirmedWriter} ${this.progress.tip?.slot}`;
+    const position = `${this.tipTracker.confirmedWriter} ${this.progress.tip?.slot}`;
     if (position !== this.rivalProgress || this.progress.pendingSinceMs === null)
-      this.quietMs = this.nowMs;
+      this.quietSinceMs = this.nowMs;
     this.rivalProgress = position;
     this.recover();
   }
@@ -385,20 +393,20 @@ export class Archiver implements ArchiveStatus {
   private async checkRivals(): Promise<void> {
     const hasUploaded = this.uploads > this.uploadsAtLook;
     const { source, tuning } = this.options;
-    const mayHaveRival = this.follower.hasHeard || source.hasSilentPeer();
+    const mayHaveRival = this.tipTracker.hasHeard || source.hasSilentPeer();
     const periodMs = Math.min(tuning.maintenanceMs, mayHaveRival ? RIVAL_CHECK_MS : Infinity);
     if (this.lookedMs !== null && !(hasUploaded && this.sinceLookMs >= periodMs)) return;
     const { rival, hasObjects, isOvertaken, hasManyMarks } = await this.look();
     // Every listing begins at the last slot, so an idle ensemble must leave those marks behind.
     if (hasManyMarks) source.requestEntry();
-    if (!hasObjects || isOvertaken) this.tasks.checkSoon();
+    if (!hasObjects || isOvertaken) this.taskScheduler.checkSoon();
     if (rival !== null && source.preferred()?.includes(rival.serverId))
       this.standBy(`server ${rival.serverId} uploads`);
   }
 
   private async look(): ReturnType<ArchiveTipTracker['look']> {
     this.lookedMs = null;
-    const news = await this.follower.look();
+    const news = await this.tipTracker.look();
     this.unansweredSinceMs = null;
     this.lookedMs = this.nowMs;
     this.uploadsAtLook = this.uploads;
@@ -408,7 +416,7 @@ export class Archiver implements ArchiveStatus {
   private standBy(reason: string): void {
     if (!this.isUploader || this.isFlushing) return;
     this.isUploader = false;
-    this.quietMs = this.nowMs;
+    this.quietSinceMs = this.nowMs;
     const level = this.failuresInRow === 0 ? 'info' : 'debug';
     this.options.logger[level]({ reason }, 'leaving the archive to another server');
   }
@@ -417,28 +425,30 @@ export class Archiver implements ArchiveStatus {
   private async upload(): Promise<void> {
     const { progress, options } = this;
     if (progress.tip === null && this.canContinue) progress.advance(GENESIS);
-    const waitMs = this.isFlushing || this.marks.last === null ? 0 : options.intervalMs;
+    const waitMs = this.isFlushing || this.markWriter.last === null ? 0 : options.intervalMs;
     const isDue = this.nowMs >= (progress.pendingSinceMs ?? Number.POSITIVE_INFINITY) + waitMs;
-    if (isDue) await this.follower.recordHandover();
+    if (isDue) await this.tipTracker.recordHandover();
     const result =
-      progress.tip === null ? 'unavailable' : isDue && (await this.log.uploadAfter(progress.tip));
+      progress.tip === null
+        ? 'unavailable'
+        : isDue && (await this.logUpload.uploadAfter(progress.tip));
     if (result === 'unavailable') {
       if (await this.avoidGap()) return;
       await this.restartFromSnapshot();
     }
     if (result === 'uploaded') {
-      this.logUploadedMs = this.nowMs;
+      this.logUploadedAtMs = this.nowMs;
       this.recover();
       // Backlogs continue at once.
       options.clock.afterTurn(() => this.isRunning && this.tick());
     }
-    if (!this.marks.isDue) return;
-    if (await this.marks.isLastGone()) {
+    if (!this.markWriter.isDue) return;
+    if (await this.markWriter.isLastGone()) {
       await this.look();
-      this.marks.reset();
-      this.tasks.checkSoon();
+      this.markWriter.reset();
+      this.taskScheduler.checkSoon();
     }
-    if (await this.marks.renew(this.logUploadedMs)) this.hasUploadFailed = false;
+    if (await this.markWriter.renew(this.logUploadedAtMs)) this.hasUploadFailed = false;
   }
 
   /**
@@ -453,16 +463,16 @@ export class Archiver implements ArchiveStatus {
     await this.look();
     if (this.progress.tip?.slot !== tip.slot) return true;
     // If all servers trim their logs too soon, waiting for them only makes each gap longer.
-    const hasDeferred = this.nowMs - this.deferredMs < tuning.maintenanceMs;
+    const hasDeferred = this.nowMs - this.deferredAtMs < tuning.maintenanceMs;
     if (hasDeferred && !(await this.isLagging())) return false;
-    this.deferredMs = this.nowMs;
+    this.deferredAtMs = this.nowMs;
     this.standBy('its log does not reach back to the end of the archive');
     return true;
   }
 
   /** Whatever continues the log of a leader is a clone's. */
   private async isLagging(): Promise<boolean> {
-    return !this.options.source.isLeader() && (await this.follower.isInsideArchive());
+    return !this.options.source.isLeader() && (await this.tipTracker.isInsideArchive());
   }
 
   private async restartFromSnapshot(): Promise<void> {
@@ -471,7 +481,7 @@ export class Archiver implements ArchiveStatus {
     const snapshot = source.storage.snapshots.list().at(-1);
     if (snapshot === undefined || snapshot.slot <= (tip?.slot ?? 0)) {
       source.requestSnapshot(true);
-      this.retryMs = this.nowMs + RETRY_MS;
+      this.retryAtMs = this.nowMs + RETRY_MS;
       return;
     }
     const start = pointOf(snapshot);
@@ -484,7 +494,7 @@ export class Archiver implements ArchiveStatus {
       await this.writer.putIndex({ kind: 'mark', from: start, to: start });
     }
     this.progress.advance(start);
-    this.tasks.restartAt(start.slot, pendingSinceMs ?? this.nowMs);
+    this.taskScheduler.restartAt(start.slot, pendingSinceMs ?? this.nowMs);
   }
 
   private recover(): void {
@@ -492,27 +502,27 @@ export class Archiver implements ArchiveStatus {
     if (this.failuresInRow === 0) return;
     this.options.logger.info({ lagMs: this.lagMs }, 'the archive is reachable again');
     this.failuresInRow = 0;
-    this.tasks.checkSoon();
+    this.taskScheduler.checkSoon();
   }
 
   private fail(error: Error): void {
     if (!this.isRunning) return;
     this.report(error);
     this.failuresInRow++;
-    this.retryMs = this.nowMs + RETRY_MS * Math.min(this.failuresInRow, FAILURES_BEFORE_STANDBY);
-    if (this.isMissing) this.retryMs = this.nowMs + RETRY_MISSING_MS;
+    this.retryAtMs = this.nowMs + RETRY_MS * Math.min(this.failuresInRow, FAILURES_BEFORE_STANDBY);
+    if (this.isMissing) this.retryAtMs = this.nowMs + RETRY_MISSING_MS;
     // A failed upload may have been stored, so look before the next.
     this.lookedMs = null;
     if (this.failuresInRow >= FAILURES_BEFORE_STANDBY && this.options.source.preferred() !== null)
       this.standBy('its uploads fail');
-    if (this.failuresInRow === 1) this.note.request();
+    if (this.failuresInRow === 1) this.resumePoint.request();
   }
 
   private report({ message }: Error): void {
     if (!this.isRunning) return;
     this.failures++;
     this.lastError = message;
-    if (this.warnings.ask() !== null)
+    if (this.warningLimiter.ask() !== null)
       this.options.logger.warn({ error: message, lagMs: this.lagMs }, 'archive request failed');
   }
 }

@@ -37,14 +37,14 @@ export class ArchiveCleanup {
   cutPoints: ReadonlySet<string> = new Set();
   private readonly options: UploadOptions;
   private readonly writer: ObjectWriter;
-  private readonly ageCheck: RetentionClockCheck;
+  private readonly clockCheck: RetentionClockCheck;
   private readonly warnings: LogRateLimiter;
   private deadlineMs = 0;
 
   constructor(options: UploadOptions, writer: ObjectWriter) {
     this.options = options;
     this.writer = writer;
-    this.ageCheck = new RetentionClockCheck(options.clock, options.retentionMs);
+    this.clockCheck = new RetentionClockCheck(options.clock, options.retentionMs);
     this.warnings = new LogRateLimiter(options.clock, WARN_EVERY_MS);
   }
 
@@ -53,7 +53,7 @@ export class ArchiveCleanup {
     const { objects, clock, retentionMs, tuning, logger } = this.options;
     const { keyId, io } = objects;
     await io.pause?.();
-    const ages = this.ageCheck.measure(chain.objects, catalog.listing.storeNowMs);
+    const ages = this.clockCheck.measure(chain.objects, catalog.listing.storeNowMs);
     const input = { catalog, chain, writer: this.writer.id, keyId, ages, retentionMs, tuning };
     const plan = planCleanup(input);
     await io.pause?.();

@@ -50,7 +50,7 @@ export class ArchiveMaintenance {
   private readonly options: UploadOptions;
   private readonly progress: UploadProgress;
   private readonly writer: ObjectWriter;
-  private readonly presence: MissingArchiveDetector;
+  private readonly missingDetector: MissingArchiveDetector;
   /** The keys of the last full listing, and of the shorter ones since. */
   private readonly retainedKeyIds = new Set<string>();
   private hasOrigins = false;
@@ -61,12 +61,12 @@ export class ArchiveMaintenance {
     options: UploadOptions,
     progress: UploadProgress,
     writer: ObjectWriter,
-    presence: MissingArchiveDetector,
+    missingDetector: MissingArchiveDetector,
   ) {
     this.options = options;
     this.progress = progress;
     this.writer = writer;
-    this.presence = presence;
+    this.missingDetector = missingDetector;
     this.cleanup = new ArchiveCleanup(options, writer);
     this.restoreCheck = new RestoreCheck(options);
   }
@@ -130,7 +130,7 @@ export class ArchiveMaintenance {
     const { objects, tuning } = this.options;
     const options = { fromSlot, tipSlot: tip.slot, entriesMax: tuning.entriesMax };
     const catalog = await Catalog.read(objects, this.writer.cluster, options);
-    await this.presence.check(catalog.objects);
+    await this.missingDetector.check(catalog.objects);
     await this.recordOrigins();
     await this.recordHost(catalog);
     return catalog;

@@ -32,7 +32,7 @@ export class UploadTaskScheduler {
     options: UploadOptions,
     progress: UploadProgress,
     writer: ObjectWriter,
-    presence: MissingArchiveDetector,
+    missingDetector: MissingArchiveDetector,
     onFailure: (error: Error) => void,
   ) {
     this.options = options;
@@ -40,7 +40,7 @@ export class UploadTaskScheduler {
     this.writer = writer;
     this.onFailure = onFailure;
     this.checkedKeys = options.objects.ring.keys;
-    this.maintenance = new ArchiveMaintenance(options, progress, writer, presence);
+    this.maintenance = new ArchiveMaintenance(options, progress, writer, missingDetector);
   }
 
   /** A server that has stopped uploading still sees its own snapshot through. */

@@ -49,7 +49,7 @@ export class ArchiveTipTracker {
   private readonly options: UploadOptions;
   private readonly progress: UploadProgress;
   private readonly writer: ObjectWriter;
-  private readonly presence: MissingArchiveDetector;
+  private readonly missingDetector: MissingArchiveDetector;
   private announced: IndexObject[] = [];
   /** The last other writer that a listing has shown. Other peers may have another archive. */
   confirmedWriter: string | null = null;
@@ -65,12 +65,12 @@ export class ArchiveTipTracker {
     options: UploadOptions,
     progress: UploadProgress,
     writer: ObjectWriter,
-    presence: MissingArchiveDetector,
+    missingDetector: MissingArchiveDetector,
   ) {
     this.options = options;
     this.progress = progress;
     this.writer = writer;
-    this.presence = presence;
+    this.missingDetector = missingDetector;
   }
 
   onAnnounced(name: string): void {
@@ -106,13 +106,13 @@ export class ArchiveTipTracker {
 
   /** Advances the tip, after linking every earlier object of this history to it. */
   async look(): Promise<TipUpdate> {
-    const { progress, writer, presence, confirmedWriter } = this;
+    const { progress, writer, missingDetector, confirmedWriter } = this;
     // Announcements say nothing about a store that cannot be listed, or has lost the archive.
     this.confirmedWriter = null;
     this.hasHeard = false;
     const appliedSlot = progress.newest?.slot ?? 0;
     const { listed, ahead } = await this.listNewest(appliedSlot);
-    await presence.check(listed);
+    await missingDetector.check(listed);
     let rival: IndexObject | null = null;
     let { tip } = progress;
     const news = listed.filter(
@@ -133,7 +133,7 @@ export class ArchiveTipTracker {
     this.seen = new Set(listed.filter(({ to }) => to.slot === tipSlot).map(({ key }) => key));
     this.confirmedWriter = rival?.writer ?? (this.seen.size > 0 ? confirmedWriter : null);
     if (rival !== null) this.noteKey(rival.keyId);
-    presence.advance(listed, tipSlot ?? 0);
+    missingDetector.advance(listed, tipSlot ?? 0);
     const isOvertaken =
       ahead !== null && tipSlot === appliedSlot && continues(ahead, progress.tip as LogPoint);
     const marks = listed.filter(({ kind, to }) => kind === 'mark' && to.slot === appliedSlot);
@@ -174,12 +174,12 @@ export class ArchiveTipTracker {
   }
 
   private async listNewest(appliedSlot: number): Promise<Listed> {
-    const { progress, presence, options } = this;
+    const { progress, missingDetector, options } = this;
     const knownSlot = this.fromSlot ?? progress.tip?.slot;
     if (knownSlot !== undefined) return this.list(knownSlot, appliedSlot);
     // The local log may reach back for months, so first try where the previous run saw the archive.
     const oldestSlot = Math.min(progress.floorSlot, options.source.storage.log.firstSlot - 1);
-    const recentSlot = presence.slot - PAGE_NAMES;
+    const recentSlot = missingDetector.slot - PAGE_NAMES;
     if (recentSlot > oldestSlot) {
       const recent = await this.list(recentSlot, appliedSlot);
       for (const { to } of recent.listed.toReversed()) if (await progress.has(to)) return recent;

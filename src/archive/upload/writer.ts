@@ -19,12 +19,16 @@ export class ObjectWriter {
   last: { tookMs: number; endedMs: number } = { tookMs: 0, endedMs: 0 };
   private readonly options: UploadOptions;
   private readonly progress: UploadProgress;
-  private readonly presence: MissingArchiveDetector;
+  private readonly missingDetector: MissingArchiveDetector;
 
-  constructor(options: UploadOptions, progress: UploadProgress, presence: MissingArchiveDetector) {
+  constructor(
+    options: UploadOptions,
+    progress: UploadProgress,
+    missingDetector: MissingArchiveDetector,
+  ) {
     this.options = options;
     this.progress = progress;
-    this.presence = presence;
+    this.missingDetector = missingDetector;
     this.id = hexOf(options.objects.io.secrets.randomBytes(WRITER_ID_BYTES));
     this.cluster = hexOf(options.source.storage.identity.clusterId);
   }
@@ -45,14 +49,14 @@ export class ObjectWriter {
       ...fields,
     });
     await this.put(object.key, content);
-    this.presence.uploaded(object);
+    this.missingDetector.uploaded(object);
     source.announce(nameOf(object.key));
     return object;
   }
 
   async put(key: string, content: Uint8Array = EMPTY): Promise<void> {
     const { objects, clock } = this.options;
-    this.presence.throwIfMissing();
+    this.missingDetector.throwIfMissing();
     const startedMs = clock.monotonicMs();
     await objects.put(key, content);
     const endedMs = clock.monotonicMs();

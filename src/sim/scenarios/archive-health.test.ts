@@ -249,7 +249,7 @@ describe('standby servers', () => {
     const { ensemble } = await writing(3, [], site);
     const stuck = ensemble.uploaders[0] as SimServer;
     const archiver = ensemble.statuses.get(stuck)?.archive as Archiver;
-    Object.assign(archiver, { log: { uploadAfter: () => Promise.resolve('waiting') } });
+    Object.assign(archiver, { logUpload: { uploadAfter: () => Promise.resolve('waiting') } });
     await expectCurrent(site, ensemble, 12);
   });
 
