@@ -4,20 +4,20 @@ import type { Archive } from './archive.ts';
 import { ArchivedLog } from './archived-log.ts';
 import type { ArchivedHistory } from './history.ts';
 import { indexAt, lineageOf } from './lineage.ts';
-import type { IndexObject } from './names.ts';
-import { breakText, gapOf, type Range, type RestorePoint } from './ranges.ts';
+import { breakText, gapOf, type RestorePoint } from './ranges.ts';
+
+type Point = Pick<RestorePoint, 'zxid' | 'timeMs'>;
+type PositionFilter = Pick<LogFilter, 'since' | 'until' | 'zxid'>;
 
 /** Visits a history, and before it those that a restore has replaced with it. */
 export async function visitLineage(
   archive: Archive,
   id: string | undefined,
-  filter: Pick<LogFilter, 'since' | 'until' | 'zxid'>,
+  filter: PositionFilter,
   visitor: RecordVisitor,
 ): Promise<void> {
   const lineage = lineageOf(archive, id);
-  const exact = filter.zxid === undefined ? undefined : { zxid: filter.zxid };
-  const since = exact ?? filter.since;
-  const until = exact ?? filter.until;
+  const { since, until } = boundsOf(filter);
   const first = since === undefined ? 0 : indexAt(lineage, since);
   const last = until === undefined ? lineage.length - 1 : indexAt(lineage, until);
   for (const [index, history] of lineage.slice(first, last + 1).entries()) {
@@ -30,38 +30,45 @@ export async function visitLineage(
 export async function visitArchive(
   archive: Archive,
   history: ArchivedHistory,
-  filter: Pick<LogFilter, 'since' | 'until' | 'zxid'>,
+  filter: PositionFilter,
   visitor: RecordVisitor,
 ): Promise<void> {
-  const exact = filter.zxid === undefined ? undefined : { zxid: filter.zxid };
-  const since = exact ?? filter.since;
-  const until = exact ?? filter.until;
-  const all = archive.requireRanges(history);
-  const isBefore = (point: RestorePoint): boolean => since !== undefined && sign(point, since) < 0;
-  const isAfter = (point: RestorePoint): boolean => until !== undefined && sign(point, until) > 0;
-  const endsAfter = ({ to, zxid, timeMs }: IndexObject): boolean =>
-    isAfter({ ...to, zxid, timeMs });
-  const first = Math.max(
-    0,
-    all.findLastIndex(({ start }) => isBefore(start)),
-  );
-  for (const range of all.slice(first)) {
-    const bases = range.bases.slice(Math.max(0, range.bases.findLastIndex(isBefore)));
-    const last = range.logs.findIndex(endsAfter);
-    const logs = last < 0 ? range.logs : range.logs.slice(0, last + 1);
-    const gap = last < 0 ? gapOf(range) : null;
-    const part: Range = { ...range, bases, logs, break: last < 0 && !gap ? range.break : null };
+  const { since, until } = boundsOf(filter);
+  const isBeforeStart = (point: Point): boolean => since !== undefined && compare(point, since) < 0;
+  const isAfterEnd = (point: Point): boolean => until !== undefined && compare(point, until) > 0;
+  const ranges = fromLast(archive.requireRanges(history), ({ start }) => isBeforeStart(start));
+  for (const range of ranges) {
+    const bases = fromLast(range.bases, isBeforeStart);
+    const lastLog = range.logs.find(isAfterEnd);
+    const endsInRange = lastLog !== undefined;
+    const logs = endsInRange ? range.logs.slice(0, range.logs.indexOf(lastLog) + 1) : range.logs;
+    const gap = gapOf(range);
+    // A gap gets only a warning, whereas the log throws when it reaches a lost object.
+    const loss = endsInRange || gap !== null ? null : range.break;
+    const part = { ...range, bases, logs, break: loss };
     const log = new ArchivedLog(archive.objects, history, [part], () => {});
-    if (last >= 0)
-      log.isLast = (object) => object.to.slot > (logs[last]?.from.slot ?? 0) && endsAfter(object);
+    // `lastLog` may be a span of many objects, of which only the first ones are needed.
+    if (endsInRange) log.isLast = (one) => one.to.slot > lastLog.from.slot && isAfterEnd(one);
     // A later snapshot was chosen on purpose, so its start needs no warning.
-    const fromZxid = isBefore(bases[0] as RestorePoint) ? (bases[0]?.zxid ?? 0) + 1 : 0;
-    await visitQuollLog(log, { ...visitor, fromZxid: Math.max(visitor.fromZxid, fromZxid) });
-    if (last >= 0) return;
+    const base = bases[0] as Point;
+    const fromZxid = Math.max(visitor.fromZxid, isBeforeStart(base) ? base.zxid + 1 : 0);
+    await visitQuollLog(log, { ...visitor, fromZxid });
+    if (endsInRange) return;
     if (gap !== null) visitor.onWarning(breakText(gap));
   }
 }
 
-function sign(point: RestorePoint, position: LogPosition): number {
+function boundsOf(filter: PositionFilter): Pick<LogFilter, 'since' | 'until'> {
+  const { zxid } = filter;
+  return zxid === undefined ? filter : { since: { zxid }, until: { zxid } };
+}
+
+/** The items from the last one that matches, or all if none does. */
+function fromLast<T>(items: readonly T[], matches: (item: T) => boolean): T[] {
+  return items.slice(Math.max(0, items.findLastIndex(matches)));
+}
+
+/** Negative if the point is before the position, and positive if it is after it. */
+function compare(point: Point, position: LogPosition): number {
   return 'zxid' in position ? point.zxid - position.zxid : point.timeMs - position.timeMs;
 }
