@@ -4,6 +4,7 @@ import { sleep } from '../../io/clock.ts';
 import { LogRateLimiter } from '../../io/log-rate-limiter.ts';
 import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
 import { GENESIS, pointOf } from '../names.ts';
+import type { ArchiverRole, ListingState, StoreState } from './archiver-states.ts';
 import { LogUpload } from './log-upload.ts';
 import { LivenessMarkWriter } from './marks.ts';
 import { MissingArchiveDetector } from './missing-archive.ts';
@@ -70,7 +71,6 @@ export interface ArchiveStatus {
  * store needs no special case. The uploader's announcements only save those listings.
  */
 export class Archiver implements ArchiveStatus {
-  isUploader = false;
   failures = 0;
   private readonly options: UploadOptions;
   private readonly progress: UploadProgress;
@@ -83,24 +83,24 @@ export class Archiver implements ArchiveStatus {
   private readonly markWriter: LivenessMarkWriter;
   private readonly warningLimiter: LogRateLimiter;
   private task: PeriodicTask | null = null;
-  private isRunning = false;
-  private isBusy = false;
+  private role: ArchiverRole = 'stopped';
+  private listing: ListingState = { kind: 'loading' };
+  private storeState: StoreState = 'working';
+  private isStepping = false;
+  /** A shutdown has begun, so uploads wait neither for the interval nor for a peer. */
   private isFlushing = false;
+  /** A tick fell inside a slot, so `applied` takes its checkpoint. */
   private wantsCheckpoint = false;
   private wasLeader = false;
   private failuresInRow = 0;
   private lastError: string | null = null;
-  /** A listing that succeeds does not show that uploads work again. */
-  private hasUploadFailed = false;
-  private uploadsAtLook = 0;
   private rivalProgress = '';
-  /** Monotonic times. `quietSinceMs`: no other server has been seen to upload since then. */
+  // All times are monotonic.
   private checkpointAtMs = 0;
-  private quietSinceMs = Number.NEGATIVE_INFINITY;
-  private lookedMs: number | null = null;
   private logUploadedAtMs = Number.NEGATIVE_INFINITY;
-  private unansweredSinceMs: number | null = null;
   private retryAtMs = 0;
+  /** No other server has been seen to upload since then. */
+  private quietSinceMs = Number.NEGATIVE_INFINITY;
   /** When the other servers last had time to continue from a slot that this one had trimmed. */
   private deferredAtMs = Number.NEGATIVE_INFINITY;
 
@@ -133,6 +133,10 @@ export class Archiver implements ArchiveStatus {
     this.warningLimiter = new LogRateLimiter(options.clock, WARN_EVERY_MS);
   }
 
+  get isUploader(): boolean {
+    return this.role === 'uploader';
+  }
+
   get lagMs(): number {
     const { nowMs } = this;
     const sinceMs =
@@ -145,10 +149,10 @@ export class Archiver implements ArchiveStatus {
   }
 
   get error(): string | null {
-    const { nowMs } = this;
+    const { listing } = this;
     if (this.failuresInRow > 0 || this.taskScheduler.unprotectedSinceMs !== null)
       return this.lastError;
-    const isSilent = nowMs - (this.unansweredSinceMs ?? nowMs) > UNANSWERED_MS;
+    const isSilent = listing.kind === 'unanswered' && this.nowMs - listing.sinceMs > UNANSWERED_MS;
     return isSilent ? 'the store has not answered since the server started' : null;
   }
 
@@ -207,12 +211,12 @@ export class Archiver implements ArchiveStatus {
   }
 
   start(): void {
-    this.isRunning = true;
+    this.role = 'standby';
     this.checkpointAtMs = this.nowMs;
     this.task = schedulerOf(this.options.clock).start('archive', () => {
-      const wasBusy = this.isBusy;
+      const wasStepping = this.isStepping;
       this.tick();
-      if (!wasBusy && !this.wantsCheckpoint && this.isCaughtUp) this.task?.rest();
+      if (!wasStepping && !this.wantsCheckpoint && this.isCaughtUp) this.task?.rest();
     });
   }
 
@@ -261,13 +265,16 @@ export class Archiver implements ArchiveStatus {
   }
 
   stop(): void {
-    this.isRunning = false;
-    this.isUploader = false;
+    this.role = 'stopped';
     this.task?.stop();
     this.taskScheduler.stop();
     this.resumePoint.stop();
     this.missingDetector.stop();
     this.options.objects.store.close();
+  }
+
+  private get isRunning(): boolean {
+    return this.role !== 'stopped';
   }
 
   private get nowMs(): number {
@@ -286,23 +293,23 @@ export class Archiver implements ArchiveStatus {
     this.resumePoint.tick();
     // Maintenance would find the archive incomplete before the first mark.
     this.taskScheduler.tick(this.isUploader && this.markWriter.last !== null && !this.isFlushing);
-    if (this.isBusy || this.progress.newest === null || this.nowMs < this.retryAtMs) return;
-    this.isBusy = true;
+    if (this.isStepping || this.progress.newest === null || this.nowMs < this.retryAtMs) return;
+    this.isStepping = true;
     this.step()
       .catch((error: unknown) => this.fail(errorOf(error)))
       .finally(() => {
-        this.isBusy = false;
+        this.isStepping = false;
       });
   }
 
   private async step(): Promise<void> {
     if (!this.resumePoint.isLoaded) await this.resumePoint.load();
-    if (!this.missingDetector.isLoaded) {
+    if (this.listing.kind === 'loading') {
       await this.missingDetector.load();
-      this.unansweredSinceMs = this.nowMs;
+      this.listing = { kind: 'unanswered', sinceMs: this.nowMs };
     }
     // Maintenance may have noticed it.
-    if (this.isMissing) this.lookedMs = null;
+    if (this.isMissing) this.outdateListing();
     const { source } = this.options;
     const isLeader = source.isLeader();
     const isPromoted = isLeader && !this.wasLeader;
@@ -312,11 +319,11 @@ export class Archiver implements ArchiveStatus {
     else await this.watch();
     if (this.isUploader) {
       await this.upload().catch((error: unknown) => {
-        this.hasUploadFailed = true;
+        this.storeState = 'failing-uploads';
         throw error;
       });
     }
-    if (this.isCaughtUp && !this.hasUploadFailed) this.recover();
+    if (this.isCaughtUp && this.storeState === 'failing') this.recover();
   }
 
   private get hasPreferred(): boolean {
@@ -324,11 +331,11 @@ export class Archiver implements ArchiveStatus {
   }
 
   private get sinceLookMs(): number {
-    return this.nowMs - (this.lookedMs ?? Number.NEGATIVE_INFINITY);
+    return this.listing.kind === 'current' ? this.nowMs - this.listing.atMs : Infinity;
   }
 
   private get isCaughtUp(): boolean {
-    return this.lookedMs !== null && this.progress.pendingSinceMs === null;
+    return this.listing.kind === 'current' && this.progress.pendingSinceMs === null;
   }
 
   private get canContinue(): boolean {
@@ -360,7 +367,7 @@ export class Archiver implements ArchiveStatus {
   }
 
   private async watch(): Promise<void> {
-    const isFirst = this.lookedMs === null;
+    const isFirst = this.listing.kind !== 'current';
     if (!isFirst && (await this.tipTracker.follow())) this.onRival();
     if (!this.isOverdue && this.sinceLookMs < this.options.tuning.maintenanceMs) return;
     const { rival } = await this.look();
@@ -371,7 +378,7 @@ export class Archiver implements ArchiveStatus {
       this.quietSinceMs = this.nowMs;
     if (!this.isOverdue || !this.isRunning) return;
     if (!this.canContinue) this.deferredAtMs = this.nowMs;
-    this.isUploader = true;
+    this.role = 'uploader';
     this.markWriter.reset();
     this.taskScheduler.checkSoon();
     const level = this.failuresInRow === 0 && !this.isFlushing ? 'info' : 'debug';
@@ -391,11 +398,14 @@ export class Archiver implements ArchiveStatus {
   }
 
   private async checkRivals(): Promise<void> {
-    const hasUploaded = this.uploads > this.uploadsAtLook;
+    const { listing } = this;
     const { source, tuning } = this.options;
     const mayHaveRival = this.tipTracker.hasHeard || source.hasSilentPeer();
     const periodMs = Math.min(tuning.maintenanceMs, mayHaveRival ? RIVAL_CHECK_MS : Infinity);
-    if (this.lookedMs !== null && !(hasUploaded && this.sinceLookMs >= periodMs)) return;
+    const isDue =
+      listing.kind !== 'current' ||
+      (this.uploads > listing.uploads && this.sinceLookMs >= periodMs);
+    if (!isDue) return;
     const { rival, hasObjects, isOvertaken, hasManyMarks } = await this.look();
     // Every listing begins at the last slot, so an idle ensemble must leave those marks behind.
     if (hasManyMarks) source.requestEntry();
@@ -405,17 +415,19 @@ export class Archiver implements ArchiveStatus {
   }
 
   private async look(): ReturnType<ArchiveTipTracker['look']> {
-    this.lookedMs = null;
+    this.outdateListing();
     const news = await this.tipTracker.look();
-    this.unansweredSinceMs = null;
-    this.lookedMs = this.nowMs;
-    this.uploadsAtLook = this.uploads;
+    this.listing = { kind: 'current', atMs: this.nowMs, uploads: this.uploads };
     return news;
+  }
+
+  private outdateListing(): void {
+    if (this.listing.kind === 'current') this.listing = { kind: 'outdated' };
   }
 
   private standBy(reason: string): void {
     if (!this.isUploader || this.isFlushing) return;
-    this.isUploader = false;
+    this.role = 'standby';
     this.quietSinceMs = this.nowMs;
     const level = this.failuresInRow === 0 ? 'info' : 'debug';
     this.options.logger[level]({ reason }, 'leaving the archive to another server');
@@ -448,7 +460,8 @@ export class Archiver implements ArchiveStatus {
       this.markWriter.reset();
       this.taskScheduler.checkSoon();
     }
-    if (await this.markWriter.renew(this.logUploadedAtMs)) this.hasUploadFailed = false;
+    const isRenewed = await this.markWriter.renew(this.logUploadedAtMs);
+    if (isRenewed && this.storeState === 'failing-uploads') this.storeState = 'failing';
   }
 
   /**
@@ -498,7 +511,7 @@ export class Archiver implements ArchiveStatus {
   }
 
   private recover(): void {
-    this.hasUploadFailed = false;
+    this.storeState = 'working';
     if (this.failuresInRow === 0) return;
     this.options.logger.info({ lagMs: this.lagMs }, 'the archive is reachable again');
     this.failuresInRow = 0;
@@ -508,11 +521,12 @@ export class Archiver implements ArchiveStatus {
   private fail(error: Error): void {
     if (!this.isRunning) return;
     this.report(error);
+    if (this.storeState === 'working') this.storeState = 'failing';
     this.failuresInRow++;
     this.retryAtMs = this.nowMs + RETRY_MS * Math.min(this.failuresInRow, FAILURES_BEFORE_STANDBY);
     if (this.isMissing) this.retryAtMs = this.nowMs + RETRY_MISSING_MS;
     // A failed upload may have been stored, so look before the next.
-    this.lookedMs = null;
+    this.outdateListing();
     if (this.failuresInRow >= FAILURES_BEFORE_STANDBY && this.options.source.preferred() !== null)
       this.standBy('its uploads fail');
     if (this.failuresInRow === 1) this.resumePoint.request();

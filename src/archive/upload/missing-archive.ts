@@ -26,7 +26,6 @@ export class MissingArchiveDetector {
   missingSinceMs: number | null = null;
   /** The archived slot; 0 until this server has seen an archive at this URL. */
   slot = 0;
-  isLoaded = false;
   isSaving = false;
   private readonly options: UploadOptions;
   private readonly cluster: string;
@@ -43,7 +42,6 @@ export class MissingArchiveDetector {
   async load(): Promise<void> {
     const { objects, logger } = this.options;
     const record = await this.read();
-    this.isLoaded = true;
     if (record?.cluster !== this.cluster) return;
     const url = objects.store.name;
     if (record.url === url) this.slot = this.saved.slot = record.slot;
