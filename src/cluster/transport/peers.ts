@@ -451,7 +451,8 @@ export class PeerConnections implements PeerPort, Connections {
         receiveSessionFrame(replica.inbox, from, type, payload, false);
         return;
       case FrameType.requestReadIndex: {
-        const [ballot, number] = [takeBallot(payload), payload.f64()];
+        const ballot = takeBallot(payload);
+        const number = payload.f64();
         // A clone of the voter knows nothing of the original's promises.
         const isEndorsed = payload.remaining > 0 && payload.bool() && this.isOneProcess(from);
         replica.inbox.onReadIndexRequest(from, ballot, number, isEndorsed);
