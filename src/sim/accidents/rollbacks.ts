@@ -129,7 +129,7 @@ function savedSlotOf(site: AccidentContext, server: SimServer, peer: SimServer):
 }
 
 /**
- * Freezes the leader while the other voters decide a write. The result thaws it, and partitions the
+ * Freezes the leader while the other voters decide a write. The result thaws it, and stops the
  * rest of `peers` for a while. Null if none of them leads.
  */
 async function deposeLeader(
@@ -149,11 +149,18 @@ async function deposeLeader(
   await site.writesWithin(2 * ELECTION_MS);
   return async () => {
     links.heal();
-    cutOff(site, others);
-    await site.sleep(START_MS - site.prng.between(0, 500));
+    // Silent peers would keep the starting voter waiting until the leader has given up.
+    links.split(
+      [leader.name],
+      others.map(({ name }) => name),
+    );
+    const starts = others.map((server) => site.cluster.keepDown(server));
+    for (const server of others) server.kill();
+    await site.sleep(site.prng.between(0, 500));
     leader.resume();
     await site.sleep(ELECTION_MS);
     links.heal();
+    for (const start of starts) start();
   };
 }
 
