@@ -135,11 +135,11 @@ async function saveAs(
     };
     await copySnapshot(source, checksums, write, onProgress).finally(() => syncs.settled());
     await withFile(new NodeDisk(), path, (written) => verifySnapshot(written, checksums, null));
-    // An overlapping run may have created the file.
-    checkFile(file, force);
   };
+  // An overlapping run may create the file meanwhile.
+  const options = { mode: 0o600, lastCheck: () => checkFile(file, force) };
   try {
-    await withCleanup(removeUnfinishedFiles, () => replaceFile(file, fill, { mode: 0o600 }));
+    await withCleanup(removeUnfinishedFiles, () => replaceFile(file, fill, options));
     return info;
   } catch (error) {
     // The general advice for disk errors is about a server's dataDir.

@@ -1,5 +1,5 @@
 /** Writes whole files for everything that does not go through the server's `Disk`. */
-import { rmSync, type Stats } from 'node:fs';
+import { renameSync, rmSync, type Stats } from 'node:fs';
 import {
   type FileHandle,
   open,
@@ -34,6 +34,8 @@ export interface ReplaceOptions {
   readonly isLocked?: boolean;
   /** Skips fsync, for a cache that has a checksum. */
   readonly isCache?: boolean;
+  /** May throw to leave the target alone. The rename follows it without a wait. */
+  readonly lastCheck?: () => void;
 }
 
 /** Renaming the file behind a descriptor would leave its other writers with a deleted file. */
@@ -78,7 +80,8 @@ export async function replaceFile(
     } finally {
       await file.close();
     }
-    await rename(temporary, target);
+    options.lastCheck?.();
+    await (options.lastCheck === undefined ? rename : renameSync)(temporary, target);
   } catch (error) {
     // The first error is the cause. A later run removes what stays.
     await rm(temporary, { force: true }).catch(() => {});
