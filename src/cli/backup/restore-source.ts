@@ -74,11 +74,11 @@ export function restoreFrom(
   terminal: Terminal,
 ): Promise<Restored> {
   const io = offlineIo();
-  const load = (): Promise<Restored> =>
-    withSource(source, options, terminal, ({ from, onProgress, highestEpoch }) => {
-      const above = Math.max(epochOf(options.above ?? 0), highestEpoch);
-      return loadRestored({ ...io, from, into, onProgress, above });
-    });
+  const read = ({ from, onProgress, highestEpoch }: OpenSource): Promise<Restored> => {
+    const above = Math.max(epochOf(options.above ?? 0), highestEpoch);
+    return loadRestored({ ...io, from, into, onProgress, above });
+  };
+  const load = (): Promise<Restored> => withSource(source, options, terminal, read);
   if (into === null) return load();
   return withProgress((onProgress) => {
     const loadForWriting = async (): Promise<Restored> => {
