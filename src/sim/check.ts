@@ -21,6 +21,8 @@ import type { ClientHistory } from './history.ts';
 
 /** How far a connected server may lag behind the decided log. */
 const LAG_US = 400_000;
+/** A far server needs these besides, to hear of entries, connect to a peer and fetch them. */
+const FETCH_ROUND_TRIPS = 3;
 
 /** The facts about a run that the checkers need. */
 export interface Terms {
@@ -28,6 +30,8 @@ export interface Terms {
   readonly isAlone: boolean;
   readonly nearWraps: boolean;
   readonly ageBits: number;
+  /** The longest one between sites. */
+  readonly roundTripMs: number;
   readonly standings: readonly Bootstrap[];
   /** The feature levels of the running servers; empty unless they have all run for long enough. */
   readonly runningLevels: readonly number[];
@@ -41,6 +45,7 @@ export interface Terms {
 /** Checks the clients' history against the decided log, and returns all violations. */
 export function check(history: ClientHistory, decided: DecidedLog, terms: Terms): string[] {
   const { endUs, quietUs } = terms;
+  const appliedUntilUs = endUs - LAG_US - FETCH_ROUND_TRIPS * terms.roundTripMs * 1_000;
   const reads = new ReadReplyChecker(history);
   let last: Model | null = null;
   const visit = (model: Model): void => {
@@ -66,7 +71,7 @@ export function check(history: ClientHistory, decided: DecidedLog, terms: Terms)
     ...named('watches', checkWatches(evidence)),
     ...named('configurations', checkConfigurations(evidence)),
     ...named('levels', checkLevels(evidence, terms.runningLevels)),
-    ...named('convergence', checkConvergence(decided, members, terms.standings, endUs - LAG_US)),
+    ...named('convergence', checkConvergence(decided, members, terms.standings, appliedUntilUs)),
   ];
 }
 

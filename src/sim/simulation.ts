@@ -417,6 +417,7 @@ export class Simulation {
       ageBits,
       standings,
       runningLevels: isWhole ? cluster.servers.map(levelOf) : [],
+      roundTripMs: this.options.roundTripMs,
       endUs: world.nowUs,
       quietUs: this.isSettled ? SETTLING_MS * 1_000 : 0,
       calmTickMs: faults.length === 0 ? tickTimeOf(lines) : undefined,
