@@ -99,6 +99,7 @@ describe('a grant that is taken back to 2,000', () => {
     ['keeps that for several stalls', { 7100: 5_000, 7699: 100 }, 7_100],
     ['gains only the length of a short stall', { 2300: 50 }, 2_050],
     ['gains only the part of a stall that followed', { 2020: 500, 2300: 0 }, 2_020],
+    ['gains nothing from a stall just before', { 1990: 500, 2300: 50 }, 2_050],
     ['gains nothing from a stall long before', { 1750: 500, 2300: 50 }, 2_050],
   ])('%s', (_, stallsByEnd, grantedMs) => {
     const { expiry, timer, touch } = started();

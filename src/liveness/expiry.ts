@@ -1,6 +1,7 @@
 import { PairMap } from '../base/pair-map.ts';
 import { BucketQueue, type Queued } from './bucket-queue.ts';
 import type { SessionKey, Touch } from './messages.ts';
+import { afterStall, StallHistory } from './stalls.ts';
 
 /** The leader's view of a session, which expires a timeout after the latest of three times. */
 export interface Timer extends SessionKey, Queued {
@@ -15,9 +16,6 @@ export interface Timer extends SessionKey, Queued {
   fixedMs: number;
   /** The start of those windows. */
   touchedMs: number;
-  /** The length of the latest series of stalls, and its end. No grant changes them. */
-  allowanceMs: number;
-  stalledUntilMs: number;
   /** The session's age in the log, once this leader's proposals are decided. */
   age: number;
   /** The mark that follows the latest reset of that age. */
@@ -37,8 +35,6 @@ export const EXPIRY_SLACK: number = 1 / 4;
 export const QUARTERS = 4;
 const AGE_MIN = 2;
 const AGE_MAX = 3;
-/** Stalls form a series within this fraction of the timeout. No grant is taken back so far. */
-const SERIES_SHARE = 1 / 2;
 const NEVER = Number.NEGATIVE_INFINITY;
 
 /** The time from which a session's age counts. */
@@ -65,6 +61,7 @@ export class SessionExpiryQueue {
   private readonly queue = new BucketQueue<Timer>();
   private sweptBucket = NEVER;
   private readonly unknown = new PairMap<UnknownSession>();
+  private readonly stalls = new StallHistory();
 
   constructor(intervalMs: number, logsAges = false) {
     this.intervalMs = intervalMs;
@@ -102,8 +99,6 @@ export class SessionExpiryQueue {
         serial: 0,
         fixedMs: this.unknown.get(high, low)?.untilMs ?? NEVER,
         touchedMs: NEVER,
-        allowanceMs: 0,
-        stalledUntilMs: NEVER,
         age: 0,
         resetMark: NEVER,
         bucket: null,
@@ -159,22 +154,19 @@ export class SessionExpiryQueue {
     timer.serial = grant.serial;
     const untilMs = nowMs + windowMs;
     // A grant that is taken back to before a stall is postponed like the one that it replaces.
-    const allowedMs = Math.min(untilMs + timer.allowanceMs, timer.stalledUntilMs, timer.grantedMs);
-    timer.grantedMs = Math.max(untilMs, allowedMs);
+    timer.grantedMs = windowMs < 0 ? this.stalls.postponed(untilMs, timer.timeoutMs) : untilMs;
     if (this.queue.has(timer)) this.enqueue(timer);
   }
 
   /** Leaves out time in which this server could not hear or answer the session's client. */
   postpone(timer: Timer, byMs: number, nowMs: number): void {
     if (byMs === 0) return;
-    const ranMs = nowMs - byMs - timer.stalledUntilMs;
-    timer.allowanceMs = byMs + (ranMs < timer.timeoutMs * SERIES_SHARE ? timer.allowanceMs : 0);
-    timer.stalledUntilMs = nowMs;
-    const later = (ms: number): number => Math.max(ms, Math.min(ms + byMs, nowMs));
-    timer.heardMs = later(timer.heardMs);
-    timer.grantedMs = later(timer.grantedMs);
-    timer.fixedMs = later(timer.fixedMs);
-    timer.touchedMs = later(timer.touchedMs);
+    const stall = { fromMs: nowMs - byMs, untilMs: nowMs };
+    this.stalls.add(timer.timeoutMs, stall);
+    timer.heardMs = afterStall(timer.heardMs, stall);
+    timer.grantedMs = afterStall(timer.grantedMs, stall);
+    timer.fixedMs = afterStall(timer.fixedMs, stall);
+    timer.touchedMs = afterStall(timer.touchedMs, stall);
   }
 
   stop(high: number, low: number): void {
@@ -191,6 +183,7 @@ export class SessionExpiryQueue {
    * session whose age has risen.
    */
   sweep(nowMs: number, expired: (timer: Timer) => void, aged?: (timer: Timer) => void): void {
+    this.stalls.forget(nowMs);
     this.sweptBucket = Math.floor(nowMs / this.intervalMs);
     for (const timer of this.queue.take(this.sweptBucket)) {
       if (this.bucketOf(timer) <= this.sweptBucket) {

@@ -29,7 +29,7 @@ const HARMLESS = 'harmless-mutants.txt';
 const FILES = [
   ...filesIn('src/paxos'),
   ...filesIn('src/liveness').filter((path) =>
-    /\/(grants|lease|report-log|expiry|bucket)/.test(path),
+    /\/(grants|lease|report-log|expiry|stalls|bucket)/.test(path),
   ),
 ];
 const SOURCES = FILES.filter((path) => /\/[\w-]+\.ts$/.test(path));

@@ -152,7 +152,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'liveness/expiry.ts',
-        'Math.max(untilMs, allowedMs)',
+        'windowMs < 0 ? this.stalls.postponed(untilMs, timer.timeoutMs) : untilMs',
         'Math.max(untilMs, timer.grantedMs)',
       ),
     ],

@@ -188,6 +188,26 @@ describe('a stall of the servers', () => {
     },
   );
 
+  it("delays an expiry only by the stalls that follow the client's death", async () => {
+    const STALL_MS = 250;
+    const site = await Site.open('follower');
+    const leader = site.cluster.leader as SimServer;
+    const stallLeader = async (): Promise<void> => {
+      leader.pause();
+      await site.pass(STALL_MS);
+      leader.resume();
+    };
+    for (let count = 0; count < 20; count++) {
+      await stallLeader();
+      await site.pass(1_000);
+    }
+    await site.read();
+    site.silence();
+    await site.pass(TIMEOUT_MS / 4);
+    await stallLeader();
+    expect(await site.expiresAfterMs()).toBeLessThan(TIMEOUT_MS + TICK_MS + STALL_MS);
+  });
+
   it('does not keep a dead session alive if it recurs', async () => {
     const site = await Site.open('standalone');
     await site.read();
