@@ -3,10 +3,15 @@ import { framesOf, RawClient } from './raw-client.ts';
 import { start, type Workload } from './workloads.ts';
 
 const PING_EVERY_US = 10_000_000;
+/**
+ * If the servers start together, a follower's timer is due just when the heartbeat arrives. Chance
+ * then decides whether the two share a wake-up, which changes the count by a quarter.
+ */
+const STARTS_APART_US = 33_000;
 
 /** A minute in which three servers have only sessions that ping. */
 async function idleMinute(sessions: number): Promise<Workload> {
-  const { testbed, servers, client } = await start(3);
+  const { testbed, servers, client } = await start(3, STARTS_APART_US);
   client.close();
   const ping = framesOf({ type: Op.ping, body: null });
   // Within the default of `maxClientCnxns`.

@@ -36,11 +36,14 @@ const REAL_SETUP = {
 };
 
 /** Starts `size` servers. The clients connect to one that does not lead, if there is one. */
-export async function start(size: number) {
+export async function start(size: number, apartUs = 0) {
   const testbed = new Testbed({ checksums: new NodeChecksums(), hashes: new NodeSecrets() });
   const options = { level: LEVEL_SUPPORTED, setup: REAL_SETUP };
   const servers = testbed.addEnsemble({ size, observers: 0 }, () => options);
-  for (const server of servers) server.start();
+  for (const server of servers) {
+    server.start();
+    if (apartUs > 0) await testbed.world.run(apartUs);
+  }
   // Until the ensemble has raised its feature level.
   await testbed.wait(15);
   const mode = size === 1 ? 'standalone' : 'follower';
