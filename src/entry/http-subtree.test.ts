@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { text as readText } from 'node:stream/consumers';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { JOB_ZNODES_MAX } from '../admin/http/api/subtree-job.ts';
 import { digestOf } from '../runtime/running-server.test-helper.ts';
+import { HeldGuards } from '../subtree/guard.ts';
 import { startHttp, superClient } from './http.test-helper.ts';
 
 const ANN_ONLY = [{ perms: 31, scheme: 'digest', id: digestOf('ann', 'pw') }];
@@ -51,6 +52,26 @@ it('copies and moves after a dry run that writes nothing', async () => {
   expect(await post('move?path=/copy', { to: '/moved' })).toMatchObject({ deleted: 3 });
   expect((await zk.getChildren('/')).sort()).toEqual(['app', 'moved', 'zookeeper']);
   expect([...(await zk.getData('/moved/a/b')).data!]).toEqual([0xff, 0]);
+});
+
+it('tells a partial copy from a refused one', async () => {
+  const { zk, post } = await start();
+  for (const name of 'xyz') await zk.create(`/app/${name}`, name.repeat(600_000));
+  await zk.create('/copy');
+  const { holdOnly } = HeldGuards.prototype;
+  // Another client creates the last znode between the comparison and the first batch.
+  const spy = vi.spyOn(HeldGuards.prototype, 'holdOnly');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementationOnce(async function (this: HeldGuards, roots) {
+    await zk.create('/copy/z');
+    return holdOnly.call(this, roots);
+  });
+  const copy = (existing: string) => post('copy?path=/app', { to: '/copy', existing });
+  expect((await copy('refuse')).error).not.toContain('partly');
+  const error = expect.stringContaining('partly done; to finish it, repeat it');
+  expect(await copy('overwrite')).toMatchObject({ status: 409, code: 'conflict', error });
+  expect(await zk.exists('/copy/x')).not.toBeNull();
+  expect(await copy('overwrite')).toMatchObject({ updated: { paths: ['/copy/z'] } });
 });
 
 it('imports an export, also as a Windows editor saves it, and refuses a truncated one', async () => {

@@ -11,6 +11,10 @@ export interface PhaseProgress {
   readonly total: number | null;
 }
 
+export function isWriting({ phase }: Pick<PhaseProgress, 'phase'>): boolean {
+  return phase !== 'read' && phase !== 'compare';
+}
+
 export interface StepOptions {
   /** Stops the operation after the requests in flight. It then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;

@@ -4,7 +4,7 @@ import type { OnProgress } from '../../datadir/progress.ts';
 import { processMemory } from '../../io/node/process-facts.ts';
 import { isInDoubt } from '../../subtree/errors.ts';
 import type { ListOptions } from '../../subtree/read.ts';
-import type { PhaseProgress } from '../../subtree/steps.ts';
+import { isWriting, type PhaseProgress } from '../../subtree/steps.ts';
 import { CommandError } from '../exit-code.ts';
 import { withProgress } from '../progress.ts';
 import { interruptible } from '../signals.ts';
@@ -35,8 +35,7 @@ export async function withSteps<T>(
   let reached = '';
   const run = (signal: AbortSignal, show: OnProgress): Promise<T> => {
     const onProgress = ({ phase, done, total }: PhaseProgress): void => {
-      if (phase !== 'read' && phase !== 'compare')
-        reached = ` (${LABELS[phase]}: at least ${done} of ${total})`;
+      if (isWriting({ phase })) reached = ` (${LABELS[phase]}: at least ${done} of ${total})`;
       // A new text is drawn at once, so the count changes in steps.
       const soFar = total === null && done >= 1_000 ? `: ${done - (done % 1_000)} znodes` : '';
       show({ step: LABELS[phase] + soFar, done, total: total ?? 0 });

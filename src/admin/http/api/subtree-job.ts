@@ -16,7 +16,7 @@ import { hasFeature } from '../../../server/keeper/features.ts';
 import { SubtreeError } from '../../../subtree/errors.ts';
 import { type ProtocolSession, protocolTree } from '../../../subtree/protocol-tree.ts';
 import type { ReadOptions } from '../../../subtree/read.ts';
-import type { PhaseProgress } from '../../../subtree/steps.ts';
+import { isWriting, type PhaseProgress } from '../../../subtree/steps.ts';
 import type { LiveZnode, TreeClient } from '../../../subtree/tree.ts';
 import type { ApplyOptions } from '../../../subtree/write.ts';
 import type { JobEvent } from '../api-types.ts';
@@ -111,6 +111,27 @@ export async function runWithProgress<T>(
   }
   outgoing.end();
   return RESPONSE_ALREADY_SENT;
+}
+
+/** Like `runWithProgress`, but a failure after the first write does not pass for a refusal. */
+export function runWriting<T>(
+  call: HttpCall,
+  finishing: string,
+  run: (job: SubtreeJob) => Promise<T>,
+): Promise<T | Response> {
+  return runWithProgress(call, (job) => {
+    let hasBegun = false;
+    const onProgress = (progress: PhaseProgress): void => {
+      hasBegun ||= isWriting(progress);
+      job.options.onProgress?.(progress);
+    };
+    return run({ ...job, options: { ...job.options, onProgress } }).catch((error: unknown) => {
+      const failure = asHttpError(error);
+      if (failure === null || !hasBegun) throw error;
+      const message = `${failure.message}; it may be partly done; to finish it, ${finishing}`;
+      throw new HttpError(failure.status, failure.code, message);
+    });
+  });
 }
 
 export function tooLarge(what: string): SubtreeError {

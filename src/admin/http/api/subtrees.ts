@@ -16,7 +16,14 @@ import { aclOf, aclSchema } from './acl-schema.ts';
 import { type Route, readBody, route } from './route.ts';
 import { pathSchema } from './schemas.ts';
 import { deleteRecursively } from './subtree-delete.ts';
-import { JOB_BYTES_MAX, JOB_ZNODES_MAX, runJob, runWithProgress, tooLarge } from './subtree-job.ts';
+import {
+  JOB_BYTES_MAX,
+  JOB_ZNODES_MAX,
+  runJob,
+  runWithProgress,
+  runWriting,
+  tooLarge,
+} from './subtree-job.ts';
 
 const LISTED_PATHS_MAX = 100;
 /** Room for base64, paths and ACLs. */
@@ -82,7 +89,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
     },
     async (call, { path }, { to, ...choices }) => {
       await checkSize(call, path);
-      return runWithProgress(call, async ({ tree, options }) =>
+      return runWriting(call, finishingOf(choices), async ({ tree, options }) =>
         transferOf(
           to,
           await copySubtree({ tree, path }, { tree, path: to }, { ...options, ...choices }),
@@ -104,7 +111,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
     },
     async (call, { path }, { to, ...choices }) => {
       await checkSize(call, path);
-      return runWithProgress(call, async ({ tree, options }) =>
+      return runWriting(call, finishingOf(choices), async ({ tree, options }) =>
         transferOf(
           to,
           await moveSubtree({ tree, path }, { tree, path: to }, { ...options, ...choices }),
@@ -143,7 +150,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       response: transfer,
     },
     (call, { path, ...choices }) =>
-      runWithProgress(call, async ({ tree, options }) => {
+      runWriting(call, finishingOf(choices), async ({ tree, options }) => {
         const bytes = await readBody(call, HTTP_DUMP_BYTES_MAX);
         if (jsonExcess(bytes, DUMP_VALUES_MAX) !== null) throw tooLarge('the file');
         const source = await parseDump(bytes);
@@ -166,7 +173,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
     },
     (call, { path }, body) => {
       const edit = { mode: body.mode, acl: aclOf(call, body.acl) };
-      return runWithProgress(call, async ({ tree, options }) => {
+      return runWriting(call, 'repeat it', async ({ tree, options }) => {
         const report = await changeAcls(tree, path, edit, { ...options, dryRun: body.dryRun });
         return { ...report, changed: listOf(report.changed.map((change) => change.path)) };
       });
@@ -183,6 +190,10 @@ async function checkSize(call: HttpCall, path: string): Promise<void> {
     view.tree.descendantBytes(row) > JOB_BYTES_MAX
   )
     throw tooLarge(path);
+}
+
+function finishingOf(choices: { readonly existing: string }): string {
+  return choices.existing === 'refuse' ? 'repeat it with existing=merge' : 'repeat it';
 }
 
 function listOf(all: readonly string[]): PathList {
