@@ -1,5 +1,5 @@
 import type { Client } from '../../client/client.ts';
-import { NoNodeError } from '../../client/errors.ts';
+import { NoNodeError, ZooKeeperError } from '../../client/errors.ts';
 import { printQuota, type QuotaLimits } from '../../client/quota.ts';
 import { CommandError } from '../exit-code.ts';
 import { traverse } from '../znodes/traverse.ts';
@@ -96,7 +96,14 @@ async function listQuota(call: Invocation): Promise<void> {
 
 async function deleteQuota({ zk, path, options, output }: Invocation): Promise<void> {
   const quota = await zk.getQuota(path);
-  if (quota === null) return output.line(`Quota does not exist for ${path}`);
+  if (quota === null) {
+    // An interrupted run leaves empty znodes. As in zkCli, a missing quota needs no permission.
+    if (options.size === 0)
+      await zk.removeQuota(path).catch((error: unknown) => {
+        if (!(error instanceof ZooKeeperError) || error.isOutcomeUnknown) throw error;
+      });
+    return output.line(`Quota does not exist for ${path}`);
+  }
   if (options.size === 0) return zk.removeQuota(path);
   const limits = { ...quota.limits };
   for (const [letter, name] of LIMITS) if (options.has(letter)) delete limits[name];

@@ -179,9 +179,13 @@ async function setAcl(call: Invocation): Promise<void> {
   const collect = (error: Error): number => failures.push(error);
   const change = (visit: Visit): Promise<unknown> =>
     zk.setACL(visit.path, acl, version).catch((error: Error) => error);
+  let changed = 0;
   for await (const [, outcome] of pipelined(traverse(zk, path, { onDenied: collect }), change)) {
     if (outcome instanceof Error) collect(outcome);
+    else changed++;
   }
+  if (failures.length > 0 && changed > 0)
+    note(`warning: ${path} is partly changed: ${changed} of its znodes have the new ACL`);
   throwAll(failures);
 }
 
