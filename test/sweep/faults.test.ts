@@ -4,14 +4,16 @@ import { cpSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from
 import { tmpdir } from 'node:os';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
+import { escapePath } from '../../src/base/testing/platform.test-helper.ts';
 import { runWithStdio } from '../../src/cli/stdio.test-helper.ts';
 import { connect } from '../../src/entry/client.ts';
+import { newDirectory } from '../../src/runtime/running-server.test-helper.ts';
 import { deleteSubtree } from '../../src/subtree/delete.ts';
 import { intercepted, plain, raise, treeOf } from '../../src/subtree/subtree.test-helper.ts';
 import { copySubtree } from '../../src/subtree/write.ts';
 import { createApp, loseApp, SMALL_BATCHES } from './server-rows.ts';
 import { atServerWrite, BIN } from './stops.ts';
-import { login, only, SweepTestbed } from './testbed.ts';
+import { login, only, PATIENTLY, SweepTestbed } from './testbed.ts';
 
 const READABLE = [...only('app'), { scheme: 'world', id: 'anyone', perms: 1 }];
 
@@ -107,6 +109,13 @@ test('a refused recursive ACL change changes nothing', async (testbed) => {
   expect(await testbed.znodes()).toEqual(before);
 });
 
+test("the shell's setAcl -R says that it has changed a part", async (testbed) => {
+  await createApp(testbed);
+  await testbed.zk.setACL('/app/config', READABLE);
+  const args = ['shell', '--server', testbed.server, 'setAcl', '-R', '/app', 'world:anyone:ra'];
+  expect((await runWithStdio(args)).err).toContain('partly changed: 7 of its znodes');
+});
+
 test('an undo finishes from its saved source once the log is gone', async (testbed) => {
   const copy = `${testbed.dataDir}-copy`;
   const args = ['undo', ...(await loseApp(testbed))].with(3, copy);
@@ -173,6 +182,37 @@ for (const sign of ['guard', 'saved source']) {
     expect((await quoll(testbed, ...relative)).err).not.toContain('is unfinished');
   });
 }
+
+it('a relative time is refused after an unguarded undo from an archive', () => {
+  const archive = newDirectory();
+  onTestFinished(() => rmSync(archive, { recursive: true }));
+  const config = [`quoll.archive.url=${escapePath(archive)}`, 'quoll.archive.intervalMs=10'];
+  return SweepTestbed.with(config, async (testbed) => {
+    const args = ['undo', ...(await loseApp(testbed)), '--only-missing'].with(3, archive);
+    // Leaves below existing parents need no guard.
+    for (const path of ['/app/config', '/app/queue', '/end'])
+      await testbed.zk.createRecursive(path);
+    const logged = async () => (await runWithStdio(['log', archive])).out;
+    await expect.poll(logged, PATIENTLY).toContain('/end');
+    expect((await killed(testbed, args, 2)).code).toBeNull();
+    expect(Object.keys(await testbed.znodes()).join()).not.toContain('guard');
+    expect((await quoll(testbed, ...args.with(5, '1ms'))).err).toMatch(/is unfinished.*--until 0x/);
+    const file = savedFile(testbed);
+    expect(readFileSync(file, 'utf8')).not.toContain('/app/config');
+    expect((await quoll(testbed, ...args.with(3, file))).code).toBe(3);
+    expect(await quoll(testbed, ...args)).toMatchObject({ code: 0 });
+    expect(testbed.listing()).toEqual({});
+  });
+});
+
+test("--release of a guard below an undo's root deletes its saved source", async (testbed) => {
+  await killed(testbed, ['undo', ...(await loseApp(testbed)), '--only-missing'].with(1, '/'));
+  await quoll(testbed, 'undo', '/other', '--release');
+  expect(savedFile(testbed)).toMatch(/\.undo$/);
+  expect((await quoll(testbed, 'dump', '/')).err).toContain('undo --release /app');
+  await quoll(testbed, 'undo', '--release', '/app');
+  expect(testbed.listing()).toEqual({});
+});
 
 test('--release keeps the saved source of another ensemble', async (testbed) => {
   await killed(testbed, ['undo', ...(await loseApp(testbed))]);

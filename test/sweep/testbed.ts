@@ -18,6 +18,8 @@ export const SERVER_CONFIG: readonly string[] = [
   'preAllocSize=1024',
 ];
 
+export const PATIENTLY = { timeout: 60_000, interval: 50 } as const;
+
 export const login = (user: string): string => `digest:${user}:${PASSWORD}`;
 
 export function only(user: string): AclEntry[] {

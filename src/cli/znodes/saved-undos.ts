@@ -61,7 +61,8 @@ export async function saveUndo(
   const reasons: string[] = [];
   for (const parent of parentDirectories()) {
     try {
-      if (join(await realpath(parent), sep).startsWith(join(dataDir, sep)))
+      const real = join(await realpath(parent), sep);
+      if (dataDir !== undefined && real.startsWith(join(dataDir, sep)))
         throw new Error(`${parent} is in the data directory`);
       const file = join(await privateDirectory(parent, true), name);
       const header = { ...facts, finishing: finishingFrom(file) };
@@ -80,9 +81,20 @@ export async function saveUndo(
   throw new Error(reasons.join('; '));
 }
 
-/** This user's unfinished undos of the subtree, as far as they seem to be of this ensemble. */
-export async function findSavedUndos(target: UndoTarget): Promise<SavedUndo[]> {
-  const sessions = target.guards.map(({ session }) => `${BigInt.asUintN(64, BigInt(session))}`);
+export function isGuardOf({ session }: UndoHeader, guard: GuardInfo): boolean {
+  return session === `${BigInt.asUintN(64, BigInt(guard.session))}`;
+}
+
+/** Whether the undo is of the same subtree, and seems to be of the same ensemble. */
+export function isUndoOf(target: UndoTarget, undo: UndoHeader): boolean {
+  if (absoluteRoot(undo) !== absoluteRoot(target)) return false;
+  if (target.guards.some((guard) => isGuardOf(undo, guard))) return true;
+  const { servers, dataDir = target.dataDir } = undo;
+  return servers === target.servers && (target.dataDir ?? dataDir) === dataDir;
+}
+
+/** This user's unfinished undos, of any ensemble. */
+export async function listSavedUndos(): Promise<SavedUndo[]> {
   const found: SavedUndo[] = [];
   for (const parent of parentDirectories()) {
     const directory = await privateDirectory(parent, false).catch(() => null);
@@ -90,11 +102,7 @@ export async function findSavedUndos(target: UndoTarget): Promise<SavedUndo[]> {
     for (const name of (await readdir(directory)).filter((one) => one.endsWith('.undo'))) {
       const file = join(directory, name);
       const header = await readUndoHeader(file).catch(() => null);
-      if (header === null || absoluteRoot(header) !== absoluteRoot(target)) continue;
-      const { servers, session, dataDir } = header;
-      const isSameSource = (target.dataDir ?? dataDir) === dataDir;
-      if (sessions.includes(session) || (servers === target.servers && isSameSource))
-        found.push({ ...header, file });
+      if (header !== null) found.push({ ...header, file });
     }
   }
   return found;

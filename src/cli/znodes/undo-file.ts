@@ -1,6 +1,7 @@
 /**
  * The file in which an unfinished undo keeps its source. It has one JSON value on each line: a
- * header, then `[kind, item]` for each item, and last the SHA-256 of the lines before.
+ * header, then `[kind, item]` for each item, and last the SHA-256 of the lines before. An undo from
+ * an archive writes only the header: the archive keeps its state, and may be encrypted.
  */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
@@ -23,8 +24,8 @@ export interface UndoHeader {
   readonly root: string;
   readonly zxid: number;
   readonly timeMs: number;
-  /** The real path of the original source. */
-  readonly dataDir: string;
+  /** The real path of the original source, unless that is an archive. */
+  readonly dataDir: string | undefined;
   /** The connect string. */
   readonly servers: string;
   /** The id that the undo's guard carries, in decimal. */
@@ -57,13 +58,15 @@ export function writeUndoFile(
       yield chunk;
       chunk = '';
     }
-    yield `${chunk}${JSON.stringify(['sha256', hash.digest('hex')])}\n`;
+    yield chunk;
+    if (header.dataDir !== undefined) yield `${JSON.stringify(['sha256', hash.digest('hex')])}\n`;
   }
   return replaceFile(path, chunks(), { mode: 0o600 });
 }
 
 function* valuesOf(header: UndoHeader, { earlier, owners }: UndoContent): Generator<unknown, void> {
   yield { format: FORMAT, version: VERSION, ...header };
+  if (header.dataDir === undefined) return;
   for (const kind of ['ancestors', 'znodes'] as const) {
     for (const znode of earlier[kind])
       yield [kind, { ...znode, data: znode.data && Buffer.from(znode.data).toString('base64') }];

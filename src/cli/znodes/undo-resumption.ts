@@ -2,14 +2,18 @@ import { realpath, rm } from 'node:fs/promises';
 import { errorOf } from '../../base/error-of.ts';
 import { printable } from '../../base/printable.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
+import type { GuardInfo } from '../../protocol/exact.ts';
 import { guardsOf, overlapping, UNDO_LABEL } from '../../subtree/guard.ts';
+import { isArchiveSource } from '../backup/archive-source.ts';
 import { confirm } from '../connection/operator.ts';
 import { durationMs } from '../durations.ts';
 import { CommandError } from '../exit-code.ts';
 import { type Run, warner } from './run.ts';
 import {
   absoluteRoot,
-  findSavedUndos,
+  isGuardOf,
+  isUndoOf,
+  listSavedUndos,
   type SavedUndo,
   saveUndo,
   type UndoTarget,
@@ -48,7 +52,7 @@ export class UndoResumption {
     const dataDir = await dataDirOf(args).catch(() => undefined);
     const header = await readUndoHeader(file).catch(() => null);
     const target = { chroot: tree.chroot, root, servers, dataDir, guards };
-    const inherited = await findSavedUndos(target);
+    const inherited = (await listSavedUndos()).filter((undo) => isUndoOf(target, undo));
     if (header !== null && absoluteRoot(header) === absoluteRoot(target))
       inherited.push({ ...header, file: await realpath(file) });
     return new UndoResumption(run, args, target, inherited);
@@ -75,7 +79,7 @@ export class UndoResumption {
     for (const { root, zxid, file, finishing } of this.inherited) {
       if (zxid === doneZxid || file === this.args.from) continue;
       warner(this.run)(
-        `an interrupted undo of ${root} has saved its source; finish it with ${finishing}, or give it up with --release`,
+        `an undo of ${root} is unfinished; finish it with ${finishing}, or give it up with --release`,
       );
     }
   }
@@ -85,9 +89,9 @@ export class UndoResumption {
     const { sessions, terminal, stdin, typed } = this.run;
     const { chroot, root, servers, dataDir } = this.target;
     const { zxid, timeMs } = source.earlier;
+    const session = `${BigInt.asUintN(64, (await sessions.client()).sessionId)}`;
+    const facts = { chroot, root, zxid, timeMs, dataDir, servers, session };
     if (dataDir !== undefined) {
-      const session = `${BigInt.asUintN(64, (await sessions.client()).sessionId)}`;
-      const facts = { chroot, root, zxid, timeMs, dataDir, servers, session };
       const finishing = (from: string): string =>
         typed.text({ from, until: zxidText(zxid), 'data-log-dir': false });
       try {
@@ -98,6 +102,16 @@ export class UndoResumption {
         );
         if (mayAsk && stdin.isTTY) await confirm('Continue?', terminal, stdin);
       }
+    } else if (isArchiveSource(this.args.from ?? '', this.args)) {
+      // Without a guard, only this file shows a later run that the undo is unfinished.
+      this.saved = await saveUndo(facts, source, () => this.finishing(zxid)).catch(
+        (error: unknown) => {
+          warner(this.run)(
+            `cannot record that the undo has begun: ${errorOf(error).message}. Do not repeat it with an age as --until`,
+          );
+          return undefined;
+        },
+      );
     }
     terminal.err(`If the undo is interrupted, finish it with ${printable(this.finishing(zxid))}\n`);
   }
@@ -111,6 +125,7 @@ export class UndoResumption {
     const { saved, inherited } = this;
     if (saved === undefined || inherited.some(({ file }) => file === saved.file)) return;
     await this.remove([saved]);
+    if (saved.dataDir === undefined) return;
     const again = printable(this.run.typed.text({ until: zxidText(saved.zxid) }));
     this.run.terminal.err(
       `No znode was written, so that file is deleted; continue with ${again}\n`,
@@ -123,8 +138,14 @@ export class UndoResumption {
     this.warnOfSaved(zxid);
   }
 
-  release(): Promise<void> {
-    return this.remove(this.inherited);
+  /** Call after the guards are released. Their path may differ from the root of their undo. */
+  async release(): Promise<void> {
+    const remaining = (await (await this.run.sessions.tree()).announcement())?.guards ?? [];
+    const givenUp = (await listSavedUndos()).filter((undo) => {
+      const isOwn = (guard: GuardInfo): boolean => isGuardOf(undo, guard);
+      return this.target.guards.some(isOwn) && !remaining.some(isOwn);
+    });
+    await this.remove(this.inherited.concat(givenUp));
   }
 
   private async remove(undos: readonly SavedUndo[]): Promise<void> {
