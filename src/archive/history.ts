@@ -92,6 +92,11 @@ function isExpired(snapshot: IndexObject, { objects }: Chain, nowMs: number): bo
   return snapshot.writtenMs <= ranUntilMs - retentionMs;
 }
 
+/** The id that matches throughout a removal, which deletes the object at the head last. */
+export function lastingId({ id, head }: ArchivedHistory): string {
+  return id.replace(/-.*/, `-${head.hash.slice(0, ID_DIGITS)}`);
+}
+
 /** Also matches an id that was printed earlier, while the object that gave it exists. */
 export function hasId({ cluster, own }: ArchivedHistory, id: string): boolean {
   const [start = '', hash = ''] = id.split('-');

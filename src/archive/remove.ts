@@ -50,7 +50,11 @@ export async function removeHistory(
   };
   for (const entry of own) {
     if (entry.kind === 'snapshot') await remove(partKeys(cluster, entry));
-    for await (const { key } of listSpan(store, cluster, entry)) await remove([key]);
+    for await (const { key } of listSpan(store, cluster, entry)) {
+      // A rerun finds the records only while the history has an object.
+      if (key === own.at(-1)?.key) await remove(records.splice(0));
+      await remove([key]);
+    }
   }
   await remove(records);
   return done;

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Archive } from '../../archive/archive.ts';
-import type { ArchivedHistory } from '../../archive/history.ts';
+import { type ArchivedHistory, lastingId } from '../../archive/history.ts';
 import { breakText, gapOf, type RestorePoint } from '../../archive/ranges.ts';
 import { removeHistory } from '../../archive/remove.ts';
 import { verifyHistory } from '../../archive/verify.ts';
@@ -20,6 +20,7 @@ import {
   clientOf,
   type OperatorTarget,
 } from '../connection/operator-options.ts';
+import { reportingPartialEffect } from '../partial-effect.ts';
 import { withProgress } from '../progress.ts';
 import { bytesText, columns, printFailure, printWarning, type Terminal } from '../terminal.ts';
 
@@ -63,20 +64,7 @@ export function registerArchive(program: Command, { terminal }: CommandContext):
     .description('delete a history that is no longer extended')
     .argument('<url>', URL_HELP)
     .requiredOption('--history <id>', 'the history to delete')
-    .action(async (url: string, options: ArchiveArguments) => {
-      const { id, count } = await withProgress((onProgress) =>
-        withArchive(url, options, { onProgress, terminal }, async (read) => {
-          const history = read.choose(options.history);
-          return {
-            id: history.id,
-            count: await removeHistory(read, history, read.listedMs, onProgress, (text) =>
-              printWarning(terminal, printable(text)),
-            ),
-          };
-        }),
-      );
-      terminal.out(`Removed history ${id}: ${count} objects\n`);
-    });
+    .action((url: string, options: ArchiveArguments) => runRemove(url, options, terminal));
   addTargetOptions(archive.command('begin'))
     .description('let a server whose archive is missing begin a new one')
     .addHelpText('after', BEGIN_HELP)
@@ -84,6 +72,27 @@ export function registerArchive(program: Command, { terminal }: CommandContext):
       const { url } = await (await clientOf(options)).send({ command: 'begin-archive' });
       terminal.out(`Beginning a new archive in ${printable(url)}. "quoll status" shows its lag.\n`);
     });
+}
+
+async function runRemove(
+  url: string,
+  options: ArchiveArguments,
+  terminal: Terminal,
+): Promise<void> {
+  const warn = (text: string): void => printWarning(terminal, printable(text));
+  const { id, count } = await reportingPartialEffect(terminal, (begin) =>
+    withProgress((onProgress) =>
+      withArchive(url, options, { onProgress, terminal }, async (archive) => {
+        const history = archive.choose(options.history);
+        const rerun = `run the same command again with --history ${lastingId(history)}`;
+        if (!archive.isExtended(history, archive.listedMs))
+          begin(`history ${history.id} may be partly removed; to finish, ${rerun}`);
+        const removed = await removeHistory(archive, history, archive.listedMs, onProgress, warn);
+        return { id: history.id, count: removed };
+      }),
+    ),
+  );
+  terminal.out(`Removed history ${id}: ${count} objects\n`);
 }
 
 async function runList(url: string, options: ReportArguments, terminal: Terminal): Promise<void> {

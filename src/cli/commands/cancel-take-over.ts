@@ -5,6 +5,7 @@ import type { CommandContext } from '../command.ts';
 import { addConfigFlags } from '../configuration/flags.ts';
 import { loadUnambiguousConfig } from '../configuration/load-config.ts';
 import { ExitCode } from '../exit-code.ts';
+import { reportingPartialEffect } from '../partial-effect.ts';
 import { printProblems } from '../terminal.ts';
 
 const HELP = `
@@ -15,6 +16,8 @@ Examples:
   quoll cancel-take-over /etc/zookeeper/conf/zoo.cfg
 
 Exit codes: 0 ZooKeeper can start, 1 failed, 2 invalid configuration, 3 refused.`;
+
+const UNFINISHED = 'the take-over may be partly cancelled; to finish, run the same command again';
 
 export function registerCancelTakeOver(
   program: Command,
@@ -33,7 +36,9 @@ export function registerCancelTakeOver(
       setExitCode(ExitCode.invocation);
       return;
     }
-    const wasFenced = await cancelTakeOver(new NodeDisk(), config);
+    const wasFenced = await reportingPartialEffect(terminal, (begin) =>
+      cancelTakeOver(new NodeDisk(), config, () => begin(UNFINISHED)),
+    );
     const result = wasFenced ? 'The take-over is cancelled' : 'There is no take-over to cancel';
     terminal.out(`${result} on this machine. Do this on every machine, then start ZooKeeper.\n`);
   });

@@ -5,6 +5,7 @@ import { requestCutover } from '../../runtime/seed/preload.ts';
 import type { CommandContext } from '../command.ts';
 import { loadUnambiguousConfig } from '../configuration/load-config.ts';
 import { ExitCode } from '../exit-code.ts';
+import { reportingPartialEffect } from '../partial-effect.ts';
 import { printProblems } from '../terminal.ts';
 
 const HELP = `
@@ -15,6 +16,8 @@ Examples:
   quoll cutover /etc/zookeeper/conf/zoo.cfg
 
 Exit codes: 0 requested, 1 failed, 2 invalid arguments or configuration, 3 no server is ready.`;
+
+const IN_DOUBT = 'the cutover may be requested; to be sure, run the same command again';
 
 export function registerCutover(program: Command, { terminal, setExitCode }: CommandContext): void {
   program
@@ -31,7 +34,9 @@ export function registerCutover(program: Command, { terminal, setExitCode }: Com
         setExitCode(ExitCode.invocation);
         return;
       }
-      await requestCutover(new NodeDisk(), config.dataDir);
+      await reportingPartialEffect(terminal, (begin) =>
+        requestCutover(new NodeDisk(), config.dataDir, () => begin(IN_DOUBT)),
+      );
       terminal.out(
         'Cutover requested. Do this on every machine, then stop all ZooKeeper servers.\n',
       );

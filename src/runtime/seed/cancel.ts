@@ -86,6 +86,7 @@ export async function syncClosedWindow(disk: Disk, dataDir: string): Promise<voi
 export async function cancelTakeOver(
   disk: Disk,
   { dataDir, dataLogDir }: Pick<ServerConfig, 'dataDir' | 'dataLogDir'>,
+  beforeWrite?: () => void,
 ): Promise<boolean> {
   const { own } = pathsOf(dataDir);
   if ((await readFence(disk, dataLogDir)) === null) {
@@ -104,10 +105,10 @@ export async function cancelTakeOver(
       throw unusable(dataDir, what, 'Stop it, and disable its automatic restart');
     });
     // An observer completes its fence before it has data. Older releases leave the marker behind.
-    if ((await readFence(disk, dataLogDir)) === 'complete') {
-      if (await isFormatted(disk, own)) throw mayHaveServed(dataDir);
-      await writeFence(disk, dataLogDir, 'pending');
-    }
+    const isComplete = (await readFence(disk, dataLogDir)) === 'complete';
+    if (isComplete && (await isFormatted(disk, own))) throw mayHaveServed(dataDir);
+    beforeWrite?.();
+    if (isComplete) await writeFence(disk, dataLogDir, 'pending');
     await discardPartialSeed(disk, dataDir);
     await removeIdentity(disk, dataDir);
     await removeFencedEnd(disk, dataDir);

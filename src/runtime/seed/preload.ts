@@ -94,7 +94,11 @@ async function follow(reader: ZooKeeperReader): Promise<string> {
 }
 
 /** Tells the server that preloads this directory to take over as soon as ZooKeeper stops. */
-export async function requestCutover(disk: Disk, dataDir: string): Promise<void> {
+export async function requestCutover(
+  disk: Disk,
+  dataDir: string,
+  beforeWrite?: () => void,
+): Promise<void> {
   const { own } = pathsOf(dataDir);
   const status = await readMarker(disk, own, STATUS);
   if (status === null || !(await isLocked(disk, own))) {
@@ -110,6 +114,7 @@ export async function requestCutover(disk: Disk, dataDir: string): Promise<void>
       `the server is not ready: ${status}`,
       'Keep ZooKeeper running and try again',
     );
+  beforeWrite?.();
   await writeMarker(disk, own, CUTOVER, 'requested');
 }
 
