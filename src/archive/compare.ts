@@ -9,6 +9,7 @@ import type { Archive } from './archive.ts';
 import { BrokenChainError } from './archived-log.ts';
 import type { ArchivedHistory } from './history.ts';
 import { laterHistoryOf } from './lineage.ts';
+import { pointOf, samePoint } from './names.ts';
 import type { Range, RestorePoint } from './ranges.ts';
 import { UnreachableStoreError } from './retrying-store.ts';
 
@@ -28,7 +29,7 @@ export type ArchiveComparison =
   | ArchiveLead
   /** The survivor has every client write of the archive. */
   | { readonly state: 'covered' }
-  /** Its later entries do not continue the survivor's log: one of the two is a clone's. */
+  /** Its entries branch off the survivor's log: one of the two is a clone's. */
   | { readonly state: 'conflicting' }
   /** It has nothing restorable of this ensemble. */
   | { readonly state: 'empty' }
@@ -59,7 +60,21 @@ export async function compareArchive(
     if (writes === 'conflicting') hasConflict = true;
     else if (writes !== 0) return { ...lead, writes };
   }
+  // A rolled-back server can have more slots than the history that was last in use.
+  const newest = own.map(lastRangeOf).reduce((a, b) => (a.end.timeMs > b.end.timeMs ? a : b));
+  hasConflict ||= await endsOnOtherBranch(newest, survivor);
   return { state: hasConflict ? 'conflicting' : 'covered' };
+}
+
+/** Whether the survivor has decided another entry at the range's end. False if it is trimmed. */
+async function endsOnOtherBranch(
+  { logs, bases }: Range,
+  { storage, decided }: SurvivingLog,
+): Promise<boolean> {
+  const end = logs.at(-1)?.to ?? bases.at(-1)?.snapshot?.from;
+  if (end === undefined || end.slot > decided.slot) return false;
+  const own = end.slot === decided.slot ? decided : (await storage.readLog(end.slot, 1))?.[0];
+  return own?.slot === end.slot && !samePoint(pointOf(own), end);
 }
 
 /** The result of a comparison that has failed. It must have read through a `RetryingStore`. */
@@ -116,6 +131,8 @@ export function leadText({ writes, history, isOtherHistory }: ArchiveLead): stri
 export function archiveRefusal(comparison: ArchiveComparison): string | null {
   if (comparison.state === 'ahead')
     return `the archive has ${leadText(comparison)}; restore it instead, or add --accept-loss to recover with the older data`;
+  if (comparison.state === 'conflicting')
+    return 'the archive conflicts with the log of this server; restore it if it has the right data, or add --accept-loss to keep the data of this server';
   if (comparison.state === 'unreachable' && comparison.hasAnswered)
     return 'the comparison with the archive did not finish; correct the cause and try again, or add --accept-loss to recover without it';
   return null;

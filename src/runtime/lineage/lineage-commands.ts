@@ -168,7 +168,7 @@ export class LineageCommands implements LineageStatus {
       archive,
       refusal: acceptsLoss ? null : refusal,
       mayLoseWrites: true,
-      fingerprint: `${plan.fingerprint} ${comparison?.state === 'ahead' ? comparison.slot : 'unfinished'}`,
+      fingerprint: `${plan.fingerprint} ${comparison?.state === 'ahead' ? comparison.slot : comparison?.state}`,
     };
   }
 

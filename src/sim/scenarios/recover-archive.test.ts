@@ -28,6 +28,21 @@ class Site extends Generations {
     return site;
   }
 
+  /** All servers are rolled back by ten archived writes, and then take others. */
+  static async branched(writes: number, fault?: 'full') {
+    const site = await Site.archiving();
+    const copies = ALL.map((id) => site.server(id).disk.copy());
+    for (let i = 0; i < 10; i++) await site.create(2, `/archived${i}`);
+    await site.wait(5);
+    if (fault) site.bucket.fault = fault;
+    for (const [i, copy] of copies.entries()) site.server(i + 1).mount(copy);
+    site.run(ALL);
+    for (let i = 0; i < writes; i++) await site.create(1, `/other${i}`);
+    await site.wait(20);
+    await site.loseMajority();
+    return site;
+  }
+
   async loseMajority() {
     for (const id of [2, 3]) this.server(id).wipe();
     this.run(ALL);
@@ -156,16 +171,20 @@ describe('quoll recover beside an archive', () => {
     expect((await site.plan()).archive?.comparison).toEqual({ state: 'covered' });
   });
 
-  it('does not advise restoring a history that has branched off', async () => {
-    const site = await Site.archiving();
-    const copies = ALL.map((id) => site.server(id).disk.copy());
-    for (let i = 0; i < 10; i++) await site.create(2, `/archived${i}`);
-    await site.wait(5);
-    site.bucket.fault = 'full';
-    for (const [i, copy] of copies.entries()) site.server(i + 1).mount(copy);
-    site.run(ALL);
-    await site.create(1, '/other');
-    await site.loseMajority();
-    expect((await site.plan()).archive?.comparison).toEqual({ state: 'conflicting' });
+  it.each([
+    ['longer', 1],
+    ['shorter', 20],
+  ])('needs consent beside a %s branch, without advising its restore', async (_, writes) => {
+    const site = await Site.branched(writes, 'full');
+    const { archive, fingerprint: confirmed } = await site.plan();
+    expect(archive?.comparison).toEqual({ state: 'conflicting' });
+    await expect(site.ask(1, { command: 'recover', confirmed })).rejects.toThrow('--accept-loss');
+    await site.ask(1, { command: 'recover', confirmed, acceptLoss: true });
+    expect(await site.names(1)).toEqual([expect.stringContaining('other0')]);
+  });
+
+  it('ignores a shorter branch that ended before its own last archived write', async () => {
+    const site = await Site.branched(20);
+    expect((await site.plan()).archive?.comparison).toEqual({ state: 'covered' });
   });
 });
