@@ -52,8 +52,8 @@ export async function runProgram(
     });
     // A command's own hooks run in order, so this one sees the directories from `--config`.
     for (const command of program.commands) {
-      command.hook('preAction', () => {
-        restoreOwners = keepOwnership(command, terminal);
+      command.hook('preAction', async () => {
+        restoreOwners = await keepOwnership(command, terminal);
       });
     }
     await program.parseAsync(translate(program), { from: 'user' }).finally(() => restoreOwners());

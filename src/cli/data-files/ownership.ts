@@ -6,6 +6,7 @@ import {
   fchownSync,
   fstatSync,
   lstatSync,
+  mkdirSync,
   openSync,
   readdirSync,
   type Stats,
@@ -15,8 +16,10 @@ import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { errorOf } from '../../base/error-of.ts';
 import { shellWord } from '../../base/shell-word.ts';
+import { NodeDisk } from '../../io/node/disk.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
+import { missingDirectories, QUOLL_MARKER, removeIfEmpty } from './unfinished-target.ts';
 
 const WRITING: readonly string[] = ['restore', 'import', 'export', 'recover', 'rescue', 'check'];
 /** What these commands create in a data directory. */
@@ -30,7 +33,7 @@ type Owner = Pick<Stats, 'uid' | 'gid'>;
  * Call it before the command's action, and its result afterwards, also after a failure. A directory
  * keeps its owner. A new one gets the owner of the server's other files, or that of its parent.
  */
-export function keepOwnership(command: Command, terminal: Terminal): () => void {
+export async function keepOwnership(command: Command, terminal: Terminal): Promise<() => void> {
   const { into, dataLogDir, config, dryRun } = command.opts();
   if (process.getuid?.() !== 0 || !WRITING.includes(command.name()) || dryRun) return () => {};
   // These two only read their source. The others open its log, which may create files.
@@ -45,7 +48,10 @@ export function keepOwnership(command: Command, terminal: Terminal): () => void 
   // What a directory of root already has may be anything, such as the program in /opt/quoll.
   const isRoots = (path: string): boolean => statOf(path)?.uid === 0;
   const entries = into ? (isNew ? ['.'] : ENTRIES).map((entry) => join(into, entry)) : [];
-  const targets = entries.filter((path) => !(isRoots(into) && isRoots(path)));
+  const isRerun = Boolean(into) && existsSync(join(into, QUOLL_MARKER));
+  const targets = entries.filter(
+    (path) => (isRerun && path === join(into, 'quoll')) || !(isRoots(into) && isRoots(path)),
+  );
   const warn = (path: string, what: string): void => {
     const fix = `if the server runs as another user, run "chown -R USER ${shellWord(path)}"`;
     printWarning(terminal, `${what}; ${fix}`);
@@ -58,7 +64,9 @@ export function keepOwnership(command: Command, terminal: Terminal): () => void 
       warn(path, `cannot change the owner of the files in ${path}: ${errorOf(error).message}`);
     }
   };
+  const created = isNew && owner !== undefined ? await createFor(owner, resolve(into)) : [];
   return () => {
+    for (const directory of created) removeIfEmpty(directory);
     for (const path of owned) tryHandOver(path, firstOwner([path]));
     if (!into || statOf(into) === undefined) return;
     for (const path of targets) tryHandOver(path, owner);
@@ -67,6 +75,25 @@ export function keepOwnership(command: Command, terminal: Terminal): () => void 
       if (config || process.env.SUDO_UID) warn(into, `${into} belongs to root`);
     } else if (isRoots(own)) warn(own, `${own} belongs to root`);
   };
+}
+
+/**
+ * Creates a directory before the command does, which would give it to the owner of its parent.
+ * Returns the directories that were missing, the deepest first.
+ */
+async function createFor(owner: Owner, directory: string): Promise<string[]> {
+  const missing = missingDirectories(directory);
+  try {
+    for (const path of missing.toReversed()) {
+      mkdirSync(path, 0o700);
+      handOver(path, owner);
+      await new NodeDisk().syncDirectory(dirname(path));
+    }
+  } catch {
+    // The command then creates them itself, and reports what fails.
+    for (const path of missing) removeIfEmpty(path);
+  }
+  return missing;
 }
 
 /** The first owner other than root. */

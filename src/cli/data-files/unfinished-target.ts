@@ -5,6 +5,8 @@ import { isDiskError } from '../../io/disk.ts';
 import { withCleanup } from '../signals.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
 
+export const QUOLL_MARKER = 'quoll/unfinished';
+
 export interface FilledTarget {
   /** Null for a dry run. */
   readonly into: string | null;
@@ -19,7 +21,7 @@ export interface FilledTarget {
  * unfinished directory, and removes the empty directories that the command has created.
  */
 export async function reportingUnfinished<T>(
-  { into, marker = 'quoll/unfinished', rerun }: FilledTarget,
+  { into, marker = QUOLL_MARKER, rerun }: FilledTarget,
   terminal: Terminal,
   fill: () => Promise<T>,
 ): Promise<T> {
@@ -57,12 +59,12 @@ function hasSnapshots(directory: string): boolean {
 }
 
 /** The directory and those above it that do not exist, the deepest first. */
-function missingDirectories(directory: string): string[] {
+export function missingDirectories(directory: string): string[] {
   if (existsSync(directory) || dirname(directory) === directory) return [];
   return [directory, ...missingDirectories(dirname(directory))];
 }
 
-function removeIfEmpty(directory: string): void {
+export function removeIfEmpty(directory: string): void {
   try {
     rmdirSync(directory);
   } catch {
