@@ -91,6 +91,8 @@ it.each([
   ['rm /a -V 0', "unknown option '-V'"],
   ['tenants off --version 3', '--if-version'],
   ['set /a new -h zk1', '--server'],
+  ['-h zk1 set /a new', '--server'],
+  ['--server zk1 set /a new --version 0', 'before its options'],
 ])('%s fails, because it would change nothing', async (line, advice) => {
   const refusal = { code: 2, out: '', err: expect.stringContaining(advice) };
   expect(await run(...line.split(' '))).toEqual(refusal);

@@ -56,12 +56,16 @@ export function runCommandLine(
  * Commander takes `--version` and `-h` anywhere, prints a text and exits with 0. A script that
  * passes `--version 3` or `-h HOST` to a write would take that for success.
  */
-function refuseFalseSuccess(program: Command, [name, ...rest]: readonly string[]): void {
+function refuseFalseSuccess(program: Command, words: readonly string[]): void {
+  const [name = ''] = words;
   // Start scripts add their own arguments to those of `serve`.
-  if (name === 'serve' || name?.startsWith('-') || rest.length < 2) return;
+  if (name === 'serve' || name === '--help' || words.length < 3) return;
   // The command then reports `--version` as an unknown option.
   program.enablePositionalOptions();
-  const options = rest.includes('--') ? rest.slice(0, rest.indexOf('--')) : rest;
+  const options = words.includes('--') ? words.slice(0, words.indexOf('--')) : words;
+  // After a leading option, commander never reaches the command.
+  if (name.startsWith('-') && options.slice(1).some((word) => /^(-V|--version)$/.test(word)))
+    throw new InvocationError('put the command before its options');
   if (options.some((word, at) => options[at - 1] === '-h' && !word.startsWith('-'))) {
     throw new InvocationError('-h shows the help and takes no value; name a server with --server');
   }
