@@ -136,3 +136,14 @@ it('reports a failed renewal, and repeats it although no file changes', async ()
   await put();
   expect(site.failures).toHaveLength(1);
 });
+
+it('leaves the role as soon as a file that was half written at the start is complete', async () => {
+  const { site, write, put } = await start();
+  vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'false');
+  write('AWS_SHARED_CREDENTIALS_FILE', '[default]\naws_access_key_id=HALF');
+  site.validKey = 'INSTANCE';
+  await put();
+  write('AWS_SHARED_CREDENTIALS_FILE', profile('MONDAY'));
+  site.validKey = 'MONDAY';
+  await expect(put()).resolves.toBeUndefined();
+});
