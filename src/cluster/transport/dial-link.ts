@@ -25,8 +25,10 @@ export function dialLink(
     end();
     if (!isOpen) failed(true);
   };
+  // Each step gets a new probe, so that a lost query cannot end an attempt that makes progress.
   const startProbe = (): void => {
-    stopProbe ??= probePeer({ io, clock, address, hello, isSilent: () => true, onReturned });
+    stopProbe?.();
+    stopProbe = probePeer({ io, clock, address, hello, isSilent: () => true, onReturned });
   };
   const open = (frames: FrameStream): FrameHandler => {
     isOpen = true;

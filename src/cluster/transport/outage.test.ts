@@ -174,6 +174,23 @@ it('slow TLS handshakes run one at a time, and the peer gets no other protocol',
   expect(new Set(probes.sent.map(String))).toEqual(new Set([String(EMPTY_CLIENT_HELLO)]));
 });
 
+it('a lost query does not end an attempt whose handshakes make progress', () => {
+  const { clock, network, probes } = opened(true);
+  let dials = 0;
+  network.connect = (_peer, _open, _failed, reached) => {
+    dials++;
+    // A far peer: TLS begins, and then SASL.
+    for (const ms of [200, 800]) clock.after(ms, () => reached?.());
+    return () => {};
+  };
+  network.hangUp();
+  clock.advance(1_400);
+  expect(probes.reached).toHaveLength(2);
+  probes.handler?.onData(DECODE_ERROR_ALERT);
+  clock.advance(500);
+  expect(dials).toBe(1);
+});
+
 it('a dial that the network has dropped is repeated as soon as the network returns', () => {
   const { network, events, welcome, outage } = opened();
   network.hangUp();
