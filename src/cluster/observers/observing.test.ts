@@ -75,6 +75,17 @@ describe('an observer', () => {
     expect(observer.voter).toBeDefined();
   });
 
+  it('waits for the welcome of a far voter through encryption and a lost packet', () => {
+    const world = worldLedBy(1);
+    world.network.awayMs = 150;
+    const observer = world.observer(300);
+    world.clock.advance(200);
+    // Three round trips and a retransmission.
+    world.network.awayMs = 850;
+    world.clock.advance(1_850);
+    expect(observer.voter).toBeDefined();
+  });
+
   it('leaves a voter that falls silent, within two seconds', () => {
     const world = worldLedBy(1);
     const observer = world.observer(300);

@@ -28,6 +28,8 @@ const CHECK_EVERY_MS = SCHEDULE.upstream.periodMs;
 const CHECKS_PER_KEEPALIVE = 5;
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 1_000;
+/** The longest step of a dial: the greetings of SASL and of the cluster key, and the welcome. */
+const STEP_ROUND_TRIPS = 3;
 /** Checks before leaving a member that has no leader, since others may have one. */
 const LEADERLESS_CHECKS = 5;
 
@@ -77,6 +79,8 @@ export class Upstream implements PeerPort, UpstreamListener {
   private checksLeaderless = 0;
   /** Consecutive checks at which `candidate` still waited for its welcome. */
   private checksUnwelcome = 0;
+  /** How long the TCP connection of `candidate` took to open, which is about a round trip. */
+  private connectMs: number | null = null;
   /** The voter whose link broke last, which is skipped in the next attempt. */
   private gone: number | null = null;
   private isPaused = false;
@@ -326,13 +330,17 @@ export class Upstream implements PeerPort, UpstreamListener {
 
   private moveTo(member: PeerAddress, attempt: number): void {
     this.checksUnwelcome = 0;
+    this.connectMs = null;
     this.candidate = this.dial(member, attempt, this);
   }
 
   private dial(member: PeerAddress, attempt: number, listener: this | null): UpstreamLink {
     const { io, clock, hello } = this.options;
+    const dialledAtMs = io.nowMs();
     const onProgress = (): void => {
-      if (listener !== null) this.checksUnwelcome = 0;
+      if (listener === null) return;
+      this.checksUnwelcome = 0;
+      this.connectMs ??= io.nowMs() - dialledAtMs;
     };
     return new UpstreamLink({ io, clock, hello, member, listener, attempt, onProgress });
   }
@@ -371,7 +379,8 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.checksUnwelcome = candidate === null ? 0 : this.checksUnwelcome + 1;
     if (candidate === null) return;
     const { timeouts } = this.options.io;
-    const waitedMs = this.checksUnwelcome * CHECK_EVERY_MS;
+    const waitedMs =
+      this.checksUnwelcome * CHECK_EVERY_MS - STEP_ROUND_TRIPS * (this.connectMs ?? 0);
     if (!timeouts.hasExpired('upstreamWelcome', candidate.member.serverId, waitedMs)) return;
     candidate.close();
     this.onGone(candidate);
