@@ -71,7 +71,7 @@ async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
     else await peerPoll.ask('probe', peers);
     const probes = peerPoll.read('probe', peers);
     const empty = serverIdsOf(answering(probes).filter(({ reply }) => reply.clusterId === null));
-    if (needs === 'quorum-of-new-voters')
+    if (needs === 'quorum-of-new-voters' && planConversion(facts, probes, []).kind === 'wait')
       await peerPoll.ask(
         'bootstrap',
         peers.filter((peer) => empty.includes(peer.serverId)),
