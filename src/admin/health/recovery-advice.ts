@@ -1,5 +1,5 @@
 import { Quorums } from '../../paxos/quorum.ts';
-import { MOVE_AWAY } from '../../storage/advice.ts';
+import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import { type EnsemblePoll, hasAny, isActive, type PolledMember } from './facts.ts';
 import { rejectionsOfQuorum } from './rejections.ts';
 
@@ -32,18 +32,28 @@ export function lateRollbackAdvice({ members }: EnsemblePoll): string | null {
   const reasons = members.flatMap(({ id, service }) =>
     (service?.reasons ?? []).map((reason) => ({ id, ...reason })),
   );
-  const find = (code: string) => reasons.find((one) => one.code === code);
+  const all = (code: string) => reasons.filter((one) => one.code === code);
   const aim = 'To keep the writes that were acknowledged before the rollback';
-  const [objector] = find('rolled-back-with-conflict')?.servers ?? [];
-  if (objector !== undefined)
-    return `${aim}, run "quoll recover --keep this" on server ${objector}, then "quoll status" again.`;
-  const emptied = find('set-aside-without-leader');
-  if (emptied === undefined || find('rolled-back') === undefined) return null;
+  const objectors = all('rolled-back-with-conflict').flatMap(({ servers }) => servers ?? []);
+  if (objectors.length > 0) {
+    const choice = chooseAmong([...new Set(objectors)].map((id) => `server ${id}`));
+    return `${choice}${aim}, run "quoll recover --keep this" on server ${objectors[0]}, then "quoll status" again.`;
+  }
+  const copies = all('set-aside-without-leader');
+  const [emptied] = copies;
+  if (emptied === undefined || all('rolled-back').length === 0) return null;
   return (
+    chooseAmong(copies.map(({ id, detail }) => `DATADIR/quoll/${detail} on server ${id}`)) +
     `${aim}, stop all servers, and run "quoll recover DATADIR/quoll/${emptied.detail} --into NEW" on server ${emptied.id}. ` +
     `On every server, ${MOVE_AWAY}: it may have writes from after the rollback. ` +
     `Then move NEW/quoll into the dataDir of server ${emptied.id}, and start all servers.`
   );
+}
+
+/** One of several voters with the earlier history may have lagged. */
+function chooseAmong(copies: readonly string[]): string {
+  if (copies.length < 2) return '';
+  return `${COMPARE_COPIES}. In the next steps, substitute the newest of ${copies.join(' and ')}. `;
 }
 
 /**
