@@ -81,7 +81,8 @@ it('finds the archive although myid was lost with the disk', async () => {
 
 it.each([
   ['zk1.example', { server: 'localhost:2281', tlsDefaults: { serverName: 'zk1.example' } }],
-  ['127.0.0.7', { server: 'localhost:2281', tlsDefaults: { serverName: '127.0.0.7' } }],
+  ['127.0.0.7', { server: '127.0.0.7:2281' }],
+  ['192.0.2.7', { server: 'localhost:2281', tlsDefaults: { serverName: '192.0.2.7' } }],
 ])('on a server with only TLS, uses its certificate for %s', async (host, expected) => {
   const dir = newDirectory();
   await createCertificates(

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { isIP } from 'node:net';
 import type { Command } from 'commander';
 import { formatAddress } from '../../client/connect-string.ts';
 import type { LoadedConfig } from '../../config/load.ts';
@@ -88,7 +89,7 @@ async function setOwnServer(
   const access = localAccessOf(dataDir);
   const bound = access && parseServer(access.server);
   const { host, port } = ownAddress(config, usesTls);
-  const own = { host, port: port || (bound?.port ?? 0) };
+  const own = { host: await hostToDial(host, args), port: port || (bound?.port ?? 0) };
   if (own.port === 0) throw new InvocationError(`${file} has no fixed client port; pass --server`);
   const isLocal = await isLocalHost(host);
   // `wait` runs before a starting server has replaced the token of its previous start.
@@ -109,6 +110,16 @@ async function setOwnServer(
   const needsToken = !(isStatus || hasCredentials(args));
   if (hasOption(command, 'dataDir') && (access !== null || needsToken))
     setDefault(command, 'dataDir', dataDir);
+}
+
+/**
+ * Prefers the address in the server's certificate, if this machine has it. The command presents
+ * that certificate too, and the server may compare it with the source address.
+ */
+async function hostToDial(host: string, { tlsDefaults }: Arguments): Promise<string> {
+  const { serverName = '' } = (await tlsDefaults?.()) ?? {};
+  const isCandidate = host === 'localhost' && isIP(serverName) !== 0;
+  return isCandidate && (await isLocalHost(serverName)) ? serverName : host;
 }
 
 function hasCredentials({ auth, authFile, tlsCert, saslUser, jaas, kerberos }: Arguments): boolean {
