@@ -109,16 +109,19 @@ describe('options', () => {
     expect((await watch.next())?.type).toBe('created');
   });
 
-  it('send the host name by SNI when TLS is on', async () => {
+  it.each([
+    ['localhost', true],
+    ['127.0.0.7', { serverName: '127.0.0.7' }],
+  ])('send %s by SNI when tls is %j', async (name, tls) => {
     let hello = '';
     const port = await listen((socket) =>
       socket.on('data', (bytes) => {
         hello += bytes;
       }),
     );
-    const other = open(`localhost:${port}`, { tls: true });
+    const other = open(`localhost:${port}`, { tls });
     onTestFinished(() => other.close());
-    await vi.waitFor(() => expect(hello).toContain('localhost'), 30_000);
+    await vi.waitFor(() => expect(hello).toContain(name), 30_000);
   });
 });
 

@@ -140,12 +140,12 @@ export class Dialer implements Pick<Network, 'connect'> {
     // Loaded on demand: the command line includes this module, and node:tls slows every start.
     const { connect: connectTls, checkServerIdentity } = process.getBuiltinModule('node:tls');
     const options = { host, port, lookup, ...sni, ...tlsOptions(tls) };
-    const acceptsOwn = this.acceptsOwnName(host);
-    if (acceptsOwn || isIP(tls.serverName ?? '') !== 0) {
-      options.checkServerIdentity = (name, certificate) => {
-        const error = checkServerIdentity(tls.serverName || name, certificate);
-        return error && acceptsOwn ? checkServerIdentity(host, certificate) : error;
-      };
+    if (this.acceptsOwnName(host)) {
+      // Behind NAT, `--config` supplies an address as the name. Node.js would warn of it.
+      if (isIP(tls.serverName ?? '') !== 0) options.servername = sni.servername ?? '';
+      options.checkServerIdentity = (name, certificate) =>
+        checkServerIdentity(tls.serverName || name, certificate) &&
+        checkServerIdentity(host, certificate);
     }
     const socket = connectTls(options);
     socket.setNoDelay(true);
@@ -192,6 +192,6 @@ function tlsOptions(tls: CommandTls): ConnectionOptions {
     ...(cert === undefined ? {} : { cert: cert as NonNullable<ConnectionOptions['cert']> }),
     ...(key === undefined ? {} : { key: key as NonNullable<ConnectionOptions['key']> }),
     ...(passphrase === undefined ? {} : { passphrase }),
-    ...(!serverName || isIP(serverName) !== 0 ? {} : { servername: serverName }),
+    ...(serverName === undefined || serverName === '' ? {} : { servername: serverName }),
   };
 }
