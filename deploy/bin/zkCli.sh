@@ -30,13 +30,16 @@ load_environment() {
   file=$ZOOKEEPER_PREFIX/libexec/zkEnv.sh
   [[ -f $file ]] || file=$ZOOBINDIR/zkEnv.sh
   [[ ! -f $file ]] || eval "$(
-    # This stays set if the file ends the subshell.
+    # This stays set if the file is unreadable, ends the subshell or returns an error.
     printf 'export ZKENV_UNREAD=%q\n' "$file"
     java() { :; }
+    # The status alone proves nothing, because the last line may be a test that fails.
+    set -T
+    trap '[[ ${FUNCNAME[0]} != source ]] || zkenv_last=$BASH_COMMAND' DEBUG
     # shellcheck disable=SC1090
     . "$file" >/dev/null </dev/null
+    [[ $? != 0 && ${zkenv_last:-return} =~ ^return( |$) ]] || echo 'unset ZKENV_UNREAD'
     set +eu
-    echo 'unset ZKENV_UNREAD'
     printf 'export ZKENV_%s=%q\n' JVMFLAGS "$SERVER_JVMFLAGS $JVMFLAGS" CLIENT_JVMFLAGS "$CLIENT_JVMFLAGS $JVMFLAGS"
     printf 'zkenv_%s=%q\n' log_dir "$ZOO_LOG_DIR" pid_file "$ZOOPIDFILE"
   )"

@@ -26,7 +26,7 @@ export function reviewZkEnv(
   problems: ConfigProblem[],
 ): Pick<ServerConfig, 'zkEnvAccessKeys' | 'unreadZkEnv'> {
   if (ZKENV_UNREAD) {
-    const message = `${ZKENV_UNREAD} exits early, so its JVM options and paths are unknown; correct or remove it`;
+    const message = `${ZKENV_UNREAD} exits early or is unreadable, so its JVM options and paths are unknown; correct or remove it`;
     problems.push({ severity: 'warning', source: SOURCE, key: null, message });
     return { zkEnvAccessKeys: [], unreadZkEnv: ZKENV_UNREAD };
   }

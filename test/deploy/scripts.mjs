@@ -116,7 +116,8 @@ export async function linkedScripts() {
   writeFile(
     `${root}/bin/zkEnv.sh`,
     `set -u; echo noise; PATH=/none; type -p java || exit 1; ZOOCFG=/none
-    SERVER_JVMFLAGS=-Dzookeeper.sessionRequireClientSASLAuth=true`,
+    SERVER_JVMFLAGS=-Dzookeeper.sessionRequireClientSASLAuth=true
+    is_cygwin() { return 1; }; is_cygwin && CLASSPATH=other`,
   );
   writeFile(`${root}/old/version-2/snapshot.0`, 'never read');
   const takeOver = `dataDir=old\nquoll.takeOver=true\n`;
@@ -125,7 +126,7 @@ export async function linkedScripts() {
     stderr: /left unfenced: only zkEnv.sh sets sessionRequireClientSASLAuth/,
   });
   const zkEnv = readFileSync(`${root}/bin/zkEnv.sh`, 'utf8');
-  for (const end of ['exit 0', 'set -u; : $NOT_SET', 'exec true']) {
+  for (const end of ['exit 0', 'set -u; : $NOT_SET', 'exec true', '[ -x /no/java ] || return']) {
     writeFile(`${root}/bin/zkEnv.sh`, `${end}\n${zkEnv}`);
     await assert.rejects(run(inRoot('sh', server, 'start-foreground', 'old.cfg')), {
       stderr: /left unfenced: .*zkEnv.sh exits early/,

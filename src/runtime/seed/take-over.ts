@@ -140,7 +140,7 @@ async function rehearse(
 ): Promise<void> {
   if (config.unreadZkEnv !== undefined) {
     throw new CredentialsError(
-      `the take-over may change access control, so ZooKeeper's files are left unfenced: ${config.unreadZkEnv} exits early. Let it run to its end, or copy its -D options to zoo.cfg and rename it`,
+      `the take-over may change access control, so ZooKeeper's files are left unfenced: ${config.unreadZkEnv} exits early or is unreadable. Correct that, or copy its -D options to zoo.cfg and rename it`,
     );
   }
   if (config.zkEnvAccessKeys.length > 0) {
