@@ -54,6 +54,15 @@ it.each(['reconfigEnabled=yes', 'tickTime=0', 'peerType=voter', 'quoll.purge=no'
   },
 );
 
+it.each([
+  ['localSessionsEnabled', 'yes'],
+  ['electionPortBindRetry', '-1'],
+])('only warns of the option %s=%s, which released versions ignore', (key, text) => {
+  const { config, problems } = load({ flags: [{ flag: 'options', key, text }] });
+  expect(problems).toContainEqual(expect.objectContaining({ key, severity: 'warning' }));
+  expect(config).not.toBeNull();
+});
+
 it('rejects an invalid option of a program', () => {
   expect(load({ flags: [{ flag: 'options', key: 'skipACL', text: 'true' }] }).config).toBeNull();
 });

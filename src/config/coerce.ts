@@ -9,6 +9,12 @@ export interface Coerced {
   readonly isSynonym: boolean;
 }
 
+/** Versions up to 0.6.0 start with any value of these keys, from any source. */
+export const LENIENT_KEYS: ReadonlySet<string> = new Set([
+  'electionPortBindRetry',
+  'localSessionsEnabled',
+]);
+
 const INT_MAX = 2_147_483_647;
 const NEGATIVE = /^["']?(false|no|off|0|disabled?)\b/i;
 
@@ -38,8 +44,7 @@ export function coerceValue(key: ConfigKey, text: string): Coerced | null {
   }
   if (/^(quoll|gossip)\./.test(key.name)) return null;
   if (type.kind === 'integer') return coerceInteger(key, type, text);
-  // Versions up to 0.6.0 start with any value of this key.
-  if (key.property === null && key.name !== 'localSessionsEnabled') return null;
+  if (key.property === null && !LENIENT_KEYS.has(key.name)) return null;
   if (type.kind === 'fraction') return coerceFraction(type.min, type.max, text);
   if (type.kind === 'boolean') return coerceBoolean(key.name, text);
   // Only the exact opposite of the default has an effect: `skipACL=YES` keeps ACLs enabled.

@@ -1,5 +1,5 @@
 import { parseServerLine, printServerLine } from '../protocol/server-line.ts';
-import { coerceValue } from './coerce.ts';
+import { coerceValue, LENIENT_KEYS } from './coerce.ts';
 import type { ConfigKey } from './key.ts';
 import { CONFIG_KEYS, isFamily, keyByName, keyByProperty } from './keys.ts';
 import { type ConfigProblem, formatSource, type SettingSource } from './problem.ts';
@@ -185,7 +185,7 @@ function understandIrregular(
       problems.push(problem(entry, key.notice, `has no effect: ${key.reason ?? ''}`));
       return null;
     }
-    if (coerced === null || entry.source.kind === 'flag') {
+    if (coerced === null || (entry.source.kind === 'flag' && !LENIENT_KEYS.has(key.name))) {
       problems.push(problem(entry, 'error', complaint));
       return null;
     }
