@@ -105,7 +105,8 @@ describe('a server without a leader', () => {
     const session = await (await run.connect()).openSession({ readOnly: true, timeoutMs: 6_000 });
     await ensemble.stopServer(leader);
     await ensemble.until(async () => (await run.word('isro')) === 'ro');
-    const resume = async () => (await run.connect()).openSession({ ...session, readOnly: true });
+    const resuming = { ...session, readOnly: true, lastZxidSeen: 1 };
+    const resume = async () => (await run.connect()).openSession(resuming);
     await ensemble.until(async () => (await resume()) !== null);
     expect(await resume()).toMatchObject({ timeoutMs: 0, readOnly: true });
   });

@@ -64,10 +64,10 @@ it('reports the expiry of a reader after its timeout, also if the first answer i
   expect([resume(), resume()]).toMatchObject([EXPIRED, EXPIRED]);
 });
 
-it('reports it to a client that has sent no request, and so knows no zxid', () => {
+it('does not answer a client without a zxid, which may have sent all its requests elsewhere', () => {
   const { loseLeader, resume } = connected();
   loseLeader();
-  expect(resume({ lastZxidSeen: 0 })).toMatchObject(EXPIRED);
+  expect(resume({ lastZxidSeen: 0 })).toBeUndefined();
 });
 
 it.each<[string, ConnectOptions]>([

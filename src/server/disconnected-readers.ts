@@ -6,12 +6,6 @@ import type { State } from '../state/state.ts';
 /** A session's connection to this server. `sequence` counts the writes that it has submitted. */
 type Attachment = Pick<Session, 'high' | 'low' | 'generation' | 'sequence'>;
 
-interface Disconnection {
-  readonly atMs: number;
-  /** A reply has told the client a zxid. */
-  readonly hasRead: boolean;
-}
-
 /** A client's request to resume its session. */
 export interface ResumeRequest extends Pick<Session, 'high' | 'low' | 'passwordHash'> {
   readonly lastZxidSeen: number;
@@ -26,29 +20,28 @@ export interface ResumeRequest extends Pick<Session, 'high' | 'low' | 'passwordH
 export class DisconnectedReaders {
   private readonly state: State;
   /** An entry ends with its session. */
-  private readonly disconnections = new WeakMap<Session, Disconnection>();
+  private readonly closedAtMs = new WeakMap<Session, number>();
 
   constructor(state: State) {
     this.state = state;
   }
 
   /** The connection submits nothing more. The writes of earlier generations are not known. */
-  noteClosed({ high, low, generation, sequence }: Attachment, disconnection: Disconnection): void {
+  noteClosed({ high, low, generation, sequence }: Attachment, nowMs: number): void {
     const session = this.state.sessions.get(high, low);
     if (session !== undefined && generation === 1 && sequence === 0)
-      this.disconnections.set(session, disconnection);
+      this.closedAtMs.set(session, nowMs);
   }
 
   mayReportExpiry(request: ResumeRequest, isolation: Isolation | null): boolean {
     const { high, low, passwordHash, lastZxidSeen } = request;
     const session = this.state.sessions.get(high, low);
     if (isolation === null || session?.generation !== 1) return false;
-    const disconnection = this.disconnections.get(session);
-    if (disconnection === undefined || disconnection.atMs < isolation.lastContactAtMs) return false;
+    const closedAtMs = this.closedAtMs.get(session);
+    if (closedAtMs === undefined || closedAtMs < isolation.lastContactAtMs) return false;
     // Quoll's client forgets its zxid when it gives a session up, which hides a write elsewhere.
     // It needs no answer, because it asks for a read-only session next.
-    const hasForgottenZxid = disconnection.hasRead && lastZxidSeen === 0;
-    if (hasForgottenZxid || lastZxidSeen > this.state.zxid) return false;
+    if (lastZxidSeen === 0 || lastZxidSeen > this.state.zxid) return false;
     if (isolation.leaderlessMs < session.timeoutMs) return false;
     return isSamePasswordHash(session.passwordHash, passwordHash);
   }

@@ -219,12 +219,9 @@ export class ConnectHandshake {
 
   /** Call it once the connection can submit no more writes. */
   noteClosed(): void {
-    const { context, replies } = this.caller;
+    const { context } = this.caller;
     if (this.attachment === null) return;
-    context.disconnectedReaders?.noteClosed(this.attachment, {
-      atMs: context.replica.clock.monotonicMs(),
-      hasRead: replies.lastXid > 0,
-    });
+    context.disconnectedReaders?.noteClosed(this.attachment, context.replica.clock.monotonicMs());
   }
 
   private open(timeoutMs: number, passwordHash: Uint8Array): void {
