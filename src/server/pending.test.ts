@@ -49,6 +49,18 @@ describe('pending requests', () => {
     );
   });
 
+  it('frees the memory of a burst of reads', () => {
+    const pending = new PendingRequests(new InFlightRequests());
+    for (let burst = 0; burst < 2; burst++) {
+      for (let i = 0; i < 1_000; i++) pending.pushRequest(new Uint8Array(100).fill(i), 0, 100, i);
+      for (let i = 0; i < 1_000; i++) {
+        expect([pending.xid, pending.bytes[pending.detail]]).toEqual([i, i % 256]);
+        pending.pop();
+      }
+      expect(pending.bytes.length + pending.ring.byteLength).toBeLessThan(1_000);
+    }
+  });
+
   it('reuses its buffer once it is empty, so that a long connection does not grow', () => {
     const pending = new PendingRequests(new InFlightRequests());
     for (let i = 0; i < 10_000; i++) {

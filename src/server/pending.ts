@@ -16,6 +16,8 @@ export const PendingKind = {
 } as const;
 
 export const FIELDS = 6;
+/** A larger buffer is freed once nothing is pending, so that idle connections stay small. */
+const KEPT_BYTES_MAX = 16_384;
 const NO_BYTES = new Uint8Array(0);
 const NO_VIEW = viewOf(NO_BYTES);
 
@@ -199,6 +201,7 @@ export class PendingRequests {
     this.count--;
     this.popped++;
     this.inFlight.requests--;
+    if (this.count === 0 && this.bytes.length > KEPT_BYTES_MAX) this.shrink();
   }
 
   /** Drops all pending requests, because the connection is closed or closing. */
@@ -219,6 +222,13 @@ export class PendingRequests {
   private releaseLarge(): void {
     this.inFlight.largeBytes -= this.large[1] as number;
     this.large.splice(0, 2);
+  }
+
+  private shrink(): void {
+    this.bytes = NO_BYTES;
+    this.view = NO_VIEW;
+    this.ring = new Int32Array(FIELDS * 2);
+    this.head = 0;
   }
 
   private grow(): void {
