@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { REQUESTS_DEFERRED_MAX, SMALL_REQUESTS_DEFERRED_MAX } from '../base/limits.ts';
 import { Reader } from '../base/reader.ts';
-import { Err, Op } from '../protocol/constants.ts';
+import { Err, Op, Xid } from '../protocol/constants.ts';
 import {
   connectRequest,
   createBody,
@@ -12,6 +12,7 @@ import {
 } from './server.test-helper.ts';
 import { TestServer } from './test-server.test-helper.ts';
 
+const EPHEMERAL = 1;
 const get = (xid: number) => request(xid, Op.getData, pathBody('/a', false));
 const set = (xid: number, data: string) => request(xid, Op.setData, setBody('/a', data));
 const sync = (xid: number) => request(xid, Op.sync, pathBody('/'));
@@ -76,6 +77,26 @@ describe('a sync whose read index is late', () => {
     expect(answered()).toEqual([1, 2]);
     answerOldest();
     expect(answered()).toEqual([1, 2, 3]);
+  });
+
+  it('does not force a paused command to match all its watches at once', () => {
+    const { server, peer, other, answered } = serverWithBarriers();
+    const paths = Array.from({ length: 8 }, (_, i) => `/e${i}`);
+    for (const path of paths) {
+      server.exchange(other, request(1, Op.create, createBody(path, '', EPHEMERAL)));
+      server.exchange(peer, request(1, Op.exists, pathBody(path, true)));
+    }
+    const { watches, readIndexes } = server.replica;
+    watches.matchesPerTurn = 0;
+    other.send(request(2, Op.closeSession));
+    peer.send(Buffer.concat([sync(2), get(3), set(4, 'own')]));
+    for (let i = 0; i < 100 && !watches.isPaused; i++) server.clock.runTurn();
+    const { client, id } = readIndexes.gathering.shift();
+    client.onBarrier(id);
+    expect([watches.isPaused, watches.count > 0]).toEqual([true, true]);
+    server.clock.settle();
+    expect(answered().slice(paths.length)).toEqual([...paths.map(() => Xid.notification), 2, 3, 4]);
+    expect(new Reader(replies(peer).at(-2).body).ustring()).toBe('old');
   });
 
   it('does not end the check of a later large write', () => {

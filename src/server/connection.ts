@@ -338,9 +338,17 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
 
   onBarrier(id: number): void {
     if (this.phase === 'closed' || this.phase === 'leaving') return;
+    const { replica } = this.context;
+    // Reads that a write follows cannot pause, and would make a paused command match all its
+    // watches at once. A new read index covers that command.
+    const cannotPause = this.pending.requests < this.pending.count;
+    if (cannotPause && this.watched.size > 0 && replica.watches.holds(this)) {
+      replica.requestBarrier(this, id);
+      return;
+    }
     if (id === PRECHECK_BARRIER) this.frames.screen?.passBarrier();
     else this.pending.passBarrier(id);
-    drainPending(this, this.frames.reader, this.context.replica.clock.monotonicMs());
+    drainPending(this, this.frames.reader, replica.clock.monotonicMs());
     // A write that follows it can be read now, at the end of the turn.
     this.markDirty();
   }
