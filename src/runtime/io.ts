@@ -104,7 +104,7 @@ export interface TestSettings {
   readonly watchTuning?: WatchTuning | undefined;
   /** Message sizes between replicas; absent: the defaults. */
   readonly messageSizes?: MessageSizes;
-  /** Probes and requests to peers count from here; absent: 0. It simulates a long uptime. */
+  /** Probes and requests to peers count from here. It simulates a long uptime. */
   readonly messageNumberBase?: number;
   /** The highest feature level that this server supports; absent: this version's highest. */
   readonly levelSupported?: number;

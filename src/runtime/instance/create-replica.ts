@@ -84,8 +84,7 @@ export function createReplica(
     peers: peering?.peers ?? NO_PEERS,
     identityOf: (id) => member?.identityOf(id),
     conversionCommand: role.conversionCommand(storage.identity.clusterId),
-    firstNumber: firstNumberOf(secrets),
-    messageNumberBase: io.messageNumberBase,
+    ...firstNumbers(io),
     clock,
     turn: role.turn(),
     // A dynamic observer's id does not fit in the top byte.
@@ -132,4 +131,17 @@ function logDigestMismatch(logger: Logger, slot: number | null): void {
     'state digest mismatch with no majority: writes are blocked; ' +
       'start the missing servers, or run "quoll explain digest-mismatch"',
   );
+}
+
+/**
+ * A leader's late answer to an earlier instance must match no report or read index request of this
+ * one. Their numbers start below 2^29, so that V8 stores them in each session without allocation.
+ */
+function firstNumbers(io: Pick<Io, 'secrets' | 'messageNumberBase'>): {
+  firstNumber: number;
+  messageNumberBase: number;
+} {
+  const firstNumber = firstNumberOf(io.secrets);
+  const messageNumberBase = io.messageNumberBase ?? Math.floor(firstNumber / 2 ** 23);
+  return { firstNumber, messageNumberBase };
 }

@@ -1,6 +1,7 @@
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Writer } from '../../base/writer.ts';
 import { Op, Xid } from '../../protocol/constants.ts';
+import { PeerInbox } from '../../replica/peer-inbox.ts';
 import { createBody, pathBody, setBody } from '../../server/server.test-helper.ts';
 import type { SimServer } from '../server.ts';
 import {
@@ -153,4 +154,24 @@ it('a read sees what another server at its site has just acknowledged', async ()
       await testbed.wait(0.1);
     }
   }
+});
+
+// The leader may still answer the earlier process, and an answer names only the request's number.
+it('a restarted server reuses no number of a session report or read index request', async () => {
+  const testbed = await new RoundTripTestbed('follower of three').form();
+  const numbers: string[] = [];
+  const reports = vi.spyOn(PeerInbox.prototype, 'onReport');
+  const requests = vi.spyOn(PeerInbox.prototype, 'onReadIndexRequest');
+  onTestFinished(() => void vi.restoreAllMocks());
+  for (let i = 0; i < 2; i++) {
+    testbed.server.kill();
+    testbed.server.start();
+    await testbed.wait(3);
+    await testbed.settle(testbed.open().then(sync));
+    await testbed.wait(1);
+  }
+  for (const [from, , { number }] of reports.mock.calls) numbers.push(`report ${from} ${number}`);
+  for (const [from, , number] of requests.mock.calls) numbers.push(`index ${from} ${number}`);
+  expect(Math.min(reports.mock.calls.length, requests.mock.calls.length)).toBeGreaterThan(1);
+  expect(numbers).toEqual([...new Set(numbers)]);
 });
