@@ -46,7 +46,9 @@ async function observe(row: SweepRow, testbed: SweepTestbed): Promise<Observed> 
 }
 
 async function prepared(row: SweepRow, testbed: SweepTestbed): Promise<string[]> {
-  return [...row.command.split(' '), ...(await row.prepare(testbed))];
+  const args = await row.prepare(testbed);
+  testbed.relay.delivered = 0;
+  return [...row.command.split(' '), ...args];
 }
 
 export function runUninterrupted(row: SweepRow): Promise<Reference> {
@@ -152,6 +154,7 @@ async function finish(
 
 /** The last one in the text, with the secrets of the original arguments filled in. */
 function finishingCommand(text: string, original: readonly string[]): string[] | undefined {
+  if (text.includes('run the same command again')) return [...original];
   const line = [...text.matchAll(FINISHING)].at(-1)?.[1];
   return line?.match(/'[^']*'|\S+/g)?.map((word, i, words) => {
     if (word === 'CREDENTIALS') return original[original.lastIndexOf(words[i - 1] ?? '') + 1] ?? '';

@@ -1,15 +1,42 @@
 /** The commands that change an ensemble or its sessions. */
 import { dirname } from 'node:path';
+import { vi } from 'vitest';
 import { connect } from '../../src/entry/client.ts';
 import { TestEnsemble } from '../../src/runtime/ensemble.test-helper.ts';
 import type { SweepRow } from './contract.ts';
 import { atServerWrite } from './stops.ts';
-import { login, SERVER_CONFIG, type SweepTestbed } from './testbed.ts';
+import { login, PATIENTLY, SERVER_CONFIG, type SweepTestbed } from './testbed.ts';
 
 const REPEATABLE = { stopper: atServerWrite, kind: 'repeatable' } as const;
 
-function asSuper({ relay }: SweepTestbed): string[] {
+export function asSuper({ relay }: SweepTestbed): string[] {
   return ['--server', relay.address, '--auth', login('super')];
+}
+
+export async function startEnsemble(
+  testbed: SweepTestbed,
+  lines: readonly string[],
+): Promise<TestEnsemble> {
+  // The servers' directories are not among the command's files.
+  testbed.setVariable('TMPDIR', dirname(testbed.files));
+  const ensemble = await TestEnsemble.start([...SERVER_CONFIG, ...lines]);
+  testbed.cleanups.push(() => ensemble.end());
+  return ensemble;
+}
+
+/** For one request whose effect may follow the server's reply. */
+export function awaitingEffect(
+  isDone: (testbed: SweepTestbed) => boolean | Promise<boolean>,
+): Pick<SweepRow, 'stopper' | 'kind' | 'observe'> {
+  return {
+    kind: 'repeatable',
+    stopper: atServerWrite,
+    async observe(testbed) {
+      if (testbed.relay.delivered > 0) await vi.waitUntil(() => isDone(testbed), PATIENTLY);
+      else if (!(await isDone(testbed))) return { effect: 'none' };
+      return { effect: 'done' };
+    },
+  };
 }
 
 const endSession: SweepRow = {
@@ -36,11 +63,8 @@ function transferLeadership(): SweepRow {
     command: 'transfer-leadership',
     variant: 'to a follower',
     async prepare(testbed) {
-      // The servers' directories are not among the command's files.
-      testbed.setVariable('TMPDIR', dirname(testbed.files));
       // A pause of this process must not cause an election.
-      ensemble = await TestEnsemble.start([...SERVER_CONFIG, 'quoll.electionTimeoutMs=8000']);
-      testbed.cleanups.push(() => ensemble.end());
+      ensemble = await startEnsemble(testbed, ['quoll.electionTimeoutMs=8000']);
       [successor = 0] = await ensemble.followers();
       testbed.relay.port = ensemble.run(successor).server.port;
       return [`${successor}`, ...asSuper(testbed)];

@@ -15,6 +15,8 @@ export class WriteRelay {
   /** Called when the server has answered all that it got on the connection that is ended. */
   onCut: () => void = () => {};
   isRefusing = false;
+  /** The writes that it has passed to the server. */
+  delivered = 0;
   /** The server's. */
   port: number;
   private readonly server: Server;
@@ -45,6 +47,12 @@ export class WriteRelay {
     this.server.close();
   }
 
+  private treatWrite(): Treatment {
+    const treatment = this.onWrite();
+    if (treatment !== 'drop') this.delivered++;
+    return treatment;
+  }
+
   private accept(client: Socket): void {
     const server = connect({ port: this.port, host: '127.0.0.1', noDelay: true });
     const end = (): void => void [client.destroy(), server.destroy()];
@@ -65,7 +73,7 @@ export class WriteRelay {
 
   /** An operator's request has no session, and the server closes the connection after its reply. */
   private passRequest(client: Socket, server: Socket, bytes: Buffer, text: string): void {
-    const treatment = READING.includes(JSON.parse(text).command) ? 'pass' : this.onWrite();
+    const treatment = READING.includes(JSON.parse(text).command) ? 'pass' : this.treatWrite();
     if (treatment === 'pass') server.pipe(client);
     else server.resume().prependListener('close', () => this.onCut());
     if (treatment === 'drop') server.destroy();
@@ -83,7 +91,7 @@ export class WriteRelay {
     onFrames(client, (frame, isHandshake) => {
       if (isEnding) return;
       const isWrite = !isHandshake && isWriteOpcode(frame.readInt32BE(8));
-      const treatment = isWrite ? this.onWrite() : 'pass';
+      const treatment = isWrite ? this.treatWrite() : 'pass';
       isEnding = treatment !== 'pass';
       if (treatment === 'drop') return cutIfAnswered();
       if (isWrite) unanswered.add(frame.readInt32BE(4));

@@ -132,6 +132,21 @@ const undeletableLeaf: Prepare = async (testbed) => {
   return ['-r', '/app'];
 };
 
+/** Their paths exceed one request. */
+const longNames: Prepare = async (testbed) => {
+  await createApp(testbed);
+  await testbed.zk.setACL('/app/state', [ANYONE_READS]);
+  for (const parent of ['/app', '/app/config', '/app/queue'])
+    await testbed.zk.create(`${parent}/${'n'.repeat(360_000)}`);
+  return ['-r', '/app'];
+};
+
+const quotaRemoval: Prepare = async (testbed) => {
+  await createApp(testbed);
+  await testbed.zk.setQuota('/app/queue', { count: 100 });
+  return ['delquota', '/app/queue'];
+};
+
 const editing: Prepare = async (testbed) => {
   testbed.setVariable('VISUAL', 'echo edited>');
   return onApp(['/app/state'])(testbed);
@@ -167,6 +182,7 @@ export const SERVER_ROWS: readonly SweepRow[] = [
   row('rm', 'a znode', onApp(['/app/state']), REPEATABLE),
   row('rm', 'a subtree', onApp(['-r', '/app']), { whole: /./ }),
   row('rm', 'a read-only leaf', undeletableLeaf, { whole: /./ }),
+  row('rm', 'several transactions', longNames),
   row('create', 'with parents', onApp(['-p', '/a/b/c', 'data']), REPEATABLE),
   row('create', 'sequential', onApp(['-s', '/app/queue/n-', 'data']), { kind: 'once' }),
   row('set', 'with parents', onApp(['-c', '/a/b/c', 'data']), REPEATABLE),
@@ -176,6 +192,13 @@ export const SERVER_ROWS: readonly SweepRow[] = [
   row('edit', 'a znode', editing, { ...REPEATABLE, observe: (testbed) => testbed.znodes() }),
   row('shell', 'deleteall', onApp(['deleteall', '/app']), { ...REPEATABLE, whole: /./ }),
   row('shell', 'setquota', onApp(['setquota', '-n', '100', '/app/queue']), REPEATABLE),
+  row('shell', 'delquota', quotaRemoval, REPEATABLE),
+  ...[
+    'create /new data',
+    'set /app data',
+    'delete /app/state',
+    'setAcl -R /app world:anyone:ra',
+  ].map((line) => row('shell', line, onApp(line.split(' ')), REPEATABLE)),
   tenants('apply', 'repeatable'),
   tenants('rollback', 'once'),
   tenants('off', 'repeatable'),

@@ -3,21 +3,31 @@ import { fullName, leafCommands } from '../../src/cli/defaults/options.ts';
 import { createProgram } from '../../src/cli/program.ts';
 import { Kept } from '../../src/cli/terminal.test-helper.ts';
 import { SEED } from '../lib/seed.mjs';
+import { ARCHIVE_ROWS } from './archive-rows.ts';
 import { runUninterrupted, type SweepRow, violationAt } from './contract.ts';
 import { FILE_ROWS } from './file-rows.ts';
 import { OPERATOR_ROWS } from './operator-rows.ts';
+import { RECOVERY_ROWS } from './recovery-rows.ts';
 import { SERVER_ROWS } from './server-rows.ts';
-import { type Stop, WAYS } from './stops.ts';
-import { REASONS, UNCHECKED } from './without-rows.ts';
+import { atFileWrite, type Stop, WAYS } from './stops.ts';
+import { TAKE_OVER_ROWS } from './take-over-rows.ts';
+import { REASONS } from './without-rows.ts';
 
 const STOPS_ALL = process.env.QUOLL_SWEEP === 'all';
 const ROW_TIMEOUT_MS = 1_800_000;
-const ROWS: readonly SweepRow[] = [...SERVER_ROWS, ...OPERATOR_ROWS, ...FILE_ROWS];
+const ROWS: readonly SweepRow[] = [
+  ...SERVER_ROWS,
+  ...OPERATOR_ROWS,
+  ...FILE_ROWS,
+  ...ARCHIVE_ROWS,
+  ...TAKE_OVER_ROWS,
+  ...RECOVERY_ROWS,
+];
 
 /** Evenly spread, from a write that differs between rows, ways and seeds. */
 function stopsOf(row: SweepRow, writes: number): Stop[] {
   // Each stop at a file write starts a process.
-  const sample = FILE_ROWS.includes(row) ? 1 : 2;
+  const sample = row.stopper === atFileWrite ? 1 : 2;
   const stride = STOPS_ALL ? 1 : Math.ceil(writes / sample);
   return WAYS.flatMap((how, way) =>
     Array.from({ length: writes }, (_, i) => ({ how, at: i + 1 })).filter(
@@ -26,16 +36,17 @@ function stopsOf(row: SweepRow, writes: number): Stop[] {
   );
 }
 
-it('has a row or a reason for each command, or lists it as unchecked', () => {
+it('has a row or a reason for each command', () => {
   const program = createProgram({ terminal: new Kept().terminal, setExitCode: () => {} });
   const swept = new Set(ROWS.map(({ command }) => command));
-  const listed = [...swept, ...Object.values(REASONS).flat(), ...UNCHECKED];
+  const listed = [...swept, ...Object.values(REASONS).flat()];
   expect(listed.sort()).toEqual(leafCommands(program).map(fullName).sort());
 });
 
-for (const row of ROWS) {
+// Each stop of a recovery waits for several elections.
+for (const row of ROWS.filter((one) => STOPS_ALL || !RECOVERY_ROWS.includes(one))) {
   // The path of a file descriptor comes from /proc.
-  it.runIf(process.platform === 'linux' || !FILE_ROWS.includes(row))(
+  it.runIf(process.platform === 'linux' || row.stopper !== atFileWrite)(
     `${row.command}: ${row.variant}`,
     async () => {
       const { writes, expected } = await runUninterrupted(row);

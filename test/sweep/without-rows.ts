@@ -7,19 +7,9 @@ export const REASONS: Readonly<Record<string, readonly string[]>> = {
     ...['tenants show', 'tenants suggest', 'tenants check', 'tenants digest'],
   ],
   'runs a server, which test/disk and test/durability stop at its writes': ['serve'],
+  'runs servers, after writing those of their files that are missing': ['ensemble'],
   'only waits, and appends messages to its log': ['pre-stop'],
   'changes only statistics or connections, which are not stored': ['4lw', 'shed'],
   'creates znodes that the server deletes after its session': ['lock', 'bench'],
   'is another name of "recover DIR --into NEW"': ['rescue'],
 };
-
-/** These change something and have no row, so the sweep says nothing about them. Add none. */
-export const UNCHECKED: readonly string[] = [
-  'archive begin',
-  'archive remove',
-  'cancel-take-over',
-  'cutover',
-  'ensemble',
-  'replace',
-  'resolve',
-];

@@ -1,0 +1,53 @@
+/** The commands of a take-over from ZooKeeper. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { escapePath } from '../../src/base/testing/platform.test-helper.ts';
+import { NodeDisk } from '../../src/io/node/disk.ts';
+import { TakeOverCancelWindow } from '../../src/runtime/seed/cancel.ts';
+import { writeMarker } from '../../src/storage/marker.ts';
+import { readFence, writeFence } from '../../src/storage/zookeeper-fence.ts';
+import type { SweepRow } from './contract.ts';
+import { atFileWrite } from './stops.ts';
+
+const disk = new NodeDisk();
+
+const cutover: SweepRow = {
+  command: 'cutover',
+  variant: 'a ready server',
+  stopper: atFileWrite,
+  kind: 'repeatable',
+  /** The command knows a preloading server only by its lock and its status file. */
+  async prepare(testbed) {
+    const own = testbed.file('quoll');
+    mkdirSync(own);
+    const lock = await disk.lock(own);
+    testbed.cleanups.push(() => lock.release());
+    await writeMarker(disk, own, 'preload', 'ready');
+    return [testbed.files];
+  },
+};
+
+const cancel: SweepRow = {
+  command: 'cancel-take-over',
+  variant: 'an observer without data',
+  stopper: atFileWrite,
+  kind: 'steps',
+  async prepare(testbed) {
+    const { files } = testbed;
+    const window = new TakeOverCancelWindow(disk, files);
+    await window.open();
+    await writeFence(disk, files, 'complete');
+    await window.release();
+    writeFileSync(testbed.file('version-2/log.1'), 'ZKLG');
+    writeFileSync(`${files}.cfg`, `dataDir=${escapePath(files)}\nclientPort=0\n`);
+    return [`${files}.cfg`];
+  },
+  async observe(testbed) {
+    const observed = testbed.listing();
+    const fence = await readFence(disk, testbed.files);
+    // A rerun that finds no fence must keep this marker, because its dataLogDir may be wrong.
+    if (fence === null) delete observed['file quoll/take-over/cancellable'];
+    return { ...observed, fence: fence ?? 'none' };
+  },
+};
+
+export const TAKE_OVER_ROWS: readonly SweepRow[] = [cutover, cancel];
