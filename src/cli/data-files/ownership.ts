@@ -78,7 +78,7 @@ export async function keepOwnership(command: Command, terminal: Terminal): Promi
 }
 
 /**
- * Creates a directory before the command does, which would give it to the owner of its parent.
+ * Creates a directory before the command does, so that a kill leaves no files of root in it.
  * Returns the directories that were missing, the deepest first.
  */
 async function createFor(owner: Owner, directory: string): Promise<string[]> {

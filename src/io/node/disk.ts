@@ -83,7 +83,7 @@ export class NodeDisk implements Disk {
    * that took a new directory would take everything that was synced below it. Not by `recursive`,
    * which never returns where nothing can be made, such as below /proc.
    */
-  private async makeMissing(directory: string): Promise<void> {
+  private async makeMissing(directory: string, isParent = false): Promise<void> {
     const make = (): Promise<void> =>
       run(directory, 'make directory', (done) => fs.mkdir(directory, 0o700, done));
     const parent = dirname(directory);
@@ -93,10 +93,11 @@ export class NodeDisk implements Disk {
       if (isDiskError(error, 'EEXIST')) return;
       const isHopeless = parent === directory || existsSync(parent);
       if (!isDiskError(error, 'ENOENT') || isHopeless) throw error;
-      await this.makeMissing(parent);
+      await this.makeMissing(parent, true);
       await make();
     }
-    await giveDirectoryToOwner(directory);
+    // A missing parent is a new data directory, which the owner of the one above must not read.
+    if (!isParent) await giveDirectoryToOwner(directory);
     await this.syncDirectory(parent);
   }
 

@@ -11,7 +11,9 @@ test('what root makes in the directory of a service belongs to the service', asy
   chownSync(directory, 4_321, 4_322);
   const file = await new NodeDisk().open(`${directory}/a`, 'create');
   await file.close();
-  await new NodeDisk().makeDirectory(`${directory}/b/c`);
+  for (const name of ['b', 'b/c', 'new/c'])
+    await new NodeDisk().makeDirectory(`${directory}/${name}`);
+  expect(statSync(`${directory}/new/c`).uid).toBe(0);
   for (const name of ['a', 'b', 'b/c']) {
     expect(statSync(`${directory}/${name}`)).toMatchObject({ uid: 4_321, gid: 4_322 });
   }
