@@ -34,15 +34,21 @@ export async function readQuotas(place: SubtreeLocation): Promise<SubtreeQuota[]
     .map((limits) => ({ path: rebase(parentPath(limits.path), mirror, place.path), limits }));
 }
 
+/** `mirror` and its ancestors below `/zookeeper/quota`, nearest first. */
+function pathsUpFrom(mirror: string): string[] {
+  const paths: string[] = [];
+  for (let at = mirror; at.length > QUOTAS.length; at = parentPath(at)) paths.push(at);
+  return paths;
+}
+
 /** With absolute paths. */
 async function readQuotasAbove(place: SubtreeLocation): Promise<SubtreeQuota[]> {
   const tree = place.tree.unrooted();
-  const quotas: SubtreeQuota[] = [];
-  for (let at = parentPath(mirrorOf(place)); at.length > QUOTAS.length; at = parentPath(at)) {
+  const reads = pathsUpFrom(parentPath(mirrorOf(place))).map(async (at) => {
     const limits = await unless(findZnode(tree, childPath(at, LIMITS), false), 'noAuth');
-    if (limits !== null) quotas.push({ path: rebase(at, QUOTAS, '/'), limits });
-  }
-  return quotas;
+    return limits === null ? [] : [{ path: rebase(at, QUOTAS, '/'), limits }];
+  });
+  return (await Promise.all(reads)).flat();
 }
 
 /** The quotas above, at and below a path, with their hard limits and absolute paths. */
@@ -75,8 +81,7 @@ function fieldOf({ data }: LiveZnode, name: string): number | null {
 
 /** The znodes from `mirror` upwards that are empty once it has lost so many children. */
 async function emptiedParents(tree: TreeClient, mirror: string, lost: number): Promise<string[]> {
-  const paths: string[] = [];
-  for (let at = mirror; at !== QUOTAS; at = parentPath(at)) paths.push(at);
+  const paths = pathsUpFrom(mirror);
   const znodes = await Promise.all(paths.map((at) => unless(findZnode(tree, at, false), 'noAuth')));
   const kept = znodes.findIndex((znode, i) => znode?.stat.numChildren !== (i === 0 ? lost : 1));
   return kept < 0 ? paths : paths.slice(0, kept);
@@ -171,7 +176,10 @@ export class QuotaTransfer {
     const changes = create(childPath(mirror, LIMITS), quota.limits.data);
     const stats = childPath(mirror, STATS);
     if (await isMissing(stats)) changes.push(...create(stats, NO_USAGE));
-    for (let at = mirror; at !== QUOTAS && (await isMissing(at)); at = parentPath(at))
+    const parents = pathsUpFrom(mirror);
+    // A znode that this client may not read exists.
+    const missing = await Promise.all(parents.map((at) => unless(isMissing(at), 'noAuth')));
+    for (const at of parents.filter((_, i) => missing[i]))
       changes.unshift(...create(at, new Uint8Array()));
     return changes;
   }

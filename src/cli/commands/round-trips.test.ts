@@ -51,14 +51,14 @@ const proxy = createServer({ noDelay: true }, (client) => {
 
 const address = (): string => `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
 
-async function counted(line: string): Promise<string> {
+async function counted(line: string, max = ROUND_TRIPS_MAX): Promise<string> {
   roundTrips = 0;
   const { code, out, err } = await runWithStdio(
     line.split(' ').toSpliced(1, 0, '--server', address()),
   );
   expect(code, err).toBe(0);
   expect(roundTrips).toBeGreaterThan(1);
-  expect(roundTrips).toBeLessThanOrEqual(ROUND_TRIPS_MAX);
+  expect(roundTrips).toBeLessThanOrEqual(max);
   return out;
 }
 
@@ -95,6 +95,19 @@ it.each([
   'set -c /setDEEP data',
 ])('%s needs no round trip for each znode', async (line) => {
   await counted(line.replace('DEEP', DEEP));
+});
+
+it('mv carries a quota to a deep path in as few round trips', async () => {
+  const roundTripsTo = async (parent: string): Promise<number> => {
+    await zk.create('/limited', '');
+    await zk.createRecursive(parent, '');
+    await zk.setQuota('/limited', { count: 5 });
+    await counted(`mv /limited ${parent}/copy`, Number.POSITIVE_INFINITY);
+    expect(await zk.getQuota(`${parent}/copy`)).not.toBeNull();
+    return roundTrips;
+  };
+  const shallow = await roundTripsTo('/moved');
+  expect(await roundTripsTo(`/moved${DEEP}`)).toBeLessThan(shallow + ROUND_TRIPS_MAX);
 });
 
 it("a tenant policy's parents are created together", async () => {
