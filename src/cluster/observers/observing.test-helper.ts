@@ -49,6 +49,7 @@ export class TestVoter {
   /** How long it takes to answer a read index request. */
   leaderAwayMs = 0;
   connections = 0;
+  readIndexRequests = 0;
   heldUpMs = 0;
   isCatchingUp = false;
   reachesLeader = true;
@@ -66,8 +67,10 @@ export class TestVoter {
       this.connections++;
       return clusterId?.[0] === CLUSTER[0] ? null : 'it belongs to another ensemble';
     };
-    this.relay.ask = (observer, _, number) =>
-      void clock.after(this.leaderAwayMs, () => observer.sendReadIndex(number, 0));
+    this.relay.ask = (observer, _, number) => {
+      this.readIndexRequests++;
+      clock.after(this.leaderAwayMs, () => observer.sendReadIndex(number, 0));
+    };
     const applied = { slot: 0, hash: new Uint8Array(32) };
     const { listener } = this;
     const isCatchingUp = () => this.isCatchingUp;

@@ -244,6 +244,17 @@ describe('the voter of an observer', () => {
     expect(connections() - before).toBeLessThanOrEqual(count);
   });
 
+  it('is probed about once a minute on one site', () => {
+    const { world, observer } = settled([0, 0, 0]);
+    const voter = world.voter(observer.voter);
+    voter.readIndexRequests = 0;
+    world.clock.advance(600_000);
+    expect(voter.readIndexRequests).toBeLessThanOrEqual(12);
+    voter.leaderAwayMs = 100;
+    world.clock.advance(140_000);
+    expect(observer.voter).not.toBe(voter.id);
+  });
+
   it('is any of the equally near followers', () => {
     const paths = [0, 1, 3, 40].map((ms, i) => ({ serverId: i + 1, ms }));
     expect(betterVoters({ serverId: 5, ms: 300 }, paths, 1)).toEqual(paths.slice(1, 3));

@@ -5,6 +5,8 @@ import { betterVoters, isMuchLonger, type VoterPath } from './voter-choice.ts';
 /** The least wait after a new voter or leader, which may not stay. Each wait is up to doubled. */
 const SETTLE_MS = 2_000;
 const CHECK_MS = 8_000;
+/** Each probe costs the leader a round of heartbeats, so checks of a steady path back off. */
+const CHECK_MS_MAX = 64_000;
 /** The other voters are dialled after this many probes of the current one. */
 const CHECK_PROBES = 2;
 /** A path is the shortest of this many probes, so a passing delay moves no observer. */
@@ -40,6 +42,7 @@ export class PathSurvey {
   private incompleteSurveys = 0;
   private validUntilMs = 0;
   private validMs = VALID_MS_MIN;
+  private checkMs = CHECK_MS;
 
   constructor(options: PathSurveyOptions) {
     this.options = options;
@@ -52,6 +55,7 @@ export class PathSurvey {
   restart(): void {
     this.chosen = null;
     this.validMs = VALID_MS_MIN;
+    this.checkMs = CHECK_MS;
     this.wait(SETTLE_MS);
   }
 
@@ -64,7 +68,8 @@ export class PathSurvey {
       this.enter('checking', SETTLE_MS);
     } else if (this.phase === 'checking') {
       if (this.isGood(current)) {
-        this.wait(CHECK_MS);
+        this.wait(this.checkMs);
+        this.checkMs = Math.min(2 * this.checkMs, CHECK_MS_MAX);
         return undefined;
       }
       if (isOver || current.path.count >= CHECK_PROBES) this.dialOthers(current);
@@ -99,6 +104,7 @@ export class PathSurvey {
     this.chosen = next ?? pathOf(current);
     this.validMs = Math.min(2 * this.validMs, validMsMax);
     this.validUntilMs = nowMs() + this.validMs;
+    this.checkMs = CHECK_MS;
     this.wait(CHECK_MS);
     return usable.find(({ member }) => member.serverId === next?.serverId);
   }
