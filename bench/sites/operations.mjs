@@ -7,7 +7,11 @@ import { sleep } from '../processes.mjs';
 
 const SESSION_MS = 30_000;
 /** The operations take turns in this time, between the first ping and the second. */
-const TURNS_MS = 9_000;
+const TURNS_MS = 8_000;
+/** The pings are spread over this time, so that those of other sessions do not add to one's time. */
+const PINGS_MS = 500;
+/** Not the root, because a write to it makes ZooKeeper report a digest mismatch. */
+export const VALUE = '/value';
 let locks = 0;
 
 export async function write(connection, request) {
@@ -24,7 +28,7 @@ const OPERATIONS = {
   read: onSession((connection) => connection.getData('/')),
   auth: onSession((connection) => connection.authenticate('digest', 'user:password')),
   sync: onSession((connection) => connection.sync()),
-  write: onSession((one) => write(one, { kind: 'set', path: '/', data: 'value', version: -1 })),
+  write: onSession((one) => write(one, { kind: 'set', path: VALUE, data: 'value', version: -1 })),
   session: async (open) => open,
   close: onSession((connection) => connection.call(OpCode.closeSession)),
   lock: async (open) => {
@@ -60,23 +64,29 @@ export async function timeOperations(server, samples) {
     connections.push(connection);
     return connection;
   };
+  // Another server's client may have created it, and a later write reports any other failure.
+  await (await open()).write({ kind: 'create', path: VALUE, data: '', flags: Flag.persistent });
   // Once without a measurement, so that the servers have loaded their code.
   await Promise.all(Object.values(OPERATIONS).map(async (prepare) => (await prepare(open))()));
   const names = Object.keys(OPERATIONS).flatMap((name) => Array(samples).fill(name));
   const prepared = await Promise.all(names.map((name) => OPERATIONS[name](open)));
   const live = () => connections.filter(({ isClosed }) => !isClosed);
-  await sleep(PING_AFTER_MS);
   const pingsMs = [];
-  // One after the other, so that the pings of other sessions do not add to a ping's time.
-  const inTurns = (items, ms, work) =>
-    Promise.all(items.map((one, i) => sleep((i * ms) / items.length).then(() => work(one, i))));
-  await inTurns(live(), 500, async (one) => pingsMs.push(await timeOf(() => ping(one))));
+  // A client pings on time, however long the other sessions took to open.
+  const pings = live().map(async (one, i, { length }) => {
+    const dueAtMs = one.heardMs + PING_AFTER_MS - (i * PINGS_MS) / length;
+    await sleep(Math.max(0, dueAtMs - performance.now()));
+    pingsMs.push(await timeOf(() => ping(one)));
+  });
+  await Promise.all(pings);
   await sleep(500);
   const times = { ping: pingsMs };
-  await inTurns(names, TURNS_MS, async (name, i) => {
+  const turns = names.map(async (name, i) => {
+    await sleep((i * TURNS_MS) / names.length);
     times[name] ??= [];
     times[name].push(await timeOf(prepared[i]));
   });
+  await Promise.all(turns);
   await Promise.allSettled(live().map((connection) => connection.closeSession()));
   return times;
 }

@@ -4,7 +4,7 @@ import { eventually } from '../../test/lib/waiting.mjs';
 import { Connection } from '../../test/lib/wire.mjs';
 import { PING_AFTER_MS } from '../open-loop.mjs';
 import { sleep } from '../processes.mjs';
-import { write } from './operations.mjs';
+import { VALUE, write } from './operations.mjs';
 
 const IDLE_SECONDS = 5;
 const SMALL = { count: 500, bytes: 1_000 };
@@ -28,7 +28,7 @@ export async function measureTraffic(ensemble) {
     const writes = Array.from({ length: count }, async (_, i) => {
       await sleep(i * PAUSE_MS);
       const data = randomBytes(bytes / 2).toString('hex');
-      await write(writer, { kind: 'set', path: '/', data, version: -1 });
+      await write(writer, { kind: 'set', path: VALUE, data, version: -1 });
     });
     await Promise.all(writes);
     for (const reader of readers) {
