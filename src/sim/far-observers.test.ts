@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Client } from '../client/client.ts';
 import type { Uplink } from '../io/memory/links.ts';
+import { simulatedConfig } from './config.ts';
 import { SlowEnsemble } from './scenarios/slow.test-helper.ts';
 import type { SimServer } from './server.ts';
 
@@ -148,13 +149,20 @@ describe.each(SEEDS)('observers that are 300 ms away, seed %i', (seed) => {
 
 describe('a far server that has missed 8 MB of writes to one znode', () => {
   const VALUE_BYTES = 200_000;
+  const SMALL_BUFFER = 'quoll.historyBytes=4194304';
 
-  async function bytesToCatchUp(role: 'observer' | 'voter', hasClient: boolean) {
-    const lines = ['snapSizeLimitInKb=2048', 'quoll.purge=false'];
+  async function catchUp(
+    role: 'observer' | 'voter',
+    hasClient: boolean,
+    setting = '',
+    archiveUrl = '',
+  ) {
+    const lines = ['snapSizeLimitInKb=2048', 'quoll.purge=false', setting];
     const ensemble = await TwoSiteEnsemble.formed(1, role === 'observer' ? 1 : 0, lines);
     const { cluster, network, leader } = ensemble;
     const server = cluster.joined[0] ?? ensemble.followers[0];
     const writer = await ensemble.connect(leader);
+    const { mzxid } = await ensemble.until(writer.setData('/', 'before'));
     if (hasClient) await ensemble.connect(server);
     else server.kill();
     network.links.split([server.name], ensemble.names);
@@ -167,23 +175,43 @@ describe('a far server that has missed 8 MB of writes to one znode', () => {
     network.links.heal();
     ensemble.moveAway([server], 100);
     if (!hasClient && role === 'observer') server.wipe();
+    server.config = { ...server.config, archive: simulatedConfig([archiveUrl], server.id).archive };
     cluster.startLater(server);
     await ensemble.pass(12_000);
-    const { data } = await ensemble.until((await ensemble.connect(server)).getData('/'));
+    const reader = await ensemble.connect(server);
+    const { data } = await ensemble.until(reader.getData('/'));
     expect(data).toHaveLength(VALUE_BYTES);
     expect(ensemble.disconnections).toBe(0);
     ensemble.assertSafe();
-    return ensemble.farBytes;
+    const resume = () =>
+      ensemble.until(reader.changes('/', { from: mzxid })[Symbol.asyncIterator]().next());
+    return { bytes: ensemble.farBytes, resume };
   }
 
-  it.each(['observer', 'voter'] as const)(
-    'fetches a snapshot: %s without clients',
-    async (role) => {
-      expect(await bytesToCatchUp(role, false)).toBeLessThan(4e6);
-    },
-  );
+  it('fetches a snapshot if it is empty', async () => {
+    expect((await catchUp('observer', false)).bytes).toBeLessThan(4e6);
+  });
+
+  it('fetches a snapshot if the writes overflow its change buffer', async () => {
+    expect((await catchUp('voter', false, SMALL_BUFFER)).bytes).toBeLessThan(4e6);
+  });
+
+  it('otherwise resumes a change stream from before its restart', async () => {
+    const { resume } = await catchUp('voter', false);
+    expect((await resume()).value?.data).toHaveLength(VALUE_BYTES);
+  });
+
+  it('fetches the log if it may have to archive it', async () => {
+    const { bytes } = await catchUp(
+      'voter',
+      false,
+      SMALL_BUFFER,
+      'quoll.archive.url=file:///archive',
+    );
+    expect(bytes).toBeGreaterThan(7e6);
+  });
 
   it('fetches the log if a snapshot would disconnect a client', async () => {
-    expect(await bytesToCatchUp('observer', true)).toBeGreaterThan(7e6);
+    expect((await catchUp('observer', true, SMALL_BUFFER)).bytes).toBeGreaterThan(7e6);
   });
 });

@@ -55,6 +55,7 @@ class Bench {
         const entries = readable.filter((each) => each >= slot).map(entryAt);
         return entries[0]?.slot === slot ? entries : null;
       },
+      historyBytes: 0,
       logBytes: () => 0,
       openNewestSnapshot: async () => {
         this.opened++;

@@ -26,6 +26,8 @@ export interface FetchSource {
   /** How long a transfer may be idle: `Timeouts.fetchIdleMs`. */
   readonly idleMs: number;
   readonly clock: Clock;
+  /** The size of the change buffer, which is assumed for the receiver too. */
+  readonly historyBytes: number;
   /** What slot 1 follows. */
   readonly beginning: Anchor;
   /** The log on disk is decided up to this slot, and can no longer change. */
@@ -183,7 +185,11 @@ class FetchRequestHandler implements FrameHandler {
     const { source } = this;
     const slot = after.slot + 1;
     if (!this.prefersSnapshot) return false;
-    if (source.logBytes(slot, source.decidedSlot) < SAVED_BYTES_MIN) return false;
+    // An empty server receives slot 1 when it joins.
+    const isEmpty = after.slot <= 1;
+    // A snapshot empties the receiver's change buffer, which must survive a short restart.
+    const missedBytesMin = Math.max(SAVED_BYTES_MIN, isEmpty ? 0 : source.historyBytes);
+    if (source.logBytes(slot, source.decidedSlot) < missedBytesMin) return false;
     // The log can serve the peer even if the snapshot is unreadable.
     const snapshot = await source.openNewestSnapshot().catch(() => null);
     if (snapshot === null) return false;

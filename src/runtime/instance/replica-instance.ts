@@ -422,11 +422,18 @@ export class ReplicaInstance {
       restartFromSnapshot: (install) => this.restartFromSnapshot(install),
       startOver: (request) => this.startOver(request),
       mayRestart: () => this.mayRestart(),
-      hasClients: () => [...this.context.connections].some(({ phase }) => phase === 'ready'),
+      prefersSnapshot: () => this.prefersSnapshot(),
+      historyBytes: config.historyBytes,
       writeSnapshot: () => {
         if (storage.snapshots.newestSlot < this.replica.state.slot) this.repairWithSnapshot();
       },
     });
+  }
+
+  /** An installation disconnects the clients, and discards entries that the archive may lack. */
+  private prefersSnapshot(): boolean {
+    if (this.archiver !== null && this.lastSlot > 1) return false;
+    return ![...this.context.connections].some(({ phase }) => phase === 'ready');
   }
 
   /**

@@ -15,6 +15,7 @@ export function fetchSource(
   return {
     clock: io.clock,
     idleMs: options.role.config.timeouts.fetchIdleMs,
+    historyBytes: options.historyBytes,
     beginning: { slot: 0, hash: GENESIS_HASH },
     get decidedSlot() {
       return replica.paxos.storedSlot;

@@ -119,7 +119,7 @@ export class MemberPeering implements Peering {
       io: peerIo,
       clock: io.clock,
       hello: { clusterId, serverId, identity, line, process },
-      prefersSnapshot: () => !options.hasClients(),
+      prefersSnapshot: options.prefersSnapshot,
       peers: () => this.allowedSources(),
       addresses: () => this.admission.directory.known,
       conflicts: (from, address, theirs) => this.admission.conflicts(from, address, theirs),

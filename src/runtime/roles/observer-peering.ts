@@ -72,7 +72,7 @@ export class ObserverPeering implements Peering {
       io: peerIo,
       clock,
       hello,
-      prefersSnapshot: () => !options.hasClients(),
+      prefersSnapshot: options.prefersSnapshot,
       peers: () => [...this.neighbours(), ...this.members(false)],
       target: this.target,
       onRefused: (from, after) => this.peers.refused(from, after),

@@ -27,7 +27,9 @@ export interface PeeringOptions {
   readonly startOver: StartOver;
   /** False if the instance is already shutting down or restarting. */
   readonly mayRestart: () => boolean;
-  readonly hasClients: () => boolean;
+  /** Whether a peer's snapshot may replace a longer log. */
+  readonly prefersSnapshot: () => boolean;
+  readonly historyBytes: number;
   /** Writes a snapshot, because a peer needs a newer one. */
   readonly writeSnapshot: () => void;
 }
