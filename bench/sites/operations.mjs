@@ -76,7 +76,7 @@ export async function timeOperations(server, samples) {
   const pings = live().map(async (one, i, { length }) => {
     const dueAtMs = one.heardMs + PING_AFTER_MS - (i * PINGS_MS) / length;
     await sleep(Math.max(0, dueAtMs - performance.now()));
-    pingsMs.push(await timeOf(() => ping(one)));
+    if (!one.isClosed) pingsMs.push(await timeOf(() => ping(one)));
   });
   await Promise.all(pings);
   await sleep(500);
