@@ -1,4 +1,5 @@
 import type { ClientActivityRpc, QuestionSender } from '../../cluster/client-activity-rpc.ts';
+import { OPERATOR_ANSWER_MS_MAX } from '../../cluster/transport/ask.ts';
 import { sleep } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import { each, type Work } from '../../io/slices.ts';
@@ -175,11 +176,13 @@ export class EnsembleActivity {
     const { state, replica } = this.context;
     const name = `session ${sessionHex(id.high, id.low)}`;
     const exists = (): boolean => state.sessions.get(id.high, id.low) !== undefined;
+    const answerByMs = replica.clock.monotonicMs() + OPERATOR_ANSWER_MS_MAX;
     if (replica.expireSession(id.high, id.low) === 'notLeading') {
       const refusal = await this.askLeaderToEnd(id);
       if (refusal !== null) return refusal;
     }
-    for (let waitedMs = 0; exists() && waitedMs < END_WAIT_MS; waitedMs += END_POLL_MS)
+    const waitMs = Math.min(END_WAIT_MS, answerByMs - replica.clock.monotonicMs());
+    for (let waitedMs = 0; exists() && waitedMs < waitMs; waitedMs += END_POLL_MS)
       await sleep(replica.clock, END_POLL_MS);
     if (!exists()) return null;
     return `${name} has not ended yet; check that the ensemble has a leader, and try again`;

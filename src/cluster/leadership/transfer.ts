@@ -4,13 +4,13 @@ import type { Logger } from '../../io/logger.ts';
 import type { Peer } from '../../io/network.ts';
 import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { PeerRpcClient } from '../transport/ask.ts';
+import { OPERATOR_ANSWER_MS_MAX, PeerRpcClient } from '../transport/ask.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
 import { type Candidacy, defaultPriority } from './candidacy.ts';
 
-/** Together less than the five seconds for which a command waits. */
+/** For each step of the question to the leader. */
 const ASK_MS_MAX = 1_500;
 const ELECTION_MS_MAX = 3_000;
 const POLL_MS = 10;
@@ -79,10 +79,11 @@ export class LeaderTransfer {
     const from = replica.paxos.leaderId;
     if (from === null) return 'there is no leader; run "quoll status"';
     if (from === to) return this.result(from, from);
+    const answerByMs = clock.monotonicMs() + OPERATOR_ANSWER_MS_MAX;
     const refusal =
       from === self.serverId ? this.handOver(to, from) : await this.askLeader(from, to);
     if (refusal !== null) return refusal;
-    const deadlineMs = clock.monotonicMs() + ELECTION_MS_MAX;
+    const deadlineMs = Math.min(clock.monotonicMs() + ELECTION_MS_MAX, answerByMs);
     while (clock.monotonicMs() < deadlineMs) {
       const leader = replica.hasLeader ? replica.paxos.leaderId : null;
       if (leader !== null && leader !== from) {
@@ -91,7 +92,7 @@ export class LeaderTransfer {
       }
       await sleep(clock, POLL_MS);
     }
-    return 'no other server has taken over within 3 seconds; run "quoll status"';
+    return 'no other server has taken over yet; run "quoll status"';
   }
 
   private result(from: number, leader: number): Transferred {

@@ -4,7 +4,7 @@ import { PeerRpcClient } from './ask.ts';
 import { peerTime } from './peer-timeouts.test-helper.ts';
 
 /** A question whose handshakes begin at `reachedMs`, and whose dial may fail after 3.5 s. */
-async function outcomeOf(reachedMs: number[], error?: Error) {
+async function outcomeOf(reachedMs: number[], error?: Error, question = {}) {
   const clock = new SimClock();
   const connect = (_peer, _open, failed, reached) => {
     for (const ms of reachedMs) clock.after(ms, reached);
@@ -13,7 +13,7 @@ async function outcomeOf(reachedMs: number[], error?: Error) {
   const io = { network: { connect }, ...peerTime(() => clock.monotonicMs()) };
   let outcome: unknown[] | null = null;
   void new PeerRpcClient(io as never, clock)
-    .ask({ host: 'far', port: 2888 }, {} as never)
+    .ask({ host: 'far', port: 2888 }, question as never)
     .then((result) => {
       outcome = [clock.monotonicMs(), 'isUnanswered' in result ? 'unanswered' : 'refused'];
     });
@@ -33,6 +33,13 @@ it.each([
   ['a far peer', FAR, 3_900],
 ])('a question to %s ends two seconds after the last progress', async (_, reachedMs, ms) => {
   expect(await outcomeOf(reachedMs)).toEqual([ms, 'unanswered']);
+});
+
+it("an operator's question ends after four seconds, despite progress", async () => {
+  expect(await outcomeOf([1_800, 3_600], undefined, { timeoutMs: 3_000 })).toEqual([
+    4_000,
+    'unanswered',
+  ]);
 });
 
 it.each([

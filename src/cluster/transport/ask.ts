@@ -7,6 +7,11 @@ import type { Hello } from './hello.ts';
 import type { PeerIo } from './listener.ts';
 import { StepTimer } from './step-timer.ts';
 
+/** A server answers an operator by then, because the command waits for five seconds. */
+export const OPERATOR_ANSWER_MS_MAX = 4_500;
+/** For all steps of a question with a `timeoutMs` together. */
+const OPERATOR_QUESTION_MS_MAX = 4_000;
+
 /** A request that consists of a hello and is answered with one frame. */
 export interface RpcRequest<T> {
   readonly hello: Hello;
@@ -77,6 +82,7 @@ export class PeerRpcClient {
         noteHandshake(false);
         cancelTimeout();
         cancelOverdue?.();
+        cancelDeadline?.();
         close();
         resolve({ kind: 'silent', ...(isUnanswered && { isUnanswered }) });
       };
@@ -92,6 +98,10 @@ export class PeerRpcClient {
         if (timeoutMs === undefined) timeouts.timedOut(limit, address, limitMs);
         finish(true);
       });
+      const cancelDeadline =
+        timeoutMs === undefined
+          ? null
+          : this.clock.after(OPERATOR_QUESTION_MS_MAX, () => finish(true));
       const handler = (frames: FrameStream): FrameHandler => {
         steps.next();
         noteHandshake(false);
