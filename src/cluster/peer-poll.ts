@@ -49,6 +49,8 @@ export interface PollResult<T> {
   /** The latest reply, which outlasts silence, and its age. */
   readonly reply: T | null;
   readonly ageMs: number;
+  /** How long the latest question took that was answered in time. */
+  readonly tookMs: number;
 }
 export type AnsweredPoll<T> = PollResult<T> & { readonly reply: T };
 
@@ -58,6 +60,7 @@ interface Row<T> {
   refusal: string | null;
   reply: T | null;
   repliedMs: number;
+  tookMs: number;
   askedMs: number;
   inFlight: number;
   /** Questions whose handshake is running, including those that already count as silent. */
@@ -93,8 +96,8 @@ export class PeerPoll {
   read<T extends Topic>(topic: T, peers: readonly PeerAddress[]): PollResult<Replies[T]>[] {
     const nowMs = this.self.peerIo.nowMs();
     return targetsOf(peers).map((target) => {
-      const { state, hasReacted, refusal, reply, repliedMs } = this.row(topic, target);
-      return { ...target, state, hasReacted, refusal, reply, ageMs: nowMs - repliedMs };
+      const { state, hasReacted, refusal, reply, repliedMs, tookMs } = this.row(topic, target);
+      return { ...target, state, hasReacted, refusal, reply, ageMs: nowMs - repliedMs, tookMs };
     });
   }
 
@@ -192,7 +195,8 @@ export class PeerPoll {
     const hello = this.hello(target, { purpose: Purpose[topic], ...fields });
     const row = this.row(topic, target);
     const number = ++row.asked;
-    row.askedMs = peerIo.nowMs();
+    const askedMs = peerIo.nowMs();
+    row.askedMs = askedMs;
     row.inFlight++;
     const { lateReplies } = row;
     const onLateReply = (reply: Replies[T]): void => {
@@ -212,8 +216,10 @@ export class PeerPoll {
     if (number > row.ended) {
       Object.assign(row, { state: answer.kind, ended: number });
       if (answer.kind === 'refused') row.refusal = answer.reason;
-      if (answer.kind === 'reply')
+      if (answer.kind === 'reply') {
         Object.assign(row, { reply: answer.reply, repliedMs: peerIo.nowMs(), refusal: null });
+        row.tookMs = row.repliedMs - askedMs;
+      }
     }
     return answer.kind === 'reply' ? answer.reply : null;
   }
@@ -237,6 +243,7 @@ export class PeerPoll {
       const never = {
         repliedMs: -Infinity,
         askedMs: -Infinity,
+        tookMs: 0,
         inFlight: 0,
         handshakes: 0,
         asked: 0,

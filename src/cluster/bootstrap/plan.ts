@@ -186,8 +186,11 @@ function planCreation(
   const { serverId, identity, seed, voterSpec, waitedMs, timeouts } = facts;
   const voters = voterSpec.voters.map(({ id }) => id);
   const heard = latest(notes);
-  // An older note may be outdated.
-  const fresh = heard.filter(({ ageMs }) => ageMs <= timeouts.question.normalMs);
+  // An older note may be outdated. That of a far peer must last until its next one can arrive.
+  const fresh = heard.filter(
+    ({ state, ageMs, tookMs }) =>
+      ageMs <= timeouts.question.normalMs + (state === 'reply' ? tookMs : 0),
+  );
   const alike = fresh.filter((one) => hasSameLines(facts, one));
   const present = alike.filter((one) => voters.includes(one.serverId));
   const identities = new Map([[serverId, identity]]);
