@@ -71,11 +71,24 @@ export function recoveryAdvice(poll: EnsemblePoll): string | null {
     return rules.isElectionQuorum(counted) && rules.isWriteQuorum(counted);
   };
   if (quorum !== null && !isQuorum((member) => member === undefined || !hasAny(member, LOST)))
-    return `Too many voters report lost or corrupt data. Unless their volumes can be brought back, ${COMMANDS}.`;
+    return `${stoppedVoterAdvice(poll)}Too many voters report lost or corrupt data. Unless their volumes can be brought back, ${COMMANDS}.`;
   if (members.some((member) => hasAny(member, PASSING))) return null;
   if (rejectionsOfQuorum(poll).length > 0) return null;
   if (isQuorum((member) => member?.service !== undefined && !hasAny(member, LOST))) return null;
-  return `Only if a majority of the voters has permanently lost its data, ${COMMANDS}.`;
+  return `${stoppedVoterAdvice(poll)}Only if a majority of the voters has permanently lost its data, ${COMMANDS}.`;
+}
+
+/** A voter may exit after it has set its data aside, and then cannot report that copy. */
+function stoppedVoterAdvice({ members, quorum }: EnsemblePoll): string {
+  if (!members.some((member) => hasAny(member, ['rolled-back']))) return '';
+  const stopped = (quorum?.voters ?? [])
+    .filter(({ id }) => !members.some((one) => one.id === id && one.service !== undefined))
+    .map(({ id }) => `server ${id}`);
+  if (stopped.length === 0) return '';
+  return (
+    'After a rollback, a stopped voter may have the only copy of acknowledged writes, possibly in DATADIR/quoll/set-aside: ' +
+    `before a recovery, start ${stopped.join(' and ')} and run "quoll status" again. `
+  );
 }
 
 /** Ends the advice for a missing quorum with `recovery`. Versions up to 0.3.0 always suggest it. */

@@ -68,6 +68,16 @@ it.each([
   expect(JSON.stringify(findings)).not.toMatch(/quoll recover|for the next step/);
 });
 
+it.each([
+  [['rolled-back', 'no-quorum', 'down'], true],
+  [['rolled-back', 'rolled-back', 'down'], true],
+  [['rolled-back', 'rolled-back', 'no-quorum', 'down'], false],
+  [['corrupt-log', 'no-quorum', 'down'], false],
+])('with %j, status puts a stopped voter before a recovery: %s', async (servers, expected) => {
+  const [{ advice }] = await findingsOf(servers);
+  expect(/before a recovery, start server 3 .*"quoll recover"/.test(advice)).toBe(expected);
+});
+
 it('does not advise starting voters that run but fail the handshake', async () => {
   const findings = await findingsOf(['no-quorum peer-handshake-unanswered:2,3', 'down', 'down']);
   expect(findings[0].advice).toContain('sslQuorum');

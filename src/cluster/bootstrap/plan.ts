@@ -41,6 +41,8 @@ export interface EmptyServer extends CreationPolicy {
   readonly voterSpec: QuorumSpec;
   /** If another replica has this id, wait for the leader to replace it instead of failing. */
   readonly awaitsReplacement?: boolean;
+  /** Where it has set aside a log that conflicted with a leader's, as in `set-aside/1`. */
+  readonly conflictingCopy?: string | undefined;
   readonly seed?: Seed | undefined;
   /** It has set aside an unused standalone history, so an absent voter may have a used one. */
   readonly ranStandalone?: boolean;
@@ -153,7 +155,7 @@ function awaitsLineage(facts: JoinFacts, notes: Notes): boolean {
 
 /** If another replica has this server's id, its promises are not on this disk. */
 function planEntrance(facts: JoinFacts, entrance: JoinDecision, hasUnheard: boolean): JoinPlan {
-  const { serverId, identity, seed, voterSpec } = facts;
+  const { serverId, identity, seed, voterSpec, conflictingCopy } = facts;
   const known = entrance.ensemble.members.find((member) => member.serverId === serverId);
   const isKnown = known !== undefined && sameId(known.identity, identity);
   const isVoter = voterSpec.voters.some(({ id }) => id === serverId);
@@ -166,13 +168,22 @@ function planEntrance(facts: JoinFacts, entrance: JoinDecision, hasUnheard: bool
     return { kind: 'refuse', reason };
   }
   if (isKnown || known?.isVoter !== true) return entrance;
-  if (facts.awaitsReplacement || !isBound(known.identity))
+  // Without a leader nothing can be replaced, and only this server can report its copy.
+  const reportsCopy =
+    conflictingCopy !== undefined &&
+    !answering(facts.lineages).some(({ reply }) => reply.hasLeader);
+  if (facts.awaitsReplacement || reportsCopy || !isBound(known.identity))
     return { kind: 'wait', reason: 'admission' };
   // `quoll replace` gets this identity from the leader, which must have seen it.
   if (hasUnheard && facts.ensembleAgeMs <= facts.timeouts.question.normalMs) return FOR_PEERS;
+  const condition =
+    conflictingCopy === undefined
+      ? 'If the old data is permanently lost'
+      : `Keep DATADIR/quoll/${conflictingCopy}: it conflicted with a leader's log, and may have the only copy of acknowledged writes. ` +
+        'If "quoll status" shows no leader, restart this server and run that command again. Otherwise, to go on without that data';
   const reason =
     `server ${serverId} has an empty data directory, but the ensemble knows it under another identity, whose votes ` +
-    'are not on this disk, so it must not vote. If the old data is permanently lost, run ' +
+    `are not on this disk, so it must not vote. ${condition}, run ` +
     `"quoll replace ${serverId}" against a running member and restart this server`;
   return { kind: 'refuse', reason };
 }

@@ -184,11 +184,16 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
 
   /** The leader for which this server gave up its log may have been a rolled-back voter. */
   private setAsideWithoutLeader(): Condition[] {
-    const last = this.setAside.at(-1);
-    if (last?.reason !== CONFLICTING || this.obstacle?.code !== 'awaiting-admission') return [];
+    const detail = this.conflictingCopy();
+    if (detail === undefined || this.obstacle?.code !== 'awaiting-admission') return [];
     const peers = answering(this.peerPoll.read('lineage', this.lineage.neighbors.peers()));
     if (peers.some(({ reply }) => reply.hasLeader)) return [];
-    return [{ code: 'set-aside-without-leader', detail: `set-aside/${last.number}` }];
+    return [{ code: 'set-aside-without-leader', detail }];
+  }
+
+  private conflictingCopy(): string | undefined {
+    const last = this.setAside.at(-1);
+    return last?.reason === CONFLICTING ? `set-aside/${last.number}` : undefined;
   }
 
   withConfiguration(recovered: Recovered): Recovered {
@@ -277,6 +282,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       ...options,
       ...policy,
       awaitsReplacement,
+      conflictingCopy: this.conflictingCopy(),
       ranStandalone: this.setAside.some(({ reason }) => reason === UNUSED),
       seed: this.seed,
       commit,

@@ -10,10 +10,10 @@ const ALL = [1, 2, 3];
  * Only server 3 has `/acknowledged`. It is cut off until the rolled-back server 1 and the lagging
  * server 2 have a leader. It then objects, and goes down before server 1 can compare their logs.
  */
-async function lateObjection(): Promise<Deployment> {
+async function lateObjection(...lines: string[]): Promise<Deployment> {
   const site = new Deployment(
     1,
-    { voters: 3, observers: 0, lines: ['gossip.enabled=false'] },
+    { voters: 3, observers: 0, lines: ['gossip.enabled=false', ...lines] },
     null,
   );
   const { links } = site.network;
@@ -66,10 +66,18 @@ async function moveDirectory(site: Deployment, id: number, from: string, to: str
   server.mount(disk);
 }
 
-it('the advice keeps the acknowledged writes of a voter that has set its data aside', async () => {
-  const site = await lateObjection();
+it.each([true, false])('the advice keeps set-aside writes (autoReplace=%s)', async (isOn) => {
+  const site = await lateObjection(`quoll.autoReplace=${isOn}`);
   const far = site.server(3);
   await site.settle(setAside(site.io(far), far.config, { reason: CONFLICTING }));
+  if (!isOn) {
+    // The rolled-back leader has not withdrawn yet, so the emptied voter exits.
+    site.restart(3);
+    expect(await site.errorOf(3)).toContain('Keep DATADIR/quoll/set-aside/1');
+    await site.wait(12);
+    const [outage] = (await new Commands(site).status()).findings;
+    expect(outage?.advice).toMatch(/^Start all voters.*has just set its data aside/);
+  }
   const findings = await findingsAfterRestart(site);
   expect(findings[0]?.advice).toContain(
     '"quoll recover DATADIR/quoll/set-aside/1 --into NEW" on server 3',
@@ -90,6 +98,23 @@ it('the advice keeps the acknowledged writes of a voter that has set its data as
   for (const id of ALL) site.restart(id);
   await site.untilVoters(3, 3);
   expect(await site.names(...ALL)).toEqual(Array(3).fill('acknowledged data'));
+});
+
+it('without autoReplace, the emptied voter exits once there is a leader, and names its data', async () => {
+  const lines = ['gossip.enabled=false', 'quoll.autoReplace=false'];
+  const site = new Deployment(1, { voters: 3, observers: 0, lines }, null);
+  for (const id of ALL) site.restart(id);
+  await site.create(1, '/data');
+  await site.wait(1);
+  for (const id of [2, 3]) site.retire(id, 'kill');
+  await site.wait(12);
+  const emptied = site.server(3);
+  await site.settle(setAside(site.io(emptied), emptied.config, { reason: CONFLICTING }));
+  site.restart(3);
+  await site.wait(12);
+  expect(JSON.stringify(await new Commands(site).status())).toContain('set-aside-without-leader');
+  site.restart(2);
+  expect(await site.errorOf(3)).toMatch(/set-aside\/1.*"quoll status".*"quoll replace 3"/);
 });
 
 it('the advice keeps the acknowledged writes of a voter that still has its log', async () => {
