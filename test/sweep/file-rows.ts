@@ -126,6 +126,9 @@ async function corruptLog(testbed: SweepTestbed): Promise<string[]> {
   for (let i = 0; i < 40; i++) await append(storage, [new Uint8Array(700).fill(i + 1)]);
   await storage.close();
   const log = `${dataDir}/quoll/log`;
+  // Whether the next segment has been preallocated yet differs between runs.
+  const last = `${log}/${readdirSync(log).sort().at(-1)}`;
+  if (!readFileSync(last).includes(Buffer.alloc(700, 40))) rmSync(last);
   const segment = `${log}/${readdirSync(log).sort()[1]}`;
   writeFileSync(
     segment,
