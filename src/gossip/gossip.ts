@@ -123,6 +123,11 @@ export class Gossip {
     this.tree.noteReceiving();
   }
 
+  /** Reports the time from a ping to its ack. Ticks are too coarse to tell sites apart. */
+  noteRoundTrip(id: MemberId, ms: number): void {
+    this.tree.noteRoundTrip(id, ms);
+  }
+
   /** All membership rumours have been sent often enough, so a leaving member may stop. */
   get isQuiet(): boolean {
     return this.core.rumours.size === 0;

@@ -2,6 +2,7 @@ import type { GossipState } from './core.ts';
 import type { LogTail } from './log-tail.ts';
 import { isRoot, type MemberId } from './member.ts';
 import type { Neighbour, Neighbours } from './neighbours.ts';
+import { RoundTrips } from './round-trips.ts';
 
 /** The most missing-slot marks that are tracked. Beyond that, the last one is advanced. */
 const MARKS_MAX = 64;
@@ -28,6 +29,9 @@ const DECISION_TICKS = 15;
 const LEADS_MIN = 3;
 const LEAD_TICKS_MIN = 60;
 
+/** The least time between trials of a local root, which may lag and be pruned each time. */
+const LOCAL_TRIAL_TICKS = 100;
+
 /**
  * Tracks missing entries and requests them. An announced entry that does not arrive in time is
  * requested from a neighbour that has it, which then becomes the feeder. That repairs the tree
@@ -39,6 +43,12 @@ export class LogGapRepair {
   private readonly neighbours: Neighbours;
   /** The neighbour that feeds us, as far as we know. */
   feeder: MemberId | null = null;
+  readonly roundTrips: RoundTrips = new RoundTrips();
+  /** The feeder that a local root has replaced. Its pushes keep arriving for a round trip. */
+  private replaced: MemberId | null = null;
+  private localTrialAt = 0;
+  /** The first slot that was pushed to us in the tick `at`. */
+  private firstPushed = { slot: 0, at: -1 };
   private marks: { slot: number; at: number }[] = [];
   private wanted: { readonly to: MemberId; readonly feed: boolean; at: number } | null = null;
   private readonly tried = new Set<MemberId>();
@@ -96,6 +106,34 @@ export class LogGapRepair {
     if (this.wanted === null || this.wanted.to !== from) return;
     if (this.marks.length === 0) this.wanted = null;
     else this.wanted.at = this.core.now;
+  }
+
+  /**
+   * A neighbour that feeds us has pushed the slots up to `last`, new from `firstNew` on. The first
+   * to deliver becomes the feeder, but within one tick a local root wins, which saves a copy
+   * between sites. Returns the member to prune.
+   */
+  chooseFeeder(from: MemberId, firstNew: number | undefined, last: number): MemberId | null {
+    const { now } = this.core;
+    if (firstNew !== undefined && this.firstPushed.at < now) {
+      this.firstPushed = { slot: firstNew, at: now };
+    }
+    if (this.firstPushed.at === now && last >= this.firstPushed.slot && this.isLocalRoot(from)) {
+      this.replaced = this.feeder;
+      this.feeder = from;
+      return this.replaced;
+    }
+    if (firstNew === undefined) return null;
+    if (from === this.replaced && this.feeder !== null) return from;
+    this.feeder = from;
+    return null;
+  }
+
+  /** Whether it is much closer than the feeder. Only a root is sure not to get the log from us. */
+  private isLocalRoot(id: MemberId): boolean {
+    if (this.feeder === null || !this.roundTrips.isMuchShorter(id, this.feeder)) return false;
+    const member = this.core.memberTable.find(id);
+    return member !== undefined && isRoot(member.meta);
   }
 
   /** Announcements overtake a long entry on any path, so that says nothing about distance. */
@@ -160,13 +198,22 @@ export class LogGapRepair {
   /** Grafts to a neighbour that seems better than the feeder. The slower of the two gets pruned. */
   considers(neighbour: Neighbour): void {
     const { core } = this;
-    if (core.isRoot || neighbour.id === this.feeder || core.now < neighbour.refusesUntil) return;
+    if (core.isRoot || neighbour.id === this.feeder) return;
     if (core.now - this.changedAt < core.tuning.digestTicks || this.isReceiving) return;
     const { leads, firstLeadAt } = neighbour;
     const isFaster = leads >= LEADS_MIN && core.now - firstLeadAt >= LEAD_TICKS_MIN;
-    if (!isFaster && !this.isNearer(neighbour)) return;
+    const isLocal = this.movedAt >= this.localTrialAt && this.isLocalRoot(neighbour.id);
+    // A follower refuses only while it lacks our next entry, so it is worth another trial.
+    if (core.now < neighbour.refusesUntil && (!isLocal || this.isLeader(neighbour.id))) return;
+    if (!isFaster && !isLocal && !this.isNearer(neighbour)) return;
+    if (isLocal) this.localTrialAt = core.now + LOCAL_TRIAL_TICKS;
     neighbour.leads = 0;
     this.ask(neighbour.id, true);
+  }
+
+  private isLeader(id: MemberId): boolean {
+    const meta = this.core.memberTable.find(id)?.meta;
+    return meta !== undefined && meta.leader === meta.serverId;
   }
 
   /** Without a feeder, the next entry would wait for a graft, so any hop less will do. */
@@ -174,7 +221,10 @@ export class LogGapRepair {
     const { core, tail } = this;
     if (this.marks.length > 0) return false;
     const own = tail.roundOf(last) ?? 0;
-    if (this.feeder !== null) return !wasSlower && own - (round + 1) >= core.tuning.optimiseRounds;
+    if (this.feeder !== null) {
+      if (wasSlower || this.roundTrips.isMuchShorter(this.feeder, id)) return false;
+      return own - (round + 1) >= core.tuning.optimiseRounds;
+    }
     const member = core.memberTable.find(id);
     return round < own || (member !== undefined && isRoot(member.meta));
   }
@@ -262,6 +312,7 @@ export class LogGapRepair {
     const member = core.memberTable.find(to);
     if (member === undefined) return;
     this.wanted = { to, feed, at: core.now };
+    if (feed && to === this.replaced) this.replaced = null;
     this.changedAt = core.now;
     core.send(to, member.meta.address, { type: 'want', slot: tail.last + 1, feed });
   }

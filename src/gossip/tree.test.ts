@@ -289,3 +289,37 @@ describe('links', () => {
     expect(lone.said('link')).toEqual([]);
   });
 });
+
+describe('a member with a far feeder and a close neighbour', () => {
+  function fedFromAfar(role: 'voter' | 'observer'): SingleNodeHarness {
+    const lone = linked(1);
+    lone.hears({ type: 'rumours', facts: [{ ...aliveFact(2), meta: metaOf(2, role) }] }, 2);
+    lone.hears({ type: 'link', isUrgent: false, wantsFeed: false, slot: 0 }, 2);
+    lone.gossip.noteRoundTrip(idOf(1), 150);
+    lone.gossip.noteRoundTrip(idOf(2), 1);
+    lone.hears(push(log.slice(0, 1)), 1).ticks(GOSSIP_TUNING.digestTicks);
+    return lone.hears(have(1), 2);
+  }
+
+  it('grafts to it only if it is a root', () => {
+    expect(fedFromAfar('voter').said('want')).toMatchObject([{ to: idOf(2) }]);
+    expect(fedFromAfar('observer').said('want')).toEqual([]);
+  });
+
+  it('keeps a root that delivers in the same tick, despite pushes in flight', () => {
+    const lone = fedFromAfar('voter');
+    lone.hears(push(log.slice(1, 2)), 1).hears(push(log.slice(1, 2)), 2);
+    lone.hears(push(log.slice(2, 3)), 1).ticks(1);
+    lone.hears(push(log.slice(2, 3)), 2);
+    expect(lone.said('prune')).toMatchObject([{ to: idOf(1) }, { to: idOf(1) }]);
+    expect(lone.gossip.feeder).toBe(idOf(2));
+  });
+
+  it('prunes a root that lags', () => {
+    const lone = fedFromAfar('voter');
+    lone.hears(push(log.slice(1, 2)), 1).ticks(1);
+    lone.hears(push(log.slice(1, 2)), 2);
+    expect(lone.said('prune')).toMatchObject([{ to: idOf(2) }]);
+    expect(lone.gossip.feeder).toBe(idOf(1));
+  });
+});

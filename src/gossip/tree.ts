@@ -116,6 +116,11 @@ export class BroadcastTree implements LinkHooks {
 
   departed(id: MemberId): void {
     this.neighbours.remove(id, false);
+    this.repair.roundTrips.forget(id);
+  }
+
+  noteRoundTrip(id: MemberId, ms: number): void {
+    if (this.core.memberTable.find(id) !== undefined) this.repair.roundTrips.note(id, ms);
   }
 
   receive(from: MemberId, message: LogMessage): void {
@@ -196,12 +201,16 @@ export class BroadcastTree implements LinkHooks {
     }
     if (neighbour !== undefined) this.heardUpTo(neighbour, entries);
     if (!isFeed) this.repair.answeredOnce(from);
-    if (fresh.length > 0) {
-      if (isFeed && neighbour !== undefined) this.repair.feeder = from;
-      this.grew(from, [...fresh, ...tail.absorb(round + 1)]);
-    }
+    else this.chooseFeeder(from, fresh, entries);
+    if (fresh.length > 0) this.grew(from, [...fresh, ...tail.absorb(round + 1)]);
     if (isEarly) this.repair.fill(from);
     else if (fresh.length === 0 && isFeed) this.refuse(from);
+  }
+
+  private chooseFeeder(from: MemberId, fresh: Push['entries'], all: Push['entries']): void {
+    if (this.neighbours.find(from) === undefined) return;
+    const loser = this.repair.chooseFeeder(from, fresh[0]?.slot, all[all.length - 1]?.slot ?? 0);
+    if (loser !== null) this.refuse(loser);
   }
 
   /** Records what a neighbour has pushed, so that it is not pushed back. */

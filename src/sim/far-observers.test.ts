@@ -147,6 +147,25 @@ describe.each(SEEDS)('observers that are 300 ms away, seed %i', (seed) => {
   });
 });
 
+describe('observers with a follower at their site', () => {
+  it.each([
+    [150, 7],
+    [150, 8],
+    [30, 9],
+  ])('add no copy to a link of %i ms, seed %i', async (roundTripMs, seed) => {
+    const ensemble = new TwoSiteEnsemble(seed, NO_SNAPSHOTS, 4);
+    const { cluster, world } = ensemble;
+    await world.run(5e6, () => cluster.leader !== null);
+    ensemble.moveAway([...cluster.joined, ensemble.followers[0]], roundTripMs);
+    await ensemble.pass(10_000);
+    const writer = await ensemble.connect(ensemble.leader);
+    await ensemble.crossings(writer, 12, 1);
+    // Heartbeats count too, so a write must be much larger than those of a few seconds.
+    expect(await ensemble.crossings(writer, 3, 50_000)).toBe(1);
+    expect(await ensemble.deliveryMs(writer)).toBeLessThan(roundTripMs / 2 + 15);
+  });
+});
+
 describe('a far server that has missed 8 MB of writes to one znode', () => {
   const VALUE_BYTES = 200_000;
   const SMALL_BUFFER = 'quoll.historyBytes=4194304';

@@ -4,7 +4,7 @@ import { Prng } from '../../base/prng.ts';
 import type { BroadcastEntry } from '../../gossip/entry.ts';
 import { Gossip } from '../../gossip/gossip.ts';
 import { type GossipMember, isRoot, type MemberId, type Meta } from '../../gossip/member.ts';
-import type { GossipEnvelope } from '../../gossip/messages.ts';
+import type { GossipEnvelope, Ping } from '../../gossip/messages.ts';
 import type { GossipOutput, MemberChange, MemberRow } from '../../gossip/output.ts';
 import type { Ciphers } from '../../io/ciphers.ts';
 import { type Clock, sleep } from '../../io/clock.ts';
@@ -92,6 +92,8 @@ export class GossipDriver implements Flushable {
   private saved = 0;
   private isSaving = false;
   private isStopped = false;
+  /** The last ping that was sent as a packet. */
+  private ping: { readonly message: Ping; readonly sentMs: number } | null = null;
 
   constructor(options: DriverOptions) {
     this.options = options;
@@ -283,7 +285,15 @@ export class GossipDriver implements Flushable {
     this.packetsReceived += 1;
     const frame = running.frames.openPacket(bytes);
     if (frame === null) return;
+    if (frame.message.type === 'ack') this.timeAck(frame.from, frame.message.number);
     this.step((gossip) => gossip.receive(frame.from, frame.message, addressText(from)));
+  }
+
+  private timeAck(from: MemberId, number: number): void {
+    const { ping } = this;
+    if (ping?.message.target !== from || ping.message.number !== number) return;
+    this.ping = null;
+    this.gossip?.noteRoundTrip(from, this.options.io.nowMs() - ping.sentMs);
   }
 
   /**
@@ -356,6 +366,7 @@ export class GossipDriver implements Flushable {
     const packet = to === null ? null : running.frames.packet(message);
     if (to === null || packet === null) return;
     this.packetsSent += 1;
+    if (message.type === 'ping') this.ping = { message, sentMs: this.options.io.nowMs() };
     running.socket.send(to, packet);
   }
 
