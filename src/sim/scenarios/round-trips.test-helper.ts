@@ -83,10 +83,11 @@ export class WireSession implements StreamHandler {
     const { clock } = this.machine;
     this.stream?.write(bytes);
     this.cancelPing();
-    this.cancelPing = clock.after(SESSION_MS / 3, async () => {
+    this.cancelPing = clock.after(SESSION_MS / 3, () => {
       const sentAtMs = clock.monotonicMs();
-      await this.call(Op.ping, undefined, Xid.ping);
-      this.pingsMs.push(clock.monotonicMs() - sentAtMs);
+      void this.call(Op.ping, undefined, Xid.ping).then(() => {
+        this.pingsMs.push(clock.monotonicMs() - sentAtMs);
+      });
     });
   }
 }
