@@ -15,7 +15,7 @@ import { markFinished, markUnfinished, unfinishedCommand } from '../storage/unfi
 import { removeAncestors, writeAncestors } from './ancestors.ts';
 import { type Directories, type OfflineIo, openLog, withStorage } from './offline.ts';
 import { withTargetLock } from './target-lock.ts';
-import { isRefusedSource, unusable } from './unusable.ts';
+import { unusable, WrongSourceError } from './unusable.ts';
 
 const MARKER = 'seed';
 /** The marker's text while the directory is being filled or emptied by a starting server. */
@@ -60,7 +60,7 @@ export async function seedDirectory<T extends SeedContent>(
     // Before the source is read: that takes longest, and can fail or be interrupted too.
     await markUnfinished(disk, dataDir, command);
     const content = await load().catch(async (error: unknown) => {
-      if (!wasUnfinished && (isRefusedSource(error) || isRefusal(error)))
+      if (!wasUnfinished && (error instanceof WrongSourceError || isRefusal(error)))
         await markFinished(disk, dataDir);
       throw error;
     });

@@ -1,4 +1,3 @@
-import { isDiskError } from '../io/disk.ts';
 import { StorageError } from '../storage/errors.ts';
 
 export function unusable(path: string, what: string, advice: string): StorageError {
@@ -10,9 +9,4 @@ export class WrongSourceError extends StorageError {
   constructor(path: string, what: string, advice: string) {
     super('foreign', path, -1, -1, what, advice);
   }
-}
-
-/** Whether a source was refused, as opposed to a failure to read one that may have the data. */
-export function isRefusedSource(error: unknown): boolean {
-  return error instanceof WrongSourceError || isDiskError(error, 'ELOCKED');
 }

@@ -11,7 +11,7 @@ import { copyMyid, type Directories, type OfflineIo, requireData } from '../offl
 import type { OnProgress } from '../progress.ts';
 import { loadStopped, type Rescued } from '../rescue.ts';
 import { withTargetLock } from '../target-lock.ts';
-import { isRefusedSource, unusable, WrongSourceError } from '../unusable.ts';
+import { unusable } from '../unusable.ts';
 import { VERSION_DIRECTORY } from './directory.ts';
 import { epochOf } from './format.ts';
 import { largestDataBytes, REQUEST_OVERHEAD_BYTES } from './largest-znode.ts';
@@ -50,15 +50,11 @@ export async function exportZooKeeper(options: ExportOptions): Promise<Exported>
   // Also before the lock, which creates the directory and a file.
   await findLeftovers(disk, into, directory);
   return withTargetLock(disk, directory, async (locked) => {
-    const { files, wasUnfinished } = await findLeftovers(locked, into, directory);
+    const files = await findLeftovers(locked, into, directory);
     for (const name of files) await locked.remove(`${directory}/${name}`);
     await writeMarker(locked, directory, UNFINISHED, UNFINISHED_TEXT);
-    const exported = await write({ ...options, disk: locked }, directory).catch(
-      async (error: unknown) => {
-        if (!wasUnfinished && isRefusedSource(error)) await removeMarker(locked, directory);
-        throw error;
-      },
-    );
+    // The source has data, so the marker stays after any error, or ZooKeeper would start empty.
+    const exported = await write({ ...options, disk: locked }, directory);
     await removeMarker(locked, directory);
     return exported;
   });
@@ -76,7 +72,7 @@ async function write(options: ExportOptions, directory: string): Promise<Exporte
       const what = 'the data has a tenant policy, which ZooKeeper cannot enforce';
       const advice =
         'Every client could use all znodes that their ACLs leave open. To accept that, pass --drop-policy';
-      throw new WrongSourceError(from.dataDir, what, advice);
+      throw unusable(from.dataDir, what, advice);
     }
     if (fence) await markExported(disk, from.dataDir);
   });
@@ -101,11 +97,7 @@ async function write(options: ExportOptions, directory: string): Promise<Exporte
 }
 
 /** What an interrupted export has left. Throws if the target has other data. */
-async function findLeftovers(
-  disk: Disk,
-  into: string,
-  directory: string,
-): Promise<{ files: string[]; wasUnfinished: boolean }> {
+async function findLeftovers(disk: Disk, into: string, directory: string): Promise<string[]> {
   const names = await listIfThere(disk, directory);
   const others = names.filter((name) => !name.startsWith(UNFINISHED) && !name.startsWith('lock-'));
   const isOwn = (name: string): boolean =>
@@ -117,7 +109,7 @@ async function findLeftovers(
       'Specify a directory that is empty or does not exist',
     );
   }
-  return { files: others, wasUnfinished: names.includes(UNFINISHED) };
+  return others;
 }
 
 async function removeMarker(disk: Disk, directory: string): Promise<void> {
