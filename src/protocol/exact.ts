@@ -30,7 +30,7 @@ export interface GuardInfo {
   readonly blocksReads: boolean;
 }
 
-/** The warning for whoever takes a guarded subtree as a source. */
+/** The warning for a command that takes a guarded subtree as a source. */
 export function incompleteText({ path, label }: Pick<GuardInfo, 'path' | 'label'>): string {
   return `${path} may be incomplete, because an unfinished ${label} guards it`;
 }
