@@ -4,7 +4,7 @@ import type { SimServer } from '../server.ts';
 import { SlowEnsemble } from './slow.test-helper.ts';
 
 const WHAT = 'slow but working: outages';
-/** What `docs/guarantees.md` states for a `syncLimit` of 10 s. */
+/** What `docs/guarantees.md` states under "Failover". */
 const GOALS = [
   { sessionTimeoutMs: 18_000, outageMs: 3_000 },
   { sessionTimeoutMs: 30_000, outageMs: 5_000 },
