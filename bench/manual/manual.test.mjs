@@ -34,14 +34,7 @@ test('the pages have a marker for every section', () => {
 test.runIf(published.includes(`Measured with Quoll ${version} `))(
   'the pages have every row (npm run bench:manual)',
   () => {
-    // A separate part is published by itself, so its markers are empty until its first run.
-    const isDue = ([name, { rows }]) =>
-      Object.values(rows).some((source) => TIMED_PARTS.includes(source.split('/')[0])) ||
-      !published.includes(`<!-- bench:${name} -->\n\n<!-- /bench -->`);
-    const titles = Object.entries(TABLES)
-      .filter(isDue)
-      .map(([, table]) => table)
-      .flatMap(({ rows }) => Object.keys(rows));
+    const titles = Object.values(TABLES).flatMap(({ rows }) => Object.keys(rows));
     expect(titles.filter((title) => !published.includes(`\n| ${title} | `))).toEqual([]);
   },
 );

@@ -127,7 +127,7 @@ export const TABLES = {
   sitesHeadline: {
     columns: PEERS,
     rows: {
-      [`Latency of a write, with round trips of ${ROUND_TRIP_MS} ms between the servers`]:
+      [`Latency of a write on a follower, with round trips of ${ROUND_TRIP_MS} ms between the servers`]:
         'sites/write-latency',
     },
   },
