@@ -3,6 +3,7 @@
 // the package koffi itself has an install script, which pnpm refuses.
 import { createHash } from 'node:crypto';
 import { chmodSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { decode, encode } from '@jridgewell/sourcemap-codec';
 import { build } from 'rolldown';
 import { minifySync } from 'rolldown/utils';
 import { buildConsole } from './build-console.mjs';
@@ -154,9 +155,16 @@ function writeShortened(file, text) {
 function writeProgram({ code, map }) {
   const text = `(function (require, __filename, module, exports) {\n${ascii(code)}})\n`;
   writeFileSync('dist/program.cjs', `${text}//# sourceMappingURL=program.cjs.map\n`);
-  const moved = { ...map, mappings: `;${map.mappings}` };
+  const moved = { ...map, mappings: `;${linesOnly(map.mappings)}` };
   writeFileSync('dist/program.cjs.map', JSON.stringify(moved));
   return createHash('sha256').update(text).digest('hex').slice(0, 16);
+}
+
+/** Keeps each position's file and line. The columns are most of a source map's size. */
+function linesOnly(mappings) {
+  const startsLine = ([, file, line], i, all) =>
+    file !== all[i - 1]?.[1] || line !== all[i - 1]?.[2];
+  return encode(decode(mappings).map((segments) => segments.filter(startsLine)));
 }
 
 /** One letter that is none of Latin-1, and V8 keeps the whole text in two bytes a letter. */
