@@ -7,6 +7,9 @@ import { HttpError } from './errors.ts';
 import type { HttpHost } from './host.ts';
 import type { Principal } from './session.ts';
 
+const PROXY_ADVICE =
+  'a proxy must forward the Host header unchanged (nginx: proxy_set_header Host $http_host)';
+
 /** Prevents DNS rebinding: a foreign site can point its own name at this server. */
 export function checkHost(request: Request, { http, ensemble }: ServerConfig): void {
   const name = new URL(request.url).hostname.replace(/^\[|\]$|\.$/g, '');
@@ -17,7 +20,11 @@ export function checkHost(request: Request, { http, ensemble }: ServerConfig): v
   const matches = (pattern: string): boolean =>
     pattern.startsWith('*.') ? name.endsWith(pattern.slice(1)) : name === pattern;
   if (http.admin?.allowedHosts.some(matches)) return;
-  throw new HttpError(403, 'badHost', `unknown host ${name}; add it to quoll.http.allowedHosts`);
+  throw new HttpError(
+    403,
+    'badHost',
+    `unknown host ${name}; add it to quoll.http.allowedHosts; ${PROXY_ADVICE}`,
+  );
 }
 
 /** Rejects requests that a page of another origin makes. */
@@ -27,7 +34,8 @@ export function checkOrigin({ headers }: Request): void {
   // The scheme is ignored because a proxy may terminate TLS.
   const isOwn = origin === null || origin.replace(/^https?:\/\//, '') === headers.get('host');
   if (isOwn && (site === 'none' || site === 'same-origin')) return;
-  throw new HttpError(403, 'badOrigin', 'cross-origin requests are not allowed');
+  const cause = isOwn ? '' : `: Origin differs from Host; ${PROXY_ADVICE}`;
+  throw new HttpError(403, 'badOrigin', `cross-origin requests are not allowed${cause}`);
 }
 
 /** Throws if the client port would not have accepted this caller's transport. */

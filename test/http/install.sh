@@ -1,0 +1,20 @@
+#!/bin/sh
+# Puts Debian's nginx and schemathesis (PyPI) in .tmp/http-tools.
+set -eu
+tools="$(cd "$(dirname "$0")/../.." && pwd)/.tmp/http-tools"
+mkdir -p "$tools"
+cd "$tools"
+
+# The package is only unpacked, because installing it starts a system service.
+if [ ! -x nginx/usr/sbin/nginx ]; then
+  apt-get download nginx || { apt-get update && apt-get download nginx; }
+  dpkg-deb -x nginx_*.deb nginx
+  rm nginx_*.deb
+fi
+nginx/usr/sbin/nginx -v
+
+version=4.32.5
+if [ ! -d "python/schemathesis-$version.dist-info" ]; then
+  rm -rf python
+  /usr/bin/python3 -m pip install -q --only-binary :all: --target python "schemathesis==$version"
+fi
