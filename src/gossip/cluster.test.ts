@@ -5,8 +5,12 @@ import { measureFalseAlarms } from './testing/false-alarms.ts';
 import { measure } from './testing/measure.ts';
 import { LAN } from './testing/network.ts';
 
-function clusterOf(observers: number, options: Partial<GossipClusterOptions> = {}): GossipCluster {
-  return new GossipCluster(new Prng(7).fork(), {
+function clusterOf(
+  observers: number,
+  options: Partial<GossipClusterOptions> = {},
+  seed = 7,
+): GossipCluster {
+  return new GossipCluster(new Prng(seed).fork(), {
     voters: 3,
     observers,
     faults: LAN,
@@ -33,6 +37,24 @@ describe('a cluster', () => {
     const [victim] = cluster.observers;
     victim?.crash();
     cluster.runUntil(() => cluster.isConverged(), 30_000);
+  });
+
+  it('does not keep waiting for a long entry if far observers feed each other in a ring', () => {
+    let rings = 0;
+    for (let seed = 1; seed <= 30; seed++) {
+      const faults = { ...LAN, delayMsMin: 25, delayMsMax: 30 };
+      const cluster = clusterOf(8, { faults, codecEvery: Infinity }, seed);
+      cluster.startKnown();
+      cluster.run(5_000);
+      const feeders = new Map(cluster.observers.map(({ id, gossip }) => [id, gossip?.feeder]));
+      const feederOf = (id: string): string => feeders.get(id) ?? '';
+      if ([...feeders.keys()].some((id) => feederOf(feederOf(feederOf(id))) === id)) rings++;
+      for (const { gossip } of cluster.observers) gossip?.noteReceiving();
+      cluster.run(2_000);
+      cluster.commit(100);
+      expect(cluster.runUntil(() => cluster.isLevel(), 10_000)).toBeLessThan(1_000);
+    }
+    expect(rings).toBeGreaterThan(0);
   });
 
   /** During a long partition, each half fills all its links from its own members. */

@@ -86,12 +86,8 @@ export class LogGapRepair {
     return this.core.now < this.receivingUntil;
   }
 
-  /** Returns true for the first call in a tick. */
-  noteReceiving(): boolean {
-    const until = this.core.now + DECISION_TICKS;
-    const isNews = this.receivingUntil < until;
-    this.receivingUntil = until;
-    return isNews;
+  noteReceiving(): void {
+    this.receivingUntil = this.core.now + DECISION_TICKS;
   }
 
   /** New entries came from `from`. */

@@ -20,6 +20,9 @@ export class BroadcastTree implements LinkHooks {
   readonly neighbours: Neighbours;
   private readonly sender: BroadcastSender;
   private readonly repair: LogGapRepair;
+  /** The member that pushed the last entry; null if that came by another route. */
+  private lastSender: MemberId | null = null;
+  private noticeSentAt = -1;
 
   constructor(core: GossipState) {
     this.core = core;
@@ -64,7 +67,9 @@ export class BroadcastTree implements LinkHooks {
    * which versions up to 0.6.0 ignore, whereas they count a new type as a malformed message.
    */
   noteReceiving(): void {
-    if (!this.repair.noteReceiving()) return;
+    this.repair.noteReceiving();
+    if (this.noticeSentAt === this.core.now) return;
+    this.noticeSentAt = this.core.now;
     for (const { id, meta } of this.fed) {
       if (id !== this.feeder)
         this.core.send(id, meta.address, { type: 'linked', isAccepted: true });
@@ -129,7 +134,7 @@ export class BroadcastTree implements LinkHooks {
         this.neighbours.onLink(from, message);
         return;
       case 'linked':
-        if (from === this.feeder && message.isAccepted) this.noteReceiving();
+        if (from === this.feeder && message.isAccepted) this.onFeederReceiving();
         this.neighbours.onLinked(from, message.isAccepted);
         return;
       case 'unlink':
@@ -173,7 +178,17 @@ export class BroadcastTree implements LinkHooks {
     this.repair.departed(id);
   }
 
+  /**
+   * Passes the notice on only along the path of the last entry. Feeders that have delivered nothing
+   * can form a ring, in which it would circulate and postpone every request.
+   */
+  private onFeederReceiving(): void {
+    if (this.lastSender === this.feeder) this.noteReceiving();
+    else this.repair.noteReceiving();
+  }
+
   private grew(from: MemberId | null, delivered: readonly BroadcastEntry[]): void {
+    this.lastSender = from;
     for (const entry of delivered) this.core.output.deliveries.push(entry);
     this.repair.moved(from);
     this.sender.spread();
