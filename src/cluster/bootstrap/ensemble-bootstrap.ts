@@ -235,10 +235,14 @@ export class EnsembleBootstrap {
   }
 
   private logMissingPeers(): void {
-    const { voterSpec, serverId, text, listener } = this.options;
+    const { voterSpec, serverId, text, listener, io } = this.options;
     const notes = this.notes();
     const isVoter = (id: number): boolean => voterSpec.voters.some((one) => one.id === id);
-    const servers = unheard(notes).filter((id) => isVoter(id) || !isAbsent(notes, id));
+    // A far peer's first answer takes seconds.
+    const isEarly = io.nowMs() - this.startedMs < io.timeouts.configured.startGraceMs;
+    const servers = unheard(notes)
+      .filter((id) => isVoter(id) || !isAbsent(notes, id))
+      .filter((id) => !isEarly || notes.some((one) => one.serverId === id && one.refusal !== null));
     const refusals = notes.flatMap((one) => (one.refusal ? [[one.serverId, one.refusal]] : []));
     const why = refusals.length > 0 ? { refused: Object.fromEntries(refusals) } : {};
     // Each may wait for the others because its own name means 127.0.1.1 to it, as on Debian.

@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { silentLogger } from '../../io/logger.ts';
+import { type Logger, silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { PeerPoll } from '../peer-poll.ts';
 import { PeerRpcClient } from '../transport/ask.ts';
@@ -11,7 +11,10 @@ afterEach(() => vi.restoreAllMocks());
 const IDS = [1, 2, 3, 4, 5, 6, 7];
 
 /** Whether server 1 creates an ensemble within 12 s. A null duration is a refused dial. */
-async function creates(queryMs: (id: number, nowMs: number) => number | null): Promise<boolean> {
+async function creates(
+  queryMs: (id: number, nowMs: number) => number | null,
+  logger: Logger = silentLogger,
+): Promise<boolean> {
   const clock = new SimClock();
   const note = { identity: new Uint8Array(16), text: 'the same', ensemble: null };
   vi.spyOn(PeerRpcClient.prototype, 'ask').mockImplementation(async ({ port }) => {
@@ -19,7 +22,7 @@ async function creates(queryMs: (id: number, nowMs: number) => number | null): P
     if (ms === null) return { kind: 'silent' };
     return new Promise((resolve) => clock.after(ms, () => resolve({ kind: 'reply', reply: note })));
   });
-  const io = { logger: silentLogger, ...peerTime(() => clock.monotonicMs()) };
+  const io = { logger, ...peerTime(() => clock.monotonicMs()) };
   const self = { ...note, serverId: 1, io, peerIo: io, clock };
   const decided = vi.fn();
   const bootstrap = new EnsembleBootstrap({
@@ -48,4 +51,12 @@ it('does not count a near voter that has been silent for three seconds', async (
     return id === 2 && nowMs > 1_000 ? 100_000 : 1;
   };
   expect(await creates(queryMs)).toBe(false);
+});
+
+it('warns of a stopped voter, but not of far ones whose first answers are on their way', async () => {
+  const warn = vi.fn();
+  await creates((id, nowMs) => (id === 7 || nowMs < 300 ? null : 2_700), { ...silentLogger, warn });
+  expect(warn.mock.calls).toEqual([
+    [{ servers: [7] }, 'bootstrap is waiting for unreachable servers'],
+  ]);
 });
