@@ -14,7 +14,8 @@ function componentOf(directory) {
 
 /**
  * The document for every package that has a module among `moduleIds`. It has no time or serial
- * number, so that the same libraries give the same bytes.
+ * number, so that the same libraries give the same bytes. It has no dependency graph, because the
+ * module ids do not say which package imports which.
  */
 export function sbomOf(moduleIds) {
   const bundled = packageDirectoriesOf(moduleIds).map(componentOf);
@@ -27,7 +28,6 @@ export function sbomOf(moduleIds) {
     version: 1,
     metadata: { component: quoll },
     components: purls.map((purl) => byPurl.get(purl)),
-    dependencies: [{ ref: quoll.purl, dependsOn: purls }],
   };
   return `${JSON.stringify(document, null, 2)}\n`;
 }
