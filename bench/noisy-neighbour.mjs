@@ -2,7 +2,6 @@
 // reads. Exits with 1 if a goal is missed. The flood comes from 127.0.0.2, which needs Linux.
 import { parseArgs } from 'node:util';
 import { applyPolicy } from '../test/tenants/policy.mjs';
-import { record } from './figures.mjs';
 import { parseResult } from './generator.mjs';
 import { formatNumber, median } from './stats.mjs';
 import { openWorkspace } from './workspace.mjs';
@@ -69,7 +68,6 @@ console.log("| Flood | The quiet client's p99 | Goal |");
 console.log('| --- | --- | --- |');
 for (const [name, { title }] of Object.entries(CASES)) {
   const [p99Us, goalUs] = [median(samples[name]), goalsUs[name]];
-  record(name, 'µs', { quoll: samples[name] });
   const goal = goalUs === undefined ? '' : `${formatNumber(goalUs)} µs`;
   console.log(`| ${title} | ${formatNumber(p99Us)} µs | ${goal} |`);
   if (p99Us > goalUs) process.exitCode = 1;

@@ -105,9 +105,9 @@ test('the heap that the run has found stands beside the figures for memory', () 
 });
 
 test('a page keeps the text around its markers, and the sections without a result', () => {
-  const page = (text, name = 'flood') =>
+  const page = (text, name = 'overhead') =>
     `Before\n<!-- bench:${name} -->\n\n${text}\n\n<!-- /bench -->\nAfter`;
-  expect(fill(page('old'), { flood: '$1.00' })).toBe(page('$1.00'));
+  expect(fill(page('old'), { overhead: '$1.00' })).toBe(page('$1.00'));
   expect(fill(page('old'), {})).toBe(page('old'));
   expect(() => fill(page('old', 'a'), {})).toThrow('no table is called a');
 });

@@ -76,7 +76,6 @@ export const PARTS = {
     '--subscribers 50 --writes 40',
   ),
   tenants: script(1, 'tenants.mjs', '--rounds 3', '--rounds 1 --seconds 0.1'),
-  flood: script(1.5, 'noisy-neighbour.mjs', '--rounds 3', '--rounds 1 --seconds 0.1 --depth 4'),
   'take-over': script(1, 'take-over.mjs', '--znodes 1000000', '--znodes 1000'),
   subtrees: script(
     2.5,

@@ -104,15 +104,6 @@ export const TABLES = {
       'Tenant policy: CPU time per write': 'tenants/writes',
     },
   },
-  flood: {
-    columns: { quoll: "The quiet client's p99" },
-    rows: {
-      'No flood': 'flood/idle',
-      'Flood on 1 connection': 'flood/one',
-      'Flood on 200 connections': 'flood/many',
-      'The same, limited to 1,000 reads/s': 'flood/limited',
-    },
-  },
   operations: {
     columns: { quoll: 'Result' },
     rows: {
