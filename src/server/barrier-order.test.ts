@@ -112,12 +112,14 @@ describe('a sync whose read index is late', () => {
 
 describe('deferred reads', () => {
   const list = (xid: number) => request(xid, Op.getChildren, pathBody('/', false));
+  const getMissing = (xid: number) => request(xid, Op.getData, pathBody(`/${xid}`, false));
   const times = (length: number, read: typeof get) => Array.from({ length }, (_, i) => read(i + 2));
 
   it.each([
     ['small values', 100, get, SMALL_REQUESTS_DEFERRED_MAX],
     ['medium values', 4_096, get, 1 + 256],
     ['large values', 100_000, get, REQUESTS_DEFERRED_MAX],
+    ['znodes that are still to be created', 0, getMissing, 1 + REQUESTS_DEFERRED_MAX],
     ['children', 0, list, 1 + REQUESTS_DEFERRED_MAX],
   ])('of %s are limited by their expected replies', (_, bytes, read, count) => {
     const { server, peer, connection } = serverWithBarriers('x'.repeat(bytes));

@@ -34,9 +34,11 @@ export function costOfRead(caller: Caller, reader: Reader, opcode: number): Read
       return { replyBytes: reader.remaining, isCostly: false };
     case Op.getData: {
       const row = rowOf(caller, reader);
+      // A server that lags may be about to create the znode, with data of any size.
+      if (row === 0) return roughCost(0, false);
       // Any of the connection's pending writes may replace the data.
       const writtenBytes = Math.min(caller.pending.largestWriteBytes, UNKNOWN_BYTES);
-      const replyBytes = Math.max(row === 0 ? 0 : tree.dataLength(row), writtenBytes);
+      const replyBytes = Math.max(tree.dataLength(row), writtenBytes);
       return { replyBytes, isCostly: false };
     }
     case Op.getChildren:
