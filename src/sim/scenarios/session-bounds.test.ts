@@ -121,6 +121,19 @@ it('a quiet session that dies with its server ends within the timeout plus a tic
   expect(await site.expiresAfterMs()).toBeLessThan(TIMEOUT_MS + TICK_MS);
 });
 
+it.each([
+  [TIMEOUT_MS / 3, TIMEOUT_MS / 3],
+  [TIMEOUT_MS / 3 + TICK_MS, 0],
+])('a server cut off %i ms after its client died delays the expiry by %i ms', async (ms, byMs) => {
+  const site = await Site.open('follower');
+  await site.read();
+  site.silence();
+  await site.pass(Math.floor(ms));
+  const names = site.cluster.everyone.map(({ name }) => name);
+  site.network.links.split([site.home.name], names);
+  expect(await site.expiresAfterMs()).toBeLessThan(byMs + TIMEOUT_MS + TICK_MS);
+});
+
 describe('the old slack of a quarter of the timeout', () => {
   it('applies below feature level 3', async () => {
     const site = await Site.open('follower', 2);
