@@ -15,6 +15,10 @@ type Operation = (session: WireSession) => Promise<unknown>;
 
 const ROLES = Object.keys(LAYOUTS) as Role[];
 const FAR_MS = 300;
+const ROUND_TRIPS_MS = [2, 30, FAR_MS];
+/** The release run sets a longer time, and then every round trip has its steady mixes. */
+const MIX_SECONDS = Number(process.env.QUOLL_MIX_SECONDS ?? 1);
+const MIX_ROUND_TRIPS_MS = MIX_SECONDS > 1 ? ROUND_TRIPS_MS : [FAR_MS];
 /** What disks and local links may add to a request, in round trips. */
 const ALLOWANCE = 0.25;
 
@@ -62,8 +66,8 @@ async function afterSilence(testbed: RoundTripTestbed, quietMs: number) {
 async function slowestOfMix(testbed: RoundTripTestbed, pair: Operation[]): Promise<number> {
   const session = await testbed.settle(testbed.open());
   let count = 0;
-  const mix = testbed.repeat(40, 25, () => pair[count++ % 2](session));
-  return Math.max(...(await testbed.settle(mix, 60)));
+  const mix = testbed.repeat(40 * MIX_SECONDS, 25, () => pair[count++ % 2](session));
+  return Math.max(...(await testbed.settle(mix, 60 * MIX_SECONDS)));
 }
 
 describe.each(ROLES)('on a %s', (role) => {
@@ -74,33 +78,36 @@ describe.each(ROLES)('on a %s', (role) => {
     testbed = await new RoundTripTestbed(role).form();
   });
 
-  it.each([2, 30, 300])('a quiet client waits for no needless round trip of %i ms', async (ms) => {
-    const tripsIn = (latencyMs: number): number => Math.floor(latencyMs / ms + 1 - ALLOWANCE);
-    await testbed.setRoundTrip(ms);
-    const idle = await testbed.settle(testbed.open());
-    // One silence ends before the first ping, and the other between two pings.
-    for (const quietMs of [8_500, 14_000]) {
-      const latencies = await testbed.settle(afterSilence(testbed, quietMs), 30);
-      expect(Object.fromEntries(latencies.map(([name, one]) => [name, tripsIn(one)]))).toEqual({
-        read: 0,
-        addAuth: 0,
-        write: trips,
-        newSession: trips,
-        close: trips,
-        handOver: trips,
-        sync: trips,
-      });
-    }
-    expect(idle.pingsMs.map(tripsIn)).toEqual([0, 0, 0]);
-  });
+  it.each(ROUND_TRIPS_MS)(
+    'a quiet client waits for no needless round trip of %i ms',
+    async (ms) => {
+      const tripsIn = (latencyMs: number): number => Math.floor(latencyMs / ms + 1 - ALLOWANCE);
+      await testbed.setRoundTrip(ms);
+      const idle = await testbed.settle(testbed.open());
+      // One silence ends before the first ping, and the other between two pings.
+      for (const quietMs of [8_500, 14_000]) {
+        const latencies = await testbed.settle(afterSilence(testbed, quietMs), 30);
+        expect(Object.fromEntries(latencies.map(([name, one]) => [name, tripsIn(one)]))).toEqual({
+          read: 0,
+          addAuth: 0,
+          write: trips,
+          newSession: trips,
+          close: trips,
+          handOver: trips,
+          sync: trips,
+        });
+      }
+      expect(idle.pingsMs.map(tripsIn)).toEqual([0, 0, 0]);
+    },
+  );
 
-  it('no request in a steady mix of two operations takes longer than a write', async () => {
-    await testbed.setRoundTrip(FAR_MS);
+  it.each(MIX_ROUND_TRIPS_MS)('a steady mix at %i ms is no slower than a write', async (ms) => {
+    await testbed.setRoundTrip(ms);
     const operations = [read, list, write, sync, ping, addAuth];
     for (const [i, one] of operations.entries()) {
       for (const other of operations.slice(i)) {
         const slowestMs = await slowestOfMix(testbed, [one, other]);
-        expect(slowestMs, `${one.name} and ${other.name}`).toBeLessThan(farWriteMs);
+        expect(slowestMs, `${one.name} and ${other.name}`).toBeLessThan((trips + ALLOWANCE) * ms);
       }
     }
   });
