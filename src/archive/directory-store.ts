@@ -62,6 +62,11 @@ export class DirectoryStore implements ObjectStore {
     return this.call('delete', key, () => removeIfThere(this.disk, `${this.name}/${key}`));
   }
 
+  async syncRemovals(directory: string): Promise<void> {
+    const sync = (): Promise<void> => this.disk.syncDirectory(`${this.name}/${directory}`);
+    await this.call('sync', directory, () => this.unlessMissing(sync));
+  }
+
   async *list(directory: string, after = ''): AsyncGenerator<NamePage> {
     for (let last: string | undefined = after; last !== undefined; ) {
       const names = await this.scan(directory, last);

@@ -42,21 +42,28 @@ export async function removeHistory(
   const { store } = archive.objects;
   const total = own.reduce((sum, entry) => sum + keyCount(entry), records.length);
   let done = 0;
+  const unsynced = new Set<string>();
   const remove = async (keys: readonly string[]): Promise<void> => {
     for (const key of keys) {
       onProgress({ step: `removing history ${id}`, done: done++, total });
       await store.remove(key);
+      unsynced.add(key.slice(0, key.lastIndexOf('/')));
     }
+  };
+  const removeRecordsAndSync = async (): Promise<void> => {
+    await remove(records.splice(0));
+    for (const directory of unsynced) await store.syncRemovals?.(directory);
+    unsynced.clear();
   };
   for (const entry of own) {
     if (entry.kind === 'snapshot') await remove(partKeys(cluster, entry));
     for await (const { key } of listSpan(store, cluster, entry)) {
       // A rerun finds the records only while the history has an object.
-      if (key === own.at(-1)?.key) await remove(records.splice(0));
+      if (key === own.at(-1)?.key) await removeRecordsAndSync();
       await remove([key]);
     }
   }
-  await remove(records);
+  await removeRecordsAndSync();
   return done;
 }
 

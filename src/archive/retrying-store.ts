@@ -52,6 +52,10 @@ export class RetryingStore implements ObjectStore {
     return this.retry(() => this.store.remove(key));
   }
 
+  syncRemovals(directory: string): Promise<void> {
+    return this.retry(async () => this.store.syncRemovals?.(directory));
+  }
+
   /** After a failure, the listing continues after the last name that it has returned. */
   async *list(directory: string, after = ''): AsyncGenerator<NamePage> {
     let last = after;

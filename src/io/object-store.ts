@@ -11,6 +11,8 @@ export interface ObjectStore {
   get(key: string): Promise<Uint8Array | null>;
   /** Succeeds if there is no such object. */
   remove(key: string): Promise<void>;
+  /** Makes the removals from a directory durable. Absent if each is durable by itself. */
+  syncRemovals?(directory: string): Promise<void>;
   /**
    * The names in a directory that sort after `after`, in pages. Objects come in ascending order.
    * A bucket's folders keep their `/`, so that none passes for an object: MinIO lists an object as
