@@ -1,8 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { chownSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { DiskError } from '../io/disk.ts';
 import { SimDisk } from '../io/memory/disk.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { NodeClock } from '../io/node/clock.ts';
+import { NodeDisk } from '../io/node/disk.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
 import { loadOrCreateIdentity } from '../storage/identity.ts';
 import { readMarker, writeMarker } from '../storage/marker.ts';
@@ -128,4 +131,15 @@ it('refuses the directory of a running server', async () => {
   await disk.lock('/data/quoll');
   await expect(setAside({ ...IO, disk }, TOGETHER, CAUSE)).rejects.toThrow('ELOCKED');
   expect(await holdsData({ ...IO, disk }, TOGETHER)).toBe(true);
+});
+
+it('leaves what root sets aside to the owner of the data directory', async (context) => {
+  context.skip(process.geteuid?.() !== 0, 'only root can give a file to another user');
+  const dataDir = mkdtempSync(`${tmpdir()}/quoll-set-aside-`);
+  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  chownSync(dataDir, 4_321, 4_322);
+  await setAside({ ...IO, disk: new NodeDisk() }, { dataDir }, CAUSE);
+  const names = readdirSync(dataDir, { recursive: true, encoding: 'utf8' });
+  expect(names).toContain('quoll/set-aside/1/quoll');
+  expect(names.filter((name) => statSync(`${dataDir}/${name}`).uid === 0)).toEqual([]);
 });

@@ -146,7 +146,11 @@ async function moveAll(disk: Disk, directories: Directories, number: number): Pr
   const to = pathsOf(place.dataDir, place.dataLogDir);
   // The process that wrote the marker may have failed before this fsync.
   await disk.syncDirectory(from.own);
-  await disk.makeDirectory(to.own);
+  // One level at a time, so that root gives each to the owner of the data directory.
+  for (const parent of new Set([from.own, from.logParent])) {
+    for (const path of [FOLDER, `${FOLDER}/${number}`, pathsOf(`${FOLDER}/${number}`).own])
+      await disk.makeDirectory(`${parent}/${path}`);
+  }
   const about = (await readMarker(disk, from.own, PENDING)) ?? '';
   await writeMarker(disk, to.dataDir, ABOUT, about);
   const myid = await readMarker(disk, from.dataDir, 'myid');
