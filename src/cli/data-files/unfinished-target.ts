@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, rmdirSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { dirname, resolve, sep } from 'node:path';
 import { printable } from '../../base/printable.ts';
-import { isDiskError } from '../../io/disk.ts';
+import { DiskError } from '../../io/disk.ts';
 import { withCleanup } from '../signals.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
 
@@ -41,11 +41,16 @@ export async function reportingUnfinished<T>(
   try {
     return await withCleanup(report, fill);
   } catch (error) {
-    // The marker of a locked directory belongs to a command that is still running.
-    if (!isDiskError(error, 'ELOCKED')) report();
+    // The marker of a locked target belongs to a command that is still running.
+    if (!isLockedAt(error, dirname(path))) report();
     for (const directory of created) removeIfEmpty(directory);
     throw error;
   }
+}
+
+function isLockedAt(error: unknown, directory: string): boolean {
+  if (!(error instanceof DiskError) || error.code !== 'ELOCKED') return false;
+  return (resolve(error.path) + sep).startsWith(directory + sep);
 }
 
 /** In Quoll's layout or in ZooKeeper's. */
