@@ -55,8 +55,8 @@ export async function saveUndo(
   content: UndoContent,
   finishingFrom: (file: string) => string,
 ): Promise<SavedUndo> {
-  const { dataDir, servers, chroot, root, zxid } = facts;
-  const key = createHash('sha256').update(JSON.stringify([dataDir, servers, chroot, root]));
+  const { dataDir, servers, chroot, root, zxid, timeMs } = facts;
+  const key = createHash('sha256').update(JSON.stringify([dataDir, servers, chroot, root, timeMs]));
   const name = `${key.digest('hex').slice(0, 12)}-${zxidText(zxid)}.undo`;
   const reasons: string[] = [];
   for (const parent of parentDirectories()) {
@@ -85,8 +85,8 @@ export function isGuardOf({ session }: UndoHeader, guard: GuardInfo): boolean {
   return session === `${BigInt.asUintN(64, BigInt(guard.session))}`;
 }
 
-/** Whether the undo is of the same subtree, and seems to be of the same ensemble. */
-export function isUndoOf(target: UndoTarget, undo: UndoHeader): boolean {
+/** Whether the undo is of the same subtree, and nothing shows that it is of another ensemble. */
+export function mayBeUndoOf(target: UndoTarget, undo: UndoHeader): boolean {
   if (absoluteRoot(undo) !== absoluteRoot(target)) return false;
   if (target.guards.some((guard) => isGuardOf(undo, guard))) return true;
   const { servers, dataDir = target.dataDir } = undo;

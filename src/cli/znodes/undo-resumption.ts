@@ -1,9 +1,11 @@
 import { realpath, rm } from 'node:fs/promises';
 import { errorOf } from '../../base/error-of.ts';
 import { printable } from '../../base/printable.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import type { GuardInfo } from '../../protocol/exact.ts';
 import { guardsOf, overlapping, UNDO_LABEL } from '../../subtree/guard.ts';
+import type { Earlier } from '../../subtree/undo.ts';
 import { isArchiveSource } from '../backup/archive-source.ts';
 import { confirm } from '../connection/operator.ts';
 import { durationMs } from '../durations.ts';
@@ -12,8 +14,8 @@ import { type Run, warner } from './run.ts';
 import {
   absoluteRoot,
   isGuardOf,
-  isUndoOf,
   listSavedUndos,
+  mayBeUndoOf,
   type SavedUndo,
   saveUndo,
   type UndoTarget,
@@ -26,7 +28,7 @@ export class UndoResumption {
   private readonly run: Run;
   private readonly args: UndoSourceArguments;
   private readonly target: UndoTarget;
-  /** The sources that earlier runs have saved. */
+  /** The sources that earlier runs have saved, possibly for another ensemble at this address. */
   private readonly inherited: readonly SavedUndo[];
   private saved: SavedUndo | undefined;
 
@@ -52,7 +54,7 @@ export class UndoResumption {
     const dataDir = await dataDirOf(args).catch(() => undefined);
     const header = await readUndoHeader(file).catch(() => null);
     const target = { chroot: tree.chroot, root, servers, dataDir, guards };
-    const inherited = (await listSavedUndos()).filter((undo) => isUndoOf(target, undo));
+    const inherited = (await listSavedUndos()).filter((undo) => mayBeUndoOf(target, undo));
     if (header !== null && absoluteRoot(header) === absoluteRoot(target))
       inherited.push({ ...header, file: await realpath(file) });
     return new UndoResumption(run, args, target, inherited);
@@ -66,21 +68,21 @@ export class UndoResumption {
     if (!('timeMs' in (this.args.until ?? {})) || durationMs(age) === null) return;
     const [saved] = this.inherited;
     if (saved === undefined && guards.length === 0) return;
-    const finishing =
-      saved?.finishing ?? `${typed.text({ until: 'ZXID' })} and the zxid that it printed`;
+    const advice = saved
+      ? adviceFor(saved)
+      : `finish it with ${typed.text({ until: 'ZXID' })} and the zxid that it printed, or give it up with --release`;
+    const state = guards[0] ? `${guards[0].path} is` : `${root} may be`;
     throw new CommandError(
-      `an undo of ${guards[0]?.path ?? root} is unfinished, and --until ${age} now means a later state; nothing was written. Finish it with ${finishing}, or give it up with --release`,
+      `an undo of ${state} unfinished, and --until ${age} now means a later state, so nothing was written; ${advice}`,
       { code: 'guarded' },
     );
   }
 
-  /** Names the saved sources that remain, except those of this zxid. */
-  warnOfSaved(doneZxid?: number): void {
-    for (const { root, zxid, file, finishing } of this.inherited) {
-      if (zxid === doneZxid || file === this.args.from) continue;
-      warner(this.run)(
-        `an undo of ${root} is unfinished; finish it with ${finishing}, or give it up with --release`,
-      );
+  /** Names the saved sources that remain. */
+  warnOfSaved(removed: readonly SavedUndo[] = []): void {
+    for (const undo of this.inherited) {
+      if (undo.file === this.args.from || removed.some(({ file }) => file === undo.file)) continue;
+      warner(this.run)(`an undo of ${undo.root} may be unfinished; ${adviceFor(undo)}`);
     }
   }
 
@@ -132,20 +134,32 @@ export class UndoResumption {
     );
   }
 
-  /** The source of an undo to another zxid stays, because it may be the only copy of that state. */
-  async complete(zxid: number): Promise<void> {
-    await this.remove(this.inherited.concat(this.saved ?? []).filter((one) => one.zxid === zxid));
-    this.warnOfSaved(zxid);
+  /** The source of another point stays, because it may be the only copy of that state. */
+  async complete({ zxid, timeMs }: Earlier): Promise<void> {
+    const all = this.inherited.concat(this.saved ?? []);
+    // Two ensembles can have equal zxids.
+    const done = all.filter((undo) => undo.zxid === zxid && undo.timeMs === timeMs);
+    await this.remove(done);
+    this.warnOfSaved(done);
   }
 
-  /** Call after the guards are released. Their path may differ from the root of their undo. */
+  /**
+   * Call after the guards are released. Deletes the source that --from names, and those of the
+   * guards, whose path may differ from their undo's root. Neither an address nor a guard identifies
+   * an ensemble by itself: a forwarded port can lead to another one, and a clone has the same guards.
+   */
   async release(): Promise<void> {
+    const { servers, guards } = this.target;
     const remaining = (await (await this.run.sessions.tree()).announcement())?.guards ?? [];
-    const givenUp = (await listSavedUndos()).filter((undo) => {
+    const released = (await listSavedUndos()).filter((undo) => {
       const isOwn = (guard: GuardInfo): boolean => isGuardOf(undo, guard);
-      return this.target.guards.some(isOwn) && !remaining.some(isOwn);
+      return undo.servers === servers && guards.some(isOwn) && !remaining.some(isOwn);
     });
-    await this.remove(this.inherited.concat(givenUp));
+    const from = await realpath(this.args.from ?? '').catch(() => null);
+    const dataDir = this.target.dataDir ?? null;
+    const named = this.inherited.filter((undo) => undo.file === from || undo.dataDir === dataDir);
+    await this.remove(released.concat(named));
+    this.warnOfSaved(released.concat(named));
   }
 
   private async remove(undos: readonly SavedUndo[]): Promise<void> {
@@ -157,4 +171,9 @@ export class UndoResumption {
       );
     }
   }
+}
+
+/** The file outlasts an undo that is finished elsewhere, and a rerun would revert later writes. */
+function adviceFor({ finishing, file }: SavedUndo): string {
+  return `unless that was done from another machine, finish it on its own ensemble with ${finishing}. To give it up and delete its file, pass --release --from ${shellWord(file)}`;
 }

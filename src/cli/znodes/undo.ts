@@ -96,7 +96,7 @@ export async function undo(run: Run, args: UndoArguments): Promise<void> {
       counters,
       `the data is restored; with more permissions, finish it with ${resumption.finishing(earlier.zxid)}`,
     );
-  await resumption.complete(earlier.zxid);
+  await resumption.complete(earlier);
 }
 
 /** Also runs without differences: an interrupted run may have left low counters, or its guard. */
