@@ -1,24 +1,30 @@
 import { printable } from '../base/printable.ts';
+import { removeUnfinishedFiles } from '../io/node/replace-file.ts';
 import { withCleanup } from './signals.ts';
 import { printWarning, type Terminal } from './terminal.ts';
 
 /**
  * Before its first write, `work` calls `begin` with a warning that says what may have changed, and
- * how to finish. The warning is printed if an error or a signal then ends the command.
+ * how to finish. The warning is printed if an error or a signal then ends the command. Null
+ * withdraws it, after a refusal.
  */
 export async function reportingPartialEffect<T>(
   terminal: Terminal,
-  work: (begin: (warning: string) => void) => Promise<T>,
+  work: (begin: (warning: string | null) => void) => Promise<T>,
 ): Promise<T> {
-  let warning: string | undefined;
-  const begin = (text: string): void => {
+  let warning: string | null = null;
+  const begin = (text: string | null): void => {
     warning = text;
   };
   const report = (): void => {
-    if (warning !== undefined) printWarning(terminal, printable(warning));
+    if (warning !== null) printWarning(terminal, printable(warning));
+  };
+  const onSignal = (): void => {
+    report();
+    removeUnfinishedFiles();
   };
   try {
-    return await withCleanup(report, () => work(begin));
+    return await withCleanup(onSignal, () => work(begin));
   } catch (error) {
     report();
     throw error;

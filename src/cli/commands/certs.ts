@@ -5,7 +5,9 @@ import type { CommandContext } from '../command.ts';
 import { CA_DAYS, createCertificates } from '../configuration/certs.ts';
 import { durationOption } from '../durations.ts';
 import { InvocationError } from '../exit-code.ts';
+import { reportingPartialEffect } from '../partial-effect.ts';
 import { printWarning } from '../terminal.ts';
+import { TypedCommand } from '../znodes/typed-command.ts';
 
 const HELP = `
 Existing files are kept, so a later run can add servers and clients under the same CA. Without
@@ -49,7 +51,7 @@ interface CertsOptions {
 }
 
 export function registerCerts(program: Command, { terminal }: CommandContext): void {
-  program
+  const command = program
     .command('certs')
     .description('create a CA, TLS certificates and their configuration lines')
     .option('--host <names...>', 'comma-separated names and addresses of one server; repeatable')
@@ -66,20 +68,28 @@ export function registerCerts(program: Command, { terminal }: CommandContext): v
       }),
     )
     .option('--renew', 'replace the certificates of the given servers and clients')
-    .addHelpText('after', HELP)
-    .action(async (options: CertsOptions) => {
-      const { dir, installDir, renew = false } = options;
-      const isBare = options.host === undefined && options.client === undefined;
-      // The defaults would replace a real server's certificate with one for localhost.
-      if (isBare && renew) throw new InvocationError('--renew requires --host or --client');
-      const hosts = isBare ? ['localhost,127.0.0.1,::1'] : (options.host ?? []);
-      const servers = hosts.map((names) => names.split(',').map((name) => name.trim()));
-      const clients = isBare ? ['admin'] : (options.client ?? []);
-      const request = { dir, installDir, renew, servers, clients, days: options.validFor };
-      const hasCa = existsSync(join(dir, 'ca-key.pem'));
-      await createCertificates(request, (action, path) => terminal.out(`${action} ${path}\n`));
-      // Not an error, because a script may pass --renew on its first run too.
-      if (renew && !hasCa) printWarning(terminal, `${dir} had no CA. ${NEW_CA}`);
-      else terminal.out(renew ? AFTER_RENEWAL : NEXT_STEPS);
-    });
+    .addHelpText('after', HELP);
+  const typed = new TypedCommand(command, false);
+  command.action(async (options: CertsOptions) => {
+    const { dir, installDir, renew = false } = options;
+    const isBare = options.host === undefined && options.client === undefined;
+    // The defaults would replace a real server's certificate with one for localhost.
+    if (isBare && renew) throw new InvocationError('--renew requires --host or --client');
+    const hosts = isBare ? ['localhost,127.0.0.1,::1'] : (options.host ?? []);
+    const servers = hosts.map((names) => names.split(',').map((name) => name.trim()));
+    const clients = isBare ? ['admin'] : (options.client ?? []);
+    const request = { dir, installDir, renew, servers, clients, days: options.validFor };
+    const hasCa = existsSync(join(dir, 'ca-key.pem'));
+    const finishing = typed.text({ host: options.host ?? [], client: options.client ?? [] });
+    await reportingPartialEffect(terminal, (begin) =>
+      createCertificates(
+        request,
+        (action, path) => terminal.out(`${action} ${path}\n`),
+        () => begin(`${dir} may be partly written; finish it with ${finishing}`),
+      ),
+    );
+    // Not an error, because a script may pass --renew on its first run too.
+    if (renew && !hasCa) printWarning(terminal, `${dir} had no CA. ${NEW_CA}`);
+    else terminal.out(renew ? AFTER_RENEWAL : NEXT_STEPS);
+  });
 }

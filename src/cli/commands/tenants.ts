@@ -15,6 +15,7 @@ import {
 } from '../tenants/actions.ts';
 import { readPassword } from '../tenants/password.ts';
 import { digestOption } from '../znodes/acl.ts';
+import { TypedCommand } from '../znodes/typed-command.ts';
 
 const HELP = `
 A policy assigns clients to tenants by identity or address, and gives each path inherited access,
@@ -60,13 +61,17 @@ export function registerTenants(program: Command, context: CommandContext): void
     .action(async (file: string, args: TenantsArguments) =>
       setExitCode(await check(file, args, streams())),
     );
-  add('apply', 'check a policy, replace the current one, and create missing ancestors')
+  const applying = add(
+    'apply',
+    'check a policy, replace the current one, and create missing ancestors',
+  )
     .argument('<file>', FILE)
     .option(...YES)
-    .option(...IF_VERSION, parseVersion)
-    .action(async (file: string, args: TenantsArguments) =>
-      setExitCode(await apply(file, args, streams())),
-    );
+    .option(...IF_VERSION, parseVersion);
+  const typed = new TypedCommand(applying, false);
+  applying.action(async (file: string, args: TenantsArguments) =>
+    setExitCode(await apply(file, args, streams(), typed)),
+  );
   add('rollback', 'go back to the previous policy, with the checks of apply')
     .option(...YES)
     .option(...IF_VERSION, parseVersion)

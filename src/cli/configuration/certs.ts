@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { join, resolve } from 'node:path';
-import { replaceFile } from '../../io/node/replace-file.ts';
+import { dirname, join, resolve } from 'node:path';
+import { replaceFile, syncDirectory } from '../../io/node/replace-file.ts';
 import { type CertificateRequest, issue } from '../../security/tls/certificate-authority.ts';
 import {
   decodeKeyStore,
@@ -12,6 +12,7 @@ import {
   readStoreFile,
 } from '../../security/tls/key-store.ts';
 import { matchesHost } from '../../security/tls/names.ts';
+import { missingDirectories } from '../data-files/unfinished-target.ts';
 import { InvocationError } from '../exit-code.ts';
 import { byPosition, serversToRenew } from './certs-renewal.ts';
 
@@ -35,23 +36,30 @@ export interface CertsRequest {
 export async function createCertificates(
   request: CertsRequest,
   report: (action: 'created' | 'kept', path: string) => void,
+  beforeWrite: () => void = () => {},
 ): Promise<void> {
   validate(request);
   const { dir, days, renew, installDir = resolve(dir) } = request;
   const servers = renew ? serversToRenew(dir, request.servers) : byPosition(request.servers);
+  const created = missingDirectories(resolve(dir));
   mkdirSync(dir, { recursive: true, mode: 0o700 });
+  for (const directory of created) await syncDirectory(dirname(directory));
+  const write: typeof replaceFile = (...args) => {
+    beforeWrite();
+    return replaceFile(...args);
+  };
   const ensure = async (name: string, wanted: CertificateRequest, ca: KeyEntry | null) => {
     const path = join(dir, `${name}.pem`);
     const isKept = existsSync(path) && (ca === null || !renew);
     const entry = isKept ? await readExisting(path, wanted, ca) : await issue(wanted, ca);
     const { key, cert } = pemOf(entry);
     // A server that reads its key through the group must also be able to read the renewed one.
-    if (!isKept) await replaceFile(path, key + cert, { mode: 0o600, keptBits: 0o640 });
+    if (!isKept) await write(path, key + cert, { mode: 0o600, keptBits: 0o640 });
     report(isKept ? 'kept' : 'created', path);
     return entry;
   };
   const writeOnce = async (name: string, text: string): Promise<void> => {
-    if (!existsSync(join(dir, name))) await replaceFile(join(dir, name), text, { mode: 0o666 });
+    if (!existsSync(join(dir, name))) await write(join(dir, name), text, { mode: 0o666 });
   };
   // While one CA replaces another, both are trusted, and must not share a name.
   const caName = `Quoll CA ${randomBytes(4).toString('hex')}`;

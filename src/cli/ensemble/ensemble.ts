@@ -1,5 +1,6 @@
 import { CA_DAYS, createCertificates } from '../configuration/certs.ts';
 import { ExitCode } from '../exit-code.ts';
+import { reportingPartialEffect } from '../partial-effect.ts';
 import { type Colour, paint, printFailure, printJson, type Terminal } from '../terminal.ts';
 import {
   type EnsembleArguments,
@@ -45,14 +46,29 @@ export async function runEnsemble(
   wanted: EnsembleArguments & EnsembleOutput,
   host: EnsembleHost,
 ): Promise<number> {
-  const ensemble = await layOut(wanted, host.files);
-  const run = (): Promise<number> =>
-    new Promise((resolve) => new LocalEnsembleRunner(ensemble, wanted, host, resolve).start());
+  const warning = `${wanted.dir} may be partly written; to finish, run the same command again`;
+  const ensemble = await reportingPartialEffect(host.terminal, (begin) =>
+    writeMissingFiles(wanted, host.files, () => begin(warning)),
+  );
+  return new Promise((resolve) => new LocalEnsembleRunner(ensemble, wanted, host, resolve).start());
+}
+
+async function writeMissingFiles(
+  wanted: EnsembleArguments,
+  files: EnsembleFiles,
+  beforeWrite: () => void,
+): Promise<LocalEnsemble> {
+  const write: EnsembleFiles['write'] = (path, text) => {
+    beforeWrite();
+    return files.write(path, text);
+  };
+  const ensemble = await layOut(wanted, { ...files, write });
   const dir = ensemble.certsDir;
-  if (dir === undefined) return run();
+  if (dir === undefined) return ensemble;
   const servers = ensemble.servers.map(() => ['localhost', '127.0.0.1']);
   const request = { dir, servers, clients: ['admin'], days: CA_DAYS, renew: false };
-  return createCertificates(request, () => {}).then(run);
+  await createCertificates(request, () => {}, beforeWrite);
+  return ensemble;
 }
 
 class LocalEnsembleRunner {

@@ -14,9 +14,11 @@ import { loadConnection } from '../connection/load.ts';
 import { confirm } from '../connection/operator.ts';
 import type { OperatorTarget } from '../connection/operator-options.ts';
 import { CommandError, ExitCode, InvocationError } from '../exit-code.ts';
+import { reportingPartialEffect } from '../partial-effect.ts';
 import type { Stdio } from '../stdio.ts';
 import { printJson, printWarning, type Terminal } from '../terminal.ts';
 import { readInput } from '../znodes/input.ts';
+import type { TypedCommand } from '../znodes/typed-command.ts';
 import { PolicyClient } from './policy-client.ts';
 import { parsePolicyFile } from './policy-file.ts';
 import { mayCutOff, reviewText, statusText, versionText, warningsOf } from './report.ts';
@@ -25,6 +27,8 @@ import { SECRET, suggestion } from './suggest.ts';
 import { recordWarnings } from './use-report.ts';
 
 const FILE_LIMIT = { bytes: 4_194_304, problem: 'a policy file has at most 4 MiB' };
+const ROLLBACK_ADVICE =
+  'a second rollback would undo the first, so check with "quoll tenants show --json", and apply that output if it is the policy that you want';
 
 export interface TenantsArguments extends OperatorTarget {
   readonly json?: boolean;
@@ -106,10 +110,14 @@ export async function apply(
   file: string,
   args: TenantsArguments,
   streams: Streams,
+  typed: TypedCommand,
 ): Promise<number> {
   const document = await readPolicy(file, streams.stdin);
+  // The first run may have changed the version.
+  const check = args.ifVersion === undefined ? '' : 'check it with "quoll tenants show", and ';
+  const advice = `${check}finish it with ${typed.text({ 'if-version': false })}`;
   return asOperator(args, async (client) => {
-    const change = { document, status: await client.status('all'), canAsk: file !== '-' };
+    const change = { document, status: await client.status('all'), canAsk: file !== '-', advice };
     return replace(client, change, args, streams);
   });
 }
@@ -119,7 +127,12 @@ export function rollback(args: TenantsArguments, streams: Streams): Promise<numb
     const status = await client.status('all');
     const document = previousOf(status);
     if (document !== null)
-      return replace(client, { document, status, canAsk: true }, args, streams);
+      return replace(
+        client,
+        { document, status, canAsk: true, advice: ROLLBACK_ADVICE },
+        args,
+        streams,
+      );
     const { terminal, stdin } = streams;
     terminal.out('There was no policy before this one, so every path becomes open.\n');
     if (stdin.isTTY === true && !args.yes) await confirm('Remove the policy?', terminal, stdin);
@@ -146,11 +159,13 @@ interface Change {
   readonly status: PolicyStatus;
   /** False if standard input was the file. */
   readonly canAsk: boolean;
+  /** What to do after an interruption. */
+  readonly advice: string;
 }
 
 async function replace(
   client: PolicyClient,
-  { document, status, canAsk }: Change,
+  { document, status, canAsk, advice }: Change,
   args: TenantsArguments,
   { terminal, stdin }: Streams,
 ): Promise<number> {
@@ -162,10 +177,18 @@ async function replace(
     if (!canAsk) throw new InvocationError('pass --yes to apply the policy anyway');
     await confirm('Apply the policy anyway?', terminal, stdin);
   }
-  await client.set(document, args.ifVersion ?? status.version);
-  terminal.out(`Applied policy version ${versionText((await client.status()).version)}.\n`);
-  if (review.differences.length > 0) printWayBack(status, terminal);
-  await createAncestors(client.zk, document, terminal);
+  await reportingPartialEffect(terminal, async (begin) => {
+    begin(`the policy may be applied, without the ancestors of its paths; ${advice}`);
+    await client.set(document, args.ifVersion ?? status.version).catch((error: unknown) => {
+      if (hasCode(error, Err.badVersion) && review.differences.length === 0)
+        begin(`an earlier run may have applied this policy; if it was interrupted, ${advice}`);
+      else if (!(error instanceof ZooKeeperError && error.isOutcomeUnknown)) begin(null);
+      throw error;
+    });
+    terminal.out(`Applied policy version ${versionText((await client.status()).version)}.\n`);
+    if (review.differences.length > 0) printWayBack(status, terminal);
+    await createAncestors(client.zk, document, terminal);
+  });
   return ExitCode.ok;
 }
 

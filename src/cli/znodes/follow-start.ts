@@ -17,10 +17,14 @@ export function isInUse(existing: readonly LiveZnode[]): boolean {
   return existing.length > 1 || (existing[0]?.stat.dataLength ?? 0) > 0;
 }
 
-export function checkDestination(existing: readonly LiveZnode[], overwrites: boolean): void {
+export function checkDestination(
+  existing: readonly LiveZnode[],
+  overwrites: boolean,
+  finishing: string,
+): void {
   if (isInUse(existing) && !overwrites)
     throw new CommandError(
-      `${existing[0]?.path} is not empty; the destination is the new path of the root. If that is right, --overwrite makes it equal to the source and deletes what the source lacks; add --dry-run to see that first`,
+      `${existing[0]?.path} is not empty; the destination is the new path of the root. If that is right, --overwrite makes it equal to the source and deletes what the source lacks; add --dry-run to see that first. If an interrupted run has written it, continue with ${finishing}`,
       { code: 'nodeExists' },
     );
   const held = existing.filter(({ isEphemeral }) => isEphemeral).map(({ path }) => path);

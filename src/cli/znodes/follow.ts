@@ -8,7 +8,7 @@ import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { Err, Perm } from '../../protocol/constants.ts';
 import { Level } from '../../state/ensemble.ts';
 import { fullLimitNotes } from '../../subtree/check.ts';
-import { isInDoubt, unless } from '../../subtree/errors.ts';
+import { unless } from '../../subtree/errors.ts';
 import { type FirstCopy, planFirstCopy } from '../../subtree/first-copy.ts';
 import { SubtreeMirror } from '../../subtree/mirror.ts';
 import { checkSeparatePaths } from '../../subtree/overlap.ts';
@@ -25,7 +25,7 @@ import { ChangedPaths } from './changed-paths.ts';
 import { checkDestination, confirmDeletion, isInUse, subtreeTexts } from './follow-start.ts';
 import { count } from './format.ts';
 import type { Run } from './run.ts';
-import { inputHeapBytes } from './steps.ts';
+import { inputHeapBytes, isTransient } from './steps.ts';
 import { printReport } from './write-report.ts';
 
 /** Between rounds, so that one round copies many changes. */
@@ -35,12 +35,6 @@ const HELD_MS = 100;
 const REPORT_MS = 1_000;
 const IDLE_REPORT_MS = 30_000;
 const FINAL_PASSES = 3;
-const TRANSIENT: readonly number[] = [
-  Err.connectionLoss,
-  Err.operationTimeout,
-  Err.sessionExpired,
-  Err.sessionMoved,
-];
 
 export interface CopySide extends SubtreeLocation {
   readonly zk: Client;
@@ -77,6 +71,7 @@ export async function follow(
   const abort = new AbortController();
   const follower = new ContinuousCopy(run, from, to, options, abort.signal);
   let isAsking = false;
+  let hasBegun = false;
   const stop = (why: string): void =>
     abort.abort(new CommandError(`${why}; the copy is not current`, { code: 'interrupted' }));
   const onSignal = (signal: NodeJS.Signals): void => {
@@ -101,6 +96,7 @@ export async function follow(
       await Promise.race([confirmDeletion(run, start), once(abort.signal, 'abort')]);
     isAsking = false;
     abort.signal.throwIfAborted();
+    hasBegun = true;
     return follower.copy(start);
   };
   try {
@@ -108,6 +104,13 @@ export async function follow(
       const mirror = await copy();
       if (mirror !== null) await follower.follow(mirror);
     });
+  } catch (error) {
+    // After another failure, the destination may have a client's writes, which a rerun would replace.
+    const mayContinue =
+      abort.signal.aborted || isTransient(error) || error instanceof NotCurrentError;
+    const advice = mayContinue ? `; continue with ${finishingOf(run)}` : '';
+    if (hasBegun) options.onNote(`${to.path} may be partly written${advice}`);
+    throw error;
   } finally {
     await follower.close();
   }
@@ -182,7 +185,7 @@ class ContinuousCopy {
         : error;
     });
     const existing = (await unless(readSubtree(to.tree, to.path, reading), 'noNode'))?.znodes ?? [];
-    checkDestination(existing, overwrite);
+    checkDestination(existing, overwrite, finishingOf(this.output));
     const source = await readSubtree(from.tree, from.path, {
       ...reading,
       onNote: this.options.onNote,
@@ -235,9 +238,7 @@ class ContinuousCopy {
       this.problem = null;
       return true;
     } catch (error) {
-      const isTransient =
-        error instanceof ZooKeeperError ? TRANSIENT.includes(error.code) : isInDoubt(error);
-      if (!isTransient) throw error;
+      if (!isTransient(error)) throw error;
       this.problem = errorOf(error).message;
       return false;
     }
@@ -358,7 +359,13 @@ class ContinuousCopy {
   }
 }
 
+function finishingOf({ typed }: Run): string {
+  return typed.text({ overwrite: true });
+}
+
+class NotCurrentError extends CommandError {}
+
 function notCurrent(why: string, code: FailureCode): CommandError {
   const message = `the destination is not current: ${why}, and run the command again with --overwrite`;
-  return new CommandError(message, { code });
+  return new NotCurrentError(message, { code });
 }

@@ -1,7 +1,9 @@
 import { errorOf } from '../../base/error-of.ts';
 import { memoryBudget } from '../../base/memory-budget.ts';
+import { ZooKeeperError } from '../../client/errors.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
 import { processMemory } from '../../io/node/process-facts.ts';
+import { Err } from '../../protocol/constants.ts';
 import { isInDoubt } from '../../subtree/errors.ts';
 import type { ListOptions } from '../../subtree/read.ts';
 import { isWriting, type PhaseProgress } from '../../subtree/steps.ts';
@@ -16,9 +18,20 @@ const LABELS: Readonly<Record<PhaseProgress['phase'], string>> = {
   delete: 'deleting',
   acl: 'setting ACLs',
 };
+const TRANSIENT: readonly number[] = [
+  Err.connectionLoss,
+  Err.operationTimeout,
+  Err.sessionExpired,
+  Err.sessionMoved,
+];
 
 /** The failure of a command that may have written something. */
 export class UnfinishedError extends CommandError {}
+
+/** Whether a request has failed for its connection or its session, and was not refused. */
+export function isTransient(error: unknown): boolean {
+  return error instanceof ZooKeeperError ? TRANSIENT.includes(error.code) : isInDoubt(error);
+}
 
 export function inputHeapBytes(): number {
   return memoryBudget(processMemory()).inputBytes;

@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
 import { shellWord } from '../../base/shell-word.ts';
+import { fullName } from '../defaults/options.ts';
 
 /** By name without the dashes. True stands for an option without a value, and false removes one. */
-export type TypedOptions = Readonly<Record<string, string | boolean>>;
+export type TypedOptions = Readonly<Record<string, string | boolean | readonly string[]>>;
 
 /** Records a command as the user has typed it, to print the one that finishes it. */
 export class TypedCommand {
@@ -27,9 +28,12 @@ export class TypedCommand {
     const { command } = this;
     const options = Object.entries({ ...this.options, ...changes }).flatMap(([name, value]) => {
       if (typeof value === 'string') return [`--${name}`, withoutSecrets(name, value)];
+      if (typeof value === 'object') return value.flatMap((one) => [`--${name}`, one]);
       return value ? [`--${name}`] : [];
     });
-    const line = [command.name(), ...command.args, ...options].map(shellWord).join(' ');
+    const line = [...fullName(command).split(' '), ...command.args, ...options]
+      .map(shellWord)
+      .join(' ');
     return this.isInShell ? `"${line}"` : `"quoll ${line}"`;
   }
 }

@@ -16,13 +16,14 @@ import { deleteSubtree } from '../../subtree/delete.ts';
 import { hasCode } from '../../subtree/errors.ts';
 import { checkDeletable } from '../../subtree/policy.ts';
 import { CommandError, InvocationError } from '../exit-code.ts';
+import { reportingPartialEffect } from '../partial-effect.ts';
 import { interruptible } from '../signals.ts';
 import { type DigestArguments, usableAcl } from './acl.ts';
 import { clientTree } from './client-tree.ts';
 import { count, statJson } from './format.ts';
 import { readInput, requestLimit } from './input.ts';
-import { warner, type ZnodeRun } from './run.ts';
-import { UnfinishedError, withSteps } from './steps.ts';
+import type { ZnodeRun } from './run.ts';
+import { isTransient, UnfinishedError, withSteps } from './steps.ts';
 import { statOf } from './traverse.ts';
 
 interface DataArguments extends DigestArguments {
@@ -53,16 +54,30 @@ export function namingCheck(command: 'ls' | 'get', path: string): (error: unknow
   };
 }
 
-/** New parents can use up a quota, or have an ACL that denies the next creation. */
-function notingParents(run: ZnodeRun, { acl }: DataArguments): (error: unknown) => never {
-  return (error) => {
-    const isLate =
-      error instanceof QuotaExceededError ||
-      (error instanceof NoAuthError && (acl !== undefined || error.path !== run.path));
-    if (isLate && parentPath(run.path) !== '/')
-      warner(run)(`missing parents of ${run.path} may have been created`);
-    throw error;
-  };
+/** Runs a write that creates the missing parents first, and reports if it may have ended between. */
+function reportingParents<T>(
+  run: ZnodeRun,
+  { acl, sequential }: CreateArguments,
+  data: Buffer,
+  write: () => Promise<T>,
+): Promise<T> {
+  const parent = parentPath(run.path);
+  if (parent === '/') return write();
+  const effect = `missing parents of ${run.path} may have been created`;
+  const check = sequential ? `unless "quoll ls ${shellWord(parent)}" shows the new znode, ` : '';
+  // The data may be a secret, or come from a pipe.
+  const rerun = data.length === 0 ? run.typed.text() : 'the same command again';
+  return reportingPartialEffect(run.terminal, (begin) => {
+    begin(`${effect}; to finish, ${check}run ${rerun}`);
+    return write().catch((error: unknown) => {
+      // New parents can use up a quota, or have an ACL that denies the next creation.
+      const isLate =
+        error instanceof QuotaExceededError ||
+        (error instanceof NoAuthError && (acl !== undefined || error.path !== run.path));
+      if (!isTransient(error)) begin(isLate ? effect : null);
+      throw error;
+    });
+  });
 }
 
 export async function set(
@@ -78,8 +93,9 @@ export async function set(
       "no data given: pass it as an argument, with --file or on standard input; pass '' to store empty data",
     );
   }
+  const acl = aclOf(run, args);
   const stat = args.create
-    ? await setOrCreate(zk, path, data, aclOf(run, args)).catch(notingParents(run, args))
+    ? await reportingParents(run, args, data, () => setOrCreate(zk, path, data, acl))
     : await zk
         .setData(path, data, { version: args.ifVersion ?? -1 })
         .catch(namingCheck('get', path));
@@ -146,7 +162,7 @@ export async function create(run: ZnodeRun, args: CreateArguments): Promise<void
     ...(args.ttl === undefined ? {} : { ttlMs: args.ttl }),
   };
   const creation = args.parents
-    ? zk.createRecursive(run.path, data, options).catch(notingParents(run, args))
+    ? reportingParents(run, args, data, () => zk.createRecursive(run.path, data, options))
     : zk.create(run.path, data, options);
   const path = await creation.catch(namingCheck('ls', parentPath(run.path)));
   if (json) output.json({ path });
