@@ -21,6 +21,8 @@ export interface SweepRow {
    * - `once`: it says how to check its outcome, and is repeated only if it had no effect
    */
   readonly kind: 'steps' | 'repeatable' | 'once';
+  /** The command runs until its stopper ends it, so the stopper also does the reruns. */
+  readonly runsUntilSignal?: boolean;
   /** Keys that must all be as before or all as in the end, unless a guard marks them. */
   readonly whole?: RegExp;
   /** Keys whose number may be higher than after an uninterrupted run, besides the versions. */
@@ -38,6 +40,7 @@ const REFUSAL = /nothing (was|has been) \w+|nothing changed/;
 const EFFECT =
   /partly|may have|may be|is applied|were deleted|is incomplete|is unfinished|^created /m;
 const FINISHING = /(?:finish|continue)[^"\n]*"quoll ([^"]+)"/gi;
+const SCRATCH_FILE = /^file (quoll-undo-|\S*(\.tmp:|\/lock-))/;
 /** A refusal may name credentials, and the next one a command. */
 const RERUNS_MAX = 3;
 
@@ -78,7 +81,7 @@ export function violationAt(row: SweepRow, stop: Stop, expected: Observed): Prom
       const stopped = await observe(row, testbed);
       checkStopped(row, first, { before, stopped, expected });
       const isDone = differences(row, stopped, expected).length === 0;
-      const hasBegun = differences(row, stopped, before).some((key) => !key.startsWith('file '));
+      const hasBegun = differences(row, stopped, before).some((key) => !SCRATCH_FILE.test(key));
       if (row.kind === 'steps' && stop.how !== 'kill' && first.code !== 0 && hasBegun && !isDone)
         ok(finishingCommand(first.text, args), 'no command to finish it is printed');
       if (first.code !== 0 && !(row.kind === 'once' && isDone)) {
@@ -136,7 +139,7 @@ async function finish(
 ): Promise<void> {
   const stopped = await observe(row, testbed);
   for (let args = first, runs = 0; runs < RERUNS_MAX; runs++) {
-    const { code, err } = await runWithStdio(args);
+    const { code, err } = await rerun(row, testbed, args);
     printed.push(err);
     if (code === 0) return;
     deepStrictEqual(differences(row, await observe(row, testbed), stopped), []);
@@ -150,6 +153,16 @@ async function finish(
       args = named;
     }
   }
+}
+
+async function rerun(
+  row: SweepRow,
+  testbed: SweepTestbed,
+  args: string[],
+): Promise<{ code: number | null; err: string }> {
+  if (!row.runsUntilSignal) return runWithStdio(args);
+  const { code, text } = await row.stopper(testbed, args, { at: 0, how: 'kill' });
+  return { code, err: text };
 }
 
 /** The last one in the text, with the secrets of the original arguments filled in. */

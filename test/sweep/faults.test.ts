@@ -1,16 +1,27 @@
 /** Outcomes that need more than a stop and a rerun: refusals, lost sources and the passing of time. */
 import { execFile, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
+import { dirname } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { escapePath } from '../../src/base/testing/platform.test-helper.ts';
 import { runWithStdio } from '../../src/cli/stdio.test-helper.ts';
 import { connect } from '../../src/entry/client.ts';
+import { NodeDisk } from '../../src/io/node/disk.ts';
 import { newDirectory } from '../../src/runtime/running-server.test-helper.ts';
 import { deleteSubtree } from '../../src/subtree/delete.ts';
 import { intercepted, plain, raise, treeOf } from '../../src/subtree/subtree.test-helper.ts';
 import { copySubtree } from '../../src/subtree/write.ts';
+import { ARCHIVE_ROWS } from './archive-rows.ts';
 import { createApp, loseApp, SMALL_BATCHES } from './server-rows.ts';
 import { atServerWrite, BIN } from './stops.ts';
 import { login, only, PATIENTLY, SweepTestbed } from './testbed.ts';
@@ -175,11 +186,11 @@ for (const sign of ['guard', 'saved source']) {
     if (sign === 'guard') rmSync(savedFile(testbed));
     const relative = [...args.with(5, '1ms'), '--force'];
     const before = await testbed.znodes();
-    expect((await quoll(testbed, ...relative)).err).toMatch(/is unfinished.*--until (ZXID|0x)/);
+    expect((await quoll(testbed, ...relative)).err).toMatch(/unfinished.*--until (ZXID|0x)/);
     expect(await testbed.znodes()).toEqual(before);
-    await quoll(testbed, 'undo', '/app', '--release');
+    await quoll(testbed, ...args, '--release');
     expect(testbed.listing()).toEqual({});
-    expect((await quoll(testbed, ...relative)).err).not.toContain('is unfinished');
+    expect((await quoll(testbed, ...relative)).err).not.toContain('unfinished');
   });
 }
 
@@ -196,7 +207,7 @@ it('a relative time is refused after an unguarded undo from an archive', () => {
     await expect.poll(logged, PATIENTLY).toContain('/end');
     expect((await killed(testbed, args, 2)).code).toBeNull();
     expect(Object.keys(await testbed.znodes()).join()).not.toContain('guard');
-    expect((await quoll(testbed, ...args.with(5, '1ms'))).err).toMatch(/is unfinished.*--until 0x/);
+    expect((await quoll(testbed, ...args.with(5, '1ms'))).err).toMatch(/unfinished.*--until 0x/);
     const file = savedFile(testbed);
     expect(readFileSync(file, 'utf8')).not.toContain('/app/config');
     expect((await quoll(testbed, ...args.with(3, file))).code).toBe(3);
@@ -214,13 +225,73 @@ test("--release of a guard below an undo's root deletes its saved source", async
   expect(testbed.listing()).toEqual({});
 });
 
-test('--release keeps the saved source of another ensemble', async (testbed) => {
-  await killed(testbed, ['undo', ...(await loseApp(testbed))]);
+test('another ensemble at the same address keeps the saved source', async (testbed) => {
+  const args = ['undo', ...(await loseApp(testbed))];
+  await killed(testbed, args);
+  const file = savedFile(testbed);
   await SweepTestbed.with([], async (other) => {
     other.setVariable('TMPDIR', testbed.files);
-    expect((await quoll(other, 'undo', '/app', '--release')).code).toBe(0);
+    testbed.relay.port = other.relay.port;
+    const released = await quoll(testbed, 'undo', '/app', '--release');
+    expect(existsSync(file)).toBe(true);
+    expect(released).toMatchObject({ code: 0, err: expect.stringContaining(file) });
   });
-  expect(savedFile(testbed)).toMatch(/\.undo$/);
+});
+
+test('a finished undo keeps the source of another ensemble with the same zxid', async (testbed) => {
+  const args = ['undo', ...(await loseApp(testbed))];
+  await killed(testbed, args);
+  const file = savedFile(testbed);
+  await SweepTestbed.with([], async (other) => {
+    const own = ['undo', ...(await loseApp(other))];
+    expect(own[5]).toBe(args[5]);
+    await killed(other, own);
+    other.setVariable('TMPDIR', testbed.files);
+    testbed.relay.port = other.relay.port;
+    expect((await quoll(testbed, ...own.with(3, savedFile(other)))).code).toBe(0);
+  });
+  expect(existsSync(file)).toBe(true);
+});
+
+test('the file of an undo that another machine has finished can be deleted', async (testbed) => {
+  const args = ['undo', ...(await loseApp(testbed))];
+  await killed(testbed, args);
+  testbed.setVariable('TMPDIR', dirname(testbed.files));
+  expect((await quoll(testbed, ...args)).code).toBe(0);
+  testbed.setVariable('TMPDIR', testbed.files);
+  const before = await testbed.znodes();
+  const { err } = await quoll(testbed, ...args.with(5, '1ms'));
+  expect(err).toMatch(/may be unfinished.*another machine.*--release --from .*\.undo/);
+  const released = await quoll(testbed, 'undo', '/app', '--release', '--from', savedFile(testbed));
+  expect(released).toMatchObject({ code: 0, err: '' });
+  expect({ ...(await testbed.znodes()), ...testbed.listing() }).toEqual(before);
+});
+
+for (const command of ['export', 'recover']) {
+  test(`${command} from a running server says that its target is unfinished`, async (testbed) => {
+    const { err } = await runWithStdio([command, testbed.dataDir, '--into', testbed.file('new')]);
+    expect(err).toMatch(/new is unfinished.*is locked/s);
+  });
+}
+
+test('archive remove makes its deletions durable, and that of the last object last', async (testbed) => {
+  const args = (await ARCHIVE_ROWS[0]?.prepare(testbed)) ?? [];
+  const unsynced = new Set<string>();
+  let unsyncedAtLast = -1;
+  const { remove } = NodeDisk.prototype;
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(NodeDisk.prototype, 'remove').mockImplementation(function (this: NodeDisk, path) {
+    if (path.startsWith(testbed.files)) {
+      unsyncedAtLast = unsynced.size;
+      unsynced.add(dirname(path));
+    }
+    return remove.call(this, path);
+  });
+  vi.spyOn(NodeDisk.prototype, 'syncDirectory').mockImplementation(async (path) => {
+    unsynced.delete(path);
+  });
+  await testbed.offline('archive', 'remove', ...args);
+  expect([unsyncedAtLast, unsynced.size]).toEqual([0, 0]);
 });
 
 test("a rerun recreates nothing under another user's guard", async (testbed) => {

@@ -168,7 +168,12 @@ export const FILE_ROWS: readonly SweepRow[] = [
     async (testbed) => [...(await loseApp(testbed)), '--server', testbed.server],
     { kind: 'steps', whole: /^znode/ },
   ),
-  row('certs', 'a new CA', async (testbed) => ['--dir', testbed.file('certs')]),
+  row(
+    'certs',
+    'a new CA',
+    async (testbed) => ['--dir', testbed.file('certs'), '--client', 'a', 'b'],
+    { kind: 'steps' },
+  ),
   row(
     'restore',
     'a backup',

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { type AclEntry, OPEN_ACL } from '../../src/protocol/acl.ts';
 import type { SweepRow } from './contract.ts';
 import { atServerWrite } from './stops.ts';
-import { login, type Observed, only, type SweepTestbed } from './testbed.ts';
+import { login, type Observed, only, PASSWORD, type SweepTestbed } from './testbed.ts';
 
 type Acl = readonly AclEntry[];
 type Prepare = (testbed: SweepTestbed) => Promise<string[]>;
@@ -110,7 +110,8 @@ function tenants(name: string, kind: SweepRow['kind']): SweepRow {
   const prepare: Prepare = async (testbed) => {
     for (const path of ['/first', '/second'])
       await testbed.asSuper('tenants', 'apply', policyFile(testbed, path));
-    const file = name === 'apply' ? [policyFile(testbed, '/a/b/c')] : [];
+    const [version = ''] = /0x\w+/.exec(await testbed.asSuper('tenants', 'show')) ?? [];
+    const file = name === 'apply' ? [policyFile(testbed, '/a/b/c'), '--if-version', version] : [];
     return [...file, '--auth', login('super')];
   };
   const observe = async (testbed: SweepTestbed): Promise<Observed> => ({
@@ -183,9 +184,10 @@ export const SERVER_ROWS: readonly SweepRow[] = [
   row('rm', 'a subtree', onApp(['-r', '/app']), { whole: /./ }),
   row('rm', 'a read-only leaf', undeletableLeaf, { whole: /./ }),
   row('rm', 'several transactions', longNames),
-  row('create', 'with parents', onApp(['-p', '/a/b/c', 'data']), REPEATABLE),
+  row('create', 'with parents', onApp(['-p', '/a/b/c', PASSWORD])),
+  row('create', 'with parents and no data', onApp(['-p', '/a/b/c'])),
   row('create', 'sequential', onApp(['-s', '/app/queue/n-', 'data']), { kind: 'once' }),
-  row('set', 'with parents', onApp(['-c', '/a/b/c', 'data']), REPEATABLE),
+  row('set', 'with parents', onApp(['-c', '/a/b/c', PASSWORD])),
   row('set', 'a version', onApp(['/app/state', 'data', '-v', '1']), { kind: 'once' }),
   row('txn', 'sequential', transaction, { kind: 'once', whole: /./ }),
   // The file with the user's text is meant to stay after a failure.
@@ -199,7 +201,7 @@ export const SERVER_ROWS: readonly SweepRow[] = [
     'delete /app/state',
     'setAcl -R /app world:anyone:ra',
   ].map((line) => row('shell', line, onApp(line.split(' ')), REPEATABLE)),
-  tenants('apply', 'repeatable'),
+  tenants('apply', 'steps'),
   tenants('rollback', 'once'),
   tenants('off', 'repeatable'),
 ];

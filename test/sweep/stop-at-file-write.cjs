@@ -11,6 +11,8 @@ const WRITES = [
   ...['mkdir', 'mkdtemp', 'chmod', 'fchmod', 'chown', 'fchown'],
 ];
 let writes = 0;
+// The servers that a command starts are not stopped.
+process.execArgv = [];
 
 function pathOf(target) {
   const fd = target?.fd ?? target;

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { vi } from 'vitest';
 import { runWithStdio } from '../../src/cli/stdio.test-helper.ts';
 import { Kept } from '../../src/cli/terminal.test-helper.ts';
 import { Client } from '../../src/client/client.ts';
@@ -37,8 +38,12 @@ export type Stopper = (testbed: SweepTestbed, args: string[], stop: Stop) => Pro
  * Runs the command in this process. A killed command loses its connections, while its sessions stay
  * open. Whatever it prints or does to files afterwards is discarded.
  */
-export const atServerWrite: Stopper = async ({ relay, files }, args, { at, how }) => {
-  const kept = new Kept();
+export async function atServerWrite(
+  { relay, files }: SweepTestbed,
+  args: string[],
+  { at, how }: Stop,
+  kept: Kept = new Kept(),
+): Promise<Stopped> {
   const clients = new Set<Client>();
   const { connected } = Client.prototype;
   Client.prototype.connected = function (this: Client, ...options) {
@@ -51,9 +56,7 @@ export const atServerWrite: Stopper = async ({ relay, files }, args, { at, how }
   relay.onWrite = () => {
     if (++writes !== at) return 'pass';
     if (how !== 'interrupt') return how === 'kill' ? 'drop' : 'loseReply';
-    const listeners = process.listeners('SIGINT').filter((one) => !others.includes(one));
-    for (const listener of listeners) listener('SIGINT');
-    return listeners.length > 0 ? 'pass' : 'loseReply';
+    return survivesInterrupt(others) ? 'pass' : 'loseReply';
   };
   relay.onCut = () => {
     if (how === 'failure') return;
@@ -74,7 +77,19 @@ export const atServerWrite: Stopper = async ({ relay, files }, args, { at, how }
     relay.onWrite = () => 'pass';
     relay.isRefusing = false;
   }
-};
+}
+
+/** Calls the command's SIGINT listeners. False if it has none, or if they raise the signal again. */
+export function survivesInterrupt(others: readonly NodeJS.SignalsListener[]): boolean {
+  const listeners = process.listeners('SIGINT').filter((one) => !others.includes(one));
+  const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
+  try {
+    for (const listener of listeners) listener('SIGINT');
+    return listeners.length > 0 && kill.mock.calls.length === 0;
+  } finally {
+    kill.mockRestore();
+  }
+}
 
 /** Runs the built program, because locks and temporary files depend on a process that has ended. */
 export const atFileWrite: Stopper = async ({ files }, args, stop) => {
@@ -87,6 +102,7 @@ export const atFileWrite: Stopper = async ({ files }, args, stop) => {
     child.stdio[fd]?.on('data', (chunk: Buffer) => chunks.push(chunk));
     return chunks;
   }) as [Buffer[], Buffer[], Buffer[]];
+  child.stdout?.on('data', (chunk: Buffer) => chunk.includes('Press Ctrl-C') && child.kill());
   const [code] = await once(child, 'close');
   return { code, text: out.concat(err).join(''), writes: writes.join('').length };
 };

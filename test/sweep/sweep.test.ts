@@ -4,6 +4,7 @@ import { createProgram } from '../../src/cli/program.ts';
 import { Kept } from '../../src/cli/terminal.test-helper.ts';
 import { SEED } from '../lib/seed.mjs';
 import { ARCHIVE_ROWS } from './archive-rows.ts';
+import { ENSEMBLE_ROW, FOLLOW_ROW } from './continuous-rows.ts';
 import { runUninterrupted, type SweepRow, violationAt } from './contract.ts';
 import { FILE_ROWS } from './file-rows.ts';
 import { OPERATOR_ROWS } from './operator-rows.ts';
@@ -15,13 +16,16 @@ import { REASONS } from './without-rows.ts';
 
 const STOPS_ALL = process.env.QUOLL_SWEEP === 'all';
 const ROW_TIMEOUT_MS = 1_800_000;
+/** Each stop waits for several elections, or starts several processes. */
+const SLOW_ROWS: readonly SweepRow[] = [...RECOVERY_ROWS, ENSEMBLE_ROW];
 const ROWS: readonly SweepRow[] = [
   ...SERVER_ROWS,
   ...OPERATOR_ROWS,
   ...FILE_ROWS,
   ...ARCHIVE_ROWS,
   ...TAKE_OVER_ROWS,
-  ...RECOVERY_ROWS,
+  FOLLOW_ROW,
+  ...SLOW_ROWS,
 ];
 
 /** Evenly spread, from a write that differs between rows, ways and seeds. */
@@ -43,8 +47,7 @@ it('has a row or a reason for each command', () => {
   expect(listed.sort()).toEqual(leafCommands(program).map(fullName).sort());
 });
 
-// Each stop of a recovery waits for several elections.
-for (const row of ROWS.filter((one) => STOPS_ALL || !RECOVERY_ROWS.includes(one))) {
+for (const row of ROWS.filter((one) => STOPS_ALL || !SLOW_ROWS.includes(one))) {
   // The path of a file descriptor comes from /proc.
   it.runIf(process.platform === 'linux' || row.stopper !== atFileWrite)(
     `${row.command}: ${row.variant}`,
