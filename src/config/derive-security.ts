@@ -52,10 +52,11 @@ export function deriveSecurity(d: Derivation, hasTls: boolean): Security {
       'ACLs cannot name SASL users; set authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider';
     report(d, 'warning', JAAS_FILE, message);
   }
+  const digestAlg = settings.text('DigestAuthenticationProvider.digestAlg') ?? 'SHA1';
   return {
     skipACL,
-    superDigest: superDigest(d, digestEnabled),
-    digestAlg: settings.text('DigestAuthenticationProvider.digestAlg') ?? 'SHA1',
+    superDigest: superDigest(d, digestEnabled, digestAlg),
+    digestAlg,
     digestEnabled,
     enforceAuthSchemes,
     audit: auditOf(d),
@@ -87,7 +88,13 @@ function providerSchemes(d: Derivation): string[] {
   });
 }
 
-function superDigest(d: Derivation, digestEnabled: boolean): string | undefined {
+/** In base64. Each name of a SHA-2 or SHA-3 hash ends with its bits. */
+function hashLength(algorithm: string): number {
+  const bits = Number(/\d{3}$/.exec(algorithm)?.[0] ?? (/md5/i.test(algorithm) ? 128 : 160));
+  return 4 * Math.ceil(bits / 24);
+}
+
+function superDigest(d: Derivation, digestEnabled: boolean, algorithm: string): string | undefined {
   const digest = d.settings.text(SUPER_DIGEST);
   if (digest === undefined) return undefined;
   if (!/^[^:]+:[A-Za-z0-9+/]+={0,2}$/.test(digest)) {
@@ -97,6 +104,9 @@ function superDigest(d: Derivation, digestEnabled: boolean): string | undefined 
   }
   if (!digestEnabled) {
     report(d, 'warning', SUPER_DIGEST, 'has no effect while the digest scheme is disabled');
+  } else if (digest.split(':')[1]?.length !== hashLength(algorithm)) {
+    const message = `matches no login: must hold a ${algorithm} hash, not a password or another algorithm's hash`;
+    report(d, 'warning', SUPER_DIGEST, message);
   }
   return digest;
 }

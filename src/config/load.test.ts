@@ -443,6 +443,12 @@ describe('security', () => {
     expect(configOf('forceSync=no').forceSync).toBe(false);
   });
 
+  it('warns of a superDigest that is no hash of digestAlg', () => {
+    const line = `DigestAuthenticationProvider.superDigest=super:${'A'.repeat(43)}=`;
+    expect(warningsOf(line)).toHaveLength(1);
+    expect(warningsOf(`${line}\nDigestAuthenticationProvider.digestAlg=SHA-512/256`)).toEqual([]);
+  });
+
   it('ignores a super password in clear', () => {
     expect(configOf('DigestAuthenticationProvider.superDigest=admin').superDigest).toBeUndefined();
     expect(warningsOf('DigestAuthenticationProvider.superDigest=admin')).toHaveLength(1);

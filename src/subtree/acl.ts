@@ -33,20 +33,26 @@ export function isOpenFor(acl: AclList, perm: number): boolean {
 
 /** Parses `scheme:id:perms,...`. Like zkCli, it reports a malformed part and skips it. */
 export function parseAcl(text: string, report: (problem: string) => void): AclEntry[] {
-  return splitEntries(text).flatMap((entry) => parseEntry(entry, report));
+  // A comma in a password makes its rest look like another entry.
+  const isSecret = text.includes('digest:');
+  return splitEntries(text).flatMap((entry) => parseEntry(entry, report, isSecret));
 }
 
-export function parseEntry(entry: string, report: (problem: string) => void): AclEntry[] {
+/** With `isSecret`, problems quote nothing: a misplaced part may be a password. */
+export function parseEntry(
+  entry: string,
+  report: (problem: string) => void,
+  isSecret: boolean = entry.startsWith('digest:'),
+): AclEntry[] {
   const [, scheme, id = '', letters = ''] = /^([^:]*):(.*):([^:]*)$/.exec(entry) ?? [];
   if (scheme === undefined) {
-    report(`${entry} does not have the form scheme:id:perm`);
+    report(`${isSecret ? 'an ACL entry' : entry} does not have the form scheme:id:perm`);
     return [];
   }
-  let perms = 0;
-  for (const letter of letters) {
-    if (!LETTERS.has(letter)) report(`Unknown perm type: ${letter}`);
-    perms |= LETTERS.get(letter) ?? 0;
-  }
+  const unknown = [...letters].filter((letter) => !LETTERS.has(letter));
+  for (const shown of isSecret && unknown.length > 0 ? ['***'] : unknown)
+    report(`Unknown perm type: ${shown}`);
+  const perms = [...letters].reduce((all, letter) => all | (LETTERS.get(letter) ?? 0), 0);
   return [{ scheme, id, perms }];
 }
 

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { createHash, type Hash } from 'node:crypto';
 import type { AclEntry } from '../protocol/acl.ts';
 import type { AclList } from './acl.ts';
 import { SubtreeError } from './errors.ts';
@@ -9,6 +9,7 @@ const HASH_BYTES = [16, 20, 28, 32, 48, 64];
 /** Whether this is a digest entry that no login can match, because its id is not `user:hash`. */
 export function lacksHash({ scheme, id }: AclEntry): boolean {
   if (scheme !== 'digest') return false;
+  if (!id.includes(':')) return true;
   const text = id.slice(id.indexOf(':') + 1);
   const bytes = Buffer.from(text, 'base64');
   return !(HASH_BYTES.includes(bytes.length) && bytes.toString('base64') === text);
@@ -16,7 +17,7 @@ export function lacksHash({ scheme, id }: AclEntry): boolean {
 
 /** For a message that quotes what a user typed: hides the rest of a digest id after the user. */
 export function withoutPasswords(text: string): string {
-  return text.replace(/(\bdigest:[^:\s]*:)\S*[^\s'"]/g, '$1***');
+  return text.replace(/(\bdigest:(?:[^:\s]*:)?)\S*[^\s'"]/g, '$1***');
 }
 
 /** Servers replace the hash with `x` for a reader without the admin permission. */
@@ -24,23 +25,44 @@ export function isRedacted({ scheme, id }: AclEntry): boolean {
   return scheme === 'digest' && /^[^:]*:x$/.test(id);
 }
 
+export function userOf(id: string): string {
+  return id.split(':', 1)[0] ?? '';
+}
+
+function newHash(algorithm: string): Hash {
+  return createHash(algorithm.replace(/^sha-/i, 'sha').replace('/', '-'));
+}
+
+/** `user:hash`, as ACLs store it. */
+export function digestId(user: string, password: string, algorithm: string): string {
+  return `${user}:${newHash(algorithm).update(`${user}:${password}`).digest('base64')}`;
+}
+
+/** Returns a test for digest entries whose hash has the length of this algorithm's. */
+export function hashTest(algorithm: string): (entry: AclEntry) => boolean {
+  const pattern = new RegExp(`^[^:]*:.{${newHash(algorithm).digest('base64').length}}$`);
+  return (entry) => entry.scheme === 'digest' && pattern.test(entry.id) && !lacksHash(entry);
+}
+
+/** A generated password is often base64, and then looks like the hash of another algorithm. */
+export function isAmbiguous(entry: AclEntry, algorithm = 'SHA1'): boolean {
+  return entry.scheme === 'digest' && !lacksHash(entry) && !hashTest(algorithm)(entry);
+}
+
 /**
  * Replaces each digest id `user:password` with `user:hash`, and keeps ids that are hashed already.
  * `algorithm` is the servers' `DigestAuthenticationProvider.digestAlg`.
  */
 export function hashPasswords(acl: AclList, algorithm = 'SHA1'): AclEntry[] {
-  const name = algorithm.replace(/^sha-/i, 'sha').replace('/', '-');
-  const hashLength = createHash(name).digest('base64').length;
+  const hasOwnHash = hashTest(algorithm);
   return acl.map((entry) => {
     if (entry.scheme !== 'digest') return entry;
     const [, user, secret = ''] = /^([^:]*):(.+)$/s.exec(entry.id) ?? [];
     if (user === undefined || isRedacted(entry)) {
       const problem = user === undefined ? 'has no password' : 'has a hidden hash';
-      const message = `the digest id ${entry.id} ${problem}; give user:password or user:hash`;
+      const message = `a digest id ${problem}; give user:password or user:hash`;
       throw new SubtreeError('invalidACL', message);
     }
-    // A generated password is often base64 too, so only this algorithm's length counts as a hash.
-    if (secret.length === hashLength && !lacksHash(entry)) return entry;
-    return { ...entry, id: `${user}:${createHash(name).update(entry.id).digest('base64')}` };
+    return hasOwnHash(entry) ? entry : { ...entry, id: digestId(user, secret, algorithm) };
   });
 }

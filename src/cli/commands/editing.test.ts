@@ -108,6 +108,38 @@ describe('digest ACLs', () => {
     expect(await quoll(`create /d5 x --acl ${acl}`)).toMatchObject(failure(0, '--digest-alg'));
     expect((await quoll('acl /d5')).out).toBe(`${acl}\n`);
   });
+
+  const generated = Buffer.alloc(32, 'secret').toString('base64');
+
+  it.each([
+    ['shell create /d6 x', 'is kept'],
+    ['shell setAcl /d6', 'is kept'],
+    ['create /d7 x --digest-alg SHA1 --acl', 'is hashed as a password'],
+  ])('%s warns of an ambiguous id', async (command, outcome) => {
+    const result = await quoll(`${command} digest:user:${generated}:r,world:anyone:a`);
+    expect(result).toMatchObject(failure(0, `the digest id of user ${outcome}`));
+    expect(result.err).not.toContain(generated);
+  });
+
+  it('removes an ambiguous id without a warning', async () => {
+    await quoll(`create /d8 x --acl digest:user:${generated}:r,world:anyone:a`);
+    expect(await quoll(`acl /d8 --remove digest:user:${generated}:r`)).toMatchObject({
+      code: 0,
+      err: '',
+    });
+    expect((await quoll('acl /d8')).out).toBe('world:anyone:a\n');
+  });
+
+  it.each(['digest:QQQ:r', 'digest:QQQ', 'digest:user:QQQ', 'digest:user:a,QQQ:r'])(
+    'repeats no secret of %s',
+    async (acl) => {
+      for (const command of ['shell create /d9 x', 'create /d9 x --acl']) {
+        const { code, out, err } = await quoll(`${command} ${acl}`);
+        expect(code).not.toBe(0);
+        expect(out + err).not.toContain('Q');
+      }
+    },
+  );
 });
 
 it('set --create creates missing parents, and keeps the ACL of an existing znode', async () => {

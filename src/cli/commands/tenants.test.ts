@@ -258,6 +258,21 @@ it.each(['SHA1', 'SHA-256', 'SHA-512/256', 'SHA3-256'])(
   },
 );
 
+it('warns of a new member that may hold a password', async () => {
+  const { dataDir } = await start();
+  const secret = Buffer.alloc(32, 'secret').toString('base64');
+  const input = JSON.stringify({
+    tenants: [{ name: 'shop', members: [`digest:app:${secret}`] }],
+    paths: {},
+  });
+  const run = (...args: string[]) =>
+    runWithStdio(['tenants', ...args, '--data-dir', dataDir], { input });
+  const { out, err } = await run('apply', '-', '-y');
+  expect(err).toContain('the digest id of app');
+  expect(out + err).not.toContain(secret);
+  expect((await run('check', '-')).err).not.toContain('the digest id of app');
+});
+
 it('is refused below feature level 4', async () => {
   const { tenants, file } = await start('quoll.maxFeatureLevel=3');
   const { code, err } = await tenants('apply', file({ '/a/b': { access: {} } }));

@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto';
 import { type Command, InvalidArgumentError } from 'commander';
+import { digestId } from '../../subtree/digest.ts';
 import type { CommandContext } from '../command.ts';
 import { addTargetOptions } from '../connection/operator-options.ts';
 import { InvocationError } from '../exit-code.ts';
@@ -98,6 +98,5 @@ function parseVersion(text: string): number {
 
 function digestMember(user: string, password: string, algorithm: string): string {
   if (password === '') throw new InvocationError('no password on standard input');
-  const hash = createHash(algorithm.replace(/^sha-/i, 'sha').replace('/', '-'));
-  return `digest:${user}:${hash.update(`${user}:${password}`).digest('base64')}`;
+  return `digest:${digestId(user, password, algorithm)}`;
 }

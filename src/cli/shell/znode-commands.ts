@@ -1,9 +1,10 @@
 import { childPath } from '../../base/path.ts';
+import { printable } from '../../base/printable.ts';
 import { errorOf, InvalidACLError } from '../../client/errors.ts';
 import type { NodeOptions } from '../../client/node-options.ts';
 import { Err } from '../../protocol/constants.ts';
 import { type AclList, parseAcl, permsText } from '../../subtree/acl.ts';
-import { hashPasswords, lacksHash } from '../../subtree/digest.ts';
+import { hashPasswords, isAmbiguous, lacksHash, userOf } from '../../subtree/digest.ts';
 import { CommandError } from '../exit-code.ts';
 import { hexDump, statText } from '../znodes/format.ts';
 import { pipelined } from '../znodes/pipelined.ts';
@@ -91,10 +92,15 @@ function createMode({ options }: Invocation): NodeOptions {
 /** zkCli would store a password as if it were its hash, which locks that user out. */
 function shellAcl(text: string, note: Invocation['note']): AclList {
   return parseAcl(text, note).flatMap((entry) => {
+    const user = printable(userOf(entry.id));
+    if (isAmbiguous(entry))
+      note(
+        `warning: the digest id of ${user} is kept, because it looks like a hash other than SHA-1; if it is a password, use the id that "quoll tenants digest" prints`,
+      );
     // The server rejects an id without a colon, with the message that scripts expect.
     if (!lacksHash(entry) || !entry.id.includes(':')) return entry;
     const hashed = hashPasswords([entry]);
-    note(`warning: using the SHA-1 hash of the password of ${entry.id.split(':')[0]}`);
+    note(`warning: using the SHA-1 hash of the password of ${user}`);
     return hashed;
   });
 }

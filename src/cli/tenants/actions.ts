@@ -8,6 +8,7 @@ import { Err } from '../../protocol/constants.ts';
 import type { PolicyDocument, PolicyStatus } from '../../protocol/policy.ts';
 import { Level } from '../../state/ensemble.ts';
 import { isSystemSubtree } from '../../state/policy/trie.ts';
+import { isAmbiguous, userOf } from '../../subtree/digest.ts';
 import { resolveTarget } from '../connection/admin-target.ts';
 import { needsFeatureLevel } from '../connection/feature-level.ts';
 import { loadConnection } from '../connection/load.ts';
@@ -226,7 +227,18 @@ async function reviewWith(
 ): Promise<Review> {
   const review = reviewOf(document, status, await client.check(document, status.level));
   for (const warning of warningsOf(document, review)) printWarning(terminal, warning);
+  const stored = new Set(digestIdsOf(status.document));
+  for (const id of digestIdsOf(document)) {
+    if (stored.has(id) || !isAmbiguous({ scheme: 'digest', id, perms: 0 })) continue;
+    const warning = `the digest id of ${userOf(id)} is taken for a hash other than SHA-1; if it is a password, use the id that "quoll tenants digest" prints`;
+    printWarning(terminal, printable(warning));
+  }
   return review;
+}
+
+function digestIdsOf(document: PolicyDocument | null): string[] {
+  const members = document?.tenants.flatMap((tenant) => tenant.members ?? []) ?? [];
+  return members.flatMap((member) => /^digest:(.*)/s.exec(member)?.[1] ?? []);
 }
 
 /** A tenant may create its own path, but nothing above it. */

@@ -2,7 +2,7 @@ import { InvalidArgumentError, Option } from 'commander';
 import { printable } from '../../base/printable.ts';
 import { type AclList, entryText, parseAcl } from '../../subtree/acl.ts';
 import { changeAcls, listAcls } from '../../subtree/change-acl.ts';
-import { hashPasswords, lacksHash } from '../../subtree/digest.ts';
+import { hashPasswords, isAmbiguous, userOf } from '../../subtree/digest.ts';
 import { hasCode } from '../../subtree/errors.ts';
 import { somePaths } from '../../subtree/paths.ts';
 import { confirm } from '../connection/operator.ts';
@@ -36,20 +36,23 @@ export function digestOption(): Option {
   });
 }
 
-/** Hashes the passwords in an ACL that a user typed. */
+/** Hashes the passwords in an ACL that a user typed. Warns of ambiguous ids on `terminal`. */
 export function usableAcl(
   acl: AclList,
   { digestAlg }: DigestArguments,
-  terminal: Terminal,
+  terminal: Terminal | null,
 ): AclList {
   try {
     return hashPasswords(acl, digestAlg).map((hashed, i) => {
       const entry = acl[i] ?? hashed;
-      if (digestAlg !== undefined || entry === hashed || lacksHash(entry)) return hashed;
-      const user = printable(entry.id.split(':')[0] ?? '');
-      const warning = `the digest id of ${user} is kept, because it looks like a hash other than SHA-1; if it is a password, pass --digest-alg SHA1`;
-      printWarning(terminal, warning);
-      return entry;
+      if (!isAmbiguous(entry, digestAlg)) return hashed;
+      const outcome =
+        digestAlg === undefined
+          ? 'is kept, because it looks like a hash other than SHA-1; if it is a password, pass --digest-alg SHA1'
+          : `is hashed as a password, although it looks like a hash other than ${digestAlg}; if it is a hash, pass its algorithm in --digest-alg`;
+      if (terminal !== null)
+        printWarning(terminal, printable(`the digest id of ${userOf(entry.id)} ${outcome}`));
+      return digestAlg === undefined ? entry : hashed;
     });
   } catch (error) {
     throw hasCode(error, 'invalidACL') ? new InvocationError(printable(error.message)) : error;
@@ -82,7 +85,7 @@ export async function showOrChangeAcl(run: ZnodeRun, args: AclArguments): Promis
     return;
   }
   const given = args[mode] ?? [];
-  const hashed = usableAcl(given, args, terminal);
+  const hashed = usableAcl(given, args, mode === 'remove' ? null : terminal);
   // An entry that holds a password from the start can then be removed too.
   const acl = mode === 'remove' ? [...hashed, ...given] : hashed;
   const onLockOut = async (paths: readonly string[]): Promise<void> => {
