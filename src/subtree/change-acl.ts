@@ -30,6 +30,8 @@ export interface AclOptions extends ListOptions {
   /** The default is true. */
   readonly recursive?: boolean | undefined;
   readonly dryRun?: boolean | undefined;
+  /** Awaited before the first write, with all present ACLs and all new ones. It may refuse them. */
+  readonly review?: ((stored: AclList[], resulting: AclList[]) => Promise<void>) | undefined;
   /** Awaited before the first write, if no entry would grant ADMIN on these znodes any more. */
   readonly onLockOut?: ((paths: readonly string[]) => Promise<void>) | undefined;
 }
@@ -88,6 +90,10 @@ export async function changeAcls(
     const work = { root, changes: [], acls, current: await byPath(listed) };
     await checkAccess(tree, work, UNCHANGED, options).catch((error) => refuse(error, listed));
   }
+  await options.review?.(
+    listed.map(({ acl }) => acl),
+    changes.map(({ after }) => after),
+  );
   const lockedOut = await mapPaced(changes, ({ path, before, after }) =>
     grantsAdmin(before) && !grantsAdmin(after) ? path : null,
   );

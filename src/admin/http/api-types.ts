@@ -190,6 +190,17 @@ export interface AclItem {
   perms: string;
 }
 
+/** An entry in a request. With `password` or `hash`, the `id` of a digest entry is only the user. */
+export interface NewAclItem extends AclItem {
+  password?: string | undefined;
+  hash?: string | undefined;
+}
+
+/** Part of the response to a write. */
+export interface Warned {
+  warnings?: string[] | undefined;
+}
+
 /** GET /acl?path. */
 export interface ApiNodeAcl extends Written {
   acl: AclItem[];
@@ -240,7 +251,7 @@ export interface Deletion {
 }
 
 /** POST /subtree/copy, /subtree/move and /subtree/import. */
-export interface Transfer {
+export interface Transfer extends Warned {
   /** The destination. */
   path: string;
   created: PathList;
@@ -257,7 +268,7 @@ export interface Transfer {
 }
 
 /** POST /subtree/acl?path {mode, acl, dryRun}. */
-export interface AclChanges {
+export interface AclChanges extends Warned {
   changed: PathList;
   unchanged: number;
 }

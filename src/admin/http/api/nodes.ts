@@ -1,15 +1,20 @@
 import * as z from 'zod';
+import { parentPath } from '../../../base/path.ts';
 import { VERSION_MAX, VERSION_MIN } from '../../../base/znode-version.ts';
 import { CreateMode, Op } from '../../../protocol/constants.ts';
 import type { RecordOf } from '../../../protocol/records.ts';
 import { permsText } from '../../../subtree/acl.ts';
+import { aclOfRecords } from '../../../subtree/listing.ts';
 import { isPath } from '../../../subtree/paths.ts';
-import type { AclItem, ApiNodeAcl, ApiZnode, Written } from '../api-types.ts';
+import type { AclItem, ApiNodeAcl, ApiZnode, NewAclItem, Warned, Written } from '../api-types.ts';
 import type { HttpCall } from '../call.ts';
-import { badRequest } from '../errors.ts';
-import { aclItems, aclOf, aclSchema } from './acl-schema.ts';
+import { badRequest, HttpError } from '../errors.ts';
+import { AclInput } from './acl-input.ts';
+import { aclItems, aclSchema } from './acl-schema.ts';
 import { type Route, route } from './route.ts';
+import { currentAcl, czxidSchema as czxid, ExpectedZnode } from './same-znode.ts';
 import { integerParameter, NOT_A_PATH, nodeStatOf, pathSchema, statSchema } from './schemas.ts';
+import { warned, warningsSchema } from './warnings.ts';
 
 const OPEN_ACL = [{ scheme: 'world', id: 'anyone', perms: 'cdrwa' }];
 
@@ -35,8 +40,10 @@ const creation = content.extend({
     .default('persistent'),
   acl: aclSchema.optional(),
   ttlMs: z.int().min(1).optional(),
+  parentCzxid: czxid,
 });
-const written = z.object({ path: z.string(), stat: statSchema });
+const znode = z.object({ path: z.string(), stat: statSchema });
+const written = znode.extend({ warnings: warningsSchema });
 
 export const NODE_ROUTES: readonly Route[] = [
   route(
@@ -45,7 +52,7 @@ export const NODE_ROUTES: readonly Route[] = [
       path: '/node',
       summary: 'Read a znode',
       query,
-      response: written.extend({ data: z.base64().nullable() }),
+      response: znode.extend({ data: z.base64().nullable() }),
     },
     async ({ session }, { path }): Promise<ApiZnode> => {
       const { data, stat } = await session.call<RecordOf<'GetDataResponse'>>(Op.getData, {
@@ -73,15 +80,16 @@ export const NODE_ROUTES: readonly Route[] = [
       path: '/node',
       summary: 'Replace the data of a znode',
       query,
-      body: content.extend({ version }),
+      body: content.extend({ version, czxid }),
       response: written,
     },
-    async ({ session }, { path }, body) => {
+    async (call, { path }, body) => {
       const data = dataOf(body);
       if (data === undefined) throw badRequest('body: data or text is required');
       const request = { path, data, version: body.version };
-      const { stat } = await session.call<RecordOf<'SetDataResponse'>>(Op.setData, request);
-      return { path, stat: nodeStatOf(stat) };
+      const expected = await ExpectedZnode.check(call, path, body.czxid);
+      const { stat } = await call.session.call<RecordOf<'SetDataResponse'>>(Op.setData, request);
+      return { path, stat: nodeStatOf(stat), ...warned(expected.warningsAfter(stat)) };
     },
   ),
   route(
@@ -89,10 +97,13 @@ export const NODE_ROUTES: readonly Route[] = [
       method: 'DELETE',
       path: '/node',
       summary: 'Delete a znode',
-      query: query.extend({ version: integerParameter(VERSION_MIN, VERSION_MAX) }),
+      query: query.extend({ version: integerParameter(VERSION_MIN, VERSION_MAX), czxid }),
       status: 204,
     },
-    ({ session }, request) => session.call(Op.delete, request),
+    async (call, request) => {
+      await ExpectedZnode.check(call, request.path, request.czxid);
+      await call.session.call(Op.delete, { path: request.path, version: request.version });
+    },
   ),
   route(
     {
@@ -100,7 +111,7 @@ export const NODE_ROUTES: readonly Route[] = [
       path: '/acl',
       summary: 'Read an ACL',
       query,
-      response: written.extend({ acl: aclItems }),
+      response: znode.extend({ acl: aclItems }),
     },
     async ({ session }, { path }): Promise<ApiNodeAcl> => {
       const reply = await session.call<RecordOf<'GetACLResponse'>>(Op.getACL, { path });
@@ -113,13 +124,16 @@ export const NODE_ROUTES: readonly Route[] = [
       path: '/acl',
       summary: 'Replace an ACL; version is compared with aversion',
       query,
-      body: z.strictObject({ acl: aclSchema, version }),
+      body: z.strictObject({ acl: aclSchema, version, czxid }),
       response: written,
     },
     async (call, { path }, body) => {
-      const request = { path, acl: recordsOf(call, body.acl), version: body.version };
+      const { acl, warnings } = await reviewedAcl(call, body.acl, path);
+      const expected = await ExpectedZnode.check(call, path, body.czxid);
+      const request = { path, acl, version: body.version };
       const { stat } = await call.session.call<RecordOf<'SetACLResponse'>>(Op.setACL, request);
-      return { path, stat: nodeStatOf(stat) };
+      warnings.unshift(...expected.warningsAfter(stat));
+      return { path, stat: nodeStatOf(stat), ...warned(warnings) };
     },
   ),
 ];
@@ -128,23 +142,26 @@ async function create(
   call: HttpCall,
   path: string,
   body: z.infer<typeof creation>,
-): Promise<Written> {
+): Promise<Written & Warned> {
   const { mode, ttlMs } = body;
   if (!isPath(mode.includes('Sequential') ? `${path}0` : path))
     throw badRequest(`path: ${NOT_A_PATH}`);
   if (mode.endsWith('TTL') !== (ttlMs !== undefined))
     throw badRequest('ttlMs and a TTL mode require each other');
   const data = dataOf(body);
+  const parent = parentPath(path);
+  const { acl, warnings } = await reviewedAcl(call, body.acl ?? OPEN_ACL, parent);
+  await ExpectedZnode.check(call, parent, body.parentCzxid);
   const request = {
     path,
     data: data === undefined ? new Uint8Array() : data,
-    acl: recordsOf(call, body.acl ?? OPEN_ACL),
+    acl,
     flags: CreateMode[mode],
     ttl: ttlMs ?? 0,
   };
   const opcode = mode === 'container' ? Op.createContainer : ttlMs ? Op.createTTL : Op.create2;
   const reply = await call.session.call<RecordOf<'Create2Response'>>(opcode, request);
-  return { path: reply.path ?? path, stat: nodeStatOf(reply.stat) };
+  return { path: reply.path ?? path, stat: nodeStatOf(reply.stat), ...warned(warnings) };
 }
 
 function dataOf({ data, text }: z.infer<typeof content>): Uint8Array | null | undefined {
@@ -154,8 +171,20 @@ function dataOf({ data, text }: z.infer<typeof content>): Uint8Array | null | un
   return Buffer.from(text);
 }
 
-function recordsOf(call: HttpCall, items: readonly AclItem[]): RecordOf<'ACL'>[] {
-  return aclOf(call, items).map(({ perms, ...id }) => ({ perms, id }));
+/** The ids that the caller can see in the ACL of `storedAt` count as already stored. */
+async function reviewedAcl(
+  call: HttpCall,
+  items: readonly NewAclItem[],
+  storedAt: string,
+): Promise<{ acl: RecordOf<'ACL'>[]; warnings: string[] }> {
+  const input = new AclInput(call, items);
+  const acl = input.entries.map(({ perms, ...id }) => ({ perms, id }));
+  if (!input.hasDoubts) return { acl, warnings: [] };
+  const stored = await currentAcl(call, storedAt).catch((error: unknown) => {
+    if (error instanceof HttpError && error.code === 'noAuth') return { acl: [] };
+    throw error;
+  });
+  return { acl, warnings: await input.review([aclOfRecords(stored.acl)], [input.entries]) };
 }
 
 function itemOf({ perms, id }: RecordOf<'ACL'>): AclItem {

@@ -1,10 +1,11 @@
 // The text of docs/reference/http-api.md that does not follow from the routes' schemas.
 
 export const INTRODUCTION: readonly string[] = [
-  "Routes are below `/api/v1`, and `/api/v1/openapi.json` describes them. Session ids and zxids are hex strings. The field `data` holds a znode's value in base64. In a write request, you can instead pass the value as a plain string in the field `text`.",
-  'On every route that writes an ACL, you can give a digest id as `user:password`, and the server hashes the password. The field `perms` of an ACL entry has letters from `cdrwa`.',
-  '**Paging.** Long lists are returned in pages, and each page has a field `next`. To get the following page, pass that value as the parameter `cursor` to the same server. Repeat until `next` is null. A page may be empty. A znode that exists throughout the listing appears exactly once. After the server has restarted, or has [released the memory of a mass deletion](../internals/memory.md#memory-after-a-mass-deletion), a request with a cursor from before that event may get status 410 (`staleCursor`). In that case, start the listing again.',
-  'The [Limits](limits.md#http-port) page lists the limits that apply to the HTTP port. An HTTP request that scans the tree pauses every millisecond, so that the server can answer its other clients. After a mass deletion, the server waits for such scans before it releases the memory of the deleted znodes. Once scans have delayed the release by two minutes in total, they fail with status 503 and the code `scanAborted`. Repeat the request after the release, which takes a few seconds.',
+  "Routes are below `/api/v1`, and `/api/v1/openapi.json` describes them. Session ids and zxids are hex strings. The field `data` holds a znode's value in base64.",
+  '**ACLs.** `perms` has letters from `cdrwa`. In a digest entry, give the user in `id`, and either `password` or `hash`. An `id` of the form `user:password` is hashed too, unless it looks like a hash, as a generated password can. If it looks like a hash of another algorithm than `digestAlg`, it gets a warning when the resulting ACL has a usable entry for that user, and is otherwise refused. Removals are exempt, as are ids already stored on the znode, in the changed subtree, or on the parent of a new znode.',
+  '**Recreated znodes** start at version 0 again. Pass the `czxid` or `parentCzxid` that you read to get status 409 (`conflict`) for such a znode. The comparison needs the read or admin permission. It follows a `sync`, but misses a replacement while the write is in flight; a PUT then reports that in `warnings`.',
+  '**Paging.** Long lists are returned in pages. Pass the field `next` as the parameter `cursor` to the same server until it is null. A page may be empty. A znode that exists throughout the listing appears exactly once. After the server has restarted, or has [released the memory of a mass deletion](../internals/memory.md#memory-after-a-mass-deletion), a request with a cursor from before that event may get status 410 (`staleCursor`). In that case, start the listing again.',
+  'The HTTP port has [limits](limits.md#http-port). A request that scans the tree pauses every millisecond, so that the server can answer its other clients. After a mass deletion, the server waits for such scans before it releases the memory of the deleted znodes. Once scans have delayed the release by two minutes in total, they fail with status 503 and the code `scanAborted`. Repeat the request after the release, which takes a few seconds.',
   '[HTTP](../operating/http.md#security) describes authentication. In the lists below, a parameter or field is optional unless it is marked as required.',
 ];
 
@@ -13,7 +14,7 @@ export const ERRORS: string =
 
 export const SUBTREES: readonly string[] = [
   "```sh\ncurl --json '{\"to\":\"/staging\",\"dryRun\":true}' 'localhost:2180/api/v1/subtree/copy?path=/app'\ncurl -o app.json 'localhost:2180/api/v1/subtree/export?path=/app'\ncurl --json @app.json 'localhost:2180/api/v1/subtree/import?path=/restored'\n```",
-  'Each POST accepts `dryRun`. The option `existing` says what happens if the destination already exists:',
+  'The option `existing` says what happens if the destination already exists:',
   '- `refuse`, the default, fails the request.\n- `merge` adds the missing znodes, but fails if an existing znode differs from its source.\n- `skip` adds the missing znodes, and leaves existing znodes unchanged even if they differ from their source. A move does not accept `skip`, because the move would then delete source znodes that it had not copied.\n- `overwrite` adds the missing znodes, and replaces existing znodes that differ from their source.',
   'If the request has the header `Accept: application/x-ndjson`, the server streams the response as one JSON object per line. Lines of the form `{"progress": ...}` come first, and the last line has the field `result` or `failure`. If the caller disconnects, the operation stops, and the changes that it has already made remain.',
 ];
@@ -28,15 +29,12 @@ export const ROUTE_NOTES: Readonly<Record<string, string>> = {
   'GET /search':
     'Returns a page of the descendants whose name contains `q`, either as stored or after percent-decoding.',
   'POST /subtree/delete':
-    '`znodes` is the number of znodes that a dry run has reported, and is required unless `dryRun` is true. The request is refused if the subtree has more znodes than that. The deletion is [atomic](../client/client.md#server-extensions) for up to 50,000 znodes.',
-  'POST /subtree/copy':
-    '`to` is the destination path. `acl: false` leaves the ACLs out. `ephemerals` says what to do with ephemeral znodes.',
+    '`znodes` is required unless `dryRun` is true. The deletion is [atomic](../client/client.md#server-extensions) for up to 50,000 znodes.',
+  'POST /subtree/copy': '`to` is the destination path. `acl: false` leaves the ACLs out.',
   'POST /subtree/move': 'The fields have the same meaning as in a copy.',
-  'GET /subtree/export': 'It returns a [dump](../internals/dump-format.md).',
-  'POST /subtree/import':
-    'The body is a dump. `path` defaults to the root path that is recorded in the dump.',
-  'POST /subtree/acl':
-    '`acl` is a list of ACL entries, and `mode` says whether to `set`, `add` or `remove` those entries on each znode.',
+  'GET /subtree/export':
+    'It returns a [dump](../internals/dump-format.md). The header `Quoll-Warning` reports a guarded, possibly incomplete source, as `warnings` does for a copy.',
+  'POST /subtree/import': 'The body is a dump.',
   'GET /watch':
     '`/watch` sends a `ready` event once the watch is set. Wait for that event before you read the watched znodes, so that you miss no change. Missed events are not replayed, so read the state again after each reconnection. If the request has the query parameter `data`, `scope` or `from`, or the header `Last-Event-ID`, the route instead serves a [change stream](../client/changes.md#http), which includes the new values and resumes without a gap.',
   'GET /history':

@@ -41,6 +41,8 @@ export interface SubtreeJob {
   /** The same without a limit on what it reads, for work that is divided into parts. */
   readonly unlimitedTree: TreeClient;
   readonly options: ReadOptions & ApplyOptions;
+  /** What the commands would print as warnings, so far. */
+  readonly warnings: string[];
 }
 
 const running = new WeakMap<AdminPort, Set<HttpCall>>();
@@ -64,13 +66,15 @@ export async function runJob<T>(call: HttpCall, run: (job: SubtreeJob) => Promis
       port.config.juteMaxbuffer,
       hasFeature(session.connection.context, 'removeRecursive'),
     );
+    const warnings: string[] = [];
     const options = {
       signal: socket.signal,
       znodesMax: JOB_ZNODES_MAX,
       bytesMax: JOB_BYTES_MAX,
       leavesNoGuard: true,
+      onNote: (note: string) => warnings.push(note),
     };
-    const job = { tree: limited(unlimitedTree, session), unlimitedTree, options };
+    const job = { tree: limited(unlimitedTree, session), unlimitedTree, options, warnings };
     return await run(job);
   } catch (error) {
     if (!socket.signal.aborted) throw error;

@@ -3,6 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import * as z from 'zod';
 import { jsonExcess } from '../../../base/json-size.ts';
+import type { AclList } from '../../../subtree/acl.ts';
 import { changeAcls } from '../../../subtree/change-acl.ts';
 import { dumpLines, isExactDump, parseDump } from '../../../subtree/dump-file.ts';
 import { type MoveReport, moveSubtree } from '../../../subtree/move.ts';
@@ -12,8 +13,10 @@ import type { PathList, Transfer } from '../api-types.ts';
 import type { HttpCall } from '../call.ts';
 import { badRequest } from '../errors.ts';
 import { AuthorizedTreeView } from '../tree-view.ts';
-import { aclOf, aclSchema } from './acl-schema.ts';
+import { AclInput } from './acl-input.ts';
+import { aclSchema } from './acl-schema.ts';
 import { type Route, readBody, route } from './route.ts';
+import { czxidSchema as czxid, ExpectedZnode } from './same-znode.ts';
 import { pathSchema } from './schemas.ts';
 import { deleteRecursively } from './subtree-delete.ts';
 import {
@@ -24,6 +27,7 @@ import {
   runWriting,
   tooLarge,
 } from './subtree-job.ts';
+import { guardWarningHeader, warned, warningsSchema } from './warnings.ts';
 
 const LISTED_PATHS_MAX = 100;
 /** Room for base64, paths and ACLs. */
@@ -41,6 +45,7 @@ const destination = z.strictObject({
   to: pathSchema.check(z.maxLength(DESTINATION_CHARS_MAX)),
   acl: z.boolean().default(true),
   dryRun,
+  czxid,
 });
 const dump = z.looseObject({ format: z.string(), root: z.string(), znodes: z.array(z.object()) });
 const paths = z.object({ count: z.int(), paths: z.array(z.string()).describe('The first 100.') });
@@ -54,6 +59,7 @@ const transfer = z.object({
   lowCounters: paths,
   deleted: z.int(),
   kept: paths,
+  warnings: warningsSchema,
 });
 
 export const SUBTREE_ROUTES: readonly Route[] = [
@@ -66,13 +72,21 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       body: z.strictObject({
         znodes: z.int().min(1).optional().describe('From a dry run. A larger subtree is refused.'),
         dryRun,
+        czxid,
       }),
       response: z.object({ znodes: z.int(), ephemerals: z.int(), bytes: z.int() }),
     },
-    (call, { path }, body) => {
+    async (call, { path }, body) => {
       const confirmed = body.dryRun ? null : body.znodes;
       if (confirmed === undefined) throw badRequest('znodes: is required; a dryRun counts them');
-      return runWithProgress(call, (job) => deleteRecursively(call, job, path, confirmed));
+      const root = await ExpectedZnode.check(call, path, body.czxid);
+      return runWithProgress(call, (job) => {
+        const trees = {
+          tree: root.asTarget(job.tree),
+          unlimitedTree: root.asTarget(job.unlimitedTree),
+        };
+        return deleteRecursively(call, { ...job, ...trees }, path, confirmed);
+      });
     },
   ),
   route(
@@ -87,14 +101,15 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       }),
       response: transfer,
     },
-    async (call, { path }, { to, ...choices }) => {
+    async (call, { path }, { to, czxid, ...choices }) => {
+      const root = await ExpectedZnode.check(call, path, czxid);
       await checkSize(call, path);
-      return runWriting(call, finishingOf(choices), async ({ tree, options }) =>
-        transferOf(
-          to,
-          await copySubtree({ tree, path }, { tree, path: to }, { ...options, ...choices }),
-        ),
-      );
+      return runWriting(call, finishingOf(choices), async (job) => {
+        const tree = root.asSource(job.tree);
+        const options = { ...job.options, ...choices };
+        const report = await copySubtree({ tree, path }, { tree, path: to }, options);
+        return transferOf(to, report, job.warnings);
+      });
     },
   ),
   route(
@@ -109,14 +124,15 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       }),
       response: transfer,
     },
-    async (call, { path }, { to, ...choices }) => {
+    async (call, { path }, { to, czxid, ...choices }) => {
+      const root = await ExpectedZnode.check(call, path, czxid);
       await checkSize(call, path);
-      return runWriting(call, finishingOf(choices), async ({ tree, options }) =>
-        transferOf(
-          to,
-          await moveSubtree({ tree, path }, { tree, path: to }, { ...options, ...choices }),
-        ),
-      );
+      return runWriting(call, finishingOf(choices), async (job) => {
+        const tree = root.asSource(job.tree);
+        const options = { ...job.options, ...choices };
+        const report = await moveSubtree({ tree, path }, { tree, path: to }, options);
+        return transferOf(to, report, job.warnings);
+      });
     },
   ),
   route(
@@ -124,14 +140,16 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       method: 'GET',
       path: '/subtree/export',
       summary: 'Read a subtree in the format of quoll dump',
-      query: query.extend({ acl: z.stringbool().default(true) }),
+      query: query.extend({ acl: z.stringbool().default(true), czxid }),
       response: dump,
     },
-    async (call, { path, acl }) => {
+    async (call, { path, acl, czxid }) => {
+      const root = await ExpectedZnode.check(call, path, czxid);
       await checkSize(call, path);
-      return runJob(call, async ({ tree, options }) =>
-        sendLines(call, dumpLines(await readSubtree(tree, path, { ...options, acl }))),
-      );
+      return runJob(call, async ({ tree, options, warnings }) => {
+        const subtree = await readSubtree(root.asSource(tree), path, { ...options, acl });
+        return sendLines(call, dumpLines(subtree), guardWarningHeader(warnings));
+      });
     },
   ),
   route(
@@ -150,7 +168,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       response: transfer,
     },
     (call, { path, ...choices }) =>
-      runWriting(call, finishingOf(choices), async ({ tree, options }) => {
+      runWriting(call, finishingOf(choices), async ({ tree, options, warnings }) => {
         const bytes = await readBody(call, HTTP_DUMP_BYTES_MAX);
         if (jsonExcess(bytes, DUMP_VALUES_MAX) !== null) throw tooLarge('the file');
         const source = await parseDump(bytes);
@@ -159,7 +177,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
         if (to.path.length > DESTINATION_CHARS_MAX)
           throw badRequest(`the destination is longer than ${DESTINATION_CHARS_MAX} characters`);
         const all = { ...options, ...choices, exact: isExactDump(source), label: 'load' };
-        return transferOf(to.path, await writeSubtree(source, to, all));
+        return transferOf(to.path, await writeSubtree(source, to, all), warnings);
       }),
   ),
   route(
@@ -168,14 +186,27 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       path: '/subtree/acl',
       summary: 'Replace, grant or revoke permissions throughout a subtree',
       query,
-      body: z.strictObject({ mode: z.enum(['set', 'add', 'remove']), acl: aclSchema, dryRun }),
-      response: z.object({ changed: paths, unchanged: z.int() }),
+      body: z.strictObject({
+        mode: z.enum(['set', 'add', 'remove']),
+        acl: aclSchema,
+        dryRun,
+        czxid,
+      }),
+      response: z.object({ changed: paths, unchanged: z.int(), warnings: warningsSchema }),
     },
-    (call, { path }, body) => {
-      const edit = { mode: body.mode, acl: aclOf(call, body.acl) };
-      return runWriting(call, 'repeat it', async ({ tree, options }) => {
-        const report = await changeAcls(tree, path, edit, { ...options, dryRun: body.dryRun });
-        return { ...report, changed: listOf(report.changed.map((change) => change.path)) };
+    async (call, { path }, body) => {
+      const input = new AclInput(call, body.acl);
+      const edit = { mode: body.mode, acl: input.entries };
+      const root = await ExpectedZnode.check(call, path, body.czxid);
+      return runWriting(call, 'repeat it', async ({ tree, options, warnings }) => {
+        const review = async (stored: AclList[], resulting: AclList[]): Promise<void> => {
+          if (input.hasDoubts && edit.mode !== 'remove')
+            warnings.push(...(await input.review(stored, resulting)));
+        };
+        const all = { ...options, dryRun: body.dryRun, review };
+        const report = await changeAcls(root.asTarget(tree), path, edit, all);
+        const changed = listOf(report.changed.map((change) => change.path));
+        return { ...report, changed, ...warned(warnings) };
       });
     },
   ),
@@ -200,7 +231,11 @@ function listOf(all: readonly string[]): PathList {
   return { count: all.length, paths: all.slice(0, LISTED_PATHS_MAX) };
 }
 
-function transferOf(path: string, report: WriteReport & Partial<MoveReport>): Transfer {
+function transferOf(
+  path: string,
+  report: WriteReport & Partial<MoveReport>,
+  warnings: readonly string[],
+): Transfer {
   return {
     path,
     created: listOf(report.created),
@@ -211,13 +246,18 @@ function transferOf(path: string, report: WriteReport & Partial<MoveReport>): Tr
     lowCounters: listOf(report.counters.flatMap((one) => (one.isRaised ? [] : [one.path]))),
     deleted: report.deleted ?? 0,
     kept: listOf(report.kept ?? []),
+    ...warned(warnings),
   };
 }
 
 /** Lets the event loop run between chunks, and waits for a slow reader. */
-async function sendLines(call: HttpCall, lines: Iterable<string>): Promise<Response> {
+async function sendLines(
+  call: HttpCall,
+  lines: Iterable<string>,
+  headers: Record<string, string>,
+): Promise<Response> {
   const { outgoing, socket } = call;
-  outgoing.writeHead(200, { 'content-type': 'application/json' });
+  outgoing.writeHead(200, { 'content-type': 'application/json', ...headers });
   let chunk = '';
   for (const line of lines) {
     chunk += line;

@@ -1,0 +1,97 @@
+import type { AclEntry } from '../../../protocol/acl.ts';
+import { type AclList, parseEntry } from '../../../subtree/acl.ts';
+import {
+  digestId,
+  hashPasswords,
+  hashTest,
+  isRedacted,
+  lacksHash,
+  userOf,
+} from '../../../subtree/digest.ts';
+import { SubtreeError } from '../../../subtree/errors.ts';
+import { eachPaced } from '../../../subtree/pace.ts';
+import type { NewAclItem } from '../api-types.ts';
+import type { HttpCall } from '../call.ts';
+
+const FORMS = 'give only the user in "id", and either "password" or "hash"';
+
+/** Why no login matches a digest id. */
+type Doubt = 'ambiguous' | 'otherAlgorithm' | 'notAHash';
+
+/** The ACL entries of a request, with their passwords hashed. No message repeats a digest id. */
+export class AclInput {
+  readonly entries: AclList;
+  private readonly call: HttpCall;
+  private readonly algorithm: string;
+  private readonly hasOwnHash: (entry: AclEntry) => boolean;
+  /** By id. */
+  private readonly doubts = new Map<string, Doubt>();
+
+  constructor(call: HttpCall, items: readonly NewAclItem[]) {
+    this.call = call;
+    this.algorithm = call.port.config.digestAlg;
+    this.hasOwnHash = hashTest(this.algorithm);
+    this.entries = items.map((item) => this.entryOf(item));
+  }
+
+  /** False if `review` has nothing to judge. */
+  get hasDoubts(): boolean {
+    return this.doubts.size > 0;
+  }
+
+  /** Judges the ids that are not stored yet by the resulting ACLs. Throws, or returns warnings. */
+  async review(stored: readonly AclList[], resulting: readonly AclList[]): Promise<string[]> {
+    const doubts = new Map(this.doubts);
+    await eachPaced(stored, (acl) => {
+      for (const { scheme, id } of acl) if (scheme === 'digest') doubts.delete(id);
+    });
+    const admitted = new Set([...doubts.keys()].map(userOf));
+    await eachPaced(new Set(resulting), (acl) => {
+      const users = this.usersOf(acl);
+      for (const user of admitted) if (!users.has(user)) admitted.delete(user);
+    });
+    return [...doubts].flatMap(([id, doubt]) => {
+      const user = userOf(id);
+      if (doubt === 'notAHash')
+        throw invalid(`the hash of ${user} is not a hash in base64; give a password in "password"`);
+      const other = `a hash of another algorithm than digestAlg (${this.algorithm})`;
+      if (doubt === 'otherAlgorithm')
+        return admitted.has(user) ? [] : `${user} has only ${other}, which matches no login`;
+      const problem = `a digest id of ${user} could hold a password, or ${other}`;
+      if (!admitted.has(user)) throw invalid(`${problem}; ${FORMS}`);
+      return `${problem}, and is stored as given; ${FORMS}`;
+    });
+  }
+
+  private entryOf({ scheme, id, perms: letters, password, hash }: NewAclItem): AclEntry {
+    const perms = parseEntry(`::${letters}`, () => {})[0]?.perms ?? 0;
+    const forms = [password, hash].filter((one) => one !== undefined).length;
+    if (forms > 0 && (forms > 1 || scheme !== 'digest' || id.includes(':')))
+      throw invalid(`a password or hash needs the scheme digest; ${FORMS}`);
+    if (password !== undefined)
+      return { scheme, perms, id: digestId(id, password, this.algorithm) };
+    const entry = { scheme, perms, id: hash === undefined ? id : `${id}:${hash}` };
+    if (scheme !== 'digest' || this.hasOwnHash(entry)) return entry;
+    if (isRedacted(entry)) throw invalid(`the hash of ${userOf(id)} is hidden as x; ${FORMS}`);
+    if (hash !== undefined)
+      this.doubts.set(entry.id, lacksHash(entry) ? 'notAHash' : 'otherAlgorithm');
+    else if (lacksHash(entry)) return hashPasswords([entry], this.algorithm)[0] ?? entry;
+    else this.doubts.set(entry.id, 'ambiguous');
+    return entry;
+  }
+
+  /** The digest users to whom an ACL grants something. `auth` stands for the caller. */
+  private usersOf(acl: AclList): Set<string> {
+    const own = this.call.session.connection.identities.list;
+    const usable = acl
+      .flatMap((entry) =>
+        entry.scheme === 'auth' ? own.map((one) => ({ ...entry, ...one })) : entry,
+      )
+      .filter((entry) => entry.perms !== 0 && this.hasOwnHash(entry));
+    return new Set(usable.map(({ id }) => userOf(id)));
+  }
+}
+
+function invalid(message: string): SubtreeError {
+  return new SubtreeError('invalidACL', message);
+}

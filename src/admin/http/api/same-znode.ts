@@ -1,0 +1,104 @@
+// A znode that is deleted and created again starts at version 0, so only its czxid tells it from
+// the earlier one. No transaction can require a czxid, so it is compared just before the write.
+import * as z from 'zod';
+import { utf8Encode } from '../../../base/utf8.ts';
+import { Op } from '../../../protocol/constants.ts';
+import type { RecordOf } from '../../../protocol/records.ts';
+import { SubtreeError } from '../../../subtree/errors.ts';
+import type { TreeClient } from '../../../subtree/tree.ts';
+import type { HttpCall } from '../call.ts';
+
+export const czxidSchema: z.ZodOptional<z.ZodString> = z
+  .string()
+  .regex(/^0x[0-9a-fA-F]{1,16}$/, 'must be a zxid such as 0x100000005')
+  .optional();
+
+/** Includes every write that any server has acknowledged. Needs the read or admin permission. */
+export async function currentAcl(
+  { session }: HttpCall,
+  path: string,
+): Promise<RecordOf<'GetACLResponse'>> {
+  await session.call(Op.sync, { path });
+  return session.call(Op.getACL, { path });
+}
+
+/** The znode that a caller has read. Without a czxid, every znode at the path matches. */
+export class ExpectedZnode {
+  private readonly call: HttpCall;
+  private readonly path: string;
+  private readonly czxid: string | undefined;
+
+  private constructor(call: HttpCall, path: string, czxid: string | undefined) {
+    this.call = call;
+    this.path = path;
+    this.czxid = czxid;
+  }
+
+  /** Rejects if the path has another znode by now. */
+  static async check(
+    call: HttpCall,
+    path: string,
+    czxid: string | undefined,
+  ): Promise<ExpectedZnode> {
+    const expected = new ExpectedZnode(call, path, czxid);
+    if (czxid !== undefined) expected.compare((await currentAcl(call, path)).stat.czxid);
+    return expected;
+  }
+
+  /** The stat in the reply to a write shows whether a replacement overtook that write. */
+  warningsAfter({ czxid }: RecordOf<'Stat'>): string[] {
+    if (this.matches(czxid)) return [];
+    return [
+      `${this.path} was deleted and created again during the request, and the change was applied to the new znode`,
+    ];
+  }
+
+  /** Compares again after each read of the znode, for a job that copies it. */
+  asSource(tree: TreeClient): TreeClient {
+    const checked = <T>(path: string, result: T): T => {
+      if (path === this.path) this.compareLocally();
+      return result;
+    };
+    return {
+      ...tree,
+      list: async (path, options) => checked(path, await tree.list(path, options)),
+      getExact: async (path) => checked(path, await tree.getExact(path)),
+    };
+  }
+
+  /** Compares again before each write, because listing a subtree can take seconds. */
+  asTarget(tree: TreeClient): TreeClient {
+    const checked =
+      <A extends unknown[]>(write: (...args: A) => Promise<void>) =>
+      async (...args: A): Promise<void> => {
+        this.compareLocally();
+        await write(...args);
+      };
+    return {
+      ...tree,
+      commit: checked(tree.commit),
+      setAcl: checked(tree.setAcl),
+      ...(tree.deleteAtomically && { deleteAtomically: checked(tree.deleteAtomically) }),
+    };
+  }
+
+  private compareLocally(): void {
+    if (this.czxid === undefined) return;
+    const { tree } = this.call.session.connection.context.state;
+    const bytes = utf8Encode(this.path);
+    const row = tree.find(bytes, 0, bytes.length);
+    if (row !== 0) this.compare(tree.czxid(row));
+  }
+
+  private compare(czxid: number): void {
+    if (this.matches(czxid)) return;
+    throw new SubtreeError(
+      'conflict',
+      `${this.path} was deleted and created again after it was read; read it again`,
+    );
+  }
+
+  private matches(czxid: number): boolean {
+    return this.czxid === undefined || Number(this.czxid) === czxid;
+  }
+}

@@ -1,0 +1,92 @@
+// Requests whose znode is not what the caller takes it for: created again, or half-loaded.
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { InProcessSession } from '../admin/http/session.ts';
+import { Op } from '../protocol/constants.ts';
+import { GuardAction } from '../protocol/exact.ts';
+import { exactly, treeOf } from '../subtree/subtree.test-helper.ts';
+import { startHttp, superClient } from './http.test-helper.ts';
+
+const acl = [{ scheme: 'world', id: 'anyone', perms: 'ra' }];
+const REQUESTS = {
+  save: (czxid) => ['PUT', 'node?path=/a', { text: 'mine', version: 0, czxid }],
+  delete: (czxid) => ['DELETE', `node?path=/a&version=0&czxid=${czxid}`],
+  acl: (czxid) => ['PUT', 'acl?path=/a', { acl, version: 0, czxid }],
+  child: (parentCzxid) => ['POST', 'node?path=/a/b', { parentCzxid }],
+  deleteAll: (czxid) => ['POST', 'subtree/delete?path=/a', { znodes: 1, czxid }],
+  aclAll: (czxid) => ['POST', 'subtree/acl?path=/a', { mode: 'set', acl, czxid }],
+  copy: (czxid) => ['POST', 'subtree/copy?path=/a', { to: '/b', czxid }],
+  move: (czxid) => ['POST', 'subtree/move?path=/a', { to: '/b', czxid }],
+  export: (czxid) => ['GET', `subtree/export?path=/a&czxid=${czxid}`],
+} satisfies Record<string, (czxid: string) => [string, string, object?]>;
+type Name = keyof typeof REQUESTS;
+
+async function start() {
+  const { run, http } = await startHttp();
+  const zk = await superClient(run);
+  await zk.create('/a', 'first');
+  const czxid = async (): Promise<string> => (await http.get('node?path=/a')).json.stat.czxid;
+  const replace = () => zk.multi().delete('/a').create('/a', 'second').commit();
+  const send = (name: Name, expected: string) => {
+    const [method, path, body] = REQUESTS[name](expected);
+    return http.send(method, path, body);
+  };
+  return { http, zk, czxid, replace, send };
+}
+
+/** Runs `action` just before the server sends the nth request of this type for an HTTP caller. */
+function beforeRequest(type: number, nth: number, action: () => Promise<unknown>): void {
+  const { call } = InProcessSession.prototype;
+  let count = 0;
+  const spy = vi.spyOn(InProcessSession.prototype, 'call');
+  spy.mockImplementation(async function (this: InProcessSession, ...args) {
+    if (args[0] === type && ++count === nth) await action();
+    return call.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
+}
+
+it.each(Object.keys(REQUESTS) as Name[])('%s compares the czxid', async (name) => {
+  const { zk, czxid, replace, send } = await start();
+  const old = await czxid();
+  await replace();
+  const before = await exactly(zk, '/');
+  expect(await send(name, old)).toMatchObject({ status: 409, json: { code: 'conflict' } });
+  expect((await send(name, '12')).status).toBe(400);
+  expect(await exactly(zk, '/')).toEqual(before);
+  expect((await send(name, await czxid())).status).toBeLessThan(300);
+});
+
+it.each(['deleteAll', 'aclAll', 'copy', 'move', 'export'] as const)(
+  '%s notices a replacement after its first comparison',
+  async (name) => {
+    const { zk, czxid, replace, send } = await start();
+    beforeRequest(Op.sync, 2, replace);
+    expect((await send(name, await czxid())).json.code).toBe('conflict');
+    expect([(await zk.exists('/a'))?.aversion, await zk.exists('/b')]).toEqual([0, null]);
+  },
+);
+
+it('reports a write that a replacement has overtaken', async () => {
+  const { czxid, replace, send } = await start();
+  beforeRequest(Op.setData, 1, replace);
+  const { json } = await send('save', await czxid());
+  expect(json.warnings).toEqual([expect.stringContaining('applied to the new znode')]);
+});
+
+it('warns of a guarded source in a copy and an export', async () => {
+  const { http, zk } = await start();
+  await zk.create('/a/€');
+  const warnings = async (to: string) => [
+    (await http.send('POST', 'subtree/copy?path=/a', { to, dryRun: true })).json.warnings,
+    (await http.send('POST', 'subtree/copy?path=/a', { to })).json.warnings,
+    (await http.open('GET', 'subtree/export?path=/a')).resume().headers['quoll-warning'],
+  ];
+  expect(await warnings('/whole')).toEqual([undefined, undefined, undefined]);
+  await treeOf(zk).guard('/a/€', GuardAction.blockWrites, 'load');
+  const text = 'may be incomplete, because an unfinished load guards it';
+  expect(await warnings('/half')).toEqual([
+    [`/a/€ ${text}`],
+    [`/a/€ ${text}`],
+    `/a/%E2%82%AC ${text}`,
+  ]);
+});
