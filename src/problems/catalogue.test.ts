@@ -49,7 +49,7 @@ const INDIRECT = [
   // They log the message of a reason, which has an entry.
   'admin/service-log.ts: message',
   'runtime/lineage/lineage.ts: message',
-  'runtime/roles/member-peering.ts: message',
+  'runtime/roles/no-leader-reporter.ts: message',
   // See peers-unencrypted and archive-accepts-plain.
   'cluster/transport/key-file.ts: this.purpose.plain',
   // The server restarts itself, and another message explains why.

@@ -13,7 +13,7 @@ import { NodeClock } from '../../io/node/clock.ts';
 import { NodeNetwork } from '../../io/node/network.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
 import { ensembleOf } from '../ensemble.test-helper.ts';
-import { NOT_A_MEMBER } from '../roles/member-peering.ts';
+import { NOT_A_MEMBER } from '../roles/known-peers.ts';
 
 const OTHER_ID = new Uint8Array(16).fill(7);
 

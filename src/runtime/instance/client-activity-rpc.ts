@@ -1,7 +1,8 @@
 import { processName } from '../../cluster/admission/duplicate-ids.ts';
 import { ClientActivityRpc } from '../../cluster/client-activity-rpc.ts';
 import { type Hello, sameId } from '../../cluster/transport/hello.ts';
-import { MemberPeering, NOT_A_MEMBER } from '../roles/member-peering.ts';
+import { NOT_A_MEMBER } from '../roles/known-peers.ts';
+import { MemberPeering } from '../roles/member-peering.ts';
 import type { Peering } from '../roles/peering.ts';
 import { ReplicatedRole } from '../roles/replicated.ts';
 import type { ReplicaInputs } from './create-replica.ts';
@@ -40,7 +41,7 @@ export function startClientActivityRpc(
       addressOf: (serverId) => member.peers.welcomeOf(serverId)?.address,
       observers: () => member.observers.identities,
     },
-    refuse: member === null ? refuseUnlisted : (hello) => member.refuseNonMember(hello),
+    refuse: member === null ? refuseUnlisted : (hello) => member.known.refuseNonMember(hello),
   });
   questions.start();
   return questions;

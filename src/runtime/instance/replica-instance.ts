@@ -146,7 +146,7 @@ export class ReplicaInstance {
       isConnected: (id) => peering?.isConnected(id) === true,
       clientPort: () => options.listener.port,
       admission: () => member?.admissionStatus ?? null,
-      diagnosis: () => member?.diagnosis ?? null,
+      diagnosis: () => member?.noLeaderReporter.diagnosis ?? null,
     });
     this.context = this.createContext(disk);
     status.latencies.follow(this.context);
