@@ -1,3 +1,4 @@
+import { Backoff } from '../base/backoff.ts';
 import { type Clock, sleep } from '../io/clock.ts';
 import {
   type FirstVersions,
@@ -86,6 +87,7 @@ export class RetryingStore implements ObjectStore {
 
   private async retry<T>(request: () => Promise<T>): Promise<T> {
     let failingSinceMs: number | null = null;
+    const backoff = new Backoff(FIRST_PAUSE_MS, PAUSE_MS_MAX);
     for (let attempt = 1; ; attempt++) {
       try {
         const result = await request();
@@ -103,7 +105,7 @@ export class RetryingStore implements ObjectStore {
           throw new UnreachableStoreError(error.message, false, error.isTransient);
         }
         if (hasAnswered && attempt === 1) this.onRetry(error);
-        await sleep(this.clock, Math.min(PAUSE_MS_MAX, FIRST_PAUSE_MS * 2 ** (attempt - 1)));
+        await sleep(this.clock, backoff.next());
       }
     }
   }

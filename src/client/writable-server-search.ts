@@ -1,3 +1,4 @@
+import { Backoff } from '../base/backoff.ts';
 import type { Peer } from '../io/network.ts';
 import { ask } from './ask.ts';
 import type { SessionDriver } from './engine.ts';
@@ -13,7 +14,7 @@ const WRITABLE = 'rw';
  */
 export class WritableServerSearch {
   private readonly engine: SessionDriver;
-  private everyMs = EVERY_MIN_MS;
+  private readonly backoff = new Backoff(EVERY_MIN_MS, EVERY_MAX_MS);
   /** Cancels the next probe. Null while no search is running. */
   private callOff: (() => void) | null = null;
 
@@ -29,14 +30,13 @@ export class WritableServerSearch {
       this.callOff?.();
       this.callOff = null;
     } else if (this.callOff === null) {
-      this.everyMs = EVERY_MIN_MS;
+      this.backoff.reset();
       this.plan();
     }
   }
 
   private plan(): void {
-    this.callOff = this.engine.clock.after(this.everyMs, () => {
-      this.everyMs = Math.min(2 * this.everyMs, EVERY_MAX_MS);
+    this.callOff = this.engine.clock.after(this.backoff.next(), () => {
       for (const server of this.engine.session.hosts.all) void this.ask(server);
       this.plan();
     });

@@ -1,3 +1,4 @@
+import { Backoff } from '../../base/backoff.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { restAfterListingMs } from '../tuning.ts';
 import { ArchiveMaintenance, type SnapshotNeed } from './maintenance.ts';
@@ -25,7 +26,7 @@ export class UploadTaskScheduler {
   private isCheckingTip = false;
   private checkedKeys: readonly Uint8Array[];
   private dueMs = 0;
-  private failures = 0;
+  private readonly backoff: Backoff;
   private isStopped = false;
 
   constructor(
@@ -36,6 +37,7 @@ export class UploadTaskScheduler {
     onFailure: (error: Error) => void,
   ) {
     this.options = options;
+    this.backoff = new Backoff(RETRY_MS, options.tuning.maintenanceMs);
     this.progress = progress;
     this.writer = writer;
     this.onFailure = onFailure;
@@ -94,7 +96,7 @@ export class UploadTaskScheduler {
         const restMs = restAfterListingMs(await this.maintenance.checkTip(tip, onNeed), tuning);
         if (this.dueMs === dueMs) this.dueMs = Math.max(dueMs, clock.monotonicMs() + restMs);
       }
-      this.failures = 0;
+      this.backoff.reset();
     } catch (error) {
       this.retryLater(error);
     } finally {
@@ -133,9 +135,7 @@ export class UploadTaskScheduler {
 
   /** Backs off, because every attempt lists the whole history. */
   private retryLater(error: unknown): void {
-    const { clock, tuning } = this.options;
-    const delayMs = Math.min(tuning.maintenanceMs, RETRY_MS * 2 ** this.failures++);
-    this.dueMs = clock.monotonicMs() + delayMs;
+    this.dueMs = this.options.clock.monotonicMs() + this.backoff.next();
     if (!(error instanceof UploadCancelledError)) this.onFailure(errorOf(error));
   }
 }

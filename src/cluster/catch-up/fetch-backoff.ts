@@ -1,3 +1,4 @@
+import { Backoff } from '../../base/backoff.ts';
 import type { DiskError } from '../../io/disk.ts';
 import { SnapshotSpaceError } from '../../storage/install.ts';
 import type { PeerIo } from '../transport/listener.ts';
@@ -14,7 +15,7 @@ const SPACE_CHECK_MS = 250;
  */
 export class FetchBackoff {
   private readonly io: Pick<PeerIo, 'nowMs' | 'logger'>;
-  private pauseMs = PAUSE_MS_MIN;
+  private readonly pause = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
   /** When the current pause began. */
   private sinceMs = 0;
   /** When the free disk space was last checked. */
@@ -27,12 +28,12 @@ export class FetchBackoff {
   }
 
   get isOver(): boolean {
-    return this.io.nowMs() - this.sinceMs >= this.pauseMs;
+    return this.io.nowMs() - this.sinceMs >= this.pause.delay;
   }
 
   beginRound(): void {
-    const doubledMs = Math.min(2 * this.pauseMs, PAUSE_MS_MAX);
-    this.pauseMs = this.spaceError === null ? PAUSE_MS_MIN : doubledMs;
+    if (this.spaceError === null) this.pause.reset();
+    else this.pause.next();
     this.sinceMs = this.io.nowMs();
     this.spaceError = null;
   }

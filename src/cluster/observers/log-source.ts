@@ -1,3 +1,5 @@
+import { Backoff } from '../../base/backoff.ts';
+
 /** The delay before the tree is tried again. It doubles with each failure. */
 const TRIAL_MS_MIN = 2_000;
 const TRIAL_MS_MAX = 64_000;
@@ -25,8 +27,7 @@ export class LogSourceSelector {
   private readonly lagMsMax: number;
   /** When the broadcast tree may next be tried. */
   private trialAtMs: number;
-  /** The backoff before the next trial, which doubles with each failure. */
-  private trialMs = TRIAL_MS_MIN;
+  private readonly trialBackoff = new Backoff(TRIAL_MS_MIN, TRIAL_MS_MAX);
   /** The slot that is missing, and since when; null: none is. */
   private missing: { readonly slot: number; readonly sinceMs: number } | null = null;
   /** The first slot that the voter has reported. It may have been decided long before. */
@@ -68,12 +69,11 @@ export class LogSourceSelector {
     const isLate = this.missing !== null && nowMs - this.missing.sinceMs > lagMsMax;
     if (this.tree.isThere && !isLate) {
       // The tree has worked for a long time, so reset the backoff.
-      if (nowMs - this.trialAtMs > TRIAL_MS_MAX) this.trialMs = TRIAL_MS_MIN;
+      if (nowMs - this.trialAtMs > TRIAL_MS_MAX) this.trialBackoff.reset();
       return false;
     }
     this.isUsed = false;
-    this.trialAtMs = nowMs + this.trialMs;
-    this.trialMs = Math.min(2 * this.trialMs, TRIAL_MS_MAX);
+    this.trialAtMs = nowMs + this.trialBackoff.next();
     return true;
   }
 }

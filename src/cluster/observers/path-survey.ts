@@ -1,3 +1,4 @@
+import { Backoff } from '../../base/backoff.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import type { UpstreamLink } from './upstream-link.ts';
 import { betterVoters, isMuchLonger, type VoterPath } from './voter-choice.ts';
@@ -42,7 +43,7 @@ export class PathSurvey {
   private incompleteSurveys = 0;
   private validUntilMs = 0;
   private validMs = VALID_MS_MIN;
-  private checkMs = CHECK_MS;
+  private readonly checkBackoff = new Backoff(CHECK_MS, CHECK_MS_MAX);
 
   constructor(options: PathSurveyOptions) {
     this.options = options;
@@ -55,7 +56,7 @@ export class PathSurvey {
   restart(): void {
     this.chosen = null;
     this.validMs = VALID_MS_MIN;
-    this.checkMs = CHECK_MS;
+    this.checkBackoff.reset();
     this.wait(SETTLE_MS);
   }
 
@@ -68,8 +69,7 @@ export class PathSurvey {
       this.enter('checking', SETTLE_MS);
     } else if (this.phase === 'checking') {
       if (this.isGood(current)) {
-        this.wait(this.checkMs);
-        this.checkMs = Math.min(2 * this.checkMs, CHECK_MS_MAX);
+        this.wait(this.checkBackoff.next());
         return undefined;
       }
       if (isOver || current.path.count >= CHECK_PROBES) this.dialOthers(current);
@@ -104,7 +104,7 @@ export class PathSurvey {
     this.chosen = next ?? pathOf(current);
     this.validMs = Math.min(2 * this.validMs, validMsMax);
     this.validUntilMs = nowMs() + this.validMs;
-    this.checkMs = CHECK_MS;
+    this.checkBackoff.reset();
     this.wait(CHECK_MS);
     return usable.find(({ member }) => member.serverId === next?.serverId);
   }

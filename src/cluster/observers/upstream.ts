@@ -1,4 +1,5 @@
 import type { Anchor } from '../../base/anchor.ts';
+import { Backoff } from '../../base/backoff.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import { SCHEDULE } from '../../io/schedule.ts';
@@ -71,7 +72,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   /** A link being opened. The current one stays in use until this one is welcomed. */
   private candidate: UpstreamLink | null = null;
   private nextVoter: number;
-  private retryMs = RETRY_MS_MIN;
+  private readonly backoff = new Backoff(RETRY_MS_MIN, RETRY_MS_MAX);
   private stopRetry: () => void = () => {};
   private stopChecks: () => void = () => {};
   private checks = 0;
@@ -196,7 +197,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     const former = this.current;
     this.current = link;
     this.candidate = null;
-    this.retryMs = RETRY_MS_MIN;
+    this.backoff.reset();
     this.failures = this.checksLeaderless = 0;
     this.isPaused = false;
     this.gone = null;
@@ -349,11 +350,10 @@ export class Upstream implements PeerPort, UpstreamListener {
     const { clock, onLost } = this.options;
     if (this.replica === null) return;
     this.stopRetry();
-    this.stopRetry = clock.after(this.retryMs, () => {
+    this.stopRetry = clock.after(this.backoff.delay, () => {
       if (this.candidate === null && this.current === null) this.seek();
     });
-    if (this.retryMs === RETRY_MS_MAX) onLost();
-    this.retryMs = Math.min(this.retryMs * 2, RETRY_MS_MAX);
+    if (this.backoff.next() === RETRY_MS_MAX) onLost();
   }
 
   private check(wasStalled: boolean): void {

@@ -1,3 +1,4 @@
+import { Backoff } from '../../base/backoff.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -77,7 +78,7 @@ export class OutLink {
   private readonly refusing = new Set<Peer>();
   /** Attempts since a server last answered at any address. */
   private unanswered = 0;
-  private retryMs = RETRY_MS_MIN;
+  private readonly backoff = new Backoff(RETRY_MS_MIN, RETRY_MS_MAX);
   /** Cancels the current attempt, or the wait for the next one. */
   private giveUp: () => void = () => {};
   private isClosed = false;
@@ -239,7 +240,7 @@ export class OutLink {
     this.latest = welcome;
     this.refusal = null;
     this.loggedReasons.clear();
-    this.retryMs = RETRY_MS_MIN;
+    this.backoff.reset();
     this.frames = frames;
     this.outages = new OutageEndDetector({
       io,
@@ -269,7 +270,7 @@ export class OutLink {
     }
     this.refusal = reason;
     this.noteRefusing(address);
-    this.retryMs = RETRY_MS_MAX;
+    this.backoff.delay = RETRY_MS_MAX;
     frames.destroy();
   }
 
@@ -324,8 +325,7 @@ export class OutLink {
   private retry(): void {
     if (this.isClosed) return;
     this.isWaiting = true;
-    this.giveUp = this.options.clock.after(this.retryMs, () => this.dial());
-    this.retryMs = Math.min(this.retryMs * 2, RETRY_MS_MAX);
+    this.giveUp = this.options.clock.after(this.backoff.next(), () => this.dial());
   }
 }
 

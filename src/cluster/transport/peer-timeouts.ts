@@ -10,7 +10,7 @@ const SAME_OUTAGE_MS = 1_000;
 /** Callers announce addresses, so their number has no other bound. */
 const RECORDS_MAX = 4_096;
 
-interface Backoff {
+interface TimeoutRecord {
   readonly limitMs: number;
   readonly isRaised: boolean;
   notedMs: number;
@@ -23,7 +23,7 @@ interface Backoff {
 export class PeerTimeouts {
   readonly configured: Timeouts;
   private readonly nowMs: () => number;
-  private readonly backoffs = new Map<string, Backoff>();
+  private readonly backoffs = new Map<string, TimeoutRecord>();
 
   constructor(configured: Timeouts, nowMs: () => number) {
     this.configured = configured;
@@ -75,7 +75,7 @@ export class PeerTimeouts {
     return true;
   }
 
-  private find(name: TimeoutName, subject: Subject): Backoff | undefined {
+  private find(name: TimeoutName, subject: Subject): TimeoutRecord | undefined {
     if (this.backoffs.size === 0) return undefined;
     const known = this.backoffs.get(keyOf(name, subject));
     return known !== undefined && this.nowMs() - known.notedMs < RESET_INTERVAL_MS

@@ -1,3 +1,4 @@
+import { Backoff } from '../../base/backoff.ts';
 import type { Clock } from '../../io/clock.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
@@ -22,19 +23,19 @@ export interface SnapshotRetryOptions {
  */
 export function startSnapshotRetry(options: SnapshotRetryOptions): () => void {
   const { clock, state, storage, snapshotter, writeSnapshot } = options;
-  let checksBetween = 0;
+  const backoff = new Backoff(CHECKS_BETWEEN_MIN, CHECKS_BETWEEN_MAX);
   let checksLeft = 0;
   /** `snapshotter.failed` at the last request; null if none is open. */
   let failures: number | null = null;
   return startTask(clock, 'snapshotRetry', () => {
     if (!snapshotter.isFailing) {
-      checksBetween = checksLeft = 0;
+      backoff.reset();
+      checksLeft = 0;
       failures = null;
       return;
     }
     if (failures !== null && snapshotter.failed > failures) {
-      checksBetween = Math.min(CHECKS_BETWEEN_MAX, 2 * checksBetween || CHECKS_BETWEEN_MIN);
-      checksLeft = checksBetween;
+      checksLeft = backoff.next();
       failures = null;
     }
     if (checksLeft-- > 0 || snapshotter.isWriting) return;
