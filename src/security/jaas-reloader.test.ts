@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { parsePasswords } from './jaas-passwords.ts';
-import { JaasReloader } from './jaas-reloader.ts';
+import { jaasReloader } from './jaas-reloader.ts';
 
 const source = {
   path: 'jaas.conf',
@@ -19,7 +19,7 @@ function start() {
   const [onChange, readFile, error] = [vi.fn(), vi.fn(), vi.fn()];
   const initial = parsePasswords(jaas('old', 'old'), source);
   const logger = { info: () => {}, error };
-  const reloader = new JaasReloader({ source, initial, logger, readFile, onChange });
+  const reloader = jaasReloader({ source, initial, logger, readFile, onChange });
   const reload = (text: string) => {
     readFile.mockResolvedValue(text);
     return reloader.reload();

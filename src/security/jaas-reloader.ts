@@ -1,4 +1,4 @@
-import { errorOf } from '../base/error-of.ts';
+import { FileReloader } from '../io/file-reloader.ts';
 import type { Logger } from '../io/logger.ts';
 import { JaasError } from './jaas.ts';
 import { type JaasPasswords, type JaasSource, parsePasswords } from './jaas-passwords.ts';
@@ -13,48 +13,28 @@ export interface JaasReloaderOptions {
 }
 
 /** Follows the passwords in the JAAS file. An invalid file leaves the previous ones in use. */
-export class JaasReloader {
-  private readonly options: JaasReloaderOptions;
-  private current: string;
-  private lastFailure: string | null = null;
-  private reloading: Promise<void> = Promise.resolve();
-
-  constructor(options: JaasReloaderOptions) {
-    this.options = options;
-    this.current = comparable(options.initial);
-  }
-
-  get hasFailedReload(): boolean {
-    return this.lastFailure !== null;
-  }
-
-  reload(): Promise<void> {
-    this.reloading = this.reloading
-      .then(() => this.loadIfChanged())
-      .catch((error: unknown) => this.logFailure(errorOf(error)));
-    return this.reloading;
-  }
-
-  private async loadIfChanged(): Promise<void> {
-    const { source, initial, logger, readFile, onChange } = this.options;
-    const passwords = parsePasswords(await readFile(source.path), source);
+export function jaasReloader(options: JaasReloaderOptions): FileReloader {
+  const { source, initial, logger, readFile, onChange } = options;
+  const { path } = source;
+  let current = comparable(initial);
+  const loadIfChanged = async (): Promise<void> => {
+    const passwords = parsePasswords(await readFile(path), source);
     rejectEmptyPasswords(passwords.clients, initial.clients);
     rejectEmptyPasswords(passwords.peers?.users, initial.peers?.users);
-    this.lastFailure = null;
-    if (comparable(passwords) === this.current) return;
-    this.current = comparable(passwords);
+    reloader.succeeded();
+    if (comparable(passwords) === current) return;
+    current = comparable(passwords);
     onChange(passwords);
-    logger.info({ path: source.path }, 'SASL passwords reloaded');
-  }
+    logger.info({ path }, 'SASL passwords reloaded');
+  };
+  const logFailure = (reason: string): void =>
+    logger.error({ path, reason }, 'cannot reload the JAAS file; keeping the previous passwords');
+  const reloader = new FileReloader(() => loadIfChanged().catch(throwWithLine), logFailure);
+  return reloader;
+}
 
-  private logFailure(error: Error): void {
-    const { source, logger } = this.options;
-    const reason = (error instanceof JaasError ? `line ${error.line}: ` : '') + error.message;
-    if (reason === this.lastFailure) return;
-    this.lastFailure = reason;
-    const fields = { path: source.path, reason };
-    logger.error(fields, 'cannot reload the JAAS file; keeping the previous passwords');
-  }
+function throwWithLine(error: unknown): never {
+  throw error instanceof JaasError ? new Error(`line ${error.line}: ${error.message}`) : error;
 }
 
 type Users = ReadonlyMap<string, string> | null | undefined;

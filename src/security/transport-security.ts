@@ -1,4 +1,5 @@
 import type { Finding } from '../base/finding.ts';
+import type { FileReloader } from '../io/file-reloader.ts';
 import type { Gssapi } from '../io/gssapi.ts';
 import type {
   PeerHandshake,
@@ -8,7 +9,7 @@ import type {
   TransportSecurity,
 } from '../io/transport-security.ts';
 import type { JaasPasswords, JaasSource } from './jaas-passwords.ts';
-import { JaasReloader } from './jaas-reloader.ts';
+import { jaasReloader } from './jaas-reloader.ts';
 import type { QuorumAuthConfig, QuorumTlsConfig } from './peers/config.ts';
 import { peerHandshake } from './peers/handshake.ts';
 import { kerberosMechanism, passwordMechanism } from './peers/mechanisms.ts';
@@ -63,7 +64,7 @@ class NodeTransportSecurity implements TransportSecurity {
   failingPeers: () => readonly number[] = () => [];
   onPeerCredentialsChanged: () => void = () => {};
   onClientPasswords: TransportSecurity['onClientPasswords'] = () => {};
-  private jaas: JaasReloader | null = null;
+  private jaas: FileReloader | null = null;
   private readonly services = new Map<'client' | 'quorum', TlsService>();
   private readonly config: Config;
   private readonly io: SecurityIo;
@@ -112,7 +113,7 @@ class NodeTransportSecurity implements TransportSecurity {
     const { sasl, quorumAuth } = this.config;
     const credentials = quorumAuth?.credentials;
     const peers = credentials !== undefined && 'users' in credentials ? credentials : null;
-    this.jaas = new JaasReloader({
+    this.jaas = jaasReloader({
       source,
       initial: { clients: sasl?.users ?? null, peers },
       logger: this.io.logger,
@@ -147,7 +148,7 @@ class NodeTransportSecurity implements TransportSecurity {
 
   get hasFailedReload(): boolean {
     return (
-      this.jaas?.hasFailedReload ||
+      this.jaas?.hasFailed ||
       [...this.services.values()].some(({ context }) => context.hasFailedReload)
     );
   }

@@ -2,6 +2,7 @@ import { parseKeyLines } from '../../base/key-lines.ts';
 import { CONFIG_FILE_BYTES_MAX } from '../../base/limits.ts';
 import { decodeTextFile } from '../../base/text-file.ts';
 import type { Disk } from '../../io/disk.ts';
+import { FileReloader } from '../../io/file-reloader.ts';
 import type { Logger } from '../../io/logger.ts';
 
 export interface KeyFileOptions {
@@ -35,9 +36,10 @@ export class KeyFile {
   private readonly purpose: KeyPurpose;
   private readonly listeners = new Set<Listener>();
   private text: string | null = null;
-  /** What was wrong with the file when it was last read. */
-  private trouble: string | null = null;
-  private isReading = false;
+  private readonly reloader = new FileReloader(
+    () => this.loadIfChanged(),
+    (reason) => this.logFailure(reason),
+  );
 
   constructor(options: KeyFileOptions) {
     this.options = options;
@@ -45,7 +47,7 @@ export class KeyFile {
   }
 
   get hasFailedReload(): boolean {
-    return this.trouble !== null;
+    return this.reloader.hasFailed;
   }
 
   /** Throws if no keys can be read at startup, so that nothing is sent unencrypted. */
@@ -67,29 +69,18 @@ export class KeyFile {
 
   /** Reads the file again. An invalid file leaves the keys unchanged. */
   async reload(): Promise<void> {
-    if (this.isReading || this.text === null) return;
-    this.isReading = true;
-    try {
-      this.take(await this.read());
-    } catch (error) {
-      this.logFailure(error instanceof Error ? error.message : String(error));
-    } finally {
-      this.isReading = false;
-    }
+    if (this.text !== null && this.reloader.pending === 0) await this.reloader.reload();
   }
 
-  private take(text: string): void {
-    const { logger } = this.options;
+  private async loadIfChanged(): Promise<void> {
+    const text = await this.read();
     const keys = parseKeyLines(text);
-    if (typeof keys === 'string') {
-      this.logFailure(keys);
-      return;
-    }
-    this.trouble = null;
+    if (typeof keys === 'string') throw new Error(keys);
+    this.reloader.succeeded();
     if (text === this.text) return;
     this.text = text;
     this.keys = keys;
-    logger.info({ keys: keys.length }, this.purpose.reloaded);
+    this.options.logger.info({ keys: keys.length }, this.purpose.reloaded);
     this.warn(keys);
     for (const listener of [...this.listeners]) listener(keys);
   }
@@ -100,8 +91,6 @@ export class KeyFile {
   }
 
   private logFailure(trouble: string): void {
-    if (trouble === this.trouble) return;
-    this.trouble = trouble;
     const { logger, path } = this.options;
     logger.error({ path, trouble }, 'invalid key file; keeping the previous keys');
   }

@@ -2,6 +2,7 @@ import { constants, createHash, type X509Certificate } from 'node:crypto';
 import type { SecureContext, SecureContextOptions } from 'node:tls';
 import { errorOf } from '../../base/error-of.ts';
 import type { Clock } from '../../io/clock.ts';
+import { FileReloader } from '../../io/file-reloader.ts';
 import type { Logger } from '../../io/logger.ts';
 import { protocolOptions } from './cipher-suites.ts';
 import type { TlsConfig } from './config.ts';
@@ -64,11 +65,11 @@ export class TlsContext {
   /** Of the files that were last read, and of those in use. */
   private fingerprint: string;
   private loadedFingerprint: string;
-  /** False if the files in use have changed or disappeared, and the reload has failed. */
-  private isCurrent = true;
-  private lastFailure: string | null = null;
   private warnedMs = Number.NEGATIVE_INFINITY;
-  private reloading: Promise<void> = Promise.resolve();
+  private readonly reloader = new FileReloader(
+    () => this.loadIfChanged(),
+    (reason) => this.logFailure(reason),
+  );
 
   private constructor(config: TlsConfig, io: TlsIo, files: Files, material: TlsMaterial) {
     this.config = config;
@@ -109,26 +110,21 @@ export class TlsContext {
   }
 
   get hasFailedReload(): boolean {
-    return this.both.some((context) => !context.isCurrent);
+    return this.both.some((context) => context.reloader.hasFailed);
   }
 
   /** Affects new connections only. Invalid files leave the previous certificates in use. */
   async reload(): Promise<void> {
-    for (const context of this.both) await context.reloadOwn();
-  }
-
-  private reloadOwn(): Promise<void> {
-    this.reloading = this.reloading
-      .then(() => this.loadIfChanged())
-      .catch((error: unknown) => this.logFailure(errorOf(error).message))
-      .then(() => this.checkExpiry());
-    return this.reloading;
+    for (const context of this.both) {
+      await context.reloader.reload();
+      context.checkExpiry();
+    }
   }
 
   private async loadIfChanged(): Promise<void> {
     const { config, io } = this;
     const files = await readFiles(config);
-    if (files.fingerprint === this.loadedFingerprint) this.isCurrent = true;
+    if (files.fingerprint === this.loadedFingerprint) this.reloader.hasFailed = false;
     if (files.fingerprint === this.fingerprint) return;
     this.fingerprint = files.fingerprint;
     const material = await decode(config, files);
@@ -138,9 +134,8 @@ export class TlsContext {
     }
     this.material = material;
     this.loadedFingerprint = files.fingerprint;
-    this.isCurrent = true;
+    this.reloader.succeeded();
     this.onReloaded();
-    this.lastFailure = null;
     this.warnedMs = Number.NEGATIVE_INFINITY;
     const fields = { path: config.keyStore.path, expires: material.certificate.validTo };
     io.logger.info(fields, 'TLS certificates reloaded');
@@ -161,9 +156,6 @@ export class TlsContext {
   }
 
   private logFailure(reason: string): void {
-    this.isCurrent = false;
-    if (reason === this.lastFailure) return;
-    this.lastFailure = reason;
     this.reloadFailures++;
     this.io.logger.error({ reason }, 'cannot reload TLS certificates; keeping the previous ones');
   }
