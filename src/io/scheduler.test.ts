@@ -137,12 +137,12 @@ it('goes on after a task has thrown', () => {
 });
 
 it.each([
-  { stalls: 5, stallMs: 300, runMs: 50, isStarved: true },
-  { stalls: 4, stallMs: 300, runMs: 50, isStarved: false },
-  { stalls: 20, stallMs: 200, runMs: 400, isStarved: false },
-  { stalls: 20, stallMs: 100, runMs: 50, isStarved: false },
-  { stalls: 5, stallMs: 60_000, runMs: 50, isStarved: false },
-])('is starved for 5 s after frequent stalls: %j', ({ stalls, stallMs, runMs, isStarved }) => {
+  { stalls: 5, stallMs: 300, runMs: 50, stallsOften: true },
+  { stalls: 4, stallMs: 300, runMs: 50, stallsOften: false },
+  { stalls: 20, stallMs: 200, runMs: 400, stallsOften: false },
+  { stalls: 20, stallMs: 100, runMs: 50, stallsOften: false },
+  { stalls: 5, stallMs: 60_000, runMs: 50, stallsOften: false },
+])('reports frequent stalls for 5 s: %j', ({ stalls, stallMs, runMs, stallsOften }) => {
   const { time, scheduler, runUntil, record } = setUp();
   record('consensus');
   for (let stall = 0; stall < stalls; stall++) {
@@ -150,7 +150,7 @@ it.each([
     runUntil(time.nowMs + runMs);
   }
   runUntil(time.nowMs + 4_000);
-  expect(scheduler.isStarved).toBe(isStarved);
+  expect(scheduler.stallsOften).toBe(stallsOften);
   runUntil(time.nowMs + 1_000);
-  expect(scheduler.isStarved).toBe(false);
+  expect(scheduler.stallsOften).toBe(false);
 });

@@ -13,11 +13,11 @@ export type TaskBody = (stalledMs: number) => void;
 /** Shorter delays are normal on a busy machine, or under a CPU quota with its period of 100 ms. */
 const STALL_MS_MIN = 150;
 /**
- * This many stalls within `STARVED_MS` show a shortage of CPU time, if the process has run for less
- * than half of the time since the first. It then counts as starved for another `STARVED_MS`.
+ * This many stalls within `STALL_WINDOW_MS` are frequent, if the process has run for less than
+ * half of the time since the first. `stallsOften` then holds for another such period.
  */
-const STARVED_STALLS = 5;
-const STARVED_MS = 5_000;
+const FREQUENT_STALLS = 5;
+const STALL_WINDOW_MS = 5_000;
 /** No task rests for this long after the ensemble has changed, because more changes may follow. */
 const SETTLE_MS = 5_000;
 const SECOND_MS = 1_000;
@@ -158,7 +158,7 @@ export class Scheduler {
   private changedMs = 0;
   /** The latest stalls, oldest first. */
   private readonly stalls: Stall[] = [];
-  private starvedUntilMs = 0;
+  private stallsOftenUntilMs = 0;
 
   constructor(clock: SchedulerClock) {
     this.clock = clock;
@@ -176,10 +176,11 @@ export class Scheduler {
   /**
    * The process has been short of CPU time in the last seconds. Its peers usually have the same
    * quota, under which a garbage collection stops them for seconds. A server that only waits for
-   * such a peer stays within its quota, so it notices no stall during that wait.
+   * such a peer stays within its quota, so it notices no stall during that wait. The note
+   * `starved-cpu` has another test, in `SlownessMonitor`.
    */
-  get isStarved(): boolean {
-    return this.starvedUntilMs > 0 && this.nowMs < this.starvedUntilMs;
+  get stallsOften(): boolean {
+    return this.stallsOftenUntilMs > 0 && this.nowMs < this.stallsOftenUntilMs;
   }
 
   start(name: TaskName, body: TaskBody, periodMs: number = SCHEDULE[name].periodMs): PeriodicTask {
@@ -224,10 +225,11 @@ export class Scheduler {
   };
 
   private noteStall(fromMs: number, untilMs: number): void {
-    if (this.stalls.push({ fromMs, untilMs }) < STARVED_STALLS) return;
+    if (this.stalls.push({ fromMs, untilMs }) < FREQUENT_STALLS) return;
     const stalledMs = this.stalls.reduce((sum, stall) => sum + stall.untilMs - stall.fromMs, 0);
     const spanMs = untilMs - (this.stalls.shift() as Stall).fromMs;
-    if (spanMs <= STARVED_MS && 2 * stalledMs > spanMs) this.starvedUntilMs = untilMs + STARVED_MS;
+    if (spanMs <= STALL_WINDOW_MS && 2 * stalledMs > spanMs)
+      this.stallsOftenUntilMs = untilMs + STALL_WINDOW_MS;
   }
 
   private runDue(wokenMs: number, earlyMs: number): void {

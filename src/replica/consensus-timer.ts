@@ -5,9 +5,9 @@ import type { Paxos } from '../paxos/paxos.ts';
 
 export const TICK_MS: number = SCHEDULE.consensus.periodMs;
 /** A follower that is short of CPU time waits for its leader about four times as long. */
-const STARVED_TICK_MS = 4 * TICK_MS;
+const STALLING_TICK_MS = 4 * TICK_MS;
 /** It may count this many ticks in a row after a stall, which has slowed its count already. */
-const STARVED_BURST_TICKS = 5;
+const STALLING_BURST_TICKS = 5;
 
 /** `ticks` have passed since the last call, including those that the timer has slept through. */
 export type TickHandler = (stalledMs: number, ticks: number) => void;
@@ -24,7 +24,7 @@ export class ConsensusTimer {
   /** Null on a standalone server, which needs no ticks. */
   private task: PeriodicTask | null = null;
   private skippedTicks = 0;
-  /** The time that the ticks of a starved follower have used up. */
+  /** The time that the ticks of a follower with frequent stalls have used up. */
   private countedMs = 0;
 
   constructor(clock: Clock, paxos: Paxos, hasWork: () => boolean) {
@@ -86,11 +86,12 @@ export class ConsensusTimer {
   /** How many of these ticks Paxos may count. A leader or a candidate counts all of them. */
   private limitTicks(ticks: number): number {
     const { scheduler, paxos } = this;
-    if (!scheduler.isStarved || paxos.leaderId === null || paxos.role !== 'follower') return ticks;
+    if (!scheduler.stallsOften || paxos.leaderId === null || paxos.role !== 'follower')
+      return ticks;
     const { nowMs } = scheduler;
-    const fromMs = Math.max(this.countedMs, nowMs - STARVED_BURST_TICKS * STARVED_TICK_MS);
-    const counted = Math.min(ticks, Math.floor((nowMs - fromMs) / STARVED_TICK_MS));
-    this.countedMs = fromMs + counted * STARVED_TICK_MS;
+    const fromMs = Math.max(this.countedMs, nowMs - STALLING_BURST_TICKS * STALLING_TICK_MS);
+    const counted = Math.min(ticks, Math.floor((nowMs - fromMs) / STALLING_TICK_MS));
+    this.countedMs = fromMs + counted * STALLING_TICK_MS;
     return counted;
   }
 }

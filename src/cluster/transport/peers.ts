@@ -493,8 +493,8 @@ export class PeerConnections implements PeerPort, Connections {
     if (wasStalled) return;
     const { normalMs } = io.timeouts.configured.linkSilence;
     // Servers that are short of CPU time need seconds for the handshakes of new connections.
-    const starvedMs = schedulerOf(clock).isStarved ? normalMs : 0;
-    const leastMs = normalMs + Math.max(extraMs?.() ?? 0, starvedMs);
+    const stallMarginMs = schedulerOf(clock).stallsOften ? normalMs : 0;
+    const leastMs = normalMs + Math.max(extraMs?.() ?? 0, stallMarginMs);
     for (const [id, { frames }] of [...this.incoming]) {
       const silentMs = nowMs - frames.heardMs;
       if (io.timeouts.hasExpired('linkSilence', id, silentMs, leastMs)) frames.destroy();
