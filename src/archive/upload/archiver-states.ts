@@ -29,3 +29,21 @@ export type StoreState =
   | 'failing'
   /** A listing does not show that uploads work again, so only some server's upload ends it. */
   | 'failing-uploads';
+
+export type StepState =
+  /** The next tick begins a step, unless a failure has delayed it. */
+  | 'idle'
+  /** Ends when the step's requests have succeeded, or one has failed. */
+  | 'running';
+
+export type UploadPace =
+  /** Writes wait for the interval, and a standby for its peers. A shutdown ends it. */
+  | 'interval'
+  /** Uploads wait for neither. Nothing ends it. */
+  | 'flush';
+
+export type CheckpointState =
+  /** Ends when a tick falls inside a slot. */
+  | 'taken'
+  /** Ends when that slot is applied. */
+  | 'due';

@@ -4,7 +4,14 @@ import { sleep } from '../../io/clock.ts';
 import { LogRateLimiter } from '../../io/log-rate-limiter.ts';
 import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
 import { GENESIS, pointOf } from '../names.ts';
-import type { ArchiverRole, ListingState, StoreState } from './archiver-states.ts';
+import type {
+  ArchiverRole,
+  CheckpointState,
+  ListingState,
+  StepState,
+  StoreState,
+  UploadPace,
+} from './archiver-states.ts';
 import { LogUpload } from './log-upload.ts';
 import { LivenessMarkWriter } from './marks.ts';
 import { MissingArchiveDetector } from './missing-archive.ts';
@@ -86,11 +93,10 @@ export class Archiver implements ArchiveStatus {
   private role: ArchiverRole = 'stopped';
   private listing: ListingState = { kind: 'loading' };
   private storeState: StoreState = 'working';
-  private isStepping = false;
-  /** A shutdown has begun, so uploads wait neither for the interval nor for a peer. */
-  private isFlushing = false;
-  /** A tick fell inside a slot, so `applied` takes its checkpoint. */
-  private wantsCheckpoint = false;
+  private stepState: StepState = 'idle';
+  private pace: UploadPace = 'interval';
+  private checkpoint: CheckpointState = 'taken';
+  /** At the last step. Only a promotion makes the uploader stand by. */
   private wasLeader = false;
   private failuresInRow = 0;
   private lastError: string | null = null;
@@ -214,9 +220,9 @@ export class Archiver implements ArchiveStatus {
     this.role = 'standby';
     this.checkpointAtMs = this.nowMs;
     this.task = schedulerOf(this.options.clock).start('archive', () => {
-      const wasStepping = this.isStepping;
+      const wasIdle = this.stepState === 'idle';
       this.tick();
-      if (!wasStepping && !this.wantsCheckpoint && this.isCaughtUp) this.task?.rest();
+      if (wasIdle && this.checkpoint === 'taken' && this.isCaughtUp) this.task?.rest();
     });
   }
 
@@ -227,7 +233,7 @@ export class Archiver implements ArchiveStatus {
       this.checkpointAtMs = this.nowMs;
       this.task.wake();
     }
-    if (this.wantsCheckpoint) this.takeCheckpoint();
+    if (this.checkpoint === 'due') this.takeCheckpoint();
   }
 
   /** A peer has uploaded the object with this name. */
@@ -252,7 +258,7 @@ export class Archiver implements ArchiveStatus {
   async flush(): Promise<void> {
     const { clock } = this.options;
     const deadlineMs = this.nowMs + FLUSH_MS;
-    this.isFlushing = true;
+    this.pace = 'flush';
     while (this.isRunning && this.failuresInRow === 0 && this.nowMs < deadlineMs) {
       this.tick();
       const isRestorable =
@@ -282,23 +288,26 @@ export class Archiver implements ArchiveStatus {
   }
 
   private takeCheckpoint(): void {
-    this.wantsCheckpoint = false;
+    this.checkpoint = 'taken';
     this.progress.add(this.options.source.checkpoint(), this.checkpointAtMs);
     this.checkpointAtMs = this.nowMs;
   }
 
   private tick(): void {
-    if (this.options.source.isApplying()) this.wantsCheckpoint = true;
+    if (this.options.source.isApplying()) this.checkpoint = 'due';
     else this.takeCheckpoint();
     this.resumePoint.tick();
     // Maintenance would find the archive incomplete before the first mark.
-    this.taskScheduler.tick(this.isUploader && this.markWriter.last !== null && !this.isFlushing);
-    if (this.isStepping || this.progress.newest === null || this.nowMs < this.retryAtMs) return;
-    this.isStepping = true;
+    this.taskScheduler.tick(
+      this.isUploader && this.markWriter.last !== null && this.pace !== 'flush',
+    );
+    const isReady = this.stepState === 'idle' && this.nowMs >= this.retryAtMs;
+    if (!isReady || this.progress.newest === null) return;
+    this.stepState = 'running';
     this.step()
       .catch((error: unknown) => this.fail(errorOf(error)))
       .finally(() => {
-        this.isStepping = false;
+        this.stepState = 'idle';
       });
   }
 
@@ -316,21 +325,21 @@ export class Archiver implements ArchiveStatus {
     this.wasLeader = isLeader;
     if (isPromoted && this.hasPreferred) this.standBy('it leads now');
     if (this.isUploader) await this.checkRivals();
-    else await this.watch();
+    else await this.takeOverIfOverdue();
     if (this.isUploader) {
       await this.upload().catch((error: unknown) => {
         this.storeState = 'failing-uploads';
         throw error;
       });
     }
-    if (this.isCaughtUp && this.storeState === 'failing') this.recover();
+    if (this.isCaughtUp && this.storeState === 'failing') this.noteStoreWorks();
   }
 
   private get hasPreferred(): boolean {
     return (this.options.source.preferred()?.length ?? 0) > 0;
   }
 
-  private get sinceLookMs(): number {
+  private get listingAgeMs(): number {
     return this.listing.kind === 'current' ? this.nowMs - this.listing.atMs : Infinity;
   }
 
@@ -347,7 +356,7 @@ export class Archiver implements ArchiveStatus {
   private get graceMs(): number {
     const { source, tuning } = this.options;
     const preferred = source.preferred();
-    if (preferred === null || this.isFlushing) return 0;
+    if (preferred === null || this.pace === 'flush') return 0;
     // A slow store is no reason for all servers to upload at once.
     const { tookMs, endedMs } = this.writer.last;
     const slowMs = this.nowMs - endedMs < tuning.maintenanceMs ? 2 * tookMs : 0;
@@ -358,7 +367,7 @@ export class Archiver implements ArchiveStatus {
   private get isOverdue(): boolean {
     const { intervalMs, tuning } = this.options;
     const { pendingSinceMs, tip } = this.progress;
-    const waitMs = this.isFlushing || tip === null ? 0 : intervalMs;
+    const waitMs = this.pace === 'flush' || tip === null ? 0 : intervalMs;
     const dueMs =
       pendingSinceMs === null
         ? this.quietSinceMs + 1.5 * tuning.markMs
@@ -366,13 +375,13 @@ export class Archiver implements ArchiveStatus {
     return this.nowMs >= dueMs + this.graceMs;
   }
 
-  private async watch(): Promise<void> {
-    const isFirst = this.listing.kind !== 'current';
-    if (!isFirst && (await this.tipTracker.follow())) this.onRival();
-    if (!this.isOverdue && this.sinceLookMs < this.options.tuning.maintenanceMs) return;
+  private async takeOverIfOverdue(): Promise<void> {
+    const wasCurrent = this.listing.kind === 'current';
+    if (wasCurrent && (await this.tipTracker.follow())) this.onRival();
+    if (!this.isOverdue && this.listingAgeMs < this.options.tuning.maintenanceMs) return;
     const { rival } = await this.look();
     // After an outage every server is overdue, so the wait by rank starts again.
-    if (isFirst) this.quietSinceMs = this.nowMs;
+    if (!wasCurrent) this.quietSinceMs = this.nowMs;
     if (rival !== null) this.onRival();
     if (this.isOverdue && !this.canContinue && (await this.isLagging()))
       this.quietSinceMs = this.nowMs;
@@ -381,7 +390,7 @@ export class Archiver implements ArchiveStatus {
     this.role = 'uploader';
     this.markWriter.reset();
     this.taskScheduler.checkSoon();
-    const level = this.failuresInRow === 0 && !this.isFlushing ? 'info' : 'debug';
+    const level = this.failuresInRow === 0 && this.pace !== 'flush' ? 'info' : 'debug';
     this.options.logger[level](
       { url: this.options.objects.store.name },
       'uploading to the archive',
@@ -394,7 +403,7 @@ export class Archiver implements ArchiveStatus {
     if (position !== this.rivalProgress || this.progress.pendingSinceMs === null)
       this.quietSinceMs = this.nowMs;
     this.rivalProgress = position;
-    this.recover();
+    this.noteStoreWorks();
   }
 
   private async checkRivals(): Promise<void> {
@@ -404,7 +413,7 @@ export class Archiver implements ArchiveStatus {
     const periodMs = Math.min(tuning.maintenanceMs, mayHaveRival ? RIVAL_CHECK_MS : Infinity);
     const isDue =
       listing.kind !== 'current' ||
-      (this.uploads > listing.uploads && this.sinceLookMs >= periodMs);
+      (this.uploads > listing.uploads && this.listingAgeMs >= periodMs);
     if (!isDue) return;
     const { rival, hasObjects, isOvertaken, hasManyMarks } = await this.look();
     // Every listing begins at the last slot, so an idle ensemble must leave those marks behind.
@@ -426,7 +435,7 @@ export class Archiver implements ArchiveStatus {
   }
 
   private standBy(reason: string): void {
-    if (!this.isUploader || this.isFlushing) return;
+    if (!this.isUploader || this.pace === 'flush') return;
     this.role = 'standby';
     this.quietSinceMs = this.nowMs;
     const level = this.failuresInRow === 0 ? 'info' : 'debug';
@@ -437,7 +446,7 @@ export class Archiver implements ArchiveStatus {
   private async upload(): Promise<void> {
     const { progress, options } = this;
     if (progress.tip === null && this.canContinue) progress.advance(GENESIS);
-    const waitMs = this.isFlushing || this.markWriter.last === null ? 0 : options.intervalMs;
+    const waitMs = this.pace === 'flush' || this.markWriter.last === null ? 0 : options.intervalMs;
     const isDue = this.nowMs >= (progress.pendingSinceMs ?? Number.POSITIVE_INFINITY) + waitMs;
     if (isDue) await this.tipTracker.recordHandover();
     const result =
@@ -450,7 +459,7 @@ export class Archiver implements ArchiveStatus {
     }
     if (result === 'uploaded') {
       this.logUploadedAtMs = this.nowMs;
-      this.recover();
+      this.noteStoreWorks();
       // Backlogs continue at once.
       options.clock.afterTurn(() => this.isRunning && this.tick());
     }
@@ -510,7 +519,7 @@ export class Archiver implements ArchiveStatus {
     this.taskScheduler.restartAt(start.slot, pendingSinceMs ?? this.nowMs);
   }
 
-  private recover(): void {
+  private noteStoreWorks(): void {
     this.storeState = 'working';
     if (this.failuresInRow === 0) return;
     this.options.logger.info({ lagMs: this.lagMs }, 'the archive is reachable again');
