@@ -48,20 +48,23 @@ export async function compareArchive(
   const cluster = hexOf(survivor.clusterId);
   const later = laterHistoryOf(archive, cluster);
   if (later !== undefined) return { ...leadOf(later), isOtherHistory: true };
+  const restorable = archive.histories.filter(({ ranges }) => ranges.length > 0);
   // Clones share a cluster id, so there may be several.
-  const own = archive.histories.filter((one) => one.cluster === cluster && one.ranges.length > 0);
-  if (own.length === 0) return { state: 'empty' };
+  const histories = restorable.filter((history) => history.cluster === cluster);
+  if (histories.length === 0) return { state: 'empty' };
   let hasConflict = false;
-  for (const history of own.toReversed()) {
+  for (const history of histories.toReversed()) {
     const lead = leadOf(history);
     if (lead.slot <= survivor.decided.slot) continue;
     onLead(lead);
     const writes = await countLaterWrites(archive, history, survivor);
+    // An unknown number of writes is a lead too.
     if (writes === 'conflicting') hasConflict = true;
     else if (writes !== 0) return { ...lead, writes };
   }
   // A rolled-back server can have more slots than the history that was last in use.
-  const newest = own.map(lastRangeOf).reduce((a, b) => (a.end.timeMs > b.end.timeMs ? a : b));
+  const lastRanges = histories.map(lastRangeOf);
+  const newest = lastRanges.reduce((a, b) => (a.end.timeMs > b.end.timeMs ? a : b));
   hasConflict ||= await endsOnOtherBranch(newest, survivor);
   return { state: hasConflict ? 'conflicting' : 'covered' };
 }
@@ -103,13 +106,13 @@ async function countLaterWrites(
 ): Promise<number | 'conflicting' | null> {
   const { start, end } = lastRangeOf(history);
   if (start.slot > decided.slot) return null;
-  const own = { storage, decidedSlot: decided.slot, openings: [] };
+  const ownLog = { storage, decidedSlot: decided.slot, openings: [] };
   let writes = 0;
   try {
     for await (const entries of archive.source(history).log.entries(decided)) {
       for (const entry of entries) {
         // A recovery keeps the survivor's undecided entries too.
-        if (!(await contains(own, entry))) writes += countCommands(entry, isClientWrite);
+        if (!(await contains(ownLog, entry))) writes += countCommands(entry, isClientWrite);
         if (entry.slot >= end.slot) return writes;
       }
     }
