@@ -1,7 +1,6 @@
 import type { Anchor } from '../base/anchor.ts';
 import { DecodeError, Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
-import { takeBytes } from '../cluster/transport/fields.ts';
 import { chainHash } from '../storage/record.ts';
 import type { LogEntry } from '../storage/types.ts';
 import { type IndexObject, type LogPoint, pointOf, samePoint } from './names.ts';
@@ -59,7 +58,7 @@ export function decodeLog(
   const hashOf = chainHash(objects.io.checksums);
   const reader = new Reader(bytes);
   try {
-    const previous = { slot: object.from.slot, hash: takeBytes(reader, HASH_BYTES) };
+    const previous = { slot: object.from.slot, hash: reader.raw(HASH_BYTES) };
     const digest = { slot: reader.i64(), digestHigh: reader.i32(), digestLow: reader.i32() };
     const entries: LogEntry[] = [];
     let last: Anchor = previous;

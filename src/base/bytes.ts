@@ -100,6 +100,10 @@ export function equalBytes(
   return true;
 }
 
+export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && equalBytes(a, 0, b, 0, a.length);
+}
+
 /** Like `equalBytes`, for callers that have views. Compares four bytes at a time. */
 export function equalWords(
   a: DataView,

@@ -71,6 +71,11 @@ export class Reader {
     return this.view.getFloat64(this.take(8));
   }
 
+  /** A view of the next bytes. */
+  raw(count: number): Uint8Array {
+    return this.bytes.subarray(this.take(count), this.at);
+  }
+
   skip(count: number): void {
     this.take(count);
   }

@@ -1,4 +1,5 @@
 // The log does not record where a session is connected, so the console asks the other servers.
+import { sameBytes } from '../base/bytes.ts';
 import { DecodeError, type Reader } from '../base/reader.ts';
 import type { Writer } from '../base/writer.ts';
 import type { Clock } from '../io/clock.ts';
@@ -6,7 +7,7 @@ import type { Peer } from '../io/network.ts';
 import type { SessionId } from '../replica/sessions/session-ids.ts';
 import { PeerRpcClient, type RpcRequest } from './transport/ask.ts';
 import { type FrameHandler, type FrameStream, FrameType } from './transport/frames.ts';
-import { Purpose, sameId } from './transport/hello.ts';
+import { Purpose } from './transport/hello.ts';
 import type { PeerIo, PeerListener } from './transport/listener.ts';
 import type { PeerAddress } from './transport/peers.ts';
 
@@ -56,7 +57,7 @@ export class SessionLookup {
   start(): void {
     const { self, clusterId } = this.options;
     self.listener.serve(Purpose.sessions, (hello, frames) =>
-      hello.clusterId !== null && sameId(hello.clusterId, clusterId)
+      hello.clusterId !== null && sameBytes(hello.clusterId, clusterId)
         ? this.answer(frames)
         : 'cluster id mismatch: the peer belongs to another ensemble',
     );

@@ -8,7 +8,7 @@
  */
 
 import type { Anchor } from '../base/anchor.ts';
-import { equalBytes } from '../base/bytes.ts';
+import { sameBytes } from '../base/bytes.ts';
 import { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import type { ChangeBuffer } from '../history/change-buffer.ts';
@@ -103,7 +103,7 @@ export async function readHistory(place: HistoryPlace): Promise<SavedHistory | n
   const oldest = { zxid: reader.i64(), check: reader.i32() };
   const loadInto = (history: ChangeBuffer, applied: Anchor): void => {
     const own = identityOf(place, history, applied);
-    if (own.length === identity.length && equalBytes(own, 0, identity, 0, own.length)) {
+    if (sameBytes(own, identity)) {
       history.load(oldest, bytes.subarray(reader.at));
     } else ignore('the file belongs to another log');
   };

@@ -82,10 +82,3 @@ export function takeBool(reader: Reader): boolean {
   if (byte > 1) throw new DecodeError(`${byte} is neither true nor false`);
   return byte === 1;
 }
-
-/** A view of the reader's bytes. */
-export function takeView(reader: Reader, length: number): Uint8Array {
-  const from = reader.at;
-  reader.skip(length);
-  return reader.bytes.subarray(from, from + length);
-}

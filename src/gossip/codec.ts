@@ -12,7 +12,6 @@ import {
   takeCount,
   takeMemberId,
   takeText,
-  takeView,
   textBytes,
 } from './codec-parts.ts';
 import type { BroadcastEntry } from './entry.ts';
@@ -262,13 +261,13 @@ function takePush(reader: Reader): Push {
   if (count === 0 || count * ENTRY_BYTES_MIN > reader.remaining) {
     throw new DecodeError(`${count} entries`);
   }
-  let previous = takeView(reader, HASH_BYTES);
+  let previous = reader.raw(HASH_BYTES);
   const entries: BroadcastEntry[] = [];
   for (let slot = first; slot < first + count; slot++) {
-    const hash = takeView(reader, HASH_BYTES);
+    const hash = reader.raw(HASH_BYTES);
     const length = takeCount(reader);
     if (length > reader.remaining) throw new DecodeError(`a body of ${length} bytes`);
-    entries.push({ slot, previous, hash, body: takeView(reader, length) });
+    entries.push({ slot, previous, hash, body: reader.raw(length) });
     previous = hash;
   }
   return { type: 'push', round, isFeed, entries };

@@ -109,7 +109,7 @@ function putLog(
   else writer.u8(message.isRolledBack === true ? ROLLED_BACK : 0);
 }
 
-function putBallot(writer: Writer, ballot: Ballot): void {
+export function putBallot(writer: Writer, ballot: Ballot): void {
   writer.f64(ballot.round);
   writer.i32(ballot.replica);
 }
@@ -179,7 +179,7 @@ function takeFields(
     }
     case 'accepted': {
       const slot = takeCount(reader);
-      const hash = takeHash(reader);
+      const hash = reader.raw(HASH_BYTES);
       return { type, ballot, configurationId, slot, hash };
     }
     case 'heartbeat': {
@@ -214,9 +214,9 @@ function takeLog(
   ballot: Ballot,
   configurationId: number,
 ): Message {
-  const after = { slot: takeCount(reader), hash: takeHash(reader) };
+  const after = { slot: takeCount(reader), hash: reader.raw(HASH_BYTES) };
   const entries = takeEntries(reader);
-  const hash = takeHash(reader);
+  const hash = reader.raw(HASH_BYTES);
   const decided = takeCount(reader);
   if (type === 'accept') return { type, ballot, configurationId, after, entries, hash, decided };
   const log = { ballot, configurationId, after, entries, hash, decided, isLast: reader.bool() };
@@ -248,12 +248,6 @@ export function takeEntries(reader: Reader): Unchained[] {
 
 function takeBallot(reader: Reader): Ballot {
   return { round: takeCount(reader), replica: reader.i32() };
-}
-
-function takeHash(reader: Reader): Uint8Array {
-  const from = reader.at;
-  reader.skip(HASH_BYTES);
-  return reader.bytes.subarray(from, from + HASH_BYTES);
 }
 
 function takeCount(reader: Reader): number {

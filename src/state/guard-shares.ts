@@ -2,13 +2,14 @@
  * Divides the room for guards, so that a client that leaks them stops only itself. Guards outlive
  * their sessions, so a client is known by its identities.
  */
+import { sameBytes } from '../base/bytes.ts';
 import {
   GUARD_BYTES_MAX,
   GUARD_CLIENT_SHARE,
   GUARD_GROUP_SHARE,
   GUARDS_MAX,
 } from '../base/limits.ts';
-import { type Guard, type Guards, isSame } from './guards.ts';
+import type { Guard, Guards } from './guards.ts';
 import { Identities } from './identities.ts';
 import type { Policy } from './policy/policy.ts';
 
@@ -36,7 +37,7 @@ export function mostGuardsOfOneClient(guards: Guards): number {
 }
 
 function heldWith({ identities }: Guard, all: readonly Guard[]): Guard[] {
-  return all.filter((one) => isSame(one.identities, identities));
+  return all.filter((one) => sameBytes(one.identities, identities));
 }
 
 function fits(guards: readonly Guard[], share: number): boolean {

@@ -1,4 +1,5 @@
 /** The guard operation, and the check that every write passes. */
+import { sameBytes } from '../base/bytes.ts';
 import { GUARD_LABEL_BYTES_MAX } from '../base/limits.ts';
 import { Err, Op, Perm } from '../protocol/constants.ts';
 import { ERR_GUARDED, GuardAction } from '../protocol/exact.ts';
@@ -6,7 +7,7 @@ import { isValidPath, lastSlash } from '../protocol/paths.ts';
 import type { NodeWriteOpcode, SingleWriteOpcode } from '../protocol/traits.ts';
 import type { ApplyContext } from './context.ts';
 import { hasCapacityFor } from './guard-shares.ts';
-import { covers, type Guard, isSame, liesIn, overlaps } from './guards.ts';
+import { covers, type Guard, liesIn, overlaps } from './guards.ts';
 import { isReservedPath } from './system-nodes.ts';
 import { nextInPreorder } from './tree/preorder.ts';
 
@@ -61,7 +62,7 @@ function acquire(c: ApplyContext, inner: readonly Guard[], others: readonly Guar
   if (!isRepeated && !controls(c, path)) return Err.noAuth;
   // A killed command's session stays open for a while, so its second run need not wait for that.
   const isBusy = (one: Guard): boolean =>
-    !isSame(one.label, label) && c.sessions.get(one.high, one.low) !== undefined;
+    !sameBytes(one.label, label) && c.sessions.get(one.high, one.low) !== undefined;
   if (inner.some(isBusy) || others.some((one) => covers(one, bytes, from, to))) return ERR_GUARDED;
   const added: Guard = {
     path,
@@ -101,5 +102,5 @@ function isHolder({ header }: ApplyContext, { high, low }: Guard): boolean {
 }
 
 function isOwn(c: ApplyContext, one: Guard): boolean {
-  return isHolder(c, one) || isSame(one.identities, c.identities().encoded);
+  return isHolder(c, one) || sameBytes(one.identities, c.identities().encoded);
 }

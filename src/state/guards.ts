@@ -47,10 +47,6 @@ export function blocksRead(guards: Guards, bytes: Uint8Array, from: number, to: 
   return false;
 }
 
-export function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && equalBytes(a, 0, b, 0, a.length);
-}
-
 export function encodeGuards(writer: Writer, guards: readonly Guard[]): void {
   writer.i32(guards.length);
   for (const guard of guards) {

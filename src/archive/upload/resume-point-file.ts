@@ -3,7 +3,6 @@ import { equalBytes } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
-import { takeBytes } from '../../cluster/transport/fields.ts';
 import { isDiskError } from '../../io/disk.ts';
 import {
   createAtomically,
@@ -160,12 +159,12 @@ export class ResumePointFile {
     const reader = new Reader(bytes);
     try {
       if (reader.i32() !== this.crcOf(bytes)) return null;
-      if (!equalBytes(takeBytes(reader, header.length), 0, header, 0, header.length)) return null;
+      if (!equalBytes(reader.raw(header.length), 0, header, 0, header.length)) return null;
       const floorSlot = reader.i64();
       const tipHash = reader.ustring() ?? '';
       const hashes: Anchor[] = [];
       while (reader.remaining > 0)
-        hashes.push({ slot: reader.i64(), hash: takeBytes(reader, POINT_HASH_BYTES) });
+        hashes.push({ slot: reader.i64(), hash: reader.raw(POINT_HASH_BYTES) });
       return { floorSlot, tip: tipHash === '' ? null : { slot: floorSlot, hash: tipHash }, hashes };
     } catch (error) {
       if (error instanceof DecodeError) return null;

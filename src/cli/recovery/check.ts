@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { hexOf } from '../../base/bytes.ts';
 import { isDiskError } from '../../io/disk.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
@@ -125,8 +126,8 @@ function reportAsJson(
   return {
     dataDir,
     whole: isWhole(report),
-    clusterId: identity === null ? null : hex(identity.clusterId),
-    replicaId: identity === null ? null : hex(identity.replicaId),
+    clusterId: identity === null ? null : hexOf(identity.clusterId),
+    replicaId: identity === null ? null : hexOf(identity.replicaId),
     files: report.files,
     bytes: report.bytes,
     segments: report.segments,
@@ -137,7 +138,7 @@ function reportAsJson(
     snapshots: report.snapshots.map(({ slot, zxid, hash, file, bytes }) => ({
       slot,
       zxid: `0x${zxid.toString(16)}`,
-      hash: hex(hash),
+      hash: hexOf(hash),
       file,
       bytes,
     })),
@@ -187,8 +188,4 @@ function problemLine(problem: StorageProblem, colours: boolean): string {
     : paint(colours, 'yellow', 'note');
   const at = problem.offset < 0 ? '' : `, byte ${problem.offset}`;
   return `  ${label}: ${problem.file}${at}: ${problem.what}. ${problem.advice}\n`;
-}
-
-function hex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

@@ -1,8 +1,8 @@
-import { hexOf } from '../../base/bytes.ts';
+import { hexOf, sameBytes } from '../../base/bytes.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { PeerPoll } from '../peer-poll.ts';
 import type { Connections, Welcome } from '../transport/gate.ts';
-import { type Greeting, sameId } from '../transport/hello.ts';
+import type { Greeting } from '../transport/hello.ts';
 import type { PeerAddressBook } from './address-book.ts';
 
 export const DUPLICATE_ID =
@@ -125,7 +125,7 @@ export class DuplicateIdDetector {
     if (nowMs - (this.probedMs.get(id) ?? Number.NEGATIVE_INFINITY) < PROBE_INTERVAL_MS) return;
     this.probedMs.set(id, nowMs);
     void peerPoll.probe(id, directory.configured(id)).then((replies) => {
-      const found = replies.filter((reply) => sameId(reply.identity, hello.identity));
+      const found = replies.filter((reply) => sameBytes(reply.identity, hello.identity));
       const process = found.find((reply) => processName(reply) === processName(hello)) ?? found[0];
       if (this.isStopped || process === undefined || !this.verify(id, process)) return;
       const caller = connections().callerOf(id);

@@ -1,9 +1,9 @@
+import { sameBytes } from '../../base/bytes.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import { type Configuration, isVoterIn } from '../../paxos/configuration.ts';
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
 import { answering, awaitedIn, type PollResult, serverIdsOf } from '../peer-poll.ts';
 import type { ProbeReply } from '../reconciler/probe.ts';
-import { sameId } from '../transport/hello.ts';
 
 export interface Voters {
   readonly serverId: number;
@@ -55,7 +55,7 @@ export function planElection(
   const voters = before?.unheard.length === 0 ? [] : configuration.quorums.voters;
   const ours = answering(probes).filter(
     ({ serverId, reply }) =>
-      sameId(reply.clusterId ?? clusterId, clusterId) && !facts.isForeign(serverId, reply.used),
+      sameBytes(reply.clusterId ?? clusterId, clusterId) && !facts.isForeign(serverId, reply.used),
   );
   return {
     unheard: voters.map(({ id }) => id).filter(isUnheard),

@@ -1,6 +1,6 @@
+import { sameBytes } from '../../base/bytes.ts';
 import type { Checksums } from '../../io/checksums.ts';
 import { isVoter, type NamedServer } from '../../protocol/ensemble-text.ts';
-import { sameId } from '../transport/hello.ts';
 import { addressLines, socketNames } from './addresses.ts';
 import { type PeerNotes, parsePeerNotes } from './peer-notes.ts';
 import { addressesOfAll, boundTo, NEVER_USED } from './used-addresses.ts';
@@ -31,7 +31,7 @@ export function initialNotes(
   const stored = file === null ? null : parsePeerNotes(file, checksums, facts.logged);
   const lines = addressLines(facts.files);
   const listed = facts.files.filter(isVoter).map(({ id }) => id);
-  if (stored === null || !sameId(stored.clusterId, clusterId)) {
+  if (stored === null || !sameBytes(stored.clusterId, clusterId)) {
     const knownVoters = wasReconfigured ? listed : [];
     const trustsLog = file === null && facts.hasSameLines;
     const used = boundTo(NEVER_USED, addressesOfAll([...facts.files, ...facts.logged]));

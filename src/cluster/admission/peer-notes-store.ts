@@ -1,4 +1,5 @@
 import type { Anchor } from '../../base/anchor.ts';
+import { sameBytes } from '../../base/bytes.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import {
@@ -10,7 +11,6 @@ import {
 import type { Entry } from '../../paxos/entry.ts';
 import { hasGoneBack, highestWatermark, type Watermark } from '../../paxos/watermark.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
-import { sameId } from '../transport/hello.ts';
 import { socketNames } from './addresses.ts';
 import { type NotesPlace, type PeerNotes, type VoterNote, writePeerNotes } from './peer-notes.ts';
 import type { UsedAddresses } from './used-addresses.ts';
@@ -115,7 +115,7 @@ export class PeerNotesStore {
 
   watermarkOf(id: number, identity: Uint8Array): Watermark | null {
     const note = this.notes.voters.get(id);
-    return note !== undefined && sameId(note.identity, identity) ? note.watermark : null;
+    return note !== undefined && sameBytes(note.identity, identity) ? note.watermark : null;
   }
 
   /** Adds to what is remembered of a voter. */

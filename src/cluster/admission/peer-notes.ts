@@ -7,6 +7,7 @@ import { type Disk, isDiskError } from '../../io/disk.ts';
 import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import type { Watermark } from '../../paxos/watermark.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
+import { decodeId } from '../../state/membership.ts';
 import { createAtomically, pathsOf, withFile, writeAll } from '../../storage/files.ts';
 import {
   putAnchor,
@@ -16,7 +17,6 @@ import {
   takeBallotRanges,
   takeList,
 } from '../transport/fields.ts';
-import { takeId } from '../transport/hello.ts';
 import { parseAddressLines, quorumAddresses, socketName } from './addresses.ts';
 import { putWatermark, takeWatermark } from './report.ts';
 import {
@@ -168,10 +168,10 @@ function decodeNotes(reader: Reader, logged: readonly NamedServer[]): PeerNotes 
   };
   const takeVoter = (): [number, VoterNote] => [
     reader.i32(),
-    { identity: takeId(reader), watermark: takeState() },
+    { identity: decodeId(reader), watermark: takeState() },
   ];
   const notes = {
-    clusterId: takeId(reader),
+    clusterId: decodeId(reader),
     lines: reader.ustring() ?? '',
     trustsLog: reader.bool(),
     knownVoters: takeList(reader, () => reader.i32()),

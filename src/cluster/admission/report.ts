@@ -1,8 +1,9 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
+import { putBallot } from '../../paxos/codec.ts';
 import type { Watermark } from '../../paxos/watermark.ts';
 import type { Candidacy } from '../leadership/candidacy.ts';
-import { putBallot, takeBallot } from '../transport/fields.ts';
+import { takeBallot } from '../transport/fields.ts';
 import { putUsed, takeUsed, type UsedAddresses } from './used-addresses.ts';
 
 /** What a member appends to each keepalive. Released versions send none. */

@@ -2,7 +2,6 @@ import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import { type NamedServer, parseEnsemble } from '../../protocol/ensemble-text.ts';
 import { ID_BYTES } from '../../state/membership.ts';
-import { takeBytes } from '../transport/fields.ts';
 import { FrameType } from '../transport/frames.ts';
 import { Purpose } from '../transport/hello.ts';
 import type { PeerListener } from '../transport/listener.ts';
@@ -41,7 +40,7 @@ function encodeNote(writer: Writer, note: JoiningNote): void {
 }
 
 export function decodeJoiningNote(reader: Reader): FoundEnsemble {
-  const clusterId = takeBytes(reader, ID_BYTES).slice();
+  const clusterId = reader.raw(ID_BYTES).slice();
   const creatorId = reader.i32();
   const servers = serversIn(reader.ustring() ?? '');
   return { clusterId, creatorId, servers, genesis: reader.buffer() };

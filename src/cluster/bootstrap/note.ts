@@ -5,9 +5,10 @@ import {
   decodeConfiguration,
   encodeConfiguration,
 } from '../../paxos/configuration.ts';
+import { decodeId } from '../../state/membership.ts';
 import { putList, takeList } from '../transport/fields.ts';
 import { FrameType } from '../transport/frames.ts';
-import { type Hello, Purpose, takeId } from '../transport/hello.ts';
+import { type Hello, Purpose } from '../transport/hello.ts';
 import { NOT_READY, type PeerListener } from '../transport/listener.ts';
 import { type ArchiveView, decodeArchiveView, encodeArchiveView } from './archive-view.ts';
 import { Commitment } from './commitment.ts';
@@ -130,15 +131,15 @@ function decodeOffer(reader: Reader): Pick<BootstrapNote, 'seed' | 'commitment' 
 }
 
 export function decodeNote(reader: Reader): BootstrapNote {
-  const identity = takeId(reader);
+  const identity = decodeId(reader);
   const text = reader.ustring() ?? '';
   if (!reader.bool())
     return { identity, text, ensemble: null, ...decodeArchive(reader), ...decodeOffer(reader) };
-  const clusterId = takeId(reader);
+  const clusterId = decodeId(reader);
   const creatorId = reader.i32();
   const members = takeList(reader, () => ({
     serverId: reader.i32(),
-    identity: takeId(reader),
+    identity: decodeId(reader),
     isVoter: reader.bool(),
   }));
   const genesis = reader.buffer();

@@ -1,7 +1,7 @@
+import { sameBytes } from '../../base/bytes.ts';
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
 import { answering, latest, type PollResult, serverIdsOf } from '../peer-poll.ts';
 import type { ProbeReply } from '../reconciler/probe.ts';
-import { sameId } from '../transport/hello.ts';
 import type { BootstrapNote } from './note.ts';
 
 /** The voters that must be empty before a conversion. */
@@ -34,7 +34,7 @@ export function planConversion(
   const heard = replies.filter(({ reply }) => !isRelative(reply.clusterId ?? own));
   const empty = new Set([serverId, ...serverIdsOf(heard)]);
   const missing = serverIdsOf(probes).filter((id) => !empty.has(id));
-  if (heard.some(({ reply }) => !sameId(reply.clusterId ?? own, own)))
+  if (heard.some(({ reply }) => !sameBytes(reply.clusterId ?? own, own)))
     return { kind: 'refuse', missing };
   const areAllEmpty = listed.voters.every(({ id }) => empty.has(id));
   if (needs === 'all-voters') {

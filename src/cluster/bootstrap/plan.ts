@@ -1,3 +1,4 @@
+import { sameBytes } from '../../base/bytes.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
 import { bracketed } from '../../protocol/server-line.ts';
@@ -12,7 +13,6 @@ import {
   type PollResult,
   serverIdsOf,
 } from '../peer-poll.ts';
-import { sameId } from '../transport/hello.ts';
 import { NOT_READY } from '../transport/listener.ts';
 import { coversArchive } from './archive-view.ts';
 import { chooseEnsemble } from './choose-ensemble.ts';
@@ -133,7 +133,7 @@ function planChoice(facts: JoinFacts, notes: Notes, ensembles: readonly JoinDeci
     (a, b) => b.ensemble.configuration.id - a.ensemble.configuration.id,
   );
   if (newest === undefined) return FOR_PEERS;
-  const isMember = newest.ensemble.members.some((one) => sameId(one.identity, identity));
+  const isMember = newest.ensemble.members.some((one) => sameBytes(one.identity, identity));
   // A silent address may be another ensemble's.
   const isEarly = facts.ensembleAgeMs < facts.timeouts.startCheckMs;
   // Even a quorum's notes may be a clone's.
@@ -157,7 +157,7 @@ function awaitsLineage(facts: JoinFacts, notes: Notes): boolean {
 function planEntrance(facts: JoinFacts, entrance: JoinDecision, hasUnheard: boolean): JoinPlan {
   const { serverId, identity, seed, voterSpec, conflictingCopy } = facts;
   const known = entrance.ensemble.members.find((member) => member.serverId === serverId);
-  const isKnown = known !== undefined && sameId(known.identity, identity);
+  const isKnown = known !== undefined && sameBytes(known.identity, identity);
   const isVoter = voterSpec.voters.some(({ id }) => id === serverId);
   // Entering discards the seed, which is safe only if the ensemble's creator has compared it.
   if (seed !== undefined && seed.kind !== 'spent' && isVoter && !isKnown) {

@@ -10,7 +10,7 @@ import { takeEntries } from '../../paxos/codec.ts';
 import type { Unchained } from '../../paxos/entry.ts';
 import { putAddresses } from '../admission/used-addresses.ts';
 import { dial } from '../transport/dial.ts';
-import { takeAnchor, takeBallotRanges, takeBytes } from '../transport/fields.ts';
+import { takeAnchor, takeBallotRanges } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo } from '../transport/listener.ts';
@@ -260,8 +260,8 @@ class IncomingTransfer implements FrameHandler {
   }
 
   private takeEntries(payload: Reader): void {
-    const after = { slot: payload.f64(), hash: takeBytes(payload, HASH_BYTES) };
-    const hash = takeBytes(payload, HASH_BYTES);
+    const after = { slot: payload.f64(), hash: payload.raw(HASH_BYTES) };
+    const hash = payload.raw(HASH_BYTES);
     if (!this.options.target.learn(after, takeEntries(payload), hash)) {
       const own = this.options.target.learnFrom;
       this.hasDiverged ||=
@@ -286,7 +286,7 @@ class IncomingTransfer implements FrameHandler {
 
   private takeSnapshot(payload: Reader): void {
     const slot = payload.f64();
-    const hash = takeBytes(payload, HASH_BYTES).slice();
+    const hash = payload.raw(HASH_BYTES).slice();
     const announced = { slot, hash, zxid: payload.f64(), bytes: payload.f64() };
     this.bytesLeft = announced.bytes;
     this.wasOfferedSnapshot = true;

@@ -1,4 +1,4 @@
-import { viewOf } from '../../base/bytes.ts';
+import { sameBytes, viewOf } from '../../base/bytes.ts';
 import { GOSSIP_PACKET_BYTES_MAX } from '../../base/limits.ts';
 import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
@@ -102,8 +102,7 @@ export class GossipFrameCodec {
     }
     const { clusterId } = this.options;
     const { content } = opened;
-    const isOurs =
-      content.length === clusterId.length && clusterId.every((byte, i) => content[i] === byte);
+    const isOurs = sameBytes(content, clusterId);
     if (!isOurs) this.drop('otherCluster');
     return isOurs;
   }

@@ -1,11 +1,12 @@
 import type { Anchor } from '../../base/anchor.ts';
+import { sameBytes } from '../../base/bytes.ts';
 import type { Reader } from '../../base/reader.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
+import { decodeId } from '../../state/membership.ts';
 import { addressesOfAll, putAddresses, takeAddresses } from '../admission/used-addresses.ts';
 import { putAnchor, takeAnchor } from '../transport/fields.ts';
-import { sameId, takeId } from '../transport/hello.ts';
 import { putPosition, type ReplicaPosition, takePosition } from './position.ts';
 
 /** Older ones are forgotten. */
@@ -41,7 +42,7 @@ export function findAncestor(
   ancestors: readonly Ancestor[],
   clusterId: Uint8Array | null,
 ): Ancestor | undefined {
-  return ancestors.find((one) => clusterId !== null && sameId(one.clusterId, clusterId));
+  return ancestors.find((one) => clusterId !== null && sameBytes(one.clusterId, clusterId));
 }
 
 /** The ancestors of an ensemble that is made from `parent`, which had `members`. Newest first. */
@@ -86,7 +87,7 @@ export function putAncestors(writer: Writer, ancestors: readonly Ancestor[]): vo
 
 export function takeAncestors(reader: Reader): Ancestor[] {
   return Array.from({ length: reader.u8() }, () => {
-    const clusterId = takeId(reader);
+    const clusterId = decodeId(reader);
     const end = takeAnchor(reader);
     const decidedSlot = reader.f64();
     const position = takePosition(reader);

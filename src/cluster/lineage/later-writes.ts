@@ -1,10 +1,10 @@
 import type { Anchor } from '../../base/anchor.ts';
+import { sameBytes } from '../../base/bytes.ts';
 import { Reader } from '../../base/reader.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { Op } from '../../protocol/constants.ts';
 import { openEntry } from '../../replica/pipeline/applier.ts';
 import { CommandHeader, CommandKind } from '../../state/command.ts';
-import { sameId } from '../transport/hello.ts';
 import type { Ancestor } from './ancestor.ts';
 import { comparePositions, type PositionSource, type ReplicaPosition } from './position.ts';
 
@@ -86,7 +86,7 @@ export async function contains(
 ): Promise<boolean> {
   const { tail } = storage.log;
   const [found] = slot >= tail.slot ? [tail] : ((await storage.readLog(slot, 1)) ?? []);
-  return [found, ...openings].some((one) => one?.slot === slot && sameId(one.hash, hash));
+  return [found, ...openings].some((one) => one?.slot === slot && sameBytes(one.hash, hash));
 }
 
 export function hasTransaction(entry: Entry): boolean {

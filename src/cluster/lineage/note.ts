@@ -1,5 +1,7 @@
+import { sameBytes } from '../../base/bytes.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
+import { decodeId } from '../../state/membership.ts';
 import {
   putAddresses,
   putUsed,
@@ -8,7 +10,6 @@ import {
   type UsedAddresses,
 } from '../admission/used-addresses.ts';
 import { putList, takeList } from '../transport/fields.ts';
-import { sameId, takeId } from '../transport/hello.ts';
 import {
   type Ancestor,
   putAncestorDetails,
@@ -92,7 +93,7 @@ export interface Rival {
 }
 
 export function isOfEnsemble(one: Pick<LineageNote, 'clusterId'>, id: Uint8Array | null): boolean {
-  return one.clusterId !== null && id !== null && sameId(one.clusterId, id);
+  return one.clusterId !== null && id !== null && sameBytes(one.clusterId, id);
 }
 
 /**
@@ -132,7 +133,7 @@ export function putNote(writer: Writer, note: LineageNote): void {
 export function takeNote(reader: Reader): LineageNote {
   const serverId = reader.i32();
   const flags = reader.u8();
-  const clusterId = reader.bool() ? takeId(reader) : null;
+  const clusterId = reader.bool() ? decodeId(reader) : null;
   const listed = takeList(reader, () => reader.i32());
   const ancestors = takeAncestors(reader);
   const position = takePosition(reader);
@@ -167,7 +168,7 @@ function takeLive(reader: Reader): LiveStatus {
     leaderlessMs: reader.f64(),
     addresses: takeAddresses(reader) ?? [],
     heldBy: takeList(reader, () => ({
-      clusterId: takeId(reader),
+      clusterId: decodeId(reader),
       serverId: reader.i32(),
       address: reader.ustring() ?? '',
       isNamed: reader.bool(),

@@ -2,8 +2,9 @@ import type { Anchor } from '../../base/anchor.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import { type Ballot, compareBallots, NO_BALLOT } from '../../paxos/ballot.ts';
+import { putBallot } from '../../paxos/codec.ts';
 import type { Entry } from '../../paxos/entry.ts';
-import { putBallot, takeBallot } from '../transport/fields.ts';
+import { takeBallot } from '../transport/fields.ts';
 
 /**
  * How far a member's log reaches. The log with the highest position has every decided entry of the

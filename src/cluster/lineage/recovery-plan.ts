@@ -1,5 +1,5 @@
+import { sameBytes } from '../../base/bytes.ts';
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
-import { sameId } from '../transport/hello.ts';
 import { findAncestor } from './ancestor.ts';
 import type { LineageNote } from './note.ts';
 import { comparePositions, type ReplicaPosition } from './position.ts';
@@ -98,7 +98,7 @@ function stateOf(
   if (answer === 'refused') return 'unknown';
   if (answer.clusterId === null) return 'empty';
   if (findAncestor(answer.ancestors, clusterId) !== undefined) return 'recovered';
-  if (clusterId === null || !sameId(answer.clusterId, clusterId)) return 'foreign';
+  if (clusterId === null || !sameBytes(answer.clusterId, clusterId)) return 'foreign';
   if (answer.hasLeader && !isClone) return 'serving';
   if (answer.isRecovering) return 'recovering';
   if (conflicts || isClone) return 'conflicting';

@@ -1,4 +1,4 @@
-import { sameId } from '../transport/hello.ts';
+import { sameBytes } from '../../base/bytes.ts';
 import { type Ancestor, findAncestor } from './ancestor.ts';
 import { isOfEnsemble, type LineageNote } from './note.ts';
 import { comparePositions } from './position.ts';
@@ -69,7 +69,7 @@ function beganWithin(parent: Ancestor | undefined, rival: LineageNote): boolean 
   if (parent === undefined || isOfEnsemble(rival, parent.clusterId)) return true;
   const theirs = findAncestor(rival.ancestors, parent.clusterId);
   if (theirs === undefined) return false;
-  if (sameId(parent.end.hash, theirs.end.hash)) return true;
+  if (sameBytes(parent.end.hash, theirs.end.hash)) return true;
   if (parent.position && theirs.position)
     return comparePositions(parent.position, theirs.position) <= 0;
   return parent.end.slot <= Math.min(parent.decidedSlot, theirs.decidedSlot);

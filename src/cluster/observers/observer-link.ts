@@ -1,17 +1,18 @@
+import { sameBytes } from '../../base/bytes.ts';
 import { OBSERVER_AHEAD_BYTES, OBSERVER_PENDING_BYTES } from '../../base/limits.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { SessionReport, Withheld } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
-import { putEntries } from '../../paxos/codec.ts';
+import { putBallot, putEntries } from '../../paxos/codec.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { serverTag } from '../../protocol/server-id.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { RelayedObserver } from '../../replica/pipeline/relay.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { openingZxidOf } from '../../state/session-commands.ts';
-import { putBallot, putDigests, putWithheld, takeReport, takeRest } from '../transport/fields.ts';
+import { putDigests, putWithheld, takeReport, takeRest } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
-import { type Greeting, sameId } from '../transport/hello.ts';
+import type { Greeting } from '../transport/hello.ts';
 import type { PeerTimeouts } from '../transport/peer-timeouts.ts';
 import type { ObserverLogTail } from './tail.ts';
 
@@ -75,7 +76,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
   /** Whether the same process has opened this link. Versions up to 0.6.0 name no process. */
   isFrom({ process }: Greeting): boolean {
     const own = this.options.hello.process;
-    return own !== undefined && process !== undefined && sameId(own, process);
+    return own !== undefined && process !== undefined && sameBytes(own, process);
   }
 
   close(): void {

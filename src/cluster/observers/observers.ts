@@ -1,5 +1,5 @@
 import type { Anchor } from '../../base/anchor.ts';
-import { hexOf } from '../../base/bytes.ts';
+import { hexOf, sameBytes } from '../../base/bytes.ts';
 import { OBSERVERS_MAX } from '../../base/limits.ts';
 import type { Clock } from '../../io/clock.ts';
 import { SCHEDULE } from '../../io/schedule.ts';
@@ -7,7 +7,7 @@ import { startTask } from '../../io/scheduler.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
-import { type Greeting, type Hello, Purpose, sameId } from '../transport/hello.ts';
+import { type Greeting, type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
 import { FeatureLevelLimit } from './level-limit.ts';
 import { ObserverLink } from './observer-link.ts';
@@ -128,7 +128,7 @@ export class ObserverMaster {
       return this.links.size < OBSERVERS_MAX ? null : 'observer limit reached on this server';
     }
     if (present.isFrom(hello)) return null;
-    if (sameId(present.identity, hello.identity)) {
+    if (sameBytes(present.identity, hello.identity)) {
       return 'an observer with the same identity is already connected; do not start a copy of a data directory';
     }
     return `another observer already uses id ${hello.serverId}`;

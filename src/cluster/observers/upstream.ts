@@ -11,7 +11,7 @@ import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { PeerPort } from '../../replica/peer-port.ts';
 import type { Chunk } from '../../replica/pipeline/outbox.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { takeBytes, takeDigests, takeWithheld } from '../transport/fields.ts';
+import { takeDigests, takeWithheld } from '../transport/fields.ts';
 import { type FrameStream, FrameType } from '../transport/frames.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerIo } from '../transport/listener.ts';
@@ -297,8 +297,8 @@ export class Upstream implements PeerPort, UpstreamListener {
   }
 
   private learn(link: UpstreamLink, replica: Replica, payload: Reader): void {
-    const after = { slot: payload.f64(), hash: takeBytes(payload, HASH_BYTES) };
-    const hash = takeBytes(payload, HASH_BYTES);
+    const after = { slot: payload.f64(), hash: payload.raw(HASH_BYTES) };
+    const hash = payload.raw(HASH_BYTES);
     const entries = takeEntries(payload);
     const fits = replica.learn(after, entries, hash);
     // Duplicates are harmless. After a gap, subscribe again.

@@ -1,5 +1,5 @@
+import { sameBytes } from '../../base/bytes.ts';
 import type { Member } from '../../state/membership.ts';
-import { sameId } from '../transport/hello.ts';
 import { peerAddresses } from '../voters.ts';
 import type { SendProbe } from './probe.ts';
 import { sameLine } from './server-lines.ts';
@@ -43,7 +43,7 @@ export class NewAddressVerifier {
     check.isProbing = true;
     const addresses = peerAddresses([member], null).flatMap((peer) => peer.addresses);
     const replies = await this.ask(member.id, addresses);
-    check.answers = replies.some(({ identity }) => sameId(identity, member.identity));
+    check.answers = replies.some(({ identity }) => sameBytes(identity, member.identity));
     check.isProbing = false;
   }
 }

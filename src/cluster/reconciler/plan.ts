@@ -1,3 +1,4 @@
+import { sameBytes } from '../../base/bytes.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
 import { hasSecurePort } from '../../protocol/server-line.ts';
@@ -10,7 +11,6 @@ import {
   UNBOUND,
 } from '../../state/membership.ts';
 import { chooseClientPart } from '../client-addresses.ts';
-import { sameId } from '../transport/hello.ts';
 import { type ServerLines, sameLine, sameLines, withHosts, withPublished } from './server-lines.ts';
 
 /** A connected server, or the leader itself. */
@@ -85,7 +85,7 @@ function successorOf(voter: Member, view: ReconcilerView): Uint8Array | null {
   const responder = view.responders.get(voter.id);
   if (responder === undefined || view.servers.has(voter.id)) return null;
   const { identity, seenForMs } = responder;
-  if (view.membership.members.some((member) => sameId(member.identity, identity))) return null;
+  if (view.membership.members.some((member) => sameBytes(member.identity, identity))) return null;
   if (!isBound(voter.identity)) return identity;
   return view.autoReplace && seenForMs >= view.replaceAfterMs ? identity : null;
 }

@@ -1,9 +1,10 @@
 import type { Reader } from '../../base/reader.ts';
 import type { Peer } from '../../io/network.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
+import { decodeId } from '../../state/membership.ts';
 import { NEVER_USED, putUsed, takeUsed, type UsedAddresses } from '../admission/used-addresses.ts';
 import { FrameType } from '../transport/frames.ts';
-import { type Hello, Purpose, takeId } from '../transport/hello.ts';
+import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
 
 export interface ProbeSender {
@@ -61,10 +62,10 @@ export type SendProbe = (serverId: number, addresses: readonly Peer[]) => Promis
 
 export function decodeProbeReply(reader: Reader): ProbeReply {
   return {
-    identity: takeId(reader),
+    identity: decodeId(reader),
     level: reader.i32(),
-    clusterId: reader.bool() ? takeId(reader) : null,
-    process: reader.remaining > 0 ? takeId(reader) : undefined,
+    clusterId: reader.bool() ? decodeId(reader) : null,
+    process: reader.remaining > 0 ? decodeId(reader) : undefined,
     configurationId: reader.remaining > 0 ? reader.f64() : 0,
     used: takeUsed(reader),
   };

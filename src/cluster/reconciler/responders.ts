@@ -1,5 +1,5 @@
+import { sameBytes } from '../../base/bytes.ts';
 import type { Clock } from '../../io/clock.ts';
-import { sameId } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import type { Responder } from './plan.ts';
 import type { ProbeReply, SendProbe } from './probe.ts';
@@ -43,10 +43,12 @@ export class AbsentVoterProber {
     watch.isProbing = false;
     watch.seen = null;
     // If two replicas answer, one of them may be the voter itself.
-    if (reply === undefined || others.some((one) => !sameId(one.identity, reply.identity))) return;
-    if (reply.clusterId !== null && !sameId(reply.clusterId, this.clusterId)) return;
+    if (reply === undefined || others.some((one) => !sameBytes(one.identity, reply.identity)))
+      return;
+    if (reply.clusterId !== null && !sameBytes(reply.clusterId, this.clusterId)) return;
     const nowMs = this.clock.monotonicMs();
-    const sinceMs = seen !== null && sameId(seen.identity, reply.identity) ? seen.sinceMs : nowMs;
+    const sinceMs =
+      seen !== null && sameBytes(seen.identity, reply.identity) ? seen.sinceMs : nowMs;
     watch.seen = { ...reply, sinceMs, seenForMs: nowMs - sinceMs };
   }
 }

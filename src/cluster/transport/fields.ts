@@ -4,6 +4,7 @@ import type { Writer } from '../../base/writer.ts';
 import type { SessionReport, Touch, Withheld } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import { type BallotRange, LEADERS_MAX } from '../../paxos/ballot-ranges.ts';
+import { putBallot } from '../../paxos/codec.ts';
 import { DIGESTS_MAX, type StateDigest } from '../../replica/digests/digest-votes.ts';
 
 /** Touches in one frame. */
@@ -27,11 +28,6 @@ export function takeList<T>(reader: Reader, take: () => T): T[] {
   const items: T[] = [];
   while (items.length < count) items.push(take());
   return items;
-}
-
-export function putBallot(writer: Writer, ballot: Ballot): void {
-  writer.f64(ballot.round);
-  writer.i32(ballot.replica);
 }
 
 export function takeBallot(reader: Reader): Ballot {
@@ -71,7 +67,7 @@ export function putAnchor(writer: Writer, { slot, hash }: Anchor): void {
 }
 
 export function takeAnchor(reader: Reader): Anchor {
-  return { slot: reader.f64(), hash: takeBytes(reader, HASH_BYTES).slice() };
+  return { slot: reader.f64(), hash: reader.raw(HASH_BYTES).slice() };
 }
 
 export function putDigest(writer: Writer, { slot, high, low }: StateDigest): void {
@@ -92,8 +88,7 @@ export function takeDigests(reader: Reader): StateDigest[] {
 }
 
 export function putDigests(writer: Writer, digests: readonly StateDigest[]): void {
-  writer.i32(digests.length);
-  for (const digest of digests) putDigest(writer, digest);
+  putList(writer, digests, (digest) => putDigest(writer, digest));
 }
 
 export function putReport(writer: Writer, report: SessionReport): void {
@@ -170,11 +165,4 @@ export function takeWithheld(reader: Reader): Withheld[] {
 /** The rest of the payload; the bytes are the receiver's to keep. */
 export function takeRest(reader: Reader): Uint8Array {
   return reader.bytes.subarray(reader.at, reader.end);
-}
-
-/** A view of the next bytes. */
-export function takeBytes(reader: Reader, count: number): Uint8Array {
-  const from = reader.at;
-  reader.skip(count);
-  return reader.bytes.subarray(from, from + count);
 }

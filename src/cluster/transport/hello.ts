@@ -1,4 +1,3 @@
-import { equalBytes } from '../../base/bytes.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import {
@@ -8,7 +7,7 @@ import {
   withHost,
 } from '../../protocol/server-line.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
-import { ID_BYTES } from '../../state/membership.ts';
+import { decodeId, ID_BYTES } from '../../state/membership.ts';
 
 /** What a connection between replicas is for. */
 export const Purpose = {
@@ -116,19 +115,19 @@ export function decodeHello(reader: Reader): Greeting {
   const version = reader.i32();
   if (version !== VERSION) throw new DecodeError(`unsupported peer protocol version ${version}`);
   const purpose = reader.u8();
-  const clusterId = takeId(reader);
+  const clusterId = decodeId(reader);
   const isNone = clusterId.every((byte) => byte === 0);
   return {
     purpose,
     clusterId: isNone ? null : clusterId,
     serverId: reader.i32(),
-    identity: takeId(reader),
+    identity: decodeId(reader),
     toServerId: reader.i32(),
     line: reader.ustring() ?? '',
     // The first version sends no level.
     level: reader.remaining > 0 ? reader.i32() : 1,
     serverLines: reader.remaining > 0 ? reader.buffer()?.slice() : undefined,
-    process: reader.remaining > 0 ? takeId(reader) : undefined,
+    process: reader.remaining > 0 ? decodeId(reader) : undefined,
     offersReturnPath: reader.remaining > 0 && reader.bool(),
     prefersSnapshot: reader.remaining > 0 && reader.bool(),
   };
@@ -139,14 +138,4 @@ export function reachableAt(hello: Greeting, remoteAddress: string): Greeting {
   const line = parseServerLine(hello.line);
   if (typeof line === 'string' || !hasWildcard(line)) return hello;
   return { ...hello, line: printServerLine(withHost(line, remoteAddress)) };
-}
-
-export function takeId(reader: Reader): Uint8Array {
-  const from = reader.at;
-  reader.skip(ID_BYTES);
-  return reader.bytes.slice(from, from + ID_BYTES);
-}
-
-export function sameId(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && equalBytes(a, 0, b, 0, a.length);
 }

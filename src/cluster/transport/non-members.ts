@@ -1,5 +1,6 @@
+import { sameBytes } from '../../base/bytes.ts';
 import { SERVERS_MAX } from '../../protocol/server-id.ts';
-import { type Hello, sameId } from './hello.ts';
+import type { Hello } from './hello.ts';
 
 /** The identities of non-members that have connected, by server id. */
 export class NonMemberIdentities {
@@ -22,6 +23,6 @@ export class NonMemberIdentities {
   identityOf(serverId: number, present: Uint8Array | null): Uint8Array | undefined {
     const identity = this.identities.get(serverId);
     if (identity === undefined) return undefined;
-    return present !== null && sameId(present, identity) ? undefined : identity;
+    return present !== null && sameBytes(present, identity) ? undefined : identity;
   }
 }

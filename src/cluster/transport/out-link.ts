@@ -1,13 +1,15 @@
 import { Backoff } from '../../base/backoff.ts';
+import { sameBytes } from '../../base/bytes.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
+import { decodeId } from '../../state/membership.ts';
 import { dialLink } from './dial-link.ts';
 import { takeRest } from './fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from './frames.ts';
 import type { Welcome } from './gate.ts';
-import { type Hello, sameId, takeId } from './hello.ts';
+import type { Hello } from './hello.ts';
 import { logRefusal, type PeerIo } from './listener.ts';
 import { OutageEndDetector } from './outage.ts';
 
@@ -100,7 +102,7 @@ export class OutLink {
     const { options } = this;
     // Until the log has been read, the peer's identity is the one that it presented.
     const present = this.welcome?.identity ?? options.identity;
-    const isSame = identity !== null && (present === null || sameId(identity, present));
+    const isSame = identity !== null && (present === null || sameBytes(identity, present));
     return (
       (isSame || (identity === null && options.identity === null)) &&
       addresses.length === options.addresses.length &&
@@ -181,10 +183,10 @@ export class OutLink {
       return;
     }
     if (frames !== this.dialled) return;
-    const identity = takeId(payload);
-    const process = payload.remaining > 0 ? takeId(payload) : undefined;
+    const identity = decodeId(payload);
+    const process = payload.remaining > 0 ? decodeId(payload) : undefined;
     const welcome = { address, identity, process, extra: takeRest(payload).slice() };
-    const reason = sameId(identity, this.options.identity ?? identity)
+    const reason = sameBytes(identity, this.options.identity ?? identity)
       ? (this.options.check?.(welcome) ?? null)
       : 'peer identity does not match the ensemble configuration';
     if (reason !== null) this.refuse(frames, address, reason);
@@ -331,5 +333,5 @@ export class OutLink {
 
 /** A peer that names no process may have restarted. */
 function isSameProcess(before?: Uint8Array, process?: Uint8Array): boolean {
-  return before !== undefined && process !== undefined && sameId(before, process);
+  return before !== undefined && process !== undefined && sameBytes(before, process);
 }

@@ -1,3 +1,4 @@
+import { sameBytes } from '../../base/bytes.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -5,25 +6,17 @@ import type { Peer } from '../../io/network.ts';
 import { schedulerOf, startTask } from '../../io/scheduler.ts';
 import type { Confirmation, SessionReport } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
-import { decodeMessage, encodeMessage } from '../../paxos/codec.ts';
+import { decodeMessage, encodeMessage, putBallot } from '../../paxos/codec.ts';
 import type { Message } from '../../paxos/messages.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { PeerPort } from '../../replica/peer-port.ts';
 import type { Chunk } from '../../replica/pipeline/outbox.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { LEVEL_SUPPORTED, Level } from '../../state/ensemble.ts';
-import {
-  putBallot,
-  putDigest,
-  putDigests,
-  takeBallot,
-  takeDigest,
-  takeDigests,
-  takeRest,
-} from './fields.ts';
+import { putDigest, putDigests, takeBallot, takeDigest, takeDigests, takeRest } from './fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from './frames.ts';
 import type { AdmissionGate, Connections, Welcome } from './gate.ts';
-import { type Greeting, type Hello, Purpose, sameId } from './hello.ts';
+import { type Greeting, type Hello, Purpose } from './hello.ts';
 import type { PeerIo, PeerListener } from './listener.ts';
 import { OutLink } from './out-link.ts';
 import {
@@ -319,7 +312,7 @@ export class PeerConnections implements PeerPort, Connections {
   private isOneProcess(id: number): boolean {
     const calling = this.callerOf(id)?.process;
     const called = this.welcomeOf(id)?.process;
-    return calling !== undefined && called !== undefined && sameId(calling, called);
+    return calling !== undefined && called !== undefined && sameBytes(calling, called);
   }
 
   private write(to: number, type: number, encode: (writer: Writer) => void, bytes = 0): void {
@@ -417,7 +410,7 @@ export class PeerConnections implements PeerPort, Connections {
       { frames: link?.frames, owner: link?.welcome?.process },
     ];
     for (const { frames, owner } of connections) {
-      const isSame = owner !== undefined && process !== undefined && sameId(owner, process);
+      const isSame = owner !== undefined && process !== undefined && sameBytes(owner, process);
       if (frames == null || isSame) continue;
       if (nowMs() - frames.heardMs > timeouts.configured.linkSilence.normalMs) frames.destroy();
     }

@@ -1,10 +1,10 @@
 import type { Reader } from '../../base/reader.ts';
 import type { Confirmation, SessionReport } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
+import { putBallot } from '../../paxos/codec.ts';
 import type { PeerInbox } from '../../replica/peer-inbox.ts';
 import {
   inFrames,
-  putBallot,
   putReport,
   putWithheld,
   takeBallot,

@@ -1,4 +1,4 @@
-import { equalBytes } from '../../base/bytes.ts';
+import { sameBytes } from '../../base/bytes.ts';
 import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
@@ -192,8 +192,4 @@ function fingerprintOf({ tree, acls, digestHigh, digestLow }: State, secrets: Se
     writer.raw(acls.get(tree.acl(row)).encoded);
   }
   return secrets.sha256(writer.written());
-}
-
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && equalBytes(a, 0, b, 0, b.length);
 }

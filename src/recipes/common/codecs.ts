@@ -1,6 +1,7 @@
+import { sameBytes } from '../../base/bytes.ts';
 import { type As, type Codec, decodeBytes, encodeData, isJson } from '../../client/data.ts';
 import { checkValue, hasMethod, Option } from '../../client/options.ts';
-import { copyOf, isSameBytes } from './copies.ts';
+import { copyOf } from './copies.ts';
 import { ExactJsonNumbers, type JsonPath, pathOf } from './json-numbers.ts';
 
 export type Data = Uint8Array | string;
@@ -81,5 +82,5 @@ export function bytesOf(data: Data): Uint8Array {
 }
 
 export function isSameData(a: Data, b: Data): boolean {
-  return isSameBytes(bytesOf(a), bytesOf(b));
+  return sameBytes(bytesOf(a), bytesOf(b));
 }

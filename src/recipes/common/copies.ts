@@ -1,4 +1,4 @@
-import { equalBytes } from '../../base/bytes.ts';
+import { sameBytes } from '../../base/bytes.ts';
 
 /** Keeps recursion within the stack. Values nested deeper than this are shared. */
 const DEPTH_MAX = 200;
@@ -48,7 +48,7 @@ function isUnchanged(original: unknown, copy: unknown): boolean {
   if (typeof original !== 'object' || typeof copy !== 'object' || !original || !copy) return false;
   if (Object.getPrototypeOf(original) !== Object.getPrototypeOf(copy)) return false;
   if (!isCopyable(original)) return false;
-  if (original instanceof Uint8Array) return isSameBytes(original, copy as Uint8Array);
+  if (original instanceof Uint8Array) return sameBytes(original, copy as Uint8Array);
   if (original instanceof Date) return Object.is(original.getTime(), (copy as Date).getTime());
   if (original instanceof Map || original instanceof Set) {
     return isUnchanged([...original], [...(copy as Set<unknown>)]);
@@ -60,10 +60,6 @@ function isUnchanged(original: unknown, copy: unknown): boolean {
   const keys = Object.keys(original);
   if (keys.length !== Object.keys(copy).length) return false;
   return keys.every((key) => isUnchanged((original as Fields)[key], (copy as Fields)[key]));
-}
-
-export function isSameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && equalBytes(a, 0, b, 0, a.length);
 }
 
 /**

@@ -1,6 +1,7 @@
+import { sameBytes } from '../../base/bytes.ts';
 import { processName } from '../../cluster/admission/duplicate-ids.ts';
 import { ClientActivityRpc } from '../../cluster/client-activity-rpc.ts';
-import { type Hello, sameId } from '../../cluster/transport/hello.ts';
+import type { Hello } from '../../cluster/transport/hello.ts';
 import { NOT_A_MEMBER } from '../roles/known-peers.ts';
 import { MemberPeering } from '../roles/member-peering.ts';
 import type { Peering } from '../roles/peering.ts';
@@ -24,7 +25,7 @@ export function startClientActivityRpc(
     const isThere = replies.some(
       (reply) =>
         reply.clusterId !== null &&
-        sameId(reply.clusterId, clusterId) &&
+        sameBytes(reply.clusterId, clusterId) &&
         reply.process !== undefined &&
         processName(reply) === processName(hello),
     );

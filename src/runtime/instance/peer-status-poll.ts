@@ -3,10 +3,11 @@ import { assess } from '../../admin/health/assess.ts';
 import type { EnsemblePoll, PolledMember } from '../../admin/health/facts.ts';
 import { NOT_A_VOTER, type StopVerdict, type VoterReport } from '../../admin/safe-to-stop.ts';
 import type { ServerStatus } from '../../admin/status.ts';
+import { sameBytes } from '../../base/bytes.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import { PeerRpcClient, type RpcResult } from '../../cluster/transport/ask.ts';
 import { FrameType } from '../../cluster/transport/frames.ts';
-import { Purpose, sameId } from '../../cluster/transport/hello.ts';
+import { Purpose } from '../../cluster/transport/hello.ts';
 import { OTHER_SERVER } from '../../cluster/transport/listener.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -84,7 +85,7 @@ export class PeerStatusPoll {
   start(): void {
     const { role, clusterId } = this.options;
     role.listener.serve(Purpose.voterReport, (hello, frames) => {
-      if (hello.clusterId === null || !sameId(hello.clusterId, clusterId)) {
+      if (hello.clusterId === null || !sameBytes(hello.clusterId, clusterId)) {
         return OTHER_ENSEMBLE;
       }
       frames.begin(FrameType.voterReport).ustring(JSON.stringify(this.ownReport()));

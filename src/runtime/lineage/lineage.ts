@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { sameBytes } from '../../base/bytes.ts';
 import { CHECKS } from '../../base/check.ts';
 import { Reader } from '../../base/reader.ts';
 import { loadPeerNotes } from '../../cluster/admission/peer-notes.ts';
@@ -24,7 +25,7 @@ import {
 } from '../../cluster/lineage/step.ts';
 import { awaitedIn, type PeerPoll, type PollResult, serverIdsOf } from '../../cluster/peer-poll.ts';
 import { FrameType } from '../../cluster/transport/frames.ts';
-import { type Hello, Purpose, sameId } from '../../cluster/transport/hello.ts';
+import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import type { PeerIo, PeerListener } from '../../cluster/transport/listener.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { peerAddresses } from '../../cluster/voters.ts';
@@ -136,7 +137,7 @@ export class LineageDriver {
     const isUnchosen = typeof seed === 'object' && seed !== null && seed.kind !== 'spent';
     this.clusterId = isUnchosen ? null : (newest?.clusterId ?? null);
     this.ancestors = this.stored = ancestors;
-    if (notes !== null && newest !== null && sameId(notes.clusterId, newest.clusterId))
+    if (notes !== null && newest !== null && sameBytes(notes.clusterId, newest.clusterId))
       this.own.memory = notes;
     this.review();
     for (const purpose of PURPOSES) {
@@ -396,7 +397,7 @@ export class LineageDriver {
     const log = { storage, position, openings, decidedSlot: replica.paxos.storedSlot };
     const why = await whyToGiveWay(log, record);
     // Until it has stopped, the server may acknowledge a write that the comparison has not seen.
-    const isUnchanged = (): boolean => sameId(storage.log.tail.hash, hash);
+    const isUnchanged = (): boolean => sameBytes(storage.log.tail.hash, hash);
     if (why === null || instance !== own.instance || !isUnchanged()) return;
     await instance.startOver(this.setAsideRequest('replaced', why, isUnchanged));
   }

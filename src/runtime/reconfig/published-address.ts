@@ -1,6 +1,6 @@
+import { sameBytes } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
 import type { PeerPoll, PeerPoller } from '../../cluster/peer-poll.ts';
-import { sameId } from '../../cluster/transport/hello.ts';
 import {
   hasWildcard,
   isWildcardHost,
@@ -107,7 +107,7 @@ export class PublishedAddress {
     const { serverId, identity, peerPoll } = this.self;
     const peers = addresses.map(({ host, quorumPort: port }) => ({ host, port }));
     const replies = await peerPoll.probe(serverId, peers);
-    return replies.some((reply) => sameId(reply.identity, identity));
+    return replies.some((reply) => sameBytes(reply.identity, identity));
   }
 
   private async isLocal({ addresses }: ServerLine): Promise<boolean> {

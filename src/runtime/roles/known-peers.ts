@@ -1,4 +1,4 @@
-import { hexOf } from '../../base/bytes.ts';
+import { hexOf, sameBytes } from '../../base/bytes.ts';
 import { distinct } from '../../cluster/admission/address-book.ts';
 import { quorumAddresses } from '../../cluster/admission/addresses.ts';
 import type { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
@@ -7,7 +7,7 @@ import type { Fetcher } from '../../cluster/catch-up/fetcher.ts';
 import { parseAddress } from '../../cluster/gossip/address.ts';
 import { isDynamicObserver } from '../../cluster/observers/origin.ts';
 import { addressesInFiles, type ServerLines } from '../../cluster/reconciler/server-lines.ts';
-import { type Hello, Purpose, sameId } from '../../cluster/transport/hello.ts';
+import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import type { NonMemberIdentities } from '../../cluster/transport/non-members.ts';
 import type { PeerAddress, PeerConnections } from '../../cluster/transport/peers.ts';
 import type { Peer } from '../../io/network.ts';
@@ -121,7 +121,7 @@ export class KnownPeers {
 
   refuse(hello: Hello): string | null {
     const { storage, role } = this.options;
-    if (hello.clusterId === null || !sameId(hello.clusterId, storage.identity.clusterId)) {
+    if (hello.clusterId === null || !sameBytes(hello.clusterId, storage.identity.clusterId)) {
       role.lineage.noteForeign(hello);
       return 'cluster id mismatch: the peer belongs to another ensemble';
     }
@@ -131,7 +131,7 @@ export class KnownPeers {
     if (isMembers && isDynamicObserver(hello))
       return 'a dynamic observer cannot open a consensus connection';
     const known = this.members().find(({ serverId }) => serverId === hello.serverId)?.identity;
-    if (known == null || sameId(known, hello.identity)) return null;
+    if (known == null || sameBytes(known, hello.identity)) return null;
     return `server ${hello.serverId} is registered with a different replica id; if its disk is lost, run "quoll replace ${hello.serverId}"`;
   }
 
@@ -143,7 +143,7 @@ export class KnownPeers {
     const isSame =
       process === undefined
         ? purpose === Purpose.transfer
-        : connected?.process !== undefined && sameId(process, connected.process);
+        : connected?.process !== undefined && sameBytes(process, connected.process);
     const isMember = this.members().some((one) => one.serverId === serverId);
     const isEntitled = isSame && isMember && this.admission.gate.counts(serverId);
     return this.refuse(hello) ?? (isEntitled ? null : NOT_A_MEMBER);
@@ -204,7 +204,7 @@ export class KnownPeers {
   private isReplaced(members: readonly PeerAddress[]): boolean {
     const { config, identity } = this.options.role;
     const present = members.find(({ serverId }) => serverId === config.serverId)?.identity;
-    return this.hasCurrentMembership && present != null && !sameId(present, identity);
+    return this.hasCurrentMembership && present != null && !sameBytes(present, identity);
   }
 
   private addLearner(hello: Hello): void {

@@ -1,3 +1,4 @@
+import { sameBytes } from '../../base/bytes.ts';
 import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import type { FoundEnsemble } from '../../cluster/bootstrap/joining.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
@@ -5,7 +6,7 @@ import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
 import { addressText, parseAddress } from '../../cluster/gossip/address.ts';
 import { originOf } from '../../cluster/observers/origin.ts';
 import { Upstream } from '../../cluster/observers/upstream.ts';
-import { type Hello, sameId } from '../../cluster/transport/hello.ts';
+import type { Hello } from '../../cluster/transport/hello.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { peerAddresses } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
@@ -147,7 +148,7 @@ export class ObserverPeering implements Peering {
     const { role, storage, io } = this.options;
     const { listener } = role;
     const refuse = ({ clusterId }: Hello): string | null =>
-      clusterId !== null && sameId(clusterId, storage.identity.clusterId)
+      clusterId !== null && sameBytes(clusterId, storage.identity.clusterId)
         ? null
         : 'cluster id mismatch: the peer belongs to another ensemble';
     serveFetches(listener, fetchSource(replica, this.options), refuse, io.logger);
@@ -256,7 +257,7 @@ export class ObserverPeering implements Peering {
     const { role, storage, io } = this.options;
     void role.findEnsemble().then(({ servers, clusterId }) => {
       this.isDiscovering = false;
-      if (!sameId(clusterId, storage.identity.clusterId)) {
+      if (!sameBytes(clusterId, storage.identity.clusterId)) {
         const message = 'cluster id mismatch: the join addresses belong to another ensemble';
         if (!this.hasLoggedMismatch) io.logger.error({}, message);
         this.hasLoggedMismatch = true;

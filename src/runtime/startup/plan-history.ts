@@ -1,5 +1,5 @@
+import { sameBytes } from '../../base/bytes.ts';
 import type { ConversionNeeds } from '../../cluster/bootstrap/plan-conversion.ts';
-import { sameId } from '../../cluster/transport/hello.ts';
 import { STANDALONE_SERVER_ID } from '../../cluster/voters.ts';
 import type { EnsembleConfig, ServerConfig } from '../../config/server-config.ts';
 import { unusable } from '../../datadir/unusable.ts';
@@ -56,7 +56,7 @@ function planStandalone(config: ServerConfig, history: RecoveredHistory): Histor
   const members = history.undecidedMembers ?? history.members ?? [];
   const problem = otherVotersProblem(history) ?? nonVoterProblem(members, history.replicaId);
   if (problem === null) return { kind: 'resume' };
-  const own = members.find(({ identity }) => sameId(identity, history.replicaId));
+  const own = members.find(({ identity }) => sameBytes(identity, history.replicaId));
   if (own === undefined || !isVoterLine(own) || config.join.applyServerLines === 'never') {
     return refusal(config.dataDir, problem);
   }
@@ -80,7 +80,7 @@ function otherVotersProblem(history: RecoveredHistory): Problem | null {
 /** A standalone server votes as server 1, so the data must be that server's own. */
 function nonVoterProblem(members: readonly Member[], replicaId: Uint8Array): Problem | null {
   const voter = members.find(({ id }) => id === STANDALONE_SERVER_ID);
-  if (voter === undefined || sameId(voter.identity, replicaId)) return null;
+  if (voter === undefined || sameBytes(voter.identity, replicaId)) return null;
   return {
     what: 'data directory belongs to a removed server or a follower of server 1, but this server was started in standalone mode',
     advice:
@@ -170,7 +170,7 @@ function ownerProblem(
 ): Problem | null {
   const { members, replicaId, isEmpty, configuration } = history;
   if (members !== null) {
-    const owner = members.find(({ identity }) => sameId(identity, replicaId))?.id;
+    const owner = members.find(({ identity }) => sameBytes(identity, replicaId))?.id;
     if (owner === undefined || owner === serverId) return null;
     return {
       what: `data directory belongs to server ${owner}, but myid is ${serverId}`,

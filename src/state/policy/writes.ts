@@ -1,4 +1,4 @@
-import { equalBytes } from '../../base/bytes.ts';
+import { sameBytes } from '../../base/bytes.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import { Err, Op, Perm } from '../../protocol/constants.ts';
 import { lastSlash, writeSequence } from '../../protocol/paths.ts';
@@ -43,8 +43,7 @@ export function setPolicy(c: ApplyContext, body: Reader): number {
 }
 
 function isSame(a: Uint8Array | null, b: Uint8Array | null): boolean {
-  if (a === null || b === null) return a === b;
-  return a.length === b.length && equalBytes(a, 0, b, 0, a.length);
+  return a === null || b === null ? a === b : sameBytes(a, b);
 }
 
 /** Any one of the returned permissions allows the write. */
