@@ -1,3 +1,4 @@
+import { addressText } from '../base/format.ts';
 import type { Prng } from '../base/prng.ts';
 import type { Clock } from '../io/clock.ts';
 import type { AclEntry } from '../protocol/acl.ts';
@@ -15,7 +16,6 @@ import {
 import { ChangeFeeds, FEEDS, probe } from './changes/feed.ts';
 import { ChangeStream } from './changes/stream.ts';
 import type { ChangesOptions } from './changes/types.ts';
-import { formatAddress } from './connect-string.ts';
 import { type ConnectionError, LoginError } from './connection-error.ts';
 import { Call, ERR_CLOSING } from './core/call.ts';
 import type { SessionState } from './core/deliveries.ts';
@@ -359,7 +359,7 @@ function closedError(): ZooKeeperError {
 }
 
 function serversOf({ session }: SessionDriver): string {
-  return session.options.hosts.map(formatAddress).join(',') + session.options.chroot;
+  return session.options.hosts.map(addressText).join(',') + session.options.chroot;
 }
 
 function connectTimeout(engine: SessionDriver, timeoutMs: number): ZooKeeperError {

@@ -52,7 +52,3 @@ function parseHost(text: string): Peer {
   }
   return { host: (match[1] ?? match[2]) as string, port };
 }
-
-export function formatAddress({ host, port }: Peer): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
-}

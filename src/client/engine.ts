@@ -1,3 +1,4 @@
+import { addressText } from '../base/format.ts';
 import { DecodeError } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import type { Clock } from '../io/clock.ts';
@@ -7,7 +8,6 @@ import { Err, Op } from '../protocol/constants.ts';
 import { onAbort } from './abort.ts';
 import { detailsOf, failureOf, unreadable, whyDisconnected } from './call-errors.ts';
 import { withOptions } from './call-rules.ts';
-import { formatAddress } from './connect-string.ts';
 import {
   ConnectionError,
   type ConnectionErrorKind,
@@ -122,7 +122,7 @@ export class SessionDriver {
   /** The server of the current connection or attempt. */
   get server(): string | null {
     const { server } = this.session;
-    return server === null ? null : formatAddress(server);
+    return server === null ? null : addressText(server);
   }
 
   /** Every recipe and watch refers to its engine, whose fields include bigints and credentials. */
@@ -346,7 +346,7 @@ export class SessionDriver {
   private dial(peer: Peer): void {
     const connection = ++this.connection;
     const isCurrent = (): boolean => connection === this.connection;
-    this.address = formatAddress(peer);
+    this.address = addressText(peer);
     const lost = (kind: ConnectionErrorKind, cause: Error): void => {
       if (!isCurrent()) return;
       this.recordFailure(kind, cause);

@@ -1,3 +1,4 @@
+import { addressText } from '../base/format.ts';
 import { Quorums } from '../paxos/quorum.ts';
 import {
   type EnsembleText,
@@ -5,7 +6,7 @@ import {
   type NamedServer,
   parseEnsemble,
 } from '../protocol/ensemble-text.ts';
-import { parseJoinAddress, printJoinAddress } from '../protocol/join-address.ts';
+import { parseJoinAddress } from '../protocol/join-address.ts';
 import { hasSecurePort } from '../protocol/server-line.ts';
 import { type Derivation, noteDerived, report } from './derivation.ts';
 import { refuseOpenGossip } from './derive-gossip.ts';
@@ -82,7 +83,7 @@ function joinable(d: Derivation, text: EnsembleText, shared: EnsembleSettings): 
   const clientPort = d.settings.number('clientPort');
   const isTlsOnly = d.settings.get('secureClientPort') && !d.settings.get('clientPort');
   const client = clientPort > 0 && !isTlsOnly ? `;${clientPort}` : '';
-  const host = printJoinAddress(address).replace(/\d+$/, '');
+  const host = addressText(address).replace(/\d+$/, '');
   const parsed = parseEnsemble([['server.1', `${host}${ports}${client}`]]);
   if ('key' in parsed) {
     report(d, 'error', JOINABLE, parsed.message);

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { parseJoinAddress, printJoinAddress } from './join-address.ts';
+import { addressText } from '../base/format.ts';
+import { parseJoinAddress } from './join-address.ts';
 
 it('a host without a port gets the default quorum port', () => {
   expect(parseJoinAddress('zk1')).toEqual({ host: 'zk1', port: 2_888 });
@@ -22,6 +23,6 @@ it('a printed address parses again', () => {
     { host: 'zk1', port: 1 },
     { host: '::1', port: 65_535 },
   ]) {
-    expect(parseJoinAddress(printJoinAddress(address))).toEqual(address);
+    expect(parseJoinAddress(addressText(address))).toEqual(address);
   }
 });

@@ -16,7 +16,3 @@ export function parseJoinAddress(text: string): JoinAddress | string {
   if (host === undefined || port < 1 || port > 65_535) return `${JSON.stringify(text)} ${FORM}`;
   return { host, port };
 }
-
-export function printJoinAddress({ host, port }: JoinAddress): string {
-  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
-}

@@ -1,3 +1,5 @@
+import { bracketed } from '../base/format.ts';
+
 /**
  * The value of a `server.N` line, as zoo.cfg, the dynamic file, reconfig and /zookeeper/config
  * spell it: `host:quorumPort:electionPort[:role][|...][;[[host:]clientPort][;[host:]tlsPort]]`.
@@ -125,10 +127,6 @@ function splitBracketed(text: string): string[] | null {
   const rest = text.slice(end + 1);
   if (rest !== '' && !rest.startsWith(':')) return null;
   return [text.slice(1, end), ...(rest === '' ? [] : rest.slice(1).split(':'))];
-}
-
-export function bracketed(host: string): string {
-  return host.includes(':') ? `[${host}]` : host;
 }
 
 function parsePort(text: string): number | null {

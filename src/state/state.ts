@@ -1,3 +1,4 @@
+import { longText } from '../base/format.ts';
 import type { Reader } from '../base/reader.ts';
 import { utf8Decode } from '../base/utf8.ts';
 import type { GuardInfo } from '../protocol/exact.ts';
@@ -115,7 +116,7 @@ export class State {
       ({ path, label, high, low, ...rest }) => ({
         path: utf8Decode(path, 0, path.length),
         label: utf8Decode(label, 0, label.length),
-        session: `0x${((BigInt(high >>> 0) << 32n) | BigInt(low >>> 0)).toString(16)}`,
+        session: longText(high, low),
         isSessionOpen: this.sessions.get(high, low) !== undefined,
         sinceMs: rest.sinceMs,
         blocksReads: rest.blocksReads,

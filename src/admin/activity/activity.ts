@@ -1,3 +1,4 @@
+import { longText } from '../../base/format.ts';
 import type { ClientActivityRpc, QuestionSender } from '../../cluster/client-activity-rpc.ts';
 import { OPERATOR_ANSWER_MS_MAX } from '../../cluster/transport/ask.ts';
 import { sleep } from '../../io/clock.ts';
@@ -16,7 +17,6 @@ import { reportUse } from '../../server/policy/ephemeral-use.ts';
 import { countImported, impactOf } from '../../server/policy/impact.ts';
 import { Identities } from '../../state/identities.ts';
 import { Policy } from '../../state/policy/policy.ts';
-import { sessionHex } from '../four-letter/format.ts';
 import {
   CLIENT_COST,
   LISTED_SESSIONS_MAX,
@@ -123,7 +123,7 @@ export class EnsembleActivity {
     for (const { high, low, timeoutMs, list } of known.values()) {
       yield CLIENT_COST;
       if (known.get(high, low) === undefined) continue;
-      const id = sessionHex(high, low);
+      const id = longText(high, low);
       const client = clients.get(id) ?? null;
       if (client === null && (isTruncated || !id.includes(match))) continue;
       if (sessions.length === LISTED_SESSIONS_MAX)
@@ -174,7 +174,7 @@ export class EnsembleActivity {
   /** Has the leader expire an existing session. Returns why it has not ended, or null. */
   async end(id: SessionId): Promise<string | null> {
     const { state, replica } = this.context;
-    const name = `session ${sessionHex(id.high, id.low)}`;
+    const name = `session ${longText(id.high, id.low)}`;
     const exists = (): boolean => state.sessions.get(id.high, id.low) !== undefined;
     const answerByMs = replica.clock.monotonicMs() + OPERATOR_ANSWER_MS_MAX;
     if (replica.expireSession(id.high, id.low) === 'notLeading') {
@@ -233,7 +233,7 @@ export class EnsembleActivity {
     const high = id.high | 0;
     const low = id.low | 0;
     const isProposed = replica.expireSession(high, low) === 'proposed';
-    const session = sessionHex(high, low);
+    const session = longText(high, low);
     const details = { user: `server.${serverId}`, endedSession: session };
     const peer = { remoteAddress, identities: Identities.none };
     audit?.operated(peer, 'endSession', isProposed, details);

@@ -1,9 +1,9 @@
 // What one server knows of its own clients.
+import { longText } from '../../base/format.ts';
 import { each, type Work } from '../../io/slices.ts';
 import { identityText } from '../../server/auth.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
-import { sessionHex } from '../four-letter/format.ts';
 import {
   addLoad,
   busiestFirst,
@@ -117,7 +117,7 @@ export function* localSessions(context: ServerContext, match: string): Work<Loca
     yield CLIENT_COST;
     const { attachment, remoteAddress: address, establishedMs } = caller;
     if (attachment?.hasMoved !== false || caller.phase === 'closed') continue;
-    const id = sessionHex(attachment.high, attachment.low);
+    const id = longText(attachment.high, attachment.low);
     const tenant = caller.tenant?.name ?? null;
     const identity = identityOf(caller);
     if (![id, tenant, identity, address].some((text) => text?.includes(match))) continue;

@@ -1,6 +1,7 @@
+import { longText } from '../../base/format.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { WordResponse } from '../../server/handshake.ts';
-import { javaAddressText, sessionHex, zxidHex } from './format.ts';
+import { javaAddressText, zxidHex } from './format.ts';
 import { operationTag } from './last-operation.ts';
 import { ResponseLines } from './text.ts';
 
@@ -26,7 +27,7 @@ function sessionPart(connection: Connection): string {
   if (attachment === null) return '';
   const mean = traffic.latencyMsMean;
   return [
-    `,sid=${sessionHex(attachment.high, attachment.low)}`,
+    `,sid=${longText(attachment.high, attachment.low)}`,
     `lop=${operationTag(connection.lastOpcode)}`,
     `est=${connection.establishedMs}`,
     `to=${attachment.timeoutMs}`,

@@ -1,8 +1,9 @@
+import { longText } from '../../base/format.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
 import type { WordResponse } from '../../server/handshake.ts';
 import { ephemeralsOf } from '../../state/ephemerals.ts';
-import { dateText, javaAddressText, sessionHex } from './format.ts';
+import { dateText, javaAddressText } from './format.ts';
 import { ResponseLines } from './text.ts';
 
 /** ZooKeeper's connection expirer uses this bucket size, whatever the timeouts are. */
@@ -35,7 +36,7 @@ function* dumpSessions(
   for (const [deadlineMs, leases] of sets) {
     lines.add(`${leases.length} expire at ${dateText(deadlineMs + shiftMs)}:`);
     for (const lease of leases) {
-      lines.add(`\t${sessionHex(lease.high, lease.low)}`);
+      lines.add(`\t${longText(lease.high, lease.low)}`);
       yield lines.take();
     }
   }
@@ -45,7 +46,7 @@ function* dumpSessions(
 function* listSessions({ state }: ServerContext, lines: ResponseLines): WordResponse {
   lines.add(`Global Sessions(${state.sessions.size}):`);
   for (const { high, low, timeoutMs } of [...state.sessions.values()]) {
-    lines.add(`${sessionHex(high, low)}\t${timeoutMs}ms`);
+    lines.add(`${longText(high, low)}\t${timeoutMs}ms`);
     yield lines.take();
   }
 }
@@ -56,7 +57,7 @@ function* dumpEphemerals(context: ServerContext, lines: ResponseLines): WordResp
   lines.add('ephemeral nodes dump:');
   lines.add(`Sessions with Ephemerals (${owners.length}):`);
   for (const session of owners) {
-    lines.add(`${sessionHex(session.high, session.low)}:`);
+    lines.add(`${longText(session.high, session.low)}:`);
     yield lines.take();
     for (const path of ephemeralsOf(context.state, session)) {
       if (path !== null) lines.addPath('\t', path);
@@ -96,6 +97,6 @@ function idleMsMax(connection: Connection): number {
 }
 
 function connectionText({ stream, attachment }: Connection): string {
-  const id = sessionHex(attachment?.high ?? 0, attachment?.low ?? 0);
+  const id = longText(attachment?.high ?? 0, attachment?.low ?? 0);
   return `ip: ${javaAddressText(stream.remoteAddress, stream.remotePort)} sessionId: ${id}`;
 }

@@ -1,10 +1,4 @@
-/** A 64-bit id as ZooKeeper prints it: hexadecimal, without leading zeros. */
-export function sessionHex(high: number, low: number): string {
-  const lower = (low >>> 0).toString(16);
-  return high === 0 ? `0x${lower}` : `0x${(high >>> 0).toString(16)}${lower.padStart(8, '0')}`;
-}
-
-/** The inverse of `sessionHex`. */
+/** The inverse of `longText`. */
 export function parseSessionId(text: string): { high: number; low: number } {
   const id = BigInt(text);
   return { high: Number(id >> 32n) | 0, low: Number(BigInt.asIntN(32, id)) };

@@ -1,8 +1,8 @@
+import { longText } from '../../base/format.ts';
 import { DATA_TABLE } from '../../replica/watches/watcher.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
 import type { WordResponse } from '../../server/handshake.ts';
-import { sessionHex } from './format.ts';
 import { ResponseLines } from './text.ts';
 
 /** `wchs`. Like the other two it covers only the data table, as ZooKeeper does. */
@@ -52,5 +52,5 @@ export function* watchesByPath(context: ServerContext): WordResponse {
 }
 
 function sessionOf({ attachment }: Connection): string {
-  return sessionHex(attachment?.high ?? 0, attachment?.low ?? 0);
+  return longText(attachment?.high ?? 0, attachment?.low ?? 0);
 }

@@ -1,4 +1,4 @@
-import { addressText } from '../../cluster/gossip/address.ts';
+import { addressText } from '../../base/format.ts';
 import type { Reason } from '../../server/service/state.ts';
 import { excessiveLag } from '../lag-limits.ts';
 import { hasAny, isActive, type PolledMember, REJECTED } from './facts.ts';

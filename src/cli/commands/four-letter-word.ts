@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
+import { addressText } from '../../base/format.ts';
 import { printable } from '../../base/printable.ts';
-import { formatAddress } from '../../client/connect-string.ts';
 import type { CommandContext } from '../command.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { loadConnection } from '../connection/load.ts';
@@ -49,7 +49,7 @@ export function registerFourLetterWord(program: Command, context: CommandContext
         context.terminal.out(text.replace(/[^\t\n]+/g, printable));
       } catch (error) {
         context.terminal.err(
-          `error: ${formatAddress(server)}: ${printable((error as Error).message)}\n`,
+          `error: ${addressText(server)}: ${printable((error as Error).message)}\n`,
         );
         context.setExitCode(1);
       }

@@ -3,9 +3,9 @@ import type { Command } from 'commander';
 import type { HealthReport } from '../../admin/four-letter/health.ts';
 import type { StopVerdict } from '../../admin/safe-to-stop.ts';
 import { errorOf } from '../../base/error-of.ts';
+import { addressText } from '../../base/format.ts';
 import { parseBoundedJson } from '../../base/json-size.ts';
 import { printable } from '../../base/printable.ts';
-import { formatAddress } from '../../client/connect-string.ts';
 import type { Peer } from '../../io/network.ts';
 import { hasReason, reasonText } from '../../server/service/state.ts';
 import type { CommandContext } from '../command.ts';
@@ -74,7 +74,7 @@ export function registerWait(program: Command, { terminal, setExitCode }: Comman
         args.timeout,
         WAIT_POLL_MS,
       );
-      const address = formatAddress(peer);
+      const address = addressText(peer);
       if (isServing) return terminal.out(`${printable(`${address} is serving as ${text}`)}\n`);
       const reason = hasExited()
         ? `process ${args.pid} has exited`

@@ -1,6 +1,6 @@
 import { errorOf } from '../../base/error-of.ts';
+import { addressText } from '../../base/format.ts';
 import { parseConnectString } from '../../client/connect-string.ts';
-import { addressText } from '../../cluster/gossip/address.ts';
 import type { Peer } from '../../io/network.ts';
 import { InvocationError } from '../exit-code.ts';
 

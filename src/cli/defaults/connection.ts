@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import type { Command } from 'commander';
-import { formatAddress } from '../../client/connect-string.ts';
+import { addressText } from '../../base/format.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Peer } from '../../io/network.ts';
@@ -95,14 +95,14 @@ async function setOwnServer(
   // `wait` runs before a starting server has replaced the token of its previous start.
   const stored = command.name() === 'wait' ? [] : storedFingerprint(dataDir);
   if (isLocal && isOtherServer((await askFingerprint(own, args)) ?? stored, file, settings))
-    throw otherServerError(`at ${formatAddress(own)}`, file, 'name a server with --server');
+    throw otherServerError(`at ${addressText(own)}`, file, 'name a server with --server');
   const isStatus = command.name() === 'status';
   // Only a server that serves is sure to know the other members.
   const asksAll = isStatus && !(await isServing(own, args));
   const servers = asksAll
     ? [own, ...(await otherAddresses(config, usesTls, own.port, args))]
     : [own];
-  setDefault(command, 'server', [...new Set(servers.map(formatAddress))].join());
+  setDefault(command, 'server', [...new Set(servers.map(addressText))].join());
   // The token goes only to the server that wrote it. A TLS port may have an address of its own.
   const isIssuer = isLocal && (usesTls || (await isLocalHost(host, bound?.host)));
   if (!isIssuer || isOtherServer(stored, file, settings)) return;

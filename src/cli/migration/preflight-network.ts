@@ -2,8 +2,8 @@
 import { isIPv6, SocketAddress } from 'node:net';
 import { errorOf } from '../../base/error-of.ts';
 import type { Finding } from '../../base/finding.ts';
+import { addressText } from '../../base/format.ts';
 import { printable } from '../../base/printable.ts';
-import { formatAddress } from '../../client/connect-string.ts';
 import { lineDifferences } from '../../cluster/bootstrap/texts.ts';
 import type { EnsembleConfig, ServerConfig } from '../../config/server-config.ts';
 import type { Network, Peer } from '../../io/network.ts';
@@ -76,7 +76,7 @@ function checkPorts(
   const check = async (kind: 'quorum' | 'election', peer: Peer): Promise<Outcome[]> => {
     const error = await tryConnect(network, peer);
     if (error === null) return [];
-    const port = `the ${kind} port of server ${id} (${formatAddress(peer)})`;
+    const port = `the ${kind} port of server ${id} (${addressText(peer)})`;
     // For a name with several addresses, the message lists the error of each.
     if (!error.message.includes('ECONNREFUSED'))
       return [warning(`this server cannot connect to ${port}: ${error.message}`, ADVICE[kind])];

@@ -1,4 +1,4 @@
-import { formatAddress } from '../../client/connect-string.ts';
+import { addressText } from '../../base/format.ts';
 import { membersIn } from '../../client/member-list.ts';
 import { CommandError } from '../exit-code.ts';
 import { type Invocation, printStatIfAsked, type ShellCommands, watchIfAsked } from './command.ts';
@@ -27,7 +27,7 @@ async function showConfig(call: Invocation): Promise<void> {
   }
   const { data, stat } = await zk.getConfig();
   const version = /^version=(.*)$/m.exec(data)?.[1] ?? '';
-  const servers = membersIn(data).map(formatAddress).join(',');
+  const servers = membersIn(data).map(addressText).join(',');
   output.line(options.has('c') ? `${version} ${servers}` : data);
   printStatIfAsked(call, stat);
 }

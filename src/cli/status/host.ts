@@ -1,4 +1,4 @@
-import { formatAddress } from '../../client/connect-string.ts';
+import { addressText } from '../../base/format.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { closesAtOnce } from '../connection/closes-at-once.ts';
 import { connectOnce } from '../connection/connect-once.ts';
@@ -12,7 +12,7 @@ export function statusHost(connection: ConnectionSettings): StatusHost {
     ask: (server, word) => askWord(connection.network, server, word),
     closesAtOnce,
     readConfig: async (server) => {
-      const zk = await connectOnce(formatAddress(server), connection, TIMEOUTS);
+      const zk = await connectOnce(addressText(server), connection, TIMEOUTS);
       try {
         return { text: (await zk.getConfig()).data, sessionId: zk.sessionId };
       } finally {

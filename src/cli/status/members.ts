@@ -1,4 +1,4 @@
-import { formatAddress } from '../../client/connect-string.ts';
+import { addressText } from '../../base/format.ts';
 import { parseServer } from '../connection/server-address.ts';
 import { ExitCode } from '../exit-code.ts';
 import { type Colour, fittedColumns, paint, printFailure, type Terminal } from '../terminal.ts';
@@ -46,7 +46,7 @@ export async function showMembers(args: MembersArguments, host: MembersHost): Pr
       rows = parseMembers(await host.ask(name, port, 'mbrs'));
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      printFailure(host.terminal, `${formatAddress({ host: name, port })}: ${reason}`, error);
+      printFailure(host.terminal, `${addressText({ host: name, port })}: ${reason}`, error);
       if (!args.watch || !(await host.wait(WATCH_EVERY_MS))) return ExitCode.unexpected;
       continue;
     }

@@ -1,6 +1,6 @@
 import type { EnsemblePoll, PolledMember, ProbeResult } from '../../admin/health/facts.ts';
+import { addressText } from '../../base/format.ts';
 import { parseProperties } from '../../base/properties.ts';
-import { formatAddress } from '../../client/connect-string.ts';
 import { joinedIn } from '../../client/member-list.ts';
 import type { Peer } from '../../io/network.ts';
 import {
@@ -113,7 +113,7 @@ async function expand(
 }
 
 function isSameAddress(a: Peer | undefined, b: Peer | undefined): boolean {
-  return a !== undefined && b !== undefined && formatAddress(a) === formatAddress(b);
+  return a !== undefined && b !== undefined && addressText(a) === addressText(b);
 }
 
 function isOtherEnsemble({ health }: ProbeResult, source: ProbeResult): boolean {
@@ -124,7 +124,7 @@ function isOtherEnsemble({ health }: ProbeResult, source: ProbeResult): boolean 
 
 /** Nothing that it reports may count for this ensemble, even if it has a member's id. */
 function asOtherEnsemble({ peer, service }: ProbeResult): PolledMember {
-  const error = `a server of another ensemble answers${peer ? ` at ${formatAddress(peer)}` : ''}`;
+  const error = `a server of another ensemble answers${peer ? ` at ${addressText(peer)}` : ''}`;
   const foreignReasons = service?.reasons ?? [];
   return { ...(peer && { peer }), error, obstacle: 'other-ensemble', foreignReasons };
 }

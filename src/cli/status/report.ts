@@ -1,8 +1,8 @@
 import { type Assessment, assess } from '../../admin/health/assess.ts';
 import { type EnsemblePoll, shortVersion } from '../../admin/health/facts.ts';
 import { type FeatureLevel, featureLevelOf } from '../../admin/health/feature-level.ts';
+import { addressText } from '../../base/format.ts';
 import { printable } from '../../base/printable.ts';
-import { formatAddress } from '../../client/connect-string.ts';
 import { bytesText, columns, paint } from '../terminal.ts';
 
 const COLOURS = {
@@ -38,7 +38,7 @@ export interface StatusReport extends Assessment {
 export function reportOf(poll: EnsemblePoll): StatusReport {
   const members = poll.members.map((member) => ({
     id: member.id ?? null,
-    address: member.peer ? formatAddress(member.peer) : null,
+    address: member.peer ? addressText(member.peer) : null,
     role: member.mode ?? (member.error === undefined ? 'not-serving' : 'unreachable'),
     lag: member.lag ?? null,
     version: shortVersion(member),

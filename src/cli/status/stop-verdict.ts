@@ -6,7 +6,7 @@ import {
   unknownVerdict,
   withRestartWarning,
 } from '../../admin/safe-to-stop.ts';
-import { formatAddress } from '../../client/connect-string.ts';
+import { addressText } from '../../base/format.ts';
 import type { Peer } from '../../io/network.ts';
 import { pollEnsemble } from './poll.ts';
 import type { StatusHost } from './probe.ts';
@@ -15,7 +15,7 @@ import type { StatusHost } from './probe.ts';
 export async function stopVerdict(host: StatusHost, peer: Peer, id?: number): Promise<StopVerdict> {
   const { members, quorum } = await pollEnsemble(host, [peer]);
   const asked = members.find((member) => member.peer === peer);
-  const address = formatAddress(peer);
+  const address = addressText(peer);
   if (asked?.error !== undefined) return unknownVerdict(`${address}: ${asked.error}`);
   if (asked?.mode === 'standalone' && quorum === null)
     return withRestartWarning(STANDALONE, asked.service);

@@ -1,7 +1,7 @@
 import { sameBytes } from '../../base/bytes.ts';
+import { bracketed } from '../../base/format.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
-import { bracketed } from '../../protocol/server-line.ts';
 import { isBound } from '../../state/membership.ts';
 import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import type { LineageNote } from '../lineage/note.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { addressText, parseAddress } from './address.ts';
+import { addressText } from '../../base/format.ts';
+import { parseAddress } from './address.ts';
 
 describe('the address of a member', () => {
   it.each(['zk1:3888', '10.0.0.1:1', '[::1]:65535', 'a-b.example:3888'])('%s is read', (text) => {

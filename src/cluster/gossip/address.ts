@@ -2,11 +2,6 @@ import type { Peer } from '../../io/network.ts';
 
 const HOST_CHARS_MAX = 255;
 
-/** Formats an address as `host:port`, with an IPv6 address in brackets. */
-export function addressText({ host, port }: Peer): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
-}
-
 /** Parses an untrusted `host:port`. Returns null if it is invalid. */
 export function parseAddress(text: string): Peer | null {
   const match = /^(?:\[([0-9a-fA-F:.]+)\]|([^:[\]\s]+)):(\d{1,5})$/.exec(text);

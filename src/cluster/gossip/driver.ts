@@ -1,5 +1,6 @@
 import type { Anchor } from '../../base/anchor.ts';
 import { errorOf } from '../../base/error-of.ts';
+import { addressText } from '../../base/format.ts';
 import { Prng } from '../../base/prng.ts';
 import type { BroadcastEntry } from '../../gossip/entry.ts';
 import { Gossip } from '../../gossip/gossip.ts';
@@ -16,7 +17,7 @@ import type { Secrets } from '../../io/secrets.ts';
 import type { ChainHash, Entry } from '../../paxos/entry.ts';
 import type { Flushable } from '../../replica/turn.ts';
 import type { PeerIo } from '../transport/listener.ts';
-import { addressText, parseAddress } from './address.ts';
+import { parseAddress } from './address.ts';
 import { GossipEncryption } from './encryption.ts';
 import { fromCarried, hasValidHash } from './entries.ts';
 import { GossipFrameCodec } from './frames.ts';

@@ -1,3 +1,4 @@
+import { longText } from '../../base/format.ts';
 import { DecodeError, Reader } from '../../base/reader.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { Op } from '../../protocol/constants.ts';
@@ -10,7 +11,7 @@ import type { ApplyOutcome } from '../../state/outcome.ts';
 import type { State } from '../../state/state.ts';
 import { WriteRequest } from '../../state/write-request.ts';
 import type { ReplayLog } from '../stored-log.ts';
-import { longText, zxidText } from '../zookeeper/format.ts';
+import { zxidText } from '../zookeeper/format.ts';
 import {
   dataOf,
   type LogRecord,

@@ -1,9 +1,10 @@
+import { longText } from '../../base/format.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { Op } from '../../protocol/constants.ts';
 import { withFile } from '../../storage/files.ts';
 import type { OfflineIo } from '../offline.ts';
 import { logsFrom, type ZooKeeperFile } from '../zookeeper/directory.ts';
-import { gapText, longText, opensEpoch } from '../zookeeper/format.ts';
+import { gapText, opensEpoch } from '../zookeeper/format.ts';
 import { HeapLimit } from '../zookeeper/heap.ts';
 import { LogCursor } from '../zookeeper/log-cursor.ts';
 import type { Transaction } from '../zookeeper/transaction.ts';

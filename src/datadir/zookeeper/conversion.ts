@@ -1,3 +1,4 @@
+import { longText } from '../../base/format.ts';
 import { printable } from '../../base/printable.ts';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
@@ -12,7 +13,7 @@ import { nextInPreorder } from '../../state/tree/preorder.ts';
 import type { Tree } from '../../state/tree/tree.ts';
 import { unusable } from '../unusable.ts';
 import { takeRowList } from './canonical-order.ts';
-import { corruption, longText } from './format.ts';
+import { corruption } from './format.ts';
 import type { Owner, TreeBuilder } from './tree-builder.ts';
 
 const CONFIG_PATH = '/zookeeper/config';

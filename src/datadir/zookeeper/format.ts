@@ -49,11 +49,6 @@ export function zxidText(zxid: number): string {
   return `0x${zxid.toString(16)}`;
 }
 
-/** A session id or digest as ZooKeeper prints it. */
-export function longText(high: number, low: number): string {
-  return `0x${((BigInt(high >>> 0) << 32n) | BigInt(low >>> 0)).toString(16)}`;
-}
-
 export function readFileHeader(reader: Reader, magic: number): void {
   if (reader.i32() !== magic) throw new DecodeError('bad magic number');
   const version = reader.i32();

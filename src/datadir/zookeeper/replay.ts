@@ -1,3 +1,4 @@
+import { longText } from '../../base/format.ts';
 import { Op } from '../../protocol/constants.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { CharsetDigests } from './charset-digests.ts';
@@ -6,7 +7,6 @@ import {
   corruption,
   type FilePosition,
   gapText,
-  longText,
   opensEpoch,
   ZXIDS_PER_EPOCH,
   type ZxidDigest,

@@ -5,6 +5,7 @@ import type { DatagramOptions, DatagramSocket, Datagrams } from '../datagrams.ts
 import { ALL_ADDRESSES, type Peer } from '../network.ts';
 import { BackgroundResolver } from './background-resolver.ts';
 import { addressOf, peerLookup } from './lookups.ts';
+import { plainAddress } from './socket-stream.ts';
 import { sourceAddress } from './source-address.ts';
 import { hostToBind } from './wildcard.ts';
 
@@ -117,8 +118,4 @@ function raiseBuffer(socket: Socket): void {
   } catch {
     // The operating system allows less: it stays as it is.
   }
-}
-
-function plainAddress(address: string): string {
-  return address.startsWith('::ffff:') ? address.slice(7) : address;
 }

@@ -1,5 +1,5 @@
 import { VERSION } from '../../base/build.ts';
-import { addressText } from '../../cluster/gossip/address.ts';
+import { addressText } from '../../base/format.ts';
 import type { EnsembleConfig, GossipConfig, ServerConfig } from '../../config/server-config.ts';
 import { isPassingChange, type Meta } from '../../gossip/member.ts';
 import { GOSSIP_TUNING } from '../../gossip/options.ts';

@@ -1,8 +1,9 @@
 import type { EnsembleActivity } from '../../admin/activity/activity.ts';
 import { summarize } from '../../admin/activity/report.ts';
-import { parseSessionId, sessionHex } from '../../admin/four-letter/format.ts';
+import { parseSessionId } from '../../admin/four-letter/format.ts';
 import type { Obstacles } from '../../admin/operator-actions.ts';
 import type { ProcessStatus } from '../../admin/process-status.ts';
+import { longText } from '../../base/format.ts';
 import { CommandRefusedError, type OperatorTable } from './dispatcher.ts';
 import { SESSION_ID, TOP_ROWS_MAX } from './messages.ts';
 
@@ -49,6 +50,6 @@ function obstaclesToEnd({ clients }: ProcessStatus, id: unknown): Obstacles {
     notMember: clients.activity.isDynamicObserver && NOT_A_MEMBER,
     noSession:
       clients.context.state.sessions.get(high, low) === undefined &&
-      `there is no session ${sessionHex(high, low)}; "quoll sessions" lists them`,
+      `there is no session ${longText(high, low)}; "quoll sessions" lists them`,
   };
 }

@@ -1,5 +1,5 @@
 import { type Diagnosis, diagnose } from '../../admin/diagnosis.ts';
-import { addressText } from '../../cluster/gossip/address.ts';
+import { addressText } from '../../base/format.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';

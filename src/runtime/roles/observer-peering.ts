@@ -1,9 +1,10 @@
 import { sameBytes } from '../../base/bytes.ts';
+import { addressText } from '../../base/format.ts';
 import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import type { FoundEnsemble } from '../../cluster/bootstrap/joining.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
-import { addressText, parseAddress } from '../../cluster/gossip/address.ts';
+import { parseAddress } from '../../cluster/gossip/address.ts';
 import { originOf } from '../../cluster/observers/origin.ts';
 import { Upstream } from '../../cluster/observers/upstream.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';

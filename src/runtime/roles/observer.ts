@@ -1,4 +1,5 @@
 import { hexOf } from '../../base/bytes.ts';
+import { addressText } from '../../base/format.ts';
 import { findEnsemble } from '../../cluster/bootstrap/find-ensemble.ts';
 import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
 import type { FoundEnsemble } from '../../cluster/bootstrap/joining.ts';
@@ -7,7 +8,7 @@ import { paxosConfigurationOf } from '../../cluster/voters.ts';
 import type { GossipConfig, JoinConfig, ServerConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { configurationIn } from '../../paxos/configuration.ts';
-import { type JoinAddress, printJoinAddress } from '../../protocol/join-address.ts';
+import type { JoinAddress } from '../../protocol/join-address.ts';
 import { StorageError } from '../../storage/errors.ts';
 import { loadOrCreateIdentity } from '../../storage/identity.ts';
 import { writeJoined } from '../../storage/joined.ts';
@@ -67,7 +68,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
     const { disk, checksums, secrets } = io;
     const identity = await loadOrCreateIdentity(disk, checksums, dataDir, secrets.randomBytes(16));
     const role = new ObserverRole({ io, config, addresses, identity, dataDir });
-    const lines = addresses.map(printJoinAddress);
+    const lines = addresses.map(addressText);
     role.trustsLog = lines.join() === remembered?.join();
     const marked = [...lines, UNCONFIRMED];
     // Written only on a change, so that the server also starts on a full disk.
@@ -80,7 +81,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
   trustLog(): void {
     const { io, dataDir, addresses } = this;
     this.trustsLog = true;
-    this.saving = writeJoined(io.disk, dataDir, addresses.map(printJoinAddress)).catch(
+    this.saving = writeJoined(io.disk, dataDir, addresses.map(addressText)).catch(
       (error: unknown) => io.logger.warn({ error }, 'cannot save the join addresses'),
     );
   }
@@ -115,7 +116,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
   protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
     const { io, addresses, dataDir } = this;
     io.logger.info(
-      { join: addresses.map(printJoinAddress) },
+      { join: addresses.map(addressText) },
       'empty data directory: contacting the join addresses',
     );
     const found = await this.findEnsemble();

@@ -1,3 +1,4 @@
+import { bracketed } from '../../base/format.ts';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import {
@@ -7,7 +8,6 @@ import {
   type KeeperFlagName,
   KeeperPath,
 } from '../../protocol/keeper.ts';
-import { bracketed } from '../../protocol/server-line.ts';
 import { traitsOf } from '../../protocol/traits.ts';
 import { CommandFlag } from '../../state/command.ts';
 import type { Member } from '../../state/membership.ts';

@@ -1,8 +1,8 @@
 import * as z from 'zod';
+import { longText } from '../../../base/format.ts';
 import { utf8Encode } from '../../../base/utf8.ts';
 import { kindOf, NodeKind } from '../../../state/node-kind.ts';
 import type { Row } from '../../../state/tree/layout.ts';
-import { sessionHex } from '../../four-letter/format.ts';
 import type { ApiLock, Contender, Locks } from '../api-types.ts';
 import { visitEphemerals } from '../session-paths.ts';
 import { AuthorizedTreeView } from '../tree-view.ts';
@@ -114,7 +114,7 @@ function queueAt(view: AuthorizedTreeView, parent: Row): Entry[] {
     if (!isEphemeral || tree.nameLength(row) > TEXT_BYTES_MAX || !view.maySee(row)) continue;
     const name = view.name(row);
     const sequence = sequenceOf(name, tree.cversion(parent));
-    const session = sessionHex(tree.ownerHigh(row), tree.ownerLow(row));
+    const session = longText(tree.ownerHigh(row), tree.ownerLow(row));
     if (sequence !== null) queue.push({ row, name, sequence, session, czxid: tree.czxid(row) });
   }
   return queue.sort((a, b) => a.sequence - b.sequence);
@@ -125,7 +125,7 @@ function contenderOf(view: AuthorizedTreeView, row: Row, name: string): Contende
   if (!view.mayRead(row)) return { name, session: '', sinceMs: 0, label: '' };
   return {
     name,
-    session: sessionHex(tree.ownerHigh(row), tree.ownerLow(row)),
+    session: longText(tree.ownerHigh(row), tree.ownerLow(row)),
     sinceMs: tree.ctime(row),
     label: tree.dataLength(row) > TEXT_BYTES_MAX ? '' : view.data(row).slice(0, LABEL_CHARS),
   };

@@ -1,7 +1,7 @@
+import { longText } from '../../../base/format.ts';
 import type { SessionId } from '../../../replica/sessions/session-ids.ts';
 import type { EnsembleActivity } from '../../activity/activity.ts';
 import { identityOf } from '../../activity/local.ts';
-import { sessionHex } from '../../four-letter/format.ts';
 import type { SessionSummary } from '../api-types.ts';
 import type { HttpCall } from '../call.ts';
 import { HttpError } from '../errors.ts';
@@ -43,7 +43,7 @@ export async function clientsOf(call: HttpCall, match: string): Promise<Map<stri
 }
 
 export async function endSession(call: HttpCall, id: SessionId): Promise<undefined> {
-  const request = { command: 'end-session', id: sessionHex(id.high, id.low) };
+  const request = { command: 'end-session', id: longText(id.high, id.low) };
   const notMember = 'a dynamic observer cannot end a session; use a member';
   await operate(call, request, {
     rejections: {

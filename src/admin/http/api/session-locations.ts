@@ -1,8 +1,9 @@
+import { longText } from '../../../base/format.ts';
 import { parseAddress } from '../../../cluster/gossip/address.ts';
 import { originOf } from '../../../cluster/observers/origin.ts';
 import type { ConnectedSession } from '../../../cluster/session-lookup.ts';
 import type { SessionId } from '../../../replica/sessions/session-ids.ts';
-import { parseSessionId, sessionHex } from '../../four-letter/format.ts';
+import { parseSessionId } from '../../four-letter/format.ts';
 import type {
   ApiMember,
   SessionConnection,
@@ -47,7 +48,7 @@ export async function withLocations<T extends SessionSummary>(
     const observer = parseAddress(row?.meta?.bulkAddress ?? '');
     const answer = await host.status.clients?.lookup?.ask(peerId(member), ids, observer);
     for (const session of answer ?? [])
-      record(sessionHex(session.high, session.low), member, connectionOf(session));
+      record(longText(session.high, session.low), member, connectionOf(session));
   };
   if (ids.length > 0) await Promise.all(candidates(members, ids).map(ask));
   return sessions.map((session) => ({ ...session, location: found.get(session.id) ?? null }));

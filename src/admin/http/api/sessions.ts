@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { longText } from '../../../base/format.ts';
 import type { SessionId } from '../../../replica/sessions/session-ids.ts';
 import { WatchMode } from '../../../replica/watches/watcher.ts';
 import { visibleUser } from '../../../server/auth.ts';
@@ -6,7 +7,7 @@ import { ownIdentities } from '../../../server/auth-requests.ts';
 import type { Connection } from '../../../server/connection.ts';
 import type { Session } from '../../../state/sessions.ts';
 import { connectedSession } from '../../connected-sessions.ts';
-import { parseSessionId, sessionHex } from '../../four-letter/format.ts';
+import { parseSessionId } from '../../four-letter/format.ts';
 import type { Page, SessionDetail, SessionSummary, WhoAmI } from '../api-types.ts';
 import { HttpError } from '../errors.ts';
 import { ephemeralPaths, watchedPaths } from '../session-paths.ts';
@@ -148,7 +149,7 @@ async function listSessions(
   let first: Session[] = [];
   for (const session of sessions.values()) {
     const isLater = after === undefined || compare(session, after) > 0;
-    const isWanted = isLater && matches(sessionHex(session.high, session.low));
+    const isWanted = isLater && matches(longText(session.high, session.low));
     if (isWanted && view.maySeeSession(connections.get(session))) first.push(session);
     if (first.length > 2 * limit) first = first.sort(compare).slice(0, limit + 1);
     if (view.shouldPause()) await view.pauseWithoutRows();
@@ -158,7 +159,7 @@ async function listSessions(
   const items = page
     .filter(({ high, low }) => sessions.get(high, low) !== undefined)
     .map((session) => summaryOf(view, session, connections.get(session)));
-  return { items, next: last === undefined ? null : sessionHex(last.high, last.low) };
+  return { items, next: last === undefined ? null : longText(last.high, last.low) };
 }
 
 async function describeSession(
@@ -199,7 +200,7 @@ function summaryOf(
   connection: Connection | undefined,
 ): SessionSummary {
   return {
-    id: sessionHex(session.high, session.low),
+    id: longText(session.high, session.low),
     timeoutMs: session.timeoutMs,
     ephemeralCount: view.tree.listSize(session.list),
     connection:

@@ -1,7 +1,7 @@
 /** ZooKeeper's MBeans, with the attributes that Quoll measures or honours. */
+import { bracketed } from '../../../base/format.ts';
 import type { ServerConfig } from '../../../config/server-config.ts';
 import type { NamedServer } from '../../../protocol/ensemble-text.ts';
-import { bracketed } from '../../../protocol/server-line.ts';
 import type { ServerContext } from '../../../server/context.ts';
 import { nodeCount, outstandingRequests } from '../../metrics/figures.ts';
 import type { ProcessStatus } from '../../process-status.ts';

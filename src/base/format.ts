@@ -1,0 +1,14 @@
+export function bracketed(host: string): string {
+  return host.includes(':') ? `[${host}]` : host;
+}
+
+/** Formats an address as `host:port`, with an IPv6 address in brackets. */
+export function addressText({ host, port }: { host: string; port: number }): string {
+  return `${bracketed(host)}:${port}`;
+}
+
+/** A session id or digest as ZooKeeper prints it: hexadecimal, without leading zeros. */
+export function longText(high: number, low: number): string {
+  const lower = (low >>> 0).toString(16);
+  return high === 0 ? `0x${lower}` : `0x${(high >>> 0).toString(16)}${lower.padStart(8, '0')}`;
+}
