@@ -180,7 +180,7 @@ function notInMulti(type: number): DecodeError {
 }
 
 /** ZooKeeper's creates, whose flags a multi validates while it is decoded. */
-function isCreate(opcode: number): boolean {
+export function isCreate(opcode: number): boolean {
   return (
     opcode === Op.create ||
     opcode === Op.create2 ||

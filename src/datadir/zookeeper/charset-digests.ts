@@ -2,10 +2,10 @@ import { viewOf } from '../../base/bytes.ts';
 import { crc32Register } from '../../base/crc32.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
+import { findPath } from '../../state/policy/subtrees.ts';
 import type { Row } from '../../state/tree/layout.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
 import type { Tree } from '../../state/tree/tree.ts';
-import { find } from './conversion.ts';
 import type { ZxidDigest } from './format.ts';
 import type { RowWatcher } from './tree-builder.ts';
 
@@ -31,7 +31,7 @@ export class CharsetDigests implements RowWatcher {
   /** Reads every path in the tree. */
   constructor(tree: Tree) {
     this.tree = tree;
-    const root = find(tree, '/');
+    const root = findPath(tree, '/');
     for (let row = root; row !== 0; row = nextInPreorder(tree, row, root)) this.count(row, 1n);
   }
 

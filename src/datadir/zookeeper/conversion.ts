@@ -1,14 +1,14 @@
 import { longText } from '../../base/format.ts';
 import { printable } from '../../base/printable.ts';
-import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
+import { utf8Decode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Secrets } from '../../io/secrets.ts';
 import { sessionPassword } from '../../protocol/session-password.ts';
 import type { ApplyContext } from '../../state/context.ts';
 import { Level } from '../../state/ensemble.ts';
 import { CONTAINER_HIGH, kindOf, NodeKind, ttlOwnerHigh } from '../../state/node-kind.ts';
+import { findPath } from '../../state/policy/subtrees.ts';
 import type { State } from '../../state/state.ts';
-import type { Row } from '../../state/tree/layout.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
 import type { Tree } from '../../state/tree/tree.ts';
 import { unusable } from '../unusable.ts';
@@ -65,7 +65,7 @@ export function convert(
   }
   if (!builder.isSorted || hasLegacyTtls) builder.sortLists();
   // Each server writes this znode itself at startup, and clients would follow its addresses.
-  const config = find(tree, CONFIG_PATH);
+  const config = findPath(tree, CONFIG_PATH);
   tree.setData(config, new Uint8Array(0), 0, 0);
   tree.setVersion(config, 0);
   tree.setMzxid(config, 0);
@@ -81,7 +81,7 @@ export function convert(
 
 export function configText(tree: Tree): string {
   const text = new Writer();
-  tree.writeData(find(tree, CONFIG_PATH), text);
+  tree.writeData(findPath(tree, CONFIG_PATH), text);
   return utf8Decode(text.bytes, 0, text.at);
 }
 
@@ -95,15 +95,10 @@ function convertLegacyTtls({ tree, lists }: ApplyContext, { high, low, list }: O
 
 /** ZooKeeper does not log usage, and recounts it at startup too. */
 function recountQuotas({ tree, quota, path }: ApplyContext): void {
-  const top = find(tree, '/zookeeper/quota');
+  const top = findPath(tree, '/zookeeper/quota');
   for (let row = top; row !== 0; row = nextInPreorder(tree, row, top)) {
     path.clear();
     tree.writePath(row, path);
     quota.computeIfStats(row, path.bytes, 0, path.at);
   }
-}
-
-export function find(tree: Tree, path: string): Row {
-  const bytes = utf8Encode(path);
-  return tree.find(bytes, 0, bytes.length);
 }

@@ -6,10 +6,11 @@ import type { Secrets } from '../../io/secrets.ts';
 import { replay } from '../../replica/replay.ts';
 import { ApplyContext } from '../../state/context.ts';
 import { EnsembleState } from '../../state/ensemble.ts';
+import { findPath } from '../../state/policy/subtrees.ts';
 import type { State, StateOptions } from '../../state/state.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
 import { GENESIS_HASH } from '../../storage/record.ts';
-import { convert, find } from './conversion.ts';
+import { convert } from './conversion.ts';
 import { Transaction } from './transaction.ts';
 import { TreeBuilder } from './tree-builder.ts';
 
@@ -184,7 +185,7 @@ function decodeTrailerStart(
 function fingerprintOf({ tree, acls, digestHigh, digestLow }: State, secrets: Secrets): Uint8Array {
   const writer = new Writer();
   for (const value of [digestHigh, digestLow, tree.count, tree.dataBytes]) writer.f64(value);
-  const top = find(tree, '/zookeeper');
+  const top = findPath(tree, '/zookeeper');
   for (let row = top; row !== 0; row = nextInPreorder(tree, row, top)) {
     tree.writePath(row, writer);
     tree.writeStat(row, writer);

@@ -1,6 +1,7 @@
 import { DecodeError, Reader } from '../../base/reader.ts';
 import { Op } from '../../protocol/constants.ts';
 import { CONTAINER_HIGH, TTL_MS_MAX, ttlOwnerHigh, ttlOwnerLow } from '../../state/node-kind.ts';
+import { isCreate } from '../../state/write-request.ts';
 import { DIGEST_VERSION, readExactLong, type ZxidDigest } from './format.ts';
 import { HeapLimit, ITEM_HEAP_BYTES } from './heap.ts';
 
@@ -133,15 +134,6 @@ export class Transaction {
     operation.ownerHigh = ttlOwnerHigh(ttlMs);
     operation.ownerLow = ttlOwnerLow(ttlMs);
   }
-}
-
-export function isCreate(type: number): boolean {
-  return (
-    type === Op.create ||
-    type === Op.create2 ||
-    type === Op.createContainer ||
-    type === Op.createTTL
-  );
 }
 
 export function isDelete(type: number): boolean {

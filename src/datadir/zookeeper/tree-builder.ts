@@ -10,10 +10,11 @@ import { freshContext, State, type StateOptions } from '../../state/state.ts';
 import { isSystemPath } from '../../state/system-nodes.ts';
 import type { Row } from '../../state/tree/layout.ts';
 import type { Tree } from '../../state/tree/tree.ts';
+import { isCreate } from '../../state/write-request.ts';
 import { unusable } from '../unusable.ts';
 import { sortList, sortRows } from './canonical-order.ts';
 import { HeapLimit, ITEM_HEAP_BYTES } from './heap.ts';
-import { isCreate, isDelete, type LoggedOperation, type Transaction } from './transaction.ts';
+import { isDelete, type LoggedOperation, type Transaction } from './transaction.ts';
 
 const OWNER_HEAP_BYTES = 384;
 

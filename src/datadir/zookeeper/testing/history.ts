@@ -8,11 +8,11 @@ import type { AclEntry } from '../../../protocol/acl.ts';
 import { Op, Perm } from '../../../protocol/constants.ts';
 import type { SessionId } from '../../../replica/sessions/session-ids.ts';
 import { encodeAcl } from '../../../state/acl.ts';
+import { findPath } from '../../../state/policy/subtrees.ts';
 import { nextInPreorder } from '../../../state/tree/preorder.ts';
 import type { Tree } from '../../../state/tree/tree.ts';
 import { createAtomically, writeAll } from '../../../storage/files.ts';
 import { adler32 } from '../adler32.ts';
-import { find } from '../conversion.ts';
 import {
   DIGEST_VERSION,
   END_OF_ENTRY,
@@ -175,8 +175,7 @@ export class TransactionLogBuilder {
   }
 
   private find(path: string): number {
-    const bytes = utf8Encode(path);
-    return this.builder.tree.find(bytes, 0, bytes.length);
+    return findPath(this.builder.tree, path);
   }
 }
 
@@ -200,7 +199,7 @@ function parentOf(path: string): string {
 
 /** Computed from scratch, as in ZooKeeper's `DigestCalculator`. */
 function digestWith(tree: Tree, pathBytes: (path: string) => Uint8Array): number {
-  const root = find(tree, '/');
+  const root = findPath(tree, '/');
   let sum = 0;
   for (let row = root; row !== 0; row = nextInPreorder(tree, row, root)) {
     const writer = new Writer();
