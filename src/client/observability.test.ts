@@ -7,11 +7,11 @@ import pino from 'pino';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import * as q from '../entry/client.ts';
 import { ClientClock } from '../io/node/client-clock.ts';
-import { captureWarnings, entering, Scene, soon } from '../recipes/recipes.test-helper.ts';
+import { captureWarnings, entering, RecipeTestbed, soon } from '../recipes/recipes.test-helper.ts';
 
-let scene: Scene;
+let scene: RecipeTestbed;
 beforeAll(async () => {
-  scene = await Scene.start();
+  scene = await RecipeTestbed.start();
 });
 afterAll(() => scene.end());
 

@@ -1,11 +1,11 @@
 import { expect } from 'vitest';
 import { entering } from '../recipes/recipes.test-helper.ts';
-import { inSimulatedTime, SimulatedScene } from '../recipes/simulated.test-helper.ts';
+import { inSimulatedTime, SimulatedRecipeTestbed } from '../recipes/simulated.test-helper.ts';
 import { SessionExpiredError } from './errors.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.start();
+  scene = await SimulatedRecipeTestbed.start();
 });
 
 it('detects a server that stops responding', async () => {

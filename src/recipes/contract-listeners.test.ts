@@ -2,12 +2,12 @@ import { inspect } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as q from '../entry/client.ts';
 import { anything, RECIPES } from './contract.test-helper.ts';
-import { captureWarnings, Scene, soon } from './recipes.test-helper.ts';
+import { captureWarnings, RecipeTestbed, soon } from './recipes.test-helper.ts';
 
-let scene: Scene;
+let scene: RecipeTestbed;
 let zk: q.Client;
 beforeAll(async () => {
-  scene = await Scene.start();
+  scene = await RecipeTestbed.start();
   zk = await scene.client({ sessionTimeoutMs: 40_000 });
 });
 afterAll(() => scene.end());

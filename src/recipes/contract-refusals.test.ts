@@ -4,7 +4,14 @@ import * as q from '../entry/client.ts';
 import { OP_ADJUST_SUBSCRIPTION } from '../protocol/changes.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { RECIPES } from './contract.test-helper.ts';
-import { captureWarnings, firing, MECHANISMS, Scene, soon, traces } from './recipes.test-helper.ts';
+import {
+  captureWarnings,
+  firing,
+  MECHANISMS,
+  RecipeTestbed,
+  soon,
+  traces,
+} from './recipes.test-helper.ts';
 
 /** One refusal that recipes take for temporary, and one that they do not. */
 const CODES = [Err.systemError, Err.quotaExceeded];
@@ -22,10 +29,10 @@ function retried<T>(code: number, call: () => T): Promise<Awaited<T>> {
 }
 
 describe.each(MECHANISMS)('with %s', (mechanism, lines) => {
-  let scene: Scene;
+  let scene: RecipeTestbed;
   let other: q.Client;
   beforeAll(async () => {
-    scene = await Scene.start([...lines, 'maxClientCnxns=0']);
+    scene = await RecipeTestbed.start([...lines, 'maxClientCnxns=0']);
     other = await scene.client();
   });
   afterAll(() => scene.end());
@@ -72,10 +79,10 @@ describe.each(MECHANISMS)('with %s', (mechanism, lines) => {
 });
 
 describe('a failure in the background', () => {
-  let scene: Scene;
+  let scene: RecipeTestbed;
   let other: q.Client;
   beforeAll(async () => {
-    scene = await Scene.start();
+    scene = await RecipeTestbed.start();
     other = await scene.client();
   });
   afterAll(() => scene.end());

@@ -1,9 +1,9 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import * as q from '../entry/client.ts';
-import { Scene, soon } from './recipes.test-helper.ts';
+import { RecipeTestbed, soon } from './recipes.test-helper.ts';
 
-let scene: Scene;
+let scene: RecipeTestbed;
 let zk: q.Client;
 let paths = 0;
 const newPath = () => `/values-${++paths}`;
@@ -12,7 +12,7 @@ const anything = z.any();
 const instance = { address: '127.0.0.1', port: 1, id: 'k' };
 
 beforeAll(async () => {
-  scene = await Scene.start();
+  scene = await RecipeTestbed.start();
   zk = await scene.client();
 });
 afterEach(() => vi.restoreAllMocks());

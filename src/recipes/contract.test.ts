@@ -2,7 +2,7 @@ import { getEventListeners } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import * as q from '../entry/client.ts';
 import { anything, type Finish, type Limits, lead, RECIPES } from './contract.test-helper.ts';
-import { Scene, soon, traces } from './recipes.test-helper.ts';
+import { RecipeTestbed, soon, traces } from './recipes.test-helper.ts';
 
 /** The recipes whose state is the znode at their path. The others work below it. */
 const OWN_THEIR_PATH =
@@ -10,15 +10,15 @@ const OWN_THEIR_PATH =
 
 const auth = [{ scheme: 'digest', auth: 'owner:secret' }];
 const acl = [{ scheme: 'auth', id: '', perms: q.Perm.all }];
-let scene: Scene;
+let scene: RecipeTestbed;
 let owner: q.Client;
 let stranger: q.Client;
-let flaky: Awaited<ReturnType<Scene['cuttable']>>;
+let flaky: Awaited<ReturnType<RecipeTestbed['cuttable']>>;
 let paths = 0;
 const newPath = () => `/contract-${++paths}`;
 
 beforeAll(async () => {
-  scene = await Scene.start();
+  scene = await RecipeTestbed.start();
   owner = await scene.client({ auth });
   stranger = await scene.client();
   flaky = await scene.cuttable();

@@ -8,7 +8,7 @@ import { LeaderLatch } from './elections/leader-latch.ts';
 import { Mutex } from './locks/mutex.ts';
 import { ReadWriteLock } from './locks/read-write-lock.ts';
 import { Semaphore } from './locks/semaphore.ts';
-import { CYCLES, Scene, traces, untilChildren } from './recipes.test-helper.ts';
+import { CYCLES, RecipeTestbed, traces, untilChildren } from './recipes.test-helper.ts';
 import { Counter } from './values/counter.ts';
 
 /** Counts the timers that are set. */
@@ -33,11 +33,11 @@ class CountingClock extends NodeClock implements Clock {
   }
 }
 
-let scene: Scene;
+let scene: RecipeTestbed;
 let zk: Client;
 const clock = new CountingClock();
 beforeAll(async () => {
-  scene = await Scene.start(['4lw.commands.whitelist=mntr']);
+  scene = await RecipeTestbed.start(['4lw.commands.whitelist=mntr']);
   const world = { network: new Dialer(null), clock, diagnostics: null, seed: 1 };
   zk = await connectClient(`127.0.0.1:${scene.run.server.port}`, {}, world);
 });

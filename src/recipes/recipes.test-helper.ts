@@ -14,7 +14,7 @@ export const MECHANISMS: readonly (readonly [name: string, lines: readonly strin
 ];
 
 /** The server, clients and proxies of one test. `end` closes them all. */
-export class Scene {
+export class RecipeTestbed {
   readonly run: TestRun;
   private readonly endings: (() => Promise<unknown>)[] = [];
 
@@ -22,8 +22,8 @@ export class Scene {
     this.run = run;
   }
 
-  static async start(lines: readonly string[] = []): Promise<Scene> {
-    return new Scene(await TestRun.start(lines));
+  static async start(lines: readonly string[] = []): Promise<RecipeTestbed> {
+    return new RecipeTestbed(await TestRun.start(lines));
   }
 
   async client(options?: ClientOptions): Promise<Client> {

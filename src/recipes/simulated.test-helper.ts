@@ -69,7 +69,7 @@ export interface CuttableClient {
 }
 
 /** The ensemble and clients of one test. */
-export class SimulatedScene {
+export class SimulatedRecipeTestbed {
   readonly cluster: SimCluster;
   /** By default all clients use this follower, so each reads the others' writes without a sync. */
   host = '';
@@ -82,10 +82,10 @@ export class SimulatedScene {
   static async start(
     lines: readonly string[] = [],
     options: Partial<SimClusterOptions> = {},
-  ): Promise<SimulatedScene> {
+  ): Promise<SimulatedRecipeTestbed> {
     const settings = { lines: [...USUAL_LINES, ...lines], level: LEVEL_SUPPORTED, ...options };
     const cluster = new SimCluster(testbed(), settings);
-    const scene = new SimulatedScene(cluster);
+    const scene = new SimulatedRecipeTestbed(cluster);
     cluster.start();
     await soon(() => cluster.servers.every((server) => server.running !== null)).toBe(true);
     await soon(() => cluster.hasFormed).toBe(true);
@@ -98,8 +98,8 @@ export class SimulatedScene {
   }
 
   /** One server, which is cheaper, for tests in which no session expires. */
-  static standalone(lines: readonly string[] = []): Promise<SimulatedScene> {
-    return SimulatedScene.start(lines, { size: 1 });
+  static standalone(lines: readonly string[] = []): Promise<SimulatedRecipeTestbed> {
+    return SimulatedRecipeTestbed.start(lines, { size: 1 });
   }
 
   async client(options?: ClientOptions, host?: string): Promise<Client> {

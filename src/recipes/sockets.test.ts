@@ -2,12 +2,12 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
 import * as q from '../entry/client.ts';
-import { entering, Scene, soon, untilChildren } from './recipes.test-helper.ts';
+import { entering, RecipeTestbed, soon, untilChildren } from './recipes.test-helper.ts';
 
-let scene: Scene;
+let scene: RecipeTestbed;
 let zk: q.Client;
 beforeAll(async () => {
-  scene = await Scene.start();
+  scene = await RecipeTestbed.start();
   zk = await scene.client();
 });
 afterAll(() => scene.end());

@@ -4,14 +4,14 @@ import {
   expectWaiting,
   inSimulatedTime,
   replaceSession,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
 } from '../simulated.test-helper.ts';
 import { Barrier } from './barrier.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 let zk: Client;
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.start();
+  scene = await SimulatedRecipeTestbed.start();
   zk = await scene.client();
 });
 

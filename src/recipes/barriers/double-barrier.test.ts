@@ -5,15 +5,15 @@ import {
   inSimulatedTime,
   pass,
   REACTION_MS,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
   untilChildren,
 } from '../simulated.test-helper.ts';
 import { DoubleBarrier } from './double-barrier.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 let clients: Client[];
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.start();
+  scene = await SimulatedRecipeTestbed.start();
   clients = await Promise.all([1, 2, 3, 4].map(() => scene.client()));
 });
 

@@ -5,7 +5,7 @@ import { Perm } from '../../entry/client.ts';
 import { digestOf } from '../../runtime/running-server.test-helper.ts';
 import { Cluster } from '../membership/cluster.ts';
 import { entering, MECHANISMS } from '../recipes.test-helper.ts';
-import { inSimulatedTime, pass, SimulatedScene, soon } from '../simulated.test-helper.ts';
+import { inSimulatedTime, pass, SimulatedRecipeTestbed, soon } from '../simulated.test-helper.ts';
 import { SharedMap } from '../values/shared-map.ts';
 import { Cache } from './cache.ts';
 import type { LiveMap } from './live-map.ts';
@@ -16,7 +16,7 @@ const SECRET = [{ scheme: 'digest', id: digestOf('bob', 'x'), perms: Perm.all }]
 const it = inSimulatedTime();
 
 async function setUp(lines: readonly string[] = []) {
-  const scene = await SimulatedScene.start(lines);
+  const scene = await SimulatedRecipeTestbed.start(lines);
   return { scene, writer: await scene.client(), ...(await scene.cuttable()) };
 }
 
@@ -193,7 +193,7 @@ describe('a map on a server with change streams', () => {
 
   it('changes to a watch and back when it moves between servers', async () => {
     const ownLines = [0, 65_536, 0].map((bytes) => [`quoll.historyBytes=${bytes}`]);
-    const scene = await SimulatedScene.start([], { ownLines });
+    const scene = await SimulatedRecipeTestbed.start([], { ownLines });
     const writer = await scene.client();
     const { zk, proxy } = await scene.cuttable({}, 's2');
     await fill(zk, 4);

@@ -4,17 +4,17 @@ import type { Client } from '../../client/client.ts';
 import { NoAuthError, NoNodeError } from '../../client/errors.ts';
 import { Perm } from '../../entry/client.ts';
 import { digestOf } from '../../runtime/running-server.test-helper.ts';
-import { captureWarnings, Scene, soon } from '../recipes.test-helper.ts';
+import { captureWarnings, RecipeTestbed, soon } from '../recipes.test-helper.ts';
 import { InvalidConfigError, LiveConfig } from './live-config.ts';
 
 /** Seconds in the document, milliseconds in the value. */
 const schema = z.number().transform((seconds) => seconds * 1_000);
 
-let scene: Scene;
+let scene: RecipeTestbed;
 let zk: Client;
 let other: Client;
 beforeAll(async () => {
-  scene = await Scene.start();
+  scene = await RecipeTestbed.start();
   [zk, other] = await Promise.all([scene.client(), scene.client()]);
 });
 afterAll(() => scene.end());

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { ChangeStream } from '../../client/changes/stream.ts';
 import type { Client } from '../../client/client.ts';
 import { NoNodeError } from '../../client/errors.ts';
-import { CYCLES, MECHANISMS, Scene, soon, traces } from '../recipes.test-helper.ts';
+import { CYCLES, MECHANISMS, RecipeTestbed, soon, traces } from '../recipes.test-helper.ts';
 import { InvalidConfigError, LiveConfig } from './live-config.ts';
 import type { StandardSchema } from './standard-schema.ts';
 
@@ -15,7 +15,7 @@ const good = JSON.stringify({ limits: { retries: 3 } });
 
 type Config = LiveConfig<z.input<typeof schema>, z.output<typeof schema>>;
 
-let scene: Scene;
+let scene: RecipeTestbed;
 let zk: Client;
 let other: Client;
 let path = '/config-0';
@@ -35,7 +35,7 @@ async function open(data: string | null): Promise<readonly [Config, readonly str
 
 describe.each(MECHANISMS)('a live configuration with %s', (_, lines) => {
   beforeAll(async () => {
-    scene = await Scene.start(lines);
+    scene = await RecipeTestbed.start(lines);
     [zk, other] = await Promise.all([scene.client(), scene.client()]);
   });
   afterAll(() => scene.end());

@@ -12,7 +12,7 @@ import {
   serviceFetch,
   weighted,
 } from '../../entry/client.ts';
-import { Scene, soon } from '../recipes.test-helper.ts';
+import { RecipeTestbed, soon } from '../recipes.test-helper.ts';
 
 const address = '127.0.0.1';
 const first: Strategy = (instances) => instances[0] as never;
@@ -25,12 +25,12 @@ const web = createServer((request, response) => {
 });
 let statuses: number[] = [];
 let port: number;
-let scene: Scene;
+let scene: RecipeTestbed;
 let zk: Client;
 let pair: Service;
 
 beforeAll(async () => {
-  scene = await Scene.start();
+  scene = await RecipeTestbed.start();
   zk = await scene.client();
   await once(web.listen(0, address), 'listening');
   port = (web.address() as AddressInfo).port;

@@ -1,7 +1,12 @@
 import { expect } from 'vitest';
 import { OperationTimeoutError } from '../../client/errors.ts';
 import { captureWarnings } from '../recipes.test-helper.ts';
-import { inSimulatedTime, pass, REACTION_MS, SimulatedScene } from '../simulated.test-helper.ts';
+import {
+  inSimulatedTime,
+  pass,
+  REACTION_MS,
+  SimulatedRecipeTestbed,
+} from '../simulated.test-helper.ts';
 import { Service } from './service.ts';
 
 const it = inSimulatedTime();
@@ -14,7 +19,7 @@ it.each([
 ])(
   'after an outage, the %s layout shows the last of the updates that timed out after %j ms',
   async (layout, timeouts) => {
-    const { zk, proxy } = await (await SimulatedScene.standalone()).cuttable();
+    const { zk, proxy } = await (await SimulatedRecipeTestbed.standalone()).cuttable();
     const service = await new Service(zk, '/service', { layout }).start();
     const registration = await service.register({ address: 'host', port: 1 });
     proxy.refuse();
@@ -35,7 +40,7 @@ it.each([
 it.each(['curator', 'dubbo'])(
   'the %s layout keeps an update that timed out if a later one is refused',
   async (layout) => {
-    const { zk, proxy } = await (await SimulatedScene.standalone()).cuttable();
+    const { zk, proxy } = await (await SimulatedRecipeTestbed.standalone()).cuttable();
     const service = await new Service(zk, '/service', { layout }).start();
     const registration = await service.register({ address: 'host', port: 1 });
     const tooLarge = 'x'.repeat(1_100_000);
@@ -54,7 +59,7 @@ it.each(['curator', 'dubbo'])(
 );
 
 it('a refused update does not make the next one undo an earlier one', async () => {
-  const zk = await (await SimulatedScene.standalone()).client();
+  const zk = await (await SimulatedRecipeTestbed.standalone()).client();
   const service = await new Service(zk, '/service').start();
   const registration = await service.register({ address: 'host', port: 1 });
   const disabled = registration.update({ isEnabled: false });

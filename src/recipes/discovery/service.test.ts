@@ -3,14 +3,14 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { BadArgumentsError } from '../../client/errors.ts';
-import { CYCLES, Scene, soon, traces } from '../recipes.test-helper.ts';
+import { CYCLES, RecipeTestbed, soon, traces } from '../recipes.test-helper.ts';
 import { Balancer, NoInstanceError } from './balancer.ts';
 import type { Registration } from './registration.ts';
 import { Service } from './service.ts';
 import { type ServiceFetch, serviceFetch } from './service-fetch.ts';
 import { sticky } from './strategies.ts';
 
-let scene: Scene;
+let scene: RecipeTestbed;
 let zk: Client;
 let service: Service<string>;
 let get: ServiceFetch;
@@ -61,7 +61,7 @@ async function answerOf(response: Promise<Response>): Promise<string> {
 }
 
 beforeEach(async () => {
-  scene = await Scene.start();
+  scene = await RecipeTestbed.start();
   zk = await scene.client();
   backends = [];
   service = await new Service<string>(zk, '/services/api').start();

@@ -7,15 +7,15 @@ import {
   inSimulatedTime,
   pass,
   REACTION_MS,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
   untilChildren,
 } from '../simulated.test-helper.ts';
 import { LeaderLatch } from './leader-latch.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 let zk: Client;
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.start();
+  scene = await SimulatedRecipeTestbed.start();
   zk = await scene.client();
 });
 

@@ -10,15 +10,15 @@ import {
   pass,
   REACTION_MS,
   replaceSession,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
   soon,
 } from '../simulated.test-helper.ts';
 import { LeaderSelector } from './leader-selector.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 let zk: Client;
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.start();
+  scene = await SimulatedRecipeTestbed.start();
   zk = await scene.client();
 });
 

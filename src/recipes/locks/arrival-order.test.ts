@@ -12,7 +12,7 @@ import {
   inSimulatedTime,
   pass,
   REACTION_MS,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
   untilChildren,
 } from '../simulated.test-helper.ts';
 import { Mutex } from './mutex.ts';
@@ -21,11 +21,11 @@ import { Semaphore } from './semaphore.ts';
 
 const LAST = 2 ** 31 - 1;
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 let clients: [Client, Client, Client];
 let zk: Client;
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.standalone();
+  scene = await SimulatedRecipeTestbed.standalone();
   clients = await Promise.all([scene.client(), scene.client(), scene.client()]);
   [zk] = clients;
 });

@@ -9,19 +9,19 @@ import { withinLimits } from '../common/deadline.ts';
 import { LeaderLatch } from '../elections/leader-latch.ts';
 import { LeaderSelector } from '../elections/leader-selector.ts';
 import { Queue } from '../queues/queue.ts';
-import { entering, Scene, soon, untilChildren } from '../recipes.test-helper.ts';
+import { entering, RecipeTestbed, soon, untilChildren } from '../recipes.test-helper.ts';
 import type { Lock } from './lock.ts';
 import { Mutex } from './mutex.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
 import { ReentrantMutex } from './reentrant-mutex.ts';
 import { Semaphore } from './semaphore.ts';
 
-let scene: Scene;
+let scene: RecipeTestbed;
 let zk: Client;
 let other: Client;
 let proxy: CuttingProxy;
 beforeAll(async () => {
-  scene = await Scene.start(['forceSync=no']);
+  scene = await RecipeTestbed.start(['forceSync=no']);
   ({ zk, proxy } = await scene.cuttable({ sessionTimeoutMs: 40_000 }));
   other = await scene.client({ sessionTimeoutMs: 40_000 });
 });

@@ -5,17 +5,17 @@ import {
   inSimulatedTime,
   pass,
   REACTION_MS,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
 } from '../simulated.test-helper.ts';
 import type { SimulatedProxy } from '../simulated-proxy.test-helper.ts';
 import { Mutex } from './mutex.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 let zk: Client;
 let far: Client;
 let proxy: SimulatedProxy;
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.standalone();
+  scene = await SimulatedRecipeTestbed.standalone();
   zk = await scene.client();
   await zk.multi().create('/alone').create('/behind').create('/late').commit();
   ({ zk: far, proxy } = await scene.cuttable());

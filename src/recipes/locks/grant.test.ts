@@ -1,11 +1,11 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import * as q from '../../entry/client.ts';
 import { lead } from '../contract.test-helper.ts';
-import { Scene, soon, traces } from '../recipes.test-helper.ts';
+import { RecipeTestbed, soon, traces } from '../recipes.test-helper.ts';
 
-let scene: Scene;
+let scene: RecipeTestbed;
 beforeAll(async () => {
-  scene = await Scene.start(['forceSync=no']);
+  scene = await RecipeTestbed.start(['forceSync=no']);
 });
 afterEach(() => vi.restoreAllMocks());
 afterAll(() => scene.end());

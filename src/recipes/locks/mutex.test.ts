@@ -9,17 +9,17 @@ import {
   pass,
   REACTION_MS,
   replaceSession,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
   soon,
   untilChildren,
 } from '../simulated.test-helper.ts';
 import { Mutex } from './mutex.ts';
 import { LockLostError } from './session-guard.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 let zk: Client;
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.start();
+  scene = await SimulatedRecipeTestbed.start();
   zk = await scene.client();
 });
 

@@ -5,16 +5,16 @@ import { Err } from '../../protocol/constants.ts';
 import {
   expectWaiting,
   inSimulatedTime,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
   untilChildren,
 } from '../simulated.test-helper.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
 import { LockLostError } from './session-guard.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 let zk: Client;
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.standalone();
+  scene = await SimulatedRecipeTestbed.standalone();
   zk = await scene.client();
 });
 

@@ -1,15 +1,19 @@
 import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { firing } from '../recipes.test-helper.ts';
-import { expectWaiting, inSimulatedTime, SimulatedScene } from '../simulated.test-helper.ts';
+import {
+  expectWaiting,
+  inSimulatedTime,
+  SimulatedRecipeTestbed,
+} from '../simulated.test-helper.ts';
 import { Mutex } from './mutex.ts';
 import { ReentrantMutex } from './reentrant-mutex.ts';
 import { LockLostError } from './session-guard.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 let zk: Client;
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.standalone();
+  scene = await SimulatedRecipeTestbed.standalone();
   zk = await scene.client();
 });
 

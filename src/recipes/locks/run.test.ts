@@ -2,12 +2,12 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest
 import { errorOf } from '../../client/errors.ts';
 import * as q from '../../entry/client.ts';
 import { Err } from '../../protocol/constants.ts';
-import { captureWarnings, Scene, soon } from '../recipes.test-helper.ts';
+import { captureWarnings, RecipeTestbed, soon } from '../recipes.test-helper.ts';
 
-let scene: Scene;
+let scene: RecipeTestbed;
 let zk: q.Client;
 beforeAll(async () => {
-  scene = await Scene.start(['forceSync=no']);
+  scene = await RecipeTestbed.start(['forceSync=no']);
   zk = await scene.client({ sessionTimeoutMs: 40_000 });
 });
 afterEach(() => {

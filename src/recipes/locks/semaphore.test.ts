@@ -5,17 +5,17 @@ import {
   inSimulatedTime,
   pass,
   REACTION_MS,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
   untilChildren,
 } from '../simulated.test-helper.ts';
 import { SharedCount } from '../values/shared-value.ts';
 import type { Grant } from './grant.ts';
 import { Semaphore } from './semaphore.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 let zk: Client;
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.standalone();
+  scene = await SimulatedRecipeTestbed.standalone();
   zk = await scene.client();
 });
 

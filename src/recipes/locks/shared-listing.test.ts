@@ -3,7 +3,7 @@ import type { Client } from '../../client/client.ts';
 import {
   expectWaiting,
   inSimulatedTime,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
   untilChildren,
 } from '../simulated.test-helper.ts';
 import { Mutex } from './mutex.ts';
@@ -12,7 +12,7 @@ import { ReadWriteLock } from './read-write-lock.ts';
 let zk: Client;
 let other: Client;
 const it = inSimulatedTime(async () => {
-  const scene = await SimulatedScene.standalone();
+  const scene = await SimulatedRecipeTestbed.standalone();
   zk = await scene.client();
   other = await scene.client();
 });

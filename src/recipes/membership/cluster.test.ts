@@ -4,15 +4,15 @@ import {
   inSimulatedTime,
   pass,
   REACTION_MS,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
   soon,
 } from '../simulated.test-helper.ts';
 import { Cluster } from './cluster.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.start();
+  scene = await SimulatedRecipeTestbed.start();
 });
 
 describe('a cluster', () => {

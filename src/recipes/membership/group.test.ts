@@ -1,14 +1,14 @@
 import { describe, expect } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { CYCLES, traces } from '../recipes.test-helper.ts';
-import { inSimulatedTime, SimulatedScene } from '../simulated.test-helper.ts';
+import { inSimulatedTime, SimulatedRecipeTestbed } from '../simulated.test-helper.ts';
 import { Group } from './group.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 let zk: Client;
 
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.start();
+  scene = await SimulatedRecipeTestbed.start();
   zk = await scene.client();
 });
 

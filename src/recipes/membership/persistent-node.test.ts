@@ -15,16 +15,16 @@ import {
   inSimulatedTime,
   pass,
   REACTION_MS,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
   soon,
 } from '../simulated.test-helper.ts';
 import { PersistentNode } from './persistent-node.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 let other: Client;
 
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.start();
+  scene = await SimulatedRecipeTestbed.start();
   other = await scene.client();
 });
 

@@ -6,11 +6,11 @@ import {
   inSimulatedTime,
   pass,
   REACTION_MS,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
   soon,
 } from '../simulated.test-helper.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 let zk: q.Client;
 let paths = 0;
 const newPath = () => `/partitions-${++paths}`;
@@ -19,7 +19,7 @@ const sizes = (members: readonly q.PartitionMember[]) =>
   members.map(({ owned }) => owned.size).sort();
 
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.start();
+  scene = await SimulatedRecipeTestbed.start();
   zk = await scene.client();
 });
 

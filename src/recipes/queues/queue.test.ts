@@ -9,7 +9,7 @@ import {
   pass,
   REACTION_MS,
   replaceSession,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
   soon,
   untilChildren,
 } from '../simulated.test-helper.ts';
@@ -18,10 +18,10 @@ import { PriorityQueue } from './priority-queue.ts';
 import { Queue } from './queue.ts';
 import type { WorkQueue } from './work-queue.ts';
 
-let scene: SimulatedScene;
+let scene: SimulatedRecipeTestbed;
 let zk: Client;
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedScene.start();
+  scene = await SimulatedRecipeTestbed.start();
   zk = await scene.client();
 });
 

@@ -5,7 +5,7 @@ import * as q from '../../entry/client.ts';
 import { Err } from '../../protocol/constants.ts';
 import { anything, RECIPES } from '../contract.test-helper.ts';
 import { captureWarnings, entering } from '../recipes.test-helper.ts';
-import { inSimulatedTime, pass, SimulatedScene } from '../simulated.test-helper.ts';
+import { inSimulatedTime, pass, SimulatedRecipeTestbed } from '../simulated.test-helper.ts';
 import {
   callOn,
   MIRROR_CALLS,
@@ -56,7 +56,7 @@ async function retainedBy(
     isDisconnected = false,
   }: { lines?: readonly string[]; isDisconnected?: boolean } = {},
 ): Promise<string[]> {
-  const scene = await SimulatedScene.standalone([`maxSessionTimeout=${DAY_MS}`, ...lines]);
+  const scene = await SimulatedRecipeTestbed.standalone([`maxSessionTimeout=${DAY_MS}`, ...lines]);
   for (const [index, { name, open, invoke }] of calls.entries()) {
     const { zk, proxy, process } = await scene.cuttable(CLIENT_OPTIONS);
     const path = `/${index}`;
@@ -296,7 +296,7 @@ describe('serviceFetch retains no memory', () => {
 });
 
 it('a registration keeps a bounded number of ever larger updates during an outage', async () => {
-  const scene = await SimulatedScene.standalone([`maxSessionTimeout=${DAY_MS}`]);
+  const scene = await SimulatedRecipeTestbed.standalone([`maxSessionTimeout=${DAY_MS}`]);
   const { zk, proxy } = await scene.cuttable(CLIENT_OPTIONS);
   const registration = await new q.Service(zk, '/service').register({ address: 'host' });
   proxy.refuse();

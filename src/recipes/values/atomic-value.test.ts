@@ -2,14 +2,14 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { json } from '../../client/data.ts';
 import { ConnectionLossError } from '../../client/errors.ts';
-import { Scene } from '../recipes.test-helper.ts';
+import { RecipeTestbed } from '../recipes.test-helper.ts';
 import { AtomicValue } from './atomic-value.ts';
 import { Counter } from './counter.ts';
 
-let scene: Scene;
+let scene: RecipeTestbed;
 let zk: Client;
 beforeAll(async () => {
-  scene = await Scene.start();
+  scene = await RecipeTestbed.start();
   zk = await scene.client();
 });
 afterAll(() => scene.end());

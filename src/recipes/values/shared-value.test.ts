@@ -2,13 +2,13 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { json } from '../../client/data.ts';
 import { ClosedError, NoAuthError, OperationTimeoutError } from '../../client/errors.ts';
-import { Scene } from '../recipes.test-helper.ts';
+import { RecipeTestbed } from '../recipes.test-helper.ts';
 import { SharedCount, SharedValue } from './shared-value.ts';
 
-let scene: Scene;
+let scene: RecipeTestbed;
 let zk: Client;
 beforeAll(async () => {
-  scene = await Scene.start(['4lw.commands.whitelist=mntr']);
+  scene = await RecipeTestbed.start(['4lw.commands.whitelist=mntr']);
   zk = await scene.client();
 });
 afterAll(() => scene.end());

@@ -2,7 +2,7 @@ import type { Archive } from '../../archive/archive.ts';
 import { verifyHistory } from '../../archive/verify.ts';
 import { assert } from '../../base/assert.ts';
 import type { StoreFault } from './bucket.ts';
-import { Ensemble, Site } from './site.test-helper.ts';
+import { ArchiveTestbed, Ensemble } from './site.test-helper.ts';
 
 const STEPS = 12;
 const RETENTION_S = 20;
@@ -50,14 +50,14 @@ class Watch {
 
 /** One seeded run of server and store faults under writes, possibly beside a clone. */
 class Run {
-  private readonly site: Site;
+  private readonly site: ArchiveTestbed;
   private readonly lines: string[];
   private readonly source: Ensemble;
   private readonly running: Watch[];
   private readonly stopped: Watch[] = [];
 
   constructor(seed: number) {
-    this.site = new Site(seed);
+    this.site = new ArchiveTestbed(seed);
     const { prng } = this.site.world;
     this.lines = [
       `quoll.archive.retention=${RETENTION_S}s`,

@@ -35,7 +35,7 @@ interface Applied extends LogPoint {
 }
 
 /** Ensembles that share one bucket. */
-export class Site extends Testbed {
+export class ArchiveTestbed extends Testbed {
   readonly bucket: Bucket;
   /** The machines for which the URL leads to another bucket. */
   readonly otherBuckets: Map<string, Bucket> = new Map();
@@ -62,12 +62,12 @@ export class Ensemble {
   readonly applied: Applied[] = [];
   readonly statuses: Map<SimServer, ServerStatus> = new Map();
   leader: SimServer | null = null;
-  private readonly site: Site;
+  private readonly site: ArchiveTestbed;
   private readonly name: string;
   private client: SimProcess | null = null;
   private clients = 0;
 
-  constructor(site: Site, name: string, size: number, lines: Lines = []) {
+  constructor(site: ArchiveTestbed, name: string, size: number, lines: Lines = []) {
     this.site = site;
     this.name = name;
     this.servers = site.addEnsemble({ size, prefix: name }, (id) =>

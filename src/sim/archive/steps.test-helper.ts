@@ -1,11 +1,11 @@
 import { expect } from 'vitest';
-import { Ensemble, type Lines, Site } from './site.test-helper.ts';
+import { ArchiveTestbed, Ensemble, type Lines } from './site.test-helper.ts';
 
 export async function writing(
   size: number,
   lines: Lines = [],
-  site: Site = new Site(),
-): Promise<{ site: Site; ensemble: Ensemble }> {
+  site: ArchiveTestbed = new ArchiveTestbed(),
+): Promise<{ site: ArchiveTestbed; ensemble: Ensemble }> {
   const ensemble = await new Ensemble(site, 's', size, lines).start();
   ensemble.write();
   await site.wait(8);
@@ -14,7 +14,7 @@ export async function writing(
 
 /** Fails if a write that is five seconds old is missing at any time. */
 export async function expectCurrent(
-  site: Site,
+  site: ArchiveTestbed,
   ensemble: Ensemble,
   seconds: number,
 ): Promise<void> {
@@ -24,7 +24,7 @@ export async function expectCurrent(
   }
 }
 
-export async function drain(site: Site, ensemble: Ensemble): Promise<void> {
+export async function drain(site: ArchiveTestbed, ensemble: Ensemble): Promise<void> {
   ensemble.stopWriting();
   await site.wait(25);
   expect(await ensemble.archivedSlot()).toBe(ensemble.lastSlot);

@@ -6,7 +6,7 @@ import { SimWorld } from '../../io/memory/world.ts';
 import type { ReasonCode } from '../../server/service/reasons.ts';
 import { drawSites, type SiteLayout } from '../sites.ts';
 import { type MatrixCase, type VolumeKind, wrongCount } from './cases.ts';
-import type { Site, Write } from './site.test-helper.ts';
+import type { MatrixEnsemble, Write } from './site.test-helper.ts';
 import {
   holds,
   MARKED_KINDS,
@@ -43,7 +43,7 @@ function ensembleOf({ names }: Write): string {
 /** Mounts the wrong volumes of one case, and later the right ones again. */
 class Accident {
   private readonly matrixCase: MatrixCase;
-  private readonly site: Site;
+  private readonly site: MatrixEnsemble;
   private readonly sets: Prepared['sets'];
   private readonly own: readonly number[];
   private readonly wrong: readonly number[];

@@ -33,7 +33,7 @@ interface Machine {
 }
 
 /** The machines of one ensemble, on a network of their own. A supervisor restarts their servers. */
-export class Site extends Testbed {
+export class MatrixEnsemble extends Testbed {
   readonly addresses: readonly number[];
   private readonly clientHost: SimHost;
   private readonly machines: Machine[];

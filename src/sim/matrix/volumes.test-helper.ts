@@ -1,7 +1,7 @@
 import { SimDisk } from '../../io/memory/disk.ts';
 import type { SimWorld } from '../../io/memory/world.ts';
 import type { MatrixCase, VolumeKind } from './cases.ts';
-import { Site } from './site.test-helper.ts';
+import { MatrixEnsemble } from './site.test-helper.ts';
 
 /** Production's top-level znodes before the accident. */
 export const PRODUCTION_NAMES: readonly string[] = ['production-1.', 'production-2.'];
@@ -21,20 +21,20 @@ export function markerOf(kind: VolumeKind): string {
 
 /** A serving production ensemble, and a set of volumes for each kind that a case needs. */
 export interface Prepared {
-  readonly production: Site;
+  readonly production: MatrixEnsemble;
   readonly sets: ReadonlyMap<VolumeKind, readonly SimDisk[]>;
 }
 
 /** Runs production, and beside it the ensembles whose volumes the case mounts by mistake. */
 export async function prepare(world: SimWorld, matrixCase: MatrixCase): Promise<Prepared> {
   const needs = (kind: VolumeKind): boolean => matrixCase.volumes.includes(kind);
-  const production = new Site(world, matrixCase, 's');
+  const production = new MatrixEnsemble(world, matrixCase, 's');
   const sets = new Map<VolumeKind, readonly SimDisk[]>();
 
   /** `prefix` is `s` for an ensemble that has production's host names on another network. */
   async function runElsewhere(kind: VolumeKind, prefix: string, from: SimDisk[]): Promise<void> {
     if (!needs(kind)) return;
-    const site = new Site(world, matrixCase, prefix);
+    const site = new MatrixEnsemble(world, matrixCase, prefix);
     await site.launch(from, markerOf(kind));
     sets.set(kind, site.stopAll());
   }

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { counterexamplesOf, MODELS } from '../../../spec/models.mjs';
-import { Scene } from '../scenarios/scene.test-helper.ts';
+import { MachinePool } from '../scenarios/scene.test-helper.ts';
 import { QuorumsReplay } from './quorums-replay.test-helper.ts';
 import { Replay } from './replay.test-helper.ts';
 import { SWITCH_OFF } from './rules.test-helper.ts';
@@ -65,12 +65,12 @@ it('a rollback that no reachable peer knows of does harm, as the guarantees say'
 // NEW_IDENTITY is a rule of the transport, so its counterexample needs whole servers.
 const ids = [1, 2, 3];
 const lines = ids.map((id) => `server.${id}=s${id}:2888:3888;2181`);
-const conflictsIn = ({ said }: Scene): string[] =>
+const conflictsIn = ({ said }: MachinePool): string[] =>
   said.filter((line) => line.includes('conflicting log'));
 
 /** Server 2 lacks a write of servers 1 and 3. Server 1 is down, and server 3 has an empty disk. */
-async function afterWipe({ keepsIdentity }: { keepsIdentity: boolean }): Promise<Scene> {
-  const scene = new Scene();
+async function afterWipe({ keepsIdentity }: { keepsIdentity: boolean }): Promise<MachinePool> {
+  const scene = new MachinePool();
   for (const id of ids) scene.start(id, lines);
   await scene.reconfig(1, '', null);
   await scene.follow(...ids);

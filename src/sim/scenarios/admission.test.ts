@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
-import { Scene } from './scene.test-helper.ts';
+import { MachinePool } from './scene.test-helper.ts';
 
 const THREE = [1, 2, 3];
 const files = (ids: number[]) => [
@@ -8,10 +8,10 @@ const files = (ids: number[]) => [
   'standaloneEnabled=false',
   ...ids.map((id) => `server.${id}=s${id}:2888:3888;2181`),
 ];
-const logged = (scene: Scene, text: string) => scene.said.some((line) => line.includes(text));
+const logged = (scene: MachinePool, text: string) => scene.said.some((line) => line.includes(text));
 
-async function ensemble(ids: number[], seed = 1, more: string[] = []): Promise<Scene> {
-  const scene = new Scene(seed);
+async function ensemble(ids: number[], seed = 1, more: string[] = []): Promise<MachinePool> {
+  const scene = new MachinePool(seed);
   scene.level = LEVEL_SUPPORTED;
   for (const id of ids) scene.start(id, [...files(ids), ...more]);
   await scene.until(() => ids.every((id) => scene.isServing(id)));
@@ -20,7 +20,7 @@ async function ensemble(ids: number[], seed = 1, more: string[] = []): Promise<S
 }
 
 /** A refused reconfig is a session and a logged write. */
-async function write(scene: Scene, id: number): Promise<void> {
+async function write(scene: MachinePool, id: number): Promise<void> {
   for (let i = 0; i < 3; i++) await scene.reconfig(id, 'x', null);
 }
 
@@ -106,7 +106,7 @@ describe('a leader that thaws after it was deposed', () => {
     return { scene, leader, back, intact, lines };
   }
 
-  async function expectNoLoss(scene: Scene, intact: number): Promise<void> {
+  async function expectNoLoss(scene: MachinePool, intact: number): Promise<void> {
     scene.network.links.heal();
     await scene.until(() => THREE.every((id) => scene.isServing(id)));
     await write(scene, intact);
@@ -144,7 +144,7 @@ describe('a leader that thaws after it was deposed', () => {
 describe('a voter that fetches from an observer while no other voter is reachable', () => {
   async function fetched(isRolledBack: boolean, more: string[] = []) {
     const lines = [...files(THREE), 'server.4=s4:2888:3888:observer;2181', ...more];
-    const scene = new Scene();
+    const scene = new MachinePool();
     scene.level = LEVEL_SUPPORTED;
     for (const id of [...THREE, 4]) scene.start(id, lines);
     await scene.until(() => [...THREE, 4].every((id) => scene.isServing(id)));

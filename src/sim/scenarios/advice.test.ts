@@ -8,9 +8,9 @@ const ALL = [1, 2, 3];
 const SPARE = 4;
 
 /** Three voters with the znode `/data`, and a spare machine. */
-class Site extends Generations {
+class VotersWithSpare extends Generations {
   static async formed(ids = ALL) {
-    const site = new Site(1, SPARE);
+    const site = new VotersWithSpare(1, SPARE);
     site.run(ids, ids);
     await site.create(1, '/data');
     await site.names(...ids);
@@ -62,12 +62,12 @@ class Site extends Generations {
 interface Case {
   /** The ensemble at first. */
   ids?: number[];
-  accident(site: Site): unknown;
+  accident(site: VotersWithSpare): unknown;
   /** The server that reports the cause. */
   at: number;
   /** The part of the advice that `follow` carries out. */
   advice: string;
-  follow(site: Site): unknown;
+  follow(site: VotersWithSpare): unknown;
   /** The machines that serve afterwards. */
   serving?: number[];
 }
@@ -258,7 +258,7 @@ const rows = Object.entries(CASES).flatMap(([cause, cases]) =>
 
 it.each(rows)('$cause ends with: $advice', async (row) => {
   const { cause, ids, at, serving = ALL } = row;
-  const site = await Site.formed(ids);
+  const site = await VotersWithSpare.formed(ids);
   const diagnosisAt = (id: number) => site.statuses.get(id)?.diagnosis?.() ?? null;
   await row.accident(site);
   await site.wait(15);
@@ -272,7 +272,7 @@ it.each(rows)('$cause ends with: $advice', async (row) => {
 });
 
 it('an empty server at a new address is admitted once the advice is followed', async () => {
-  const site = await Site.formed();
+  const site = await VotersWithSpare.formed();
   site.kill(2);
   site.runWith(2, { 2: 's4' }, SPARE);
   await site.wait(15);
@@ -284,7 +284,7 @@ it('an empty server at a new address is admitted once the advice is followed', a
 });
 
 it('a server whose disk hangs before it has greeted the leader advises checking the volume', async () => {
-  const site = await Site.formed();
+  const site = await VotersWithSpare.formed();
   site.network.links.split(['s1'], ['s2']);
   site.kill(3);
   site.run([1], ALL);

@@ -1,25 +1,25 @@
 import { describe, expect, test } from 'vitest';
 import { type IndexObject, indexObject } from '../../archive/names.ts';
 import { EPOCH_MS } from '../../io/memory/process-clock.ts';
-import { type Ensemble, Site } from '../archive/site.test-helper.ts';
+import { ArchiveTestbed, type Ensemble } from '../archive/site.test-helper.ts';
 import { drain, reasons, writing } from '../archive/steps.test-helper.ts';
 import type { SimServer } from '../server.ts';
 
 const DAY_MS = 86_400_000;
 const SHORT = 'quoll.archive.retention=20s';
 
-const count = ({ bucket }: Site, kind: string) =>
+const count = ({ bucket }: ArchiveTestbed, kind: string) =>
   [...bucket.objects.keys()].filter((key) => key.endsWith(`.${kind}`)).length;
 const oldestSlot = async (ensemble: Ensemble) => (await ensemble.ranges())[0]?.from;
 
-async function slowlyWriting(site: Site, lines: string[] = []) {
+async function slowlyWriting(site: ArchiveTestbed, lines: string[] = []) {
   const { ensemble } = await writing(1, lines, site);
   ensemble.write(1_000);
   return { ensemble, server: ensemble.servers[0] as SimServer };
 }
 
 /** Adds marks at the end of the archive. `writerOf` gives the writer of each. */
-async function addMarks(site: Site, marks: number, writerOf: (index: number) => number) {
+async function addMarks(site: ArchiveTestbed, marks: number, writerOf: (index: number) => number) {
   const { cluster, objects } = (await site.read()).choose();
   const last = objects.at(-1) as IndexObject;
   return Array.from({ length: marks }, (_, i) => {
@@ -37,7 +37,7 @@ describe.each([true, false])('in a store that has a clock (%s)', (hasClock) => {
     [-30, false],
     [-30, true],
   ])('a date that is off by %i days deletes nothing (restarts: %s)', async (days, restarts) => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     site.bucket.hasClock = hasClock;
     const { ensemble, server } = await slowlyWriting(site);
     await site.until(() => count(site, 'snapshot') > 0);
@@ -53,7 +53,7 @@ describe.each([true, false])('in a store that has a clock (%s)', (hasClock) => {
   });
 
   test.each([3_650, -30])('retention goes on after a date was off by %i days', async (days) => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     site.bucket.hasClock = hasClock;
     const { ensemble, server } = await slowlyWriting(site, [SHORT]);
     server.clock.wallAheadMs = days * DAY_MS;
@@ -68,7 +68,7 @@ describe.each([true, false])('in a store that has a clock (%s)', (hasClock) => {
 });
 
 test('objects that stay locked after their retention are reported, and deleted later', async () => {
-  const site = new Site();
+  const site = new ArchiveTestbed();
   site.bucket.lockSeconds = Infinity;
   const { ensemble } = await slowlyWriting(site, [SHORT]);
   await site.wait(50);
@@ -81,7 +81,7 @@ test('objects that stay locked after their retention are reported, and deleted l
 });
 
 test('the short objects that a lock has left are merged when it ends', async () => {
-  const site = new Site();
+  const site = new ArchiveTestbed();
   site.tuning = { ...site.tuning, snapshotMs: DAY_MS };
   site.bucket.lockSeconds = Infinity;
   const { ensemble } = await slowlyWriting(site);
@@ -93,7 +93,7 @@ test('the short objects that a lock has left are merged when it ends', async () 
 });
 
 test('an idle ensemble leaves a thousand marks behind, and lists them seldom', async () => {
-  const site = new Site();
+  const site = new ArchiveTestbed();
   site.bucket.lockSeconds = Infinity;
   site.bucket.pageNames = 200;
   const { ensemble } = await slowlyWriting(site);
@@ -108,7 +108,7 @@ test('an idle ensemble leaves a thousand marks behind, and lists them seldom', a
 });
 
 test('maintenance over its budget is suspended and resumes, while all uploads go on', async () => {
-  const site = new Site();
+  const site = new ArchiveTestbed();
   site.tuning = { ...site.tuning, entriesMax: 200 };
   const { ensemble } = await slowlyWriting(site);
   const keys = await addMarks(site, 250, (index) => index);

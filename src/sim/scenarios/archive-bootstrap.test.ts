@@ -4,14 +4,15 @@ import { type IndexObject, indexObject } from '../../archive/names.ts';
 import { type LogSource, restore } from '../../datadir/restore.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { Bucket } from '../archive/bucket.ts';
-import { ARCHIVE_URL, Ensemble, Site } from '../archive/site.test-helper.ts';
+import { ARCHIVE_URL, ArchiveTestbed, Ensemble } from '../archive/site.test-helper.ts';
 import type { SimServer } from '../server.ts';
 import { crashPoints } from './migration.test-helper.ts';
 
 const RESTORE = 'quoll.archive.restoreAtBootstrap=true';
 const OTHER_ARCHIVE = 'whose archive is unread or has other data';
 const epochOf = (zxid: number) => Math.floor(zxid / 2 ** 32);
-const count = (site: Site, text: string) => site.said.filter((line) => line.includes(text)).length;
+const count = (site: ArchiveTestbed, text: string) =>
+  site.said.filter((line) => line.includes(text)).length;
 const launch = ({ servers }: Ensemble, ids = servers.map(({ id }) => id)) => {
   for (const server of servers) if (ids.includes(server.id)) server.start();
 };
@@ -30,7 +31,7 @@ function versionsIn(ensemble: Ensemble, index = 0) {
   return rows.map((row) => (row === 0 ? null : state.tree.version(row)));
 }
 
-async function write(site: Site, ensemble: Ensemble) {
+async function write(site: ArchiveTestbed, ensemble: Ensemble) {
   ensemble.write();
   await site.wait(5);
   ensemble.stopWriting();
@@ -40,7 +41,7 @@ async function write(site: Site, ensemble: Ensemble) {
 
 /** An archive whose ensemble has lost every disk. */
 async function lost(size = 3) {
-  const site = new Site();
+  const site = new ArchiveTestbed();
   const old = await new Ensemble(site, 's', size).start();
   const written = await write(site, old);
   expect(written.versions).not.toContain(null);
@@ -49,7 +50,7 @@ async function lost(size = 3) {
 }
 
 /** Runs `quoll restore` on the first server. */
-async function restoreInto(site: Site, { servers }: Ensemble, from: LogSource) {
+async function restoreInto(site: ArchiveTestbed, { servers }: Ensemble, from: LogSource) {
   const { disk } = servers[0] as SimServer;
   const { io } = (await site.read()).objects;
   disk.schedule = queueMicrotask;
@@ -57,7 +58,7 @@ async function restoreInto(site: Site, { servers }: Ensemble, from: LogSource) {
 }
 
 /** Leaves the archive as if only that cluster had ever uploaded. */
-function dropUploads({ bucket: { objects } }: Site, except: string) {
+function dropUploads({ bucket: { objects } }: ArchiveTestbed, except: string) {
   for (const key of objects.keys())
     if (!key.startsWith(`v1/${except}/`) && !key.endsWith('.claim')) objects.delete(key);
 }
@@ -91,7 +92,7 @@ describe('empty servers beside an archive', () => {
   });
 
   it('start no empty tree after a take-over if the archive is empty too', async () => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     const next = new Ensemble(site, 'n', 3, [RESTORE, 'quoll.takeOver=true']);
     launch(next);
     await site.wait(30);
@@ -301,7 +302,7 @@ describe('a restore by hand', () => {
 describe('voters that differ in their archive', () => {
   const exceptFirst = (id: number) => (id === 1 ? [] : [ARCHIVE_URL, RESTORE]);
 
-  async function expectWaiting(site: Site, next: Ensemble, ids?: number[]) {
+  async function expectWaiting(site: ArchiveTestbed, next: Ensemble, ids?: number[]) {
     launch(next, ids);
     await site.wait(30);
     expect([serving(next), count(site, OTHER_ARCHIVE)]).toEqual([0, 1]);
@@ -327,7 +328,7 @@ describe('voters that differ in their archive', () => {
   });
 
   it('start empty once every archive is known to be empty', async () => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     const next = new Ensemble(site, 'n', 3, exceptFirst);
     site.bucket.blocked.add('n3');
     await expectWaiting(site, next);
@@ -353,7 +354,11 @@ describe('voters that differ in their archive', () => {
 });
 
 describe('a restored ensemble whose clock is ahead, in a store without dates', () => {
-  async function startRestored(site: Site, aheadSeconds: number, until?: { zxid: number }) {
+  async function startRestored(
+    site: ArchiveTestbed,
+    aheadSeconds: number,
+    until?: { zxid: number },
+  ) {
     site.bucket.hasClock = false;
     const archive = await site.read();
     const restored = new Ensemble(site, 'r', 1);

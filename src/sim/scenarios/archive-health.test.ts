@@ -5,7 +5,7 @@ import { ARCHIVE_TUNING } from '../../archive/tuning.ts';
 import type { Archiver } from '../../archive/upload/archiver.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { Bucket } from '../archive/bucket.ts';
-import { ARCHIVE_URL, Ensemble, Site } from '../archive/site.test-helper.ts';
+import { ARCHIVE_URL, ArchiveTestbed, Ensemble } from '../archive/site.test-helper.ts';
 import { drain, expectCurrent, reasons, writing } from '../archive/steps.test-helper.ts';
 import { KEY_FILE, KEY_LINES } from '../config.ts';
 import type { SimServer } from '../server.ts';
@@ -56,7 +56,7 @@ describe('an archive that', () => {
   });
 
   test('has been emptied beside an idle server is noticed at its next mark', async () => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     site.tuning = ARCHIVE_TUNING;
     const { ensemble } = await writing(1, [], site);
     await drain(site, ensemble);
@@ -103,7 +103,7 @@ describe('an archive that', () => {
   });
 
   test('forbids deletes for a while stays current, and expires afterwards', async () => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     site.bucket.lockSeconds = 50;
     const { ensemble } = await writing(1, [SHORT], site);
     const status = ensemble.statuses.get(ensemble.servers[0] as SimServer)?.archive;
@@ -121,7 +121,7 @@ describe('an archive that', () => {
   });
 
   test('forbids overwriting gets its snapshots although replies are lost', async () => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     site.bucket.lockSeconds = 1_000;
     await writing(1, [SHORT], site);
     const snapshots = () => site.said.filter((line) => line.includes('snapshot archived')).length;
@@ -171,7 +171,7 @@ describe('an archive that', () => {
   });
 
   test('has a key that a voter lacks warns on that voter', async () => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     const key = (id: number) => (id === 3 ? [] : [`quoll.archive.keyFile=${KEY_FILE}`]);
     const ensemble = new Ensemble(site, 's', 3, (id) => [ARCHIVE_URL, RESTORES, ...key(id)]);
     (await ensemble.start()).write();
@@ -212,7 +212,7 @@ test('an uploader that has lost its log reports the failure once, and recovers',
 
 describe('standby servers', () => {
   /** Amazon's prices for 30 days: $0.005 per 1,000 uploads or listings, $0.0004 per 1,000 reads. */
-  async function monthlyDollars(site: Site, seconds: number): Promise<number> {
+  async function monthlyDollars(site: ArchiveTestbed, seconds: number): Promise<number> {
     site.bucket.requests.length = 0;
     await site.wait(seconds);
     const prices = { put: 5e-6, list: 5e-6, get: 4e-7, remove: 0 };
@@ -221,7 +221,7 @@ describe('standby servers', () => {
   }
 
   test('keep the bill at $7 under one write a second, and at $0.75 when idle', async () => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     site.tuning = ARCHIVE_TUNING;
     site.bucket.pageNames = 1_000;
     const { ensemble } = await writing(3, [RESTORES], site);
@@ -234,7 +234,7 @@ describe('standby servers', () => {
   });
 
   test.each([0, 0.5, 1, 1.5])('replace a paused uploader within 5 s (%d)', async (phase) => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     site.tuning = ARCHIVE_TUNING;
     const { ensemble } = await writing(3, [], site);
     await site.wait(10 + phase);
@@ -243,7 +243,7 @@ describe('standby servers', () => {
   });
 
   test('replace an uploader that writes marks but cannot read its log', async () => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     // Marks then come sooner than a standby would take over.
     site.tuning = { ...site.tuning, markMs: 400 };
     const { ensemble } = await writing(3, [], site);
@@ -254,7 +254,7 @@ describe('standby servers', () => {
   });
 
   test('do not rely on a peer that uploads to another bucket', async () => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     site.tuning = ARCHIVE_TUNING;
     for (const name of ['s1', 's2']) site.otherBuckets.set(name, new Bucket(site.world));
     const { ensemble } = await writing(3, [], site);
@@ -263,7 +263,7 @@ describe('standby servers', () => {
   });
 
   test.each([1, 2, 3])('work beside server %i at feature level 3', async (id) => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     site.tuning = ARCHIVE_TUNING;
     const ensemble = new Ensemble(site, 's', 3);
     (ensemble.servers[id - 1] as SimServer).level = 3;

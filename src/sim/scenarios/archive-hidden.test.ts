@@ -6,20 +6,20 @@ import { removeHistory } from '../../archive/remove.ts';
 import { restore } from '../../datadir/restore.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { EPOCH_MS } from '../../io/memory/process-clock.ts';
-import { Ensemble, Site } from '../archive/site.test-helper.ts';
+import { ArchiveTestbed, Ensemble } from '../archive/site.test-helper.ts';
 import { drain, writing } from '../archive/steps.test-helper.ts';
 import type { SimServer } from '../server.ts';
 
 const RESTORE = 'quoll.archive.restoreAtBootstrap=true';
 const WAITING = 'the archive has deleted objects that can be restored';
 const LATER_MS = EPOCH_MS + 86_400_000;
-const said = (site: Site, text: string) => site.said.some((line) => line.includes(text));
-const hidden = async (site: Site) => findHidden(await site.read(), LATER_MS);
+const said = (site: ArchiveTestbed, text: string) => site.said.some((line) => line.includes(text));
+const hidden = async (site: ArchiveTestbed) => findHidden(await site.read(), LATER_MS);
 const serves = ({ statuses }: Ensemble) => [...statuses.values()].some((one) => one.serving());
 
 /** A versioned bucket whose ensemble has lost every disk, after retention has deleted objects. */
 async function lost(isIdle = true) {
-  const site = new Site();
+  const site = new ArchiveTestbed();
   const versions = new Map<string, Uint8Array>();
   site.bucket.versions = versions;
   const { ensemble } = await writing(1, ['quoll.archive.retention=20s'], site);
@@ -32,13 +32,13 @@ async function lost(isIdle = true) {
   return { site, lastSlot: ensemble.lastSlot };
 }
 
-function launch(site: Site, size: number) {
+function launch(site: ArchiveTestbed, size: number) {
   const ensemble = new Ensemble(site, 'n', size, [RESTORE]);
   for (const server of ensemble.servers) server.start();
   return ensemble;
 }
 
-async function remove(archive: Awaited<ReturnType<Site['read']>>) {
+async function remove(archive: Awaited<ReturnType<ArchiveTestbed['read']>>) {
   const refuse = (text: string) => expect.unreachable(text);
   await removeHistory(archive, archive.choose(), LATER_MS, () => {}, refuse);
 }

@@ -5,7 +5,7 @@ import { ARCHIVE_TUNING } from '../../archive/tuning.ts';
 import { parseKeyLines } from '../../base/key-lines.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { runArchive } from '../archive/scenario.test-helper.ts';
-import { ARCHIVE_URL, Ensemble, Site } from '../archive/site.test-helper.ts';
+import { ARCHIVE_URL, ArchiveTestbed, Ensemble } from '../archive/site.test-helper.ts';
 import { drain, expectCurrent, writing } from '../archive/steps.test-helper.ts';
 import { KEY_FILE, KEY_LINES } from '../config.ts';
 import type { SimServer } from '../server.ts';
@@ -15,7 +15,7 @@ const SHORT = 'quoll.archive.retention=20s';
 const SEEDS = Number(process.env.QUOLL_FUZZ_COUNT ?? 2);
 
 /** Needs the short retention. */
-async function expectOneHistoryThatExpires(site: Site, ensemble: Ensemble) {
+async function expectOneHistoryThatExpires(site: ArchiveTestbed, ensemble: Ensemble) {
   await site.wait(6);
   expect((await site.read()).histories).toHaveLength(1);
   ensemble.write();
@@ -38,7 +38,7 @@ describe('the uploader', () => {
     expect(ensemble.uploaders).not.toContain(ensemble.leader);
   });
 
-  test.each<[string, (server: SimServer, site: Site) => unknown]>([
+  test.each<[string, (server: SimServer, site: ArchiveTestbed) => unknown]>([
     ['is killed', (server) => server.kill()],
     ['loses power', (server) => server.powerOff()],
     ['is paused', (server) => server.pause()],
@@ -91,7 +91,7 @@ describe('the uploader', () => {
   });
 
   test('of an idle ensemble writes two empty objects a minute', async () => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     site.tuning = ARCHIVE_TUNING;
     const { ensemble } = await writing(3, [], site);
     await drain(site, ensemble);
@@ -262,7 +262,7 @@ describe('a failing store', () => {
   });
 
   test.each([0, 1, 2])('from the start reports no loss if server %i continues first', async (i) => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     const ensemble = await new Ensemble(site, 's', 3, [SMALL_LOG]).start();
     site.bucket.fault = 'down';
     ensemble.write();
@@ -392,7 +392,7 @@ describe('retention', () => {
 
   test('never touches another ensemble, which an operator can remove', async () => {
     // An empty server does not start beside a history, so these two begin together.
-    const site = new Site();
+    const site = new ArchiveTestbed();
     const [ensemble, other] = [new Ensemble(site, 's', 1), new Ensemble(site, 'o', 1, [SHORT])];
     for (const server of other.servers) server.start();
     await ensemble.start();
@@ -420,7 +420,7 @@ describe('retention', () => {
 });
 
 test('after a key rotation and the retention, the old key is no longer needed', async () => {
-  const site = new Site();
+  const site = new ArchiveTestbed();
   const { ensemble } = await writing(1, [SHORT, `quoll.archive.keyFile=${KEY_FILE}`], site);
   const [server] = ensemble.servers as [SimServer];
   const newKey = `${'B'.repeat(42)}A=\n`;

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Err } from '../../protocol/constants.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { serverLine } from '../config.ts';
-import { Scene } from './scene.test-helper.ts';
+import { MachinePool } from './scene.test-helper.ts';
 
 const line = (id: number) => `server.${id}=${serverLine(id, 'participant')}`;
 const file = (...ids: number[]) => [
@@ -13,7 +13,7 @@ const file = (...ids: number[]) => [
 ];
 
 function newScene(seed = 1) {
-  const scene = new Scene(seed);
+  const scene = new MachinePool(seed);
   scene.level = LEVEL_SUPPORTED;
   return scene;
 }
@@ -132,7 +132,7 @@ it('voters 0, 255 and 2^31-1 each lead, and are replaced after losing their data
 });
 
 it('a server with a wrong myid creates no ensemble with peers that list another address', async () => {
-  const scene = new Scene();
+  const scene = new MachinePool();
   const linesOf = (first: string) =>
     [first, 's2', 's3'].map((host, i) => `server.${i + 1}=${host}:2888:3888;2181`);
   scene.start(1, linesOf('s4'), 4);

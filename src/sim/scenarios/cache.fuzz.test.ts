@@ -17,7 +17,7 @@ import {
   type CuttableClient,
   inSimulatedTime,
   pass,
-  SimulatedScene,
+  SimulatedRecipeTestbed,
   soon,
 } from '../../recipes/simulated.test-helper.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
@@ -50,7 +50,7 @@ describe.each(MECHANISMS)('a cache with %s, through lost connections and session
   }
 
   it.each(SEEDS)('converges, and reports only states that existed (seed %i)', async (seed) => {
-    const scene = await SimulatedScene.standalone([...SHORT_SESSIONS, ...lines]);
+    const scene = await SimulatedRecipeTestbed.standalone([...SHORT_SESSIONS, ...lines]);
     const writers = await Promise.all([scene.client(), scene.client(), scene.client()]);
     const prng = new Prng(seed);
     const root = `/r${seed}`;

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { ALL, Site } from './joining-site.test-helper.ts';
+import { ALL, EnsembleWithSpares } from './joining-site.test-helper.ts';
 
 const NEAR = ['s1', 's2'];
 const FAR = ['s3'];
 
 /** Only the far server 3 has `/acknowledged`. Server 1 is rolled back, 2 lags, and both are down. */
-async function rolledBack(): Promise<Site> {
-  const site = await Site.formed(1);
+async function rolledBack(): Promise<EnsembleWithSpares> {
+  const site = await EnsembleWithSpares.formed(1);
   site.network.links.setDistance(NEAR, FAR, 300);
   site.kill(2);
   await site.wait(3);
@@ -19,7 +19,7 @@ async function rolledBack(): Promise<Site> {
   return site;
 }
 
-async function secondsUntilServing(site: Site, id: number): Promise<number> {
+async function secondsUntilServing(site: EnsembleWithSpares, id: number): Promise<number> {
   const startedUs = site.world.nowUs;
   await site.until(() => site.serving().includes(id));
   return (site.world.nowUs - startedUs) / 1_000_000;
@@ -39,12 +39,12 @@ describe('a rolled-back voter that starts with a lagging neighbor', () => {
 
 describe('a start', () => {
   it.each([
-    ['refuses', 0, 0.5, (site: Site) => site.kill(3)],
-    ['does not resolve', 0, 0.5, (site: Site) => site.misdirect(3, 99)],
-    ['has no power', 5, 5.6, (site: Site) => site.server(3).powerOff()],
-    ['hangs', 5, 5.6, (site: Site) => site.server(3).pause()],
+    ['refuses', 0, 0.5, (site: EnsembleWithSpares) => site.kill(3)],
+    ['does not resolve', 0, 0.5, (site: EnsembleWithSpares) => site.misdirect(3, 99)],
+    ['has no power', 5, 5.6, (site: EnsembleWithSpares) => site.server(3).powerOff()],
+    ['hangs', 5, 5.6, (site: EnsembleWithSpares) => site.server(3).pause()],
   ])('beside a voter that %s takes %d to %d s', async (_, least, most, fail) => {
-    const site = await Site.formed(1);
+    const site = await EnsembleWithSpares.formed(1);
     fail(site);
     site.run([1, 2], ALL);
     const seconds = await secondsUntilServing(site, 1);
@@ -53,14 +53,14 @@ describe('a start', () => {
   });
 
   it('waits only once for a silent voter if it creates the ensemble', async () => {
-    const site = new Site(1, 3, ['quoll.bootstrap=majority']);
+    const site = new EnsembleWithSpares(1, 3, ['quoll.bootstrap=majority']);
     site.network.links.split(NEAR, FAR);
     site.run([1, 2]);
     expect(await secondsUntilServing(site, 1)).toSatisfy((seconds) => seconds > 5 && seconds < 7);
   });
 
   it('waits only once for a silent voter if it converts recovered data', async () => {
-    const site = await Site.formed(1);
+    const site = await EnsembleWithSpares.formed(1);
     site.kill(...ALL);
     await site.succeed(1);
     site.server(2).wipe();

@@ -1,14 +1,14 @@
 import { assert } from '../../base/assert.ts';
 import {
   ALL,
+  EnsembleWithSpares,
   expectRefusal,
   expectSame,
   SHORT_LOG,
-  Site,
   STAGING,
 } from './joining-site.test-helper.ts';
 
-type Case = (site: Site) => Promise<void>;
+type Case = (site: EnsembleWithSpares) => Promise<void>;
 
 /** The accidents behind each of the rules in `cluster/admission/README.md`, by title. */
 export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
@@ -442,14 +442,14 @@ export const RULES: Readonly<Record<number, Readonly<Record<string, Case>>>> = {
   },
 };
 
-async function expectNewestCopySetAside(site: Site): Promise<void> {
+async function expectNewestCopySetAside(site: EnsembleWithSpares): Promise<void> {
   site.runAt([6], STAGING);
   await site.until(() => site.setAside(6)[0] === 'conflicting-history');
   await site.expectTree('data staging', ...STAGING);
 }
 
 export async function runCase(accident: Case, seed: number): Promise<void> {
-  await accident(await Site.formed(seed));
+  await accident(await EnsembleWithSpares.formed(seed));
 }
 
 /** Throws if one of the rule's accidents ends otherwise than it should. */

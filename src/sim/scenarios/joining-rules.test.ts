@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { SEED } from '../../../test/lib/seed.mjs';
 import { MemberAdmission } from '../../runtime/roles/member-admission.ts';
 import { RULES, runCase } from './joining-rules.test-helper.ts';
-import { Site, STAGING } from './joining-site.test-helper.ts';
+import { EnsembleWithSpares, STAGING } from './joining-site.test-helper.ts';
 
 describe.each(Object.entries(RULES))('rule %s', (_, accidents) => {
   it.each(Object.entries(accidents))('%s', async (_, accident) => {
@@ -17,7 +17,7 @@ it('after a move, a lagging voter whose version names no addresses catches up', 
   spy.mockImplementation(function (this: MemberAdmission) {
     return isForeignTo.call(this, null);
   });
-  const site = await Site.formed(SEED);
+  const site = await EnsembleWithSpares.formed(SEED);
   site.copy(2, 5);
   for (const name of ['a', 'b', 'c']) await site.create(1, `/${name}`);
   await site.wait(2);

@@ -19,9 +19,9 @@ export async function expectRefusal(request: Promise<unknown>, text: string): Pr
 }
 
 /** Production on machines 1 to 3 with the znode `/data`, and three spare machines. */
-export class Site extends Generations {
-  static async formed(seed: number, lines: readonly string[] = []): Promise<Site> {
-    const site = new Site(seed, 6, lines);
+export class EnsembleWithSpares extends Generations {
+  static async formed(seed: number, lines: readonly string[] = []): Promise<EnsembleWithSpares> {
+    const site = new EnsembleWithSpares(seed, 6, lines);
     site.run(ALL, ALL);
     await site.create(1, '/data');
     await site.names(...ALL);

@@ -13,7 +13,7 @@ const WRITES = 300;
 const TAKES_OVER = 'o1 logs info: restarting the replica from the received snapshot';
 
 /** Three voters with trimmed logs, and observers that have not joined yet. */
-class Scene extends Testbed {
+class JoiningObservers extends Testbed {
   readonly cluster: SimCluster;
   readonly observer: SimServer;
   private readonly actor: WorkloadClient;
@@ -73,7 +73,7 @@ class Scene extends Testbed {
   }
 }
 
-const scene = new Scene({ joined: 1, gossip: false });
+const scene = new JoiningObservers({ joined: 1, gossip: false });
 
 beforeAll(() => scene.begin());
 
@@ -132,7 +132,7 @@ describe('an observer that joins after the log was trimmed', () => {
 
 describe('observers that join after other observers', () => {
   it('fetch the snapshot from those, and not from the voters', async () => {
-    const crowd = new Scene({ joined: 4, gossip: true });
+    const crowd = new JoiningObservers({ joined: 4, gossip: true });
     await crowd.begin();
     const [first, ...others] = crowd.cluster.joined as [SimServer, ...SimServer[]];
     first.start();

@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { Err } from '../../protocol/constants.ts';
 import { serverLine } from '../config.ts';
 import { stall } from '../disk-timing.ts';
-import { Scene } from './scene.test-helper.ts';
+import { MachinePool } from './scene.test-helper.ts';
 
 const SECOND_US = 1_000_000;
 
 /** An ensemble whose server N has the Nth priority. */
 async function ensembleOf(...priorities: number[]) {
-  const scene = new Scene();
+  const scene = new MachinePool();
   const ids = priorities.map((_, i) => i + 1);
   const lines = ids.map((id) => `server.${id}=${serverLine(id, 'participant')}`);
   const start = (id: number): void =>
@@ -113,7 +113,7 @@ describe('a voter of weight 0', () => {
   ];
 
   async function weighted(ownLines: (id: number) => string[] = () => []) {
-    const scene = new Scene();
+    const scene = new MachinePool();
     const start = (id: number): void => scene.start(id, [...linesWith([4, 5]), ...ownLines(id)]);
     for (const id of IDS) start(id);
     await scene.world.run(15 * SECOND_US);

@@ -15,7 +15,7 @@ import { Testbed } from '../testbed.ts';
 const WHILE_US = 6_000_000;
 
 /** Three simulated servers, and a client that may reconfigure them. */
-class Scene extends Testbed {
+class ReconfigTestbed extends Testbed {
   readonly cluster: SimCluster;
   private readonly client: SimClient;
 
@@ -54,7 +54,7 @@ class Scene extends Testbed {
 it.each([false, true])(
   'a demoted voter can be promoted again (disk lost meanwhile: %s)',
   async (isLost) => {
-    const scene = new Scene();
+    const scene = new ReconfigTestbed();
     const { world, cluster } = scene;
     await world.run(WHILE_US);
     const third = cluster.servers[2] as SimServer;
@@ -77,7 +77,7 @@ it.each([false, true])(
 // A server that fell back to the first configuration would forget what it accepted in the current
 // one, and could be elected without an entry that its own vote had decided.
 it('a voter that loses its log and snapshots keeps its saved configuration', async () => {
-  const scene = new Scene();
+  const scene = new ReconfigTestbed();
   const { world, cluster } = scene;
   await world.run(WHILE_US);
   expect(await scene.becomes('observer')).toBe(Err.ok);
@@ -98,7 +98,7 @@ it('a voter that loses its log and snapshots keeps its saved configuration', asy
 
 // The simulator uses this to excuse a server that missed a feature level while it had no vote.
 it('the decided log remembers that a voter was once an observer', async () => {
-  const scene = new Scene();
+  const scene = new ReconfigTestbed();
   await scene.world.run(WHILE_US);
   expect(await scene.becomes('observer')).toBe(Err.ok);
   expect(await scene.becomes('participant')).toBe(Err.ok);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import { Err } from '../../protocol/constants.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
-import { Scene } from './scene.test-helper.ts';
+import { MachinePool } from './scene.test-helper.ts';
 
 const ONE = [1];
 const THREE = [1, 2, 3];
@@ -16,10 +16,11 @@ const files = (ids: number[], ...more: string[]) => [
   ...ids.map((id) => line(id)),
   ...more,
 ];
-const count = (scene: Scene, text: string) => scene.said.filter((one) => one.includes(text)).length;
+const count = (scene: MachinePool, text: string) =>
+  scene.said.filter((one) => one.includes(text)).length;
 
 async function ensemble(ids: number[], more: string[] = [], level = LEVEL_SUPPORTED) {
-  const scene = new Scene();
+  const scene = new MachinePool();
   scene.level = level;
   for (const id of ids) scene.start(id, files(ids, ...more));
   await scene.follow(...ids);
@@ -31,14 +32,14 @@ async function ensemble(ids: number[], more: string[] = [], level = LEVEL_SUPPOR
   return scene;
 }
 
-async function roll(scene: Scene, ids: number[], lines: string[]) {
+async function roll(scene: MachinePool, ids: number[], lines: string[]) {
   for (const id of ids) {
     scene.start(id, lines);
     await scene.world.run(1_500_000);
   }
 }
 
-async function converges(scene: Scene, ids: number[]) {
+async function converges(scene: MachinePool, ids: number[]) {
   await scene.until(() => ids.every((id) => scene.ensemble(id)?.voters() === ids.length));
   await scene.world.run(100_000);
   await scene.follow(...ids);
@@ -46,7 +47,7 @@ async function converges(scene: Scene, ids: number[]) {
 }
 
 /** Restarts only these servers, and checks that they are a quorum. */
-async function elects(scene: Scene, ids: number[], lines: string[]) {
+async function elects(scene: MachinePool, ids: number[], lines: string[]) {
   for (const id of FIVE) scene.kill(id);
   for (const id of ids) scene.start(id, lines);
   expect(await scene.electedMeanwhile()).not.toEqual([]);
@@ -172,7 +173,7 @@ describe('edited server lines', () => {
   });
 
   it.each([1, 2, 3])('report no clone after all servers have moved at once (%i)', async (seed) => {
-    const scene = new Scene(seed);
+    const scene = new MachinePool(seed);
     scene.level = LEVEL_SUPPORTED;
     const moved = files([], ...THREE.map((id) => line(id, undefined, 2999)));
     for (const lines of [files(THREE), moved]) {

@@ -6,11 +6,11 @@ import { Generations } from './lineage.test-helper.ts';
 
 const ALL = [1, 2, 3];
 
-class Site extends Generations {
+class ArchivingEnsemble extends Generations {
   override readonly bucket: Bucket = new Bucket(this.world);
 
   static async archiving() {
-    const site = new Site(1, 3, [ARCHIVE_URL]);
+    const site = new ArchivingEnsemble(1, 3, [ARCHIVE_URL]);
     site.run(ALL);
     await site.create(1, '/data');
     await site.wait(5);
@@ -19,7 +19,7 @@ class Site extends Generations {
 
   /** Server 1 is down while the others write, upload and then lose their disks. */
   static async behindBy(writes: number) {
-    const site = await Site.archiving();
+    const site = await ArchivingEnsemble.archiving();
     site.kill(1);
     await site.names(2);
     for (let i = 0; i < writes; i++) await site.create(2, `/later${i}`);
@@ -30,7 +30,7 @@ class Site extends Generations {
 
   /** All servers are rolled back by ten archived writes, and then take others. */
   static async branched(writes: number, fault?: 'full') {
-    const site = await Site.archiving();
+    const site = await ArchivingEnsemble.archiving();
     const copies = ALL.map((id) => site.server(id).disk.copy());
     for (let i = 0; i < 10; i++) await site.create(2, `/archived${i}`);
     await site.wait(5);
@@ -76,7 +76,7 @@ class Site extends Generations {
 
 describe('quoll recover beside an archive', () => {
   it('counts its later writes, and gives them up only with consent', async () => {
-    const site = await Site.behindBy(3);
+    const site = await ArchivingEnsemble.behindBy(3);
     const { archive, refusal, fingerprint: confirmed } = await site.plan();
     expect(archive?.comparison).toMatchObject({ state: 'ahead', writes: 3 });
     expect(refusal).toContain('3 later writes');
@@ -88,12 +88,12 @@ describe('quoll recover beside an archive', () => {
   });
 
   it('goes on if only elections and sessions are later', async () => {
-    const report = await (await Site.behindBy(0)).plan();
+    const report = await (await ArchivingEnsemble.behindBy(0)).plan();
     expect(report).toMatchObject({ refusal: null, archive: { comparison: { state: 'covered' } } });
   });
 
   it.each(['down', 'hung'] as const)('goes on if the store is %s', async (fault) => {
-    const site = await Site.behindBy(1);
+    const site = await ArchivingEnsemble.behindBy(1);
     site.bucket.fault = fault;
     const { archive, fingerprint } = await site.plan();
     expect(archive?.comparison?.state).toBe('unreachable');
@@ -102,7 +102,7 @@ describe('quoll recover beside an archive', () => {
   });
 
   it('keeps reading a long listing, and shows its progress', async () => {
-    const site = await Site.behindBy(3);
+    const site = await ArchivingEnsemble.behindBy(3);
     site.slowDownListing();
     await site.ask(1, { command: 'plan-recovery' });
     await site.wait(20);
@@ -112,7 +112,7 @@ describe('quoll recover beside an archive', () => {
   });
 
   it('does not wait for a long listing if the loss is accepted', async () => {
-    const site = await Site.behindBy(1);
+    const site = await ArchivingEnsemble.behindBy(1);
     site.slowDownListing();
     const { archive, fingerprint: confirmed } = await site.plan({ acceptLoss: true });
     expect(archive?.comparison).toMatchObject({ state: 'unreachable', hasAnswered: true });
@@ -122,7 +122,7 @@ describe('quoll recover beside an archive', () => {
   });
 
   it('needs consent if the store fails after it has answered', async () => {
-    const site = await Site.behindBy(1);
+    const site = await ArchivingEnsemble.behindBy(1);
     site.slowDownListing();
     await site.ask(1, { command: 'plan-recovery' });
     await site.wait(5);
@@ -133,7 +133,7 @@ describe('quoll recover beside an archive', () => {
   it.each([1, 2])(
     'finds the history that has replaced its own after %i restores',
     async (count) => {
-      const site = await Site.archiving();
+      const site = await ArchivingEnsemble.archiving();
       const oldVolume = site.server(1).disk.copy();
       for (let i = 0; i < count; i++) await site.restoreAndWrite(`/later${i}`);
       const { clusterId } = await site.ask(1, { command: 'status' });
@@ -153,14 +153,14 @@ describe('quoll recover beside an archive', () => {
   );
 
   it('ignores the history that its own has replaced', async () => {
-    const site = await Site.archiving();
+    const site = await ArchivingEnsemble.archiving();
     await site.restoreAndWrite('/later');
     await site.loseMajority();
     expect((await site.plan()).archive?.comparison).toEqual({ state: 'covered' });
   });
 
   it('ignores a trial restore that ended before its own last write', async () => {
-    const site = await Site.archiving();
+    const site = await ArchivingEnsemble.archiving();
     const copies = ALL.map((id) => site.server(id).disk.copy());
     await site.restoreAndWrite('/trial');
     for (const [i, copy] of copies.entries()) site.server(i + 1).mount(copy);
@@ -175,7 +175,7 @@ describe('quoll recover beside an archive', () => {
     ['longer', 1],
     ['shorter', 20],
   ])('needs consent beside a %s branch, without advising its restore', async (_, writes) => {
-    const site = await Site.branched(writes, 'full');
+    const site = await ArchivingEnsemble.branched(writes, 'full');
     const { archive, fingerprint: confirmed } = await site.plan();
     expect(archive?.comparison).toEqual({ state: 'conflicting' });
     await expect(site.ask(1, { command: 'recover', confirmed })).rejects.toThrow('--accept-loss');
@@ -184,7 +184,7 @@ describe('quoll recover beside an archive', () => {
   });
 
   it('ignores a shorter branch that ended before its own last archived write', async () => {
-    const site = await Site.branched(20);
+    const site = await ArchivingEnsemble.branched(20);
     expect((await site.plan()).archive?.comparison).toEqual({ state: 'covered' });
   });
 });

@@ -1,20 +1,20 @@
 import { describe, expect, it } from 'vitest';
 import type { Keep } from '../../runtime/operator/messages.ts';
 import { simulatedConfig } from '../config.ts';
-import { ALL, SHORT_LOG, Site, STAGING } from './joining-site.test-helper.ts';
+import { ALL, EnsembleWithSpares, SHORT_LOG, STAGING } from './joining-site.test-helper.ts';
 
 const MEMBER = ['standaloneEnabled=false'];
 
 /** Server 1 has been rescued, while servers 2 and 3 go on as the old ensemble. */
-async function split(lines: readonly string[] = []): Promise<Site> {
-  const site = await Site.formed(1, lines);
+async function split(lines: readonly string[] = []): Promise<EnsembleWithSpares> {
+  const site = await EnsembleWithSpares.formed(1, lines);
   site.kill(1);
   await site.succeed(1);
   site.network.links.split(['s1', 's4', 's5'], ['s2', 's3']);
   return site;
 }
 
-async function compare(site: Site, id: number, keep: Keep) {
+async function compare(site: EnsembleWithSpares, id: number, keep: Keep) {
   site.network.links.heal();
   await site.until(() => site.sides(id)[0] !== undefined);
   await site.wait(4);
@@ -26,7 +26,7 @@ async function compare(site: Site, id: number, keep: Keep) {
   };
 }
 
-function runWith(site: Site, ids: readonly number[], lines: readonly string[]): void {
+function runWith(site: EnsembleWithSpares, ids: readonly number[], lines: readonly string[]): void {
   for (const id of ids) {
     site.kill(id);
     site.server(id).config = simulatedConfig(['gossip.enabled=false', ...lines], id);
@@ -34,7 +34,7 @@ function runWith(site: Site, ids: readonly number[], lines: readonly string[]): 
   }
 }
 
-async function fill(site: Site, id: number, act: 'read' | 'write'): Promise<void> {
+async function fill(site: EnsembleWithSpares, id: number, act: 'read' | 'write'): Promise<void> {
   const firstSlot = (): number => site.statuses.get(id)?.clients?.controls.firstSlot() ?? 0;
   for (let i = 0; firstSlot() < 40; i++)
     await (act === 'read' ? site.names(id, id, id, id) : site.create(id, `/${i}`));
@@ -74,7 +74,7 @@ describe('client writes since the split', () => {
   });
 
   it('are unknown for a sibling that was made from a later point', async () => {
-    const site = await Site.formed(1);
+    const site = await EnsembleWithSpares.formed(1);
     site.kill(1);
     await site.create(2, '/later');
     site.kill(2, 3);
@@ -87,7 +87,7 @@ describe('client writes since the split', () => {
 });
 
 interface Case {
-  start(site: Site): unknown;
+  start(site: EnsembleWithSpares): unknown;
   keep: Keep;
   prospects: string[];
   /** The ids in the lines to set. */
@@ -157,7 +157,7 @@ describe('the prospect of joining', () => {
   });
 
   it('is not promised to a restored copy that a stale name leads to', async () => {
-    const site = await Site.formed(1);
+    const site = await EnsembleWithSpares.formed(1);
     await site.restoreToStaging();
     site.kill(6);
     site.misdirect(6, 3);

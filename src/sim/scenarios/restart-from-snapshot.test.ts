@@ -24,7 +24,7 @@ const DOES_NOT_FIT = 'logs warn: disk full: no space for the snapshot from a pee
 const SILENT_MS = 4_000;
 
 /** Three simulated servers; the third is partitioned until its peers have trimmed their logs. */
-class Scene extends Testbed {
+class LaggingServerTestbed extends Testbed {
   readonly cluster: SimCluster;
   readonly victim: SimServer;
   /** One for each process, in start order. */
@@ -52,8 +52,10 @@ class Scene extends Testbed {
   }
 
   /** A scene in which the third server is about to receive a snapshot. */
-  static async behind(prepare: (scene: Scene) => void = () => {}): Promise<Scene> {
-    const scene = new Scene();
+  static async behind(
+    prepare: (scene: LaggingServerTestbed) => void = () => {},
+  ): Promise<LaggingServerTestbed> {
+    const scene = new LaggingServerTestbed();
     scene.cluster.start();
     await scene.write(1);
     await scene.until(() => scene.cluster.hasFormed);
@@ -136,7 +138,7 @@ class Scene extends Testbed {
 let takesOverUs = 0;
 
 beforeAll(async () => {
-  const scene = await Scene.behind();
+  const scene = await LaggingServerTestbed.behind();
   await scene.until(() => scene.hasSaid(TAKES_OVER));
   takesOverUs = scene.world.nowUs;
 });
@@ -146,7 +148,7 @@ describe('a server that installs a snapshot from a peer', () => {
   const moments = [-9_000, -3_000, -2_400, -1_800, -1_500, -1_200, -600, -300, 0, 300, 1_500];
 
   it.each(moments)('shuts down cleanly %i µs from the start of the new instance', async (us) => {
-    const scene = await Scene.behind();
+    const scene = await LaggingServerTestbed.behind();
     const { world, victim } = scene;
     const { disk } = victim;
     await world.run(takesOverUs + us - world.nowUs);
@@ -164,7 +166,7 @@ describe('a server that installs a snapshot from a peer', () => {
   });
 
   it('shuts down without waiting for replies that only the next instance could give', async () => {
-    const scene = await Scene.behind((early) => {
+    const scene = await LaggingServerTestbed.behind((early) => {
       const actor = early.addActor('own', early.cluster.peers.slice(2));
       const write = async (): Promise<void> => {
         for (;;) await actor.create(`/${actor.freshValue()}`);
@@ -185,7 +187,7 @@ describe('a server that installs a snapshot from a peer', () => {
   it.each(['1', '2', '1 and 2'])(
     'fetches another one when the snapshot of %s is corrupt',
     async (ids) => {
-      const scene = await Scene.behind();
+      const scene = await LaggingServerTestbed.behind();
       for (const { id, disk } of scene.cluster.servers) {
         if (!ids.includes(`${id}`)) continue;
         const newest = disk.paths().findLast((path) => path.endsWith('.qsnap')) as string;
@@ -196,7 +198,7 @@ describe('a server that installs a snapshot from a peer', () => {
   );
 
   it('waits for disk space for its new log', async () => {
-    const scene = await Scene.behind();
+    const scene = await LaggingServerTestbed.behind();
     const { process } = scene.victim;
     // The snapshot fits on the disk, but the new log's files do not.
     scene.fail('ENOSPC', 'write', /qlog/);
@@ -208,7 +210,7 @@ describe('a server that installs a snapshot from a peer', () => {
   });
 
   it('receives no snapshot that does not fit, and fetches it as soon as there is space', async () => {
-    const scene = await Scene.behind();
+    const scene = await LaggingServerTestbed.behind();
     const { world, victim } = scene;
     victim.disk.capacityBytes = victim.disk.usedBytes() + 50_000;
     await world.run(60_000_000);
@@ -226,7 +228,7 @@ describe('a server that installs a snapshot from a peer', () => {
   });
 
   it('backs off while a disk quota ends each transfer', async () => {
-    const scene = await Scene.behind();
+    const scene = await LaggingServerTestbed.behind();
     scene.fail('ENOSPC', 'write', /install/);
     await scene.world.run(60_000_000);
     expect(scene.hasSaid(DOES_NOT_FIT)).toBe(true);
@@ -236,7 +238,7 @@ describe('a server that installs a snapshot from a peer', () => {
   });
 
   it('ends when its disk fails meanwhile', async () => {
-    const scene = await Scene.behind();
+    const scene = await LaggingServerTestbed.behind();
     await scene.world.run(takesOverUs - 2_000 - scene.world.nowUs);
     const { process } = scene.victim;
     scene.fail('EIO', 'sync', /./);
@@ -246,7 +248,7 @@ describe('a server that installs a snapshot from a peer', () => {
 });
 
 it('a shutdown does not wait for a disk that fails meanwhile, and reports the error', async () => {
-  const scene = await Scene.behind();
+  const scene = await LaggingServerTestbed.behind();
   await scene.until(() => scene.hasSaid(TAKES_OVER));
   await scene.recovers();
   const { world, victim } = scene;
@@ -265,7 +267,7 @@ it('a shutdown does not wait for a disk that fails meanwhile, and reports the er
 
 describe('process status', () => {
   it('is available while a server waits for its peers to bootstrap', async () => {
-    const scene = new Scene();
+    const scene = new LaggingServerTestbed();
     scene.victim.start();
     await scene.world.run(1_000_000);
     const [status] = scene.statuses;
@@ -274,7 +276,7 @@ describe('process status', () => {
   });
 
   it('lasts through a snapshot install and then describes the new instance', async () => {
-    const scene = await Scene.behind();
+    const scene = await LaggingServerTestbed.behind();
     const status = scene.statuses.find(({ conf }) => conf.serverId === 3) as ServerStatus;
     await scene.until(() => status.phase === 'installing-snapshot');
     expect(status.serving()).toBe(false);
@@ -284,7 +286,7 @@ describe('process status', () => {
   });
 
   it('continues the totals of the latency histograms after a snapshot install', async () => {
-    const scene = await Scene.behind();
+    const scene = await LaggingServerTestbed.behind();
     const status = scene.statuses.find(({ conf }) => conf.serverId === 3) as ProcessStatus;
     await scene.until(() => status.phase === 'installing-snapshot');
     const histograms = () => Object.values<Histogram>({ ...status.latencies });

@@ -1,16 +1,16 @@
 import { expect, it } from 'vitest';
-import { Scene } from './scene.test-helper.ts';
+import { MachinePool } from './scene.test-helper.ts';
 
 const LINES = [1, 2, 3].map((id) => `server.${id}=s${id}:2888:3888;2181`);
 
 /** Each call opens a session, which adds to the log. */
-async function write(scene: Scene, id: number, count: number): Promise<void> {
+async function write(scene: MachinePool, id: number, count: number): Promise<void> {
   for (let i = 0; i < count; i++) await scene.reconfig(id, '', null);
 }
 
 /** Server 1 leads server 2, is rolled back, and leads server 3. Null if another one is elected. */
-async function leadTwice(seed: number, lost: number, kept: number): Promise<Scene | null> {
-  const scene = new Scene(seed);
+async function leadTwice(seed: number, lost: number, kept: number): Promise<MachinePool | null> {
+  const scene = new MachinePool(seed);
   scene.level = 2;
   for (const id of [1, 2, 3]) scene.start(id, LINES);
   await write(scene, 1, 1);
@@ -33,7 +33,7 @@ it.each([
   ['longer', 10, 1],
   ['shorter', 1, 10],
 ])('a follower with a %s log under a reused ballot sets it aside', async (_, lost, kept) => {
-  let scene: Scene | null = null;
+  let scene: MachinePool | null = null;
   for (let seed = 1; scene === null; seed++) scene = await leadTwice(seed, lost, kept);
   scene.start(2, LINES);
   await write(scene, 2, 1);

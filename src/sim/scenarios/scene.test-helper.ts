@@ -14,7 +14,7 @@ const A_WHILE_US = 4_000_000;
 const SIZES = { retainBytes: 1_024, chunkBytes: 4_096 };
 
 /** Machines whose servers can be restarted with another id or other lines. */
-export class Scene extends Testbed {
+export class MachinePool extends Testbed {
   /** The feature level of servers started from now on. */
   level = 1;
   private readonly states = new Map<number, State>();

@@ -13,7 +13,7 @@ const TIMEOUT_MS = 10_000;
 const ROLES = ['leader', 'follower', 'observer', 'dynamic observer'] as const;
 
 /** A server, or three voters and both kinds of observer, and a client that holds `/lock`. */
-class Site extends Bench {
+class LockHolderTestbed extends Bench {
   holder = null as unknown as WorkloadClient;
   home = null as unknown as SimServer;
   /** When the holder last sent a request that was answered. */
@@ -23,8 +23,8 @@ class Site extends Bench {
     const lines = [`tickTime=${TICK_MS}`];
     const site =
       role === 'standalone'
-        ? new Site(1, lines, { level })
-        : new Site(4, lines, { level, observers: 1, joined: 1, gossip: true });
+        ? new LockHolderTestbed(1, lines, { level })
+        : new LockHolderTestbed(4, lines, { level, observers: 1, joined: 1, gossip: true });
     await site.world.run(5 * FORMED_US);
     const { servers, joined } = site.cluster;
     const leader = site.cluster.leader ?? servers[0];
@@ -90,21 +90,21 @@ describe('a dead client loses its session within the timeout plus one tick', () 
   };
 
   it.each([...ROLES, 'standalone' as const])('if it falls silent (%s)', async (role) => {
-    const site = await Site.open(role);
+    const site = await LockHolderTestbed.open(role);
     await site.readFor(1_000);
     site.silence();
     expectInTime(await site.expiresAfterMs());
   });
 
   it.each(ROLES)('if its connection closes (%s)', async (role) => {
-    const site = await Site.open(role);
+    const site = await LockHolderTestbed.open(role);
     await site.readFor(1_000);
     void site.holder.client.abandonSession();
     expectInTime(await site.expiresAfterMs());
   });
 
   it.each(ROLES.slice(1))('if it dies together with its %s', async (role) => {
-    const site = await Site.open(role);
+    const site = await LockHolderTestbed.open(role);
     await site.readFor(1_000);
     site.silence();
     site.home.powerOff();
@@ -113,7 +113,7 @@ describe('a dead client loses its session within the timeout plus one tick', () 
 });
 
 it('a quiet session that dies with its server ends within the timeout plus a tick of that', async () => {
-  const site = await Site.open('follower');
+  const site = await LockHolderTestbed.open('follower');
   await site.pass(TIMEOUT_MS / 4);
   site.silence();
   site.home.powerOff();
@@ -125,7 +125,7 @@ it.each([
   [TIMEOUT_MS / 3, TIMEOUT_MS / 3],
   [TIMEOUT_MS / 3 + TICK_MS, 0],
 ])('a server cut off %i ms after its client died delays the expiry by %i ms', async (ms, byMs) => {
-  const site = await Site.open('follower');
+  const site = await LockHolderTestbed.open('follower');
   await site.read();
   site.silence();
   await site.pass(Math.floor(ms));
@@ -136,7 +136,7 @@ it.each([
 
 describe('the old slack of a quarter of the timeout', () => {
   it('applies below feature level 3', async () => {
-    const site = await Site.open('follower', 2);
+    const site = await LockHolderTestbed.open('follower', 2);
     await site.read();
     site.silence();
     expect(await site.expiresAfterMs()).toBeGreaterThan(1.25 * TIMEOUT_MS - 1_000);
@@ -145,7 +145,7 @@ describe('the old slack of a quarter of the timeout', () => {
 
 describe.each(ROLES.slice(1))('the %s', (role) => {
   it('answers a session that pings without asking the leader', async () => {
-    const site = await Site.open(role);
+    const site = await LockHolderTestbed.open(role);
     const leader = [site.cluster.leader?.name ?? ''];
     const all = site.cluster.everyone.map(({ name }) => name);
     site.network.links.change(leader, all, { latencyUs: 50_000 });
@@ -157,7 +157,7 @@ describe.each(ROLES.slice(1))('the %s', (role) => {
   });
 
   it('answers although a report takes longer than a tick', async () => {
-    const site = await Site.open(role);
+    const site = await LockHolderTestbed.open(role);
     const others = site.cluster.everyone.filter((one) => one !== site.home).map(({ name }) => name);
     site.network.links.change([site.home.name], others, { latencyUs: 600_000 });
     await site.pass(TIMEOUT_MS / 2);
@@ -170,7 +170,7 @@ describe('a stall of the servers', () => {
   it.each(['standalone', 'leader', 'follower'] as const)(
     'ends no live session if all disks hang (%s)',
     async (role) => {
-      const site = await Site.open(role);
+      const site = await LockHolderTestbed.open(role);
       // They end together: the holder knows only one server, so it could not leave a late one.
       const resumes = site.cluster.everyone.map(({ speed }) => stall(speed));
       let isBack = false;
@@ -191,7 +191,7 @@ describe('a stall of the servers', () => {
   it.each(['standalone', ...ROLES] as const)(
     'ends no live session if all processes stop (%s)',
     async (role) => {
-      const site = await Site.open(role);
+      const site = await LockHolderTestbed.open(role);
       await site.readFor(500);
       for (const server of site.cluster.everyone) server.pause();
       await site.pass(3 * TIMEOUT_MS);
@@ -203,7 +203,7 @@ describe('a stall of the servers', () => {
 
   it("delays an expiry only by the stalls that follow the client's death", async () => {
     const STALL_MS = 250;
-    const site = await Site.open('follower');
+    const site = await LockHolderTestbed.open('follower');
     const leader = site.cluster.leader as SimServer;
     const stallLeader = async (): Promise<void> => {
       leader.pause();
@@ -222,7 +222,7 @@ describe('a stall of the servers', () => {
   });
 
   it('does not keep a dead session alive if it recurs', async () => {
-    const site = await Site.open('standalone');
+    const site = await LockHolderTestbed.open('standalone');
     await site.read();
     site.silence();
     let ranMs = 0;

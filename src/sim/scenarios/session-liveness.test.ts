@@ -16,13 +16,13 @@ const read = (client: LibraryClient, watch = false) => client.call(Op.exists, { 
 const write = (client: LibraryClient, bytes = 1) =>
   client.call(Op.setData, { path: '/', data: new Uint8Array(bytes), version: -1 });
 
-class Site extends SlowEnsemble {
+class SessionTestbed extends SlowEnsemble {
   leader: SimServer;
   follower: SimServer;
   other: SimServer;
 
   static async start(seed: number, joined = 0) {
-    const site = new Site(seed, [], joined);
+    const site = new SessionTestbed(seed, [], joined);
     site.network.hasHalfClose = true;
     site.network.retryUsMax = 120_000_000;
     await site.pass(5_000 + site.world.prng.below(500));
@@ -97,7 +97,7 @@ describe.each(SEEDS)('seed %d', (seed) => {
 
     /** Returns when a read of each library's client is held. */
     async function held() {
-      const site = await Site.start(seed);
+      const site = await SessionTestbed.start(seed);
       const clients = await site.openEach(site.follower, ALL, TIMEOUT_MS);
       const longest = clients.map((client) => site.keepReading(client));
       await site.lag(16_000);
@@ -139,7 +139,7 @@ describe.each(SEEDS)('seed %d', (seed) => {
   it.each([4_000, 10_000])(
     'a session of %d ms ends on time if its client dies while it resumes',
     async (timeoutMs) => {
-      const site = await Site.start(seed);
+      const site = await SessionTestbed.start(seed);
       const clients = await site.openEach(site.other, ALL, timeoutMs);
       await site.lag(6_000);
       await site.pass(1_000);
@@ -155,7 +155,7 @@ describe.each(SEEDS)('seed %d', (seed) => {
   );
 
   it('a resume that waits for the log keeps its session, unless its password is wrong', async () => {
-    const site = await Site.start(seed);
+    const site = await SessionTestbed.start(seed);
     const [owner, victim] = await site.openEach(site.other, ['java', 'java'], 6_000);
     const writer = await site.open(site.follower, 'java', 60_000);
     for (const client of [owner, victim]) client.close();
@@ -176,7 +176,7 @@ describe.each(SEEDS)('seed %d', (seed) => {
   it.each(['leader', 'follower', 'observer'] as const)(
     'a late ping on the %s waits for the disks alone',
     async (role) => {
-      const site = await Site.start(seed, 1);
+      const site = await SessionTestbed.start(seed, 1);
       const home = role === 'observer' ? site.cluster.joined[0] : site[role];
       const longest = [];
       for (const server of site.cluster.everyone)
@@ -192,7 +192,7 @@ describe.each(SEEDS)('seed %d', (seed) => {
   );
 
   it('sessions that open, move and end delay no reader of a lagging follower', async () => {
-    const site = await Site.start(seed);
+    const site = await SessionTestbed.start(seed);
     const longest = site.keepReading(await site.open(site.follower, 'java', 12_000));
     const movers = await site.openEach(site.follower, ALL, 12_000);
     for (const client of movers) site.keepReading(client);
@@ -212,7 +212,7 @@ describe.each(SEEDS)('seed %d', (seed) => {
   it.each([6_000, 30_000])(
     'writers with sessions of %d ms leave a follower whose large packets are dropped',
     async (timeoutMs) => {
-      const site = await Site.start(seed);
+      const site = await SessionTestbed.start(seed);
       const writers = await site.openEach(site.follower, ALL, timeoutMs);
       site.network.links.change([site.follower.name], site.names, { packetBytesMax: 1_400 });
       for (const client of writers) void write(client, 4_000);
@@ -230,7 +230,7 @@ describe.each(SEEDS)('seed %d', (seed) => {
     [6_000, 4_500],
     [30_000, SYNC_LIMIT_MS],
   ])('later writers with sessions of %d ms leave within %d ms', async (timeoutMs, limitMs) => {
-    const site = await Site.start(seed);
+    const site = await SessionTestbed.start(seed);
     const first = await site.open(site.follower, 'java', 30_000);
     const refused = await site.open(site.follower, 'java', 30_000);
     const acl = [{ ...OPEN_ACL[0], perms: 1 }];
@@ -248,7 +248,7 @@ describe.each(SEEDS)('seed %d', (seed) => {
   });
 
   it('a client stays connected if it first writes when large packets pass again', async () => {
-    const site = await Site.start(seed);
+    const site = await SessionTestbed.start(seed);
     const writer = await site.open(site.follower, 'java', 30_000);
     const idle = await site.open(site.follower, 'java', 30_000);
     site.network.links.change([site.follower.name], site.names, { packetBytesMax: 1_400 });
@@ -261,7 +261,7 @@ describe.each(SEEDS)('seed %d', (seed) => {
   });
 
   it('writers stay on a follower whose link takes longer than syncLimit for a value', async () => {
-    const site = await Site.start(seed);
+    const site = await SessionTestbed.start(seed);
     const writers = await site.openEach(site.follower, PINGING, 16_000);
     site.narrow(0.6, [site.follower.name]);
     const large = write(writers[0], 1_000_000);
@@ -272,7 +272,7 @@ describe.each(SEEDS)('seed %d', (seed) => {
   });
 
   it('a client stays connected through a slow write, whenever its ping follows', async () => {
-    const site = await Site.start(seed);
+    const site = await SessionTestbed.start(seed);
     const writers = [];
     for (let phase = 0; phase < 8; phase++) {
       writers.push(...(await site.openEach(site.follower, PINGING, 4_000)));
@@ -287,7 +287,7 @@ describe.each(SEEDS)('seed %d', (seed) => {
     ['first', 250],
     ['last', 250],
   ])('a pause that reaches the leader %s, %d ms apart, ends no session', async (place, gapMs) => {
-    const site = await Site.start(seed);
+    const site = await SessionTestbed.start(seed);
     const servers = [site.leader, site.follower, site.other];
     const clients = [];
     for (let i = 0; i < 18; i++) {
@@ -312,7 +312,7 @@ describe.each(SEEDS)('seed %d', (seed) => {
   });
 
   it('repeated outages behind proxies disconnect no client', async () => {
-    const site = await Site.start(seed, seed % 2);
+    const site = await SessionTestbed.start(seed, seed % 2);
     const { names, network, cluster } = site;
     network.links.change(names, names, { hasProxy: true });
     const writers = cluster.everyone.map((server) => site.clientAt(server, 30_000));

@@ -1,11 +1,13 @@
 import { assert } from '../../base/assert.ts';
 import { KEEP_CHOICES } from '../../runtime/operator/messages.ts';
-import { ALL, expectSame, Site, STAGING } from './joining-site.test-helper.ts';
+import { ALL, EnsembleWithSpares, expectSame, STAGING } from './joining-site.test-helper.ts';
 
 export type SecondEnsemble = 'unrelated' | 'clone' | 'restored copy' | 'successor' | 'sibling';
 
 /** What the ensemble on the spare machines is to production. Each leaves both serving. */
-const SECOND_ENSEMBLES: Readonly<Record<SecondEnsemble, (site: Site) => Promise<void>>> = {
+const SECOND_ENSEMBLES: Readonly<
+  Record<SecondEnsemble, (site: EnsembleWithSpares) => Promise<void>>
+> = {
   unrelated: async (site) => site.runAt(STAGING, STAGING),
   clone: async (site) => {
     for (const id of ALL) site.copy(id, id + 3);
@@ -25,7 +27,10 @@ const SECOND_ENSEMBLES: Readonly<Record<SecondEnsemble, (site: Site) => Promise<
 export const SECOND_ENSEMBLE_KINDS = Object.keys(SECOND_ENSEMBLES) as SecondEnsemble[];
 
 /** Runs one of the commands that the status of these servers advises. True if it was accepted. */
-async function followAdvice(site: Site, machines: readonly number[]): Promise<boolean> {
+async function followAdvice(
+  site: EnsembleWithSpares,
+  machines: readonly number[],
+): Promise<boolean> {
   const { prng } = site.world;
   const machine = prng.pick(machines.filter((one) => site.server(one).process !== null));
   const { reasons = [] } = site.statuses.get(machine)?.service() ?? {};
@@ -38,7 +43,7 @@ async function followAdvice(site: Site, machines: readonly number[]): Promise<bo
 
 /** While a server of `own` is stopped, its name leads to a server of `other`. */
 async function misdirect(
-  site: Site,
+  site: EnsembleWithSpares,
   [own, other]: readonly [readonly number[], readonly number[]],
   operate: () => Promise<void>,
 ): Promise<void> {
@@ -66,7 +71,7 @@ async function misdirect(
  * command has run sets data aside, or is not healthy a minute later.
  */
 export async function runStaleName(seed: number, kind?: SecondEnsemble): Promise<void> {
-  const site = await Site.formed(seed);
+  const site = await EnsembleWithSpares.formed(seed);
   const { prng } = site.world;
   await SECOND_ENSEMBLES[kind ?? prng.pick(SECOND_ENSEMBLE_KINDS)](site);
   await site.untilVoters(4, 3);

@@ -7,13 +7,13 @@ import { Generations } from './lineage.test-helper.ts';
 const ALL = [1, 2, 3];
 const MAJORITY = ['quoll.bootstrap=majority'];
 
-class Site extends Generations {
+class ServersWithBucket extends Generations {
   override readonly bucket: Bucket = new Bucket(this.world);
 }
 
 /** The servers `ids` have run standalone twice, and those in `used` have the znode `/dataN`. */
 async function ranAlone(ids: number[], used: number[], lines: string[] = [], seed = 1) {
-  const all = new Site(seed, 3, lines);
+  const all = new ServersWithBucket(seed, 3, lines);
   for (const id of ids) {
     const server = all.server(id);
     server.config = simulatedConfig(lines, id);

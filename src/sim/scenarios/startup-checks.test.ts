@@ -3,7 +3,7 @@ import type { Recovered } from '../../datadir/recover.ts';
 import { Err } from '../../protocol/constants.ts';
 import { isIncomplete } from '../../runtime/startup/history.ts';
 import { serverLine } from '../config.ts';
-import { Scene } from './scene.test-helper.ts';
+import { MachinePool } from './scene.test-helper.ts';
 
 const OTHER_VOTERS = 'logs warn: the server lines differ from the current voters';
 const NO_LEADER = 'logs warn: no leader for 10 seconds; check the unreachable voters';
@@ -16,7 +16,7 @@ function linesOf(...ids: number[]): string[] {
 
 describe('servers that are not voters in the log', () => {
   it('elect no leader when the sole voter is down, whatever their files say', async () => {
-    const scene = new Scene();
+    const scene = new MachinePool();
     await scene.serveAlone(1);
     scene.start(1, linesOf(1));
     scene.start(2, linesOf(1, 2, 3));
@@ -33,7 +33,7 @@ describe('servers that are not voters in the log', () => {
   });
 
   it('find the voters, even if their files list none of the current ones', async () => {
-    const scene = new Scene();
+    const scene = new MachinePool();
     scene.start(1, linesOf(1));
     await scene.follow(1);
     scene.start(2, linesOf(1, 2));
@@ -52,7 +52,7 @@ describe('a former sole voter whose file still lists no other server', () => {
     ['all', 21],
     ['a part', 60],
   ])('recovers %s of its data from the added voters', async (_, percent) => {
-    const scene = new Scene();
+    const scene = new MachinePool();
     await scene.serveAlone(1);
     scene.start(1, linesOf(1));
     await scene.follow(1);
@@ -72,7 +72,7 @@ describe('a former sole voter whose file still lists no other server', () => {
 });
 
 it('a replaced server that keeps running learns that it is no longer a member', async () => {
-  const scene = new Scene();
+  const scene = new MachinePool();
   for (const id of [1, 2, 3]) scene.start(id, linesOf(1, 2, 3));
   const leader = (await scene.electedMeanwhile()).at(-1) as number;
   const [one = 0, other = 0] = [1, 2, 3].filter((id) => id !== leader);
@@ -88,7 +88,7 @@ it('a replaced server that keeps running learns that it is no longer a member', 
 it.each([3, 4, 5])(
   'a replaced server that keeps running is not elected by a peer that missed the replacement (seed %i)',
   async (seed) => {
-    const scene = new Scene(seed);
+    const scene = new MachinePool(seed);
     for (const id of [1, 2, 3]) scene.start(id, linesOf(1, 2, 3));
     const leader = (await scene.electedMeanwhile()).at(-1) as number;
     const [one = 0, other = 0] = [1, 2, 3].filter((id) => id !== leader);
@@ -112,7 +112,7 @@ it.each([
   ['a server that was away while all others were replaced finds them', [4]],
   ['two servers that were away while all others were replaced find them, too', [4, 5]],
 ])('%s', async (_, away) => {
-  const scene = new Scene();
+  const scene = new MachinePool();
   const observers = away.map((id) => `server.${id}=${serverLine(id, 'observer')}`);
   const lines = [...linesOf(1, 2, 3), ...observers];
   for (const id of [1, 2, 3, ...away]) scene.start(id, lines);
@@ -138,7 +138,7 @@ it('a server must not lead until its log reaches the configuration that it knows
 });
 
 it('a server reports that its file lists no voter', async () => {
-  const scene = new Scene();
+  const scene = new MachinePool();
   const hasSaidIt = (): boolean => scene.said.some((line) => line.includes(OTHER_VOTERS));
   for (const id of [1, 2, 3]) scene.start(id, linesOf(1, 2, 3));
   await scene.follow(1, 2, 3);
@@ -148,7 +148,7 @@ it('a server reports that its file lists no voter', async () => {
 });
 
 it('a server warns after a long time without a leader, but not during an election', async () => {
-  const scene = new Scene();
+  const scene = new MachinePool();
   const hasSaidIt = (): boolean => scene.said.some((line) => line.includes(NO_LEADER));
   for (const id of [1, 2, 3]) scene.start(id, linesOf(1, 2, 3));
   await scene.electedMeanwhile();
@@ -161,7 +161,7 @@ it('a server warns after a long time without a leader, but not during an electio
 
 describe('a server whose file does not match its data', () => {
   it('does not serve standalone data next to the ensemble that its files name', async () => {
-    const scene = new Scene();
+    const scene = new MachinePool();
     await scene.serveAlone(1);
     scene.connect(1);
     for (const id of [2, 3]) scene.start(id, linesOf(2, 3));
@@ -172,7 +172,7 @@ describe('a server whose file does not match its data', () => {
   });
 
   it('reports which member the data belongs to', async () => {
-    const scene = new Scene();
+    const scene = new MachinePool();
     for (const id of [1, 2, 3]) scene.start(id, linesOf(1, 2, 3));
     await scene.follow(1, 2, 3);
     // After a crash, an entry is known to be decided only if another one follows it.
@@ -185,7 +185,7 @@ describe('a server whose file does not match its data', () => {
   });
 
   it('reports the data of an ensemble when started standalone', async () => {
-    const scene = new Scene();
+    const scene = new MachinePool();
     for (const id of [4, 5]) scene.start(id, linesOf(4, 5));
     await scene.follow(4, 5);
     scene.start(4, ['quoll.applyServerLines=never']);

@@ -10,12 +10,12 @@ import { Generations } from './lineage.test-helper.ts';
 const ALL = [1, 2, 3];
 const SPARE = 4;
 
-class Site extends Generations {
+class LeaderAndFollowers extends Generations {
   leader = 0;
   followers: number[] = [];
 
-  static async formed(): Promise<Site> {
-    const site = new Site(1, SPARE);
+  static async formed(): Promise<LeaderAndFollowers> {
+    const site = new LeaderAndFollowers(1, SPARE);
     site.run(ALL, ALL);
     await site.create(1, '/data');
     await site.names(...ALL);
@@ -74,7 +74,7 @@ async function withObserver() {
 
 describe('safe-to-stop', () => {
   it('keeps the leader while its followers cannot reach each other', async () => {
-    const site = await Site.formed();
+    const site = await LeaderAndFollowers.formed();
     const [a, b] = site.followers;
     expect((await site.verdict(site.leader)).safe).toBe(true);
     site.network.links.split([`s${a}`], [`s${b}`]);
@@ -89,7 +89,7 @@ describe('safe-to-stop', () => {
   });
 
   it('answers before the preStop hook gives up, however long a voter hangs', async () => {
-    const site = await Site.formed();
+    const site = await LeaderAndFollowers.formed();
     const [hung] = site.followers;
     site.server(hung).pause();
     for (let round = 0; round < 5; round++) {
@@ -103,7 +103,7 @@ describe('safe-to-stop', () => {
   });
 
   it('keeps the leader until the other follower lists a voter that has moved', async () => {
-    const site = await Site.formed();
+    const site = await LeaderAndFollowers.formed();
     const [moved, other] = site.followers;
     site.kill(moved);
     site.server(SPARE).mount(site.server(moved).disk.copy());
@@ -125,7 +125,7 @@ describe('a voter without a vote', () => {
   const UNLISTED = 'a voter connects from an unlisted address';
 
   it('is not called unlisted if it is only slow to answer at its address', async () => {
-    const site = await Site.formed();
+    const site = await LeaderAndFollowers.formed();
     const [slow] = site.followers;
     const { network } = site;
     const find = network.find.bind(network);
@@ -149,7 +149,7 @@ describe('a voter without a vote', () => {
 
 describe('readiness', () => {
   it('waits for a follower that returns to the same leader, until it has caught up', async () => {
-    const site = await Site.formed();
+    const site = await LeaderAndFollowers.formed();
     const [late] = site.followers;
     site.kill(late);
     await site.fill();
@@ -190,7 +190,7 @@ describe('readiness', () => {
   });
 
   it('keeps a follower ready that lags under load', async () => {
-    const site = await Site.formed();
+    const site = await LeaderAndFollowers.formed();
     const [slow] = site.followers;
     site.server(slow).speed.slowness = 50;
     const slotOf = (id: number): number => site.status(id).ensemble?.decidedSlot() ?? 0;

@@ -11,7 +11,7 @@ import { finish } from '../../io/slices.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { encodePolicy, type PolicyDocument } from '../../protocol/policy.ts';
 import { countImported } from '../../server/policy/impact.ts';
-import { Ensemble, Site } from '../archive/site.test-helper.ts';
+import { ArchiveTestbed, Ensemble } from '../archive/site.test-helper.ts';
 import { CLIENT_PORT, SUPER_AUTH } from '../config.ts';
 import { Generations } from './lineage.test-helper.ts';
 import { Migration } from './migration.test-helper.ts';
@@ -46,7 +46,7 @@ describe('a tenant policy', () => {
   });
 
   it('comes back from the archive', async () => {
-    const site = new Site();
+    const site = new ArchiveTestbed();
     const old = await new Ensemble(site, 's', 3).start();
     await site.wait(3);
     const process = new SimProcess(site.world, 'operator');
