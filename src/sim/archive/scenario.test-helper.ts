@@ -1,8 +1,8 @@
 import type { Archive } from '../../archive/archive.ts';
 import { verifyHistory } from '../../archive/verify.ts';
 import { assert } from '../../base/assert.ts';
+import { ArchiveTestbed, Ensemble } from './archive-testbed.test-helper.ts';
 import type { StoreFault } from './bucket.ts';
-import { ArchiveTestbed, Ensemble } from './site.test-helper.ts';
 
 const STEPS = 12;
 const RETENTION_S = 20;

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { ArchiveTestbed, Ensemble, type Lines } from './site.test-helper.ts';
+import { ArchiveTestbed, Ensemble, type Lines } from './archive-testbed.test-helper.ts';
 
 export async function writing(
   size: number,

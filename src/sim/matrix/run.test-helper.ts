@@ -6,7 +6,7 @@ import { SimWorld } from '../../io/memory/world.ts';
 import type { ReasonCode } from '../../server/service/reasons.ts';
 import { drawSites, type SiteLayout } from '../sites.ts';
 import { type MatrixCase, type VolumeKind, wrongCount } from './cases.ts';
-import type { MatrixEnsemble, Write } from './site.test-helper.ts';
+import type { MatrixEnsemble, Write } from './ensemble.test-helper.ts';
 import {
   holds,
   MARKED_KINDS,

@@ -1,7 +1,7 @@
 import { SimDisk } from '../../io/memory/disk.ts';
 import type { SimWorld } from '../../io/memory/world.ts';
 import type { MatrixCase, VolumeKind } from './cases.ts';
-import { MatrixEnsemble } from './site.test-helper.ts';
+import { MatrixEnsemble } from './ensemble.test-helper.ts';
 
 /** Production's top-level znodes before the accident. */
 export const PRODUCTION_NAMES: readonly string[] = ['production-1.', 'production-2.'];

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { counterexamplesOf, MODELS } from '../../../spec/models.mjs';
-import { MachinePool } from '../scenarios/scene.test-helper.ts';
+import { MachinePool } from '../scenarios/machine-pool.test-helper.ts';
 import { QuorumsReplay } from './quorums-replay.test-helper.ts';
 import { Replay } from './replay.test-helper.ts';
 import { SWITCH_OFF } from './rules.test-helper.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
-import { MachinePool } from './scene.test-helper.ts';
+import { MachinePool } from './machine-pool.test-helper.ts';
 
 const THREE = [1, 2, 3];
 const files = (ids: number[]) => [

@@ -3,8 +3,8 @@ import type { ArchivedHistory } from '../../archive/history.ts';
 import { type IndexObject, indexObject } from '../../archive/names.ts';
 import { type LogSource, restore } from '../../datadir/restore.ts';
 import { SimClock } from '../../io/memory/clock.ts';
+import { ARCHIVE_URL, ArchiveTestbed, Ensemble } from '../archive/archive-testbed.test-helper.ts';
 import { Bucket } from '../archive/bucket.ts';
-import { ARCHIVE_URL, ArchiveTestbed, Ensemble } from '../archive/site.test-helper.ts';
 import type { SimServer } from '../server.ts';
 import { crashPoints } from './migration.test-helper.ts';
 

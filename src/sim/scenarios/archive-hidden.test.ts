@@ -6,7 +6,7 @@ import { removeHistory } from '../../archive/remove.ts';
 import { restore } from '../../datadir/restore.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { EPOCH_MS } from '../../io/memory/process-clock.ts';
-import { ArchiveTestbed, Ensemble } from '../archive/site.test-helper.ts';
+import { ArchiveTestbed, Ensemble } from '../archive/archive-testbed.test-helper.ts';
 import { drain, writing } from '../archive/steps.test-helper.ts';
 import type { SimServer } from '../server.ts';
 

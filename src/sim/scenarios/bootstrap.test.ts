@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Err } from '../../protocol/constants.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { serverLine } from '../config.ts';
-import { MachinePool } from './scene.test-helper.ts';
+import { MachinePool } from './machine-pool.test-helper.ts';
 
 const line = (id: number) => `server.${id}=${serverLine(id, 'participant')}`;
 const file = (...ids: number[]) => [

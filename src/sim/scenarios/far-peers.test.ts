@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ALL, EnsembleWithSpares } from './joining-site.test-helper.ts';
+import { ALL, EnsembleWithSpares } from './ensemble-with-spares.test-helper.ts';
 
 const NEAR = ['s1', 's2'];
 const FAR = ['s3'];

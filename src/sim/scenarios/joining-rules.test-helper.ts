@@ -6,7 +6,7 @@ import {
   expectSame,
   SHORT_LOG,
   STAGING,
-} from './joining-site.test-helper.ts';
+} from './ensemble-with-spares.test-helper.ts';
 
 type Case = (site: EnsembleWithSpares) => Promise<void>;
 

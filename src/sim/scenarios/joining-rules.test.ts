@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { SEED } from '../../../test/lib/seed.mjs';
 import { MemberAdmission } from '../../runtime/roles/member-admission.ts';
+import { EnsembleWithSpares, STAGING } from './ensemble-with-spares.test-helper.ts';
 import { RULES, runCase } from './joining-rules.test-helper.ts';
-import { EnsembleWithSpares, STAGING } from './joining-site.test-helper.ts';
 
 describe.each(Object.entries(RULES))('rule %s', (_, accidents) => {
   it.each(Object.entries(accidents))('%s', async (_, accident) => {

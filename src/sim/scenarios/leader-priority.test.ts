@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Err } from '../../protocol/constants.ts';
 import { serverLine } from '../config.ts';
 import { stall } from '../disk-timing.ts';
-import { MachinePool } from './scene.test-helper.ts';
+import { MachinePool } from './machine-pool.test-helper.ts';
 
 const SECOND_US = 1_000_000;
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import { Err } from '../../protocol/constants.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
-import { MachinePool } from './scene.test-helper.ts';
+import { MachinePool } from './machine-pool.test-helper.ts';
 
 const ONE = [1];
 const THREE = [1, 2, 3];

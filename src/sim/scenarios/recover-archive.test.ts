@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { RecoveryChoices } from '../../runtime/operator/messages.ts';
+import { ARCHIVE_URL } from '../archive/archive-testbed.test-helper.ts';
 import { Bucket } from '../archive/bucket.ts';
-import { ARCHIVE_URL } from '../archive/site.test-helper.ts';
 import { Generations } from './lineage.test-helper.ts';
 
 const ALL = [1, 2, 3];

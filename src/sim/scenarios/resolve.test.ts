@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Keep } from '../../runtime/operator/messages.ts';
 import { simulatedConfig } from '../config.ts';
-import { ALL, EnsembleWithSpares, SHORT_LOG, STAGING } from './joining-site.test-helper.ts';
+import { ALL, EnsembleWithSpares, SHORT_LOG, STAGING } from './ensemble-with-spares.test-helper.ts';
 
 const MEMBER = ['standaloneEnabled=false'];
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MachinePool } from './scene.test-helper.ts';
+import { MachinePool } from './machine-pool.test-helper.ts';
 
 const LINES = [1, 2, 3].map((id) => `server.${id}=s${id}:2888:3888;2181`);
 

@@ -1,6 +1,11 @@
 import { assert } from '../../base/assert.ts';
 import { KEEP_CHOICES } from '../../runtime/operator/messages.ts';
-import { ALL, EnsembleWithSpares, expectSame, STAGING } from './joining-site.test-helper.ts';
+import {
+  ALL,
+  EnsembleWithSpares,
+  expectSame,
+  STAGING,
+} from './ensemble-with-spares.test-helper.ts';
 
 export type SecondEnsemble = 'unrelated' | 'clone' | 'restored copy' | 'successor' | 'sibling';
 

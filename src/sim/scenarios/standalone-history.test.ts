@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { ARCHIVE_URL } from '../archive/archive-testbed.test-helper.ts';
 import { Bucket } from '../archive/bucket.ts';
-import { ARCHIVE_URL } from '../archive/site.test-helper.ts';
 import { simulatedConfig } from '../config.ts';
 import { Generations } from './lineage.test-helper.ts';
 

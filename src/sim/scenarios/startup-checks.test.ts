@@ -3,7 +3,7 @@ import type { Recovered } from '../../datadir/recover.ts';
 import { Err } from '../../protocol/constants.ts';
 import { isIncomplete } from '../../runtime/startup/history.ts';
 import { serverLine } from '../config.ts';
-import { MachinePool } from './scene.test-helper.ts';
+import { MachinePool } from './machine-pool.test-helper.ts';
 
 const OTHER_VOTERS = 'logs warn: the server lines differ from the current voters';
 const NO_LEADER = 'logs warn: no leader for 10 seconds; check the unreachable voters';

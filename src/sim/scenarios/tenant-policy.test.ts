@@ -11,7 +11,7 @@ import { finish } from '../../io/slices.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { encodePolicy, type PolicyDocument } from '../../protocol/policy.ts';
 import { countImported } from '../../server/policy/impact.ts';
-import { ArchiveTestbed, Ensemble } from '../archive/site.test-helper.ts';
+import { ArchiveTestbed, Ensemble } from '../archive/archive-testbed.test-helper.ts';
 import { CLIENT_PORT, SUPER_AUTH } from '../config.ts';
 import { Generations } from './lineage.test-helper.ts';
 import { Migration } from './migration.test-helper.ts';
