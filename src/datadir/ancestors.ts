@@ -8,7 +8,7 @@ import {
   withDetails,
 } from '../cluster/lineage/ancestor.ts';
 import { isDiskError } from '../io/disk.ts';
-import { createAtomically, pathsOf, removeIfThere, withFile, writeAll } from '../storage/files.ts';
+import { createAtomically, pathsOf, readStart, removeIfThere, writeAll } from '../storage/files.ts';
 import type { OfflineIo } from './offline.ts';
 
 /** `crc32:i32 version:u8 ancestors [details]`; the checksum covers the rest. */
@@ -22,11 +22,9 @@ type Io = Pick<OfflineIo, 'disk' | 'checksums'>;
 /** None if the file is missing or corrupt: a member then learns them from its peers again. */
 export async function readAncestors({ disk, checksums }: Io, dataDir: string): Promise<Ancestor[]> {
   try {
-    const bytes = new Uint8Array(FILE_BYTES_MAX);
-    const path = `${pathsOf(dataDir).own}/${NAME}`;
-    const length = await withFile(disk, path, (file) => file.read(bytes, 0));
-    const reader = new Reader(bytes.subarray(0, length));
-    const isIntact = reader.i32() === (checksums.crc32(bytes, CHECKSUM_BYTES, length, 0) | 0);
+    const bytes = await readStart(disk, `${pathsOf(dataDir).own}/${NAME}`, FILE_BYTES_MAX);
+    const reader = new Reader(bytes);
+    const isIntact = reader.i32() === (checksums.crc32(bytes, CHECKSUM_BYTES, bytes.length, 0) | 0);
     return isIntact && reader.u8() === VERSION ? withDetails(reader, takeAncestors(reader)) : [];
   } catch (error) {
     if (error instanceof DecodeError || isDiskError(error, 'ENOENT') || isDiskError(error, 'EIO'))

@@ -1,4 +1,4 @@
-import type { Disk, DiskFile } from '../io/disk.ts';
+import { type Disk, type DiskFile, isDiskError } from '../io/disk.ts';
 
 /** A shared source of zeros. Never modify it. */
 export const ZEROS: Uint8Array = new Uint8Array(262_144);
@@ -145,6 +145,30 @@ export async function withFile<T>(
   } finally {
     await file.close();
   }
+}
+
+/** Reads up to `bytesMax` bytes without asking for the file's size. */
+export async function readStart(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(bytesMax);
+  return bytes.subarray(0, await withFile(disk, path, (file) => file.read(bytes, 0)));
+}
+
+export function readWhole(
+  disk: Disk,
+  path: string,
+  bytesMax: number = Infinity,
+): Promise<Uint8Array> {
+  return withFile(disk, path, async (file) => {
+    const bytes = new Uint8Array(Math.min(await file.size(), bytesMax));
+    return bytes.subarray(0, await file.read(bytes, 0));
+  });
+}
+
+/** For `catch` after a read: null if the file is missing, and no bytes if it is unreadable. */
+export function missingOrUnreadable(error: unknown): Uint8Array | null {
+  if (isDiskError(error, 'ENOENT')) return null;
+  if (isDiskError(error, 'EIO')) return new Uint8Array(0);
+  throw error;
 }
 
 /** Removes the temporary files that a crash left. */

@@ -3,7 +3,7 @@ import type { Checksums } from '../io/checksums.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
 import { MOVE_AWAY } from './advice.ts';
 import { StorageError } from './errors.ts';
-import { createAtomically, removeIfThere, withFile, writeAll } from './files.ts';
+import { createAtomically, readStart, removeIfThere, writeAll } from './files.ts';
 import {
   createSuperblocks,
   readSuperblocks,
@@ -114,12 +114,10 @@ async function readIdentity(
   path: string,
 ): Promise<Uint8Array | null> {
   try {
-    return await withFile(disk, path, async (file) => {
-      const bytes = new Uint8Array(FILE_BYTES);
-      if ((await file.read(bytes, 0)) < FILE_BYTES) return null;
-      const sum = checksums.sha256(bytes, 0, ID_BYTES);
-      return equalBytes(sum, 0, bytes, ID_BYTES, ID_BYTES) ? bytes.slice(0, ID_BYTES) : null;
-    });
+    const bytes = await readStart(disk, path, FILE_BYTES);
+    if (bytes.length < FILE_BYTES) return null;
+    const sum = checksums.sha256(bytes, 0, ID_BYTES);
+    return equalBytes(sum, 0, bytes, ID_BYTES, ID_BYTES) ? bytes.slice(0, ID_BYTES) : null;
   } catch (error) {
     if (isDiskError(error, 'ENOENT')) return null;
     throw error;

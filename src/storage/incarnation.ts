@@ -1,7 +1,7 @@
 import { viewOf } from '../base/bytes.ts';
 import type { Checksums } from '../io/checksums.ts';
-import { type Disk, isDiskError } from '../io/disk.ts';
-import { createAtomically, withFile, writeAll } from './files.ts';
+import type { Disk } from '../io/disk.ts';
+import { createAtomically, missingOrUnreadable, readStart, writeAll } from './files.ts';
 
 const NAME = 'incarnation';
 /** `number:f64 crc32:u32` */
@@ -17,20 +17,14 @@ export async function loadIncarnation(
   checksums: Checksums,
   dataDir: string,
 ): Promise<number | null> {
-  try {
-    return await withFile(disk, `${dataDir}/quoll/${NAME}`, async (file) => {
-      const bytes = new Uint8Array(FILE_BYTES);
-      if ((await file.read(bytes, 0)) < FILE_BYTES) return null;
-      const view = viewOf(bytes);
-      const crc = checksums.crc32(bytes, 0, NUMBER_BYTES, 0);
-      const number = view.getFloat64(0);
-      return crc === view.getUint32(NUMBER_BYTES) && Number.isSafeInteger(number) ? number : null;
-    });
-  } catch (error) {
-    if (isDiskError(error, 'ENOENT')) return 0;
-    if (isDiskError(error, 'EIO')) return null;
-    throw error;
-  }
+  const path = `${dataDir}/quoll/${NAME}`;
+  const bytes = await readStart(disk, path, FILE_BYTES).catch(missingOrUnreadable);
+  if (bytes === null) return 0;
+  if (bytes.length < FILE_BYTES) return null;
+  const view = viewOf(bytes);
+  const crc = checksums.crc32(bytes, 0, NUMBER_BYTES, 0);
+  const number = view.getFloat64(0);
+  return crc === view.getUint32(NUMBER_BYTES) && Number.isSafeInteger(number) ? number : null;
 }
 
 /** The incarnation must not be sent to peers before this resolves. */

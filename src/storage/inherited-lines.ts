@@ -1,6 +1,6 @@
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
-import { createAtomically, listIfThere, withFile, writeAll } from './files.ts';
+import { createAtomically, listIfThere, readStart, writeAll } from './files.ts';
 
 const NAME = 'inherited-lines';
 const FILE_BYTES_MAX = 262_144;
@@ -11,10 +11,8 @@ const FILE_BYTES_MAX = 262_144;
  */
 export async function readInheritedLines(disk: Disk, dataDir: string): Promise<string | null> {
   try {
-    return await withFile(disk, `${dataDir}/quoll/${NAME}`, async (file) => {
-      const bytes = new Uint8Array(FILE_BYTES_MAX);
-      return utf8Decode(bytes, 0, await file.read(bytes, 0));
-    });
+    const bytes = await readStart(disk, `${dataDir}/quoll/${NAME}`, FILE_BYTES_MAX);
+    return utf8Decode(bytes, 0, bytes.length);
   } catch (error) {
     if (isDiskError(error, 'ENOENT') || isDiskError(error, 'EIO')) return null;
     throw error;

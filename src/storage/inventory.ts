@@ -1,7 +1,7 @@
 import { utf8Decode } from '../base/utf8.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { type Disk, DiskError } from '../io/disk.ts';
-import { listIfThere, pathsOf, type StoragePaths, withFile } from './files.ts';
+import { listIfThere, pathsOf, readStart, type StoragePaths } from './files.ts';
 import { findUsedSegment } from './segments.ts';
 import { SNAPSHOT_EXTENSION } from './snapshot-file.ts';
 import { isSuperblockName } from './superblock.ts';
@@ -167,10 +167,9 @@ async function findZooKeeperFileAt(disk: Disk, place: Place): Promise<ZooKeeperD
 }
 
 async function hasZooKeeperMagic(disk: Disk, path: string): Promise<boolean> {
-  const bytes = new Uint8Array(MAGIC_BYTES);
   try {
-    const length = await withFile(disk, path, (file) => file.read(bytes, 0));
-    return ZOOKEEPER_MAGIC.test(utf8Decode(bytes, 0, length));
+    const bytes = await readStart(disk, path, MAGIC_BYTES);
+    return ZOOKEEPER_MAGIC.test(utf8Decode(bytes, 0, bytes.length));
   } catch (error) {
     if (error instanceof DiskError) return false;
     throw error;

@@ -1,6 +1,6 @@
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
-import { type Disk, isDiskError } from '../io/disk.ts';
-import { createAtomically, withFile, writeAll } from './files.ts';
+import type { Disk } from '../io/disk.ts';
+import { createAtomically, missingOrUnreadable, readStart, writeAll } from './files.ts';
 
 const NAME = 'joined';
 const FILE_BYTES_MAX = 65_536;
@@ -10,20 +10,12 @@ const FILE_BYTES_MAX = 65_536;
  * marks the directory as an observer's, so later starts need no `--join`. Null if it is missing.
  */
 export async function readJoined(disk: Disk, dataDir: string): Promise<string[] | null> {
-  try {
-    return await withFile(disk, `${dataDir}/quoll/${NAME}`, async (file) => {
-      const bytes = new Uint8Array(FILE_BYTES_MAX);
-      const count = await file.read(bytes, 0);
-      return utf8Decode(bytes, 0, count)
-        .split('\n')
-        .filter((line) => line !== '');
-    });
-  } catch (error) {
-    if (isDiskError(error, 'ENOENT')) return null;
-    // The file still marks an observer. Addresses can come from the log, or from --join.
-    if (isDiskError(error, 'EIO')) return [];
-    throw error;
-  }
+  const path = `${dataDir}/quoll/${NAME}`;
+  // An unreadable file still marks an observer. Addresses can come from the log, or from --join.
+  const bytes = await readStart(disk, path, FILE_BYTES_MAX).catch(missingOrUnreadable);
+  if (bytes === null) return null;
+  const lines = utf8Decode(bytes, 0, bytes.length).split('\n');
+  return lines.filter((line) => line !== '');
 }
 
 /** Call before formatting, so that a formatted observer directory always has this file. */

@@ -7,9 +7,9 @@ import {
   createAtomically,
   listIfThere,
   pathsOf,
+  readWhole,
   removeIfThere,
   type StoragePaths,
-  withFile,
   writeAll,
 } from './files.ts';
 import { isSegmentName } from './segment.ts';
@@ -90,10 +90,8 @@ export function acceptLossCommand({ dataDir, dataLogDir }: StoragePaths): string
 async function readLocation(disk: Disk, paths: StoragePaths): Promise<string | null> {
   if (!(await exists(disk, paths.own, LOCATION))) return null;
   try {
-    return await withFile(disk, `${paths.own}/${LOCATION}`, async (file) => {
-      const bytes = new Uint8Array(await file.size());
-      return utf8Decode(bytes, 0, await file.read(bytes, 0));
-    });
+    const bytes = await readWhole(disk, `${paths.own}/${LOCATION}`);
+    return utf8Decode(bytes, 0, bytes.length);
   } catch (error) {
     if (isDiskError(error, 'EIO')) return '';
     throw error;

@@ -1,6 +1,6 @@
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import type { Disk } from '../io/disk.ts';
-import { createAtomically, listIfThere, withFile, writeAll } from './files.ts';
+import { createAtomically, listIfThere, readStart, writeAll } from './files.ts';
 
 const MARKER_BYTES_MAX = 1_024;
 
@@ -11,10 +11,8 @@ export async function readMarker(
   name: string,
 ): Promise<string | null> {
   if (!(await listIfThere(disk, directory)).includes(name)) return null;
-  return withFile(disk, `${directory}/${name}`, async (file) => {
-    const bytes = new Uint8Array(MARKER_BYTES_MAX);
-    return utf8Decode(bytes, 0, await file.read(bytes, 0));
-  });
+  const bytes = await readStart(disk, `${directory}/${name}`, MARKER_BYTES_MAX);
+  return utf8Decode(bytes, 0, bytes.length);
 }
 
 /** Atomic and durable. */

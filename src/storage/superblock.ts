@@ -3,7 +3,7 @@ import { SUPERBLOCK_STATE_BYTES_MAX } from '../base/limits.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { type Disk, isDiskError } from '../io/disk.ts';
 import { StorageError } from './errors.ts';
-import { createAtomically, listIfThere, withFile, writeAll, ZEROS } from './files.ts';
+import { createAtomically, listIfThere, readWhole, writeAll, ZEROS } from './files.ts';
 import { getU64, setU64 } from './record.ts';
 import type { ReplicaIdentity } from './types.ts';
 
@@ -241,11 +241,7 @@ function sameIdentity(a: ReplicaIdentity, b: ReplicaIdentity): boolean {
 /** Returns null if the file is missing, or the error message if a sector is unreadable. */
 async function readCopy(disk: Disk, path: string): Promise<Uint8Array | string | null> {
   try {
-    return await withFile(disk, path, async (file) => {
-      const size = Math.min(await file.size(), HEADER_BYTES + SUPERBLOCK_STATE_BYTES_MAX);
-      const bytes = new Uint8Array(size);
-      return bytes.subarray(0, await file.read(bytes, 0));
-    });
+    return await readWhole(disk, path, HEADER_BYTES + SUPERBLOCK_STATE_BYTES_MAX);
   } catch (error) {
     if (isDiskError(error, 'ENOENT')) return null;
     if (isDiskError(error, 'EIO')) return (error as Error).message;

@@ -3,7 +3,7 @@ import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { isDiskError } from '../../io/disk.ts';
 import { ObjectStoreError } from '../../io/object-store.ts';
-import { createAtomically, pathsOf, withFile, writeAll } from '../../storage/files.ts';
+import { createAtomically, pathsOf, readStart, writeAll } from '../../storage/files.ts';
 import { type IndexObject, listIndex } from '../names.ts';
 import type { UploadOptions } from './source.ts';
 
@@ -137,9 +137,7 @@ export class MissingArchiveDetector {
   private async read(): Promise<{ cluster: string; url: string; slot: number } | null> {
     const { disk, dataDir } = this.options;
     try {
-      const buffer = new Uint8Array(FILE_BYTES_MAX);
-      const path = `${pathsOf(dataDir).own}/${NAME}`;
-      const bytes = buffer.subarray(0, await withFile(disk, path, (file) => file.read(buffer, 0)));
+      const bytes = await readStart(disk, `${pathsOf(dataDir).own}/${NAME}`, FILE_BYTES_MAX);
       const reader = new Reader(bytes);
       if (reader.i32() !== this.crcOf(bytes) || reader.u8() !== VERSION) return null;
       return { cluster: reader.ustring() ?? '', url: reader.ustring() ?? '', slot: reader.i64() };

@@ -3,12 +3,12 @@ import { equalBytes } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
-import { isDiskError } from '../../io/disk.ts';
 import {
   createAtomically,
+  missingOrUnreadable,
   pathsOf,
+  readWhole,
   removeIfThere,
-  withFile,
   writeAll,
 } from '../../storage/files.ts';
 import { type LogPoint, POINT_HASH_BYTES, pointOf, samePoint } from '../names.ts';
@@ -61,7 +61,7 @@ export class ResumePointFile {
   /** Gives `progress` what the file has. Call it after the first checkpoint of `progress`. */
   async load(): Promise<void> {
     const { progress } = this;
-    const bytes = await this.read();
+    const bytes = await readWhole(this.options.disk, this.path).catch(missingOrUnreadable);
     const content = bytes === null ? null : this.decode(bytes);
     if (content !== null && (await this.isOfThisLog(content))) {
       const appliedSlot = progress.newest?.slot ?? 0;
@@ -137,20 +137,6 @@ export class ResumePointFile {
   private async remove(): Promise<void> {
     await removeIfThere(this.options.disk, this.path);
     this.saved = null;
-  }
-
-  /** Null if there is no file, and empty if it is unreadable. */
-  private async read(): Promise<Uint8Array | null> {
-    try {
-      return await withFile(this.options.disk, this.path, async (file) => {
-        const content = new Uint8Array(await file.size());
-        return content.subarray(0, await file.read(content, 0));
-      });
-    } catch (error) {
-      if (isDiskError(error, 'ENOENT')) return null;
-      if (isDiskError(error, 'EIO')) return new Uint8Array(0);
-      throw error;
-    }
   }
 
   /** Null if the file is corrupt or another replica's. */

@@ -3,12 +3,18 @@ import { viewOf } from '../../base/bytes.ts';
 import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Checksums } from '../../io/checksums.ts';
-import { type Disk, isDiskError } from '../../io/disk.ts';
+import type { Disk } from '../../io/disk.ts';
 import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import type { Watermark } from '../../paxos/watermark.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { decodeId } from '../../state/membership.ts';
-import { createAtomically, pathsOf, withFile, writeAll } from '../../storage/files.ts';
+import {
+  createAtomically,
+  missingOrUnreadable,
+  pathsOf,
+  readWhole,
+  writeAll,
+} from '../../storage/files.ts';
 import {
   putAnchor,
   putBallotRanges,
@@ -81,17 +87,8 @@ export function peerNotesPath(dataDir: string): string {
 }
 
 /** Null if there is no such file; empty if it cannot be read. */
-export async function readPeerNotes(disk: Disk, dataDir: string): Promise<Uint8Array | null> {
-  try {
-    return await withFile(disk, peerNotesPath(dataDir), async (file) => {
-      const bytes = new Uint8Array(Math.min(await file.size(), FILE_BYTES_MAX));
-      return bytes.subarray(0, await file.read(bytes, 0));
-    });
-  } catch (error) {
-    if (isDiskError(error, 'ENOENT')) return null;
-    if (isDiskError(error, 'EIO')) return new Uint8Array(0);
-    throw error;
-  }
+export function readPeerNotes(disk: Disk, dataDir: string): Promise<Uint8Array | null> {
+  return readWhole(disk, peerNotesPath(dataDir), FILE_BYTES_MAX).catch(missingOrUnreadable);
 }
 
 /** Null unless the directory has valid notes. */

@@ -1,6 +1,6 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
-import { listIfThere, withFile } from '../../storage/files.ts';
+import { listIfThere, readStart } from '../../storage/files.ts';
 import { zxidInName } from '../../storage/zookeeper-fence.ts';
 import { corruption } from './format.ts';
 
@@ -65,13 +65,9 @@ export function logsFrom(logs: readonly ZooKeeperFile[], zxid: number): ZooKeepe
 
 /** Null if the file does not exist, as on a standalone server. */
 export async function readEpoch(disk: Disk, path: string): Promise<number | null> {
-  const bytes = new Uint8Array(EPOCH_FILE_BYTES_MAX);
   try {
-    const text = utf8Decode(
-      bytes,
-      0,
-      await withFile(disk, path, (file) => file.read(bytes, 0)),
-    ).trim();
+    const bytes = await readStart(disk, path, EPOCH_FILE_BYTES_MAX);
+    const text = utf8Decode(bytes, 0, bytes.length).trim();
     if (/^\d+$/.test(text)) return Number(text);
   } catch (error) {
     if (isDiskError(error, 'ENOENT')) return null;
