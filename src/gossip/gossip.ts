@@ -188,11 +188,6 @@ export class Gossip {
     this.tree.reset(anchor);
   }
 
-  /** Immediately requests a decided slot that a local client is waiting for. */
-  need(slot: number): void {
-    this.tree.need(slot);
-  }
-
   /** `address` is a packet's source, or null for a message from a stream. */
   receive(from: MemberId, message: GossipMessage, address: string | null): void {
     // Ignore our own messages, which return if an address is shared or reflects packets.

@@ -72,10 +72,6 @@ export class Neighbours {
     this.refreshAt = this.nextRefresh();
   }
 
-  get size(): number {
-    return this.links.size;
-  }
-
   get all(): Iterable<Neighbour> {
     return this.links.values();
   }

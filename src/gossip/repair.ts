@@ -73,14 +73,6 @@ export class LogGapRepair {
     else this.marks.push({ slot, at: this.core.now });
   }
 
-  /** Requests a slot without waiting for the tree, because a local client is waiting for it. */
-  need(slot: number): void {
-    if (slot <= this.tail.last) return;
-    this.marks.unshift({ slot, at: this.core.now - this.core.tuning.graftTicks });
-    this.movedAt = this.core.now - this.core.tuning.graftTicks;
-    this.tick();
-  }
-
   /** Whether a long entry is on its way. A request would only add a copy of it. */
   get isReceiving(): boolean {
     return this.core.now < this.receivingUntil;

@@ -110,13 +110,6 @@ describe('the tree', () => {
     expect(lone.ticks(1).said('want')).toMatchObject([{ to: idOf(2) }]);
   });
 
-  it('immediately requests a slot that a local client waits for', () => {
-    const lone = linked(1)
-      .hears(have(3), 1)
-      .acts((gossip) => gossip.need(3));
-    expect(lone.said('want')).toMatchObject([{ to: idOf(1), message: { slot: 1 } }]);
-  });
-
   it('fills a gap from the neighbour that pushed the later entry', () => {
     const lone = linked(2)
       .hears(push(log.slice(0, 1)), 1)

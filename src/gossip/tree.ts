@@ -99,10 +99,6 @@ export class BroadcastTree implements LinkHooks {
     this.grew(null, this.tail.absorb(0));
   }
 
-  need(slot: number): void {
-    this.repair.need(slot);
-  }
-
   /** The first tick that has anything to do. */
   get dueAt(): number {
     return this.neighbours.isLinking || this.repair.isBehind ? 0 : this.sender.dueAt;

@@ -34,11 +34,6 @@ export class InMemoryLog {
     return this.entries[this.entries.length - 1] ?? this.base;
   }
 
-  /** Bytes of the bodies in memory. */
-  get bytes(): number {
-    return this.bytesBehind(this.base.slot);
-  }
-
   /** Bytes of the bodies after `slot` and up to `last`, as far as they are in memory. */
   bytesBehind(slot: number, last: number = this.lastSlot): number {
     return Math.max(0, this.endOf(last) - this.endOf(slot));

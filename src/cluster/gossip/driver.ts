@@ -186,11 +186,6 @@ export class GossipDriver implements Flushable {
     else if (this.publisher.announce(entry)) this.options.io.turn.add(this);
   }
 
-  /** Requests a decided slot that a local client is waiting for. */
-  need(slot: number): void {
-    this.step((gossip) => gossip.need(slot));
-  }
-
   /** A long frame of the log is arriving by another route. */
   noteReceiving(): void {
     this.step((gossip) => gossip.noteReceiving());

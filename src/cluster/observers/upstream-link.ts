@@ -33,7 +33,6 @@ export class UpstreamLink implements FrameHandler {
   readonly path: PathProbes = new PathProbes();
   /** An upper bound of the round trip to the member, once it has sent its welcome. */
   roundTripMs = 0;
-  isWelcome = false;
   isOver = false;
   /** The member is silent, and only a raised limit keeps the link open. */
   isOverdue = false;
@@ -183,7 +182,6 @@ export class UpstreamLink implements FrameHandler {
         this.frames?.destroy();
         return;
       case FrameType.welcome:
-        this.isWelcome = true;
         this.roundTripMs = this.io.nowMs() - this.greetedAtMs;
         this.listener?.onWelcome(this);
         return;

@@ -70,10 +70,6 @@ export class ObserverRelay {
     return this.gathering.size > 0;
   }
 
-  find(origin: number): RelayedObserver | undefined {
-    return this.observers.get(origin);
-  }
-
   add(observer: RelayedObserver): void {
     this.observers.set(observer.origin, observer);
     observer.sendRelayEpoch(this.relayEpoch, this.leader, this.ballot);
