@@ -1,7 +1,7 @@
 import { assert, vi } from 'vitest';
 import { ProcessStatus } from '../admin/process-status.ts';
 import { Histogram } from '../base/summary.ts';
-import { DROP_REASONS } from '../cluster/gossip/frames.ts';
+import { NO_DROPS } from '../cluster/gossip/frames.ts';
 import { startHttp, superClient } from './http.test-helper.ts';
 import { memberOf, RawSession } from './tenants.test-helper.ts';
 
@@ -63,7 +63,7 @@ function addOptionalParts(status: ProcessStatus): void {
   });
   status.gossip = withZeros({
     members: () => [],
-    droppedPackets: () => DROP_REASONS.map((reason) => [reason, 0]),
+    droppedPackets: () => Object.entries(NO_DROPS),
   });
   status.archive = withZeros({ isBehind: false, isMissing: false, restoreObstacle: null });
   status.tls = () => withZeros({});

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { hexOf } from '../../base/bytes.ts';
+import type { Directories } from '../../datadir/offline.ts';
 import { isDiskError } from '../../io/disk.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
@@ -23,11 +24,6 @@ export interface CheckArguments {
   readonly dataLogDir?: string;
   readonly json?: boolean;
   readonly acceptLoss?: boolean;
-}
-
-interface Directories {
-  readonly dataDir: string;
-  readonly dataLogDir?: string;
 }
 
 /** Checks a data directory for corruption, and truncates it on request. The exit code is 0 or 3. */

@@ -1,11 +1,12 @@
 import { isWithin } from '../../base/path.ts';
-import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
+import { utf8Decode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
 import { compareVersions, latestVersion } from '../../base/znode-version.ts';
 import type { LaterObserver } from '../../datadir/later.ts';
 import type { Restored } from '../../datadir/restore.ts';
 import type { Effects } from '../../state/effects.ts';
 import { kindOf, NodeKind, ttlMsOf } from '../../state/node-kind.ts';
+import { findPath } from '../../state/policy/subtrees.ts';
 import type { State } from '../../state/state.ts';
 import type { Row } from '../../state/tree/layout.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
@@ -26,7 +27,7 @@ export async function earlierSubtree(
 ): Promise<Earlier | null> {
   const { tree, acls } = state;
   const base = chroot || '/';
-  const top = rowOf(state, rebase(root, '/', base));
+  const top = findPath(state.tree, rebase(root, '/', base));
   if (top === 0) return null;
   if (tree.descendantCount(top) * ZNODE_HEAP_BYTES > inputHeapBytes()) {
     const message = `${root} is too large; undo smaller subtrees, or ${RAISE_HEAP}`;
@@ -66,7 +67,7 @@ export async function ownersIn(state: State, chroot: string, root: string): Prom
   const { tree } = state;
   const base = chroot || '/';
   const owners = new Map<string, Owner>();
-  await eachPaced(rowsOf(state, rowOf(state, rebase(root, '/', base))), (row) => {
+  await eachPaced(rowsOf(state, findPath(state.tree, rebase(root, '/', base))), (row) => {
     const high = tree.ownerHigh(row);
     const low = tree.ownerLow(row);
     if (kindOf(high, low) !== NodeKind.ephemeral) return;
@@ -75,11 +76,6 @@ export async function ownersIn(state: State, chroot: string, root: string): Prom
     owner.paths.push(rebase(tree.pathString(row), base, '/'));
   });
   return [...owners.values()];
-}
-
-function rowOf(state: State, path: string): Row {
-  const bytes = utf8Encode(path);
-  return state.find(bytes, 0, bytes.length);
 }
 
 function* rowsOf({ tree }: State, top: Row): Generator<Row, void> {
@@ -134,10 +130,10 @@ export async function laterObserver(
       noteEnded(owners, state);
       const visit = (row: Row): void => look(state, row, state.tree.pathString(row))?.();
       for (const { path } of earlier.ancestors) {
-        const row = rowOf(state, rebase(path, '/', base));
+        const row = findPath(state.tree, rebase(path, '/', base));
         if (row !== 0) visit(row);
       }
-      await eachPaced(rowsOf(state, rowOf(state, top)), visit);
+      await eachPaced(rowsOf(state, findPath(state.tree, top)), visit);
     },
   };
 }

@@ -9,18 +9,18 @@ import type { Checksums } from '../../io/checksums.ts';
 import type { DecryptionFailure, GossipEncryption } from './encryption.ts';
 import { ReplayDetector } from './replays.ts';
 
+/** The reasons for dropping incoming data. Each has a counter. */
 export type FrameDropReason = DecryptionFailure | 'otherCluster' | 'oversized' | 'replayed';
 
-/** The reasons for dropping incoming data. Each has a counter. */
-export const DROP_REASONS: readonly FrameDropReason[] = [
-  'noKey',
-  'unexpectedKey',
-  'wrongKey',
-  'otherCluster',
-  'oversized',
-  'malformed',
-  'replayed',
-];
+export const NO_DROPS: Readonly<Record<FrameDropReason, number>> = {
+  noKey: 0,
+  unexpectedKey: 0,
+  wrongKey: 0,
+  otherCluster: 0,
+  oversized: 0,
+  malformed: 0,
+  replayed: 0,
+};
 
 const WRITER_BYTES_MAX = 1_048_576;
 const NO_ASSOCIATED_DATA = new Uint8Array(0);
@@ -36,15 +36,7 @@ export interface GossipFrameCodecOptions {
 
 /** Encodes and decodes messages, and counts the incoming data that is dropped. */
 export class GossipFrameCodec {
-  readonly dropped: Record<FrameDropReason, number> = {
-    noKey: 0,
-    unexpectedKey: 0,
-    wrongKey: 0,
-    otherCluster: 0,
-    oversized: 0,
-    malformed: 0,
-    replayed: 0,
-  };
+  readonly dropped: Record<FrameDropReason, number> = { ...NO_DROPS };
   private readonly options: GossipFrameCodecOptions;
   private readonly cluster: number;
   private readonly replays = new ReplayDetector();

@@ -1,4 +1,5 @@
 import { Err, Op } from '../../protocol/constants.ts';
+import type { SessionId } from '../../replica/sessions/session-ids.ts';
 import { CommandKind } from '../../state/command.ts';
 import { ANY_SASL_USER, type Identities, URI_SCHEME } from '../../state/identities.ts';
 import { type ApplyOutcome, ApplyVerdict } from '../../state/outcome.ts';
@@ -19,19 +20,14 @@ interface Client {
   readonly identities: Identities;
 }
 
-interface Session {
-  readonly high: number;
-  readonly low: number;
-}
-
 /** Identifies a write in the log. */
-interface WriteId extends Session {
+interface WriteId extends SessionId {
   readonly generation: number;
   readonly sequence: number;
 }
 
 export interface AuthenticationFailure {
-  readonly session?: Session | null;
+  readonly session?: SessionId | null;
   readonly user?: string | undefined;
   readonly ip: string;
   readonly scheme: string;
@@ -87,7 +83,7 @@ export class AuditLog {
   }
 
   /** A write that never reaches the log. */
-  rejected(client: Client, id: Session, opcode: number, body: Uint8Array, error: number): void {
+  rejected(client: Client, id: SessionId, opcode: number, body: Uint8Array, error: number): void {
     if (opcode === Op.closeSession) return;
     const { whole } = describeRequest(opcode, body);
     this.write({ ...actorOf(client, id), ...whole, result: 'failure', error });
@@ -146,7 +142,7 @@ function truncate(text: string): string {
 }
 
 /** A client chooses its digest names freely, so they come last, where truncation removes them. */
-function actorOf({ identities, remoteAddress }: Client, session: Session | null): AuditRecord {
+function actorOf({ identities, remoteAddress }: Client, session: SessionId | null): AuditRecord {
   const hasSubject = identities.list.some(({ scheme }) => scheme === 'x509');
   const users = identities.list
     .filter(({ scheme }) => scheme !== URI_SCHEME || !hasSubject)
