@@ -46,9 +46,4 @@ export function emptyOutput(): PaxosOutput {
 }
 
 /** The shared empty output. Most turns of an idle or standalone replica have no work. */
-export const NO_OUTPUT: PaxosOutput = Object.freeze({
-  writes: [],
-  sends: [],
-  decided: [],
-  fetchFrom: null,
-});
+export const NO_OUTPUT: PaxosOutput = Object.freeze(emptyOutput());

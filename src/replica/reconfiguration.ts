@@ -153,10 +153,7 @@ export function stopSignFor(present: Configuration, next: Membership, wallMs: nu
  * its vote but leave it a member.
  */
 function willRun(command: Uint8Array, state: State): boolean {
-  const header = new CommandHeader();
-  const reader = new Reader(command);
-  reader.skip(LENGTH_BYTES);
-  header.decode(reader);
+  const header = headerOf(command);
   const session = state.sessions.get(header.sessionHigh, header.sessionLow);
   return (
     header.kind === CommandKind.write &&
@@ -202,27 +199,24 @@ function appendWithIdentities(
   command: Uint8Array,
   identities: ReadonlyMap<number, Uint8Array>,
 ): void {
-  const bodyAt = bodyOffset(command);
+  const bodyAt = headerOf(command).bodyAt;
   const body = withIdentities(command.subarray(bodyAt), identities);
   writer.i32(bodyAt - LENGTH_BYTES + body.length);
   writer.raw(command, LENGTH_BYTES, bodyAt);
   writer.raw(body);
 }
 
-function bodyOffset(command: Uint8Array): number {
+function headerOf(command: Uint8Array): CommandHeader {
   const header = new CommandHeader();
   const reader = new Reader(command);
   reader.skip(LENGTH_BYTES);
   header.decode(reader);
-  return header.bodyAt;
+  return header;
 }
 
 /** Turns the command into a rejection that keeps its position among its session's writes. */
 function rejection(command: Uint8Array, error: number): Uint8Array {
-  const reader = new Reader(command);
-  reader.skip(LENGTH_BYTES);
-  const header = new CommandHeader();
-  header.decode(reader);
+  const header = headerOf(command);
   header.kind = CommandKind.reject;
   const writer = new Writer(COMMAND_HEADER_BYTES + 16);
   writer.i32(0);

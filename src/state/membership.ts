@@ -80,9 +80,7 @@ function decodeMember(reader: Reader): Member {
 }
 
 export function decodeId(reader: Reader): Uint8Array {
-  const from = reader.at;
-  reader.skip(ID_BYTES);
-  return reader.bytes.slice(from, from + ID_BYTES);
+  return reader.raw(ID_BYTES).slice();
 }
 
 /** The data of /zookeeper/config. */

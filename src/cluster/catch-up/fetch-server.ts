@@ -5,6 +5,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import { putEntries } from '../../paxos/codec.ts';
 import type { Entry } from '../../paxos/entry.ts';
+import type { SnapshotHandle } from '../../storage/types.ts';
 import type { PeerNotesStore } from '../admission/peer-notes-store.ts';
 import { takeAddresses } from '../admission/used-addresses.ts';
 import { isDynamicObserver } from '../observers/origin.ts';
@@ -41,20 +42,11 @@ export interface FetchSource {
   readonly notes?: Pick<PeerNotesStore, 'ballots' | 'openingUpTo'> | undefined;
   /** True if this volume was last used with none of a peer's addresses; null: it has named none. */
   isForeignTo?(addresses: readonly string[] | null): boolean;
-  openNewestSnapshot(): Promise<ServedSnapshot | null>;
+  openNewestSnapshot(): Promise<SnapshotHandle | null>;
   /** Requests a new snapshot, when neither the log nor the last snapshot can serve a peer. */
   writeSnapshot(): void;
   /** A snapshot transfer begins. */
   onSnapshot?(): void;
-}
-
-export interface ServedSnapshot extends Anchor {
-  readonly zxid: number;
-  readonly bytes: number;
-  read(target: Uint8Array, at: number): Promise<number>;
-  /** Verifies the snapshot. A corrupt one is no longer offered as the newest. */
-  isIntact(): Promise<boolean>;
-  close(): Promise<void>;
 }
 
 /**
