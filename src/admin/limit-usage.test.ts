@@ -58,10 +58,10 @@ it('measures every limit of the client port', () => {
   });
   expect(usages).toContainEqual({ name: 'address-connections', used: 2, max: 2, refused: 1 });
   const others = Object.keys(LIMITS).filter((name) => !usages.some((one) => one.name === name));
-  expect(others).toEqual(['tls-handshakes', 'http-requests', 'http-sessions']);
+  expect(others).toEqual(['tls-handshakes', 'http-requests', 'http-sessions', 'http-streams']);
 });
 
-it('an address that takes all HTTP slots leaves some to the others', () => {
+it('a login or an address that takes all HTTP slots leaves some to the others', () => {
   let measure: () => LimitUsage[];
   const status = {
     clients: null,
@@ -70,12 +70,14 @@ it('an address that takes all HTTP slots leaves some to the others', () => {
     },
   };
   const slots = new ConcurrencyLimit<object>(status, 'http-requests', 64);
-  const take = (address: string): object[] =>
-    Array.from({ length: 70 }, () => ({})).filter((item) => slots.add(item, address));
-  const [hog, other] = [take('10.0.0.1'), take('10.0.0.2')];
-  expect([hog.length, other.length]).toEqual([64, 4]);
+  const take = (address: string, login: string): object[] =>
+    Array.from({ length: 70 }, () => ({})).filter((item) => slots.add(item, { address, login }));
+  const hog = take('10.0.0.1', 'hog');
+  expect([hog.length, take('10.0.0.2', 'hog').length]).toEqual([64, 0]);
+  expect([...'abc'].map((login) => take('10.0.0.1', login).length)).toEqual([8, 8, 0]);
+  expect([...'23456'].map((n) => take(`10.0.0.${n}`, n).length)).toEqual([4, 4, 4, 4, 0]);
   for (const item of [...hog, ...hog]) slots.delete(item);
-  expect(measure()).toEqual([{ name: 'http-requests', used: 4, max: 64, refused: 72 }]);
+  expect(measure()).toEqual([{ name: 'http-requests', used: 32, max: 64, refused: 604 }]);
 });
 
 it('at the limit of HTTP connections, the address with the most loses its oldest', () => {

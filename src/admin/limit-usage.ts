@@ -29,7 +29,8 @@ export function clientPortUsage(context: ServerContext, maxCnxns: number): Limit
   const perAddress = new Map<string, number>();
   let busiest = 0;
   if (limits.connectionsPerAddressMax > 0) {
-    for (const { remoteAddress } of context.connections) {
+    for (const { remoteAddress, stream } of context.connections) {
+      if (stream.inProcess === 'events') continue;
       const count = (perAddress.get(remoteAddress) ?? 0) + 1;
       perAddress.set(remoteAddress, count);
       busiest = Math.max(busiest, count);

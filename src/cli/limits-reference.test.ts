@@ -11,10 +11,14 @@ import {
 } from '../admin/http/api/subtrees.ts';
 import { UNSENT_BYTES_MAX } from '../admin/http/api/watch.ts';
 import { IN_FLIGHT_MAX, SMALL_BODY_BYTES } from '../admin/http/call.ts';
-import { FEW, RESERVE_SHARE } from '../admin/http/concurrency-limit.ts';
+import { FEW_OF_ADDRESS, FEW_OF_LOGIN, RESERVE_SHARE } from '../admin/http/concurrency-limit.ts';
 import { CONNECTIONS_MAX } from '../admin/http/ports.ts';
 import { PIPELINED_MAX } from '../admin/http/service.ts';
-import { POOLED_SESSIONS_MAX } from '../admin/http/session-pool.ts';
+import {
+  CALLER_STREAMS_MAX,
+  POOLED_SESSIONS_MAX,
+  STREAMS_MAX,
+} from '../admin/http/session-pool.ts';
 import { JSON_DEPTH_MAX } from '../base/json-size.ts';
 import * as limits from '../base/limits.ts';
 import { type MemoryBudget, memoryBudget } from '../base/memory-budget.ts';
@@ -45,7 +49,7 @@ const count = (value: number) => value.toLocaleString('en-US');
 const seconds = (ms: number) => `${ms / 1_000} s`;
 const percent = (share: number) => `${share * 100} %`;
 const defaultOf = (key: string) => Number(keyByName(key)?.default);
-const withReserve = (max: number) => count(max * (1 + RESERVE_SHARE));
+const reserves = (number: number) => `${100 * number * RESERVE_SHARE} %`;
 
 /** In the largest unit that gives a whole number. */
 function size(bytes: number): string {
@@ -184,18 +188,20 @@ const LINES = [
   '| URL and headers | 16 KiB | Status 431 |',
   `| Body | Twice \`jute.maxbuffer\`, plus ${size(ENVELOPE_BYTES)}; ${size(HTTP_DUMP_BYTES_MAX)} for an import | Status 413 |`,
   `| JSON in a body | ${count(JSON_DEPTH_MAX)} levels; ${count(VALUES_MAX)} values, or ${count(DUMP_VALUES_MAX)} in an import | Status 400; 413 for an import |`,
-  `| Bodies above ${size(SMALL_BODY_BYTES)} in flight | Heap / ${shareOf('bodyBytes')}, or one larger body | Status 429 |`,
+  `| Bodies above ${size(SMALL_BODY_BYTES)} in flight | Heap / ${shareOf('bodyBytes')}, or one larger body; ${reserves(1)} more for other logins | Status 429 |`,
   `| Size of a subtree that one request works on, except in a delete | ${count(JOB_ZNODES_MAX)} znodes, ${size(JOB_BYTES_MAX)} of data | Status 413 |`,
   `| Destination of a copy, move or import | ${count(DESTINATION_CHARS_MAX)} characters | Status 400 |`,
-  `| Subtree operations at a time | ${count(JOBS_MAX)} | Status 429 |`,
+  `| Subtree operations at a time | ${count(JOBS_MAX)}, and one for another login | Status 429 |`,
   `| Items per page | ${count(PAGE_ITEMS_MAX)} | Status 400 |`,
   `| Entries per ACL | ${count(ENTRIES_MAX)} | Status 400 |`,
-  `| Requests in flight, except probes and metrics | ${count(IN_FLIGHT_MAX)} in total. An address that has fewer than ${FEW} requests in flight is admitted up to a total of ${withReserve(IN_FLIGHT_MAX)}. | Status 429 |`,
-  `| Sessions, including watches | ${count(POOLED_SESSIONS_MAX)} in total. An address that has fewer than ${FEW} sessions is admitted up to a total of ${withReserve(POOLED_SESSIONS_MAX)}. | Status 429 |`,
-  `| Connections | ${count(CONNECTIONS_MAX)} | The server picks the address that has the most connections, and closes that address's connection with the oldest request |`,
+  `| Requests in flight, except probes and metrics | ${count(IN_FLIGHT_MAX)} | Status 429 |`,
+  `| Sessions | ${count(POOLED_SESSIONS_MAX)} | Status 429 |`,
+  `| Watches | ${count(STREAMS_MAX)}. For one login at one address: ${CALLER_STREAMS_MAX}, or \`maxClientCnxns\` if higher. | Status 429 |`,
+  `| Reserve above those three totals | ${reserves(1)} for logins that hold fewer than ${FEW_OF_LOGIN}; ${reserves(2)} for addresses that hold fewer than ${FEW_OF_ADDRESS} | Status 429 |`,
+  `| Connections | ${count(CONNECTIONS_MAX)} | The address with the most idle connections and watches loses its oldest |`,
   `| Pipelined requests per connection | ${count(PIPELINED_MAX)} | The connection is closed |`,
   `| Unread events | ${size(UNSENT_BYTES_MAX)} | The connection is closed |`,
-  '| Time without a response | `admin.idleTimeout` | The connection is closed |',
+  '| Idle connection, upload or unread response | `admin.idleTimeout` | The connection is closed |',
   '',
   '## Commands and imports',
   '',

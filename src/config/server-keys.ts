@@ -574,7 +574,7 @@ export interface ServerKeys {
    * subdomains.
    */
   readonly 'quoll.http.allowedHosts'?: string | readonly string[];
-  /** Closes an HTTP connection to which nothing was sent for this long. Default: 30000. */
+  /** Closes an HTTP connection whose caller is idle or stalled for this long. Default: 30000. */
   readonly 'admin.idleTimeout'?: number;
   /** Base path of AdminServer commands. Default: /commands. */
   readonly 'admin.commandURL'?: string;

@@ -29,6 +29,11 @@ export interface Stream {
    * record, which `onData` cannot deliver yet. Only a change of the number has a meaning.
    */
   readonly rawBytesRead?: number | undefined;
+  /**
+   * Of an in-memory connection to the client port: what the HTTP API uses it for. Its sender keeps
+   * its own queue, and still sends pings while it is paused.
+   */
+  readonly inProcess?: 'requests' | 'events' | undefined;
   /** Hands over bytes. True: they are gone and the buffer is free. False: not before `onDrain`. */
   write(bytes: Uint8Array): boolean;
   /** As `write`, for several buffers in one system call. */

@@ -17,6 +17,17 @@ export class TestNetwork implements Network {
   readonly dialled: Peer[] = [];
   readonly listened: ListenOptions[] = [];
   private readonly real = new NodeNetwork();
+  private held: (() => void)[] | null = null;
+
+  /** Delays all that arrives until the result is called. */
+  holdInput(): () => void {
+    const held: (() => void)[] = [];
+    this.held = held;
+    return () => {
+      this.held = null;
+      for (const deliver of held) deliver();
+    };
+  }
 
   listen(
     options: ListenOptions,
@@ -53,7 +64,9 @@ export class TestNetwork implements Network {
   private lossy(handler: StreamHandler): StreamHandler {
     return {
       onData: (bytes) => {
-        if (!this.isDown) handler.onData(bytes);
+        if (this.held !== null)
+          this.held.push(handler.onData.bind(handler, Uint8Array.from(bytes)));
+        else if (!this.isDown) handler.onData(bytes);
       },
       onDrain: () => handler.onDrain(),
       onClose: () => handler.onClose(),

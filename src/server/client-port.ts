@@ -95,7 +95,9 @@ export class ClientPort {
     const { remoteAddress } = stream;
     const fromHere = this.countOf(remoteAddress);
     const { connectionsMax, connectionsPerAddressMax: perAddressMax } = limits;
-    const isAddressFull = perAddressMax > 0 && fromHere >= perAddressMax;
+    // The HTTP port limits its event streams itself.
+    const isCounted = stream.inProcess !== 'events';
+    const isAddressFull = isCounted && perAddressMax > 0 && fromHere >= perAddressMax;
     if (this.accepting && !isAddressFull) this.makeRoomFor(remoteAddress);
     const isFull = connectionsMax > 0 && connections.size + this.closing.size >= connectionsMax;
     if (!this.accepting || isFull || isAddressFull) {
@@ -104,11 +106,11 @@ export class ClientPort {
       return null;
     }
     counters.connectionsAccepted++;
-    this.perAddress.set(remoteAddress, fromHere + 1);
+    if (isCounted) this.perAddress.set(remoteAddress, fromHere + 1);
     if (fromHere >= this.countOf(this.busiest)) this.busiest = remoteAddress;
-    const connection = new Connection(this.context, stream, this.endings, () =>
-      this.uncount(remoteAddress),
-    );
+    const connection = new Connection(this.context, stream, this.endings, () => {
+      if (isCounted) this.uncount(remoteAddress);
+    });
     connections.add(connection);
     return connection;
   }

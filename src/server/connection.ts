@@ -455,6 +455,11 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.frames.stop();
   }
 
+  /** See `FrameReader.withdraw`. */
+  withdraw(bytesAgo: number): boolean {
+    return this.frames.withdraw(bytesAgo);
+  }
+
   resetStats(): void {
     this.lastOpcode = 0;
     this.replies.resetStats();

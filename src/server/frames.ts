@@ -152,6 +152,20 @@ export class FrameReader implements HeldInput, WaitingInput {
     this.pause();
   }
 
+  /**
+   * Drops the request that began `bytesAgo` before the end of the input, if it is the next to run.
+   * False if it has run, or awaits a read index, which a later request would take for its own.
+   */
+  withdraw(bytesAgo: number): boolean {
+    const { input } = this;
+    if (input.length !== bytesAgo || this.screen?.awaitsIndex === true) return false;
+    input.consume(input.from + 4 + input.view.getInt32(input.from));
+    this.screen?.reset();
+    this.gate?.withdraw();
+    this.waitForTurn();
+    return true;
+  }
+
   /** Drops the buffered input. */
   discard(): void {
     this.pings.stop();
@@ -316,6 +330,7 @@ export class FrameReader implements HeldInput, WaitingInput {
   }
 
   private mayReadAhead(wait: ConnectionWait): boolean {
+    if (this.stream.inProcess !== undefined) return false;
     const { length } = this.input;
     if (this.gate?.isHolding === true)
       return this.gate.mayReadAhead(length, this.heldBytes) && wait !== 'shutdown';

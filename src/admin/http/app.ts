@@ -6,7 +6,7 @@ import { STANDALONE, unknownVerdict } from '../safe-to-stop.ts';
 import { openApiDocument } from './api/openapi.ts';
 import { API_PREFIX, ROUTES } from './api/routes.ts';
 import { retryLater, WATCH_ROUTE } from './api/watch.ts';
-import { type AdminPort, HttpCall } from './call.ts';
+import { type AdminPort, HttpCall, READ_ONLY_HEADER } from './call.ts';
 import { listCommands, runCommand } from './commands/dispatch.ts';
 import { createCommands } from './commands/table.ts';
 import { consoleFile } from './console-files.ts';
@@ -55,6 +55,9 @@ export function adminApp(port: AdminPort, consoleDirectory: URL): App {
     app.on(method, mounted, async ({ req, env }) => {
       const call = new HttpCall(port, req.raw, env.outgoing);
       guard?.(call);
+      // The other routes of the API take the mark from their session.
+      if (access === 'open' && guard === guardApi && port.status.mode() === 'read-only')
+        env.outgoing.setHeader(READ_ONLY_HEADER, 'true');
       try {
         return await call.authorize(access, () => handle(call, req.param('name') ?? ''));
       } catch (error) {

@@ -3,11 +3,11 @@ import type { AdminConfig } from '../../config/http-config.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import type { AccessRequirement } from '../../security/access.ts';
 import { reportAuthFailure } from '../../server/auth-requests.ts';
-import type { ConcurrencyLimit } from './concurrency-limit.ts';
+import { type ConcurrencyLimit, RESERVE_SHARE } from './concurrency-limit.ts';
 import { HttpError, httpFailureOf } from './errors.ts';
 import { checkHost, checkOrigin, principalOf } from './guards.ts';
 import type { HttpHost } from './host.ts';
-import type { InProcessSession, Principal } from './session.ts';
+import type { InProcessSession, Principal, SessionUse } from './session.ts';
 import type { SessionPool } from './session-pool.ts';
 import type { HttpSocket } from './socket.ts';
 
@@ -15,6 +15,11 @@ import type { HttpSocket } from './socket.ts';
 export const IN_FLIGHT_MAX = 64;
 /** Always admitted, so that a slow upload does not block ordinary writes. */
 export const SMALL_BODY_BYTES = 65_536;
+/** Marks the answers of a server in read-only mode, whose data may be stale. */
+export const READ_ONLY_HEADER = 'quoll-read-only';
+
+/** A shared session, as one request uses it: its waiting calls are dropped if its caller leaves. */
+export type CallSession = Pick<InProcessSession, 'connection' | 'call'>;
 
 /** What the requests of one admin port share. */
 export interface AdminPort extends HttpHost {
@@ -29,22 +34,25 @@ export class HttpCall {
   readonly request: Request;
   readonly outgoing: ServerResponse;
   readonly socket: HttpSocket;
+  /** Tells callers apart for the limits: their unverified credentials, or else their address. */
+  login: string;
   /** Of its body, so far. */
   private bodyBytes = 0;
-  private authorized: InProcessSession | null = null;
+  private authorized: CallSession | null = null;
 
   constructor(port: AdminPort, request: Request, outgoing: ServerResponse) {
     this.port = port;
     this.request = request;
     this.outgoing = outgoing;
     this.socket = outgoing.req.socket as unknown as HttpSocket;
+    this.login = this.socket.stream.remoteAddress;
   }
 
   get principal(): Principal {
     return principalOf(this.request, this.socket.stream, this.port);
   }
 
-  get session(): InProcessSession {
+  get session(): CallSession {
     if (this.authorized === null) throw new Error('an open route has no session');
     return this.authorized;
   }
@@ -52,18 +60,58 @@ export class HttpCall {
   /** Runs the handler if the caller has the access that the default-deny table requires. */
   async authorize<T>(access: AccessRequirement, handler: () => T | Promise<T>): Promise<T> {
     if (access === 'denied') throw new HttpError(403, 'denied', 'this route is disabled');
-    if (access !== 'open') this.admit();
-    if (access === 'open' || access === 'whitelist') return handler();
+    if (access === 'open') return handler();
+    const principal = access === 'whitelist' ? null : this.identify();
+    const release = this.admit();
+    try {
+      return await (principal === null ? handler() : this.runInSession(principal, access, handler));
+    } finally {
+      release();
+    }
+  }
+
+  /** An unshared session, which the handler closes. */
+  async openSession(use: SessionUse): Promise<InProcessSession> {
+    const session = await this.port.pool.open(this.principal, use);
+    this.markIfReadOnly(session);
+    return session;
+  }
+
+  /** Waits until this server has applied every write that has been acknowledged anywhere. */
+  async sync(): Promise<void> {
+    await this.session.call(Op.sync, { path: '/' });
+  }
+
+  private markIfReadOnly({ connection }: InProcessSession): void {
+    if (connection.readOnlySession !== null) this.outgoing.setHeader(READ_ONLY_HEADER, 'true');
+  }
+
+  private identify(): Principal {
     checkHost(this.request, this.port.config);
     checkOrigin(this.request);
-    return this.port.pool.use(this.principal, async (session) => {
+    const { principal } = this;
+    const { auth, subject, uris } = principal;
+    if (auth !== null || subject !== undefined) this.login = JSON.stringify([auth, subject, uris]);
+    return principal;
+  }
+
+  private runInSession<T>(
+    principal: Principal,
+    access: AccessRequirement,
+    handler: () => T | Promise<T>,
+  ): Promise<T> {
+    const signal = this.socket.detectDeparture();
+    return this.port.pool.use(principal, async (session) => {
+      this.markIfReadOnly(session);
       if (access === 'admin' && !session.connection.identities.isSuper) {
         reportAuthFailure(session.connection, 'none', 'the request requires a super user');
         throw new HttpError(403, 'noAuth', 'Not authorized');
       }
       // A partitioned server stops answering, which keeps handlers from reading stale state.
       if (access !== 'acl') await session.call(Op.ping, null);
-      this.authorized = session;
+      if (signal.aborted) throw httpFailureOf(Err.connectionLoss);
+      const { connection } = session;
+      this.authorized = { connection, call: (type, body) => session.call(type, body, signal) };
       return handler();
     });
   }
@@ -71,26 +119,35 @@ export class HttpCall {
   /** Counts received bytes. One body may exceed the budget, so that every valid one can pass. */
   chargeBody(bytes: number): void {
     this.bodyBytes += bytes;
+    if (this.bodyBytes <= SMALL_BODY_BYTES) return;
     let total = 0;
-    for (const call of this.port.inFlight) total += call.bodyBytes;
+    let ofLogin = 0;
+    for (const { bodyBytes, login } of this.port.inFlight) {
+      total += bodyBytes;
+      if (login === this.login) ofLogin += bodyBytes;
+    }
     const limit = this.session.connection.context.limits.memory.bodyBytes;
-    if (total <= limit || total === this.bodyBytes || this.bodyBytes <= SMALL_BODY_BYTES) return;
+    const reserve = ofLogin <= limit * RESERVE_SHARE ? limit * RESERVE_SHARE : 0;
+    if (total <= limit + reserve || total === this.bodyBytes) return;
     this.bodyBytes = 0;
     throw new HttpError(429, 'tooManyRequests', 'too many large request bodies are in flight');
   }
 
-  private admit(): void {
+  /**
+   * The request counts until its response is closed and the result has been called, because a
+   * submitted write holds memory even if its caller has left.
+   */
+  private admit(): () => void {
     const { inFlight } = this.port;
     if (this.socket.destroyed) throw httpFailureOf(Err.connectionLoss);
-    if (!inFlight.add(this, this.socket.stream.remoteAddress)) {
+    if (!inFlight.add(this, { address: this.socket.stream.remoteAddress, login: this.login })) {
       throw new HttpError(429, 'tooManyRequests', `${IN_FLIGHT_MAX} requests are in flight`);
     }
-    // A pipelined response that never got its turn does not emit `close`.
+    let holds = 2;
     const release = (): void => {
-      inFlight.delete(this);
-      this.socket.off('close', release);
+      if (--holds === 0) inFlight.delete(this);
     };
     this.outgoing.once('close', release);
-    this.socket.once('close', release);
+    return release;
   }
 }

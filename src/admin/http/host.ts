@@ -21,8 +21,13 @@ export interface HttpHost {
 
 export type PortName = 'admin' | 'metrics' | 'jmx';
 
+export interface HttpConnection extends StreamHandler {
+  /** Whether its caller waits for the server, rather than the server for the caller. */
+  readonly isWorking: boolean;
+}
+
 export interface HttpService {
-  accept(port: PortName, stream: Stream): StreamHandler;
+  accept(port: PortName, stream: Stream): HttpConnection;
 }
 
 export interface HttpBundle {

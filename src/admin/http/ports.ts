@@ -11,7 +11,7 @@ import { TlsService } from '../../security/tls/tls-service.ts';
 import { emitMetrics } from '../metrics/series.ts';
 import type { ProcessStatus } from '../process-status.ts';
 import { oldestOfBusiestAddress } from './busiest-address.ts';
-import type { HttpBundle, HttpControl, HttpService, PortName } from './host.ts';
+import type { HttpBundle, HttpConnection, HttpControl, HttpService, PortName } from './host.ts';
 import { JmxExporter } from './jmx/exporter.ts';
 
 export const CONNECTIONS_MAX = 256;
@@ -42,6 +42,7 @@ export class HttpPorts implements HttpControl {
   private readonly retries = new Map<ListenerName, () => void>();
   /** The least recently used comes first. */
   private readonly streams = new Set<Stream>();
+  private readonly connections = new WeakMap<Stream, HttpConnection>();
   private readonly tls = new Map<ListenerName, TlsContext>();
   private readonly jmx: JmxExporter | null;
   private status: ProcessStatus | null = null;
@@ -133,17 +134,14 @@ export class HttpPorts implements HttpControl {
   private accept(name: PortName, stream: Stream): StreamHandler | null {
     const { streams, status } = this;
     if (status === null) return null;
-    // Idle connections must not lock out a health probe.
-    const oldest = streams.size >= CONNECTIONS_MAX ? oldestOfBusiestAddress(streams) : undefined;
-    if (oldest !== undefined) {
-      streams.delete(oldest);
-      oldest.destroy();
-    }
+    if (streams.size >= CONNECTIONS_MAX) this.makeRoom();
     streams.add(stream);
     this.service ??= this.load(status);
     const ready = this.service.then((service) => {
       if (service === null) stream.destroy();
-      return service?.accept(name, stream);
+      const connection = service?.accept(name, stream);
+      if (connection !== undefined) this.connections.set(stream, connection);
+      return connection;
     });
     return {
       onData: (bytes) => {
@@ -158,6 +156,16 @@ export class HttpPorts implements HttpControl {
         void ready.then((handler) => handler?.onClose());
       },
     };
+  }
+
+  /** Idle connections must not lock out a health probe. A request that is cut off may be resent. */
+  private makeRoom(): void {
+    const { streams, connections } = this;
+    const idle = [...streams].filter((stream) => !connections.get(stream)?.isWorking);
+    const oldest = oldestOfBusiestAddress(idle.length > 0 ? idle : streams);
+    if (oldest === undefined) return;
+    streams.delete(oldest);
+    oldest.destroy();
   }
 
   private async load(status: ProcessStatus): Promise<HttpService | null> {

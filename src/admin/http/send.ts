@@ -1,6 +1,8 @@
 import type { ServerResponse } from 'node:http';
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 
+const RETRY_AFTER_SECONDS = 1;
+
 /**
  * Sends a complete response. A `Response` with a body would pass it through a web stream, which
  * detaches an ArrayBuffer. The first detach makes V8 discard all optimized code that uses typed
@@ -15,7 +17,11 @@ export function send(
   const headers = { 'content-type': type, 'content-length': Buffer.byteLength(body) };
   // A handler that streams can fail after it has started its response.
   if (outgoing.headersSent) outgoing.destroy();
-  else outgoing.writeHead(status, headers).end(body);
+  else {
+    if (status === 429 && !outgoing.hasHeader('retry-after'))
+      outgoing.setHeader('retry-after', RETRY_AFTER_SECONDS);
+    outgoing.writeHead(status, headers).end(body);
+  }
   return RESPONSE_ALREADY_SENT;
 }
 

@@ -21,7 +21,7 @@ export const PIPELINED_MAX = 8;
 
 export function createService(host: HttpHost, consoleDirectory: URL): HttpService {
   const { admin, idleTimeoutMs } = host.config.http;
-  const pool = new SessionPool(host.status);
+  const pool = new SessionPool(host);
   const inFlight = new ConcurrencyLimit<HttpCall>(host.status, 'http-requests', IN_FLIGHT_MAX);
   const servers = {
     metrics: serverOf(metricsApp(host)),
@@ -38,18 +38,14 @@ export function createService(host: HttpHost, consoleDirectory: URL): HttpServic
 }
 
 function serverOf(app: App): Server {
-  const pipelined = new WeakMap<Duplex, { count: number }>();
   const server = createServer(
     { keepAliveTimeout: 0, requireHostHeader: false },
     (request, response) => {
-      const { socket } = request;
-      const pending = pipelined.get(socket) ?? { count: 0 };
-      pipelined.set(socket, pending);
-      response.once('close', () => pending.count--);
+      const socket = request.socket as unknown as HttpSocket;
       response.setHeader('x-content-type-options', 'nosniff');
       response.setHeader('cache-control', 'no-store');
-      if (++pending.count > PIPELINED_MAX) socket.destroy();
-      else void handle(app, request, response);
+      if (socket.responses.length >= PIPELINED_MAX) socket.destroy();
+      else socket.enqueue(response, () => void handle(app, request, response));
     },
   );
   // Without this field, Node.js drops the requests of a caller that has closed its output.
@@ -69,6 +65,12 @@ function handle(app: App, request: IncomingMessage, response: ServerResponse): P
 
 function rejectMalformed(cause: NodeJS.ErrnoException, socket: Duplex): void {
   if (!socket.writable) return;
+  // The caller would take the error for the outcome of an earlier request, which may succeed.
+  const earlier = (socket as HttpSocket).responses.findLast(({ req }) => req.complete);
+  if (earlier?.headersSent === false) {
+    earlier.setHeader('connection', 'close');
+    return;
+  }
   const error =
     cause.code === 'HPE_HEADER_OVERFLOW'
       ? new HttpError(431, 'tooLarge', 'the URL and headers exceed 16 KiB')

@@ -1,9 +1,13 @@
 import type { ProcessStatus } from '../process-status.ts';
 import { ConcurrencyLimit } from './concurrency-limit.ts';
 import { HttpError, notServing } from './errors.ts';
-import { InProcessSession, type Principal } from './session.ts';
+import type { HttpHost } from './host.ts';
+import { InProcessSession, type Principal, type SessionUse } from './session.ts';
 
 export const POOLED_SESSIONS_MAX = 128;
+export const STREAMS_MAX = 128;
+/** Of one login at one address, unless `maxClientCnxns` allows more. */
+export const CALLER_STREAMS_MAX = 64;
 const IDLE_MS = 10_000;
 
 interface Shared {
@@ -16,25 +20,31 @@ interface Shared {
 export class SessionPool {
   private readonly status: ProcessStatus;
   private readonly shared = new Map<string, Shared>();
-  private readonly slots: ConcurrencyLimit<object>;
+  private readonly slots: Record<SessionUse, ConcurrencyLimit<object>>;
 
-  constructor(status: ProcessStatus) {
+  constructor({ status, config }: HttpHost) {
+    const callerMax = Math.max(config.maxClientCnxns || STREAMS_MAX, CALLER_STREAMS_MAX);
     this.status = status;
-    this.slots = new ConcurrencyLimit(status, 'http-sessions', POOLED_SESSIONS_MAX);
+    this.slots = {
+      requests: new ConcurrencyLimit(status, 'http-sessions', POOLED_SESSIONS_MAX),
+      events: new ConcurrencyLimit(status, 'http-streams', STREAMS_MAX, callerMax),
+    };
   }
 
   /** An unshared session, which the caller closes. */
-  async open(principal: Principal): Promise<InProcessSession> {
+  async open(principal: Principal, use: SessionUse = 'requests'): Promise<InProcessSession> {
     const { clients } = this.status;
     if (clients === null || !this.status.serving()) throw notServing(this.status.service());
     const slot = {};
-    const release = (): void => this.slots.delete(slot);
-    if (!this.slots.add(slot, principal.address)) {
-      throw new HttpError(429, 'tooManySessions', `${POOLED_SESSIONS_MAX} HTTP sessions are open`);
+    const release = (): void => this.slots[use].delete(slot);
+    const holder = { address: principal.address, login: JSON.stringify(principal) };
+    if (!this.slots[use].add(slot, holder)) {
+      const what = use === 'events' ? 'watches' : 'sessions';
+      throw new HttpError(429, 'tooManySessions', `too many HTTP ${what} are open`);
     }
     let session: InProcessSession | undefined;
     try {
-      session = new InProcessSession(clients, principal);
+      session = new InProcessSession(clients, principal, use);
       void session.closed.then(release);
       await session.open(principal);
       return session;
@@ -46,6 +56,8 @@ export class SessionPool {
   }
 
   async use<T>(principal: Principal, run: (session: InProcessSession) => Promise<T>): Promise<T> {
+    // The open sessions would hold the request until they are closed.
+    if (this.status.phase === 'stopping') throw notServing(this.status.service());
     const key = JSON.stringify(principal);
     const entry = this.shared.get(key) ?? this.share(key, principal);
     const session = await entry.session;

@@ -30,6 +30,8 @@ export interface Principal {
   readonly auth: { readonly scheme: string; readonly data: string } | null;
 }
 
+export type SessionUse = NonNullable<Stream['inProcess']>;
+
 interface Waiter {
   resolve(payload: Buffer): void;
   reject(error: HttpError): void;
@@ -37,7 +39,8 @@ interface Waiter {
 
 /**
  * A ZooKeeper session on an in-memory connection to the client port. HTTP requests thereby pass the
- * same authentication, ACL checks, limits and audit log as any client's.
+ * same authentication, ACL checks, limits and audit log as any client's. A request with a signal is
+ * dropped if that aborts before the server has begun to run it.
  */
 export class InProcessSession {
   readonly connection: Connection;
@@ -47,12 +50,21 @@ export class InProcessSession {
   private readonly waiters: Waiter[] = [];
   /** Separate from the other requests, because a ping's reply can overtake a slow write. */
   private readonly pingWaiters: Waiter[] = [];
+  /** The frames of the waiters that the connection has not been given, because it is paused. */
+  private readonly unsent = new Map<Waiter, Uint8Array>();
+  /** Only this request can be waiting in the connection. `bytes` includes the pings behind it. */
+  private lastSent: { readonly waiter: Waiter; bytes: number } | null = null;
+  private isPaused = false;
   private input: Buffer = Buffer.alloc(0);
   private xid = 0;
   private isClosed = false;
   private markClosed: () => void = () => {};
 
-  constructor(clients: ClientAccess, { address, subject, uris }: Principal) {
+  constructor(
+    clients: ClientAccess,
+    { address, subject, uris }: Principal,
+    use: SessionUse = 'requests',
+  ) {
     this.closed = new Promise((resolve) => {
       this.markClosed = resolve;
     });
@@ -61,15 +73,20 @@ export class InProcessSession {
     const stream: Stream = {
       remoteAddress: address,
       remotePort: 0,
+      inProcess: use,
       credentials: subject === undefined ? undefined : { subject, uris },
       write: (bytes) => {
         const copy = Buffer.from(bytes);
         queueMicrotask(() => this.receive(copy));
         return true;
       },
-      // The connection buffers input while it is paused, and requests in flight are limited.
-      pause: () => {},
-      resume: () => {},
+      pause: () => {
+        this.isPaused = true;
+      },
+      resume: () => {
+        this.isPaused = false;
+        queueMicrotask(() => this.sendUnsent());
+      },
       end,
       destroy: end,
     };
@@ -102,12 +119,12 @@ export class InProcessSession {
     void this.closed.then(() => clearInterval(pings));
   }
 
-  async call<T extends Body>(type: number, body: Body): Promise<T> {
+  async call<T extends Body>(type: number, body: Body, signal?: AbortSignal): Promise<T> {
     const writer = new Writer();
     this.xid = (this.xid % 2 ** 30) + 1;
     encodeRequest(writer, { xid: type === Op.ping ? Xid.ping : this.xid, type, body });
-    const waiters = type === Op.ping ? this.pingWaiters : this.waiters;
-    const reply = decodeReply(await this.exchange(writer, waiters), type);
+    const payload = type === Op.ping ? this.ping(writer) : this.exchange(writer, signal);
+    const reply = decodeReply(await payload, type);
     // The client port refuses a watch with the code that otherwise means a full disk.
     if (type === Op.addWatch && reply.err === Err.systemError) throw httpFailureOf(Err.throttledOp);
     if (reply.err !== Err.ok) throw httpFailureOf(reply.err);
@@ -115,7 +132,7 @@ export class InProcessSession {
   }
 
   /** A request of Quoll's own, whose reply has no body. */
-  async callExtension(type: number, body: Uint8Array): Promise<void> {
+  async callExtension(type: number, body: Uint8Array, signal?: AbortSignal): Promise<void> {
     const writer = new Writer();
     this.xid = (this.xid % 2 ** 30) + 1;
     const at = beginFrame(writer);
@@ -123,11 +140,13 @@ export class InProcessSession {
     writer.i32(type);
     writer.raw(body);
     endFrame(writer, at);
-    const err = (await this.exchange(writer)).readInt32BE(ERR_AT);
+    const err = (await this.exchange(writer, signal)).readInt32BE(ERR_AT);
     if (err !== Err.ok) throw httpFailureOf(err);
   }
 
+  /** Drops the requests that still wait. */
   close(): void {
+    for (const waiter of [...this.waiters]) this.drop(waiter);
     this.send(Op.closeSession);
   }
 
@@ -136,16 +155,52 @@ export class InProcessSession {
     this.call(type, null).catch(() => {});
   }
 
-  private exchange(writer: Writer, waiters: Waiter[] = this.waiters): Promise<Buffer> {
+  /** A ping ignores a pause, because the session must outlast the wait. */
+  private ping(writer: Writer): Promise<Buffer> {
+    if (this.isClosed) return Promise.reject(httpFailureOf(Err.connectionLoss));
+    return new Promise((resolve, reject) => {
+      this.pingWaiters.push({ resolve, reject });
+      if (this.lastSent !== null) this.lastSent.bytes += writer.at;
+      this.connection.onData(writer.written());
+    });
+  }
+
+  private exchange(writer: Writer, signal?: AbortSignal): Promise<Buffer> {
     const limit = this.connection.context.limits.frameBytesMax;
     if (writer.at - LENGTH_BYTES > limit) {
       throw new HttpError(413, 'tooLarge', `the request exceeds jute.maxbuffer (${limit} bytes)`);
     }
-    if (this.isClosed) return Promise.reject(httpFailureOf(Err.connectionLoss));
-    return new Promise((resolve, reject) => {
-      waiters.push({ resolve, reject });
-      this.connection.onData(writer.written());
+    if (this.isClosed || signal?.aborted) return Promise.reject(httpFailureOf(Err.connectionLoss));
+    let drop = (): void => {};
+    const reply = new Promise<Buffer>((resolve, reject) => {
+      const waiter = { resolve, reject };
+      drop = () => this.drop(waiter);
+      this.waiters.push(waiter);
+      this.unsent.set(waiter, writer.written());
+      this.sendUnsent();
     });
+    if (!this.isPaused || signal === undefined) return reply;
+    signal.addEventListener('abort', drop);
+    return reply.finally(() => signal.removeEventListener('abort', drop));
+  }
+
+  private sendUnsent(): void {
+    for (const [waiter, frame] of this.unsent) {
+      if (this.isPaused) return;
+      this.unsent.delete(waiter);
+      this.lastSent = { waiter, bytes: frame.length };
+      this.connection.onData(frame);
+    }
+  }
+
+  /** Does nothing to a request that has been submitted. */
+  private drop(waiter: Waiter): void {
+    const { lastSent, waiters } = this;
+    if (lastSent?.waiter === waiter && this.connection.withdraw(lastSent.bytes))
+      this.lastSent = null;
+    else if (!this.unsent.delete(waiter)) return;
+    waiters.splice(waiters.indexOf(waiter), 1);
+    waiter.reject(httpFailureOf(Err.connectionLoss));
   }
 
   private receive(bytes: Buffer): void {
@@ -166,6 +221,7 @@ export class InProcessSession {
 
   private onClose(): void {
     this.isClosed = true;
+    this.unsent.clear();
     this.connection.onClose();
     const unanswered = [...this.waiters.splice(0), ...this.pingWaiters.splice(0)];
     for (const waiter of unanswered) waiter.reject(httpFailureOf(Err.connectionLoss));

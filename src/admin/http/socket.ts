@@ -1,42 +1,101 @@
+import { setMaxListeners } from 'node:events';
+import type { ServerResponse } from 'node:http';
 import { Duplex } from 'node:stream';
-import type { Stream, StreamHandler } from '../../io/network.ts';
+import type { Stream } from '../../io/network.ts';
+import type { HttpConnection } from './host.ts';
 
-/** How long a caller that has closed its output waits for a response. It may be gone. */
-const HALF_CLOSED_MS_MAX = 1_000;
+/** Every response begins with these bytes, so they can be sent before its status is known. */
+const RESPONSE_START = Buffer.from('HTTP/1.1 ');
+/** A faster response leaves in one piece. */
+const PROBE_FROM_MS = 100;
+/** The pause after each byte of `RESPONSE_START`. A reset takes a round trip to arrive. */
+const PROBE_PAUSES_MS = [1, 20, 100, 400, 1_500, 3_000, 5_000, 10_000, 10_000];
 
 /** Presents a `Stream` to `node:http`, so that HTTPS shares the TLS code of the client port. */
-export class HttpSocket extends Duplex implements StreamHandler {
+export class HttpSocket extends Duplex implements HttpConnection {
   readonly stream: Stream;
-  /** Only output restarts it, so a request that trickles in times out too. */
+  /** The unfinished responses, oldest first. Only the request of the first one runs. */
+  readonly responses: ServerResponse[] = [];
+  /** Output and complete headers restart it, so a request that trickles in times out too. */
   private readonly timer: NodeJS.Timeout | undefined;
   private readonly aborter = new AbortController();
-  private slowTasks = 0;
+  private isInputEnded = false;
+  /** When the running request has called `detectDeparture`, if it has. */
+  private detectsSinceMs: number | null = null;
+  private probeTimer: NodeJS.Timeout | undefined;
+  /** How much of the next response has been sent as probes. */
+  private probedBytes = 0;
   private onWritten: (() => void) | null = null;
 
   constructor(stream: Stream, idleTimeoutMs: number) {
     super();
     this.stream = stream;
-    // Each pipelined request adds listeners, and their number is limited.
-    this.setMaxListeners(0);
+    // Each waiting request adds listeners, and their number is limited.
+    setMaxListeners(0, this, this.signal);
     if (idleTimeoutMs > 0) this.timer = setTimeout(() => this.onIdle(), idleTimeoutMs).unref();
   }
 
-  /** Aborted when the connection closes. */
+  /** Aborted when the caller has left. */
   get signal(): AbortSignal {
     return this.aborter.signal;
   }
 
-  /** Suspends the idle timeout while the caller waits for the server. */
-  keepOpenDuring<T>(task: Promise<T>): Promise<T> {
-    this.slowTasks++;
-    return task.finally(() => {
-      this.slowTasks--;
-      if (!this.destroyed) this.timer?.refresh();
-    });
+  get isWorking(): boolean {
+    const [response] = this.responses;
+    if (response === undefined || response.writableEnded || this.onWritten !== null) return false;
+    // An event stream never ends, and its caller resumes it.
+    if (response.getHeader('content-type') === 'text/event-stream') return false;
+    return response.req.complete || response.req.readableLength > 0;
   }
 
+  /** Pipelined requests run one at a time, so that each sees the writes before it. */
+  enqueue(response: ServerResponse, run: () => void): void {
+    const previous = this.responses.at(-1);
+    const start = (): void => {
+      if (!this.writable) return;
+      this.timer?.refresh();
+      run();
+    };
+    this.responses.push(response);
+    response.once('close', () => {
+      this.responses.shift();
+      this.detectsSinceMs = null;
+      clearTimeout(this.probeTimer);
+    });
+    if (previous === undefined) start();
+    else previous.once('close', start);
+  }
+
+  /** For a request that must stop if its caller leaves. Returns `signal`. */
+  detectDeparture(): AbortSignal {
+    this.detectsSinceMs = performance.now();
+    if (this.isInputEnded) this.probeAfter(PROBE_FROM_MS);
+    return this.signal;
+  }
+
+  /**
+   * A caller that has left and one that has only closed its output look the same, until they are
+   * sent something: the first resets the connection, which fails the next write.
+   */
+  private probe(): void {
+    if (!this.writable || this.responses[0]?.headersSent !== false) return;
+    const pauseMs = PROBE_PAUSES_MS[this.probedBytes];
+    // From here on, the caller could leave unnoticed.
+    if (pauseMs === undefined) this.aborter.abort();
+    else {
+      this.probeAfter(pauseMs);
+      this.stream.write(RESPONSE_START.subarray(this.probedBytes, ++this.probedBytes));
+    }
+  }
+
+  private probeAfter(delayMs: number): void {
+    clearTimeout(this.probeTimer);
+    this.probeTimer = setTimeout(() => this.probe(), Math.max(delayMs, 0)).unref();
+  }
+
+  /** Callers resend a request whose connection closes without a response, even a write. */
   private onIdle(): void {
-    if (this.slowTasks > 0) this.timer?.refresh();
+    if (this.isWorking) this.timer?.refresh();
     else this.destroy();
   }
 
@@ -50,11 +109,15 @@ export class HttpSocket extends Duplex implements StreamHandler {
     onWritten?.();
   }
 
-  /** A probe still gets its response. Tasks and streams stop, as for a caller that has left. */
+  /** Node.js closes the connection after the last response. */
   onEnd(): void {
+    const [response] = this.responses;
+    this.isInputEnded = true;
+    // A caller that closes only its output does so after its request, not during the response.
+    if (response?.headersSent && !response.writableEnded) this.aborter.abort();
+    else if (this.detectsSinceMs !== null)
+      this.probeAfter(this.detectsSinceMs + PROBE_FROM_MS - performance.now());
     this.push(null);
-    this.aborter.abort();
-    setTimeout(() => this.stream.end(), this.slowTasks > 0 ? 0 : HALF_CLOSED_MS_MAX).unref();
   }
 
   onClose(): void {
@@ -72,7 +135,9 @@ export class HttpSocket extends Duplex implements StreamHandler {
 
   override _write(bytes: Buffer, _encoding: string, done: () => void): void {
     this.timer?.refresh();
-    if (bytes.length === 0 || this.stream.write(bytes)) done();
+    const rest = this.probedBytes === 0 ? bytes : bytes.subarray(this.probedBytes);
+    this.probedBytes -= bytes.length - rest.length;
+    if (rest.length === 0 || this.stream.write(rest)) done();
     else this.onWritten = done;
   }
 
@@ -83,6 +148,7 @@ export class HttpSocket extends Duplex implements StreamHandler {
 
   override _destroy(_error: Error | null, done: () => void): void {
     clearTimeout(this.timer);
+    clearTimeout(this.probeTimer);
     this.aborter.abort();
     this.stream.destroy();
     done();

@@ -72,7 +72,7 @@ export const admin: KeySection = {
       'admin.idleTimeout',
       int(0, 'ms'),
       '30000',
-      'Closes an HTTP connection to which nothing was sent for this long.',
+      'Closes an HTTP connection whose caller is idle or stalled for this long.',
     ),
     honoured('admin.commandURL', text, '/commands', 'Base path of AdminServer commands.'),
     accepted(

@@ -66,7 +66,11 @@ const DETAILS: Readonly<Record<LimitName, ProblemDetails>> = {
     logs: ['HTTP request rejected: too many requests or sessions'],
   },
   'http-sessions': {
-    causes: 'Callers of the HTTP API keep many sessions or watches open.',
+    causes: 'Callers of the HTTP API use many logins or addresses.',
+    logs: ['HTTP request rejected: too many requests or sessions'],
+  },
+  'http-streams': {
+    causes: 'Callers of the HTTP API keep many watches open.',
     logs: ['HTTP request rejected: too many requests or sessions'],
   },
 };

@@ -109,6 +109,12 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     if (this.caller.phase === 'closed') this.chargeSilence();
   }
 
+  /** The request that it holds, if any, will not run. */
+  withdraw(): void {
+    this.stopWaiting();
+    this.isSlowed = false;
+  }
+
   opening(timeoutMs: number): number {
     const { tenant, remoteAddress, nowMs, context } = this.caller;
     // A certificate tells a named tenant from the others at its address.

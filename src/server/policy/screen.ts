@@ -54,6 +54,10 @@ export class WritePrecheck implements Screen {
     return this.phase === 'awaitsWrites' ? 'earlier-requests' : 'write-check';
   }
 
+  get awaitsIndex(): boolean {
+    return this.phase === 'awaitsIndex';
+  }
+
   passBarrier(): void {
     if (this.phase === 'awaitsIndex') this.phase = 'current';
   }

@@ -16,7 +16,8 @@ export type LimitName =
   | 'large-reads'
   | 'unread-output'
   | 'http-requests'
-  | 'http-sessions';
+  | 'http-sessions'
+  | 'http-streams';
 
 /** Each limit has a reason for its approach and one for its effect. */
 export type LimitReasonCode = `${LimitName}-nearly-full` | `${LimitName}-full`;
@@ -152,14 +153,21 @@ export const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
   'http-requests': {
     ...BURSTS,
     subject: 'HTTP requests in flight',
-    effect: 'addresses with many get status 429',
+    effect: 'callers with many get status 429',
     advice: `Send fewer requests at a time, or use the client port. ${FIND_CLIENT}`,
   },
   'http-sessions': {
     ...DIVIDED,
     near: 'note',
-    subject: 'HTTP sessions and watches',
+    subject: 'HTTP sessions',
     effect: 'addresses with many get status 429',
+    advice: `Use fewer logins, or the client port. ${FIND_CLIENT}`,
+  },
+  'http-streams': {
+    ...DIVIDED,
+    near: 'note',
+    subject: 'HTTP watches',
+    effect: 'callers with many get status 429',
     advice: `Close unused watches, or use the client port. ${FIND_CLIENT}`,
   },
 };

@@ -17,7 +17,7 @@ import { decodeRecord } from '../../../protocol/codec.ts';
 import { Err, Op } from '../../../protocol/constants.ts';
 import { zxidHex } from '../../four-letter/format.ts';
 import type { ChangeEvent } from '../api-types.ts';
-import type { HttpCall } from '../call.ts';
+import type { CallSession, HttpCall } from '../call.ts';
 import { HttpError, httpFailureOf } from '../errors.ts';
 import type { InProcessSession } from '../session.ts';
 import { nodeStatOf } from './schemas.ts';
@@ -65,7 +65,7 @@ export async function subscribeEvents(
     // After `send` has written.
     queueMicrotask(returnCredit);
   };
-  send(`event: ready\nid: ${formatPosition(from)}\ndata: {}\n\n`);
+  send(`event: ready\nid: ${formatPosition(from)}\ndata: ${readyData(session)}\n\n`);
   const { path, scope, withData } = request;
   const body = new Writer();
   const flags = withData ? 0 : SubscribeFlag.withoutData;
@@ -73,8 +73,13 @@ export async function subscribeEvents(
   await session.callExtension(OP_SUBSCRIBE, body.written());
 }
 
+/** An EventSource cannot read the header that marks read-only mode. */
+export function readyData({ connection }: InProcessSession): string {
+  return JSON.stringify(connection.readOnlySession === null ? {} : { readOnly: true });
+}
+
 /** Throws if the server keeps no history. */
-export function subscriptionsOf(session: InProcessSession): Subscriptions {
+export function subscriptionsOf(session: CallSession): Subscriptions {
   const { subscriptions } = session.connection.context;
   if (subscriptions !== null) return subscriptions;
   throw new HttpError(501, 'noHistory', 'change streams are off, because quoll.historyBytes is 0');

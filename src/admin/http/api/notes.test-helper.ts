@@ -6,7 +6,7 @@ export const INTRODUCTION: readonly string[] = [
   '**Recreated znodes** start at version 0 again. Pass the `czxid` or `parentCzxid` that you read to get status 409 (`conflict`) for such a znode. The comparison needs the read or admin permission. It follows a `sync`, but misses a replacement while the write is in flight; a PUT then reports that in `warnings`.',
   '**Paging.** Long lists are returned in pages. Pass the field `next` as the parameter `cursor` to the same server until it is null. A page may be empty. A znode that exists throughout the listing appears exactly once. After the server has restarted, or has [released the memory of a mass deletion](../internals/memory.md#memory-after-a-mass-deletion), a request with a cursor from before that event may get status 410 (`staleCursor`). In that case, start the listing again.',
   'The HTTP port has [limits](limits.md#http-port). A request that scans the tree pauses every millisecond, so that the server can answer its other clients. After a mass deletion, the server waits for such scans before it releases the memory of the deleted znodes. Once scans have delayed the release by two minutes in total, they fail with status 503 and the code `scanAborted`. Repeat the request after the release, which takes a few seconds.',
-  '[HTTP](../operating/http.md#security) describes authentication. In the lists below, a parameter or field is optional unless it is marked as required.',
+  '[HTTP](../operating/http.md#security) describes authentication. Parameters and fields are optional unless marked as required. Every GET that uses a session also accepts `sync=true`, for a [linearizable read](../guarantees.md#linearizable-reads).',
 ];
 
 export const ERRORS: string =

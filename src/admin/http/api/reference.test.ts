@@ -31,7 +31,9 @@ function typeOf({ type, anyOf, contentEncoding, items }: Schema): string {
 }
 
 function inputsOf(place: string, type: z.ZodType | undefined): string[] {
-  return fieldsOf(type).map(({ name, schema, isRequired }) => {
+  // The introduction describes it for all routes.
+  const fields = fieldsOf(type).filter(({ name }) => name !== 'sync');
+  return fields.map(({ name, schema, isRequired }) => {
     const facts = [
       isRequired && 'Required.',
       schema.description,

@@ -1,5 +1,6 @@
-import type * as z from 'zod';
+import * as z from 'zod';
 import { jsonExcess } from '../../../base/json-size.ts';
+import { accessOf } from '../../../security/access.ts';
 import type { HttpCall } from '../call.ts';
 import { badRequest, HttpError } from '../errors.ts';
 import { sendJson } from '../send.ts';
@@ -22,25 +23,40 @@ export interface Route extends Spec<unknown, unknown, unknown> {
   readonly handle: (call: HttpCall) => Promise<Response>;
 }
 
+export const API_PREFIX = '/api/v1';
+
 /** Room for the other fields of a body. */
 export const ENVELOPE_BYTES = 4_096;
 /** The longest ACL has 4,000. */
 export const VALUES_MAX = 10_000;
 
+const sync = z
+  .stringbool()
+  .default(false)
+  .describe('First waits for every write that any server has acknowledged.');
+
 export function route<Q, B, R>(
   spec: Spec<Q, B, R>,
   run: (call: HttpCall, query: Q, body: B) => NoInfer<R> | Promise<NoInfer<R> | Response>,
 ): Route {
+  const isRead =
+    spec.method === 'GET' && accessOf('route', `GET ${API_PREFIX}${spec.path}`) !== 'open';
+  const schema: z.ZodType | undefined = isRead ? withSync(spec.query) : spec.query;
   const handle = async (call: HttpCall): Promise<Response> => {
-    const query = spec.query && validate(spec.query, queryOf(call.request), 'query');
+    const query = schema && validate(schema, queryOf(call.request), 'query');
     const body = spec.body && validate(spec.body, await readJson(call), 'body');
+    if (isRead && (query as { sync: boolean }).sync) await call.sync();
     const result = await run(call, query as Q, body as B);
     if (result instanceof Response) return result;
     const status = spec.status ?? 200;
     if (spec.response === undefined) return new Response(null, { status });
     return sendJson(call.outgoing, result, status);
   };
-  return { ...spec, handle };
+  return { ...spec, ...(schema && { query: schema }), handle };
+}
+
+function withSync(query: z.ZodType = z.object({})): z.ZodType {
+  return (query as z.ZodObject).extend({ sync });
 }
 
 function validate<T>(schema: z.ZodType<T>, value: unknown, subject: string): T {

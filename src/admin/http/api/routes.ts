@@ -13,7 +13,7 @@ import { SUBTREE_ROUTES } from './subtrees.ts';
 import { TENANT_ROUTES } from './tenants.ts';
 import { WATCH_ROUTE } from './watch.ts';
 
-export const API_PREFIX = '/api/v1';
+export { API_PREFIX } from './route.ts';
 
 /** Each also needs a row in `security/access.ts`. */
 export const ROUTES: readonly Route[] = [

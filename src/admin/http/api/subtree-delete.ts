@@ -29,6 +29,7 @@ export async function deleteRecursively(
   path: string,
   confirmed: number | null,
 ): Promise<Deletion> {
+  await call.sync();
   const view = await AuthorizedTreeView.at(call, path);
   if (path === '/' || sizeOf(view, view.find(path)) <= JOB_ZNODES_MAX) {
     const options = {

@@ -11,7 +11,7 @@ import {
   OP_SUBSCRIBE,
   Scope,
 } from '../../../protocol/changes.ts';
-import { Err } from '../../../protocol/constants.ts';
+import { Err, Op } from '../../../protocol/constants.ts';
 import { hasFeature } from '../../../server/keeper/features.ts';
 import { SubtreeError } from '../../../subtree/errors.ts';
 import { type ProtocolSession, protocolTree } from '../../../subtree/protocol-tree.ts';
@@ -23,7 +23,6 @@ import type { JobEvent } from '../api-types.ts';
 import type { AdminPort, HttpCall } from '../call.ts';
 import { asHttpError, HttpError } from '../errors.ts';
 import type { InProcessSession } from '../session.ts';
-import type { HttpSocket } from '../socket.ts';
 
 /** A job holds its subtree in the server's heap, and sorts it on the event loop. */
 export const JOB_ZNODES_MAX = 20_000;
@@ -32,14 +31,19 @@ export const JOB_BYTES_MAX: number = 16 * 2 ** 20;
 const READ_BYTES_MAX = 4 * JOB_BYTES_MAX;
 /** What a decoded ACL entry takes besides its text. */
 const ACL_ENTRY_BYTES = 64;
+/** A login that has none may start one more, because a rate limit can make a job last long. */
 export const JOBS_MAX = 2;
 const PROGRESS_INTERVAL_MS = 200;
 const EVENTS_TYPE = 'application/x-ndjson';
+/** A stopped job still releases its guards, and gives a complete copy its final ACLs. */
+const FINISHING_OPCODES = [Op.guard, Op.setACL];
 
 export interface SubtreeJob {
   readonly tree: TreeClient;
   /** The same without a limit on what it reads, for work that is divided into parts. */
   readonly unlimitedTree: TreeClient;
+  /** For a job that only changes ACLs, and so has nothing to finish when it is stopped. */
+  readonly aclTree: TreeClient;
   readonly options: ReadOptions & ApplyOptions;
   /** What the commands would print as warnings, so far. */
   readonly warnings: string[];
@@ -55,17 +59,15 @@ export async function runJob<T>(call: HttpCall, run: (job: SubtreeJob) => Promis
   const { port, socket } = call;
   const jobs = running.get(port) ?? new Set();
   running.set(port, jobs);
-  if (jobs.size >= JOBS_MAX)
+  const hasJob = [...jobs].some(({ login }) => login === call.login);
+  if (jobs.size >= JOBS_MAX + (hasJob ? 0 : 1))
     throw new HttpError(429, 'tooManyRequests', `${JOBS_MAX} subtree operations are running`);
   jobs.add(call);
   let session: InProcessSession | undefined;
   try {
-    session = await port.pool.open(call.principal);
-    const unlimitedTree = protocolTree(
-      keepingOpen(session, socket),
-      port.config.juteMaxbuffer,
-      hasFeature(session.connection.context, 'removeRecursive'),
-    );
+    session = await call.openSession('requests');
+    const unlimitedTree = treeOf(call, session, FINISHING_OPCODES);
+    const aclTree = limited(treeOf(call, session, []), session);
     const warnings: string[] = [];
     const options = {
       signal: socket.signal,
@@ -74,7 +76,13 @@ export async function runJob<T>(call: HttpCall, run: (job: SubtreeJob) => Promis
       leavesNoGuard: true,
       onNote: (note: string) => warnings.push(note),
     };
-    const job = { tree: limited(unlimitedTree, session), unlimitedTree, options, warnings };
+    const job = {
+      tree: limited(unlimitedTree, session),
+      unlimitedTree,
+      aclTree,
+      options,
+      warnings,
+    };
     return await run(job);
   } catch (error) {
     if (!socket.signal.aborted) throw error;
@@ -146,12 +154,15 @@ export function tooLarge(what: string): SubtreeError {
   );
 }
 
-/** The idle timeout still ends a stalled upload or download, which would occupy a job forever. */
-function keepingOpen(session: InProcessSession, socket: HttpSocket): ProtocolSession {
-  return {
-    call: (type, body) => socket.keepOpenDuring(session.call(type, body)),
-    subscribe: (path, flags, start) => socket.keepOpenDuring(list(session, path, flags, start())),
+/** When the caller leaves, the waiting requests are dropped unless their opcode is in `kept`. */
+function treeOf(call: HttpCall, session: InProcessSession, kept: readonly number[]): TreeClient {
+  const { signal } = call.socket;
+  const requests: ProtocolSession = {
+    call: (type, body) => session.call(type, body, kept.includes(type) ? undefined : signal),
+    subscribe: (path, flags, start) => list(session, path, flags, start(), signal),
   };
+  const hasRemoveRecursive = hasFeature(session.connection.context, 'removeRecursive');
+  return protocolTree(requests, call.port.config.juteMaxbuffer, hasRemoveRecursive);
 }
 
 /** A job's limits bound the listing, so it needs no flow control. */
@@ -160,6 +171,7 @@ async function list(
   path: string,
   flags: number,
   add: (page: Reader) => boolean,
+  signal: AbortSignal,
 ): Promise<boolean> {
   if (session.connection.context.subscriptions === null) return false;
   const start = new Writer();
@@ -180,13 +192,13 @@ async function list(
         end(() => reject(error));
       }
     };
-    session.callExtension(OP_SUBSCRIBE, start.written()).catch(reject);
+    session.callExtension(OP_SUBSCRIBE, start.written(), signal).catch(reject);
     void session.closed.then(() => resolve(false));
   });
   try {
     return await listed;
   } finally {
-    await session.callExtension(OP_ADJUST_SUBSCRIPTION, cancel.written());
+    await session.callExtension(OP_ADJUST_SUBSCRIPTION, cancel.written(), signal);
   }
 }
 

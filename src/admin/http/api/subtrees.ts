@@ -198,7 +198,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       const input = new AclInput(call, body.acl);
       const edit = { mode: body.mode, acl: input.entries };
       const root = await ExpectedZnode.check(call, path, body.czxid);
-      return runWriting(call, 'repeat it', async ({ tree, options, warnings }) => {
+      return runWriting(call, 'repeat it', async ({ aclTree: tree, options, warnings }) => {
         const review = async (stored: AclList[], resulting: AclList[]): Promise<void> => {
           if (input.hasDoubts && edit.mode !== 'remove')
             warnings.push(...(await input.review(stored, resulting)));
@@ -214,6 +214,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
 
 /** Refuses a large source before any of it is read. */
 async function checkSize(call: HttpCall, path: string): Promise<void> {
+  await call.sync();
   const view = await AuthorizedTreeView.at(call, path);
   const row = view.find(path);
   if (

@@ -6,7 +6,7 @@ import type { ApiWatchEvent, ChangeEvent } from '../api-types.ts';
 import type { HttpCall } from '../call.ts';
 import { badRequest, type HttpError } from '../errors.ts';
 import type { InProcessSession } from '../session.ts';
-import { subscribeEvents } from './change-events.ts';
+import { readyData, subscribeEvents } from './change-events.ts';
 import { type Route, route } from './route.ts';
 import { pathSchema, statSchema } from './schemas.ts';
 
@@ -91,7 +91,7 @@ function changeSource(call: HttpCall, query: z.infer<typeof querySchema>): Sourc
 /** A watch cannot wait for its reader, so the stream ends rather than skip an event. */
 function watchSource({ outgoing, socket }: HttpCall, query: z.infer<typeof querySchema>): Source {
   return async (session, send) => {
-    send('event: ready\ndata: {}\n\n');
+    send(`event: ready\ndata: ${readyData(session)}\n\n`);
     session.onEvent = ({ type, path }) => {
       if (outgoing.writableLength > UNSENT_BYTES_MAX) socket.destroy();
       else send(`data: ${JSON.stringify({ type: TYPES[type - 1], path })}\n\n`);
@@ -105,7 +105,7 @@ function watchSource({ outgoing, socket }: HttpCall, query: z.infer<typeof query
 async function stream(call: HttpCall, source: Source): Promise<Response> {
   const { outgoing, port, socket } = call;
   if (call.request.method === 'HEAD') return new Response(null, { headers: HEADERS });
-  const session = await port.pool.open(call.principal);
+  const session = await call.openSession('events');
   // Events of one batch become one write. Some may arrive before the source has started.
   let unsent = '';
   let isStarted = false;
@@ -118,24 +118,25 @@ async function stream(call: HttpCall, source: Source): Promise<Response> {
     unsent += text;
   };
   const close = (): void => session.close();
+  const { signal } = socket;
+  if (signal.aborted) close();
+  else signal.addEventListener('abort', close);
+  void session.closed.then(() => signal.removeEventListener('abort', close));
   try {
     await source(session, send);
   } catch (error) {
     close();
     throw error;
   }
-  // From here on, the limit on sessions applies instead.
+  // From here on, the limit on streams applies instead.
   port.inFlight.delete(call);
   outgoing.writeHead(200, HEADERS);
   isStarted = true;
   flush();
   const intervalMs = Math.min(HEARTBEAT_MS, port.config.http.idleTimeoutMs / 2 || HEARTBEAT_MS);
   const heartbeat = setInterval(() => send(':\n\n'), intervalMs).unref();
-  if (socket.destroyed) close();
-  else socket.once('close', close);
   void session.closed.then(() => {
     clearInterval(heartbeat);
-    socket.off('close', close);
     outgoing.end();
   });
   return RESPONSE_ALREADY_SENT;

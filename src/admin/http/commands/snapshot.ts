@@ -27,7 +27,9 @@ export function snapshotCommand(): (call: HttpCall) => Promise<JsonFields | Resp
     if (!admin.snapshotEnabled)
       throw new HttpError(503, 'disabled', 'admin.snapshot.enabled is false');
     if (request.method !== 'GET') throw new HttpError(405, 'badMethod', 'use GET');
-    if (performance.now() - lastMs < admin.snapshotIntervalMs) {
+    const leftMs = lastMs + admin.snapshotIntervalMs - performance.now();
+    if (leftMs > 0) {
+      outgoing.setHeader('retry-after', Math.ceil(leftMs / 1_000));
       throw new HttpError(
         429,
         'rateLimited',
@@ -35,9 +37,7 @@ export function snapshotCommand(): (call: HttpCall) => Promise<JsonFields | Resp
       );
     }
     lastMs = performance.now();
-    const file = await socket.keepOpenDuring(
-      connection.context.openBackup(connection.remoteAddress),
-    );
+    const file = await connection.context.openBackup(connection.remoteAddress);
     try {
       outgoing.setHeader('last_zxid', zxidHex(file.zxid)).setHeader('snapshot_size', file.bytes);
       if (new URL(request.url).searchParams.get('streaming')?.toLowerCase() === 'false') return {};

@@ -1,0 +1,130 @@
+// The promises of docs/guarantees.md and of a shutdown, for callers of the JSON API.
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { HttpCall } from '../admin/http/call.ts';
+import {
+  ensembleOf,
+  type TestEnsemble,
+  type TestNetwork,
+} from '../runtime/ensemble.test-helper.ts';
+import { TestRun } from '../runtime/running-server.test-helper.ts';
+import { type Answer, HTTP_LINES, HttpClient, startHttp } from './http.test-helper.ts';
+import { httpAs } from './tenants.test-helper.ts';
+
+const httpOf = (ensemble: TestEnsemble, id: number) =>
+  new HttpClient(ensemble.run(id).server.httpUrl);
+const create = (http: HttpClient, name: string) =>
+  http.send('POST', `node?path=/job-${name}-`, { mode: 'persistentSequential' });
+
+async function jobsOf(http: HttpClient): Promise<string[]> {
+  const list = async () => (await http.get('children?q=job&limit=1000&sync=true')).json.items;
+  const items: { path: string }[] = await vi.waitUntil(list, 60_000);
+  return items.map(({ path }) => path).sort();
+}
+
+async function write(http: HttpClient, value: string): Promise<void> {
+  const put = () => http.send('PUT', 'node?path=/', { text: value, version: -1 });
+  await expect.poll(put).toMatchObject({ status: 200 });
+}
+
+it('a shutdown answers each write that it applies, and a restart finds them all', async () => {
+  const run = await TestRun.start(HTTP_LINES);
+  const http = new HttpClient(run.server.httpUrl);
+  const created: string[] = [];
+  let ended: Promise<void> | undefined;
+  const writers = [...'abcdefghijkl'].map(async (name) => {
+    for (;;) {
+      const answer = await create(http, name).catch(() => null);
+      if (answer?.status !== 201) return;
+      if (created.push(answer.json.path) === 40) ended = run.end(true);
+    }
+  });
+  await Promise.all(writers);
+  await ended;
+  // Only the requests that it had accepted.
+  expect(created.length).toBeLessThan(40 + writers.length);
+  const again = await TestRun.start(HTTP_LINES, { directory: run.directory });
+  onTestFinished(() => again.end());
+  expect(await jobsOf(new HttpClient(again.server.httpUrl))).toEqual(created.sort());
+});
+
+it.each(['is cut off', 'shuts down'])(
+  'each write is applied once if the leader %s',
+  async (fault) => {
+    const ensemble = await ensembleOf(HTTP_LINES);
+    const leader = await ensemble.leader();
+    const [one, other] = ensemble.ids
+      .filter((id) => id !== leader)
+      .map((id) => httpOf(ensemble, id)) as [HttpClient, HttpClient];
+    for (const http of [one, other]) await write(http, 'opens the session');
+    const writes = [...'abcdefgh'].map((name, i) => create(i % 2 ? one : other, name));
+    if (fault === 'shuts down') await ensemble.stopServer(leader);
+    else (ensemble.networks.get(leader) as TestNetwork).isDown = true;
+    const answers = await Promise.all(writes);
+    const jobs = await jobsOf(one);
+    expect(await jobsOf(other)).toEqual(jobs);
+    expect(new Set(jobs.map((path) => path.split('-')[1])).size).toBe(jobs.length);
+    // On a loaded machine, the election can outlast the grace period.
+    for (const { status, json } of answers) if (status !== 503) expect(jobs).toContain(json.path);
+  },
+);
+
+it('a read with sync, and a copy, see a write that their server has not received yet', async () => {
+  const ensemble = await ensembleOf([
+    ...HTTP_LINES,
+    'quoll.electionTimeoutMs=10000',
+    'tickTime=30000',
+  ]);
+  const [follower = 0] = await ensemble.followers();
+  const [behind, leader] = [httpOf(ensemble, follower), httpOf(ensemble, await ensemble.leader())];
+  // In a session of its own, the copy does not wait behind the reads.
+  const copier = httpAs(behind, 'copier');
+  for (const http of [leader, behind, copier]) await write(http, 'opens the session');
+  const deliver = (ensemble.networks.get(follower) as TestNetwork).holdInput();
+  await leader.send('POST', 'node?path=/new', {});
+  expect((await behind.get('node?path=/new')).status).toBe(404);
+  const requests = vi.spyOn(HttpCall.prototype, 'authorize');
+  onTestFinished(() => requests.mockRestore());
+  const routes = ['node', 'acl', 'children', 'largest', 'subtree/export'];
+  const answers: Promise<Answer>[] = [
+    ...routes.map((route) => behind.get(`${route}?path=/new&sync=true`)),
+    copier.send('POST', 'subtree/copy?path=/new', { to: '/copy' }),
+  ];
+  await expect.poll(() => requests.mock.calls.length).toBe(answers.length);
+  deliver();
+  for (const answer of answers) expect(await answer).toMatchObject({ status: 200 });
+});
+
+it('an ended session answers nothing more: its stream ends, and requests get a new one', async () => {
+  const { http } = await startHttp();
+  const ids = async (): Promise<string[]> =>
+    (await http.get('sessions')).json.items.map(({ id }: { id: string }) => id);
+  const events = text(await http.open('GET', 'watch?path=/'));
+  const ended = await ids();
+  for (const id of ended) await httpAs(http, 'super').send('DELETE', `session?id=${id}`);
+  expect(await events).toContain('ready');
+  await write(http, 'in a new session');
+  expect((await ids()).filter((id) => ended.includes(id))).toEqual([]);
+});
+
+it('read-only mode marks its answers, refuses writes and sync, and ends with a leader', async () => {
+  const ensemble = await ensembleOf([...HTTP_LINES, 'readonlymode.enabled=true'], { size: 2 });
+  const http = httpOf(ensemble, 1);
+  const mark = async (route: string) => {
+    const { statusCode, headers } = (await http.open('GET', route)).resume();
+    return [statusCode, headers['quoll-read-only']];
+  };
+  await expect.poll(() => mark('node?path=/')).toEqual([200, undefined]);
+  await ensemble.stopServer(2);
+  await expect.poll(() => mark('node?path=/')).toEqual([200, 'true']);
+  for (const route of ['children', 'locks', 'stats', 'watch?path=/', '/commands/dump'])
+    expect(await mark(route), route).toEqual([200, 'true']);
+  expect(await mark('node?path=/absent')).toEqual([404, 'true']);
+  for (const answer of [await create(http, 'a'), await http.get('node?path=/&sync=true')])
+    expect(answer).toMatchObject({ status: 503, json: { code: 'notReadOnly' } });
+  const stream = await http.open('GET', 'watch?path=/&data=true');
+  expect(String(await once(stream, 'data'))).toContain('data: {"readOnly":true}');
+  await Promise.all([once(stream, 'end'), ensemble.startServer(2)]);
+  await expect.poll(() => mark('node?path=/&sync=true')).toEqual([200, undefined]);
+});
