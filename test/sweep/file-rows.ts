@@ -4,12 +4,16 @@ import {
   chownSync,
   cpSync,
   mkdirSync,
+  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname } from 'node:path';
+import { afterAll } from 'vitest';
 import { runWithStdio } from '../../src/cli/stdio.test-helper.ts';
 import { connect } from '../../src/entry/client.ts';
 import { NodeDisk } from '../../src/io/node/disk.ts';
@@ -23,6 +27,8 @@ import { atFileWrite } from './stops.ts';
 import type { Observed, SweepTestbed } from './testbed.ts';
 
 const NOBODY = 65_534;
+/** Read before a testbed sets TMPDIR. */
+const TEMPORARY = tmpdir();
 
 function row(
   command: string,
@@ -54,15 +60,30 @@ function copyFiles(from: string, to: string): void {
   cpSync(from, to, { recursive: true, filter: (path) => !statSync(path).isSocket() });
 }
 
-/** The sources lie outside the files that are compared. */
-async function backupOf(testbed: SweepTestbed): Promise<string> {
-  await createApp(testbed);
-  await testbed.asSuper('backup', `${testbed.files}.qsnap`);
-  return `${testbed.files}.qsnap`;
+/** Builds a source once. Each run gets a copy, outside the files that are compared. */
+function source(
+  name: string,
+  build: (testbed: SweepTestbed, path: string) => Promise<unknown>,
+): (testbed: SweepTestbed) => Promise<string> {
+  let kept: string | undefined;
+  afterAll(() => kept && rmSync(kept, { recursive: true }));
+  return async (testbed) => {
+    if (kept === undefined) {
+      kept = mkdtempSync(`${TEMPORARY}/quoll-sweep-`);
+      await build(testbed, `${kept}/${name}`);
+    }
+    copyFiles(`${kept}/${name}`, `${testbed.files}.${name}`);
+    return `${testbed.files}.${name}`;
+  };
 }
 
-async function stoppedDirectory(testbed: SweepTestbed): Promise<string> {
-  const directory = `${testbed.files}.stopped`;
+const backupOf = source('b.qsnap', async (testbed, path) => {
+  await createApp(testbed);
+  await testbed.asSuper('backup', path);
+});
+
+const stoppedDirectory = source('data', async (testbed, path) => {
+  const directory = dirname(path);
   const run = await TestRun.start(['preAllocSize=1024'], { directory });
   await testbed.offline(
     'create',
@@ -73,8 +94,11 @@ async function stoppedDirectory(testbed: SweepTestbed): Promise<string> {
     `127.0.0.1:${run.server.port}`,
   );
   await run.end(true);
-  return `${directory}/data`;
-}
+});
+
+const exportOf = source('exported', async (testbed, path) =>
+  testbed.offline('export', await stoppedDirectory(testbed), '--into', path),
+);
 
 /** What a server would serve from the new directory. Its refusal to start counts as a guard. */
 async function served(testbed: SweepTestbed): Promise<Observed> {
@@ -112,7 +136,16 @@ function readBy(command: string, name: string): Partial<SweepRow> {
   return { observe, whole: /^result/ };
 }
 
-const NEW_DIRECTORY = { observe: served, whole: /^result/, kind: 'steps' } as const;
+let servedIfEmpty: Promise<Observed> | undefined;
+
+/** Saves a server start before each stop. */
+function observeNew(testbed: SweepTestbed): Promise<Observed> {
+  if (readdirSync(testbed.files, { recursive: true }).length > 1) return served(testbed);
+  servedIfEmpty ??= served(testbed);
+  return servedIfEmpty;
+}
+
+const NEW_DIRECTORY = { observe: observeNew, whole: /^result/, kind: 'steps' } as const;
 
 const fromStopped: SweepRow['prepare'] = async (testbed) => [
   await stoppedDirectory(testbed),
@@ -186,9 +219,8 @@ export const FILE_ROWS: readonly SweepRow[] = [
     'import',
     'an export',
     async (testbed) => {
-      const source = `${testbed.files}.exported`;
-      await testbed.offline('export', await stoppedDirectory(testbed), '--into', source);
-      return [source, '--data-log-dir', source, ...into(testbed)];
+      const path = await exportOf(testbed);
+      return [path, '--data-log-dir', path, ...into(testbed)];
     },
     NEW_DIRECTORY,
   ),

@@ -56,7 +56,9 @@ for (const row of ROWS.filter((one) => STOPS_ALL || !SLOW_ROWS.includes(one))) {
       const violations: (string | null)[] = [];
       for (const stop of stopsOf(row, writes))
         violations.push(await violationAt(row, stop, expected));
-      expect(violations.filter(Boolean).join('\n'), `of ${violations.length} stops`).toBe('');
+      // The verbose reporter prints the message at once, and a difference only after the last row.
+      const found = violations.filter(Boolean);
+      expect(found.length, `of ${violations.length} stops:\n${found.join('\n')}`).toBe(0);
     },
     ROW_TIMEOUT_MS,
   );
