@@ -93,9 +93,12 @@ export function violationAt(row: SweepRow, stop: Stop, expected: Observed): Prom
         first.text.includes(
           `cannot delete ${testbed.file(/^file ([^:]+)/.exec(key)?.[1] ?? '?')},`,
         );
+      // If it is an unfinished spare log segment, the server deletes it when it starts.
+      const isSpare = (key: string): boolean =>
+        stop.how === 'failure' && first.code === 0 && key.includes('.qlog.tmp: ');
       const wrong = differences(row, await observe(row, testbed), expected);
       deepStrictEqual(
-        wrong.filter((key) => !isReported(key)),
+        wrong.filter((key) => !isReported(key) && !isSpare(key)),
         [],
       );
       doesNotMatch(printed.join(), new RegExp(PASSWORD), 'a password is printed');
