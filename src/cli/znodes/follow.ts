@@ -105,7 +105,7 @@ export async function follow(
       if (mirror !== null) await follower.follow(mirror);
     });
   } catch (error) {
-    // After another failure, the destination may have a client's writes, which a rerun would replace.
+    // After another failure, a rerun could replace a client's writes to the destination.
     const mayContinue =
       abort.signal.aborted || isTransient(error) || error instanceof NotCurrentError;
     const advice = mayContinue ? `; continue with ${finishingOf(run)}` : '';

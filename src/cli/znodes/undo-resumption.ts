@@ -146,7 +146,7 @@ export class UndoResumption {
   /**
    * Call after the guards are released. Deletes the source that --from names, and those of the
    * guards, whose path may differ from their undo's root. Neither an address nor a guard identifies
-   * an ensemble by itself: a forwarded port can lead to another one, and a clone has the same guards.
+   * an ensemble by itself: a forwarded port can lead elsewhere, and a clone has the same guards.
    */
   async release(): Promise<void> {
     const { servers, guards } = this.target;

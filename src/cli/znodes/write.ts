@@ -54,7 +54,7 @@ export function namingCheck(command: 'ls' | 'get', path: string): (error: unknow
   };
 }
 
-/** Runs a write that creates the missing parents first, and reports if it may have ended between. */
+/** Runs a write that creates the missing parents first, and reports a partial effect. */
 function reportingParents<T>(
   run: ZnodeRun,
   { acl, sequential }: CreateArguments,
