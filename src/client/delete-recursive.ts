@@ -84,7 +84,7 @@ class ListedDeletion {
         for await (const found of walk(this.zk, this.root, this.options)) paths.push(found);
         paths.reverse();
         if (paths.length === 0 || (round === 1 && (await this.deleteAtOnce(paths)))) return;
-        if (round === 1) await Promise.all([this.checkPolicy(), this.checkAcls(paths)]);
+        if (round === 1) await Promise.all([this.checkPolicy(paths), this.checkAcls(paths)]);
         if (await this.deleteEach(paths, round === ROUNDS_MAX)) return;
       }
     } catch (error) {
@@ -112,7 +112,7 @@ class ListedDeletion {
     }
   }
 
-  private async checkPolicy(): Promise<void> {
+  private async checkPolicy(paths: readonly string[]): Promise<void> {
     const { engine, root: path } = this;
     const absolute = engine.session.options.chroot + (path === '/' ? '' : path);
     const call = new Call(Op.getData, RULES_PATH + absolute, (reader) => {
@@ -126,11 +126,13 @@ class ListedDeletion {
       .enqueue<SubtreeRules | null>(call, this.options)
       .catch(ignoring([Err.noNode, Err.noAuth, Err.badArguments], null));
     if (rules === null || (rules.protectedBy === null && !rules.forbidsDelete)) return;
+    // The entry that forbids deletes may name a path that has no znode.
+    if (rules.protectedBy === null) return inWindows(paths, (one) => this.probe(one));
     const note = 'the tenant policy does not let this client delete all of it';
     throw errorOf({ code: Err.noAuth, operation: 'deleteRecursive', path, note });
   }
 
-  /** The server judges each restrictive ACL once, in a multi that cannot succeed. */
+  /** The server judges each restrictive ACL once. */
   private async checkAcls(paths: readonly string[]): Promise<void> {
     const { zk, options } = this;
     const children = new Map<string, string>();
@@ -144,9 +146,14 @@ class ListedDeletion {
       const key = JSON.stringify(acl ?? parent);
       if (isOpen || judged.has(key)) return;
       judged.add(key);
-      const probe = zk.multi().delete(child).delete(child).commit(options);
-      await probe.catch(ignoring([...OUTDATED, ...REFUSED_MULTI], null));
+      await this.probe(child);
     });
+  }
+
+  /** Throws if the server would deny the delete. The multi cannot succeed, so it changes nothing. */
+  private async probe(path: string): Promise<void> {
+    const twice = this.zk.multi().delete(path).delete(path).commit(this.options);
+    await twice.catch(ignoring([...OUTDATED, ...REFUSED_MULTI], null));
   }
 
   /** False if a znode has new children. The server applies pipelined deletes in order. */

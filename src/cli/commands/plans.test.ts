@@ -1,6 +1,6 @@
 /** Copies, moves and undos under a tenant policy. */
 import { writeFileSync } from 'node:fs';
-import { afterAll, expect, it, vi } from 'vitest';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { connect } from '../../entry/client.ts';
 import { memberOf, RawSession } from '../../entry/tenants.test-helper.ts';
 import { Op } from '../../protocol/constants.ts';
@@ -30,6 +30,7 @@ const paths = {
   '/bytes': { access: ALL, bytes: 20 },
   '/nested': { access: ALL },
   '/nested/app/secret': { access: {} },
+  '/nested/large/kept': { access: { shop: 'r' } },
   '/moving': { access: ALL, znodes: 7 },
   '/kept': { access: ALL, protect: true },
   '/shared': { access: {}, znodes: 50 },
@@ -275,4 +276,18 @@ it('tells a tenant the usage of a limit only if it may read or fill that subtree
   expect(await limitsAt('/others')).toEqual([]);
   expect(await limitsAt('/')).not.toContain('/others');
   await shop.close();
+});
+
+it('lets the client delete a large subtree unless a forbidden znode exists', async () => {
+  const auth = [{ scheme: 'digest', auth: 'shop:pw' }];
+  const shop = await connect(server, { auth, maxRequestBytes: 200 });
+  onTestFinished(() => shop.close());
+  const names = ['kept', 'kept/a', ...'abcdefghij'];
+  for (const name of names) await zk.createRecursive(`/nested/large/${name}`);
+  const refusal = { name: 'NoAuthError', isOutcomeUnknown: false };
+  await expect(shop.deleteRecursive('/nested/large')).rejects.toMatchObject(refusal);
+  expect(await zk.getAllChildrenNumber('/nested/large')).toBe(names.length);
+  await zk.deleteRecursive('/nested/large/kept');
+  await shop.deleteRecursive('/nested/large');
+  expect(await zk.exists('/nested/large')).toBeNull();
 });
