@@ -32,7 +32,7 @@ for (const [name, pathOf] of Object.entries(LOADS)) {
     return input.at;
   });
   const out = new Writer();
-  const cpuNs = (asker: ReadCaller): number => {
+  const cpuNs = (caller: ReadCaller): number => {
     const before = process.cpuUsage();
     for (let round = 0; round < ROUNDS; round++) {
       for (let i = 0; i < READS; i++) {
@@ -41,7 +41,7 @@ for (const [name, pathOf] of Object.entries(LOADS)) {
           input.bytes,
           ends[i - 1] ?? 0,
           ends[i]!,
-          asker,
+          caller,
           out,
         );
         if (error !== 0) throw new Error('a read failed');

@@ -67,8 +67,8 @@ export class Archive {
       catalog.joinAcrossLosses();
       await catalog.traceChains(objects);
       const origins = await listOrigins(store, cluster);
-      const sightings = origins.length === 0 ? [] : await listSightings(store, cluster);
-      histories.push(...historiesOf(catalog, origins, nowMs, storeNowMs, sightings));
+      const parentEnds = origins.length === 0 ? [] : await listSightings(store, cluster);
+      histories.push(...historiesOf(catalog, origins, nowMs, storeNowMs, parentEnds));
     }
     histories.sort((a, b) => a.writtenMs - b.writtenMs);
     for (const [i, history] of histories.slice(0, -1).entries()) {

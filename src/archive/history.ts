@@ -27,7 +27,7 @@ export interface ArchivedHistory extends Chain {
   /** The ensembles whose data it was restored or rescued from. */
   readonly origins: readonly OriginRecord[];
   /** Where their histories ended when this one began. Versions before 0.6.0 record none. */
-  readonly sightings: readonly ParentEndRecord[];
+  readonly parentEnds: readonly ParentEndRecord[];
   /** The machines that uploaded its own objects. Version 0.2.0 does not record them. */
   readonly hosts: readonly UploaderHost[];
   /** It has no transaction, and an ensemble has uploaded another history since. */
@@ -39,7 +39,7 @@ export function historiesOf(
   origins: readonly OriginRecord[],
   nowMs: number,
   storeNowMs?: number,
-  sightings: readonly ParentEndRecord[] = [],
+  parentEnds: readonly ParentEndRecord[] = [],
 ): ArchivedHistory[] {
   const dates = { nowMs, storeNowMs };
   const { cluster } = catalog;
@@ -75,7 +75,7 @@ export function historiesOf(
         ...one,
         sinceMs: uploadedMs(one.sinceMs, one.storedMs, dates),
       })),
-      sightings,
+      parentEnds,
       hosts: hosts.filter(({ writer }) => writers.has(writer)),
     };
   });
@@ -112,15 +112,15 @@ export function replaces(
   history: ArchivedHistory,
   nowMs: number,
 ): boolean {
-  const sightings = successor.sightings.filter(({ parent }) => parent === history.cluster);
-  if (sightings.some((one) => hasUploadedSince(history, one))) return false;
+  const parentEnds = successor.parentEnds.filter(({ parent }) => parent === history.cluster);
+  if (parentEnds.some((one) => hasUploadedSince(history, one))) return false;
   // An origin in the future proves nothing alone, because its writer's clock may have been ahead.
   // If the reader's clock is behind instead, `writtenMs` may have ignored correct dates.
   const isLater = ({ sinceMs }: OriginRecord): boolean =>
     isInFuture(sinceMs, nowMs)
-      ? sightings.length > 0 && history.own.every(({ writtenMs }) => sinceMs > writtenMs)
+      ? parentEnds.length > 0 && history.own.every(({ writtenMs }) => sinceMs > writtenMs)
       : sinceMs > history.writtenMs;
-  const hasStopped = sightings.length > 0 && sightings.every((one) => endsAsSeen(history, one));
+  const hasStopped = parentEnds.length > 0 && parentEnds.every((one) => endsAsSeen(history, one));
   const since = successor.origins.filter(({ parent }) => parent === history.cluster);
   return successor.ranges.length > 0 && since.length > 0 && (hasStopped || since.every(isLater));
 }

@@ -20,7 +20,7 @@ export async function removeHistory(
   onProgress: OnProgress,
   onWarning: (text: string) => void,
 ): Promise<number> {
-  const { id, cluster, own, origins, sightings, hosts } = history;
+  const { id, cluster, own, origins, parentEnds, hosts } = history;
   if (archive.isExtended(history, nowMs)) {
     const advice = `Stop its ensemble, and wait ${SILENCE_MS / 1_000} seconds`;
     throw unusable(archive.name, `history ${id} is still being extended`, advice);
@@ -30,7 +30,7 @@ export async function removeHistory(
   const sharedWriters = new Set(others.flatMap(({ objects }) => objects.map((o) => o.writer)));
   const records = [
     ...hosts.filter(({ writer }) => !sharedWriters.has(writer)).map(({ key }) => key),
-    ...(isLast ? [...origins, ...sightings].map(({ key }) => key) : []),
+    ...(isLast ? [...origins, ...parentEnds].map(({ key }) => key) : []),
     ...archive.claims.filter(({ epoch }) => epoch <= history.highestEpoch).map(claimKey),
   ];
   await recordRemoval(archive, history).catch((error: unknown) => {

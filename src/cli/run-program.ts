@@ -34,20 +34,20 @@ export async function runProgram(
   build: (terminal: Terminal, setExitCode: (code: number) => void) => Command,
   translate: (program: Command) => readonly string[] = () => args,
 ): Promise<number> {
-  const printed = new SuggestedCommandRewriter(target);
+  const rewriter = new SuggestedCommandRewriter(target);
   // A guess, for arguments that cannot be parsed.
-  const failures = new JsonErrorReporter(printed.terminal, args.includes('--json'));
-  const { terminal } = failures;
+  const errorReporter = new JsonErrorReporter(rewriter.terminal, args.includes('--json'));
+  const { terminal } = errorReporter;
   let code: number = ExitCode.ok;
   try {
     const program = build(terminal, (result) => {
       code = result;
     });
-    printed.follow(program);
+    rewriter.follow(program);
     let runsServers = false;
     let restoreOwners = (): void => {};
     program.hook('preAction', (_, command) => {
-      failures.isEnabled = command.opts().json === true;
+      errorReporter.isEnabled = command.opts().json === true;
       runsServers = SERVER_COMMANDS.includes(command.name());
     });
     // A command's own hooks run in order, so this one sees the directories from `--config`.
@@ -68,7 +68,7 @@ export async function runProgram(
       code = failure.code;
     }
   }
-  failures.end(code);
+  errorReporter.end(code);
   return code;
 }
 

@@ -16,8 +16,8 @@ export interface Answer {
  * Sends a four-letter word on a separate connection, and returns the reply. Null if the server is
  * unreachable or sends nothing within two seconds.
  */
-export function ask(engine: SessionDriver, server: Peer, word: string): Promise<Answer | null> {
-  const { clock } = engine;
+export function ask(driver: SessionDriver, server: Peer, word: string): Promise<Answer | null> {
+  const { clock } = driver;
   return new Promise((resolve) => {
     const decoder = new TextDecoder();
     let text = '';
@@ -27,7 +27,7 @@ export function ask(engine: SessionDriver, server: Peer, word: string): Promise<
       stopTimer();
       resolve(text === '' ? null : { text, tookMs });
     };
-    let end = engine.dialBeside(
+    let end = driver.dialBeside(
       server,
       (stream) => {
         end = () => stream.destroy();

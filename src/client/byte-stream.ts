@@ -35,16 +35,16 @@ export function isByteStream(data: unknown, as: As | undefined): data is ByteStr
  * stream fails, is too long or times out.
  */
 export async function readStream(
-  engine: SessionDriver,
+  driver: SessionDriver,
   call: { readonly operation: string; readonly path: string | null },
   stream: ByteStream,
-  { signal, timeoutMs = engine.timeoutMs }: CallOptions,
+  { signal, timeoutMs = driver.timeoutMs }: CallOptions,
 ): Promise<Uint8Array> {
   if (taken.has(stream)) {
     throw new TypeError('this stream has been read before: each call needs a new one');
   }
   taken.add(stream);
-  const bytesMax = engine.session.options.requestBytesMax;
+  const bytesMax = driver.session.options.requestBytesMax;
   const late = (): Error => {
     const note = 'the data stream did not end before the timeout';
     return errorOf({ ...call, code: Err.operationTimeout, note });
@@ -53,7 +53,7 @@ export async function readStream(
     const note = tooLong(`more than ${bytesMax}`, bytesMax);
     return errorOf({ ...call, code: Err.badArguments, note });
   };
-  return within(engine, { signal, timeoutMs }, late, (own) =>
+  return within(driver, { signal, timeoutMs }, late, (own) =>
     unlessAborted(collect(stream, bytesMax, overflow, own), own),
   );
 }

@@ -48,7 +48,7 @@ export function failureOf(call: Call, context: FailureContext): ZooKeeperError {
   return errorOf(note === null ? { ...details, chroot } : { ...details, chroot, note });
 }
 
-/** A client or its engine. */
+/** A client or its driver. */
 interface Connection {
   readonly state: SessionState;
   readonly server: string | null;

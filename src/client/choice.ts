@@ -29,30 +29,30 @@ interface Candidate {
  * working server for one that is down would return at once, and leave again.
  */
 export async function choose(
-  engine: SessionDriver,
+  driver: SessionDriver,
   servers: readonly Peer[],
   choice: ServerChoice,
   prng: Prng,
 ): Promise<readonly Peer[]> {
-  const { server: present } = engine.session;
+  const { server: present } = driver.session;
   const isPresent = (server: Peer): boolean => present !== null && isAmong([server], present);
   const own = servers.filter(isPresent);
   if (choice === 'any' && own.length > 0) return servers;
   const others = prng.shuffled(servers.filter((server) => !isPresent(server)));
   const asked = [...own, ...others.slice(0, ASKED_MAX)];
   const times = choice === 'nearest' ? ASKED_FOR_DISTANCE : 1;
-  const answers = await Promise.all(asked.map((server) => look(engine, server, times)));
+  const answers = await Promise.all(asked.map((server) => look(driver, server, times)));
   const able = answers.filter((one) => one !== null);
   if (choice === 'nearest') return nearest(able);
   return choice === 'any' ? able.map(({ server }) => server) : leastLoaded(able, isPresent, prng);
 }
 
 /** Probes a server. Null if it is not serving. */
-async function look(engine: SessionDriver, server: Peer, times: number): Promise<Candidate | null> {
+async function look(driver: SessionDriver, server: Peer, times: number): Promise<Candidate | null> {
   let last: Answer | null = null;
   let tookMs = Number.POSITIVE_INFINITY;
   for (let i = 0; i < times; i++) {
-    last = await ask(engine, server, 'srvr');
+    last = await ask(driver, server, 'srvr');
     if (last === null || last.text.includes('not currently serving')) return null;
     tookMs = Math.min(tookMs, last.tookMs);
   }

@@ -51,67 +51,67 @@ export class Client extends Operations {
   private readonly closeListeners: Listeners<void> = new Listeners();
   private reason: ZooKeeperError | null = null;
   private closing: Promise<void> | null = null;
-  private readonly escape: WritableServerSearch;
+  private readonly writableSearch: WritableServerSearch;
   private readonly feeds: ChangeFeeds;
   private readonly extensions: KeeperExtensions;
 
   constructor(
-    engine: SessionDriver,
+    driver: SessionDriver,
     chroot: string,
     prng: Prng,
     defaultAcl: readonly AclEntry[] = OPEN_ACL,
-    clock: Clock = engine.clock,
+    clock: Clock = driver.clock,
   ) {
-    super(engine, chroot, defaultAcl);
+    super(driver, chroot, defaultAcl);
     this.clock = clock;
     this.prng = prng;
-    this.escape = new WritableServerSearch(engine);
-    this.feeds = new ChangeFeeds(engine);
+    this.writableSearch = new WritableServerSearch(driver);
+    this.feeds = new ChangeFeeds(driver);
     FEEDS.set(this, this.feeds);
-    this.extensions = new KeeperExtensions(engine);
-    INSTRUMENTATION.set(this, engine.observers);
-    engine.onState = (change) => this.changed(change);
-    engine.start();
+    this.extensions = new KeeperExtensions(driver);
+    INSTRUMENTATION.set(this, driver.instrumentation);
+    driver.onState = (change) => this.changed(change);
+    driver.start();
   }
 
   /** The current state of the session; see {@link SessionState}. */
   get state(): SessionState {
-    return this.engine.session.state;
+    return this.driver.session.state;
   }
 
   /** 0 while there is no session. */
   get sessionId(): bigint {
-    return this.engine.session.sessionId;
+    return this.driver.session.sessionId;
   }
 
   /** The timeout that the server granted, or the requested one while there is no session. */
   get sessionTimeoutMs(): number {
-    return this.engine.session.liveness.timeoutMs;
+    return this.driver.session.timeouts.timeoutMs;
   }
 
   /** The server that the client is connected or connecting to; null between attempts. */
   get server(): string | null {
-    return this.engine.server;
+    return this.driver.server;
   }
 
   /** Why the last connection or attempt failed; null while the client is connected. */
   get connectionError(): ConnectionError | null {
-    return this.engine.connectionError;
+    return this.driver.connectionError;
   }
 
   /** Whether the server has lost its quorum and serves only reads, which may be stale. */
   get isReadOnly(): boolean {
-    return this.engine.session.isReadOnly;
+    return this.driver.session.isReadOnly;
   }
 
   /** The zxid of the newest state that this session has seen. */
   get lastZxid(): number {
-    return this.engine.session.lastZxid;
+    return this.driver.session.lastZxid;
   }
 
   /** The number of calls that are waiting for a reply. */
   get pendingCalls(): number {
-    return this.engine.session.pendingCalls;
+    return this.driver.session.pendingCalls;
   }
 
   /** The error that made the client close itself, or null. */
@@ -124,10 +124,10 @@ export class Client extends Operations {
    * that run at the same rate. 0 or less if it may have expired or is being closed.
    */
   get sessionSafeMs(): number {
-    const { liveness, sessionId } = this.engine.session;
+    const { timeouts, sessionId } = this.driver.session;
     if (sessionId === 0n || this.closing !== null) return 0;
-    const nowMs = this.engine.checkClock();
-    return liveness.provenMs + liveness.timeoutMs - nowMs;
+    const nowMs = this.driver.checkClock();
+    return timeouts.provenMs + timeouts.timeoutMs - nowMs;
   }
 
   /** Calls `listener` on `close`, before the session ends. Returns a function that unsubscribes. */
@@ -157,8 +157,8 @@ export class Client extends Operations {
     const limits = checkOptions('connected', options, CALL_RULES);
     if (this.state === 'connected') return;
     if (this.state === 'closed') throw this.reason ?? closedError();
-    const late = (): Error => connectTimeout(this.engine, limits.timeoutMs ?? 0);
-    await within(this.engine, limits, late, (signal) => waitForConnection(this, signal));
+    const late = (): Error => connectTimeout(this.driver, limits.timeoutMs ?? 0);
+    await within(this.driver, limits, late, (signal) => waitForConnection(this, signal));
   }
 
   /**
@@ -167,17 +167,17 @@ export class Client extends Operations {
    */
   async followMembers(options: FollowOptions = {}): Promise<() => void> {
     const checked = checkOptions('followMembers', options, FOLLOW_RULES);
-    const following = new ServerListUpdater(this, this.engine, this.prng.fork(), checked);
+    const serverListUpdater = new ServerListUpdater(this, this.driver, this.prng.fork(), checked);
     const late = (): Error => timeoutOf(this, { operation: 'followMembers', path: null });
     try {
-      await within(this.engine, checked, late, (signal) =>
-        unlessAborted(following.look(signal), signal),
+      await within(this.driver, checked, late, (signal) =>
+        unlessAborted(serverListUpdater.look(signal), signal),
       );
     } catch (error) {
-      following.stop();
+      serverListUpdater.stop();
       throw error;
     }
-    return () => following.stop();
+    return () => serverListUpdater.stop();
   }
 
   /**
@@ -193,7 +193,7 @@ export class Client extends Operations {
 
   /** Whether the current server has change streams. */
   async supportsChanges(options?: CallOptions): Promise<boolean> {
-    return (await probe(this.engine, options)) !== null;
+    return (await probe(this.driver, options)) !== null;
   }
 
   /**
@@ -234,7 +234,7 @@ export class Client extends Operations {
     const checked = checkOptions(call.operation, options, CREATE_RECURSIVE_RULES);
     const limits = this.deadlineOf(checked);
     const whole = isByteStream(data, checked.as)
-      ? await readStream(this.engine, call, data, limits)
+      ? await readStream(this.driver, call, data, limits)
       : data;
     return createRecursive(this, this.extensions, path, whole as Sendable<A>, checked, limits);
   }
@@ -272,17 +272,17 @@ export class Client extends Operations {
 
   /** The quota of a subtree and its usage; null if it has no quota. */
   getQuota(path: string, options?: CallOptions): Promise<Quota | null> {
-    return getQuota(this.engine, this.chroot, path, options);
+    return getQuota(this.driver, this.chroot, path, options);
   }
 
   /** Sets the quota of a subtree. An omitted limit is unlimited. */
   setQuota(path: string, limits: QuotaLimits, options?: CallOptions): Promise<void> {
-    return setQuota(this.engine, this.chroot, path, limits, options);
+    return setQuota(this.driver, this.chroot, path, limits, options);
   }
 
   /** Removes the quota of a subtree. */
   removeQuota(path: string, options?: CallOptions): Promise<void> {
-    return removeQuota(this.engine, this.chroot, path, options);
+    return removeQuota(this.driver, this.chroot, path, options);
   }
 
   /**
@@ -297,7 +297,7 @@ export class Client extends Operations {
       follow = resolve;
     });
     this.closeListeners.tell();
-    follow(this.engine.close(new Call(Op.closeSession, '', nothing)));
+    follow(this.driver.close(new Call(Op.closeSession, '', nothing)));
     return this.closing;
   }
 
@@ -307,7 +307,7 @@ export class Client extends Operations {
 
   /** The state, the session id as a decimal string, and the server. */
   toJSON(): object {
-    return this.engine.toJSON();
+    return this.driver.toJSON();
   }
 
   static {
@@ -316,7 +316,7 @@ export class Client extends Operations {
 
   /** One deadline for all requests of a method. */
   private deadlineOf(options: CallOptions): CallOptions {
-    return withOneDeadline(this.engine, limitsOf(options));
+    return withOneDeadline(this.driver, limitsOf(options));
   }
 
   private listingOf<A extends As>(
@@ -330,10 +330,10 @@ export class Client extends Operations {
     if (change.state === 'closed' && change.code !== 0) {
       const cause = change.cause?.cause instanceof LoginError ? change.cause.cause : undefined;
       const why = cause?.message ?? 'check the auth and sasl options';
-      const note = `authentication with ${serversOf(this.engine)} failed; ${why}`;
+      const note = `authentication with ${serversOf(this.driver)} failed; ${why}`;
       this.reason = errorOf({ code: change.code, operation: 'connect', path: null, note, cause });
     }
-    this.escape.look();
+    this.writableSearch.look();
     this.feeds.changed(change, this.reason);
     this.states.tell(change);
   }
@@ -362,9 +362,9 @@ function serversOf({ session }: SessionDriver): string {
   return session.options.hosts.map(addressText).join(',') + session.options.chroot;
 }
 
-function connectTimeout(engine: SessionDriver, timeoutMs: number): ZooKeeperError {
-  const problem = `no session with ${serversOf(engine)} after ${Math.round(timeoutMs)} ms`;
-  const note = `${problem}; ${engine.describeConnection()}`;
-  const cause = engine.connectionError?.cause;
+function connectTimeout(driver: SessionDriver, timeoutMs: number): ZooKeeperError {
+  const problem = `no session with ${serversOf(driver)} after ${Math.round(timeoutMs)} ms`;
+  const note = `${problem}; ${driver.describeConnection()}`;
+  const cause = driver.connectionError?.cause;
   return errorOf({ code: Err.operationTimeout, operation: 'connect', path: null, note, cause });
 }

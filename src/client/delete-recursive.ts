@@ -62,16 +62,16 @@ async function inWindows<T>(items: readonly T[], step: (item: T) => Promise<void
 /** Lists a subtree, and deletes it with ZooKeeper's own requests. */
 class ListedDeletion {
   private readonly zk: Operations;
-  private readonly engine: KeeperExtensions['engine'];
+  private readonly driver: KeeperExtensions['driver'];
   private readonly root: string;
   private readonly options: CallOptions;
   private deleted = 0;
   /** A write has got no reply. */
   private isInDoubt = false;
 
-  constructor(zk: Operations, { engine }: KeeperExtensions, root: string, options: CallOptions) {
+  constructor(zk: Operations, { driver }: KeeperExtensions, root: string, options: CallOptions) {
     this.zk = zk;
-    this.engine = engine;
+    this.driver = driver;
     this.root = root;
     this.options = options;
   }
@@ -94,7 +94,7 @@ class ListedDeletion {
 
   /** False if single deletes may still succeed. */
   private async deleteAtOnce(paths: readonly string[]): Promise<boolean> {
-    const { chroot, requestBytesMax } = this.engine.session.options;
+    const { chroot, requestBytesMax } = this.driver.session.options;
     const multi = this.zk.multi();
     let bytes = PART_BYTES;
     for (const path of paths) {
@@ -113,8 +113,8 @@ class ListedDeletion {
   }
 
   private async checkPolicy(paths: readonly string[]): Promise<void> {
-    const { engine, root: path } = this;
-    const absolute = engine.session.options.chroot + (path === '/' ? '' : path);
+    const { driver, root: path } = this;
+    const absolute = driver.session.options.chroot + (path === '/' ? '' : path);
     const call = new Call(Op.getData, RULES_PATH + absolute, (reader) => {
       const data = reader.buffer();
       // A real znode at that path has a zxid.
@@ -122,7 +122,7 @@ class ListedDeletion {
       return isRules ? JSON.parse(utf8Decode(data, 0, data.length)) : null;
     });
     call.isAbsolute = true;
-    const rules = await engine
+    const rules = await driver
       .enqueue<SubtreeRules | null>(call, this.options)
       .catch(ignoring([Err.noNode, Err.noAuth, Err.badArguments], null));
     if (rules === null || (rules.protectedBy === null && !rules.forbidsDelete)) return;

@@ -58,7 +58,7 @@ export class SessionDriver {
   /** Called on each state change, before any code that awaits it resumes. */
   onState: (change: StateChange) => void = () => {};
   readonly usesTls: boolean;
-  readonly observers: Instrumentation;
+  readonly instrumentation: Instrumentation;
   private readonly network: Pick<Network, 'connect'>;
   private readonly sessionNetwork: Pick<Network, 'connect'>;
   private readonly diagnostics: Diagnostics | null;
@@ -106,8 +106,8 @@ export class SessionDriver {
     this.diagnostics = deps.diagnostics;
     this.tracer = deps.diagnostics?.callTracer;
     this.timeoutMs = deps.timeoutMs;
-    this.observers = { log: deps.log, waitTracer: deps.diagnostics?.waitTracer };
-    INSTRUMENTATION.set(this, this.observers);
+    this.instrumentation = { log: deps.log, waitTracer: deps.diagnostics?.waitTracer };
+    INSTRUMENTATION.set(this, this.instrumentation);
   }
 
   get state(): SessionState {
@@ -125,7 +125,7 @@ export class SessionDriver {
     return server === null ? null : addressText(server);
   }
 
-  /** Every recipe and watch refers to its engine, whose fields include bigints and credentials. */
+  /** Every recipe and watch refers to its driver, whose fields include bigints and credentials. */
   toJSON(): object {
     const { state, sessionId } = this.session;
     return { state, sessionId: String(sessionId), server: this.server };
@@ -339,7 +339,7 @@ export class SessionDriver {
     const peer = session.server === null ? null : `${session.server.host}:${session.server.port}`;
     const record = { state, sessionId, server: peer, code };
     this.diagnostics?.state(loggable(cause === null ? record : { ...record, cause }));
-    this.observers.log?.changed(change, state === 'lost' ? before.sessionId : sessionId);
+    this.instrumentation.log?.changed(change, state === 'lost' ? before.sessionId : sessionId);
     this.onState(change);
   }
 
@@ -381,7 +381,8 @@ export class SessionDriver {
     this.lastFailure = new ConnectionError(kind, this.address, cause);
     this.address = null;
     // The end of an established connection is logged with its state change.
-    if (this.reported.state !== 'connected') this.observers.log?.attemptFailed(this.lastFailure);
+    if (this.reported.state !== 'connected')
+      this.instrumentation.log?.attemptFailed(this.lastFailure);
   }
 
   private recordDrop(): void {

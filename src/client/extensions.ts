@@ -24,14 +24,14 @@ const NO_FLAGS = new Uint8Array(0);
  * connection on an unknown request, so each connection is asked, but only when a call needs it.
  */
 export class KeeperExtensions {
-  readonly engine: SessionDriver;
+  readonly driver: SessionDriver;
   private flags: Uint8Array = NO_FLAGS;
   /** The connection that `flags` describes. */
   private connection = -1;
   private isPrefetching = false;
 
-  constructor(engine: SessionDriver) {
-    this.engine = engine;
+  constructor(driver: SessionDriver) {
+    this.driver = driver;
   }
 
   /** Whether the current connection is known to have the feature. Sends nothing. */
@@ -47,7 +47,7 @@ export class KeeperExtensions {
       await this.discover(limits);
     } catch (error) {
       if (!(error instanceof ZooKeeperError) || error === limits.signal?.reason) throw error;
-      const note = this.engine.session.isClosed ? {} : { note: this.engine.describeConnection() };
+      const note = this.driver.session.isClosed ? {} : { note: this.driver.describeConnection() };
       throw errorOf({ code: error.code, operation: 'getData', path, cause: error, ...note });
     }
     return this.has(feature);
@@ -66,7 +66,7 @@ export class KeeperExtensions {
   /** Sends a call at once. `has` must have returned true in the same synchronous step. */
   send<T>(call: Call, limits: CallOptions): Promise<T> {
     call.isExtension = true;
-    return this.engine.enqueue(call, limits);
+    return this.driver.enqueue(call, limits);
   }
 
   /** Sends a call if the server has the feature. After a move, it asks the new server first. */
@@ -89,11 +89,11 @@ export class KeeperExtensions {
   }
 
   private get isKnown(): boolean {
-    return this.connection === this.engine.session.connection;
+    return this.connection === this.driver.session.connection;
   }
 
   private async discover(limits: CallOptions): Promise<void> {
-    const { session } = this.engine;
+    const { session } = this.driver;
     const call = new Call(Op.getData, KeeperPath.featureFlags, (reader) => {
       const flags = reader.buffer()?.slice() ?? NO_FLAGS;
       // A real znode at that path has a zxid, and says nothing about the server.
@@ -102,7 +102,7 @@ export class KeeperExtensions {
     });
     call.isAbsolute = true;
     try {
-      await this.engine.enqueue(call, limits);
+      await this.driver.enqueue(call, limits);
     } catch (error) {
       if (!(error instanceof NoNodeError || error instanceof NoAuthError || call.isCut))
         throw error;

@@ -180,18 +180,18 @@ it('dynamic observers stay known when a server does not answer mbrs', async () =
   };
   const learnHosts = vi.fn();
   const session = { server, state: 'connected', learnHosts };
-  const engine = { clock: new NodeClock(), session, dialBeside, perform: () => {} };
+  const driver = { clock: new NodeClock(), session, dialBeside, perform: () => {} };
   const data = 'server.1=a:2:3:participant;1';
   const zk = { onState: () => () => {}, getConfig: async () => ({ data }) };
-  const following = new ServerListUpdater(
+  const serverListUpdater = new ServerListUpdater(
     zk as never,
-    engine as unknown as SessionDriver,
+    driver as unknown as SessionDriver,
     new Prng(1),
     {},
   );
-  onTestFinished(() => following.stop());
+  onTestFinished(() => serverListUpdater.stop());
   for (const next of [{ srvr: 'quoll' }, {}, { srvr: 'quoll', mbrs: '' }]) {
-    await following.look();
+    await serverListUpdater.look();
     const ports = learnHosts.mock.lastCall?.[0].map(({ port }: { port: number }) => port);
     expect(ports).toEqual([1, 7]);
     answers = next as Record<string, string>;

@@ -36,7 +36,7 @@ type Followed = Operations & {
  */
 export class ServerListUpdater {
   private readonly zk: Followed;
-  private readonly engine: SessionDriver;
+  private readonly driver: SessionDriver;
   private readonly prng: Prng;
   private readonly options: FollowOptions;
   private readonly stopListening: () => void;
@@ -48,9 +48,9 @@ export class ServerListUpdater {
   /** Counts lookups. If they overlap, only the last one is applied. */
   private looks = 0;
 
-  constructor(zk: Followed, engine: SessionDriver, prng: Prng, options: FollowOptions) {
+  constructor(zk: Followed, driver: SessionDriver, prng: Prng, options: FollowOptions) {
     this.zk = zk;
-    this.engine = engine;
+    this.driver = driver;
     this.prng = prng;
     this.options = options;
     this.stopListening = zk.onState(({ state }) => {
@@ -63,14 +63,14 @@ export class ServerListUpdater {
     this.looks += 1;
     const look = this.looks;
     this.plan(this.prng.between(LOOK_EVERY_MS / 2, LOOK_EVERY_MS));
-    const configured = membersIn((await this.zk.getConfig({ signal })).data, this.engine.usesTls);
+    const configured = membersIn((await this.zk.getConfig({ signal })).data, this.driver.usesTls);
     if (configured.length === 0) return;
     this.joined = (await this.askWhoJoined()) ?? this.joined;
     const members = [...configured, ...this.joined];
     const { prefer, choose: choice = 'any' } = this.options;
     const isAnyGood = prefer === undefined && choice === 'any';
     const wanted = isAnyGood ? [] : members.filter(prefer ?? all);
-    const preferred = await choose(this.engine, wanted, choice, this.prng);
+    const preferred = await choose(this.driver, wanted, choice, this.prng);
     if (look !== this.looks) return;
     // No preferred server exists, is serving or replied in time. That may change soon.
     if (!isAnyGood && preferred.length === 0) this.plan(MOVE_EVERY_MS);
@@ -85,21 +85,21 @@ export class ServerListUpdater {
   }
 
   private arrived(): void {
-    const leftMs = this.movedMs + MOVE_EVERY_MS - this.engine.clock.monotonicMs();
+    const leftMs = this.movedMs + MOVE_EVERY_MS - this.driver.clock.monotonicMs();
     if (leftMs > 0) this.plan(leftMs);
     else this.lookAgain();
   }
 
   private plan(delayMs: number): void {
     this.stopTimer();
-    this.stopTimer = this.engine.clock.after(delayMs, () => this.lookAgain());
+    this.stopTimer = this.driver.clock.after(delayMs, () => this.lookAgain());
   }
 
   /** After a failure, the timer or the next connection triggers another lookup. */
   private lookAgain(): void {
     this.look().catch((error: unknown) => {
-      if (this.engine.session.state === 'connected')
-        warnOfRetry(this.engine, 'followMembers', error);
+      if (this.driver.session.state === 'connected')
+        warnOfRetry(this.driver, 'followMembers', error);
     });
   }
 
@@ -108,21 +108,21 @@ export class ServerListUpdater {
    * ZooKeeper would log `mbrs` as a malformed request.
    */
   private async askWhoJoined(): Promise<readonly MemberServer[] | null> {
-    const { server } = this.engine.session;
+    const { server } = this.driver.session;
     if (server === null) return null;
-    const who = await ask(this.engine, server, 'srvr');
+    const who = await ask(this.driver, server, 'srvr');
     if (who === null) return null;
     if (!who.text.includes('quoll')) return [];
-    const answer = await ask(this.engine, server, 'mbrs');
+    const answer = await ask(this.driver, server, 'mbrs');
     return answer === null ? null : joinedIn(answer.text);
   }
 
   private go(members: readonly Peer[], preferred: readonly Peer[]): void {
-    const { session, clock } = this.engine;
+    const { session, clock } = this.driver;
     const nowMs = clock.monotonicMs();
     this.stopWaiting();
     session.learnHosts(members, preferred, nowMs);
-    this.engine.perform();
+    this.driver.perform();
     const { server, state } = session;
     if (state !== 'connected' || server === null) this.movedMs = nowMs;
     else if (preferred.length > 0 && !isAmong(preferred, server)) {

@@ -21,13 +21,13 @@ export type ReadResult<T> =
  * `const [a, names] = await zk.multiRead().getData('/a').getChildren('/').run()`
  */
 export class MultiRead<R extends readonly unknown[] = []> {
-  private readonly engine: SessionDriver;
+  private readonly driver: SessionDriver;
   private readonly chroot: string;
   private readonly writer: Writer = new Writer();
   private readonly parts: Call[] = [];
 
-  constructor(engine: SessionDriver, chroot: string) {
-    this.engine = engine;
+  constructor(driver: SessionDriver, chroot: string) {
+    this.driver = driver;
     this.chroot = chroot;
   }
 
@@ -51,7 +51,7 @@ export class MultiRead<R extends readonly unknown[] = []> {
     const call = new Call(Op.multiRead, '', readResults);
     call.body = bodyOf(this.writer);
     call.context = [...this.parts];
-    return this.engine.submit(call, options);
+    return this.driver.submit(call, options);
   }
 
   private add(part: Call): void {

@@ -36,15 +36,15 @@ const END = { type: -1, done: true, err: -1 } as const;
  * `const [path, stat] = await zk.multi().create('/a').setData('/b', '1').commit()`
  */
 export class Multi<R extends readonly unknown[] = []> {
-  private readonly engine: SessionDriver;
+  private readonly driver: SessionDriver;
   private readonly chroot: string;
   private readonly defaultAcl: readonly AclEntry[];
   private readonly writer: Writer = new Writer();
   private readonly parts: Call[] = [];
 
-  constructor(engine: SessionDriver, chroot: string, defaultAcl: readonly AclEntry[]) {
+  constructor(driver: SessionDriver, chroot: string, defaultAcl: readonly AclEntry[]) {
     this.defaultAcl = defaultAcl;
-    this.engine = engine;
+    this.driver = driver;
     this.chroot = chroot;
   }
 
@@ -111,7 +111,7 @@ export class Multi<R extends readonly unknown[] = []> {
     const call = new Call(Op.multi, '', readResults);
     call.body = bodyOf(this.writer);
     call.context = [...this.parts];
-    return this.engine.submit(call, options);
+    return this.driver.submit(call, options);
   }
 
   private addCreate(

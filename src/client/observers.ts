@@ -7,7 +7,7 @@ export interface Instrumentation {
   readonly waitTracer: Tracer | undefined;
 }
 
-/** By client, and by its engine. */
+/** By client, and by its driver. */
 export const INSTRUMENTATION: WeakMap<object, Instrumentation> = new WeakMap();
 
 /** Runs a recipe's wait for other clients, and publishes it if there is a subscriber. */

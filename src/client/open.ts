@@ -108,7 +108,7 @@ export function openClient(servers: string, given: GivenOptions, world: World): 
   const { sasl } = options;
   const { network, sessionClock: clock = world.clock, diagnostics } = world;
   const login =
-    sasl && typeof sasl === 'object' ? new AsyncLogin(sasl, network, () => engine) : undefined;
+    sasl && typeof sasl === 'object' ? new AsyncLogin(sasl, network, () => driver) : undefined;
   const session = new ClientSession({
     hosts,
     chroot,
@@ -125,7 +125,7 @@ export function openClient(servers: string, given: GivenOptions, world: World): 
     session.credentials.preset(credentialCall(scheme, auth));
   }
   const timeoutMs = options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
-  const engine: SessionDriver = new SessionDriver({
+  const driver: SessionDriver = new SessionDriver({
     session,
     network,
     sessionNetwork: login,
@@ -135,7 +135,7 @@ export function openClient(servers: string, given: GivenOptions, world: World): 
     log: options.logger === undefined ? null : new ClientLog(options.logger, clock),
     timeoutMs,
   });
-  return new Client(engine, chroot, prng, options.acl, world.clock);
+  return new Client(driver, chroot, prng, options.acl, world.clock);
 }
 
 /** Resolves with a connected client. On a timeout or failure the client is closed. */

@@ -120,12 +120,12 @@ export class Operations {
   readonly chroot: string;
   /** The ACL of znodes that are created without one. */
   readonly defaultAcl: readonly AclEntry[];
-  protected readonly engine: SessionDriver;
+  protected readonly driver: SessionDriver;
   private readonly watchers = new WeakMap<object, WatchTarget>();
 
-  constructor(engine: SessionDriver, chroot: string, defaultAcl: readonly AclEntry[]) {
+  constructor(driver: SessionDriver, chroot: string, defaultAcl: readonly AclEntry[]) {
     this.defaultAcl = defaultAcl;
-    this.engine = engine;
+    this.driver = driver;
     this.chroot = chroot;
   }
 
@@ -155,7 +155,7 @@ export class Operations {
     return withOptions('delete', options, VERSION_RULES, (checked) => {
       const call = new Call(Op.delete, path, nothing);
       call.argument = checked.version ?? ANY_VERSION;
-      return this.engine.enqueue(call, checked);
+      return this.driver.enqueue(call, checked);
     });
   }
 
@@ -204,18 +204,18 @@ export class Operations {
 
   /** The number of descendants. */
   getAllChildrenNumber(path: string, options?: CallOptions): Promise<number> {
-    return this.engine.submit(new Call(Op.getAllChildrenNumber, path, readCount), options);
+    return this.driver.submit(new Call(Op.getAllChildrenNumber, path, readCount), options);
   }
 
   /** The paths of this session's ephemerals that start with the string `prefix`. */
   getEphemerals(prefix = '/', options?: CallOptions): Promise<string[]> {
     const call = new Call(Op.getEphemerals, prefix, readPaths);
     call.context = this.chroot;
-    return this.engine.submit(call, options);
+    return this.driver.submit(call, options);
   }
 
   getACL(path: string, options?: CallOptions): Promise<NodeAcl> {
-    return this.engine.submit(new Call(Op.getACL, path, readAcl), options);
+    return this.driver.submit(new Call(Op.getACL, path, readAcl), options);
   }
 
   /** The version is the ACL's own, `aversion`. */
@@ -224,18 +224,18 @@ export class Operations {
       const call = new Call(Op.setACL, path, readStat);
       call.acl = checkValue('setACL', 'acl', acl, Option.acl).map(asRecord);
       call.argument = checked.version ?? ANY_VERSION;
-      return this.engine.enqueue(call, checked);
+      return this.driver.enqueue(call, checked);
     });
   }
 
   /** Later reads of this client see at least what the leader had when it received the sync. */
   sync(path = '/', options?: CallOptions): Promise<void> {
-    return this.engine.submit(new Call(Op.sync, path, nothing), options);
+    return this.driver.submit(new Call(Op.sync, path, nothing), options);
   }
 
   /** The identities that this connection has. */
   whoAmI(options?: CallOptions): Promise<Identity[]> {
-    return this.engine.submit(new Call(Op.whoAmI, '', readIdentities), options);
+    return this.driver.submit(new Call(Op.whoAmI, '', readIdentities), options);
   }
 
   /**
@@ -244,18 +244,18 @@ export class Operations {
    */
   addAuth(scheme: string, auth: Uint8Array | string, options?: CallOptions): Promise<void> {
     return withOptions('addAuth', options, CALL_RULES, (limits) =>
-      this.engine.submitCredential(credentialCall(scheme, auth), limits),
+      this.driver.submitCredential(credentialCall(scheme, auth), limits),
     );
   }
 
   /** Starts a transaction; see {@link Multi}. */
   multi(): Multi {
-    return new Multi(this.engine, this.chroot, this.defaultAcl);
+    return new Multi(this.driver, this.chroot, this.defaultAcl);
   }
 
   /** Starts an atomic group of reads; see {@link MultiRead}. */
   multiRead(): MultiRead {
-    return new MultiRead(this.engine, this.chroot);
+    return new MultiRead(this.driver, this.chroot);
   }
 
   /**
@@ -284,12 +284,12 @@ export class Operations {
   ): Promise<void> {
     const { type, kinds } =
       SELECTIONS[checkValue('removeWatches', 'selection', selection, SELECTION)];
-    const { session } = this.engine;
+    const { session } = this.driver;
     const limits = checkOptions('removeWatches', options, CALL_RULES);
     const hasAny = kinds.some((kind) => session.watching.table.tables[kind].has(path));
     if (!hasAny) throw errorOf({ code: Err.noWatcher, operation: 'removeWatches', path });
     session.dropWatches(path, kinds);
-    this.engine.perform();
+    this.driver.perform();
     await this.removeOnServer(path, type, limits);
   }
 
@@ -298,7 +298,7 @@ export class Operations {
    * removed when this client has no other watcher there.
    */
   unwatch(path: string, watcher: Watcher): void {
-    const { session } = this.engine;
+    const { session } = this.driver;
     const target = this.targetOf(watcher);
     const removed = ONE_SHOT.filter((kind) => session.watching.table.remove(kind, path, target));
     // The removal would also cancel the watch of a read that is in flight.
@@ -306,7 +306,7 @@ export class Operations {
     this.removeOnServer(path, WatcherType.any).catch((error: unknown) => {
       // The timeout of an outage, after which the server has no watch.
       if (error instanceof OperationTimeoutError) return;
-      warnOfRefusal(this.engine, 'unwatch', error, 'the server keeps the watch until it fires');
+      warnOfRefusal(this.driver, 'unwatch', error, 'the server keeps the watch until it fires');
     });
   }
 
@@ -319,7 +319,7 @@ export class Operations {
     const call = new Call(Op.checkWatches, path, nothing);
     call.argument = SELECTIONS[checkValue('checkWatches', 'selection', selection, SELECTION)].type;
     try {
-      await this.engine.submit<void>(call, options);
+      await this.driver.submit<void>(call, options);
       return true;
     } catch (error) {
       if (error instanceof NoWatcherError) return false;
@@ -332,7 +332,7 @@ export class Operations {
     const call = new Call(Op.getData, '/zookeeper/config', readNodeData);
     call.isAbsolute = true;
     call.context = 'string';
-    return this.engine.submit(call, options);
+    return this.driver.submit(call, options);
   }
 
   /** Changes the ensemble, and returns its new configuration. */
@@ -353,7 +353,7 @@ export class Operations {
     encodeRecord(writer, 'ReconfigRequest', request);
     call.body = writer.written();
     call.context = 'string';
-    return this.engine.submit(call, limits);
+    return this.driver.submit(call, limits);
   }
 
   private createCall<T, A extends As>(
@@ -376,7 +376,7 @@ export class Operations {
   ): Promise<T> {
     if (isByteStream(data, options.as)) return this.submitStream(call, data, options);
     call.data = encodeData(data, options.as);
-    return this.engine.enqueue(call, options);
+    return this.driver.enqueue(call, options);
   }
 
   /** Reading the stream counts against the call's timeout. */
@@ -385,10 +385,10 @@ export class Operations {
     stream: ByteStream,
     options: CallOptions = {},
   ): Promise<T> {
-    const { clock } = this.engine;
-    const untilMs = clock.monotonicMs() + (options.timeoutMs ?? this.engine.timeoutMs);
-    call.data = await readStream(this.engine, detailsOf(call), stream, options);
-    return this.engine.enqueue(call, { ...options, timeoutMs: untilMs - clock.monotonicMs() });
+    const { clock } = this.driver;
+    const untilMs = clock.monotonicMs() + (options.timeoutMs ?? this.driver.timeoutMs);
+    call.data = await readStream(this.driver, detailsOf(call), stream, options);
+    return this.driver.enqueue(call, { ...options, timeoutMs: untilMs - clock.monotonicMs() });
   }
 
   private read<T>(method: string, call: Call, options: ReadOptions | undefined): Promise<T> {
@@ -396,15 +396,15 @@ export class Operations {
   }
 
   private submitRead<T>(call: Call, options: ReadOptions): Promise<T> {
-    if (options.watch === undefined) return this.engine.enqueue(call, options);
+    if (options.watch === undefined) return this.driver.enqueue(call, options);
     call.watcher = this.targetOf(options.watch);
     call.argument = 1;
     return this.submitWatching(call, options);
   }
 
   private submitWatching<T>(call: Call, options: CallOptions): Promise<T> {
-    const result = this.engine.enqueue<T>(call, options);
-    restoreWidestWatch(this.engine, call);
+    const result = this.driver.enqueue<T>(call, options);
+    restoreWidestWatch(this.driver, call);
     return result;
   }
 
@@ -422,7 +422,7 @@ export class Operations {
 
   private async removeWatch(watch: Watch, recursive: boolean): Promise<void> {
     const kind = recursive ? 'recursive' : 'persistent';
-    const { session } = this.engine;
+    const { session } = this.driver;
     if (!session.watching.table.remove(kind, watch.path, watch)) return;
     // Before ZooKeeper 3.9, a persistent watch can only be removed with all watches on its path.
     const { type } = session.isWatched(watch.path) ? SELECTIONS[kind] : SELECTIONS.any;
@@ -440,7 +440,7 @@ export class Operations {
     type: number,
     options: CallOptions = {},
   ): Promise<void> {
-    if (this.engine.session.isClosed) return;
+    if (this.driver.session.isClosed) return;
     const call = new Call(Op.removeWatches, path, nothing);
     call.argument = type;
     try {

@@ -32,7 +32,7 @@ const NONE = -1;
 
 /** Null if the path has no quota. */
 export async function getQuota(
-  engine: SessionDriver,
+  driver: SessionDriver,
   chroot: string,
   path: string,
   options: CallOptions | undefined,
@@ -42,7 +42,7 @@ export async function getQuota(
     [LIMITS, STATS].map((name) => {
       const call = absoluteCall(Op.getData, `${node}/${name}`, readNodeData);
       call.context = 'string';
-      return engine.submit<NodeData<string>>(call, options);
+      return driver.submit<NodeData<string>>(call, options);
     }),
   );
   const [limits, stats] = texts.map((text) => {
@@ -57,7 +57,7 @@ export async function getQuota(
 
 /** Sets all four limits, and creates the usage znode if it is missing. */
 export async function setQuota(
-  engine: SessionDriver,
+  driver: SessionDriver,
   chroot: string,
   path: string,
   limits: QuotaLimits,
@@ -66,20 +66,20 @@ export async function setQuota(
   const node = quotaNode(chroot, path);
   const text = printQuota(checkOptions('setQuota', limits, QUOTA_RULES));
   const limitsNode = `${node}/${LIMITS}`;
-  const parents = nodesDownTo(node).map((parent) => create(engine, parent, '', options));
-  const made = [...parents, create(engine, limitsNode, text, options)];
-  const stats = create(engine, `${node}/${STATS}`, printQuota({}), options);
+  const parents = nodesDownTo(node).map((parent) => create(driver, parent, '', options));
+  const made = [...parents, create(driver, limitsNode, text, options)];
+  const stats = create(driver, `${node}/${STATS}`, printQuota({}), options);
   const isNew = (await Promise.all([...made, stats])).at(-2);
   if (isNew) return;
   const call = absoluteCall(Op.setData, limitsNode, readStat);
   call.argument = -1;
   call.data = text;
-  await engine.submit(call, options);
+  await driver.submit(call, options);
 }
 
 /** Removes the limits and usage znodes, and their ancestors that are then empty. */
 export async function removeQuota(
-  engine: SessionDriver,
+  driver: SessionDriver,
   chroot: string,
   path: string,
   options: CallOptions | undefined,
@@ -90,7 +90,7 @@ export async function removeQuota(
     paths.map((one) => {
       const call = absoluteCall(Op.delete, one, nothing);
       call.argument = -1;
-      return engine.submit<void>(call, options);
+      return driver.submit<void>(call, options);
     }),
   );
   for (const outcome of outcomes) {
@@ -116,7 +116,7 @@ function nodesDownTo(node: string): string[] {
 
 /** Returns false if the znode already exists. */
 async function create(
-  engine: SessionDriver,
+  driver: SessionDriver,
   path: string,
   data: string,
   options: CallOptions | undefined,
@@ -126,7 +126,7 @@ async function create(
   call.context = '';
   call.data = data;
   try {
-    await engine.submit(call, options);
+    await driver.submit(call, options);
     return true;
   } catch (error) {
     if (error instanceof NodeExistsError) return false;

@@ -25,7 +25,7 @@ export class RawSession {
   }
 
   get timeoutMs(): number {
-    return this.feeds.engine.timeoutMs;
+    return this.feeds.driver.timeoutMs;
   }
 
   newCall(type: number, body: Body): Call {
@@ -42,7 +42,7 @@ export class RawSession {
   }
 
   send<T>(call: Call): Promise<T> {
-    return this.feeds.engine.enqueue(call, {});
+    return this.feeds.driver.enqueue(call, {});
   }
 
   /** Passes the pages of a listing to `start()` until that returns true. It fails if they stop. */
@@ -52,15 +52,15 @@ export class RawSession {
     start: () => (page: Reader) => boolean,
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    const { engine } = this.feeds;
-    const path = relativePath(engine.session.options.chroot, absolutePath);
+    const { driver } = this.feeds;
+    const path = relativePath(driver.session.options.chroot, absolutePath);
     const failure = (code: number): Error => errorOf({ code, operation: 'changes', path });
     return new Promise((resolve, reject) => {
       let stopTimer = (): void => {};
       const restartTimer = (): void => {
         stopTimer();
-        if (!Number.isFinite(engine.timeoutMs)) return;
-        stopTimer = engine.clock.after(engine.timeoutMs, () =>
+        if (!Number.isFinite(driver.timeoutMs)) return;
+        stopTimer = driver.clock.after(driver.timeoutMs, () =>
           feed.end(failure(Err.connectionLoss)),
         );
       };

@@ -17,7 +17,7 @@ export function isConnectionError(error: unknown): boolean {
   return error instanceof ZooKeeperError && CONNECTION_CODES.includes(error.code);
 }
 
-/** Reports to the logger of `zk`, a client or its engine, and without one by a single warning. */
+/** Reports to the logger of `zk`, a client or its driver, and without one by a single warning. */
 export function warnOf(zk: object, code: string, problem: string, key: string = problem): void {
   const log = INSTRUMENTATION.get(zk)?.log ?? null;
   if (log === null) warnOnce(code, problem, key);

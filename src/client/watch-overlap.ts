@@ -11,13 +11,13 @@ const RETRY_MS = 1_000;
  * a watch also ends a persistent or recursive watch there. This sets the widest watch again right
  * after such a call; its events also serve the narrower ones. Newer servers ignore the repetition.
  */
-export function restoreWidestWatch(engine: SessionDriver, call: Call): void {
-  if (!call.isSettled) setAgain(engine, call.path, call);
+export function restoreWidestWatch(driver: SessionDriver, call: Call): void {
+  if (!call.isSettled) setAgain(driver, call.path, call);
 }
 
 /** `call` is the request just before it, or null for a retry. */
-function setAgain(engine: SessionDriver, path: string, call: Call | null): void {
-  const { watching } = engine.session;
+function setAgain(driver: SessionDriver, path: string, call: Call | null): void {
+  const { watching } = driver.session;
   const { recursive, persistent } = watching.table.tables;
   if (!(recursive.has(path) || persistent.has(path))) return;
   const mode = recursive.has(path) ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;
@@ -28,13 +28,13 @@ function setAgain(engine: SessionDriver, path: string, call: Call | null): void 
     // Equal zxids prove that no write was applied between the two requests.
     if (restore.zxid === call?.zxid || watching.hasSeparateModes) return;
     watching.resync(path);
-    engine.perform();
+    driver.perform();
   };
   const retry = (error: unknown): void => {
     // If the connection is lost, the next one sets all watches and reports `resync`.
     if (isConnectionError(error) || watching.hasSeparateModes) return;
-    warnOfRetry(engine, path, error);
-    engine.clock.after(RETRY_MS, () => setAgain(engine, path, null));
+    warnOfRetry(driver, path, error);
+    driver.clock.after(RETRY_MS, () => setAgain(driver, path, null));
   };
-  engine.enqueue(restore, { timeoutMs: Number.POSITIVE_INFINITY }).then(reportGap, retry);
+  driver.enqueue(restore, { timeoutMs: Number.POSITIVE_INFINITY }).then(reportGap, retry);
 }

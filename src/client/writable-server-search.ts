@@ -13,18 +13,18 @@ const WRITABLE = 'rw';
  * sends `isro` on separate connections, with exponential backoff.
  */
 export class WritableServerSearch {
-  private readonly engine: SessionDriver;
+  private readonly driver: SessionDriver;
   private readonly backoff = new Backoff(EVERY_MIN_MS, EVERY_MAX_MS);
   /** Cancels the next probe. Null while no search is running. */
   private callOff: (() => void) | null = null;
 
-  constructor(engine: SessionDriver) {
-    this.engine = engine;
+  constructor(driver: SessionDriver) {
+    this.driver = driver;
   }
 
   /** Starts or stops the search. Called on each state change. */
   look(): void {
-    const { session } = this.engine;
+    const { session } = this.driver;
     if (!session.isReadOnly || session.isClosed) {
       // A leftover timer would keep the process from exiting.
       this.callOff?.();
@@ -36,18 +36,18 @@ export class WritableServerSearch {
   }
 
   private plan(): void {
-    this.callOff = this.engine.clock.after(this.backoff.next(), () => {
-      for (const server of this.engine.session.hosts.all) void this.ask(server);
+    this.callOff = this.driver.clock.after(this.backoff.next(), () => {
+      for (const server of this.driver.session.hosts.all) void this.ask(server);
       this.plan();
     });
   }
 
   private async ask(server: Peer): Promise<void> {
-    const { engine } = this;
-    const { session, clock } = engine;
-    const answer = await ask(engine, server, 'isro');
+    const { driver } = this;
+    const { session, clock } = driver;
+    const answer = await ask(driver, server, 'isro');
     if (answer?.text !== WRITABLE || !session.isReadOnly) return;
     session.learnHosts(session.hosts.all, [server], clock.monotonicMs());
-    engine.perform();
+    driver.perform();
   }
 }

@@ -46,13 +46,13 @@ export class ClientActivityRpc {
   readonly members: () => number[];
   readonly askable: AskableServers | null;
   private readonly options: ClientActivityRpcOptions;
-  private readonly asker: PeerRpcClient;
+  private readonly rpcClient: PeerRpcClient;
 
   constructor(options: ClientActivityRpcOptions) {
     this.options = options;
     this.members = options.members;
     this.askable = options.askable;
-    this.asker = new PeerRpcClient(options.self.peerIo, options.clock);
+    this.rpcClient = new PeerRpcClient(options.self.peerIo, options.clock);
   }
 
   start(): void {
@@ -64,7 +64,7 @@ export class ClientActivityRpc {
 
   stop(): void {
     this.options.self.listener.serve(Purpose.clients, null);
-    this.asker.stop();
+    this.rpcClient.stop();
   }
 
   /** Versions before 0.3.0 refuse. Without an address, the server counts as silent. */
@@ -73,7 +73,7 @@ export class ClientActivityRpc {
     const { self, clusterId } = this.options;
     const { serverId, identity, process } = self;
     const { clients: purpose } = Purpose;
-    return this.asker.ask(at, {
+    return this.rpcClient.ask(at, {
       hello: { purpose, clusterId, serverId, identity, process, toServerId, line: '' },
       onWelcome: (frames) => sendJson(frames, FrameType.aboutClients, question),
       replyType: FrameType.clientsReport,

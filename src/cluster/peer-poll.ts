@@ -83,14 +83,14 @@ export class PeerPoll {
   isStopped = false;
   private readonly self: PeerPoller;
   private readonly clock: Clock;
-  private readonly asker: PeerRpcClient;
+  private readonly rpcClient: PeerRpcClient;
   private readonly timers = new Set<() => void>();
   private readonly rows = new Map<string, Row<unknown>>();
 
   constructor(self: PeerPoller, clock: Clock) {
     this.self = self;
     this.clock = clock;
-    this.asker = new PeerRpcClient(self.peerIo, clock);
+    this.rpcClient = new PeerRpcClient(self.peerIo, clock);
   }
 
   read<T extends Topic>(topic: T, peers: readonly PeerAddress[]): PollResult<Replies[T]>[] {
@@ -160,7 +160,7 @@ export class PeerPoll {
     slot: number,
   ): Promise<PeerHistory | null> {
     if (this.isStopped) return null;
-    const answer = await this.asker.ask(target.address, {
+    const answer = await this.rpcClient.ask(target.address, {
       hello: this.hello(target, { purpose: Purpose.fetch, clusterId }),
       request: (frames) => requestEntries(frames, slot + 1),
       replyType: FrameType.entries,
@@ -180,7 +180,7 @@ export class PeerPoll {
   stop(): void {
     this.isStopped = true;
     for (const cancel of this.timers) cancel();
-    this.asker.stop();
+    this.rpcClient.stop();
   }
 
   /** Null unless the address has replied. */
@@ -208,7 +208,7 @@ export class PeerPoll {
       row.handshakes += isRunning ? 1 : -1;
     };
     const question = { ...QUESTIONS[topic], hello, onLateReply, onHandshake };
-    const answer = await this.asker.ask<Replies[T]>(target.address, question);
+    const answer = await this.rpcClient.ask<Replies[T]>(target.address, question);
     row.inFlight--;
     row.hasReacted ||= answer.kind !== 'silent' || !answer.isUnanswered;
     // A peer that has meanwhile answered an earlier question is slow, not silent.
@@ -271,14 +271,14 @@ function targetsOf(peers: readonly PeerAddress[]): Target[] {
 }
 
 /** The addresses that have replied to their latest question. */
-export function answering<T>(sightings: readonly PollResult<T>[]): AnsweredPoll<T>[] {
-  return sightings.filter((one): one is AnsweredPoll<T> => one.state === 'reply');
+export function answering<T>(pollResults: readonly PollResult<T>[]): AnsweredPoll<T>[] {
+  return pollResults.filter((one): one is AnsweredPoll<T> => one.state === 'reply');
 }
 
 /** The latest reply of each server, however old. */
-export function latest<T>(sightings: readonly PollResult<T>[]): AnsweredPoll<T>[] {
+export function latest<T>(pollResults: readonly PollResult<T>[]): AnsweredPoll<T>[] {
   const newest = new Map<number, AnsweredPoll<T>>();
-  for (const one of sightings) {
+  for (const one of pollResults) {
     if (one.ageMs < (newest.get(one.serverId)?.ageMs ?? Infinity))
       newest.set(one.serverId, one as AnsweredPoll<T>);
   }
@@ -286,9 +286,11 @@ export function latest<T>(sightings: readonly PollResult<T>[]): AnsweredPoll<T>[
 }
 
 /** The servers that may only be far: they have not replied, and an address has not refused. */
-export function awaitedIn(sightings: readonly PollResult<unknown>[]): number[] {
-  const replied = serverIdsOf(latest(sightings));
-  return serverIdsOf(sightings.filter((one) => !one.hasReacted && !replied.includes(one.serverId)));
+export function awaitedIn(pollResults: readonly PollResult<unknown>[]): number[] {
+  const replied = serverIdsOf(latest(pollResults));
+  return serverIdsOf(
+    pollResults.filter((one) => !one.hasReacted && !replied.includes(one.serverId)),
+  );
 }
 
 export function serverIdsOf(sightings: readonly Pick<Target, 'serverId'>[]): number[] {

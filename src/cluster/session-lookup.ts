@@ -45,13 +45,13 @@ export interface SessionLookupOptions {
  */
 export class SessionLookup {
   private readonly options: SessionLookupOptions;
-  private readonly asker: PeerRpcClient;
+  private readonly rpcClient: PeerRpcClient;
   private readonly inFlight = new Set<{ readonly toServerId: number }>();
   private isStopped = false;
 
   constructor(options: SessionLookupOptions) {
     this.options = options;
-    this.asker = new PeerRpcClient(options.self.peerIo, options.clock);
+    this.rpcClient = new PeerRpcClient(options.self.peerIo, options.clock);
   }
 
   start(): void {
@@ -66,7 +66,7 @@ export class SessionLookup {
   stop(): void {
     this.options.self.listener.serve(Purpose.sessions, null);
     this.isStopped = true;
-    this.asker.stop();
+    this.rpcClient.stop();
   }
 
   /**
@@ -101,7 +101,7 @@ export class SessionLookup {
     this.inFlight.add(hello);
     try {
       for (const address of observer === null ? (member?.addresses ?? []) : [observer]) {
-        const answer = this.isStopped ? null : await this.asker.ask(address, question);
+        const answer = this.isStopped ? null : await this.rpcClient.ask(address, question);
         if (answer?.kind === 'reply') return answer.reply;
       }
       return [];

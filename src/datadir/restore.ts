@@ -37,7 +37,7 @@ export interface LogSource {
 
 interface ZooKeeperSource {
   readonly dataDir: string;
-  readonly past: ZooKeeperRestoreSource;
+  readonly restoreSource: ZooKeeperRestoreSource;
   readonly until: LogPosition;
 }
 
@@ -76,7 +76,7 @@ export function restore(options: RestoreOptions): Promise<Restored> {
 /** The part of `restore` that `seedDirectory` calls when it has locked and marked the target. */
 export async function loadRestored(options: RestoreOptions): Promise<Restored> {
   const { from, into, disk } = options;
-  if ('dataDir' in from && !('past' in from)) {
+  if ('dataDir' in from && !('restoreSource' in from)) {
     if (into !== null && (await disk.idOf(into)) === (await disk.idOf(from.dataDir)))
       throw new WrongSourceError(into, 'the source is also the target', 'Specify another source');
     await refuseUnfinished(disk, from.dataDir);
@@ -134,7 +134,8 @@ interface Loaded {
 async function loadSource(options: RestoreOptions): Promise<Loaded> {
   const { from } = options;
   if ('file' in from) return loadBackup(options, from.file);
-  if ('past' in from) return { ...(await from.past.stateAt(from.until)), ancestors: [] };
+  if ('restoreSource' in from)
+    return { ...(await from.restoreSource.stateAt(from.until)), ancestors: [] };
   if ('dataDir' in from) return loadDirectory(options, from);
   const { state, end, endsEarly } = await replayUntil(
     from,

@@ -112,8 +112,8 @@ async function startWith(
     // The build leaves this import external.
     loadBundle: () => import('./http.ts'),
   });
-  const addresses = new DnsCacheFile(`${config.dataDir}/quoll/addresses`, resolver, logger);
-  await addresses.load();
+  const dnsCache = new DnsCacheFile(`${config.dataDir}/quoll/addresses`, resolver, logger);
+  await dnsCache.load();
   const starting = startReplica(config, {
     logger,
     releaseMemory,
@@ -143,12 +143,12 @@ async function startWith(
     localToken: token,
     ...(stopped === undefined ? {} : { stopped }),
   });
-  const release = (): void => void addresses.stop();
+  const release = (): void => void dnsCache.stop();
   void starting.then(({ done }) => done).then(release, release);
   const server = await starting;
   const { address, port } = server;
   await writeLocalAccess(disk, config.dataDir, { address, port, token }, logger);
-  await addresses.startSaving();
+  await dnsCache.startSaving();
   return server;
 }
 

@@ -25,17 +25,17 @@ export type { GossipOptions, GossipTuning } from './options.ts';
 export class Gossip {
   private readonly core: GossipState;
   private readonly membership: MembershipUpdater;
-  private readonly prober: FailureDetector;
-  private readonly exchanges: AntiEntropy;
+  private readonly failureDetector: FailureDetector;
+  private readonly antiEntropy: AntiEntropy;
   private readonly tree: BroadcastTree;
 
   constructor(options: GossipOptions) {
     this.core = new GossipState(options);
     this.membership = new MembershipUpdater(this.core);
-    this.prober = new FailureDetector(this.core, this.membership, options.probeBase ?? 0);
-    this.exchanges = new AntiEntropy(this.core);
+    this.failureDetector = new FailureDetector(this.core, this.membership, options.probeBase ?? 0);
+    this.antiEntropy = new AntiEntropy(this.core);
     this.tree = new BroadcastTree(this.core);
-    this.membership.onArrival = (member) => this.prober.arrived(member);
+    this.membership.onArrival = (member) => this.failureDetector.arrived(member);
     this.membership.onDeparture = (id) => this.tree.departed(id);
   }
 
@@ -135,7 +135,7 @@ export class Gossip {
 
   /** Requests the member list from these addresses (`host:port`), until one answers. */
   join(seeds: readonly string[]): void {
-    this.exchanges.join(seeds);
+    this.antiEntropy.join(seeds);
   }
 
   /**
@@ -144,7 +144,7 @@ export class Gossip {
    * restart, the other side sees only their departure, and the restarted ones know no peer there.
    */
   keepAsking(addresses: readonly string[]): void {
-    this.exchanges.keepAsking(addresses);
+    this.antiEntropy.keepAsking(addresses);
   }
 
   /** Announces that this member leaves. Keep ticking until `isQuiet`, or for up to a second. */
@@ -204,8 +204,8 @@ export class Gossip {
     if (core.isDue(core.tuning.rumourTicks)) this.sendRumours();
     if (!core.isLeaving) {
       core.tickMeta();
-      this.prober.tick();
-      this.exchanges.tick();
+      this.failureDetector.tick();
+      this.antiEntropy.tick();
       this.tree.tick();
     }
     core.tickedAt = core.now;
@@ -213,12 +213,13 @@ export class Gossip {
 
   /** Without further input, only the last of this many ticks can have anything to do. */
   get idleTicks(): number {
-    const { core, prober, exchanges, tree } = this;
+    const { core, failureDetector, antiEntropy, tree } = this;
     if (core.isLeaving || core.rumours.size > 0 || this.membership.hasSuspicions) return 0;
     const { probeTicks, rumourTicks } = core.tuning;
     const periodTicks = core.passing.size > 0 ? rumourTicks : probeTicks;
     return (
-      Math.min(core.tickedAt + periodTicks, prober.dueAt, exchanges.dueAt, tree.dueAt) - core.now
+      Math.min(core.tickedAt + periodTicks, failureDetector.dueAt, antiEntropy.dueAt, tree.dueAt) -
+      core.now
     );
   }
 
@@ -237,12 +238,12 @@ export class Gossip {
     core.now += ticks;
     core.health.worsen(1);
     this.membership.stalled();
-    this.prober.stalled();
+    this.failureDetector.stalled();
     this.tree.stalled(ticks);
     if (ticks < core.tuning.tombstoneTicks) return;
-    const seeds = this.exchanges.pickSeeds();
+    const seeds = this.antiEntropy.pickSeeds();
     this.membership.forgetAll();
-    this.exchanges.join(seeds);
+    this.antiEntropy.join(seeds);
   }
 
   drain(): GossipOutput {
@@ -260,19 +261,19 @@ export class Gossip {
     if (this.core.isLeaving && message.type !== 'ping') return;
     switch (message.type) {
       case 'ping':
-        this.prober.onPing(from, message, address);
+        this.failureDetector.onPing(from, message, address);
         return;
       case 'ack':
-        this.prober.onAck(from, message, address);
+        this.failureDetector.onAck(from, message, address);
         return;
       case 'nack':
-        this.prober.onNack(from, message);
+        this.failureDetector.onNack(from, message);
         return;
       case 'pingRequest':
-        this.prober.onPingRequest(from, message, address);
+        this.failureDetector.onPingRequest(from, message, address);
         return;
       case 'exchange':
-        this.exchanges.onExchange(from, message);
+        this.antiEntropy.onExchange(from, message);
         return;
       case 'rumours':
     }

@@ -39,21 +39,21 @@ export interface RecentOptions {
  * It scans the history from its end, all of it for a path with few changes.
  */
 export async function recentChanges(
-  { history, visibility }: { readonly history: ChangeBuffer; readonly visibility: ChangeAclFilter },
+  { history, aclFilter }: { readonly history: ChangeBuffer; readonly aclFilter: ChangeAclFilter },
   path: string,
   reader: AclReader,
   { limit, bytesMax, pause }: RecentOptions,
 ): Promise<RecentChanges> {
   const changes: RecentChange[] = [];
-  const selection = new SubscriptionScope(path, Scope.node);
+  const scope = new SubscriptionScope(path, Scope.node);
   const record = history.newView();
   let bytes = 0;
   let to = history.end;
   for (const from of history.partStarts.reverse()) {
     // Writes during the pause have evicted this part.
     if (from < history.start) break;
-    for (const at of addressesIn(history, from, to, selection).reverse()) {
-      if (visibility.of(history.read(at, record), reader) !== 'whole') continue;
+    for (const at of addressesIn(history, from, to, scope).reverse()) {
+      if (aclFilter.of(history.read(at, record), reader) !== 'whole') continue;
       const change = decode(record);
       bytes += change.data?.length ?? 0;
       if (changes.length >= limit || bytes > bytesMax) {
@@ -71,13 +71,13 @@ function addressesIn(
   history: ChangeBuffer,
   from: number,
   to: number,
-  selection: SubscriptionScope,
+  scope: SubscriptionScope,
 ): number[] {
   const record = history.newView();
   const addresses: number[] = [];
   for (let at = from; at < to; at = record.next) {
     if (history.read(at, record).code === NO_EFFECT) continue;
-    if (selection.includes(record.bytes, record.pathFrom, record.pathTo)) addresses.push(at);
+    if (scope.includes(record.bytes, record.pathFrom, record.pathTo)) addresses.push(at);
   }
   return addresses;
 }

@@ -8,7 +8,7 @@ const SLASH = 0x2f;
 
 /** The subscriptions with one selection, and the new records in it. */
 export interface Audience {
-  readonly selection: SubscriptionScope;
+  readonly scope: SubscriptionScope;
   readonly members: Set<Subscription>;
   readonly addresses: number[];
 }
@@ -20,21 +20,21 @@ export class SubscriptionIndex {
   private readonly lengths = new Map<number, number>();
 
   add(subscription: Subscription): void {
-    const { selection } = subscription;
-    const audiences = this.byPath.get(selection.path) ?? [];
-    if (audiences.length === 0) this.countLength(selection, 1);
-    this.byPath.set(selection.path, audiences);
-    const known = audiences.find((audience) => audience.selection.scope === selection.scope);
+    const { scope } = subscription;
+    const audiences = this.byPath.get(scope.path) ?? [];
+    if (audiences.length === 0) this.countLength(scope, 1);
+    this.byPath.set(scope.path, audiences);
+    const known = audiences.find((audience) => audience.scope.scope === scope.scope);
     if (known !== undefined) known.members.add(subscription);
-    else audiences.push({ selection, members: new Set([subscription]), addresses: [] });
+    else audiences.push({ scope, members: new Set([subscription]), addresses: [] });
   }
 
   remove(subscription: Subscription): void {
-    const { selection } = subscription;
-    const audiences = this.byPath.get(selection.path) ?? [];
+    const { scope } = subscription;
+    const audiences = this.byPath.get(scope.path) ?? [];
     for (const { members } of audiences) members.delete(subscription);
     if (audiences.some(({ members }) => members.size > 0)) return;
-    if (this.byPath.delete(selection.path)) this.countLength(selection, -1);
+    if (this.byPath.delete(scope.path)) this.countLength(scope, -1);
   }
 
   /** The audiences of the records from an address on. The caller empties their `addresses`. */
@@ -57,7 +57,7 @@ export class SubscriptionIndex {
     const audiences = this.byPath.get(utf8Decode(bytes, pathFrom, pathFrom + length));
     if (audiences === undefined) return;
     for (const audience of audiences) {
-      if (!audience.selection.includes(bytes, pathFrom, pathTo)) continue;
+      if (!audience.scope.includes(bytes, pathFrom, pathTo)) continue;
       if (audience.addresses.push(record.at) === 1) matched.push(audience);
     }
   }

@@ -25,7 +25,7 @@ export interface Subscriber extends AclReader {
 /** What the subscriptions of a server share. They send one after the other. */
 export interface Shared {
   readonly history: ChangeBuffer;
-  readonly visibility: ChangeAclFilter;
+  readonly aclFilter: ChangeAclFilter;
   readonly record: RecordView;
   readonly pages: ChangePageWriter;
 }
@@ -33,7 +33,7 @@ export interface Shared {
 export interface SubscriptionOptions {
   readonly id: number;
   readonly subscriber: Subscriber;
-  readonly selection: SubscriptionScope;
+  readonly scope: SubscriptionScope;
   readonly withData: boolean;
   readonly writeDetails?: DetailsWriter | undefined;
   readonly credit: number;
@@ -46,7 +46,7 @@ export interface SubscriptionOptions {
 export class Subscription implements AclReader {
   readonly id: number;
   readonly subscriber: Subscriber;
-  readonly selection: SubscriptionScope;
+  readonly scope: SubscriptionScope;
   credit: number;
   cursor: number;
   /** The rest of the initial listing. */
@@ -68,7 +68,7 @@ export class Subscription implements AclReader {
     this.shared = shared;
     this.id = options.id;
     this.subscriber = options.subscriber;
-    this.selection = options.selection;
+    this.scope = options.scope;
     this.withData = options.withData;
     this.writeDetails = options.writeDetails;
     this.credit = options.credit;
@@ -82,10 +82,10 @@ export class Subscription implements AclReader {
 
   /** The policy hides its path, or it has a listing to finish and may not read the top znode. */
   get isDenied(): boolean {
-    const { bytes } = this.selection;
+    const { bytes } = this.scope;
     const perms = this.walk === null ? SEE : Perm.read;
     if (this.tenant?.may(perms, bytes, 0, bytes.length) === false) return true;
-    const top = this.walk === null ? 0 : this.selection.topIn(this.shared.history.state.tree);
+    const top = this.walk === null ? 0 : this.scope.topIn(this.shared.history.state.tree);
     return top !== 0 && !this.isReadable(top);
   }
 
@@ -112,7 +112,7 @@ export class Subscription implements AclReader {
       this.cursor = history.read(this.cursor, record).next;
       this.budgetBytes -= VISIT_COST_BYTES;
       if (record.code === NO_EFFECT) continue;
-      if (this.selection.includes(record.bytes, record.pathFrom, record.pathTo)) this.send(record);
+      if (this.scope.includes(record.bytes, record.pathFrom, record.pathTo)) this.send(record);
       if (this.walk !== null) this.listParent(record);
     }
     if (this.walk !== null) this.list(this.walk);
@@ -155,8 +155,8 @@ export class Subscription implements AclReader {
   }
 
   private send(record: RecordView): void {
-    const { history, visibility, pages } = this.shared;
-    const sight = visibility.of(record, this);
+    const { history, aclFilter, pages } = this.shared;
+    const sight = aclFilter.of(record, this);
     // The path may have been looked up in the tree, even if the change is hidden.
     this.budgetBytes -= VISIT_COST_BYTES + record.pathTo - record.pathFrom;
     if (sight === 'whole') pages.change(record);
@@ -169,7 +169,7 @@ export class Subscription implements AclReader {
       this.addDetails(isSame ? row : 0);
     }
     if (this.walk !== null && sight === 'whole' && this.revealsChildren(record)) {
-      this.walk.restart(this.selection.topIn(history.state.tree));
+      this.walk.restart(this.scope.topIn(history.state.tree));
     }
   }
 
@@ -179,9 +179,8 @@ export class Subscription implements AclReader {
 
   /** A setACL has made a znode readable whose children the walk may have passed over. */
   private revealsChildren(record: RecordView): boolean {
-    if (record.code !== ChangeCode.aclChanged || this.selection.scope !== Scope.subtree)
-      return false;
-    return record.numChildren > 0 && !this.shared.visibility.allowedBefore(record, this);
+    if (record.code !== ChangeCode.aclChanged || this.scope.scope !== Scope.subtree) return false;
+    return record.numChildren > 0 && !this.shared.aclFilter.allowedBefore(record, this);
   }
 
   /**
@@ -191,14 +190,14 @@ export class Subscription implements AclReader {
   private listParent({ code, zxid, bytes, pathFrom, pathTo }: RecordView): void {
     if (code !== ChangeCode.created && code !== ChangeCode.deleted) return;
     const parentTo = Math.max(lastSlash(bytes, pathFrom, pathTo), pathFrom + 1);
-    if (!this.selection.includes(bytes, pathFrom, parentTo)) return;
+    if (!this.scope.includes(bytes, pathFrom, parentTo)) return;
     if (this.tenant?.may(Perm.read, bytes, pathFrom, parentTo) === false) return;
     const { tree } = this.shared.history.state;
     this.budgetBytes -= VISIT_COST_BYTES + parentTo - pathFrom;
     const row = tree.find(bytes, pathFrom, parentTo);
     // After a later change of its children, that change's record sends the stat.
     if (row === 0 || tree.pzxid(row) > zxid) return;
-    const top = this.selection.topIn(tree);
+    const top = this.scope.topIn(tree);
     for (let at = row; at !== top; at = tree.parent(at)) if (!this.isAclReadable(at)) return;
     this.shared.pages.newStat(tree, row);
     this.addDetails(0);
@@ -208,7 +207,7 @@ export class Subscription implements AclReader {
   private list(walk: ResumableTreeWalk): void {
     const { history, pages } = this.shared;
     const { tree } = history.state;
-    const { scope } = this.selection;
+    const { scope } = this.scope;
     walk.resume();
     while (walk.next !== 0 && this.hasCapacity) {
       const { next: row, isAtTop } = walk;
@@ -226,9 +225,9 @@ export class Subscription implements AclReader {
 
   private isReadable(row: Row): boolean {
     const { tenant } = this;
-    const place = tenant?.policy.places.ofRow(this.shared.history.state.tree, row);
+    const trieNode = tenant?.policy.trie.ofRow(this.shared.history.state.tree, row);
     return (
-      (tenant === null || place?.allows(tenant, Perm.read) === true) && this.isAclReadable(row)
+      (tenant === null || trieNode?.allows(tenant, Perm.read) === true) && this.isAclReadable(row)
     );
   }
 

@@ -79,8 +79,8 @@ function setUp(capacity = 1_048_576, harness = new Harness()) {
   const now = (): StreamPosition => ({ zxid: history.zxid, check: history.check });
   const subscribe = (path: string, from: StreamPosition | null, credit = 1e9, scope = 2) => {
     const tap = new Tap(from === null ? path : null);
-    const selection = new SubscriptionScope(path, scope);
-    hub.subscribe({ id: 1, subscriber: tap, selection, withData: true, credit }, from);
+    const subscribed = new SubscriptionScope(path, scope);
+    hub.subscribe({ id: 1, subscriber: tap, scope: subscribed, withData: true, credit }, from);
     clock.settle();
     return tap;
   };

@@ -34,7 +34,7 @@ export interface TurnEnd {
 /** A server's subscriptions. It sends their pages at the end of each turn, within a budget. */
 export class Subscriptions {
   readonly history: ChangeBuffer;
-  readonly visibility: ChangeAclFilter;
+  readonly aclFilter: ChangeAclFilter;
   count = 0;
   heapBytes = 0;
   /** Subscriptions that ended because the history no longer had their next change. */
@@ -42,7 +42,7 @@ export class Subscriptions {
   private readonly shared: Shared;
   private readonly clock: Clock;
   private readonly turn: TurnEnd;
-  private readonly audiences = new SubscriptionIndex();
+  private readonly index = new SubscriptionIndex();
   private readonly bySubscriber = new Map<Subscriber, Map<number, Subscription>>();
   /** Those with something to send, in the order of their turns. */
   private readonly ready = new Set<Subscription>();
@@ -59,9 +59,9 @@ export class Subscriptions {
     this.history = history;
     this.clock = clock;
     this.turn = turn;
-    this.visibility = new ChangeAclFilter(history);
+    this.aclFilter = new ChangeAclFilter(history);
     const record = history.newView();
-    this.shared = { history, visibility: this.visibility, record, pages: new ChangePageWriter() };
+    this.shared = { history, aclFilter: this.aclFilter, record, pages: new ChangePageWriter() };
   }
 
   countOf(subscriber: Subscriber): number {
@@ -74,17 +74,17 @@ export class Subscriptions {
 
   pathsOf(subscriber: Subscriber): string[] {
     const own = this.bySubscriber.get(subscriber)?.values() ?? [];
-    return [...own].map(({ selection }) => selection.path);
+    return [...own].map(({ scope }) => scope.path);
   }
 
   /** Starts after a position, or with a listing if that is null. A page reports any refusal. */
   subscribe(options: SubscriptionOptions, from: StreamPosition | null): void {
     const { history } = this;
     const { tree } = history.state;
-    const { subscriber, id, selection } = options;
+    const { subscriber, id, scope } = options;
     this.cancel(subscriber, id);
     const walk =
-      from === null ? new ResumableTreeWalk(tree, history.bookmarks, selection.topIn(tree)) : null;
+      from === null ? new ResumableTreeWalk(tree, history.bookmarks, scope.topIn(tree)) : null;
     const at = from === null ? history.end : history.locate(from);
     const subscription = new Subscription(this.shared, options, at, walk);
     if (at < 0) subscription.fail(at);
@@ -146,7 +146,7 @@ export class Subscriptions {
       return;
     }
     const reserved = this.ready.size > 0 ? BULK_BYTES_PER_TURN / 2 : 0;
-    const audiences = this.audiences.match(history, matchedTo, this.shared.record);
+    const audiences = this.index.match(history, matchedTo, this.shared.record);
     for (const { members, addresses } of audiences) {
       for (const subscription of members) {
         if (subscription.cursor !== LIVE) continue;
@@ -190,8 +190,8 @@ export class Subscriptions {
     subscription.fail(code);
   }
 
-  private charge({ subscriber, selection }: Subscription, sign: number): void {
-    const bytes = sign * subscriptionBytes(selection.bytes.length);
+  private charge({ subscriber, scope }: Subscription, sign: number): void {
+    const bytes = sign * subscriptionBytes(scope.bytes.length);
     this.heapBytes += bytes;
     this.heldBytes.set(subscriber, this.bytesOf(subscriber) + bytes);
   }
@@ -202,7 +202,7 @@ export class Subscriptions {
     this.charge(subscription, 1);
     const own = this.bySubscriber.get(subscriber) ?? new Map<number, Subscription>();
     this.bySubscriber.set(subscriber, own.set(id, subscription));
-    this.audiences.add(subscription);
+    this.index.add(subscription);
     walk?.pause();
     this.enqueue(subscription);
   }
@@ -216,7 +216,7 @@ export class Subscriptions {
       this.bySubscriber.delete(subscriber);
       this.blocked.delete(subscriber);
     }
-    this.audiences.remove(subscription);
+    this.index.remove(subscription);
     this.ready.delete(subscription);
     walk?.abandon();
     this.charge(subscription, -1);

@@ -44,9 +44,9 @@ export class PeriodicTask {
   /** Runs fall on multiples of this. */
   private readonly stepMs: number;
   /** When the last run was due. */
-  private ranMs: number;
+  private lastDueAtMs: number;
   /** The periods up to this time have had a run, were missed, or are counted as skipped. */
-  private countedMs: number;
+  private countedUntilMs: number;
   private skipped = 0;
 
   constructor(scheduler: Scheduler, entry: ScheduleEntry, periodMs: number, body: TaskBody) {
@@ -57,7 +57,7 @@ export class PeriodicTask {
     const longStepMs = periodMs % SECOND_MS === 0 ? SECOND_MS : GRID_MS;
     this.stepMs = periodMs <= SECOND_MS ? periodMs : longStepMs;
     this.dueMs = this.runAfter(scheduler.nowMs - (entry.startsEarly ? this.stepMs / 2 : 0));
-    this.ranMs = this.countedMs = this.dueMs - periodMs;
+    this.lastDueAtMs = this.countedUntilMs = this.dueMs - periodMs;
   }
 
   readonly stop = (): void => {
@@ -71,7 +71,7 @@ export class PeriodicTask {
    * none. The limit counts from the last run or call of `takeSkipped`.
    */
   sleep(limitMs: number): void {
-    const fromMs = Math.max(this.ranMs, this.countedMs);
+    const fromMs = Math.max(this.lastDueAtMs, this.countedUntilMs);
     const untilMs = Math.floor((fromMs + limitMs) / GRID_MS) * GRID_MS;
     if (untilMs <= fromMs || (!this.isAsleep && untilMs < this.dueMs)) {
       this.wake();
@@ -84,7 +84,7 @@ export class PeriodicTask {
   /** Call it in a run that found nothing to do. The next run follows after the idle period. */
   rest(): void {
     const { idlePeriodMs = this.periodMs } = this.entry;
-    if (this.scheduler.isSettled) this.sleep(idlePeriodMs - (this.ranMs % idlePeriodMs));
+    if (this.scheduler.isSettled) this.sleep(idlePeriodMs - (this.lastDueAtMs % idlePeriodMs));
   }
 
   /** Returns to the normal period. */
@@ -92,7 +92,7 @@ export class PeriodicTask {
     if (!this.isAsleep) return;
     this.countSkipped(this.scheduler.nowMs);
     this.isAsleep = false;
-    this.moveTo(Math.min(this.dueMs, this.countedMs + this.periodMs));
+    this.moveTo(Math.min(this.dueMs, this.countedUntilMs + this.periodMs));
   }
 
   /** The periods that it has slept through since the last call. A stall adds none. */
@@ -105,7 +105,7 @@ export class PeriodicTask {
 
   /** True if the next run may happen now, because the time of the last one has passed. */
   mayRunEarly(nowMs: number): boolean {
-    return this.ranMs <= nowMs && this.entry.isPunctual !== true;
+    return this.lastDueAtMs <= nowMs && this.entry.isPunctual !== true;
   }
 
   /** Missed runs are not repeated. */
@@ -115,9 +115,10 @@ export class PeriodicTask {
     this.hasSlept = this.isAsleep;
     this.isAsleep = false;
     this.lateMs = Math.max(0, nowMs - dueMs);
-    this.ranMs = this.runAfter(Math.max(nowMs, dueMs)) - periodMs;
-    this.countedMs = nowMs < dueMs ? Math.min(this.countedMs + periodMs, dueMs) : this.ranMs;
-    this.dueMs = (this.hasSlept ? this.countedMs : this.ranMs) + periodMs;
+    this.lastDueAtMs = this.runAfter(Math.max(nowMs, dueMs)) - periodMs;
+    this.countedUntilMs =
+      nowMs < dueMs ? Math.min(this.countedUntilMs + periodMs, dueMs) : this.lastDueAtMs;
+    this.dueMs = (this.hasSlept ? this.countedUntilMs : this.lastDueAtMs) + periodMs;
     this.body(stalledMsOf(this.lateMs, periodMs));
   }
 
@@ -127,10 +128,10 @@ export class PeriodicTask {
 
   private countSkipped(nowMs: number): void {
     const { periodMs } = this;
-    const sleptMs = Math.min(nowMs, this.dueMs - periodMs) - this.countedMs;
+    const sleptMs = Math.min(nowMs, this.dueMs - periodMs) - this.countedUntilMs;
     const periods = Math.max(0, Math.floor(sleptMs / periodMs));
     this.skipped += periods;
-    this.countedMs += periods * periodMs;
+    this.countedUntilMs += periods * periodMs;
   }
 
   private moveTo(dueMs: number): void {

@@ -96,7 +96,7 @@ export class Acceptor {
     const { core } = this;
     if (core.isHeld || this.refuses(from, message)) return false;
     const isAhead = this.isAheadOf(message);
-    if (isAhead && !core.isLogVoid && message.decided < core.slots.baseSlot) {
+    if (isAhead && !core.isLogVoid && message.decided < core.log.baseSlot) {
       this.nackBehind(from, message);
       return false;
     }
@@ -117,7 +117,7 @@ export class Acceptor {
   isAheadOf({ configurationId, accepted, last }: Prepare | PreVote): boolean {
     if (configurationId > this.core.configurationId) return false;
     const order = compareBallots(this.core.accepted, accepted);
-    return order > 0 || (order === 0 && this.core.slots.lastSlot > last);
+    return order > 0 || (order === 0 && this.core.log.lastSlot > last);
   }
 
   private nackBehind(from: number, { ballot }: Prepare): void {
@@ -133,29 +133,29 @@ export class Acceptor {
 
   private sendPromise(to: number, message: Prepare, isAhead: boolean): void {
     const { core } = this;
-    const { slots, isLogVoid: isCorrupt, isRolledBack } = core;
+    const { log, isLogVoid: isCorrupt, isRolledBack } = core;
     const { ballot } = message;
     const withEntries = isAhead && !isCorrupt;
     const isKnown = message.configurationId === core.configurationId;
-    if (withEntries && slots.bytesBehind(message.decided) > LONG_PROMISE_BYTES) {
+    if (withEntries && log.bytesBehind(message.decided) > LONG_PROMISE_BYTES) {
       // A copy for each repeated prepare would fill a slow link.
       if (this.longPromise !== null && sameBallot(this.longPromise, ballot)) return;
       this.longPromise = ballot;
     }
     let next = message.decided + 1;
     for (let isLast = false; !isLast; ) {
-      const entries = withEntries ? slots.slice(next, core.options.chunkBytes) : [];
-      const hash = slots.hashAt(next - 1) ?? new Uint8Array(0);
+      const entries = withEntries ? log.slice(next, core.options.chunkBytes) : [];
+      const hash = log.hashAt(next - 1) ?? new Uint8Array(0);
       const after = { slot: next - 1, hash };
       next += entries.length;
-      isLast = !withEntries || next > slots.lastSlot;
+      isLast = !withEntries || next > log.lastSlot;
       const end = entries[entries.length - 1] ?? after;
       core.sendAfterWrites(to, {
         type: 'promise',
         ballot,
         configurationId: core.configurationId,
         accepted: isKnown ? core.accepted : NO_BALLOT,
-        last: isKnown ? slots.lastSlot : 0,
+        last: isKnown ? log.lastSlot : 0,
         decided: core.decided,
         isCorrupt,
         ...(isRolledBack && !isCorrupt ? { isRolledBack } : {}),
@@ -212,11 +212,11 @@ export class Acceptor {
   /** Takes a chunk of the leader's log; false if it does not fit what was taken before. */
   private stage(message: AcceptSync): boolean {
     const { core } = this;
-    const { slots } = core;
+    const { log } = core;
     if (message.isFirst) {
       const { ballot, after } = message;
       // The part up to `baseSlot` is compared once all chunks have arrived.
-      const isKnown = after.slot < slots.baseSlot || slots.agreesWith(after);
+      const isKnown = after.slot < log.baseSlot || log.agreesWith(after);
       this.staging = isKnown ? { ballot, after, entries: [] } : null;
     }
     const { staging } = this;
@@ -233,15 +233,15 @@ export class Acceptor {
     const { core } = this;
     this.noteLeader(from, message.ballot);
     if (!core.inSync || !sameBallot(core.accepted, message.ballot)) return;
-    const { slots } = core;
+    const { log } = core;
     const { after, entries } = message;
     // A message was lost or the log has changed. The next heartbeat reply tells the leader.
-    if (after.slot > slots.lastSlot || after.slot < slots.baseSlot) return;
+    if (after.slot > log.lastSlot || after.slot < log.baseSlot) return;
     const chained = chainEntries(core.options.chain, after, entries, message.hash);
     if (chained === null) return;
-    const fresh = chained.filter((entry) => entry.slot > slots.lastSlot);
+    const fresh = chained.filter((entry) => entry.slot > log.lastSlot);
     const overlap = chained[chained.length - fresh.length - 1] ?? after;
-    if (!slots.agreesWith(overlap)) return;
+    if (!log.agreesWith(overlap)) return;
     core.noteChosen(message.decided);
     for (const segment of segmentsOf(fresh)) {
       // Accept nothing after a stop-sign until it is known to be chosen, or a replica that still
@@ -268,10 +268,10 @@ export class Acceptor {
   }
 
   private answer(to: number, ballot: Ballot, probe: number, synced: boolean): void {
-    const { configurationId, slots, decided } = this.core;
+    const { configurationId, log, decided } = this.core;
     const isRolledBack = this.core.distrusts(ballot);
     const isCorrupt = this.core.isCorrupt || isRolledBack;
-    const { lastSlot: last } = slots;
+    const { lastSlot: last } = log;
     const reply = { ballot, configurationId, probe, synced, last, decided, isCorrupt };
     const awaitsRepair = this.core.isRolledBack && !synced;
     const mark = isRolledBack ? { isRolledBack } : awaitsRepair && { awaitsRepair };
@@ -296,7 +296,7 @@ export class Acceptor {
     const { reported } = this;
     const slot = this.hasVote ? core.durable : Math.min(core.durable, core.decided);
     if (!again && reported !== null && reported.slot >= slot) return;
-    const hash = core.slots.hashAt(slot);
+    const hash = core.log.hashAt(slot);
     assert(hash !== null, 'the end of the durable log is in memory');
     this.reported = { slot, hash };
     core.send(leader, {
@@ -314,7 +314,7 @@ export class Acceptor {
     if (from !== this.leader || !sameBallot(ballot, this.leaderBallot)) return;
     if (configurationId !== core.configurationId) return;
     if (!core.quorums.isWriteQuorum(new Set([from, core.id]))) return;
-    if (!core.slots.agreesWith({ slot, hash })) return;
+    if (!core.log.agreesWith({ slot, hash })) return;
     this.leaderVote = Math.max(this.leaderVote, slot);
     this.count();
   }

@@ -134,7 +134,7 @@ describe("a leader's log", () => {
 
   it('may begin before the entries that are still in memory', () => {
     const core = coreOf({ snapshot: 'ab' });
-    expect([enter(core, 'abc', 0), core.slots.lastSlot]).toEqual([true, 3]);
+    expect([enter(core, 'abc', 0), core.log.lastSlot]).toEqual([true, 3]);
   });
 });
 
@@ -186,7 +186,7 @@ describe('memory', () => {
     const core = coreOf({ log: 'ab' });
     core.noteChosen(1);
     core.retain(Number.POSITIVE_INFINITY);
-    expect(core.slots.baseSlot).toBe(1);
+    expect(core.log.baseSlot).toBe(1);
   });
 
   it.each([
@@ -196,11 +196,11 @@ describe('memory', () => {
     const core = coreOf({ retainBytes });
     const [entry] = logOf('a');
     const retainedUpTo = (last: number): number => {
-      for (let slot = core.slots.lastSlot + 1; slot <= last; slot++)
-        core.slots.append({ ...entry, slot });
+      for (let slot = core.log.lastSlot + 1; slot <= last; slot++)
+        core.log.append({ ...entry, slot });
       core.durable = core.delivered = last;
       core.retain(0);
-      return last - core.slots.baseSlot;
+      return last - core.log.baseSlot;
     };
     expect([retainedUpTo(limit), retainedUpTo(limit + 1)]).toEqual([limit, limit / 2]);
   });

@@ -86,7 +86,7 @@ interface PendingAppend {
 export class PaxosState {
   readonly options: PaxosOptions;
   readonly id: number;
-  readonly slots: InMemoryLog;
+  readonly log: InMemoryLog;
   readonly adaptiveTimeouts: AdaptiveTimeouts;
   /** The highest ballot that this replica has promised. */
   promised: Ballot;
@@ -185,9 +185,9 @@ export class PaxosState {
     this.isHeld = options.isHeld === true;
     this.isCorrupt = options.isCorrupt && !sameBallot(this.accepted, NO_BALLOT);
     this.roundSeen = options.state.promised.round;
-    this.slots = new InMemoryLog(options.applied, options.entries);
+    this.log = new InMemoryLog(options.applied, options.entries);
     this.delivered = this.chosen = options.applied.slot;
-    this.durable = this.slots.lastSlot;
+    this.durable = this.log.lastSlot;
     for (const entry of options.entries) this.noteStopSign(entry);
     // A stop-sign in force was chosen, even if the restart lost the decided slot.
     this.settleStopSigns();
@@ -196,7 +196,7 @@ export class PaxosState {
 
   /** The highest slot that is here and known to be chosen. */
   get decided(): number {
-    return Math.min(this.chosen, this.slots.lastSlot);
+    return Math.min(this.chosen, this.log.lastSlot);
   }
 
   /** The last slot that is both delivered and on disk. */
@@ -206,8 +206,8 @@ export class PaxosState {
 
   /** The entries that wait for the disk, as a share of their limit. */
   get unwrittenShare(): number {
-    const { slots, durable, options } = this;
-    return unwrittenShare(slots.lastSlot - durable, slots.bytesBehind(durable), options);
+    const { log, durable, options } = this;
+    return unwrittenShare(log.lastSlot - durable, log.bytesBehind(durable), options);
   }
 
   get runsAhead(): boolean {
@@ -267,7 +267,7 @@ export class PaxosState {
   get extent(): Watermark {
     const { configurationId, accepted, promised } = this;
     // Storage has reported this loss, and withdraws it if an unmounted log returns.
-    const slot = this.isLossOnDisk ? Number.POSITIVE_INFINITY : this.slots.lastSlot;
+    const slot = this.isLossOnDisk ? Number.POSITIVE_INFINITY : this.log.lastSlot;
     return { configurationId, accepted, slot, promised };
   }
 
@@ -320,7 +320,7 @@ export class PaxosState {
     if (entries.length === 0) return;
     this.push(entries);
     const write = this.write({ kind: 'append', entries, decided: this.hint(chosen) });
-    this.appends.push({ write, last: this.slots.lastSlot });
+    this.appends.push({ write, last: this.log.lastSlot });
     this.settleStopSigns();
   }
 
@@ -403,7 +403,7 @@ export class PaxosState {
     for (const segment of segmentsOf(entries.slice(same - after.slot))) {
       const first = segment[0] as Entry;
       const end = segment[segment.length - 1] as Entry;
-      if (first.slot > this.slots.lastSlot) {
+      if (first.slot > this.log.lastSlot) {
         this.append(segment, last);
       } else {
         this.inSync = false;
@@ -422,7 +422,7 @@ export class PaxosState {
     let same = after.slot;
     for (const entry of entries) {
       // Of the released entries only the last can be compared, but its hash covers the rest.
-      if (entry.slot >= this.slots.baseSlot && !this.slots.agreesWith(entry)) break;
+      if (entry.slot >= this.log.baseSlot && !this.log.agreesWith(entry)) break;
       same = entry.slot;
     }
     return same;
@@ -432,8 +432,8 @@ export class PaxosState {
   restart(anchor: Anchor, configuration: Configuration): void {
     assert(this.writesDurable === this.writesHandedOut, 'a snapshot came between two writes');
     assert(anchor.slot > this.delivered, 'a snapshot that leads back');
-    assert(!this.slots.agreesWith(anchor), 'a snapshot of what the log holds');
-    this.slots.restart(anchor);
+    assert(!this.log.agreesWith(anchor), 'a snapshot of what the log holds');
+    this.log.restart(anchor);
     this.stopSigns = [];
     this.switches = [];
     this.inSync = false;
@@ -485,13 +485,13 @@ export class PaxosState {
    */
   retain(neededFrom: number): void {
     // A pending write still reads the bodies of entries that were delivered ahead of it.
-    const { slots, stored } = this;
+    const { log, stored } = this;
     const { retainBytes } = this.options;
-    slots.release(Math.min(stored, neededFrom - 1));
-    let last = slots.baseSlot;
-    if (!slots.exceeds(last, retainBytes, SLOTS_RETAINED_MAX)) return;
-    while (last < stored && slots.exceeds(last, retainBytes / 2, SLOTS_RETAINED_MAX / 2)) last++;
-    slots.release(last);
+    log.release(Math.min(stored, neededFrom - 1));
+    let last = log.baseSlot;
+    if (!log.exceeds(last, retainBytes, SLOTS_RETAINED_MAX)) return;
+    while (last < stored && log.exceeds(last, retainBytes / 2, SLOTS_RETAINED_MAX / 2)) last++;
+    log.release(last);
   }
 
   hardState(): HardState {
@@ -506,10 +506,10 @@ export class PaxosState {
     clearsCorruption: boolean,
   ): number {
     assert(fromSlot > this.decided, 'a decided entry was about to change');
-    const { slots } = this;
-    const unchanged = fromSlot === slots.lastSlot + 1 && entries.length === 0;
+    const { log } = this;
+    const unchanged = fromSlot === log.lastSlot + 1 && entries.length === 0;
     if (unchanged && !clearsCorruption) return this.saveState();
-    if (fromSlot <= slots.lastSlot) this.truncate(fromSlot);
+    if (fromSlot <= log.lastSlot) this.truncate(fromSlot);
     this.push(entries);
     const decided = this.hint(chosen);
     const state = this.hardState();
@@ -521,7 +521,7 @@ export class PaxosState {
       decided,
       clearsCorruption,
     });
-    this.appends.push({ write, last: slots.lastSlot });
+    this.appends.push({ write, last: log.lastSlot });
     this.settleStopSigns();
     return write;
   }
@@ -533,19 +533,19 @@ export class PaxosState {
    */
   private hint(chosen: number): number {
     const [stopSign] = this.stopSigns;
-    return Math.min(chosen, this.slots.lastSlot, (stopSign ?? Number.POSITIVE_INFINITY) - 1);
+    return Math.min(chosen, this.log.lastSlot, (stopSign ?? Number.POSITIVE_INFINITY) - 1);
   }
 
   private push(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      this.slots.append(entry);
+      this.log.append(entry);
       this.noteStopSign(entry);
     }
   }
 
   /** Truncates the log, and lowers the durable slot with it. */
   private truncate(fromSlot: number): void {
-    this.slots.truncate(fromSlot);
+    this.log.truncate(fromSlot);
     this.durable = Math.min(this.durable, fromSlot - 1);
     for (const append of this.appends) append.last = Math.min(append.last, fromSlot - 1);
     this.stopSigns = this.stopSigns.filter((slot) => slot < fromSlot);
@@ -567,19 +567,19 @@ export class PaxosState {
    */
   private deliver(): void {
     const barrier = this.switches[0]?.slot ?? Number.POSITIVE_INFINITY;
-    const available = this.runsAhead ? this.slots.lastSlot : this.durable;
+    const available = this.runsAhead ? this.log.lastSlot : this.durable;
     const upTo = Math.min(this.chosen, available, barrier - 1);
     while (this.delivered < upTo) {
       this.delivered++;
-      this.output.decided.push(this.slots.at(this.delivered));
+      this.output.decided.push(this.log.at(this.delivered));
     }
   }
 
   private settleStopSigns(): void {
     for (;;) {
       const [slot] = this.stopSigns;
-      if (slot === undefined || slot > this.slots.lastSlot) return;
-      const stopSign = this.slots.at(slot);
+      if (slot === undefined || slot > this.log.lastSlot) return;
+      const stopSign = this.log.at(slot);
       const next = configurationIn(stopSign.body);
       const isInForce = next.id <= this.configurationId;
       if (slot > this.chosen && !isInForce) return;

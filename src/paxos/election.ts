@@ -35,7 +35,7 @@ export interface ElectionResult {
 export class Election {
   phase: 'idle' | 'preVoting' | 'preparing' = 'idle';
   /** Called once a quorum has promised. */
-  onWon: (victory: ElectionResult) => void = () => {};
+  onWon: (result: ElectionResult) => void = () => {};
   private readonly core: PaxosState;
   private readonly acceptor: Acceptor;
   private ballot: Ballot = NO_BALLOT;
@@ -50,7 +50,7 @@ export class Election {
   /** The voters that have granted the current pre-vote. */
   private readonly grants = new Set<number>();
   private readonly promises = new Map<number, Promised>();
-  private readonly checks = new PromiseRevalidation();
+  private readonly revalidation = new PromiseRevalidation();
   /** The decided slot when the campaign began. Promises carry the log after it. */
   private decidedBefore = 0;
   /** Voters from which a message, perhaps a promise, has been arriving since the last prepare. */
@@ -317,7 +317,7 @@ export class Election {
     this.ballot = { round: core.roundSeen + 1, replica: core.id };
     this.decidedBefore = core.decided;
     this.promises.clear();
-    this.checks.clear();
+    this.revalidation.clear();
     this.arriving.clear();
     this.acceptor.leader = null;
     this.acceptor.ticksSincePromise = Number.POSITIVE_INFINITY;
@@ -340,7 +340,7 @@ export class Election {
   private standing() {
     const { core, ballot } = this;
     const { configurationId, accepted, decided } = core;
-    return { ballot, configurationId, accepted, last: core.slots.lastSlot, decided };
+    return { ballot, configurationId, accepted, last: core.log.lastSlot, decided };
   }
 
   /** Sends prepares, also to this replica: its own promise counts only once it is durable. */
@@ -360,7 +360,7 @@ export class Election {
 
   onPreVote(from: number, message: PreVote, isLeading: boolean): void {
     const { core, acceptor } = this;
-    const lacks = acceptor.isAheadOf(message) && message.decided < core.slots.baseSlot;
+    const lacks = acceptor.isAheadOf(message) && message.decided < core.log.baseSlot;
     const behind = lacks || message.configurationId < core.configurationId;
     const electionTicks =
       core.options.electionTicks + core.adaptiveTimeouts.extraTicksFor(acceptor.awaited);
@@ -430,7 +430,7 @@ export class Election {
   forget(id: number): void {
     this.grants.delete(id);
     this.promises.delete(id);
-    this.checks.forget(id);
+    this.revalidation.forget(id);
   }
 
   onNack(from: number, message: Nack): void {
@@ -459,13 +459,13 @@ export class Election {
       this.win();
       return;
     }
-    const check = { ...this.standing(), ballot: this.checks.begin(whole) };
+    const check = { ...this.standing(), ballot: this.revalidation.begin(whole) };
     for (const id of whole) core.send(id, { type: 'preVote', ...check });
   }
 
   private onCheckReply(from: number, { ballot, promised }: PreVoteReply): void {
     if (this.phase !== 'preparing' || compareBallots(promised, this.ballot) < 0) return;
-    if (this.isElectedBy(this.checks.answer(from, ballot))) this.win();
+    if (this.isElectedBy(this.revalidation.answer(from, ballot))) this.win();
   }
 
   private isElectedBy(promisers: readonly number[]): boolean {
@@ -476,7 +476,7 @@ export class Election {
   /** Adds a chunk; true once the suffix is complete. A partial one could lack chosen entries. */
   private collect(from: number, message: Promise1b): boolean {
     const { core } = this;
-    const anchor = { slot: this.decidedBefore, hash: core.slots.hashAt(this.decidedBefore) };
+    const anchor = { slot: this.decidedBefore, hash: core.log.hashAt(this.decidedBefore) };
     if (anchor.hash === null) return false;
     const { accepted, last, decided, isRolledBack = false } = message;
     const isFirst = message.after.slot === anchor.slot;
@@ -514,12 +514,12 @@ export class Election {
   private win(): void {
     const { core, ballot } = this;
     const promises = new Map([...this.promises].filter(([, { isComplete }]) => isComplete));
-    const own = { accepted: core.accepted, last: core.slots.lastSlot };
+    const own = { accepted: core.accepted, last: core.log.lastSlot };
     let best: Promised | null = null;
     for (const promised of promises.values()) if (isAhead(promised, best ?? own)) best = promised;
     const configurationBefore = core.configurationId;
     const { decided } = best ?? core;
-    if (best === null) core.adopt(ballot, core.slots.lastSlot + 1, [], decided);
+    if (best === null) core.adopt(ballot, core.log.lastSlot + 1, [], decided);
     else this.take(best, configurationBefore, decided);
     this.phase = 'idle';
     this.postpone();
@@ -539,7 +539,7 @@ export class Election {
   }
 
   private anchor() {
-    const hash = this.core.slots.hashAt(this.decidedBefore);
+    const hash = this.core.log.hashAt(this.decidedBefore);
     assert(hash !== null, 'decided entries left memory during an election');
     return { slot: this.decidedBefore, hash };
   }

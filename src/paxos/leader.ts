@@ -40,15 +40,15 @@ export class Leader {
   /** The highest slot for which this replica has sent its own vote to a follower. */
   private sentVote = 0;
 
-  constructor(core: PaxosState, victory: ElectionResult, learners: Iterable<number>) {
+  constructor(core: PaxosState, result: ElectionResult, learners: Iterable<number>) {
     this.core = core;
-    this.ballot = victory.ballot;
+    this.ballot = result.ballot;
     this.probe = core.options.probeBase ?? 0;
     this.confirm();
     this.configurationId = core.configurationId;
     for (const id of learners) this.learners.add(id);
     this.followMembers();
-    for (const [id, { decided, isRolledBack }] of victory.promises) {
+    for (const [id, { decided, isRolledBack }] of result.promises) {
       if (isRolledBack && !this.mayRepair) continue;
       const progress = this.progress.get(id);
       if (progress !== undefined) this.sync(progress, decided);
@@ -102,7 +102,7 @@ export class Leader {
     const isOpening = kind === EntryKind.opening;
     assert(isOpening ? this.wantsOpening : this.isOpen, 'proposed before the leader had opened');
     assert(core.openStopSign === null, 'proposed behind a stop-sign');
-    const { last } = core.slots;
+    const { last } = core.log;
     const { round, replica } = this.ballot;
     const slot = last.slot + 1;
     const hash = core.options.chain(last.hash, slot, round, kind, replica, body);
@@ -136,13 +136,13 @@ export class Leader {
 
   /** False if the leader has lost its quorum, so that another replica may already lead. */
   tick(): boolean {
-    const { options, adaptiveTimeouts, slots, decided } = this.core;
+    const { options, adaptiveTimeouts, log, decided } = this.core;
     if (++this.ticksSinceHeartbeat >= options.heartbeatTicks) {
       this.ticksSinceHeartbeat = 0;
       this.confirm();
     }
     for (const progress of this.progress.values()) {
-      progress.tick(slots.lastSlot);
+      progress.tick(log.lastSlot);
       progress.silentTicks++;
     }
     const hasAdvanced = this.confirmed >= this.awaitedProbe || decided > this.decidedAtTick;
@@ -155,12 +155,12 @@ export class Leader {
 
   /** The ticks until the next heartbeat, or 0 while it waits for a quorum or a live follower. */
   get idleTicks(): number {
-    const { options, slots } = this.core;
+    const { options, log } = this.core;
     const { heartbeatTicks, electionTicks } = options;
     if (this.stuckTicks > 0) return 0;
     let isAnyLate = false;
     for (const { match, silentTicks } of this.progress.values()) {
-      if (match < slots.lastSlot && silentTicks < electionTicks) return 0;
+      if (match < log.lastSlot && silentTicks < electionTicks) return 0;
       isAnyLate ||= silentTicks > heartbeatTicks;
     }
     if (isAnyLate && !this.hasHeardQuorum(heartbeatTicks)) return 0;
@@ -310,11 +310,11 @@ export class Leader {
 
   /** Moves the window past entries that the peer holds in memory, so that it can run ahead. */
   private noteReceived(progress: FollowerProgress, last: number): void {
-    const { slots, options } = this.core;
+    const { log, options } = this.core;
     const from = Math.max(progress.match, progress.received);
     if (last <= from || last >= progress.next) return;
     if (unwrittenShare(from - progress.match, progress.unwrittenBytes, options) >= 1) return;
-    progress.unwrittenBytes += slots.bytesBehind(from, last);
+    progress.unwrittenBytes += log.bytesBehind(from, last);
     progress.received = last;
   }
 
@@ -323,11 +323,11 @@ export class Leader {
     if (progress === undefined || !sameBallot(message.ballot, this.ballot)) return;
     if (message.configurationId !== this.configurationId) return;
     const { core } = this;
-    const hash = core.slots.hashAt(message.slot);
+    const hash = core.log.hashAt(message.slot);
     // A follower with entries that this leader never sent has fetched them, or accepted them when
     // this ballot was used before a rollback. A fetch finds out, and reports conflicting history.
     const differs = hash !== null && !equalBytes(hash, 0, message.hash, 0, hash.length);
-    if (differs || message.slot > core.slots.lastSlot) core.output.fetchFrom = from;
+    if (differs || message.slot > core.log.lastSlot) core.output.fetchFrom = from;
     if (hash === null || differs) return;
     progress.silentTicks = 0;
     if (message.slot > progress.match) progress.unwrittenBytes = 0;
@@ -414,9 +414,9 @@ export class Leader {
   /** Sends the whole log after the peer's decided slot. New entries follow without waiting. */
   private sync(progress: FollowerProgress, decided: number): void {
     const { core } = this;
-    const { slots } = core;
+    const { log } = core;
     const from = Math.min(decided, core.decided);
-    const start = slots.hashAt(from);
+    const start = log.hashAt(from);
     if (start === null) {
       this.sendBehind(progress);
       return;
@@ -424,17 +424,17 @@ export class Leader {
     let after = { slot: from, hash: start };
     let isFirst = true;
     do {
-      const entries: readonly Entry[] = slots.slice(after.slot + 1, core.options.chunkBytes);
+      const entries: readonly Entry[] = log.slice(after.slot + 1, core.options.chunkBytes);
       const end = entries[entries.length - 1] ?? after;
-      const isLast = end.slot === slots.lastSlot;
+      const isLast = end.slot === log.lastSlot;
       const chunk = { after, entries, hash: end.hash, isFirst, isLast, decided: core.decided };
       core.send(progress.id, { type: 'acceptSync', ...this.head(), ...chunk });
       after = { slot: end.slot, hash: end.hash };
       isFirst = false;
-    } while (after.slot < slots.lastSlot);
+    } while (after.slot < log.lastSlot);
     progress.isSynced = true;
-    progress.next = slots.lastSlot + 1;
-    progress.syncedTo = slots.lastSlot;
+    progress.next = log.lastSlot + 1;
+    progress.syncedTo = log.lastSlot;
     progress.syncedAtProbe = this.probe;
     progress.sentDecided = core.decided;
     progress.sentVote = 0;
@@ -465,7 +465,7 @@ export class Leader {
     if (!progress.isSynced || slot <= Math.max(progress.sentVote, progress.sentDecided)) return;
     // The follower ignores a vote for an entry that it has not been sent, and votes are sent once.
     if (slot >= progress.next) return;
-    const hash = core.slots.hashAt(slot);
+    const hash = core.log.hashAt(slot);
     if (hash === null) return;
     progress.sentVote = slot;
     this.sentVote = Math.max(this.sentVote, slot);
@@ -483,14 +483,14 @@ export class Leader {
 
   private sendEntries(progress: FollowerProgress): void {
     const { core } = this;
-    const { slots } = core;
-    while (progress.isSynced && progress.next <= slots.lastSlot && !this.isFlooded(progress)) {
-      const hash = slots.hashAt(progress.next - 1);
+    const { log } = core;
+    while (progress.isSynced && progress.next <= log.lastSlot && !this.isFlooded(progress)) {
+      const hash = log.hashAt(progress.next - 1);
       if (hash === null) {
         this.sendBehind(progress);
         break;
       }
-      const entries = slots.slice(progress.next, core.options.chunkBytes);
+      const entries = log.slice(progress.next, core.options.chunkBytes);
       const end = entries[entries.length - 1] as Entry;
       const after = { slot: progress.next - 1, hash };
       core.send(progress.id, {
@@ -516,11 +516,11 @@ export class Leader {
    * released slots, whose acknowledgements are ignored, or it would never reopen.
    */
   private isFlooded({ match, received, syncedTo, next }: FollowerProgress): boolean {
-    const { slots, options } = this.core;
-    const from = Math.max(match, received, syncedTo, slots.baseSlot);
+    const { log, options } = this.core;
+    const from = Math.max(match, received, syncedTo, log.baseSlot);
     if (next - 1 - from > SLOTS_RETAINED_MAX / 4) return true;
     const windowBytes = Math.max(options.retainBytes / 4, 4 * options.chunkBytes);
-    return slots.bytesBehind(from, next - 1) > windowBytes;
+    return log.bytesBehind(from, next - 1) > windowBytes;
   }
 
   private retain(): void {

@@ -47,7 +47,7 @@ export class Paxos {
     this.core.onConfiguration = () => this.configurationChanged();
     this.acceptor = new Acceptor(this.core);
     this.election = new Election(this.core, this.acceptor);
-    this.election.onWon = (victory) => this.lead(victory);
+    this.election.onWon = (result) => this.lead(result);
     if (this.electsItself) this.election.start();
   }
 
@@ -135,12 +135,12 @@ export class Paxos {
   }
 
   get lastSlot(): number {
-    return this.core.slots.lastSlot;
+    return this.core.log.lastSlot;
   }
 
   /** Null if the slot is not in memory. */
   hashAt(slot: number): Uint8Array | null {
-    return this.core.slots.hashAt(slot);
+    return this.core.log.hashAt(slot);
   }
 
   get isCorrupt(): boolean {
@@ -164,7 +164,7 @@ export class Paxos {
 
   /** Bodies of entries up to here are no longer referred to. */
   get releasedSlot(): number {
-    return this.core.slots.baseSlot;
+    return this.core.log.baseSlot;
   }
 
   /** The leader's first entry has to be proposed now, with `EntryKind.opening`. */
@@ -447,12 +447,12 @@ export class Paxos {
    */
   learn(after: Anchor, entries: readonly Unchained[], hash: Uint8Array): boolean {
     const { core } = this;
-    if (!core.slots.agreesWith(after)) return false;
+    if (!core.log.agreesWith(after)) return false;
     const chained = chainEntries(core.options.chain, after, entries, hash);
     if (chained === null || after.slot + chained.length <= core.decided) return false;
     // After a rollback, the peer's history may differ between `after` and the decided slot.
     const atDecided = chained.find(({ slot }) => slot === core.decided);
-    if (atDecided !== undefined && !core.slots.agreesWith(atDecided)) return false;
+    if (atDecided !== undefined && !core.log.agreesWith(atDecided)) return false;
     // Promises are relative to the log before this change, and a leader's log must not change.
     const isBeaten = this.leading !== null && !core.holds(after, chained);
     const wasPreparing = this.election.phase === 'preparing';
@@ -467,7 +467,7 @@ export class Paxos {
   /** The anchor to fetch from: the last entry known here to be chosen. */
   get learnFrom(): Anchor {
     const { core } = this;
-    const hash = core.slots.hashAt(core.decided);
+    const hash = core.log.hashAt(core.decided);
     if (hash === null) throw new Error('the last decided entry is in memory');
     return { slot: core.decided, hash };
   }
@@ -607,8 +607,8 @@ export class Paxos {
     if (compareBallots(message.promised, leading.ballot) > 0) this.stepDown();
   }
 
-  private lead(victory: ElectionResult): void {
-    this.leading = new Leader(this.core, victory, this.learners);
+  private lead(result: ElectionResult): void {
+    this.leading = new Leader(this.core, result, this.learners);
     this.acceptor.leader = null;
   }
 

@@ -12,18 +12,18 @@ it.each([
 });
 
 it('a check covers the promises that preceded it and have been confirmed since', () => {
-  const checks = new PromiseRevalidation();
-  const first = checks.begin([2, 3]);
-  const second = checks.begin([2, 3, 4]);
-  expect(checks.answer(4, second)).toEqual([4]);
-  expect(checks.answer(2, second)).toEqual([2, 4]);
-  expect(checks.answer(2, first)).toEqual([2]);
-  expect(checks.answer(3, second)).toEqual([2, 3, 4]);
+  const revalidation = new PromiseRevalidation();
+  const first = revalidation.begin([2, 3]);
+  const second = revalidation.begin([2, 3, 4]);
+  expect(revalidation.answer(4, second)).toEqual([4]);
+  expect(revalidation.answer(2, second)).toEqual([2, 4]);
+  expect(revalidation.answer(2, first)).toEqual([2]);
+  expect(revalidation.answer(3, second)).toEqual([2, 3, 4]);
 });
 
 it('the answer of a voter whose promise was discarded counts for nothing', () => {
-  const checks = new PromiseRevalidation();
-  const check = checks.begin([2]);
-  checks.forget(2);
-  expect(checks.answer(2, check)).toEqual([]);
+  const revalidation = new PromiseRevalidation();
+  const check = revalidation.begin([2]);
+  revalidation.forget(2);
+  expect(revalidation.answer(2, check)).toEqual([]);
 });

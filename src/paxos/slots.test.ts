@@ -5,9 +5,9 @@ import { endOf, logOf, part } from './solo.test-helper.ts';
 const slotsOf = (): InMemoryLog => new InMemoryLog(endOf('ab'), part('ab', 'cde').entries);
 
 it('counts the bytes between two slots, as far as they are in memory', () => {
-  const slots = slotsOf();
-  expect([0, 3, 9].map((slot) => slots.bytesBehind(slot))).toEqual([3, 2, 0]);
-  expect([slots.bytesBehind(3, 9), slots.bytesBehind(5, 3)]).toEqual([2, 0]);
+  const log = slotsOf();
+  expect([0, 3, 9].map((slot) => log.bytesBehind(slot))).toEqual([3, 2, 0]);
+  expect([log.bytesBehind(3, 9), log.bytesBehind(5, 3)]).toEqual([2, 0]);
 });
 
 it('has the slots after its base', () => {
@@ -15,12 +15,12 @@ it('has the slots after its base', () => {
 });
 
 it('releases no more than it has', () => {
-  const slots = slotsOf();
-  slots.release(9);
-  expect(slots.last).toEqual(endOf('abcde'));
+  const log = slotsOf();
+  log.release(9);
+  expect(log.last).toEqual(endOf('abcde'));
 });
 
 it('fills a slice up to its limit, and gives a larger entry one of its own', () => {
-  const slots = new InMemoryLog(endOf(''), logOf('abL'));
-  expect([slots.slice(1, 2).length, slots.slice(3, 2).length]).toEqual([2, 1]);
+  const log = new InMemoryLog(endOf(''), logOf('abL'));
+  expect([log.slice(1, 2).length, log.slice(3, 2).length]).toEqual([2, 1]);
 });

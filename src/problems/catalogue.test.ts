@@ -110,7 +110,7 @@ it('finds a new message however the call is written', () => {
       const message = isBad ? 'b' + 'c' : A;
       this.logger.warn({}, message);
       this.log('error', { x }, 'd');
-      context.refusals.log('e', from, {});
+      context.rejectionLog.log('e', from, {});
       logger.error(fields, passed);
       logger.info({}, 'f');
       socket.on('error', 'g');

@@ -89,7 +89,7 @@ function textsOf(node: Node | null | undefined, nodes: readonly Node[]): (string
 function messageArgument(call: Node, textOf: (node?: Node) => string): Node | undefined {
   const callee = textOf(call.callee);
   const [first, ...rest] = call.arguments ?? [];
-  if (/refusals\.log$|\.logClient$/i.test(callee)) return first;
+  if (/rejectionLog\.log$|\.logClient$/i.test(callee)) return first;
   if (/(?<!^this)\.(warn|error)$|logger\[.*\]$/is.test(callee)) return rest[0];
   if (/^(log|count)Refusal$/.test(callee)) return rest.at(-1);
   if (!/\blog/.test(callee) || !/^'(warn|error)'$/.test(textOf(first))) return undefined;
@@ -97,7 +97,8 @@ function messageArgument(call: Node, textOf: (node?: Node) => string): Node | un
 }
 
 export function loggedIn(file: string, text: string): Logged[] {
-  if (!/\.(warn|error)\(|'(warn|error)'|logger\[|refusal|logClient/i.test(text)) return [];
+  if (!/\.(warn|error)\(|'(warn|error)'|logger\[|refusal|rejectionLog|logClient/i.test(text))
+    return [];
   const nodes = [...nodesIn(parseAst(text, { lang: 'ts' }))];
   const textOf = (node?: Node): string => (node ? text.slice(node.start, node.end) : '');
   return nodes

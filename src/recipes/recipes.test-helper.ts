@@ -101,14 +101,14 @@ export const CYCLES: number = Number(process.env.QUOLL_CYCLES ?? 100);
 
 /** How many watches, listeners and calls a client has. */
 export function traces(zk: Client): Record<string, number> {
-  const { engine, states, closeListeners } = zk as unknown as {
-    engine: {
+  const { driver, states, closeListeners } = zk as unknown as {
+    driver: {
       session: { watching: { table: { tables: Record<string, Map<string, Set<unknown>>> } } };
     };
     states: { listeners: { size: number } };
     closeListeners: { size: number };
   };
-  const tables = Object.values(engine.session.watching.table.tables);
+  const tables = Object.values(driver.session.watching.table.tables);
   return {
     watches: tables
       .flatMap((table) => [...table.values()])

@@ -25,7 +25,7 @@ export class ConsensusTimer {
   private task: PeriodicTask | null = null;
   private skippedTicks = 0;
   /** The time that the ticks of a follower with frequent stalls have used up. */
-  private countedMs = 0;
+  private countedUntilMs = 0;
 
   constructor(clock: Clock, paxos: Paxos, hasWork: () => boolean) {
     this.clock = clock;
@@ -89,9 +89,9 @@ export class ConsensusTimer {
     if (!scheduler.stallsOften || paxos.leaderId === null || paxos.role !== 'follower')
       return ticks;
     const { nowMs } = scheduler;
-    const fromMs = Math.max(this.countedMs, nowMs - STALLING_BURST_TICKS * STALLING_TICK_MS);
+    const fromMs = Math.max(this.countedUntilMs, nowMs - STALLING_BURST_TICKS * STALLING_TICK_MS);
     const counted = Math.min(ticks, Math.floor((nowMs - fromMs) / STALLING_TICK_MS));
-    this.countedMs = fromMs + counted * STALLING_TICK_MS;
+    this.countedUntilMs = fromMs + counted * STALLING_TICK_MS;
     return counted;
   }
 }

@@ -75,7 +75,7 @@ export class TestClient implements AttachedClient {
     this.told.push('barrier');
   }
 
-  onFresh(): void {
+  onLeaseConfirmed(): void {
     this.told.push('fresh');
   }
 

@@ -146,7 +146,7 @@ export class Replica {
     this.liveness = this.createLeaseDriver();
     this.leader = this.createLeaderTracker();
     this.inbox = this.createInbox();
-    this.applier = this.createApplier(this.createDelivery());
+    this.applier = this.createApplier(this.createDispatcher());
     this.writes = this.createWrites();
     const { hasDiskSpace = () => true } = options;
     this.runAhead = new StalledDiskRunAhead({ paxos, writes: this.writes, hasDiskSpace });
@@ -256,7 +256,7 @@ export class Replica {
     return this.options.serverId;
   }
 
-  private createDelivery(): OutcomeDispatcher {
+  private createDispatcher(): OutcomeDispatcher {
     return new OutcomeDispatcher({
       serverId: this.options.serverId,
       state: this.state,
@@ -277,11 +277,11 @@ export class Replica {
     });
   }
 
-  private createApplier(delivery: OutcomeDispatcher): Applier {
+  private createApplier(dispatcher: OutcomeDispatcher): Applier {
     return new Applier({
       state: this.state,
       clock: this.clock,
-      delivery,
+      delivery: dispatcher,
       onEntry: (entry) => {
         this.digests.applied(entry.slot);
         if (this.state.level >= Level.sessionGrants) this.leases.hasGrants = true;

@@ -59,7 +59,7 @@ export function createContext(options: ContextOptions): ServerContext {
   const { thresholdBytes } = config.largeRequest;
   const memory = memoryBudget(options.memory);
   refuseMissingHash(config.digestAlg, secrets);
-  const refusals = new RejectedClientLogger(replica.clock, options.logger);
+  const rejectionLog = new RejectedClientLogger(replica.clock, options.logger);
   return {
     replica,
     state,
@@ -100,8 +100,8 @@ export function createContext(options: ContextOptions): ServerContext {
     throttle: new ConnectionThrottle(config.connectionThrottle, replica.clock.monotonicMs(), () =>
       randomFraction(secrets),
     ),
-    refusals,
-    policyMonitor: new PolicyMonitor(refusals, replica.clock),
+    rejectionLog,
+    policyMonitor: new PolicyMonitor(rejectionLog, replica.clock),
     accounts: new TenantAccounts(replica, config.minSessionTimeoutMs),
     disconnectedReaders: disconnectedReadersOf(options),
     openBackup: options.openBackup,

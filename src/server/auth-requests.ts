@@ -58,9 +58,9 @@ export function reportAuthFailure(
   reason: string,
   name?: string,
 ): void {
-  const { counters, refusals, audit } = caller.context;
+  const { counters, rejectionLog, audit } = caller.context;
   counters.authFailed++;
   const { attachment: session, remoteAddress: ip } = caller;
   audit?.authenticationFailed({ session, user: name, ip, scheme, reason });
-  refusals.log('client authentication failed', ip, { scheme, user: name, reason });
+  rejectionLog.log('client authentication failed', ip, { scheme, user: name, reason });
 }

@@ -78,7 +78,7 @@ export function recordReadProgress(caller: Caller, nowMs: number): void {
 }
 
 /** True while the client must get no output, because its session may have expired elsewhere. */
-export function isMute({ attachment, context, phase }: Caller): boolean {
+export function mustHoldOutput({ attachment, context, phase }: Caller): boolean {
   if (attachment === null) return false;
   if (phase === 'leaving' && attachment.unconfirmedWriteMs === null) return false;
   const { leases, liveness, turn } = context.replica;

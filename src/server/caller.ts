@@ -45,7 +45,7 @@ export interface Meter {
 }
 
 /** Keeps the data of refused writes out of the log. */
-export interface Screen {
+export interface Precheck {
   /** How the write that is being handled fails, if it is large and certain to; otherwise null. */
   check(opcode: number, body: Reader): TrialFailure | null;
 }
@@ -82,7 +82,7 @@ export interface Caller extends AttachedClient, ReadCaller {
   account: TenantAccount | null;
   readonly meter: Meter | null;
   /** Null until the first large request. */
-  readonly screen: Screen | null;
+  readonly precheck: Precheck | null;
   /** Finds or creates its entry in the record of use; null for an operator. */
   openUse(): ClientUseRecord | null;
   /** A read-only session is local to this server and never logged; null for other sessions. */

@@ -69,14 +69,14 @@ function startSubscription(caller: Caller, reader: Reader): number {
   if (!isKnown || id < 0 || credit < 0) return Err.badArguments;
   if (!isValidPath(reader.bytes, from, to)) return Err.badArguments;
   if (exceedsStreamLimit(caller, subscriptions, to - from)) return Err.throttledOp;
-  const selection = new SubscriptionScope(utf8Decode(reader.bytes, from, to), scope);
+  const subscribed = new SubscriptionScope(utf8Decode(reader.bytes, from, to), scope);
   recordWatch(caller, reader.bytes, from, to, true);
   const withData = (flags & SubscribeFlag.withoutData) === 0;
   const writeDetails: DetailsWriter | undefined =
     (flags & SubscribeFlag.withDetails) === 0
       ? undefined
       : (row, out) => caller.context.state.query.writeDetails(row, caller, out);
-  const options = { id, subscriber: caller, selection, withData, writeDetails, credit };
+  const options = { id, subscriber: caller, scope: subscribed, withData, writeDetails, credit };
   subscriptions.subscribe(options, (flags & SubscribeFlag.listing) === 0 ? position : null);
   return Err.ok;
 }

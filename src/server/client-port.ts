@@ -130,33 +130,37 @@ export class ClientPort {
    * its newest ones to other addresses, until those have a sixteenth.
    */
   private makeRoomFor(address: string): void {
-    const { connections, counters, limits, refusals } = this.context;
+    const { connections, counters, limits, rejectionLog } = this.context;
     const { connectionsMax } = limits;
     const { busiest } = this;
     if (connectionsMax <= 0 || connections.size < connectionsMax || address === busiest) return;
     const others = connections.size - this.countOf(busiest);
     if (others >= Math.floor(connectionsMax / 16)) return;
     counters.overTotalLimit++;
-    refusals.log(DISPLACED, busiest, { limit: connectionsMax, key: 'maxCnxns, or ulimit -n' });
+    rejectionLog.log(DISPLACED, busiest, { limit: connectionsMax, key: 'maxCnxns, or ulimit -n' });
     [...connections].findLast(({ remoteAddress }) => remoteAddress === busiest)?.close();
   }
 
   private sweepLargeReads(): void {
-    const { largeReads, replica, counters, refusals } = this.context;
+    const { largeReads, replica, counters, rejectionLog } = this.context;
     for (const owner of largeReads.sweep(replica.clock.monotonicMs(), HANDSHAKE_SWEEP_MS)) {
       counters.slowConsumersDropped++;
-      refusals.log(SLOW_LARGE_READ, owner.remoteAddress, {});
+      rejectionLog.log(SLOW_LARGE_READ, owner.remoteAddress, {});
       owner.close();
     }
   }
 
   private logRejected(from: string, isFull: boolean): void {
-    const { refusals, limits, counters } = this.context;
+    const { rejectionLog, limits, counters } = this.context;
     const { connectionsMax, connectionsPerAddressMax } = limits;
     counters[isFull ? 'overTotalLimit' : 'overAddressLimit']++;
-    if (isFull) refusals.log(FULL, from, { limit: connectionsMax, key: 'maxCnxns, or ulimit -n' });
+    if (isFull)
+      rejectionLog.log(FULL, from, { limit: connectionsMax, key: 'maxCnxns, or ulimit -n' });
     else
-      refusals.log(ADDRESS_FULL, from, { limit: connectionsPerAddressMax, key: 'maxClientCnxns' });
+      rejectionLog.log(ADDRESS_FULL, from, {
+        limit: connectionsPerAddressMax,
+        key: 'maxClientCnxns',
+      });
   }
 
   /**

@@ -11,7 +11,7 @@ import type { ApplyOutcome } from '../state/outcome.ts';
 import type { Policy, Tenant } from '../state/policy/policy.ts';
 import type { PolicyRefusal } from '../state/policy/refusal.ts';
 import type { Certificate } from './auth.ts';
-import { isMute, recordReadProgress } from './back-pressure.ts';
+import { mustHoldOutput, recordReadProgress } from './back-pressure.ts';
 import {
   type Caller,
   CLOSE_COST,
@@ -71,7 +71,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   isInputEnded = false;
   /** The number of this connection's last applied write. */
   private appliedSequence = 0;
-  /** The last flush did nothing, because the session may have expired. `onFresh` repeats it. */
+  /** The last flush did nothing, because the session may have expired. `onLeaseConfirmed` repeats it. */
   private owesFlush = false;
   /** Set while a request waits for earlier watch events. It cancels the limit on that wait. */
   private cancelEventWait: (() => void) | null = null;
@@ -160,8 +160,8 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     return this.frames.gate;
   }
 
-  get screen(): WritePrecheck | null {
-    return this.frames.screen;
+  get precheck(): WritePrecheck | null {
+    return this.frames.precheck;
   }
 
   openUse(): ClientUseRecord | null {
@@ -295,7 +295,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
         this.close();
         return;
       }
-      // `onFresh` answers once the session is confirmed.
+      // `onLeaseConfirmed` answers once the session is confirmed.
       if (!liveness.mayAnswer(attachment, nowMs)) return;
       if (this.isInputEnded) leases.noteInputEnded(attachment, nowMs);
       else leases.noteInput(attachment, nowMs);
@@ -326,7 +326,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.frames.gate?.applied(outcome);
     this.pending.pop();
     recordOutcome(this, outcome);
-    this.replies.outcome(xid, arrivedUs, this.frames.screen?.replyTo(outcome) ?? outcome);
+    this.replies.outcome(xid, arrivedUs, this.frames.precheck?.replyTo(outcome) ?? outcome);
     if (outcome.refusals.length > 0) for (const refusal of outcome.refusals) this.refused(refusal);
     if (outcome.closedSession) this.leave();
     else drainPending(this, this.frames.reader, this.context.replica.appliedMs);
@@ -346,14 +346,14 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
       replica.requestBarrier(this, id);
       return;
     }
-    if (id === PRECHECK_BARRIER) this.frames.screen?.passBarrier();
+    if (id === PRECHECK_BARRIER) this.frames.precheck?.passBarrier();
     else this.pending.passBarrier(id);
     drainPending(this, this.frames.reader, replica.clock.monotonicMs());
     // A write that follows it can be read now, at the end of the turn.
     this.markDirty();
   }
 
-  onFresh(): void {
+  onLeaseConfirmed(): void {
     if (this.phase === 'opening') this.onAttached(this.attachment);
     else this.frames.wake();
     this.frames.pings.answer();
@@ -471,7 +471,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
 
   send(budgetBytes: number): number {
     if (this.phase === 'closed') return 0;
-    this.owesFlush = isMute(this);
+    this.owesFlush = mustHoldOutput(this);
     if (this.owesFlush) return 0;
     const sent = this.replies.flush(budgetBytes);
     this.sentBytes += sent;

@@ -76,7 +76,7 @@ export class OutOfOrderPingResponder implements PingCounts {
       return;
     }
     if (attachment !== null) {
-      // `onFresh` calls this again.
+      // `onLeaseConfirmed` calls this again.
       if (!liveness.mayAnswer(attachment, nowMs)) return;
       leases.noteActivity(attachment, nowMs);
     }

@@ -29,7 +29,7 @@ function writeAnnouncement(caller: Caller): void {
   const guards = state.guards.filter((guard) => {
     const { tenant } = caller;
     if (caller.identities.isLocal) return true;
-    if (tenant !== null && !tenant.policy.places.of(guard.path).allows(tenant, SEE)) return false;
+    if (tenant !== null && !tenant.policy.trie.of(guard.path).allows(tenant, SEE)) return false;
     return [guard.path, guard.path.slice(0, guard.path.lastIndexOf('/'))].some((one) => {
       const bytes = utf8Encode(one);
       const acl = acls.get(tree.acl(tree.findNearest(bytes, 0, bytes.length)));

@@ -36,7 +36,7 @@ export class FrameReader implements HeldInput, WaitingInput {
   /** Null without a tenant policy. */
   gate: TenantGate | null = null;
   /** Null until the first large request. */
-  screen: WritePrecheck | null = null;
+  precheck: WritePrecheck | null = null;
   /** Why the next request waits, as of the last time that it was examined. */
   wait: ConnectionWait | null = null;
   /** The stream is not read. That implies a `wait`. */
@@ -158,9 +158,9 @@ export class FrameReader implements HeldInput, WaitingInput {
    */
   withdraw(bytesAgo: number): boolean {
     const { input } = this;
-    if (input.length !== bytesAgo || this.screen?.awaitsIndex === true) return false;
+    if (input.length !== bytesAgo || this.precheck?.awaitsIndex === true) return false;
     input.consume(input.from + 4 + input.view.getInt32(input.from));
-    this.screen?.reset();
+    this.precheck?.reset();
     this.gate?.withdraw();
     this.waitForTurn();
     return true;
@@ -228,7 +228,7 @@ export class FrameReader implements HeldInput, WaitingInput {
       at = end + trailer;
       if (isGated) this.handleCharged(gate, bytes, view, end - length, end);
       else this.handleFrame(bytes, view, end - length, end);
-      if (length > SCREENED_BYTES_MIN) this.screen?.reset();
+      if (length > SCREENED_BYTES_MIN) this.precheck?.reset();
       this.restoring = 'no';
     }
     return at;
@@ -255,8 +255,8 @@ export class FrameReader implements HeldInput, WaitingInput {
     if (opcode === null) return null;
     if (length > RESTORE_BYTES_MIN && this.waitsToRestore(opcode, length)) return 'watch-restore';
     if (length > SCREENED_BYTES_MIN) {
-      this.screen ??= new WritePrecheck(caller);
-      const wait = this.screen.waitOf(bytes, view, at, to);
+      this.precheck ??= new WritePrecheck(caller);
+      const wait = this.precheck.waitOf(bytes, view, at, to);
       if (wait !== null) return wait;
     }
     if (gate === null) return null;
@@ -426,7 +426,7 @@ export class FrameReader implements HeldInput, WaitingInput {
     const { context, remoteAddress, phase } = this.caller;
     if (length < 0 || length > context.limits.frameBytesMax) context.counters.framesRefused++;
     else context.counters.largeRequestsRejected++;
-    context.refusals.logFrame(remoteAddress, length, phase === 'greeting', context.limits);
+    context.rejectionLog.logFrame(remoteAddress, length, phase === 'greeting', context.limits);
     this.caller.close();
   }
 

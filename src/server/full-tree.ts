@@ -38,14 +38,14 @@ const allowances = new WeakMap<State, Map<Remedy, { sinceMs: number; usedBytes: 
  */
 export function exceedsMemory(caller: Caller, opcode: number, body: Reader): boolean {
   if (!takesMemory(opcode, body)) return false;
-  const { state, limits, counters, refusals } = caller.context;
+  const { state, limits, counters, rejectionLog } = caller.context;
   const growth = new MemoryGrowthEstimate(caller, body);
   growth.measure(opcode);
   const isAclLimit = !state.isFull && state.acls.bytesUsed >= limits.memory.aclBytes;
   const bytes = isAclLimit ? growth.aclBytes : growth.aclBytes + growth.znodeBytes;
   if (bytes <= 0 || takeAllowance(caller, growth.remedy, bytes)) return false;
   counters[isAclLimit ? 'aclsRefused' : 'treeWritesRefused']++;
-  refusals.log(isAclLimit ? ACLS_FULL : TREE_FULL, caller.remoteAddress, {});
+  rejectionLog.log(isAclLimit ? ACLS_FULL : TREE_FULL, caller.remoteAddress, {});
   return true;
 }
 

@@ -166,7 +166,7 @@ export class ConnectHandshake {
     counters.tokenDeficit.record(throttle.deficit);
     if (!admitted) {
       counters.sessionsThrottled++;
-      caller.context.refusals.log(THROTTLED, caller.remoteAddress, {});
+      caller.context.rejectionLog.log(THROTTLED, caller.remoteAddress, {});
       counters.connectionsRejected++;
       caller.close();
       return;
@@ -183,7 +183,7 @@ export class ConnectHandshake {
     // A member will catch up soon, but a standalone server never will.
     if (isAhead && replica.paxos.isAlone) {
       const seen = { clientZxid: lastZxidSeen, zxid: state.zxid };
-      caller.context.refusals.log(AHEAD, caller.remoteAddress, seen);
+      caller.context.rejectionLog.log(AHEAD, caller.remoteAddress, seen);
     }
     const { minSessionTimeoutMs: min, maxSessionTimeoutMs: max } = limits;
     const timeoutMs = Math.min(Math.max(wantedMs, min), max);

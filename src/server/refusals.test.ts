@@ -13,8 +13,8 @@ function talkative(limits: Partial<ServerLimits> = {}): { server: TestServer; sa
   const server = new TestServer(limits);
   const said: LogFields[] = [];
   const warn = (fields: LogFields, message: string): void => void said.push({ message, ...fields });
-  const refusals = new RejectedClientLogger(server.clock, { ...silentLogger, warn });
-  Object.assign(server.context, { refusals });
+  const rejectionLog = new RejectedClientLogger(server.clock, { ...silentLogger, warn });
+  Object.assign(server.context, { rejectionLog });
   return { server, said };
 }
 

@@ -205,7 +205,7 @@ export class ReplyWriter implements BodyWriter {
       counters.operations.add(outcome.opcode);
     else if (outcome.opcode === Op.guard && outcome.error === Err.quotaExceeded) {
       counters.guardsRefused++;
-      this.owner.context.refusals.log(GUARD_REFUSED, this.owner.remoteAddress, {});
+      this.owner.context.rejectionLog.log(GUARD_REFUSED, this.owner.remoteAddress, {});
     }
     this.begin().copy(outcome.body.view, 0, outcome.body.at);
     this.closeReply(xid, outcome.zxid, outcome.error, 'writes');
@@ -355,7 +355,7 @@ export class ReplyWriter implements BodyWriter {
 
   private dropSlowClient(): void {
     this.owner.context.counters.slowConsumersDropped++;
-    this.owner.context.refusals.log(SLOW, this.owner.remoteAddress, {
+    this.owner.context.rejectionLog.log(SLOW, this.owner.remoteAddress, {
       unreadBytes: this.output.bytes,
     });
     this.owner.close();

@@ -13,16 +13,16 @@ const EXCHANGES_MAX = 4_096;
 
 /** Without SASL the answer to a token is a null token, and the client goes on unauthenticated. */
 export function receiveSaslToken(caller: Caller, reader: Reader, xid: number): void {
-  const { sasl, refusals } = caller.context;
+  const { sasl, rejectionLog } = caller.context;
   if (sasl === null) {
     const message =
       'client attempted SASL, which is not configured; set java.security.auth.login.config';
-    refusals.log(message, caller.remoteAddress, {});
+    rejectionLog.log(message, caller.remoteAddress, {});
     caller.replies.saslToken(xid, null);
   } else if (caller.sasl === null && sasl.exchanges >= EXCHANGES_MAX) {
     // Clients treat AuthFailed as final, but retry a closed connection.
     const message = 'connection closed: too many SASL exchanges in progress';
-    refusals.log(message, caller.remoteAddress, { limit: EXCHANGES_MAX });
+    rejectionLog.log(message, caller.remoteAddress, { limit: EXCHANGES_MAX });
     caller.close();
   } else {
     caller.sasl ??= new SaslExchange(caller, sasl);

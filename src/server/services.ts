@@ -87,7 +87,7 @@ export interface Services {
   readonly counters: ServerCounters;
   readonly inFlight: InFlightRequests;
   readonly throttle: ConnectionThrottle;
-  readonly refusals: RejectedClientLogger;
+  readonly rejectionLog: RejectedClientLogger;
   readonly policyMonitor: PolicyMonitor;
   readonly accounts: TenantAccounts;
   /** Null unless both read-only mode and local sessions are enabled. */

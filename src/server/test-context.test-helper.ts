@@ -49,7 +49,7 @@ export function createServerContext(
   const superDigest = 'super:xQJmxLMiHGwaqBvst5y6rkB6HQs=';
   const localToken = 'a token';
   const auth = { digestEnabled: true, digestAlgorithm: 'SHA1', superDigest, localToken };
-  const refusals = new RejectedClientLogger(replica.clock, silentLogger);
+  const rejectionLog = new RejectedClientLogger(replica.clock, silentLogger);
   return {
     replica,
     state: replica.state,
@@ -87,8 +87,8 @@ export function createServerContext(
     connections: new Set(),
     inFlight: new InFlightRequests(),
     throttle: new ConnectionThrottle(THROTTLE_OFF, 0, () => 1),
-    refusals,
-    policyMonitor: new PolicyMonitor(refusals, replica.clock),
+    rejectionLog,
+    policyMonitor: new PolicyMonitor(rejectionLog, replica.clock),
     accounts: new TenantAccounts(replica, 2_000),
     disconnectedReaders: new DisconnectedReaders(replica.state),
     writable: () => true,

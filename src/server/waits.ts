@@ -20,7 +20,7 @@ export type Stall =
   | 'authentication'
   /** The client has too much unread output. The socket wakes it when it has taken a part. */
   | 'unread-replies'
-  /** The leader has not confirmed the session recently. `onFresh` wakes it. */
+  /** The leader has not confirmed the session recently. `onLeaseConfirmed` wakes it. */
   | 'leader'
   /**
    * The connection has too many unanswered requests, or has some and the next must follow their

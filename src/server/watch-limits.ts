@@ -87,7 +87,7 @@ export function exceedsStreamLimit(
   streams: Subscriptions,
   pathBytes: number,
 ): boolean {
-  const { limits, counters, refusals } = caller.context;
+  const { limits, counters, rejectionLog } = caller.context;
   const bytes = subscriptionBytes(pathBytes);
   const count = streams.countOf(caller);
   const use = {
@@ -98,7 +98,7 @@ export function exceedsStreamLimit(
   };
   if (count < SUBSCRIPTIONS_PER_CONNECTION_MAX && admitsMore(use)) return false;
   counters.changeStreamsRefused++;
-  refusals.log(STREAM_REJECTED, caller.remoteAddress, {
+  rejectionLog.log(STREAM_REJECTED, caller.remoteAddress, {
     subscriptions: count,
     bytes: streams.heapBytes,
   });
@@ -131,9 +131,9 @@ function makeRoom(caller: Caller, bytes: number): boolean {
 }
 
 function countRefusal({ context, remoteAddress, watched }: Caller, message: string): void {
-  const { counters, refusals, replica, limits } = context;
+  const { counters, rejectionLog, replica, limits } = context;
   counters.watchesRefused++;
   const limit = Math.floor(limits.memory.watchBytes);
   const fields = { watches: watched.size, bytes: replica.watches.table.bytes, limit };
-  refusals.log(message, remoteAddress, fields);
+  rejectionLog.log(message, remoteAddress, fields);
 }

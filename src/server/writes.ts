@@ -89,7 +89,7 @@ function submit(
 function rejectionOf(caller: Caller, opcode: number, reader: Reader): number {
   if (caller.context.memoryFull() && exceedsMemory(caller, opcode, reader))
     return Err.quotaExceeded;
-  const failure = caller.screen?.check(opcode, reader) ?? null;
+  const failure = caller.precheck?.check(opcode, reader) ?? null;
   if (failure === null) return Err.ok;
   for (const refusal of failure.refusals) caller.refused(refusal);
   return failure.cause;

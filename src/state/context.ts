@@ -56,7 +56,7 @@ export class ApplyContext {
   /** The operation's number inside a multi; -1 outside. */
   multiIndex = -1;
   /** Under a tenant policy: the place of the operation's path among the enforced entries. */
-  place: PolicyTrieNode | null = null;
+  trieNode: PolicyTrieNode | null = null;
   /** The operation of a multi that failed. */
   failedIndex = -1;
   /** The total length of the paths that this command's recursive deletes visited. */

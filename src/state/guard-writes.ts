@@ -88,8 +88,8 @@ function controls(c: ApplyContext, path: Uint8Array): boolean {
   const top = tree.find(path, 0, path.length);
   if (top === 0) return c.allows(tree.findNearest(path, 0, path.length), Perm.create);
   const policy = c.sections.policy.value;
-  const place = policy?.places.at(path, 0, path.length);
-  if (policy !== null && !place?.allowsThroughout(c.tenant(policy), Perm.admin)) return false;
+  const trieNode = policy?.trie.at(path, 0, path.length);
+  if (policy !== null && !trieNode?.allowsThroughout(c.tenant(policy), Perm.admin)) return false;
   for (let row = top; row !== 0; row = nextInPreorder(tree, row, top)) {
     c.outcome.visitedZnodes++;
     if (!c.allows(row, Perm.admin)) return false;

@@ -38,16 +38,16 @@ export class KeeperListings {
   descendantsVisited = 0;
   private readonly bytesMax: number;
   private readonly state: State;
-  private readonly asker: ReadCaller;
+  private readonly caller: ReadCaller;
   /** By ACL id. An ACL can be long, and many children share one. */
   private readonly readable = new Map<number, boolean>();
   /** Of the path that was opened last; null without a policy. */
-  private place: PolicyTrieNode | null = null;
+  private trieNode: PolicyTrieNode | null = null;
 
-  constructor(state: State, asker: ReadCaller, bytesMax: number = KEEPER_READ_BYTES_MAX) {
+  constructor(state: State, caller: ReadCaller, bytesMax: number = KEEPER_READ_BYTES_MAX) {
     this.bytesMax = bytesMax;
     this.state = state;
-    this.asker = asker;
+    this.caller = caller;
   }
 
   get isOverLimit(): boolean {
@@ -91,7 +91,7 @@ export class KeeperListings {
     if (top < 0) return top;
     const before = this.spentBytes;
     const rows = [top];
-    const places = [this.place];
+    const places = [this.trieNode];
     const lengths = [top === tree.root ? 0 : path.length];
     for (let i = 0; i < rows.length && rows.length <= limit; i++) {
       let row = tree.firstChild(rows[i] as Row);
@@ -100,10 +100,10 @@ export class KeeperListings {
         this.spentBytes += VISIT_BYTES + length;
         this.descendantsVisited++;
         if (this.isOverLimit) return Err.marshallingError;
-        const place = this.placeOf(places[i] ?? null, row);
-        if (!this.may(SEE, row, place)) continue;
+        const trieNode = this.placeOf(places[i] ?? null, row);
+        if (!this.may(SEE, row, trieNode)) continue;
         rows.push(row);
-        places.push(place);
+        places.push(trieNode);
         lengths.push(length);
       }
     }
@@ -125,16 +125,17 @@ export class KeeperListings {
     if (parent < 0) return parent;
     const readsChildren = filter !== ListFilter.all || withStat || withData;
     const rows: Row[] = [];
-    const { place } = this;
-    const { tenant } = this.asker;
-    if (!readsChildren && tenant !== null && place?.hidesChildren(tenant)) {
-      const visible = visibleChildren(tree, parent, place, tenant);
+    const { trieNode } = this;
+    const { tenant } = this.caller;
+    if (!readsChildren && tenant !== null && trieNode?.hidesChildren(tenant)) {
+      const visible = visibleChildren(tree, parent, trieNode, tenant);
       for (const row of visible) this.spentBytes += VISIT_BYTES + tree.nameLength(row);
       return this.isOverLimit ? Err.marshallingError : this.writeList(parent, visible, out);
     }
     for (let row = tree.firstChild(parent); row !== 0; row = tree.nextSibling(row)) {
       this.spentBytes += VISIT_BYTES;
-      if (readsChildren && !this.may(Perm.read, row, this.placeOf(place, row))) return Err.noAuth;
+      if (readsChildren && !this.may(Perm.read, row, this.placeOf(trieNode, row)))
+        return Err.noAuth;
       if (filter === ListFilter.all || filter === this.filterOf(row)) {
         rows.push(row);
         this.spentBytes += tree.nameLength(row) + (withStat ? STAT_BYTES : 0);
@@ -154,7 +155,7 @@ export class KeeperListings {
   }
 
   private countRead(path: Uint8Array, bytes: number): void {
-    this.asker.readTraffic?.record(sharedViewOf(path), 0, path.length, path.length + bytes);
+    this.caller.readTraffic?.record(sharedViewOf(path), 0, path.length, path.length + bytes);
   }
 
   private filterOf(row: Row): number {
@@ -165,24 +166,24 @@ export class KeeperListings {
 
   /** The row of a readable znode, or a negative error code. */
   private open(path: Uint8Array): Row {
-    const { tenant } = this.asker;
-    this.place = tenant && admit(tenant, SEE, path, 0, path.length, this.asker);
-    if (tenant !== null && this.place === null) return Err.noAuth;
+    const { tenant } = this.caller;
+    this.trieNode = tenant && admit(tenant, SEE, path, 0, path.length, this.caller);
+    if (tenant !== null && this.trieNode === null) return Err.noAuth;
     if (this.state.query.isGuarded(path, 0, path.length)) return ERR_GUARDED;
     const row = this.state.find(path, 0, path.length);
     if (row !== 0 && !this.aclAllows(row)) return Err.noAuth;
-    this.asker.openUse?.()?.read(Perm.read, this.state.tree, row, path, 0, path.length);
+    this.caller.openUse?.()?.read(Perm.read, this.state.tree, row, path, 0, path.length);
     return row === 0 ? Err.noNode : row;
   }
 
   private placeOf(parent: PolicyTrieNode | null, row: Row): PolicyTrieNode | null {
     if (parent === null || parent.isLeaf) return parent;
-    return this.asker.tenant?.policy.places.ofChild(this.state.tree, parent, row) ?? null;
+    return this.caller.tenant?.policy.trie.ofChild(this.state.tree, parent, row) ?? null;
   }
 
-  private may(perms: number, row: Row, place: PolicyTrieNode | null): boolean {
-    const tenant = place && this.asker.tenant;
-    return (tenant === null || place?.allows(tenant, perms) === true) && this.aclAllows(row);
+  private may(perms: number, row: Row, trieNode: PolicyTrieNode | null): boolean {
+    const tenant = trieNode && this.caller.tenant;
+    return (tenant === null || trieNode?.allows(tenant, perms) === true) && this.aclAllows(row);
   }
 
   private aclAllows(row: Row): boolean {
@@ -190,7 +191,7 @@ export class KeeperListings {
     const id = tree.acl(row);
     let isReadable = this.readable.get(id);
     if (isReadable === undefined) {
-      isReadable = permits(acls.get(id), Perm.read, this.asker.identities, this.asker.flags);
+      isReadable = permits(acls.get(id), Perm.read, this.caller.identities, this.caller.flags);
       this.readable.set(id, isReadable);
     }
     return isReadable;

@@ -60,7 +60,7 @@ export interface BodyWriter {
 export class StateReader {
   private readonly context: ApplyContext;
   /** Of the path that was last admitted; null without a policy. */
-  private place: PolicyTrieNode | null = null;
+  private trieNode: PolicyTrieNode | null = null;
 
   constructor(context: ApplyContext) {
     this.context = context;
@@ -70,26 +70,26 @@ export class StateReader {
     bytes: Uint8Array,
     from: number,
     to: number,
-    asker: ReadCaller,
+    caller: ReadCaller,
     out: Writer,
     bodies: BodyWriter = this.context.tree,
   ): number {
     const { tree } = this.context;
-    const row = this.access(bytes, from, to, Perm.read, asker);
+    const row = this.access(bytes, from, to, Perm.read, caller);
     if (row < 0) return row;
     const length = tree.dataLength(row);
-    countRead(asker, bytes, from, to, Math.max(length, 0));
+    countRead(caller, bytes, from, to, Math.max(length, 0));
     out.i32(length);
     bodies.writeData(row, out);
     tree.writeStat(row, out);
     return Err.ok;
   }
 
-  exists(bytes: Uint8Array, from: number, to: number, asker: ReadCaller, out: Writer): number {
+  exists(bytes: Uint8Array, from: number, to: number, caller: ReadCaller, out: Writer): number {
     if (hasNul(bytes, from, to)) return Err.badArguments;
-    const row = this.access(bytes, from, to, SEE, asker);
+    const row = this.access(bytes, from, to, SEE, caller);
     if (row < 0) return row;
-    countRead(asker, bytes, from, to, 0);
+    countRead(caller, bytes, from, to, 0);
     this.context.tree.writeStat(row, out);
     return Err.ok;
   }
@@ -98,13 +98,13 @@ export class StateReader {
     bytes: Uint8Array,
     from: number,
     to: number,
-    asker: ReadCaller,
+    caller: ReadCaller,
     out: Writer,
     bodies: BodyWriter = this.context.tree,
   ): number {
-    const row = this.access(bytes, from, to, SEE, asker);
+    const row = this.access(bytes, from, to, SEE, caller);
     if (row < 0) return row;
-    countRead(asker, bytes, from, to, this.writeChildren(row, asker, out, bodies));
+    countRead(caller, bytes, from, to, this.writeChildren(row, caller, out, bodies));
     return Err.ok;
   }
 
@@ -112,21 +112,21 @@ export class StateReader {
     bytes: Uint8Array,
     from: number,
     to: number,
-    asker: ReadCaller,
+    caller: ReadCaller,
     out: Writer,
     bodies: BodyWriter = this.context.tree,
   ): number {
-    const row = this.access(bytes, from, to, SEE, asker);
+    const row = this.access(bytes, from, to, SEE, caller);
     if (row < 0) return row;
-    countRead(asker, bytes, from, to, this.writeChildren(row, asker, out, bodies));
+    countRead(caller, bytes, from, to, this.writeChildren(row, caller, out, bodies));
     this.context.tree.writeStat(row, out);
     return Err.ok;
   }
 
-  getACL(bytes: Uint8Array, from: number, to: number, asker: ReadCaller, out: Writer): number {
-    const row = this.access(bytes, from, to, Perm.read | Perm.admin, asker);
+  getACL(bytes: Uint8Array, from: number, to: number, caller: ReadCaller, out: Writer): number {
+    const row = this.access(bytes, from, to, Perm.read | Perm.admin, caller);
     if (row < 0) return row;
-    this.writeAcl(row, asker, this.place, out);
+    this.writeAcl(row, caller, this.trieNode, out);
     this.context.tree.writeStat(row, out);
     return Err.ok;
   }
@@ -135,25 +135,25 @@ export class StateReader {
   getExact(
     path: Uint8Array,
     withChildren: boolean,
-    asker: ReadCaller,
+    caller: ReadCaller,
     out: Writer,
     bodies: BodyWriter = this.context.tree,
   ): number {
     const { tree } = this.context;
-    if (!this.admits(path, 0, path.length, Perm.read, asker)) return Err.noAuth;
-    const row = this.authorize(path, 0, path.length, Perm.read, asker);
+    if (!this.admits(path, 0, path.length, Perm.read, caller)) return Err.noAuth;
+    const row = this.authorize(path, 0, path.length, Perm.read, caller);
     if (row < 0) return row;
     out.i32(tree.dataLength(row));
     bodies.writeData(row, out);
     tree.writeStat(row, out);
-    this.writeDetails(row, asker, out);
-    if (withChildren) this.writeChildren(row, asker, out, bodies);
+    this.writeDetails(row, caller, out);
+    if (withChildren) this.writeChildren(row, caller, out, bodies);
     else out.i32(-1);
     return Err.ok;
   }
 
   /** A `ZnodeDetails` record. */
-  writeDetails(row: Row, asker: ReadCaller, out: Writer): void {
+  writeDetails(row: Row, caller: ReadCaller, out: Writer): void {
     const { tree } = this.context;
     const high = tree.ownerHigh(row);
     const low = tree.ownerLow(row);
@@ -163,12 +163,12 @@ export class StateReader {
     const acl = this.context.aclOf(row);
     let perms = 0;
     for (let perm = 1; perm < Perm.all; perm *= 2) {
-      if (permits(acl, perm, asker.identities, asker.flags)) perms |= perm;
+      if (permits(acl, perm, caller.identities, caller.flags)) perms |= perm;
     }
-    const { tenant } = asker;
-    const place = tenant?.policy.places.ofRow(tree, row) ?? null;
-    out.i32(tenant === null || place === null ? perms : perms & place.permsOf(tenant));
-    this.writeAcl(row, asker, place, out);
+    const { tenant } = caller;
+    const trieNode = tenant?.policy.trie.ofRow(tree, row) ?? null;
+    out.i32(tenant === null || trieNode === null ? perms : perms & trieNode.permsOf(tenant));
+    this.writeAcl(row, caller, trieNode, out);
   }
 
   isGuarded(bytes: Uint8Array, from: number, to: number): boolean {
@@ -180,21 +180,26 @@ export class StateReader {
    * all clients share.
    */
   private writeChildren(row: Row, { tenant }: ReadCaller, out: Writer, bodies: BodyWriter): number {
-    const { place } = this;
+    const { trieNode } = this;
     const { tree } = this.context;
     const before = out.at + (bodies.sharedBytes ?? 0);
-    const hides = tenant !== null && place?.hidesChildren(tenant) === true;
-    const visible = hides ? visibleChildren(tree, row, place, tenant) : null;
+    const hides = tenant !== null && trieNode?.hidesChildren(tenant) === true;
+    const visible = hides ? visibleChildren(tree, row, trieNode, tenant) : null;
     if (visible === null) bodies.writeChildren(row, out);
     else writeNames(tree, visible, out);
     const lengthBytes = 4 * (1 + (visible?.length ?? tree.childCount(row)));
     return out.at + (bodies.sharedBytes ?? 0) - before - lengthBytes;
   }
 
-  private writeAcl(row: Row, asker: ReadCaller, place: PolicyTrieNode | null, out: Writer): void {
+  private writeAcl(
+    row: Row,
+    caller: ReadCaller,
+    trieNode: PolicyTrieNode | null,
+    out: Writer,
+  ): void {
     const acl = this.context.aclOf(row);
-    const { tenant, identities, flags } = asker;
-    const mayAdminister = tenant === null || place?.allows(tenant, Perm.admin);
+    const { tenant, identities, flags } = caller;
+    const mayAdminister = tenant === null || trieNode?.allows(tenant, Perm.admin);
     const visible = mayAdminister ? visibleEntries(acl, identities, flags) : withoutHashes(acl);
     out.raw(visible === acl.entries ? acl.encoded : encodeAcl(visible));
   }
@@ -203,10 +208,10 @@ export class StateReader {
     bytes: Uint8Array,
     from: number,
     to: number,
-    asker: ReadCaller,
+    caller: ReadCaller,
     out: Writer,
   ): number {
-    const row = this.access(bytes, from, to, Perm.read, asker);
+    const row = this.access(bytes, from, to, Perm.read, caller);
     if (row < 0) return row;
     out.i32(this.context.tree.descendantCount(row));
     return Err.ok;
@@ -257,7 +262,7 @@ export class StateReader {
    */
   multiRead(
     body: Reader,
-    asker: ReadCaller,
+    caller: ReadCaller,
     out: Writer,
     limits: MultiReadLimits = NO_LIMITS,
   ): number {
@@ -267,7 +272,7 @@ export class StateReader {
       resultBytesMax === null ? MULTI_READ_BYTES_MAX : MULTI_READ_CONFIGURED_BYTES_MAX;
     try {
       for (let ops = 1, total = 0; ; ops++) {
-        const bytes = this.readOne(body, asker, out, from + bytesMax);
+        const bytes = this.readOne(body, caller, out, from + bytesMax);
         if (bytes === null) break;
         total += bytes;
         if (exceeds(ops, opsMax) || exceeds(total, resultBytesMax ?? 0)) {
@@ -286,7 +291,7 @@ export class StateReader {
   }
 
   /** Returns the size of the data or child names that it read, or null at the end marker. */
-  private readOne(body: Reader, asker: ReadCaller, out: Writer, endMax: number): number | null {
+  private readOne(body: Reader, caller: ReadCaller, out: Writer, endMax: number): number | null {
     const type = body.i32();
     const done = body.bool();
     body.i32();
@@ -303,8 +308,8 @@ export class StateReader {
     writeMultiHeader(out, type, Err.ok);
     const error =
       type === Op.getData
-        ? this.getData(body.bytes, from, to, asker, out)
-        : this.getChildren(body.bytes, from, to, asker, out);
+        ? this.getData(body.bytes, from, to, caller, out)
+        : this.getChildren(body.bytes, from, to, caller, out);
     if (error !== Err.ok) {
       out.at = at;
       writeErrorResult(out, error);
@@ -319,24 +324,24 @@ export class StateReader {
     from: number,
     to: number,
     perm: number,
-    asker: ReadCaller,
+    caller: ReadCaller,
   ): Row {
-    if (!this.admits(bytes, from, to, perm, asker)) return Err.noAuth;
+    if (!this.admits(bytes, from, to, perm, caller)) return Err.noAuth;
     if (this.isGuarded(bytes, from, to)) return ERR_GUARDED;
-    return this.authorize(bytes, from, to, perm, asker);
+    return this.authorize(bytes, from, to, perm, caller);
   }
 
-  /** The policy comes first, so that no other error reveals a forbidden znode. Sets `place`. */
+  /** The policy comes first, so that no other error reveals a forbidden znode. Sets `trieNode`. */
   private admits(
     bytes: Uint8Array,
     from: number,
     to: number,
     perm: number,
-    asker: ReadCaller,
+    caller: ReadCaller,
   ): boolean {
-    const { tenant } = asker;
-    this.place = tenant === null ? null : admit(tenant, perm, bytes, from, to, asker);
-    return tenant === null || this.place !== null;
+    const { tenant } = caller;
+    this.trieNode = tenant === null ? null : admit(tenant, perm, bytes, from, to, caller);
+    return tenant === null || this.trieNode !== null;
   }
 
   /** The row if it exists and any of `perm` is granted; else a negative error code. */
@@ -345,13 +350,13 @@ export class StateReader {
     from: number,
     to: number,
     perm: number,
-    asker: ReadCaller,
+    caller: ReadCaller,
   ): Row {
     const { context } = this;
     const row = context.tree.find(bytes, from, to);
-    if (row !== 0 && !permits(context.aclOf(row), perm & Perm.all, asker.identities, asker.flags))
+    if (row !== 0 && !permits(context.aclOf(row), perm & Perm.all, caller.identities, caller.flags))
       return Err.noAuth;
-    asker
+    caller
       .openUse?.()
       ?.read(perm === SEE ? TRAVERSE : Perm.read, context.tree, row, bytes, from, to);
     return row === 0 ? Err.noNode : row;
@@ -360,13 +365,13 @@ export class StateReader {
 
 /** ZooKeeper counts the path and a Stat with every read. */
 function countRead(
-  asker: ReadCaller,
+  caller: ReadCaller,
   path: Uint8Array,
   from: number,
   to: number,
   bytes: number,
 ): void {
-  asker.readTraffic?.record(sharedViewOf(path), from, to, to - from + bytes + STAT_BYTES);
+  caller.readTraffic?.record(sharedViewOf(path), from, to, to - from + bytes + STAT_BYTES);
 }
 
 function exceeds(value: number, limit: number): boolean {

@@ -48,9 +48,9 @@ it('sets a file aside that has replaced the active segment, and keeps all entrie
   const { storage, files, own, open } = await opened();
   writeFileSync(`${own}/other`, 'other');
   renameSync(`${own}/other`, `${own}/log/${ACTIVE}`);
-  const losses = await files.inspect();
-  expect(losses).toMatchObject({ isLogBroken: true, needsSnapshot: true, isDetached: false });
-  await files.restore(losses);
+  const missing = await files.inspect();
+  expect(missing).toMatchObject({ isLogBroken: true, needsSnapshot: true, isDetached: false });
+  await files.restore(missing);
   await append(storage, [BODY]);
   await storage.close();
   expect(readdirSync(`${own}/log`)).toContain(`${ACTIVE}.lost`);
@@ -63,9 +63,9 @@ it('restores nothing into a copy that has replaced its directory', async () => {
   const { storage, files, own } = await opened();
   renameSync(own, `${own}.old`);
   cpSync(`${own}.old/log`, `${own}/log`, { recursive: true });
-  const losses = await files.inspect();
-  expect(losses).toMatchObject({ isDetached: true, takesSnapshots: false });
-  await files.restore(losses);
+  const missing = await files.inspect();
+  expect(missing).toMatchObject({ isDetached: true, takesSnapshots: false });
+  await files.restore(missing);
   expect(readdirSync(own)).toEqual(['log']);
   rmSync(own, { recursive: true });
   renameSync(`${own}.old`, own);

@@ -40,7 +40,7 @@ export class MissingFileRestorer {
   private readonly ids: DirectoryIds;
   private readonly snapshots: Snapshots;
   private readonly log: LogWriter;
-  private readonly small: MetadataFileCopies;
+  private readonly metadataCopies: MetadataFileCopies;
   private restoring: Promise<void> = Promise.resolve();
   private isClosed = false;
 
@@ -49,7 +49,7 @@ export class MissingFileRestorer {
     this.ids = ids;
     this.snapshots = snapshots;
     this.log = log;
-    this.small = new MetadataFileCopies(parts.disk, parts.paths);
+    this.metadataCopies = new MetadataFileCopies(parts.disk, parts.paths);
   }
 
   /** While the log is being written, it may report a segment that has only been closed. */
@@ -76,7 +76,7 @@ export class MissingFileRestorer {
     const snapshot = await this.forgetMissingSnapshots();
     const closed = await this.missingClosedSegments();
     const hasGap = closed.length > 0 || this.log.firstSlot > this.snapshots.newestSlot + 1;
-    const small = await this.small.missing();
+    const small = await this.metadataCopies.missing();
     const directory = hasSnapshotDirectory ? [] : [paths.snapshots];
     this.isDetached = false;
     return {
@@ -114,7 +114,7 @@ export class MissingFileRestorer {
       if (isDetached || this.isClosed) return;
       if (isLogBroken) await this.log.restore();
       await superblock.restore();
-      await reserve.spend(() => this.small.restore());
+      await reserve.spend(() => this.metadataCopies.restore());
       // It was empty, and cleaners remove empty directories too.
       if (!takesSnapshots) await disk.makeDirectory(paths.snapshots);
     };

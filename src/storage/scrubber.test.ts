@@ -29,7 +29,7 @@ async function scrubbed(bytesPerSecond = 1_000_000): Promise<{
   for (let i = 0; i < 8; i++) await append(storage, [body(900, 40 + i)]);
   await settle();
   const damages: DetectedCorruption[] = [];
-  storage.scrub((damage) => damages.push(damage), bytesPerSecond);
+  storage.scrub((corruption) => damages.push(corruption), bytesPerSecond);
   return { disk, clock, storage, damages };
 }
 
@@ -122,7 +122,7 @@ test('a segment that is truncated and rewritten between two reads is not reporte
   };
   await write(25, 1);
   const damages: DetectedCorruption[] = [];
-  storage.scrub((damage) => damages.push(damage), 300_000);
+  storage.scrub((corruption) => damages.push(corruption), 300_000);
   await clock.pass(2);
   await cutTail(storage, 5);
   await write(25, 100);

@@ -17,7 +17,7 @@ export interface ScrubberOptions {
   readonly snapshots: Snapshots;
   readonly clock: Clock;
   readonly bytesPerSecond: number;
-  readonly onCorruption: (damage: DetectedCorruption) => void;
+  readonly onCorruption: (corruption: DetectedCorruption) => void;
 }
 
 const PASS_MS = 86_400_000;

@@ -52,7 +52,7 @@ export async function* readSlices(
   const scale = Math.min(Math.ceil(size / (BLOCKS_MAX * BLOCK_BYTES)), BLOCK_SCALE_MAX);
   const blockBytes = scale * (keeps === false ? BLOCK_BYTES : KEPT_BLOCK_BYTES);
   const blocks = new ReadAheadStream(file, SNAPSHOT_HEADER_BYTES, size - FOOTER_BYTES, blockBytes);
-  const tally = new SnapshotFooterTotals(checksums);
+  const totals = new SnapshotFooterTotals(checksums);
   try {
     while (await blocks.ensure(CHUNK_HEADER_BYTES)) {
       const at = blocks.position;
@@ -67,12 +67,12 @@ export async function* readSlices(
       if (checksums.crc32(blocks.bytes, from, from + length, 0) !== crc) {
         throw snapshotCorruption(file.path, at, 'chunk checksum mismatch');
       }
-      tally.add(crc, length);
+      totals.add(crc, length);
       blocks.at = from + length;
       blocks.isKept ||= typeof keeps === 'function' ? keeps() : keeps;
       yield blocks.bytes.subarray(from, from + length);
     }
-    if (blocks.left > 0 || !equalBytes(tally.footer(), 0, footer, 0, FOOTER_BYTES)) {
+    if (blocks.left > 0 || !equalBytes(totals.footer(), 0, footer, 0, FOOTER_BYTES)) {
       throw snapshotCorruption(
         file.path,
         size - FOOTER_BYTES,

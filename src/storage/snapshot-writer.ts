@@ -42,12 +42,12 @@ export async function writeChunks(
   } finally {
     await syncs.settled();
   }
-  await reserve.write(file, [batches.tally.footer()], at);
+  await reserve.write(file, [batches.totals.footer()], at);
 }
 
 /** Turns slices into chunks, and groups those into writes. */
 class SnapshotWriteBatcher {
-  readonly tally: SnapshotFooterTotals;
+  readonly totals: SnapshotFooterTotals;
   private readonly source: SliceSource;
   private readonly checksums: Checksums;
   private readonly header = new Uint8Array(CHUNK_HEADER_BYTES);
@@ -58,7 +58,7 @@ class SnapshotWriteBatcher {
   constructor(source: SliceSource, checksums: Checksums) {
     this.source = source;
     this.checksums = checksums;
-    this.tally = new SnapshotFooterTotals(checksums);
+    this.totals = new SnapshotFooterTotals(checksums);
     const wanted = Math.floor((source.expectedBytes ?? 0) / (WRITES_EXPECTED * SLICE_BYTES));
     const slices = Math.max(1, Math.min(wanted, SLICES_PER_WRITE_MAX));
     this.copies = new Uint8Array((slices - 1) * CHUNK_BYTES);
@@ -73,7 +73,7 @@ class SnapshotWriteBatcher {
       const slice = this.source.next(SLICE_BYTES);
       this.isOver = slice === null;
       if (slice === null) break;
-      this.tally.add(encodeChunkHeader(this.checksums, header, slice), slice.length);
+      this.totals.add(encodeChunkHeader(this.checksums, header, slice), slice.length);
       if (at + header.length + slice.length > copies.length) buffers.push(header, slice);
       else {
         copies.set(header, at);

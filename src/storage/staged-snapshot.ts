@@ -23,7 +23,7 @@ export class StagedSnapshot {
   private readonly disk: Disk;
   private readonly checksums: Checksums;
   private readonly file: DiskFile;
-  private readonly tally: SnapshotFooterTotals;
+  private readonly totals: SnapshotFooterTotals;
   private syncedBytes = 0;
   private isOpen = true;
 
@@ -31,7 +31,7 @@ export class StagedSnapshot {
     this.disk = disk;
     this.checksums = checksums;
     this.file = file;
-    this.tally = new SnapshotFooterTotals(checksums);
+    this.totals = new SnapshotFooterTotals(checksums);
   }
 
   static async create(disk: Disk, checksums: Checksums, path: string): Promise<StagedSnapshot> {
@@ -74,7 +74,7 @@ export class StagedSnapshot {
 
   private async writeSlice(slice: Uint8Array): Promise<void> {
     const header = new Uint8Array(CHUNK_HEADER_BYTES);
-    this.tally.add(encodeChunkHeader(this.checksums, header, slice), slice.length);
+    this.totals.add(encodeChunkHeader(this.checksums, header, slice), slice.length);
     await writeAll(this.file, [header, slice], this.bytes);
     this.bytes += CHUNK_HEADER_BYTES + slice.length;
     if (this.bytes - this.syncedBytes >= SYNC_EVERY_BYTES) await this.sync();
@@ -82,7 +82,7 @@ export class StagedSnapshot {
 
   private async writeEnds(clusterId: Uint8Array, header: SnapshotHeader): Promise<void> {
     await writeAll(this.file, [encodeSnapshotHeader(this.checksums, clusterId, header)], 0);
-    await writeAll(this.file, [this.tally.footer()], this.bytes);
+    await writeAll(this.file, [this.totals.footer()], this.bytes);
     await this.sync();
   }
 

@@ -147,7 +147,7 @@ export class Storage {
   /** The log, or null until recovery has read it. */
   private opened: LogWriter | null = null;
   private directoryIds: DirectoryIds = { own: null, log: null };
-  private needed: MissingFileRestorer | null = null;
+  private restorer: MissingFileRestorer | null = null;
   /** Whether a superblock was still at its path when storage was closed; null until then. */
   private hadSuperblock: boolean | null = null;
   /**
@@ -321,12 +321,12 @@ export class Storage {
     const options = { ...this.options, repair };
     const onAllocation = (): void => this.retention?.check();
     const parts = { ...this.parts, options, place: this.logPlace(), onAllocation };
-    const opening = new LogOpener(parts, base);
-    const entries = opening.entries();
+    const opener = new LogOpener(parts, base);
+    const entries = opener.entries();
     let step = await this.nextOf(entries);
     try {
       for (; step.done !== true; step = await this.nextOf(entries)) {
-        this.decidedSlot = Math.max(this.decidedSlot, opening.decidedSlot);
+        this.decidedSlot = Math.max(this.decidedSlot, opener.decidedSlot);
         for (const entry of step.value) this.bytesAtSnapshot -= entry.body.length;
         yield step.value;
       }
@@ -335,14 +335,14 @@ export class Storage {
       if (step.done !== true) await entries.return(undefined as never);
     }
     this.opened = step.value;
-    const needed = new MissingFileRestorer(
+    const restorer = new MissingFileRestorer(
       this.parts,
       this.directoryIds,
       this.snapshots,
       this.opened,
     );
-    this.needed = needed;
-    this.retention = new Retention(this.parts, this.snapshots, this.opened, needed);
+    this.restorer = restorer;
+    this.retention = new Retention(this.parts, this.snapshots, this.opened, restorer);
     for (const warning of this.report.warnings) {
       this.options.logger.warn({ warning }, 'storage');
     }
@@ -377,8 +377,8 @@ export class Storage {
   }
 
   get neededFiles(): MissingFileRestorer {
-    assert(this.needed !== null, 'the log is not open until recovery has read it');
-    return this.needed;
+    assert(this.restorer !== null, 'the log is not open until recovery has read it');
+    return this.restorer;
   }
 
   /** Log bytes since the last snapshot began, for scheduling the next one. */
@@ -504,7 +504,7 @@ export class Storage {
    * until `close`. It only reports corruption; the next start repairs it.
    */
   scrub(
-    onCorruption: (damage: DetectedCorruption) => void,
+    onCorruption: (corruption: DetectedCorruption) => void,
     bytesPerSecond: number = SCRUB_BYTES_PER_SECOND,
   ): void {
     assert(this.scrubber === null, 'the scrubber is already running');
@@ -519,7 +519,7 @@ export class Storage {
   }
 
   async close(): Promise<void> {
-    await this.needed?.close();
+    await this.restorer?.close();
     await this.retention?.stop();
     await this.scrubber?.stop();
     await this.install?.abort();

@@ -130,11 +130,11 @@ async function deleteEach(
   listed: readonly Listed[],
   options: StepOptions,
 ): Promise<void> {
-  const steps = new PhaseRunner(options, 'delete', listed.length);
+  const runner = new PhaseRunner(options, 'delete', listed.length);
   let deleted = 0;
   try {
     for (const level of await deepestFirst(listed)) {
-      await steps.each(level, async ({ path }) => {
+      await runner.each(level, async ({ path }) => {
         if ((await unless(tree.commit([{ kind: 'delete', path }]), 'noNode')) !== null) deleted++;
       });
     }

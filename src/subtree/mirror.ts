@@ -267,12 +267,12 @@ export class SubtreeMirror {
     await eachPaced(wanted, (one) => this.plan(one, round));
     try {
       const batches = await batchesOf(tree, round.changes, writesSingly ? 1 : BATCH_CHANGES);
-      const steps = new PhaseRunner(this.options, 'write', null);
-      await steps.each(batches, (batch) => tree.commit(batch), {
+      const runner = new PhaseRunner(this.options, 'write', null);
+      await runner.each(batches, (batch) => tree.commit(batch), {
         window: writesSingly ? undefined : MIRROR_WINDOW,
       });
-      await steps.each(round.acls, ({ path, acl, aversion }) => tree.setAcl(path, acl, aversion));
-      await steps.each(round.afterAcls, (change) => tree.commit([change]));
+      await runner.each(round.acls, ({ path, acl, aversion }) => tree.setAcl(path, acl, aversion));
+      await runner.each(round.afterAcls, (change) => tree.commit([change]));
       this.conflicts = 0;
     } catch (error) {
       this.failed = round;

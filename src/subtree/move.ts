@@ -268,10 +268,10 @@ async function deleteUnchanged(
   };
   const attempt = (znode: LiveZnode, onUnmarked: () => void): Promise<void> =>
     remove(znode, onUnmarked).finally(() => markers.remove([znode.path]));
-  const steps = new PhaseRunner(options, 'delete', doomed.length);
+  const runner = new PhaseRunner(options, 'delete', doomed.length);
   for (const level of await deepestFirst(doomed)) {
     const denied: LiveZnode[] = [];
-    await steps.each(level, async (znode) => {
+    await runner.each(level, async (znode) => {
       if (!staying.has(znode.path)) await attempt(znode, () => denied.push(znode));
     });
     // A quota may have room for only one marker at a time.

@@ -223,9 +223,9 @@ async function readExisting(
   const { existing = 'refuse' } = options;
   const current = new Map<string, LiveZnode>();
   const children = new Map<string, Znode[]>();
-  const steps = new PhaseRunner(options, 'compare', wanted.length);
+  const runner = new PhaseRunner(options, 'compare', wanted.length);
   for (let level = wanted.slice(0, 1); level.length > 0; ) {
-    await steps.each(level, async ({ path, data, acl, isEphemeral }) => {
+    await runner.each(level, async ({ path, data, acl, isEphemeral }) => {
       const znode = await findZnode(tree, path, acl !== null, isExact).catch((error: unknown) => {
         if (!hasCode(error, 'noAuth')) throw error;
         unreadable.add(path);

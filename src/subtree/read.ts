@@ -221,13 +221,13 @@ async function walk<T extends Visited>(
   isExact: boolean,
 ): Promise<T[]> {
   const { root, options } = budget;
-  const steps = new PhaseRunner(options, 'read', null);
+  const runner = new PhaseRunner(options, 'read', null);
   const found: T[] = [];
   const childrenOf = async (path: string): Promise<readonly string[]> =>
     isExact ? tree.getExactChildren(path) : (await tree.getChildren(path)).children;
   for (let level = [root]; level.length > 0; ) {
     const next: string[] = [];
-    await steps.each(level, async (path) => {
+    await runner.each(level, async (path) => {
       if (isLeftOut(tree, root, path)) return;
       try {
         const znode = await visit(path);

@@ -133,16 +133,17 @@ export async function applyPlan(
   options: ApplyOptions,
   extras: Extras = {},
 ): Promise<WriteReport> {
-  const run = new PlanExecutor(tree, plan, options);
-  const { guards } = run;
+  const executor = new PlanExecutor(tree, plan, options);
+  const { guards } = executor;
   try {
-    await run.writeData(extras);
-    const counters = await run.raiseCounters();
-    await run.setAcls();
+    await executor.writeData(extras);
+    const counters = await executor.raiseCounters();
+    await executor.setAcls();
     await guards.release();
     return await reportOf(plan, counters);
   } catch (error) {
-    if (options.leavesNoGuard || !(run.hasWritten || isInDoubt(error))) await guards.withdraw();
+    if (options.leavesNoGuard || !(executor.hasWritten || isInDoubt(error)))
+      await guards.withdraw();
     const failure = asConflict(error);
     if (failure instanceof Error && guards.paths.length > 0 && !hasCode(failure, 'guarded'))
       options.onNote?.(
@@ -197,12 +198,12 @@ class PlanExecutor {
     }
     const opened = await this.temporary.open(changes);
     const batches = await batchesOf(tree, opened, isSingly ? 1 : BATCH_CHANGES);
-    const steps = new PhaseRunner(options, 'write', changes.length);
+    const runner = new PhaseRunner(options, 'write', changes.length);
     const stages = await this.stagesOf(guardsExisting ? opened : [], batches);
     for (const [index, stage] of stages.entries()) {
       await guards.holdOnly(stage.guarded);
       if (index === 0) await check?.();
-      await steps.each(
+      await runner.each(
         stage.batches,
         (batch) => (isSingly ? this.commit(batch) : this.commitOnce(batch)),
         { window: isSingly ? undefined : 1, sizeOf: (batch) => batch.length },

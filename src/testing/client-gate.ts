@@ -23,19 +23,19 @@ const RECONNECT_WAIT_MS = 3_000;
 /** A client's connection, which learns its session id from the handshake. */
 class ClientConnection extends PausableStream {
   sessionId = 0n;
-  readonly valve: PausableTaskQueue;
+  readonly tasks: PausableTaskQueue;
   private readonly raw: Stream;
-  private readonly gate: SessionFaultInjector;
+  private readonly injector: SessionFaultInjector;
   private request: Writer | null = new Writer();
   private hasResponded = false;
   isRejected = false;
 
-  constructor(socket: Stream, program: VirtualProcess, gate: SessionFaultInjector) {
-    const valve = new PausableTaskQueue();
-    super(socket, program, valve);
-    this.valve = valve;
+  constructor(socket: Stream, program: VirtualProcess, injector: SessionFaultInjector) {
+    const tasks = new PausableTaskQueue();
+    super(socket, program, tasks);
+    this.tasks = tasks;
     this.raw = socket;
-    this.gate = gate;
+    this.injector = injector;
   }
 
   override onData(bytes: Uint8Array): void {
@@ -45,7 +45,7 @@ class ClientConnection extends PausableStream {
       if (sessionId !== null) {
         this.request = null;
         this.sessionId = sessionId;
-        this.gate.admit(this);
+        this.injector.admit(this);
       }
     }
     if (!this.isRejected) super.onData(bytes);
@@ -59,7 +59,7 @@ class ClientConnection extends PausableStream {
   }
 
   override onClose(): void {
-    this.gate.closed(this);
+    this.injector.closed(this);
     super.onClose();
   }
 
@@ -152,7 +152,7 @@ export class SessionFaultInjector {
   }
 
   private block(connection: ClientConnection): void {
-    connection.valve.shut();
+    connection.tasks.shut();
     this.blocked.add(connection);
   }
 
@@ -160,7 +160,7 @@ export class SessionFaultInjector {
     for (const connection of this.blocked) {
       if (this.mustWait(connection)) continue;
       this.blocked.delete(connection);
-      connection.valve.open();
+      connection.tasks.open();
     }
   }
 

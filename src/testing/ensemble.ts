@@ -24,11 +24,11 @@ export async function startEnsemble(size = 3, options: TestOptions = {}): Promis
 /** An ensemble for tests. What its servers have stored survives `kill` and `restart`. */
 export class TestEnsemble {
   private readonly members: readonly TestMember[];
-  private readonly exchange: EnsembleNetwork;
+  private readonly ensembleNetwork: EnsembleNetwork;
 
-  private constructor(members: readonly TestMember[], exchange: EnsembleNetwork) {
+  private constructor(members: readonly TestMember[], ensembleNetwork: EnsembleNetwork) {
     this.members = members;
-    this.exchange = exchange;
+    this.ensembleNetwork = ensembleNetwork;
   }
 
   /** @internal */
@@ -36,13 +36,13 @@ export class TestEnsemble {
     if (!Number.isInteger(size) || size < 2 || size > SIZE_MAX) {
       throw new RangeError(`ensemble size must be an integer from 2 to ${SIZE_MAX} (got ${size})`);
     }
-    const exchange = new EnsembleNetwork();
+    const ensembleNetwork = new EnsembleNetwork();
     const ids = Array.from({ length: size }, (_, i) => i + 1);
     const members: TestMember[] = [];
-    const ensemble = new TestEnsemble(members, exchange);
+    const ensemble = new TestEnsemble(members, ensembleNetwork);
     try {
-      const lines = await linesFor(ids, exchange);
-      for (const id of ids) members.push(await memberOf(id, lines, exchange, options));
+      const lines = await linesFor(ids, ensembleNetwork);
+      for (const id of ids) members.push(await memberOf(id, lines, ensembleNetwork, options));
       await Promise.all(members.map((member) => member.start()));
       await Promise.all(members.map((member) => member.serving()));
     } catch (error) {
@@ -111,17 +111,17 @@ export class TestEnsemble {
    */
   partition(...groups: readonly (readonly number[])[]): void {
     for (const id of groups.flat()) this.member(id);
-    this.exchange.split(this.ids, groups);
+    this.ensembleNetwork.split(this.ids, groups);
   }
 
   /** Blocks all traffic between one session's client and the servers, until `heal`. */
   partitionClient(session: SessionOwner): void {
-    this.exchange.clients.partition(session);
+    this.ensembleNetwork.clients.partition(session);
   }
 
   /** Ends every partition. */
   heal(): void {
-    this.exchange.heal();
+    this.ensembleNetwork.heal();
   }
 
   /**
@@ -130,7 +130,9 @@ export class TestEnsemble {
    */
   async expire(session: SessionOwner): Promise<void> {
     await awaited(
-      this.exchange.clients.expire(session, (id, wasLive) => this.expireEverywhere(id, wasLive)),
+      this.ensembleNetwork.clients.expire(session, (id, wasLive) =>
+        this.expireEverywhere(id, wasLive),
+      ),
     );
   }
 
@@ -138,7 +140,7 @@ export class TestEnsemble {
   async close(): Promise<void> {
     this.heal();
     const removed = this.members.map((member) => member.remove());
-    const ended = await awaited(Promise.allSettled([...removed, this.exchange.close()]));
+    const ended = await awaited(Promise.allSettled([...removed, this.ensembleNetwork.close()]));
     const failed = ended.find((one) => one.status === 'rejected');
     if (failed !== undefined) throw failed.reason;
   }
@@ -152,7 +154,7 @@ export class TestEnsemble {
     const { appliedSlot } = leader;
     const reached = this.members.filter(
       (member) =>
-        member.isRunning && !member.isPaused && this.exchange.reaches(leader.id, member.id),
+        member.isRunning && !member.isPaused && this.ensembleNetwork.reaches(leader.id, member.id),
     );
     const isKnown = (): true | null =>
       reached.every((member) => !member.isRunning || member.appliedSlot >= appliedSlot) || null;
@@ -173,7 +175,7 @@ export class TestEnsemble {
 
   /** Whether this server is running and can reach a quorum. */
   private isOfMajority(member: TestMember): boolean {
-    const reached = this.able.filter(({ id }) => this.exchange.reaches(member.id, id));
+    const reached = this.able.filter(({ id }) => this.ensembleNetwork.reaches(member.id, id));
     return reached.includes(member) && reached.length >= this.majority;
   }
 
@@ -202,7 +204,7 @@ export class TestEnsemble {
         const { able } = this;
         if (able.length < majority) throw new Error(`no quorum: ${this.describe()}`);
         const follows = (member: TestMember, id: number): boolean =>
-          member.leaderId === id && this.exchange.reaches(member.id, id);
+          member.leaderId === id && this.ensembleNetwork.reaches(member.id, id);
         const leader = able.find(
           ({ id }) => able.filter((member) => follows(member, id)).length >= majority,
         );
@@ -221,12 +223,15 @@ export class TestEnsemble {
 }
 
 /** The server lines, the same for all. */
-async function linesFor(ids: readonly number[], exchange: EnsembleNetwork): Promise<ServerKeys> {
+async function linesFor(
+  ids: readonly number[],
+  ensembleNetwork: EnsembleNetwork,
+): Promise<ServerKeys> {
   const lines: Record<`server.${number}`, string> = {};
   for (const id of ids) {
     const port = FIRST_PORT + 2 * id;
-    exchange.assign(port, id);
-    const clientPort = await exchange.reserve(world.network);
+    ensembleNetwork.assign(port, id);
+    const clientPort = await ensembleNetwork.reserve(world.network);
     lines[`server.${id}`] = `127.0.0.1:${port}:${port + 1};127.0.0.1:${clientPort}`;
   }
   return lines;
@@ -235,13 +240,13 @@ async function linesFor(ids: readonly number[], exchange: EnsembleNetwork): Prom
 async function memberOf(
   id: number,
   lines: ServerKeys,
-  exchange: EnsembleNetwork,
+  ensembleNetwork: EnsembleNetwork,
   options: TestOptions,
 ): Promise<TestMember> {
   const store = await newStore(options.data);
   try {
     const config = configOf(options, store.dataDir, lines, `${id}\n`);
-    return new TestMember({ id, config, store, exchange, log: options.log });
+    return new TestMember({ id, config, store, ensembleNetwork, log: options.log });
   } catch (error) {
     await store.remove();
     throw error;

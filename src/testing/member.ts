@@ -12,7 +12,7 @@ export interface TestMemberOptions {
   readonly id: number;
   readonly config: ServerConfig;
   readonly store: Store;
-  readonly exchange: EnsembleNetwork;
+  readonly ensembleNetwork: EnsembleNetwork;
   readonly log: Log | undefined;
 }
 
@@ -65,13 +65,13 @@ export class TestMember {
   }
 
   private async run(program: VirtualProcess): Promise<void> {
-    const { config, store, exchange, log, id } = this.options;
+    const { config, store, ensembleNetwork, log, id } = this.options;
     const server = await startReplica(
       { ...config, clientPort: this.port },
       {
         clock: new PausableClock(program),
         disk: store.mount(program),
-        network: new PausableNetwork({ id, inner: world.network, program, exchange }),
+        network: new PausableNetwork({ id, inner: world.network, program, ensembleNetwork }),
         secrets: world.secrets,
         checksums: world.checksums,
         logger: loggerTo(log, `server ${id}`),

@@ -133,7 +133,7 @@ export class PausableNetwork implements Network {
     readonly id: number;
     readonly inner: Network;
     readonly program: VirtualProcess;
-    readonly exchange: EnsembleNetwork;
+    readonly ensembleNetwork: EnsembleNetwork;
   };
 
   constructor(options: PausableNetwork['options']) {
@@ -141,13 +141,13 @@ export class PausableNetwork implements Network {
   }
 
   async listen(options: ListenOptions, accept: Accept): Promise<Listener> {
-    const { inner, program, exchange } = this.options;
-    const isOurs = exchange.isOurs(options.port);
+    const { inner, program, ensembleNetwork } = this.options;
+    const isOurs = ensembleNetwork.isOurs(options.port);
     const place = isOurs ? { ...options, port: 0 } : options;
     const accepted = (socket: Stream): StreamHandler => {
       const stream = isOurs
         ? new PausableStream(socket, program)
-        : exchange.clients.wrap(socket, program);
+        : ensembleNetwork.clients.wrap(socket, program);
       // The kernel accepts connections even while the program is paused.
       program.run(() => {
         const handler = accept(stream);
@@ -159,12 +159,13 @@ export class PausableNetwork implements Network {
     const giveUpMs = this.bindDeadlines.get(place.port) ?? monotonicMs() + PORT_TIMEOUT_MS;
     this.bindDeadlines.set(place.port, giveUpMs);
     const listener =
-      exchange.take(options.port, accepted) ?? (await bind(inner, place, accepted, giveUpMs));
+      ensembleNetwork.take(options.port, accepted) ??
+      (await bind(inner, place, accepted, giveUpMs));
     this.bindDeadlines.delete(place.port);
-    if (isOurs) exchange.opened(options.port, listener.port);
+    if (isOurs) ensembleNetwork.opened(options.port, listener.port);
     const close = async (): Promise<void> => {
       forget();
-      if (isOurs) exchange.closed(options.port);
+      if (isOurs) ensembleNetwork.closed(options.port);
       await listener.close();
     };
     const forget = program.atEnd(() => void close());
@@ -176,8 +177,8 @@ export class PausableNetwork implements Network {
     open: (stream: Stream) => StreamHandler,
     failed: (error: Error) => void,
   ): () => void {
-    const { id, inner, program, exchange } = this.options;
-    const way = exchange.wayTo(id, peer.port);
+    const { id, inner, program, ensembleNetwork } = this.options;
+    const way = ensembleNetwork.wayTo(id, peer.port);
     let isWanted = true;
     let giveUp = (): void => {};
     const fail = (error: Error): void =>
@@ -185,7 +186,9 @@ export class PausableNetwork implements Network {
         if (isWanted) failed(error);
       });
     const dial = (): void => {
-      const port = exchange.isOurs(peer.port) ? exchange.realPort(peer.port) : peer.port;
+      const port = ensembleNetwork.isOurs(peer.port)
+        ? ensembleNetwork.realPort(peer.port)
+        : peer.port;
       if (!isWanted) return;
       if (port === undefined) {
         const refused = new Error(`ECONNREFUSED: no listener at ${peer.host}:${peer.port}`);

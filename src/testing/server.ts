@@ -15,25 +15,26 @@ export async function startServer(options: TestOptions = {}): Promise<TestServer
 /** One server for tests. What it has stored survives `kill` and `restart`. */
 export class TestServer {
   private readonly member: TestMember;
-  private readonly exchange: EnsembleNetwork;
+  private readonly ensembleNetwork: EnsembleNetwork;
 
-  private constructor(member: TestMember, exchange: EnsembleNetwork) {
-    this.exchange = exchange;
+  private constructor(member: TestMember, ensembleNetwork: EnsembleNetwork) {
+    this.ensembleNetwork = ensembleNetwork;
     this.member = member;
   }
 
   /** @internal */
   static async start(options: TestOptions): Promise<TestServer> {
     const store = await newStore(options.data);
-    const exchange = new EnsembleNetwork();
+    const ensembleNetwork = new EnsembleNetwork();
     try {
-      const clientPort = options.config?.clientPort ?? (await exchange.reserve(world.network));
+      const clientPort =
+        options.config?.clientPort ?? (await ensembleNetwork.reserve(world.network));
       const config = configOf(options, store.dataDir, { clientPort });
-      const member = new TestMember({ id: 1, config, store, exchange, log: options.log });
+      const member = new TestMember({ id: 1, config, store, ensembleNetwork, log: options.log });
       await member.start();
-      return new TestServer(member, exchange);
+      return new TestServer(member, ensembleNetwork);
     } catch (error) {
-      await Promise.all([exchange.close(), store.remove()]);
+      await Promise.all([ensembleNetwork.close(), store.remove()]);
       throw error;
     }
   }
@@ -77,18 +78,20 @@ export class TestServer {
    */
   async expire(session: SessionOwner): Promise<void> {
     await awaited(
-      this.exchange.clients.expire(session, (id, wasLive) => expire([this.member], id, wasLive)),
+      this.ensembleNetwork.clients.expire(session, (id, wasLive) =>
+        expire([this.member], id, wasLive),
+      ),
     );
   }
 
   /** Blocks all traffic between one session's client and the servers, until `heal`. */
   partitionClient(session: SessionOwner): void {
-    this.exchange.clients.partition(session);
+    this.ensembleNetwork.clients.partition(session);
   }
 
   /** Ends every partition. */
   heal(): void {
-    this.exchange.heal();
+    this.ensembleNetwork.heal();
   }
 
   /** Stops the server and removes its data. */

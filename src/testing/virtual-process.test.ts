@@ -3,32 +3,32 @@ import { PausableTaskQueue, VirtualProcess } from './virtual-process.ts';
 
 describe('a valve', () => {
   it('runs tasks in order, also those that arrive while it drains', () => {
-    const valve = new PausableTaskQueue();
+    const tasks = new PausableTaskQueue();
     const done: string[] = [];
-    valve.shut();
-    valve.run(() => {
+    tasks.shut();
+    tasks.run(() => {
       done.push('first');
-      valve.run(() => done.push('third'));
+      tasks.run(() => done.push('third'));
     });
-    valve.run(() => done.push('second'));
+    tasks.run(() => done.push('second'));
     expect(done).toEqual([]);
-    valve.open();
+    tasks.open();
     expect(done).toEqual(['first', 'second', 'third']);
   });
 
   it('continues after a task that throws, and can be shut while it drains', () => {
-    const valve = new PausableTaskQueue();
+    const tasks = new PausableTaskQueue();
     const done: string[] = [];
-    valve.shut();
-    valve.run(() => {
+    tasks.shut();
+    tasks.run(() => {
       throw new Error('no');
     });
-    valve.run(() => valve.shut());
-    valve.run(() => done.push('later'));
-    expect(() => valve.open()).toThrow('no');
-    valve.open();
+    tasks.run(() => tasks.shut());
+    tasks.run(() => done.push('later'));
+    expect(() => tasks.open()).toThrow('no');
+    tasks.open();
     expect(done).toEqual([]);
-    valve.open();
+    tasks.open();
     expect(done).toEqual(['later']);
   });
 });

@@ -49,7 +49,7 @@ interface LocalImpact {
 export interface EnsembleActivityOptions {
   readonly context: ServerContext;
   /** Null for a standalone server. */
-  readonly questions: ClientActivityRpc | null;
+  readonly rpc: ClientActivityRpc | null;
   readonly gossip: () => GossipMembers;
   readonly logger: Logger;
 }
@@ -65,14 +65,13 @@ export class EnsembleActivity {
   constructor(options: EnsembleActivityOptions) {
     this.options = options;
     this.context = options.context;
-    const { questions } = options;
-    if (questions !== null)
-      questions.onQuestion = (question, from) => this.reply(Object(question), from);
+    const { rpc } = options;
+    if (rpc !== null) rpc.onQuestion = (question, from) => this.reply(Object(question), from);
   }
 
   /** A dynamic observer learns only of its own clients. */
   get isDynamicObserver(): boolean {
-    return this.options.questions?.askable === null;
+    return this.options.rpc?.askable === null;
   }
 
   /** Of this server. Concurrent callers share a window. */
@@ -190,20 +189,20 @@ export class EnsembleActivity {
 
   /** Null unless the session certainly stays: a silent leader may have acted. */
   private async askLeaderToEnd(id: SessionId): Promise<string | null> {
-    const { questions } = this.options;
+    const { rpc } = this.options;
     const leader = this.context.replica.paxos.leaderId;
-    if (leader === null || questions === null) return 'there is no leader; run "quoll status"';
-    const address = questions.askable?.addressOf(leader) ?? null;
-    const answer = await questions.ask(leader, address, { about: 'end', ...id });
+    if (leader === null || rpc === null) return 'there is no leader; run "quoll status"';
+    const address = rpc.askable?.addressOf(leader) ?? null;
+    const answer = await rpc.ask(leader, address, { about: 'end', ...id });
     if (answer.kind !== 'refused') return null;
     return `the leader, server ${leader}, refused (${answer.reason}); it may run a version before 0.3.0`;
   }
 
   private poll<T>(question: Question): Promise<Poll<T>> {
-    const { questions, gossip } = this.options;
+    const { rpc, gossip } = this.options;
     const own = this.reply(question, null) as Promise<PollReply<T>>;
     const { serverId } = this.context.replica;
-    return pollServers({ serverId, own }, questions, gossip(), question);
+    return pollServers({ serverId, own }, rpc, gossip(), question);
   }
 
   /** `from` is null for this server's own question. */
@@ -212,7 +211,7 @@ export class EnsembleActivity {
     from: QuestionSender | null,
   ): Promise<PollReply<unknown>> {
     const result = await this.resultOf(question, from);
-    return { result, observers: this.options.questions?.askable?.observers() ?? [] };
+    return { result, observers: this.options.rpc?.askable?.observers() ?? [] };
   }
 
   private async resultOf(question: Question, from: QuestionSender | null): Promise<unknown> {

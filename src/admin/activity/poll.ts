@@ -24,12 +24,12 @@ export type GossipMembers = Pick<GossipStatus, 'members'> | null;
 /** Asks the members and the dynamic observers. `own` is this server's answer. */
 export async function pollServers<T>(
   self: { readonly serverId: number; readonly own: Promise<PollReply<T>> },
-  questions: ClientActivityRpc | null,
+  rpc: ClientActivityRpc | null,
   gossip: GossipMembers,
   question: unknown,
 ): Promise<Poll<T>> {
-  const askable = questions?.askable ?? null;
-  const members = (questions?.members() ?? []).map((serverId) => ({
+  const askable = rpc?.askable ?? null;
+  const members = (rpc?.members() ?? []).map((serverId) => ({
     name: String(serverId),
     serverId,
     address: askable?.addressOf(serverId) ?? null,
@@ -43,7 +43,7 @@ export async function pollServers<T>(
     }));
   const peers = [...members, ...observers].filter(({ serverId }) => serverId !== self.serverId);
   const asked = peers.slice(0, ASKED_MAX).map(async ({ name, serverId, address }) => {
-    const answer = await questions?.ask(serverId, address, question);
+    const answer = await rpc?.ask(serverId, address, question);
     return answer?.kind === 'reply' ? [{ server: name, ...(answer.reply as PollReply<T>) }] : [];
   });
   const own = self.own.then((reply) => [{ server: String(self.serverId), ...reply }]);

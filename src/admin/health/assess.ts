@@ -48,13 +48,13 @@ const SYMPTOMS: readonly string[] = [
 /** Judges an ensemble for `quoll status`, `safe-to-stop`, and the routes that report the same. */
 export function assess(poll: EnsemblePoll): Judgement {
   const { members, quorum } = poll;
-  const presences = new MemberReachability(poll);
-  const up = presences.all('up');
-  const unchecked = presences.all('unchecked');
-  const mayHaveQuorum = presences.hasWorkingLeader || presences.isQuorum(unchecked);
+  const reachability = new MemberReachability(poll);
+  const up = reachability.all('up');
+  const unchecked = reachability.all('unchecked');
+  const mayHaveQuorum = reachability.hasWorkingLeader || reachability.isQuorum(unchecked);
   const recovery = mayHaveQuorum ? null : recoveryAdvice(poll);
   const findings = members
-    .flatMap((member) => [...memberFindings(member, members, presences)])
+    .flatMap((member) => [...memberFindings(member, members, reachability)])
     .map((one) => ({ ...one, advice: withRecovery(one.advice, one.reason ?? '', recovery) }));
   findings.push(...ensembleFindings(poll));
   const voters = quorum?.voters.map(({ id }) => id).filter((id) => memberIdsOf(up).has(id)) ?? [];
@@ -62,7 +62,7 @@ export function assess(poll: EnsemblePoll): Judgement {
   if (broken.length > 0) findings.push(finding('votes-not-exchanged', brokenLinksText(broken)));
   findings.push(...observerFindings({ members: up, quorum }));
   findings.sort((a, b) => rank(a) - rank(b));
-  const outage = outageOf(poll, presences, recovery);
+  const outage = outageOf(poll, reachability, recovery);
   if (outage !== null) findings.unshift(outage);
 
   const has = (level: string): boolean => findings.some(({ severity }) => severity === level);
@@ -79,24 +79,24 @@ export function assess(poll: EnsemblePoll): Judgement {
     summary: summaryOf(status, failuresTolerated, isStandalone),
     failuresTolerated,
     findings,
-    stopVerdict: (id) => stopVerdictOf(poll, presences, id),
+    stopVerdict: (id) => stopVerdictOf(poll, reachability, id),
   };
 }
 
 function stopVerdictOf(
   { members, quorum }: EnsemblePoll,
-  presences: MemberReachability,
+  reachability: MemberReachability,
   id: number,
 ): StopVerdict {
   if (quorum === null) return STANDALONE;
   const verdict = judgeStop(quorum, id, members.flatMap(reportOf));
   // A silent quorum port is a fault of the ensemble. A client port may be closed only to this host.
-  const hidden = presences
+  const hidden = reachability
     .all('up', 'unchecked')
     .filter((one) => one.error !== undefined && one.peer !== undefined)
     .filter((one) => verdict.notReady.some((voter) => voter.id === one.id));
   const possible = [...verdict.ready.map((voter) => ({ id: voter })), ...hidden];
-  if (verdict.safe || hidden.length === 0 || !presences.isQuorum(possible)) return verdict;
+  if (verdict.safe || hidden.length === 0 || !reachability.isQuorum(possible)) return verdict;
   const names = hidden.map((one) => `server ${one.id}`).join(', ');
   return { ...verdict, message: `voters that must remain cannot be checked from here: ${names}` };
 }

@@ -17,32 +17,32 @@ const ISOLATED: readonly string[] = [
 export function* memberFindings(
   member: PolledMember,
   members: readonly PolledMember[],
-  presences: MemberReachability,
+  reachability: MemberReachability,
 ): Generator<HealthFinding> {
   const { error, service, lag = 0 } = member;
   const name = nameOf(member);
-  const presence = presences.of(member);
+  const reached = reachability.of(member);
   if (error !== undefined) {
-    yield* unansweredFindings(member, presence);
+    yield* unansweredFindings(member, reached);
     return;
   }
   for (const reason of service?.reasons ?? []) {
     if (isReplicated(reason) || (isActive(member) && isMirrored(reason, members))) continue;
     const detail = reason.code === 'membership-mismatch' && member.health?.differingLine;
     const own = reasonFinding(name, detail ? { ...reason, detail } : reason);
-    if (ISOLATED.includes(reason.code) && presences.isRejectedByVoter(member)) {
+    if (ISOLATED.includes(reason.code) && reachability.isRejectedByVoter(member)) {
       yield { ...own, advice: 'This follows from the rejected credentials above.' };
-    } else if (reason.code === 'no-quorum' && presences.hasWorkingLeader) {
+    } else if (reason.code === 'no-quorum' && reachability.hasWorkingLeader) {
       const message = `${name} is not serving: it is not connected to the leader that the others have`;
       yield { ...finding('not-connected', message), code: own.code, reason: 'not-connected' };
     } else yield own;
   }
   if (member.health?.isSecurePortClosed)
     yield finding('tls-port-closed', `${name} has no key store, so its TLS port is closed`);
-  const votes = presence === 'up' && service?.countsForQuorum === true;
-  const lagSlots = votes ? presences.linkOf(member)?.lagSlots : 0;
+  const votes = reached === 'up' && service?.countsForQuorum === true;
+  const lagSlots = votes ? reachability.linkOf(member)?.lagSlots : 0;
   const behind = excessiveLag({ lagMs: service?.lagMs, lagSlots, transactions: lag });
-  if (isActive(member) && presence !== 'up' && !followsWithoutVote(member, members)) {
+  if (isActive(member) && reached !== 'up' && !followsWithoutVote(member, members)) {
     yield finding('lagging', `${name} is not in sync with the leader`);
   } else if (behind !== null && isActive(member)) {
     yield finding('lagging', `${name} is ${behind} behind the leader`);
@@ -56,7 +56,7 @@ function nameOf({ id, peer }: PolledMember): string {
 
 function* unansweredFindings(
   member: PolledMember,
-  presence: Reachability,
+  reached: Reachability,
 ): Generator<HealthFinding> {
   const { error, obstacle, foreignReasons = [] } = member;
   const name = nameOf(member);
@@ -65,7 +65,7 @@ function* unansweredFindings(
   if (obstacle === 'other-ensemble') {
     yield finding(obstacle, `${name}: ${error}`);
     for (const reason of foreignReasons) yield reasonFinding('that server', reason);
-  } else if (!refusesClients && presence === 'up') {
+  } else if (!refusesClients && reached === 'up') {
     yield finding(
       'not-inspected',
       `${name} is up according to its peers, but did not answer: ${error}`,
@@ -74,10 +74,10 @@ function* unansweredFindings(
     yield finding(obstacle, `${name}: ${error}`);
   } else if (obstacle !== undefined && obstacle !== 'refused') {
     yield finding(obstacle, `${name} did not answer: ${error}`);
-  } else if (presence === 'unchecked') {
+  } else if (reached === 'unchecked') {
     yield finding('not-checked', `${name} cannot be checked from here: ${error}`);
   } else {
-    const scope = presence === 'down' ? ', also for its peers' : '';
+    const scope = reached === 'down' ? ', also for its peers' : '';
     yield finding('unreachable', `${name} is unreachable${scope}: ${error}`);
   }
 }

@@ -20,11 +20,11 @@ const NO_WRITES = finding('no-writes', 'too few servers have a disk that accepts
 /** Why the ensemble accepts no writes, with the advice for the cause. Null if it does. */
 export function outageOf(
   poll: EnsemblePoll,
-  presences: MemberReachability,
+  reachability: MemberReachability,
   recovery: string | null,
 ): HealthFinding | null {
   const { members, quorum } = poll;
-  const up = presences.all('up');
+  const up = reachability.all('up');
   if (quorum === null) {
     if (up.length > 0) return up.some(hasUsableDisk) ? null : NO_WRITES;
     // A server that turns this command away may be serving all others.
@@ -33,12 +33,13 @@ export function outageOf(
       members.every(({ service }) => service?.reasons.length);
     return isExplained ? { ...NO_SERVICE, advice: SEE_BELOW } : NO_SERVICE;
   }
-  if (presences.isQuorum(up)) return presences.isQuorum(up.filter(stillWrites)) ? null : NO_WRITES;
-  if (recovery === null && lacksDisks(presences)) return NO_WRITES;
-  if (presences.hasWorkingLeader) return null;
+  if (reachability.isQuorum(up))
+    return reachability.isQuorum(up.filter(stillWrites)) ? null : NO_WRITES;
+  if (recovery === null && lacksDisks(reachability)) return NO_WRITES;
+  if (reachability.hasWorkingLeader) return null;
   const reasons = rejectionsOfQuorum(poll);
   const [rejection] = REJECTED.flatMap((code) => reasons.filter((one) => one.code === code));
-  if (presences.isQuorum(presences.all('up', 'unchecked')))
+  if (reachability.isQuorum(reachability.all('up', 'unchecked')))
     return { ...NO_SERVICE, advice: rejection?.advice ?? SEE_BELOW };
   const count = quorum.voters.filter(({ id }) => memberIdsOf(up).has(id)).length;
   const message = `no quorum: ${count} of ${quorum.voters.length} voters are known to be serving`;
@@ -56,11 +57,11 @@ export function outageOf(
 }
 
 /** Enough voters are running, but not without those whose disks are full or hung. */
-function lacksDisks(presences: MemberReachability): boolean {
-  const running = presences.all('up', 'behind', 'unchecked');
-  if (!presences.isQuorum(running)) return false;
+function lacksDisks(reachability: MemberReachability): boolean {
+  const running = reachability.all('up', 'behind', 'unchecked');
+  if (!reachability.isQuorum(running)) return false;
   if (running.some((one) => isActive(one) && hasAny(one, ['quorum-disks-full']))) return true;
-  return !presences.isQuorum(running.filter((one) => !hasAny(one, BLOCKED_DISK)));
+  return !reachability.isQuorum(running.filter((one) => !hasAny(one, BLOCKED_DISK)));
 }
 
 /** Without the membership, an observer that serves shows that a quorum exists. */

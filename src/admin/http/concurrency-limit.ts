@@ -38,7 +38,7 @@ export class ConcurrencyLimit<T> {
     if (!this.admits(holder)) {
       const { name, max: limit } = this;
       this.refused++;
-      this.status.clients?.context.refusals.log(REJECTED, holder.address, { name, limit });
+      this.status.clients?.context.rejectionLog.log(REJECTED, holder.address, { name, limit });
       return false;
     }
     this.holders.set(item, holder);

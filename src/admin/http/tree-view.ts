@@ -135,7 +135,7 @@ export class AuthorizedTreeView {
   childCount(parent: Row): number {
     const { tenant } = this.connection;
     if (tenant === null) return this.tree.childCount(parent);
-    return visibleCount(this.tree, parent, tenant.policy.places.ofRow(this.tree, parent), tenant);
+    return visibleCount(this.tree, parent, tenant.policy.trie.ofRow(this.tree, parent), tenant);
   }
 
   private maySeePath(path: Uint8Array): boolean {

@@ -61,5 +61,5 @@ function request(client: Client, target: Uint8Array, offset: number): Promise<Re
   // A large snapshot takes minutes to write; pings detect a dead server.
   const limits = target.length === 0 ? { timeoutMs: Number.POSITIVE_INFINITY } : {};
   // biome-ignore lint/complexity/useLiteralKeys: raw requests are not part of the public client
-  return client['engine'].submit(call, limits);
+  return client['driver'].submit(call, limits);
 }

@@ -139,12 +139,12 @@ export async function withSource<T>(
       const io = { ...offlineIo(), gunzip: nodeGunzip, maxTreeBytes: offlineTreeBytes() };
       const epoch = await readEpoch(io.disk, `${directories.snapshots}/acceptedEpoch`);
       return await withProgress((onProgress) => {
-        const past = new ZooKeeperRestoreSource({ ...io, directories, onProgress });
+        const restoreSource = new ZooKeeperRestoreSource({ ...io, directories, onProgress });
         return use({
-          from: { dataDir: found.dataDir, past, until },
+          from: { dataDir: found.dataDir, restoreSource, until },
           onProgress,
           highestEpoch: epoch ?? 0,
-          laterLogs: async () => [(zxid, observer) => past.visitLater(zxid, observer)],
+          laterLogs: async () => [(zxid, observer) => restoreSource.visitLater(zxid, observer)],
         });
       });
     }

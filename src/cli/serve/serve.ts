@@ -70,12 +70,12 @@ async function run(config: ServerConfig, logger: ProcessLogger, host: ServeHost)
     if (isExplained) printFailure(host.terminal, message);
     host.exit(code);
   });
-  const stop = new ShutdownSignalHandler(logger, host);
+  const shutdown = new ShutdownSignalHandler(logger, host);
   // Otherwise a terminal that is closed ends the server, as it ends everything.
-  if (hasSecretFiles(config) || host.isDetached) host.onReload(() => stop.reload());
+  if (hasSecretFiles(config) || host.isDetached) host.onReload(() => shutdown.reload());
   void logger.open(LOG_DURING_START_MS);
-  const server = await host.startServer(config, logger, stop.stopped);
-  stop.serverStarted(server);
+  const server = await host.startServer(config, logger, shutdown.stopped);
+  shutdown.serverStarted(server);
   void server.serving().then(() => {
     host.terminal.out(servingLine(config, server, host.terminal.outColours));
     if (server.httpUrl && config.http.admin?.hasApi)

@@ -101,8 +101,8 @@ export function openings(before: Policy | null, after: Policy): Opening[] {
   if (before === null) return [];
   const moves = movesOf(before, after);
   return [...new Set(['/', ...before.entries, ...after.entries])].sort().flatMap((path) => {
-    const was = before.places.of(path);
-    const now = after.places.of(path);
+    const was = before.trie.of(path);
+    const now = after.trie.of(path);
     const gained = new Map<string, number>();
     for (const [from, to] of moves) {
       const perms = now.permsOf(to);

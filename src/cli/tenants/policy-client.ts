@@ -88,7 +88,7 @@ export class PolicyClient {
   private submit<T>(call: Call, body: Writer): Promise<T> {
     call.body = body.written();
     // biome-ignore lint/complexity/useLiteralKeys: raw requests are not part of the public client
-    return this.zk['engine'].submit(call, {});
+    return this.zk['driver'].submit(call, {});
   }
 }
 

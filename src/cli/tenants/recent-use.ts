@@ -71,26 +71,24 @@ function lostBits(
   was: Tenant | null,
   now: Tenant,
 ): number {
-  const { places } = now.policy;
+  const { trie } = now.policy;
   // No policy has an entry with a wildcard, so that name stands for the children without one.
-  const candidates = isBelow
-    ? [childPath(path, '*'), ...pathsBelow(places.of(path), path)]
-    : [path];
+  const candidates = isBelow ? [childPath(path, '*'), ...pathsBelow(trie.of(path), path)] : [path];
   const isLost = (perm: number): boolean =>
     candidates.some((one) => (was === null || allows(was, one, perm)) && !allows(now, one, perm));
   return PERMS.filter((perm) => (used | tried) & perm && isLost(perm)).reduce((a, b) => a | b, 0);
 }
 
 function allows(tenant: Tenant, path: string, perm: number): boolean {
-  const place = tenant.policy.places.of(path);
+  const trieNode = tenant.policy.trie.of(path);
   // Creating an ancestor of its paths gives NodeExists, because `apply` creates those.
-  if (perm === Perm.create && place.allows(tenant, TRAVERSE)) return true;
-  return place.allows(tenant, perm === TRAVERSE ? SEE : perm);
+  if (perm === Perm.create && trieNode.allows(tenant, TRAVERSE)) return true;
+  return trieNode.allows(tenant, perm === TRAVERSE ? SEE : perm);
 }
 
-function pathsBelow(place: PolicyTrieNode, path: string): string[] {
-  if (place.path !== path) return [];
-  return place.children
+function pathsBelow(trieNode: PolicyTrieNode, path: string): string[] {
+  if (trieNode.path !== path) return [];
+  return trieNode.children
     .filter(({ isSystem }) => !isSystem)
     .flatMap((child) => [child.path, ...pathsBelow(child, child.path)]);
 }

@@ -21,12 +21,12 @@ export interface Review extends PolicyPoll {
 export function reviewOf(
   document: PolicyDocument,
   { document: current, use }: PolicyStatus,
-  survey: PolicyPoll,
+  poll: PolicyPoll,
 ): Review {
   const before = current && new Policy(0, encodePolicy(current));
   const after = new Policy(0, encodePolicy(document));
   return {
-    ...survey,
+    ...poll,
     differences: differences(current, document),
     openings: openings(before, after),
     recent: recentLosses(use?.clients ?? [], before, after),

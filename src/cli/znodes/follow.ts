@@ -69,7 +69,7 @@ export async function follow(
   if (!announcement.writes)
     throw new CommandError(needsFeatureLevel('--follow', Level.exactWrites));
   const abort = new AbortController();
-  const follower = new ContinuousCopy(run, from, to, options, abort.signal);
+  const continuousCopy = new ContinuousCopy(run, from, to, options, abort.signal);
   let isAsking = false;
   let hasBegun = false;
   const stop = (why: string): void =>
@@ -77,13 +77,13 @@ export async function follow(
   const onSignal = (signal: NodeJS.Signals): void => {
     // The application may still be writing when an SSH connection drops.
     if (signal === 'SIGHUP') stop('the terminal hung up');
-    else if (follower.isEnding || isAsking || options.dryRun) stop('interrupted');
+    else if (continuousCopy.isEnding || isAsking || options.dryRun) stop('interrupted');
     else run.terminal.err('catching up and comparing; another signal stops at once\n');
-    follower.isEnding = true;
+    continuousCopy.isEnding = true;
   };
   // In a function of its own, so that the plan is freed while the command follows.
   const copy = async (): Promise<SubtreeMirror | null> => {
-    const start = await follower.plan();
+    const start = await continuousCopy.plan();
     abort.signal.throwIfAborted();
     announce(start.plan, options);
     if (options.dryRun) {
@@ -97,12 +97,12 @@ export async function follow(
     isAsking = false;
     abort.signal.throwIfAborted();
     hasBegun = true;
-    return follower.copy(start);
+    return continuousCopy.copy(start);
   };
   try {
     await withSignals(STOP_SIGNALS, onSignal, async () => {
       const mirror = await copy();
-      if (mirror !== null) await follower.follow(mirror);
+      if (mirror !== null) await continuousCopy.follow(mirror);
     });
   } catch (error) {
     // After another failure, a rerun could replace a client's writes to the destination.
@@ -112,7 +112,7 @@ export async function follow(
     if (hasBegun) options.onNote(`${to.path} may be partly written${advice}`);
     throw error;
   } finally {
-    await follower.close();
+    await continuousCopy.close();
   }
 }
 

@@ -56,7 +56,7 @@ export interface FeedConsumer {
 
 /** The server's current position, or null if it has no change streams. */
 export async function probe(
-  engine: SessionDriver,
+  driver: SessionDriver,
   options: CallOptions | undefined,
   onReply: () => void = () => {},
 ): Promise<StreamPosition | null> {
@@ -68,7 +68,7 @@ export async function probe(
   });
   call.isAbsolute = true;
   try {
-    return await engine.submit(call, options);
+    return await driver.submit(call, options);
   } catch (error) {
     if (error instanceof NoNodeError || error instanceof NoAuthError) return null;
     throw error;
@@ -80,16 +80,16 @@ export const FEEDS: WeakMap<object, ChangeFeeds> = new WeakMap();
 
 /** A client's feeds. It routes their pages, and subscribes them again on each connection. */
 export class ChangeFeeds {
-  readonly engine: SessionDriver;
+  readonly driver: SessionDriver;
   readonly open: Set<ChangeFeed> = new Set();
   readonly byId: Map<number, ChangeFeed> = new Map();
   /** Counts the changes of the session's state, so it differs for each connection. */
   epoch = 0;
   private lastId = 0;
 
-  constructor(engine: SessionDriver) {
-    this.engine = engine;
-    engine.session.replies.onPage = (id, code, reader) => this.byId.get(id)?.receive(code, reader);
+  constructor(driver: SessionDriver) {
+    this.driver = driver;
+    driver.session.replies.onPage = (id, code, reader) => this.byId.get(id)?.receive(code, reader);
   }
 
   newId(): number {
@@ -167,7 +167,7 @@ export class ChangeFeed {
   /** Asks for a mark at or after a zxid. A new subscription sends one by itself. */
   requestProgress(zxid: number): void {
     // The server may not have applied it yet. If the sync fails, a periodic mark follows.
-    if (zxid > this.feeds.engine.session.lastZxid) void this.syncServer();
+    if (zxid > this.feeds.driver.session.lastZxid) void this.syncServer();
     this.adjust(0, AdjustFlag.progress);
   }
 
@@ -189,21 +189,21 @@ export class ChangeFeed {
   }
 
   private async syncServer(): Promise<void> {
-    const { engine } = this.feeds;
+    const { driver } = this.feeds;
     // A sync that waits for a connection also serves every later caller.
-    if (this.pendingSyncs > 0 && engine.state !== 'connected') return;
+    if (this.pendingSyncs > 0 && driver.state !== 'connected') return;
     this.pendingSyncs += 1;
-    await engine.submit(new Call(Op.sync, '/', nothing), undefined).catch(() => {});
+    await driver.submit(new Call(Op.sync, '/', nothing), undefined).catch(() => {});
     this.pendingSyncs -= 1;
   }
 
   private async trySubscribe(): Promise<void> {
     const { feeds } = this;
-    const { engine } = feeds;
+    const { driver } = feeds;
     const limits = { ...NO_TIMEOUT, signal: this.ending.signal };
     let epoch = feeds.epoch;
     try {
-      const now = await probe(engine, limits, () => {
+      const now = await probe(driver, limits, () => {
         epoch = feeds.epoch;
       });
       if (now === null) throw errorOf(this.details(Err.unimplemented, UNSUPPORTED));
@@ -211,7 +211,7 @@ export class ChangeFeed {
       // The position may come from a server that is ahead of this one.
       if (this.from !== 'listing' && this.from.zxid > now.zxid) {
         const sync = new Call(Op.sync, '/', nothing);
-        await engine.submit(sync, limits);
+        await driver.submit(sync, limits);
       }
       // ZooKeeper closes the connection on an unknown request, so each one is probed.
       if (epoch === feeds.epoch && feeds.open.has(this)) await this.subscribe();
@@ -219,15 +219,15 @@ export class ChangeFeed {
       if (!(error instanceof ZooKeeperError) || !TRANSIENT.has(error.code)) throw error;
     }
     this.isConnecting = false;
-    if (engine.session.isClosed) this.end(undefined);
-    const hasMoved = epoch !== feeds.epoch && engine.session.state === 'connected';
+    if (driver.session.isClosed) this.end(undefined);
+    const hasMoved = epoch !== feeds.epoch && driver.session.state === 'connected';
     if (hasMoved && feeds.open.has(this)) this.connect();
   }
 
   private async subscribe(): Promise<void> {
     const { feeds, from } = this;
     const { scope, withData, raw } = this.options;
-    const path = absolutePath(feeds.engine.session.options.chroot, this.options.path);
+    const path = absolutePath(feeds.driver.session.options.chroot, this.options.path);
     const isListing = typeof from === 'string';
     this.id = feeds.newId();
     this.assembler = new ChangePageAssembler(readStat, isListing ? path : null);
@@ -261,7 +261,7 @@ export class ChangeFeed {
   private send(op: number, body: Writer): Promise<void> {
     const call = new Call(op, this.options.path, nothing);
     call.body = body.written();
-    return this.feeds.engine.enqueue(call, NO_TIMEOUT);
+    return this.feeds.driver.enqueue(call, NO_TIMEOUT);
   }
 
   private failure(code: number, reader: Reader | null): Error {

@@ -50,7 +50,7 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
   position: string | null = null;
   /** The zxid of `position`, or -1. */
   zxid = -1;
-  private readonly engine: SessionDriver;
+  private readonly driver: SessionDriver;
   private readonly feed: ChangeFeed;
   private readonly decoding: Decoding;
   private readonly stopListening: () => void;
@@ -77,8 +77,8 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
       signal,
     } = checked;
     this.path = checkPath(path);
-    this.engine = feeds.engine;
-    this.decoding = { chroot: this.engine.session.options.chroot, as, withData };
+    this.driver = feeds.driver;
+    this.decoding = { chroot: this.driver.session.options.chroot, as, withData };
     const from = startOf(checked);
     if (typeof from !== 'string') this.moveTo(from);
     signal?.throwIfAborted();
@@ -97,7 +97,7 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
    */
   get isCurrent(): boolean {
     const isIdle = this.queue.length === 0 && this.processedZxid === this.zxid;
-    return isIdle && this.feed.isAtEnd && !this.engine.session.isReadOnly;
+    return isIdle && this.feed.isAtEnd && !this.driver.session.isReadOnly;
   }
 
   /** Resolves when a server has accepted the subscription. */
@@ -114,9 +114,9 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
 
   /** Resolves when the loop has processed every write that was acknowledged before this call. */
   async sync(options?: CallOptions): Promise<void> {
-    const limits = withOneDeadline(this.engine, checkOptions('sync', options, CALL_RULES));
+    const limits = withOneDeadline(this.driver, checkOptions('sync', options, CALL_RULES));
     const call = new Call(Op.sync, '/', nothing);
-    await this.engine.submit(call, limits);
+    await this.driver.submit(call, limits);
     await this.reached(call.zxid, limits);
   }
 
@@ -235,10 +235,10 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
     options: CallOptions | undefined,
     isMet: () => boolean,
   ): Promise<void> {
-    const { signal, timeoutMs = this.engine.timeoutMs } = checkOptions(method, options, CALL_RULES);
+    const { signal, timeoutMs = this.driver.timeoutMs } = checkOptions(method, options, CALL_RULES);
     const limits = { signal, timeoutMs };
     const details = { operation: 'changes', path: this.path };
-    const late = (): Error => timeoutOf(this.engine, details);
+    const late = (): Error => timeoutOf(this.driver, details);
     let look = (): void => {};
     const wait = (signal: AbortSignal): Promise<void> =>
       new Promise((resolve, reject) => {
@@ -251,7 +251,7 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
         this.waiters.add(look);
         look();
       });
-    await within(this.engine, limits, late, wait).finally(() => this.waiters.delete(look));
+    await within(this.driver, limits, late, wait).finally(() => this.waiters.delete(look));
   }
 }
 

@@ -35,7 +35,7 @@ const REPEATABLE: ReadonlySet<number> = new Set([
 
 /**
  * One request and its outcome. The session handles its encoding and order. It carries `decode`,
- * `resolve` and `reject` for the engine, and never calls them.
+ * `resolve` and `reject` for the driver, and never calls them.
  */
 export class Call {
   readonly kind = 'call';

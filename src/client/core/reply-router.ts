@@ -12,7 +12,7 @@ export type SessionEffect = 'closed' | 'moved' | 'expired' | 'watchesRefused' | 
 interface Recipients {
   readonly pipeline: RequestPipeline;
   readonly watching: ClientWatchManager;
-  readonly liveness: SessionTimeouts;
+  readonly timeouts: SessionTimeouts;
   readonly credentials: Credentials;
 }
 
@@ -42,20 +42,20 @@ export class ReplyRouter {
     if (xid === Xid.setWatches) return this.setWatchesReply(err, nowMs);
     if (xid === Xid.auth) return this.authReply(err);
     if (xid === Xid.notification) this.recipients.watching.receive(reader, zxid);
-    else if (xid === Xid.ping && zxid === KEEP_ALIVE_ZXID) this.recipients.liveness.held();
-    else if (xid === Xid.ping) this.recipients.liveness.ponged();
+    else if (xid === Xid.ping && zxid === KEEP_ALIVE_ZXID) this.recipients.timeouts.held();
+    else if (xid === Xid.ping) this.recipients.timeouts.ponged();
     else throw new DecodeError(`reply has unknown xid ${xid}`);
     return null;
   }
 
   private callReply(xid: number, zxid: number, err: number, isCut: boolean): SessionEffect {
-    const { pipeline, liveness, watching } = this.recipients;
+    const { pipeline, timeouts, watching } = this.recipients;
     const call = pipeline.inFlight.head;
     if (call === null || call.xid !== xid) {
       throw new DecodeError(`reply has xid ${xid}, expected ${call?.xid ?? 'no reply'}`);
     }
     if (zxid > this.lastZxid) this.lastZxid = zxid;
-    liveness.answered(call.sentMs);
+    timeouts.answered(call.sentMs);
     if (call.op === Op.closeSession) return 'closed';
     if (err === Err.sessionMoved) {
       pipeline.refused(call);

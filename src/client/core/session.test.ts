@@ -196,36 +196,36 @@ describe('liveness', () => {
 
   it('keeps pinging while the server holds it, and trusts only the real replies', () => {
     const rig = Rig.attached();
-    const { provenMs } = rig.session.liveness;
+    const { provenMs } = rig.session.timeouts;
     rig.wake();
     const firstMs = rig.nowMs;
     rig.header(Xid.ping, -1);
     rig.wake();
     expect(rig.sent()).toEqual(['ping', 'ping']);
-    expect(rig.session.liveness.provenMs).toBe(provenMs);
+    expect(rig.session.timeouts.provenMs).toBe(provenMs);
     rig.header(Xid.ping, 500);
-    expect(rig.session.liveness.provenMs).toBe(firstMs);
+    expect(rig.session.timeouts.provenMs).toBe(firstMs);
   });
 
   it('counts from when the newest answered request was sent', () => {
     const rig = new Rig();
     rig.open();
     rig.pass(300);
-    expect(rig.session.liveness.provenMs).toBe(Number.NEGATIVE_INFINITY);
+    expect(rig.session.timeouts.provenMs).toBe(Number.NEGATIVE_INFINITY);
     rig.welcome();
-    expect(rig.session.liveness.provenMs).toBe(1_000);
+    expect(rig.session.timeouts.provenMs).toBe(1_000);
     rig.pass(200);
     const call = rig.submit(Op.exists, '/a');
     rig.pass(500);
     rig.reply(call);
-    expect(rig.session.liveness.provenMs).toBe(1_500);
+    expect(rig.session.timeouts.provenMs).toBe(1_500);
     // The first timer was set before the reply arrived.
     rig.wake();
     rig.wake();
     const pingedMs = rig.nowMs;
     rig.pass(100);
     rig.header(Xid.ping, 500);
-    expect(rig.session.liveness.provenMs).toBe(pingedMs);
+    expect(rig.session.timeouts.provenMs).toBe(pingedMs);
   });
 });
 

@@ -61,7 +61,7 @@ export class ClientSession {
   state: SessionState = 'connecting';
   /** The server of the current connection or attempt. */
   server: Peer | null = null;
-  readonly liveness: SessionTimeouts;
+  readonly timeouts: SessionTimeouts;
   readonly watching: ClientWatchManager;
   /** Points at the body of a call's reply while that call is delivered. */
   readonly reader: Reader = new Reader();
@@ -83,12 +83,12 @@ export class ClientSession {
     this.options = options;
     this.hosts = new HostProvider(options.hosts, options.prng, options.backOff);
     this.input = new FrameInput(options.frameBytesMax);
-    this.liveness = new SessionTimeouts(options.timeoutMs);
+    this.timeouts = new SessionTimeouts(options.timeoutMs);
     this.pipeline = new RequestPipeline(options.chroot, options.requestBytesMax, this.deliveries);
     this.watching = new ClientWatchManager(options.chroot, this.deliveries);
     this.handshake = new ClientHandshake(options, this.pipeline);
-    const { pipeline, watching, liveness, credentials } = this;
-    this.replies = new ReplyRouter({ pipeline, watching, liveness, credentials });
+    const { pipeline, watching, timeouts, credentials } = this;
+    this.replies = new ReplyRouter({ pipeline, watching, timeouts, credentials });
   }
 
   get sessionId(): bigint {
@@ -136,13 +136,13 @@ export class ClientSession {
     assert(this.phase === 'dialling', 'connection opened without a dial');
     this.phase = 'handshaking';
     this.input.clear();
-    this.liveness.sentMs = nowMs;
+    this.timeouts.sentMs = nowMs;
     this.handshake.sendRequest(this.lastZxid);
   }
 
   /** Adds received bytes, which must stay valid until `step` returns false. */
   arrived(bytes: Uint8Array, nowMs: number): void {
-    if (this.isAttached()) this.liveness.heard(nowMs);
+    if (this.isAttached()) this.timeouts.heard(nowMs);
     this.input.push(bytes);
   }
 
@@ -210,7 +210,7 @@ export class ClientSession {
       return;
     }
     this.watching.submitted(call);
-    if (isReady) this.liveness.sentMs = nowMs;
+    if (isReady) this.timeouts.sentMs = nowMs;
     if (call.deadlineMs < this.wakeAtMs) this.wakeAtMs = call.deadlineMs;
   }
 
@@ -226,7 +226,7 @@ export class ClientSession {
     if (this.phase !== 'attached') return;
     this.credentials.sentNow(call);
     encodeCall(this.pipeline.outgoing, call, '');
-    this.liveness.sentMs = nowMs;
+    this.timeouts.sentMs = nowMs;
   }
 
   /** Sends the token of a SASL step that answered `later`. */
@@ -280,7 +280,7 @@ export class ClientSession {
 
   /** The machine was suspended for `missedMs`, which the monotonic clock did not count. */
   machineResumed(missedMs: number, nowMs: number): void {
-    this.liveness.machineResumed(missedMs, nowMs);
+    this.timeouts.machineResumed(missedMs, nowMs);
     this.wakeAtMs = nowMs;
   }
 
@@ -299,7 +299,7 @@ export class ClientSession {
   }
 
   private tickAttached(nowMs: number): void {
-    const verdict = this.liveness.check(nowMs);
+    const verdict = this.timeouts.check(nowMs);
     const isOver = this.phase === 'closing' && nowMs >= this.closeUntilMs;
     if (verdict === 'dead' || isOver) {
       this.lostConnection(nowMs, 'silent');
@@ -307,14 +307,14 @@ export class ClientSession {
     }
     if (verdict === 'ping') {
       encodeRequest(this.pipeline.outgoing, { xid: Xid.ping, type: Op.ping, body: null });
-      this.liveness.pinged(nowMs);
+      this.timeouts.pinged(nowMs);
     }
-    this.wakeAtMs = Math.min(this.liveness.nextCheckMs(nowMs), this.pipeline.earliestDeadlineMs);
+    this.wakeAtMs = Math.min(this.timeouts.nextCheckMs(nowMs), this.pipeline.earliestDeadlineMs);
     if (this.phase === 'closing') this.wakeAtMs = Math.min(this.wakeAtMs, this.closeUntilMs);
   }
 
   private tickDetached(nowMs: number): void {
-    const isLost = this.sessionId !== 0n && nowMs >= this.liveness.lostAtMs;
+    const isLost = this.sessionId !== 0n && nowMs >= this.timeouts.lostAtMs;
     if (isLost) {
       this.handshake.abandonSession();
       this.loseSession(nowMs);
@@ -328,7 +328,7 @@ export class ClientSession {
       this.phase = 'dialling';
       this.server = this.hosts.next(nowMs);
       this.dial = this.server;
-      this.attemptUntilMs = nowMs + this.hosts.attemptMs(this.liveness.timeoutMs);
+      this.attemptUntilMs = nowMs + this.hosts.attemptMs(this.timeouts.timeoutMs);
     }
     this.planDetached();
   }
@@ -342,7 +342,7 @@ export class ClientSession {
   private planDetached(): void {
     const nextMs = this.phase === 'waiting' ? this.dialAtMs : this.attemptUntilMs;
     this.wakeAtMs = Math.min(nextMs, this.pipeline.earliestDeadlineMs);
-    if (this.sessionId !== 0n) this.wakeAtMs = Math.min(this.wakeAtMs, this.liveness.lostAtMs);
+    if (this.sessionId !== 0n) this.wakeAtMs = Math.min(this.wakeAtMs, this.timeouts.lostAtMs);
   }
 
   private receiveConnectResponse(nowMs: number): void {
@@ -359,10 +359,10 @@ export class ClientSession {
   }
 
   private attach(nowMs: number): void {
-    this.liveness.timeoutMs = this.handshake.grantedTimeoutMs;
+    this.timeouts.timeoutMs = this.handshake.grantedTimeoutMs;
     // The connect request was the last one sent.
-    this.liveness.answered(this.liveness.sentMs);
-    this.liveness.connected(nowMs);
+    this.timeouts.answered(this.timeouts.sentMs);
+    this.timeouts.connected(nowMs);
     this.attachedMs = nowMs;
     this.hosts.greeted(nowMs);
     if (this.handshake.startSasl()) this.phase = 'authenticating';
@@ -381,8 +381,8 @@ export class ClientSession {
     this.watching.resume(outgoing, this.lastZxid);
     this.enter('connected', 0);
     if (!this.watching.isResuming) this.pipeline.sendWaiting(nowMs);
-    this.liveness.connected(nowMs);
-    this.wakeAtMs = Math.min(this.liveness.nextCheckMs(nowMs), this.pipeline.earliestDeadlineMs);
+    this.timeouts.connected(nowMs);
+    this.wakeAtMs = Math.min(this.timeouts.nextCheckMs(nowMs), this.pipeline.earliestDeadlineMs);
   }
 
   private continueSasl(nowMs: number): void {
@@ -395,7 +395,7 @@ export class ClientSession {
   private receive(nowMs: number): void {
     const effect = this.replies.route(this.reader, this.input.isCut, nowMs);
     // The reply to a ping allows the next one, which may be due before the planned check.
-    this.wakeAtMs = Math.min(this.wakeAtMs, this.liveness.nextCheckMs(nowMs));
+    this.wakeAtMs = Math.min(this.wakeAtMs, this.timeouts.nextCheckMs(nowMs));
     if (effect === null) return;
     if (effect === 'closed') this.finish(0);
     else if (effect === 'authFailed') this.finish(Err.authFailed);
@@ -420,7 +420,7 @@ export class ClientSession {
 
   private forgetSession(): void {
     this.handshake.forgetSession();
-    this.liveness.forgetSession(this.options.timeoutMs);
+    this.timeouts.forgetSession(this.options.timeoutMs);
   }
 
   private enter(state: SessionState, code: number): void {

@@ -23,7 +23,7 @@ export interface PeerAddressBookOptions {
   /** The server lines of the configuration files. */
   readonly files: readonly NamedServer[];
   readonly membership: () => Membership | null;
-  readonly memory: Pick<PeerNotesStore, 'trustsLog' | 'trustLog' | 'used' | 'knownVoters'>;
+  readonly peerNotes: Pick<PeerNotesStore, 'trustsLog' | 'trustLog' | 'used' | 'knownVoters'>;
   readonly checksums: Checksums;
   /** The addresses in the log may be dialled from now on. */
   readonly onTrust: () => void;
@@ -60,8 +60,8 @@ export class PeerAddressBook {
 
   /** Keepalives and periodic checks ask for these several times a second. */
   private get derived(): DerivedAddresses {
-    const { files, memory } = this.options;
-    const { trustsLog } = memory;
+    const { files, peerNotes } = this.options;
+    const { trustsLog } = peerNotes;
     const membership = this.options.membership();
     if (this.cache?.membership === membership && this.cache.trustsLog === trustsLog)
       return this.cache;
@@ -71,15 +71,15 @@ export class PeerAddressBook {
   }
 
   private listMembers(): PeerAddress[] {
-    const { files, membership, memory } = this.options;
+    const { files, membership, peerNotes } = this.options;
     const members = peerAddresses(files, membership());
-    if (memory.trustsLog) return members;
+    if (peerNotes.trustsLog) return members;
     return members.map((one) => ({ ...one, addresses: addressesOf(files, one.serverId) }));
   }
 
   /** The addresses from the log and the files at which a server may be dialled. */
   configured(id: number): Peer[] {
-    const logged = this.options.memory.trustsLog ? this.logged(id) : [];
+    const logged = this.options.peerNotes.trustsLog ? this.logged(id) : [];
     return distinct([...logged, ...this.inFiles(id)]);
   }
 
@@ -95,8 +95,8 @@ export class PeerAddressBook {
 
   /** The other voters in the log, and those in the files that have not been removed. */
   get otherVoters(): number[] {
-    const { files, membership, memory, serverId } = this.options;
-    const added = files.filter(({ id }) => !memory.knownVoters.includes(id));
+    const { files, membership, peerNotes, serverId } = this.options;
+    const added = files.filter(({ id }) => !peerNotes.knownVoters.includes(id));
     const ids = [...added, ...(membership()?.members ?? [])].filter(isVoter).map(({ id }) => id);
     return [...new Set(ids)].filter((id) => id !== serverId);
   }
@@ -108,7 +108,7 @@ export class PeerAddressBook {
 
   /** The same, with those that this volume was used with. */
   get known(): string[] {
-    const { current, former } = this.options.memory.used;
+    const { current, former } = this.options.peerNotes.used;
     return [...new Set([...this.present, ...addressesOfAll(this.edited), ...current, ...former])];
   }
 
@@ -117,9 +117,9 @@ export class PeerAddressBook {
    * this volume has been used, a shared address therefore makes all of a peer's addresses known.
    */
   learnFrom({ current }: UsedAddresses): void {
-    const { memory } = this.options;
-    if (memory.used.current.length === 0 && !areDisjoint(current, this.present))
-      memory.used = boundTo(memory.used, current);
+    const { peerNotes } = this.options;
+    if (peerNotes.used.current.length === 0 && !areDisjoint(current, this.present))
+      peerNotes.used = boundTo(peerNotes.used, current);
   }
 
   /** True for a volume that was last used in a clone of this ensemble, or in its source. */
@@ -133,15 +133,15 @@ export class PeerAddressBook {
 
   /** Call when an entry of the current leader is decided here. */
   noteUse(): void {
-    const { files, memory } = this.options;
+    const { files, peerNotes } = this.options;
     // Each of two such servers would record only the other's address.
-    if (files.length === 2 && files.some(hasWildcard) && !memory.trustsLog) return;
-    memory.used = usedWith(memory.used, this.present);
+    if (files.length === 2 && files.some(hasWildcard) && !peerNotes.trustsLog) return;
+    peerNotes.used = usedWith(peerNotes.used, this.present);
   }
 
   /** Identifies the membership whose addresses this server dials; 0 if it dials none. */
   get trustedMembership(): number {
-    return this.options.memory.trustsLog ? this.checksum() : 0;
+    return this.options.peerNotes.trustsLog ? this.checksum() : 0;
   }
 
   /**
@@ -149,9 +149,9 @@ export class PeerAddressBook {
    * leads, every later address is its own ensemble's decision.
    */
   review(isLeading: boolean): void {
-    const { files, membership, memory, serverId } = this.options;
+    const { files, membership, peerNotes, serverId } = this.options;
     const members = membership()?.members;
-    if (memory.trustsLog || members === undefined) return;
+    if (peerNotes.trustsLog || members === undefined) return;
     const isAlone = isLeading && isAloneAtOwnAddress(files, members, serverId);
     if (isAlone || pointsAtLog(files, members, serverId)) this.trust();
   }
@@ -167,9 +167,9 @@ export class PeerAddressBook {
   }
 
   private trust(): void {
-    const { memory, onTrust } = this.options;
-    if (memory.trustsLog) return;
-    memory.trustLog();
+    const { peerNotes, onTrust } = this.options;
+    if (peerNotes.trustsLog) return;
+    peerNotes.trustLog();
     onTrust();
   }
 

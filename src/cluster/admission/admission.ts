@@ -41,8 +41,8 @@ const POLLS_BEFORE_UNLISTED = 6;
 const POLLS_AFTER_MOVE = 20;
 
 export interface PeerAdmissionOptions
-  extends Pick<DuplicateIdDetectorOptions, 'clock' | 'connections' | 'directory' | 'peerPoll'> {
-  readonly memory: PeerNotesStore;
+  extends Pick<DuplicateIdDetectorOptions, 'clock' | 'connections' | 'addressBook' | 'peerPoll'> {
+  readonly peerNotes: PeerNotesStore;
   readonly startState: StartupWatermarks;
   readonly logger: Logger;
   /** Checks the cluster id and the replica id. */
@@ -79,7 +79,7 @@ interface CheckedWelcome extends WelcomeNote {
  */
 export class PeerAdmission implements AdmissionGate {
   private readonly options: PeerAdmissionOptions;
-  private readonly processes: DuplicateIdDetector;
+  private readonly duplicateIds: DuplicateIdDetector;
   /** The latest caller under each server id, which may have disconnected since. */
   private readonly callers = new Map<number, Caller>();
   /** The result of checking each welcome that a dialled peer has sent. */
@@ -91,20 +91,23 @@ export class PeerAdmission implements AdmissionGate {
 
   constructor(options: PeerAdmissionOptions) {
     this.options = options;
-    this.processes = new DuplicateIdDetector({ ...options, onVerified: (id) => this.changed(id) });
+    this.duplicateIds = new DuplicateIdDetector({
+      ...options,
+      onVerified: (id) => this.changed(id),
+    });
   }
 
   start(replica: Replica, forceSync: boolean): void {
-    const { memory, logger, startState } = this.options;
+    const { peerNotes, logger, startState } = this.options;
     startState.begin(replica.paxos.extent);
-    const rollbacks = new RollbackDetector({ paxos: replica.paxos, memory, logger, forceSync });
+    const rollbacks = new RollbackDetector({ paxos: replica.paxos, peerNotes, logger, forceSync });
     this.running = { replica, rollbacks };
   }
 
   stop(): void {
     for (const id of this.callers.keys()) this.collect(id);
     this.running = null;
-    this.processes.stop();
+    this.duplicateIds.stop();
   }
 
   /** True while the connected process votes and may lead this server. */
@@ -139,7 +142,7 @@ export class PeerAdmission implements AdmissionGate {
       votesWith: this.select(
         ({ isCounted, report }) => isCounted === true && report?.countsReceiver !== false,
       ).filter((id) => this.options.connections().welcomeOf(id) !== null),
-      duplicates: this.processes.duplicates,
+      duplicates: this.duplicateIds.duplicates,
       conflicts: this.select(({ isConflicting }) => isConflicting),
     };
   }
@@ -160,7 +163,7 @@ export class PeerAdmission implements AdmissionGate {
   /** The verified process of this server has decided entries that differ from those here. */
   noteConflict(id: number): void {
     const peer = this.callers.get(id);
-    if (!peer?.isOwn || peer.isConflicting || !this.processes.isVerified(id, peer.hello)) return;
+    if (!peer?.isOwn || peer.isConflicting || !this.duplicateIds.isVerified(id, peer.hello)) return;
     this.options.logger.error({ peer: id }, CONFLICTING_HISTORY);
     peer.isConflicting = true;
     this.changed(id);
@@ -176,12 +179,12 @@ export class PeerAdmission implements AdmissionGate {
       if (peer.isCounted !== true) this.changed(id);
       const isFit = !peer.isConflicting && peer.isOwn !== false;
       const isUnverified =
-        isFit && this.isExcluded(id) && !this.processes.isVerified(id, peer.hello);
+        isFit && this.isExcluded(id) && !this.duplicateIds.isVerified(id, peer.hello);
       peer.unverifiedPolls = isUnverified ? peer.unverifiedPolls + 1 : 0;
       const before = peer.cause;
       peer.cause = peer.unverifiedPolls < POLLS_BEFORE_UNLISTED ? null : this.causeOf(peer);
       if (peer.cause === null || peer.cause === before) continue;
-      const listed = this.options.directory.configured(id);
+      const listed = this.options.addressBook.configured(id);
       const message = peer.cause === 'unlisted' ? UNLISTED : UNREACHED;
       this.options.logger.warn({ server: id, announced: peer.hello.line, listed }, message);
     }
@@ -192,9 +195,9 @@ export class PeerAdmission implements AdmissionGate {
    * mapping or a wildcard. The caller must also have answered at an unlisted address.
    */
   private causeOf({ hello, cause }: Caller): Caller['cause'] {
-    const { connections, directory } = this.options;
+    const { connections, addressBook } = this.options;
     const id = hello.serverId;
-    if (announcedBy(hello)?.addresses.some((one) => directory.lists(id, one))) return 'unreached';
+    if (announcedBy(hello)?.addresses.some((one) => addressBook.lists(id, one))) return 'unreached';
     const welcome = connections().welcomeOf(id);
     const hasAnswered = welcome !== null && processName(welcome) === processName(hello);
     return hasAnswered || cause === 'unlisted' ? 'unlisted' : 'unreached';
@@ -203,7 +206,7 @@ export class PeerAdmission implements AdmissionGate {
   /** A peer that lists this server's address, and has not verified it there, may only be slow. */
   private isUnlistedIn(report: PeerReport | null): boolean {
     if (report?.countsReceiver !== false) return false;
-    return !this.options.directory.own.some((one) => report.used.current.includes(one));
+    return !this.options.addressBook.own.some((one) => report.used.current.includes(one));
   }
 
   /** Call when the listed addresses have changed. */
@@ -212,11 +215,11 @@ export class PeerAdmission implements AdmissionGate {
   }
 
   checkCaller(hello: Greeting): string | null {
-    return this.options.refuse(hello) ?? this.processes.checkCaller(hello);
+    return this.options.refuse(hello) ?? this.duplicateIds.checkCaller(hello);
   }
 
   checkWelcome(id: number, welcome: Welcome): string | null {
-    return this.processes.checkWelcome(id, welcome);
+    return this.duplicateIds.checkWelcome(id, welcome);
   }
 
   beforeSending(id: number, welcome: Welcome): Promise<void> | null {
@@ -232,16 +235,16 @@ export class PeerAdmission implements AdmissionGate {
     const { replica } = this.running;
     const connections = this.options.connections();
     this.collect(id);
-    this.processes.reconcile(id);
+    this.duplicateIds.reconcile(id);
     // Before anything is sent to this peer or accepted from it.
     const welcome = connections.welcomeOf(id);
     const isNew = welcome !== null && !this.welcomes.has(welcome);
-    if (isNew && this.processes.isVerified(id, welcome)) {
+    if (isNew && this.duplicateIds.isVerified(id, welcome)) {
       const had = this.options.startState.stateFor(id) ?? replica.paxos.extent;
       this.checkClaim(id, welcome, this.running.rollbacks, had);
     }
     const caller = connections.callerOf(id);
-    if (caller === null) this.options.memory.saveSoon();
+    if (caller === null) this.options.peerNotes.saveSoon();
     const hasChanged = caller !== null && this.judge(caller, replica);
     if (hasChanged || isNew) connections.sendKeepalive(id);
     replica.turn.wake();
@@ -249,7 +252,7 @@ export class PeerAdmission implements AdmissionGate {
 
   welcome(writer: Writer, { serverId, identity }: Greeting): void {
     const remembered = this.running?.rollbacks.rememberedOf(serverId, identity) ?? null;
-    encodeWelcomeNote(writer, { remembered, used: this.options.memory.used });
+    encodeWelcomeNote(writer, { remembered, used: this.options.peerNotes.used });
   }
 
   report(writer: Writer, id: number): void {
@@ -260,15 +263,15 @@ export class PeerAdmission implements AdmissionGate {
     const isSame =
       welcome !== null && peer !== undefined && processName(peer.hello) === processName(welcome);
     encodeReport(writer, {
-      countsReceiver: this.processes.isVerified(id, welcome),
+      countsReceiver: this.duplicateIds.isVerified(id, welcome),
       conflictsWithReceiver: isSame && peer.isConflicting,
       isLeading,
       // Otherwise the peer would take this server for repaired, and forget its claim.
       isRolledBack: paxos.isRolledBack || this.isCheckingClaim,
-      trustedMembership: this.options.directory.trustedMembership,
+      trustedMembership: this.options.addressBook.trustedMembership,
       watermark: paxos.watermark,
       candidacy: this.options.candidacy(),
-      used: this.options.memory.used,
+      used: this.options.peerNotes.used,
     });
   }
 
@@ -281,7 +284,7 @@ export class PeerAdmission implements AdmissionGate {
     if (report.conflictsWithReceiver) this.noteConflict(id);
     if (peer.isConflicting || peer.isOwn !== true) return;
     if (peer.isCounted === true) this.running.rollbacks.onReport(id, peer.hello.identity, report);
-    this.options.directory.vouchedBy(report.trustedMembership);
+    this.options.addressBook.vouchedBy(report.trustedMembership);
   }
 
   onAccepted(id: number, message: Accepted): void {
@@ -294,12 +297,16 @@ export class PeerAdmission implements AdmissionGate {
     rollbacks: RollbackDetector,
     had: Watermark,
   ): void {
-    const { directory, conflictsAt, logger } = this.options;
+    const { addressBook, conflictsAt, logger } = this.options;
     const note: CheckedWelcome = { ...decodeWelcomeNote(new Reader(welcome.extra)), claim: 'none' };
     this.welcomes.set(welcome, note);
     const { remembered, used } = note;
-    directory.learnFrom(used);
-    if (remembered === null || directory.isForeign(id, used) || !rollbacks.isClaim(remembered, had))
+    addressBook.learnFrom(used);
+    if (
+      remembered === null ||
+      addressBook.isForeign(id, used) ||
+      !rollbacks.isClaim(remembered, had)
+    )
       return;
     note.claim = 'comparing';
     this.comparisons++;
@@ -321,7 +328,7 @@ export class PeerAdmission implements AdmissionGate {
     if (!this.running?.replica.paxos.awaitsLaterConfiguration) return;
     const { replica, rollbacks } = this.running;
     const { id: own } = replica.paxos.configuration;
-    const { connections, conflictsAt, directory } = this.options;
+    const { connections, conflictsAt, addressBook } = this.options;
     const agrees = async (id: number): Promise<boolean> => {
       const address = connections().welcomeOf(id)?.address;
       const isSame = this.callers.get(id)?.report?.watermark?.configurationId === own;
@@ -329,7 +336,7 @@ export class PeerAdmission implements AdmissionGate {
         isSame && this.counts(id) && address !== undefined && !(await conflictsAt(id, address))
       );
     };
-    const others = directory.otherVoters;
+    const others = addressBook.otherVoters;
     if (rollbacks.believedConfigurationId > own || others.length === 0) return;
     if ((await Promise.all(others.map(agrees))).includes(false) || this.running === null) return;
     replica.paxos.stopAwaitingConfiguration();
@@ -340,30 +347,31 @@ export class PeerAdmission implements AdmissionGate {
    * Once all voters have moved, a volume from the former addresses is a clone's or the source's.
    */
   private finishMove(): void {
-    const { memory, directory } = this.options;
-    const { current, former } = memory.used;
+    const { peerNotes, addressBook } = this.options;
+    const { current, former } = peerNotes.used;
     const hasMoved = (id: number): boolean =>
       this.counts(id) &&
       !areDisjoint(this.callers.get(id)?.report?.used.current ?? former, current);
-    const isDone = former.length > 0 && current.length > 0 && directory.otherVoters.every(hasMoved);
+    const isDone =
+      former.length > 0 && current.length > 0 && addressBook.otherVoters.every(hasMoved);
     this.pollsAfterMove = isDone ? this.pollsAfterMove + 1 : 0;
-    if (this.pollsAfterMove === POLLS_AFTER_MOVE) memory.used = { current, former: [] };
+    if (this.pollsAfterMove === POLLS_AFTER_MOVE) peerNotes.used = { current, former: [] };
   }
 
   /** Tells Paxos if the caller or its verdict has changed; true if so. */
   private judge(caller: Greeting, replica: Replica): boolean {
     const id = caller.serverId;
     const peer = this.callerFor(caller);
-    const { directory, connections } = this.options;
-    if (caller.process === undefined) directory.vouchedBy(null);
+    const { addressBook, connections } = this.options;
+    if (caller.process === undefined) addressBook.vouchedBy(null);
     const welcome = connections().welcomeOf(id);
     const isSame = welcome !== null && processName(welcome) === processName(caller);
     const note = isSame ? this.welcomes.get(welcome) : undefined;
     const used = peer.report?.used ?? note?.used;
-    if (used !== undefined) peer.isOwn ||= !directory.isForeign(id, used);
+    if (used !== undefined) peer.isOwn ||= !addressBook.isForeign(id, used);
     peer.isConflicting ||= note?.claim === 'conflicting';
     const isFit = peer.isOwn === true && !peer.isConflicting && note?.claim !== 'comparing';
-    const isCounted = isFit && this.processes.isVerified(id, caller);
+    const isCounted = isFit && this.duplicateIds.isVerified(id, caller);
     if (isCounted === peer.isCounted) return false;
     peer.isCounted = isCounted;
     replica.paxos.count(id, isCounted);

@@ -23,7 +23,7 @@ export function processName({ process }: Sender): string {
 export interface DuplicateIdDetectorOptions {
   readonly clock: Clock;
   readonly connections: () => Connections;
-  readonly directory: PeerAddressBook;
+  readonly addressBook: PeerAddressBook;
   readonly peerPoll: PeerPoll;
   readonly onVerified: (id: number) => void;
 }
@@ -76,7 +76,7 @@ export class DuplicateIdDetector {
 
   checkWelcome(id: number, welcome: Welcome): string | null {
     const connections = this.options.connections();
-    if (this.options.directory.lists(id, welcome.address)) this.verify(id, welcome);
+    if (this.options.addressBook.lists(id, welcome.address)) this.verify(id, welcome);
     const caller = connections.callerOf(id);
     if (caller === null || processName(caller) === processName(welcome)) return null;
     return this.isVerified(id, welcome) || !connections.isCallerAlive(id) ? null : DUPLICATE_ID;
@@ -87,7 +87,7 @@ export class DuplicateIdDetector {
     const connections = this.options.connections();
     const welcome = connections.welcomeOf(id);
     if (welcome === null) return;
-    if (this.options.directory.lists(id, welcome.address)) this.verify(id, welcome);
+    if (this.options.addressBook.lists(id, welcome.address)) this.verify(id, welcome);
     const caller = connections.callerOf(id);
     if (caller === null) return;
     if (processName(caller) === processName(welcome)) {
@@ -119,12 +119,12 @@ export class DuplicateIdDetector {
    * process is there, that one is verified: it may never call, being connected to a copy too.
    */
   private probe(hello: Greeting): void {
-    const { clock, directory, peerPoll, connections, onVerified } = this.options;
+    const { clock, addressBook, peerPoll, connections, onVerified } = this.options;
     const id = hello.serverId;
     const nowMs = clock.monotonicMs();
     if (nowMs - (this.probedMs.get(id) ?? Number.NEGATIVE_INFINITY) < PROBE_INTERVAL_MS) return;
     this.probedMs.set(id, nowMs);
-    void peerPoll.probe(id, directory.configured(id)).then((replies) => {
+    void peerPoll.probe(id, addressBook.configured(id)).then((replies) => {
       const found = replies.filter((reply) => sameBytes(reply.identity, hello.identity));
       const process = found.find((reply) => processName(reply) === processName(hello)) ?? found[0];
       if (this.isStopped || process === undefined || !this.verify(id, process)) return;

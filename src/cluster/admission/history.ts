@@ -8,7 +8,7 @@ import type { PeerNotesStore } from './peer-notes-store.ts';
 
 export interface HistoryOptions {
   readonly paxos: Pick<Paxos, 'storedSlot' | 'hashAt'>;
-  readonly memory: Pick<PeerNotesStore, 'openingUpTo' | 'ballots'>;
+  readonly peerNotes: Pick<PeerNotesStore, 'openingUpTo' | 'ballots'>;
   readonly readLog: (fromSlot: number, maxBytes: number) => Promise<Entry[] | null>;
 }
 
@@ -16,10 +16,10 @@ export interface HistoryOptions {
  * A decided entry at or before `slot` for a peer to compare. Two histories part at the first entry
  * of some leader, so the latest of those is as good as `slot` itself once the log is trimmed.
  */
-export function anchorUpTo({ paxos, memory }: HistoryOptions, slot: number): Anchor | null {
+export function anchorUpTo({ paxos, peerNotes }: HistoryOptions, slot: number): Anchor | null {
   const last = Math.min(slot, paxos.storedSlot);
   const hash = paxos.hashAt(last);
-  return hash === null ? memory.openingUpTo(last) : { slot: last, hash };
+  return hash === null ? peerNotes.openingUpTo(last) : { slot: last, hash };
 }
 
 /**
@@ -35,7 +35,7 @@ export async function contradicts(
   if (atAnchor === null && opening !== null && (await hashDiffers(history, opening))) return true;
   // An equal hash proves more than the notes do.
   const agreedSlot = atAnchor === false ? (anchor?.slot ?? 0) : 0;
-  return rangesConflict(history.memory.ballots, ballots, agreedSlot) || atAnchor;
+  return rangesConflict(history.peerNotes.ballots, ballots, agreedSlot) || atAnchor;
 }
 
 async function hashDiffers(history: HistoryOptions, theirs: Anchor): Promise<boolean | null> {

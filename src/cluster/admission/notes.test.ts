@@ -67,13 +67,13 @@ describe('the notes at a start', () => {
   it("lack the first entries of a history that a peer's snapshot has replaced", async () => {
     const place = { disk: new SimDisk(), checksums, dataDir: '/d' };
     await place.disk.makeDirectory('/d/quoll');
-    const memory = new PeerNotesStore(
+    const peerNotes = new PeerNotesStore(
       { ...place, clock: new SimClock(), logger: silentLogger },
       saved,
     );
     const theirs = [{ first: 7, last: 20, round: 5, replica: 1 }];
-    await memory.adoptBallots(theirs, 20);
-    expect(memory.openingUpTo(20)).toBeNull();
+    await peerNotes.adoptBallots(theirs, 20);
+    expect(peerNotes.openingUpTo(20)).toBeNull();
     expect(await loadPeerNotes(place, '/d')).toMatchObject({ openings: [], ballots: theirs });
   });
 

@@ -11,7 +11,7 @@ export const ROLLED_BACK_MESSAGE =
 
 export interface RollbackDetectorOptions {
   readonly paxos: Paxos;
-  readonly memory: PeerNotesStore;
+  readonly peerNotes: PeerNotesStore;
   readonly logger: Logger;
   /**
    * Whether the log is synced. Without fsync a power failure shortens every log, which would
@@ -45,31 +45,31 @@ export class RollbackDetector {
     const message = this.acknowledged.get(id);
     this.acknowledged.delete(id);
     if (message === undefined || identity === null) return;
-    const { paxos, memory } = this.options;
+    const { paxos, peerNotes } = this.options;
     const { configurationId, ballot } = message;
     const hash = paxos.hashAt(message.slot);
     const isShared = hash !== null && equalBytes(hash, 0, message.hash, 0, hash.length);
     const slot = isShared ? Math.min(message.slot, paxos.decidedSlot) : 0;
     const watermark = { configurationId, accepted: ballot, slot, promised: ballot };
-    memory.raiseWatermark(id, { identity, watermark });
+    peerNotes.raiseWatermark(id, { identity, watermark });
   }
 
   onReport(id: number, identity: Uint8Array, report: PeerReport): void {
-    const { memory } = this.options;
+    const { peerNotes } = this.options;
     const { watermark } = report;
     if (watermark === null) return;
-    const known = memory.watermarkOf(id, identity);
+    const known = peerNotes.watermarkOf(id, identity);
     // It has seen what is remembered here and has been repaired, in an ensemble that went back as
     // a whole. The old note would mark it again at each reconnection.
     const isRepaired = report.countsReceiver && !report.isRolledBack;
     if (isRepaired && known !== null && compareAccepted(watermark, known) < 0)
-      memory.setWatermark(id, { identity, watermark });
-    else memory.raiseWatermark(id, { identity, watermark });
+      peerNotes.setWatermark(id, { identity, watermark });
+    else peerNotes.raiseWatermark(id, { identity, watermark });
   }
 
   rememberedOf(id: number, identity: Uint8Array): Remembered | null {
-    const { memory, paxos } = this.options;
-    const watermark = memory.watermarkOf(id, identity);
+    const { peerNotes, paxos } = this.options;
+    const watermark = peerNotes.watermarkOf(id, identity);
     return watermark === null ? null : { watermark, configurationId: paxos.configuration.id };
   }
 

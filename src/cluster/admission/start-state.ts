@@ -18,7 +18,7 @@ export class StartupWatermarks {
   private atStart: Watermark | null = null;
   private readonly confirmedBy = new Set<number>();
   private isEnded = false;
-  /** The save in progress, or null while the disk agrees with `memory.unconfirmed`. */
+  /** The save in progress, or null while the disk agrees with `peerNotes.unconfirmed`. */
   private saving: Promise<void> | null = null;
 
   constructor(getMemory: () => Memory) {

@@ -154,20 +154,20 @@ function awaitsLineage(facts: JoinFacts, notes: Notes): boolean {
 }
 
 /** If another replica has this server's id, its promises are not on this disk. */
-function planEntrance(facts: JoinFacts, entrance: JoinDecision, hasUnheard: boolean): JoinPlan {
+function planEntrance(facts: JoinFacts, joinDecision: JoinDecision, hasUnheard: boolean): JoinPlan {
   const { serverId, identity, seed, voterSpec, conflictingCopy } = facts;
-  const known = entrance.ensemble.members.find((member) => member.serverId === serverId);
+  const known = joinDecision.ensemble.members.find((member) => member.serverId === serverId);
   const isKnown = known !== undefined && sameBytes(known.identity, identity);
   const isVoter = voterSpec.voters.some(({ id }) => id === serverId);
   // Entering discards the seed, which is safe only if the ensemble's creator has compared it.
   if (seed !== undefined && seed.kind !== 'spent' && isVoter && !isKnown) {
     const reason =
-      `cannot complete the ${seed.kind}: server ${entrance.from} already belongs to an ensemble. ${COMPARE_COPIES}. ` +
+      `cannot complete the ${seed.kind}: server ${joinDecision.from} already belongs to an ensemble. ${COMPARE_COPIES}. ` +
       `To join that ensemble, ${MOVE_AWAY}, so that the directories contain only myid. ` +
       "To use this server's data, stop all the other servers, and do so on each of them";
     return { kind: 'refuse', reason };
   }
-  if (isKnown || known?.isVoter !== true) return entrance;
+  if (isKnown || known?.isVoter !== true) return joinDecision;
   // Without a leader nothing can be replaced, and only this server can report its copy.
   const reportsCopy =
     conflictingCopy !== undefined &&

@@ -99,11 +99,11 @@ export class Fetcher {
   private next = 0;
   /** A snapshot was offered and not installed, so the next transfer takes the log if it can. */
   private hasSnapshotFailed = false;
-  private readonly pause: FetchBackoff;
+  private readonly backoff: FetchBackoff;
 
   constructor(options: FetcherOptions) {
     this.options = options;
-    this.pause = new FetchBackoff(options.io);
+    this.backoff = new FetchBackoff(options.io);
   }
 
   get isBusy(): boolean {
@@ -125,11 +125,11 @@ export class Fetcher {
     const peer = peers[(this.first + this.next) % peers.length];
     if (peer === undefined) return;
     if (this.next % peers.length === 0) {
-      if (this.next > 0 && !this.pause.isOver) {
-        this.pause.checkSpace();
+      if (this.next > 0 && !this.backoff.isOver) {
+        this.backoff.checkSpace();
         return;
       }
-      this.pause.beginRound();
+      this.backoff.beginRound();
     }
     this.next++;
     const prefersSnapshot = !this.hasSnapshotFailed && this.options.prefersSnapshot?.() === true;
@@ -139,7 +139,7 @@ export class Fetcher {
       this.hasSnapshotFailed = transfer.wasOfferedSnapshot || (this.hasSnapshotFailed && !helped);
       if (this.current === transfer) this.current = null;
       if (helped) this.next = 0;
-      if (transfer.spaceError !== null) this.pause.onNoSpace(transfer.spaceError);
+      if (transfer.spaceError !== null) this.backoff.onNoSpace(transfer.spaceError);
       this.options.onEnd?.(helped);
     });
     this.current = transfer;

@@ -53,11 +53,11 @@ export interface TransferOptions {
  */
 export class LeaderTransfer {
   private readonly options: TransferOptions;
-  private readonly asker: PeerRpcClient;
+  private readonly rpcClient: PeerRpcClient;
 
   constructor(options: TransferOptions) {
     this.options = options;
-    this.asker = new PeerRpcClient(options.self.peerIo, options.clock);
+    this.rpcClient = new PeerRpcClient(options.self.peerIo, options.clock);
   }
 
   start(): void {
@@ -70,7 +70,7 @@ export class LeaderTransfer {
 
   stop(): void {
     this.options.self.listener.serve(Purpose.transfer, null);
-    this.asker.stop();
+    this.rpcClient.stop();
   }
 
   /** Makes `to` the leader, or the best other voter. A string says why that has failed. */
@@ -142,7 +142,7 @@ export class LeaderTransfer {
     const address = addressOf(leader);
     if (address === undefined) return `this server does not reach the leader; ${advice}`;
     const { transfer: purpose } = Purpose;
-    const answer = await this.asker.ask(address, {
+    const answer = await this.rpcClient.ask(address, {
       hello: { purpose, clusterId, serverId, identity, process, toServerId: leader, line: '' },
       timeoutMs: ASK_MS_MAX,
       onWelcome: (frames) => {

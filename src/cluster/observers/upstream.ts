@@ -60,11 +60,11 @@ export class Upstream implements PeerPort, UpstreamListener {
    */
   reportedSlot = 0;
   private readonly options: UpstreamOptions;
-  private readonly broadcast: LogSourceSelector;
+  private readonly logSource: LogSourceSelector;
   private readonly survey: PathSurvey;
-  private readonly pulls: SlotPuller;
+  private readonly puller: SlotPuller;
   private readonly digestCheck = new ObserverDigestCheck();
-  private readonly histories = new LogDivergenceCheck();
+  private readonly divergenceCheck = new LogDivergenceCheck();
   /** The last voter whose state was found to differ. */
   private doubted: number | null = null;
   private replica: Replica | null = null;
@@ -94,17 +94,17 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.options = options;
     this.nextVoter = options.random(1_000_000);
     const { nowMs, timeouts } = options.io;
-    this.broadcast = new LogSourceSelector(options.tree, nowMs, timeouts.configured.treeLagMs);
+    this.logSource = new LogSourceSelector(options.tree, nowMs, timeouts.configured.treeLagMs);
     this.survey = new PathSurvey({
       nowMs,
       random: options.random,
       voters: () => options.voters().filter(({ serverId }) => !this.isDoubted(serverId)),
       dialTrial: (member, attempt) => this.dial(member, attempt, null),
     });
-    this.pulls = new SlotPuller({
+    this.puller = new SlotPuller({
       clock: options.clock,
       tree: options.tree,
-      link: () => (this.broadcast.isUsed ? this.current : null),
+      link: () => (this.logSource.isUsed ? this.current : null),
       decidedSlot: () => this.replica?.paxos.decidedSlot ?? 0,
     });
   }
@@ -119,7 +119,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   stop(): void {
     this.stopChecks();
     this.stopRetry();
-    this.pulls.stop();
+    this.puller.stop();
     this.survey.restart();
     this.replica = null;
     this.candidate?.close();
@@ -150,7 +150,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   /** Subscribes to missing entries, unless gossip, the voter or a fetch already supplies them. */
   catchUp(): void {
     const { current, replica } = this;
-    if (current === null || replica === null || this.broadcast.isUsed) return;
+    if (current === null || replica === null || this.logSource.isUsed) return;
     if (current.isFed || this.options.isFetching()) return;
     current.follow(replica.paxos.decidedSlot);
   }
@@ -160,7 +160,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   }
 
   forward(_to: number, _ballot: Ballot, chunk: Chunk): void {
-    this.pulls.noteForwarded(chunk.commands.at);
+    this.puller.noteForwarded(chunk.commands.at);
     this.current?.forward(chunk);
   }
 
@@ -204,7 +204,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     former?.close();
     const { serverId } = link.member;
     this.options.io.logger.info({ server: serverId }, 'observer connected to upstream server');
-    if (this.broadcast.isUsed) link.rest();
+    if (this.logSource.isUsed) link.rest();
     else this.catchUp();
   }
 
@@ -217,7 +217,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     }
     this.current = null;
     this.reportedSlot = 0;
-    this.broadcast.voterLost();
+    this.logSource.voterLost();
     this.gone = link.member.serverId;
     this.replica?.follow(null, NO_BALLOT);
     if (this.candidate === null) this.seek();
@@ -276,7 +276,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     const { replica } = this;
     if (replica === null) return;
     const { learnFrom } = replica.paxos;
-    const isOther = this.histories.compare(from, after, learnFrom, this.voterIds);
+    const isOther = this.divergenceCheck.compare(from, after, learnFrom, this.voterIds);
     if (isOther) replica.digests.onOtherLog(learnFrom.slot);
   }
 
@@ -291,9 +291,9 @@ export class Upstream implements PeerPort, UpstreamListener {
 
   private takeProgress(replica: Replica, slot: number, isWaitedFor: boolean): void {
     const { decidedSlot } = replica.paxos;
-    this.broadcast.heard(slot, decidedSlot);
-    if (!isWaitedFor || !this.broadcast.isUsed || slot <= decidedSlot) return;
-    this.pulls.want(slot);
+    this.logSource.heard(slot, decidedSlot);
+    if (!isWaitedFor || !this.logSource.isUsed || slot <= decidedSlot) return;
+    this.puller.want(slot);
   }
 
   private learn(link: UpstreamLink, replica: Replica, payload: Reader): void {
@@ -387,10 +387,10 @@ export class Upstream implements PeerPort, UpstreamListener {
   }
 
   private chooseSource(link: UpstreamLink, replica: Replica): void {
-    const { broadcast } = this;
-    if (!broadcast.changes(replica.paxos.decidedSlot, link.isFed)) return;
+    const { logSource } = this;
+    if (!logSource.changes(replica.paxos.decidedSlot, link.isFed)) return;
     const { logger } = this.options.io;
-    if (broadcast.isUsed) {
+    if (logSource.isUsed) {
       logger.info({}, 'observer is receiving the log by gossip');
       link.rest();
     } else {
@@ -431,7 +431,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   }
 
   private isDoubted(serverId: number): boolean {
-    return this.digestCheck.differs(serverId) || this.histories.differs(serverId);
+    return this.digestCheck.differs(serverId) || this.divergenceCheck.differs(serverId);
   }
 
   private shortenPath(link: UpstreamLink): void {

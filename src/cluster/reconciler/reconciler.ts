@@ -33,7 +33,7 @@ export interface MembershipReconcilerOptions {
 /** Gathers the leader's view, and proposes what `plan` makes of it. */
 export class MembershipReconciler {
   private readonly options: MembershipReconcilerOptions;
-  private readonly responders: AbsentVoterProber;
+  private readonly absentVoterProber: AbsentVoterProber;
   private readonly newAddresses: NewAddressVerifier;
   private readonly task: PeriodicTask;
   /** A cache of the server lines in each peer's hello. */
@@ -52,7 +52,7 @@ export class MembershipReconciler {
     const { clock } = options.replica;
     this.options = options;
     const probe: SendProbe = (id, at) => options.self.peerPoll.probe(id, at, options.clusterId);
-    this.responders = new AbsentVoterProber(probe, clock, options.clusterId);
+    this.absentVoterProber = new AbsentVoterProber(probe, clock, options.clusterId);
     this.newAddresses = new NewAddressVerifier(probe);
     this.quietSinceMs = clock.monotonicMs();
     this.task = schedulerOf(clock).start('membership', () => this.tick());
@@ -83,7 +83,7 @@ export class MembershipReconciler {
     if (canPropose && membership?.number === paxos.configuration.id) {
       step = this.reconcile(membership);
     } else {
-      this.responders.poll([]);
+      this.absentVoterProber.poll([]);
       this.absentSinceMs.clear();
       if (canPropose && membership === null) this.upgradeLog([]);
     }
@@ -97,7 +97,7 @@ export class MembershipReconciler {
     if (replica.state.levelSupported < Level.reconciler) return { kind: 'none' };
     const servers = this.servers();
     const absent = votersOf(membership).filter((id) => !servers.has(id));
-    const responders = this.responders.poll(
+    const responders = this.absentVoterProber.poll(
       members().filter((one) => absent.includes(one.serverId)),
     );
     const isReplacing = this.isReplacing(servers);

@@ -24,7 +24,7 @@ async function pair({ isSecondOld = false } = {}) {
       checksums: new NodeChecksums(),
       turn: new EventLoopTurn(clock),
       logger: silentLogger,
-      rejections: new AuthFailureTracker(nowMs),
+      authFailures: new AuthFailureTracker(nowMs),
       ...peerTime(nowMs),
     };
     const listener = new PeerListener(io, serverId);

@@ -38,13 +38,13 @@ interface Link {
  */
 export class NewCredentialsCheck {
   private readonly options: NewCredentialsCheckOptions;
-  private readonly asker: PeerRpcClient;
+  private readonly rpcClient: PeerRpcClient;
   private readonly links = new Map<string, Link>();
   private hasChanged = false;
 
   constructor(options: NewCredentialsCheckOptions) {
     this.options = options;
-    this.asker = new PeerRpcClient(options.io, options.clock);
+    this.rpcClient = new PeerRpcClient(options.io, options.clock);
     const accept: Acceptance = (hello, frames) => {
       if (hello.purpose === Purpose.credentialsChanged) this.checkWayBack(hello.serverId);
       frames.begin(FrameType.welcome);
@@ -91,7 +91,7 @@ export class NewCredentialsCheck {
 
   stop(): void {
     this.links.clear();
-    this.asker.stop();
+    this.rpcClient.stop();
   }
 
   /** The peer's own attempt does not test the certificate with which it accepts connections. */
@@ -120,12 +120,12 @@ export class NewCredentialsCheck {
   }
 
   private async connect(member: MemberAddress, isNotice: boolean): Promise<Outcome> {
-    const { rejections } = this.options.io;
-    rejections?.note(member, null);
+    const { authFailures } = this.options.io;
+    authFailures?.note(member, null);
     const asMember = isNotice ? Purpose.credentialsChanged : Purpose.handshakeCheck;
     // A dynamic observer has no member's id to prove, and no peer dials it.
     const purpose = this.options.isDynamic ? Purpose.gossipKeys : asMember;
-    const answer = await this.asker.ask(member, {
+    const answer = await this.rpcClient.ask(member, {
       hello: {
         purpose,
         serverId: this.options.serverId,
@@ -137,7 +137,7 @@ export class NewCredentialsCheck {
       replyType: purpose === Purpose.gossipKeys ? FrameType.gossipKeys : FrameType.welcome,
       decode: () => null,
     });
-    if (rejections?.at(member) != null) return 'rejected';
+    if (authFailures?.at(member) != null) return 'rejected';
     // Versions up to 0.5.0 refuse an unknown purpose, but only after they accept the credentials.
     return answer.kind === 'silent' ? 'unknown' : 'accepted';
   }

@@ -116,7 +116,7 @@ interface Attempt {
 }
 
 function noteUnanswered({ io, clock, address, hello }: Attempt): void {
-  io.rejections?.noteUnanswered(address, () => isRunningAt(io, clock, address, hello));
+  io.authFailures?.noteUnanswered(address, () => isRunningAt(io, clock, address, hello));
 }
 
 /** Without an `error`, the attempt has timed out. */
@@ -129,14 +129,14 @@ function noteFailure(attempt: Attempt, handshakes: number, error: Error | undefi
   // would add to that load.
   const isSlowTls = error === undefined && handshakes === 1 && attempt.io.dialsTls === true;
   if (credential === null && handshakes > 0 && !isSlowTls) noteUnanswered(attempt);
-  else attempt.io.rejections?.note(attempt.address, credential);
+  else attempt.io.authFailures?.note(attempt.address, credential);
 }
 
 /** Records whether the peer accepts this server's credentials, and then steps out of the way. */
 function noteFirstAnswer(attempt: Attempt, frames: FrameStream, isSecure: boolean): void {
   const { io, address } = attempt;
-  const { rejections } = io;
-  if (rejections === undefined) return;
+  const { authFailures } = io;
+  if (authFailures === undefined) return;
   const { handler, stream } = frames;
   // Only SASL gives a dialled stream credentials, and a login follows the certificate's check.
   const endsWithTls = isSecure && stream.credentials === undefined;
@@ -146,7 +146,7 @@ function noteFirstAnswer(attempt: Attempt, frames: FrameStream, isSecure: boolea
       const { at } = payload;
       const reason = type === FrameType.refused ? payload.ustring() : null;
       payload.at = at;
-      rejections.note(address, refusedCredential(reason ?? ''));
+      authFailures.note(address, refusedCredential(reason ?? ''));
       frames.handler = handler;
       handler.onFrame(type, payload);
     },
@@ -155,9 +155,9 @@ function noteFirstAnswer(attempt: Attempt, frames: FrameStream, isSecure: boolea
       // without a word. It does the same, but later, if a slow link delays the hello.
       const isPrompt = io.nowMs() - openedMs < io.timeouts.configured.hello.normalMs / 2;
       if (stream instanceof EncryptedStream && stream.isKeyRejected)
-        rejections.note(address, 'cluster-key');
+        authFailures.note(address, 'cluster-key');
       else if (!frames.isDestroyed && isPrompt && !endsWithTls) noteUnanswered(attempt);
-      else if (!frames.isDestroyed) rejections.note(address, isPrompt ? 'certificate' : null);
+      else if (!frames.isDestroyed) authFailures.note(address, isPrompt ? 'certificate' : null);
       handler.onClose();
     },
   };

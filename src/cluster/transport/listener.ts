@@ -24,7 +24,7 @@ export interface PeerIo {
   readonly logger: Logger;
   readonly nowMs: () => number;
   readonly timeouts: PeerTimeouts;
-  readonly rejections?: AuthFailureTracker;
+  readonly authFailures?: AuthFailureTracker;
   /** The feature level to report to peers. Defaults to the highest that this version supports. */
   readonly level?: number | undefined;
 }

@@ -20,7 +20,7 @@ function opened(dialsTls = false) {
   const clock = new SimClock();
   const network = new NamedNetwork(clock);
   const probes = new NamedNetwork(clock);
-  const rejections = new AuthFailureTracker(() => clock.monotonicMs());
+  const authFailures = new AuthFailureTracker(() => clock.monotonicMs());
   const events: string[] = [];
   const setCut = (isCut: boolean): void => {
     for (const { names, listening, silent } of [network, probes]) {
@@ -36,7 +36,7 @@ function opened(dialsTls = false) {
       network,
       plainNetwork: probes,
       dialsTls,
-      rejections,
+      authFailures,
       checksums: NO_CHECKSUMS,
       turn: new EventLoopTurn(clock),
       logger: silentLogger,

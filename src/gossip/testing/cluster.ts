@@ -209,7 +209,7 @@ export class GossipCluster implements World<GossipNode> {
   // The `World` interface.
 
   changed(observer: GossipNode, change: MemberChange): void {
-    observer.graves.changed(change);
+    observer.tombstones.changed(change);
     this.onChange(observer, change);
   }
 

@@ -28,7 +28,7 @@ export class GossipNode {
   readonly id: MemberId;
   readonly traffic: Traffic = { messages: 0, bytes: 0, copies: 0, copyBytes: 0 };
   /** Which incarnations it holds dead, since its last start. */
-  graves: TombstoneChecker = new TombstoneChecker();
+  tombstones: TombstoneChecker = new TombstoneChecker();
   meta: Meta;
   gossip: Gossip | null = null;
   /** Counts its starts, as a disk would. */
@@ -68,7 +68,7 @@ export class GossipNode {
     this.gossip.keepAsking(world.voters);
     this.life += 1;
     this.waiting = null;
-    this.graves = new TombstoneChecker();
+    this.tombstones = new TombstoneChecker();
     this.tickFrom(prng.fraction() * TICK_MS, this.life);
     this.drain();
   }

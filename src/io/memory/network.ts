@@ -137,9 +137,9 @@ export class SimNetwork implements Network {
     open: (stream: Stream) => StreamHandler,
     failed: (error: Error) => void,
   ): () => void {
-    const dial = new ConnectAttempt(this.process, this.host, peer, open, failed);
-    dial.begin();
-    return () => dial.giveUp();
+    const attempt = new ConnectAttempt(this.process, this.host, peer, open, failed);
+    attempt.begin();
+    return () => attempt.giveUp();
   }
 }
 

@@ -62,7 +62,7 @@ class UdpSocket implements DatagramSocket {
   readonly port: number;
   private readonly socket: Socket;
   private readonly isDual: boolean;
-  private readonly names: BackgroundResolver;
+  private readonly resolver: BackgroundResolver;
   private isClosed = false;
 
   constructor(socket: Socket, type: SocketType, receive: Receive, prefersIpv4: boolean) {
@@ -72,7 +72,7 @@ class UdpSocket implements DatagramSocket {
     this.address = address;
     this.port = port;
     const family = type === 'udp4' ? 4 : 0;
-    this.names = new BackgroundResolver(
+    this.resolver = new BackgroundResolver(
       (name, done) =>
         peerLookup(name, { family, all: true }, (error, found) => {
           const all = error === null ? (found as LookupAddress[]) : [];
@@ -93,7 +93,7 @@ class UdpSocket implements DatagramSocket {
 
   send(to: Peer, bytes: Uint8Array): void {
     if (this.isClosed) return;
-    const address = this.names.addressOf(to.host);
+    const address = this.resolver.addressOf(to.host);
     const target = address === null ? null : this.reachable(address);
     // The socket keeps what it is given until it has left. (`slice` of a Buffer copies nothing.)
     if (target !== null) this.socket.send(new Uint8Array(bytes), to.port, target, () => {});

@@ -187,7 +187,7 @@ class ChaosRun {
       case 'trim': {
         const { storage, stored } = member;
         const slot = storage.base.slot + prng.below(stored - storage.base.slot + 1);
-        storage.trim(slot, cluster.ghost.configurationBehind(slot));
+        storage.trim(slot, cluster.checker.configurationBehind(slot));
         return;
       }
       case 'runAhead':
@@ -309,8 +309,8 @@ class ChaosRun {
       this.calmTick();
       goal = this.proposeGoal(goal);
       if (goal !== null && this.hasReached(goal.slot)) {
-        const configurations = cluster.ghost.configuration.id;
-        return { chosen: cluster.ghost.chosenUpTo, configurations, recoveryTicks: ticks };
+        const configurations = cluster.checker.configuration.id;
+        return { chosen: cluster.checker.chosenUpTo, configurations, recoveryTicks: ticks };
       }
     }
     const states = cluster.all.map((member) => {
@@ -320,7 +320,7 @@ class ChaosRun {
       const sees = `${role} decided ${decidedSlot} last ${lastSlot}${isCorrupt ? ' damaged' : ''}`;
       return `  ${member.id}: ${sees} | ${describeMember(member)}`;
     });
-    const voters = cluster.ghost.configuration.quorums.voters.map(({ id }) => id);
+    const voters = cluster.checker.configuration.quorums.voters.map(({ id }) => id);
     check(false, 'liveness', `nothing new is decided by ${voters}\n${states.join('\n')}`);
   }
 
@@ -343,19 +343,19 @@ class ChaosRun {
 
   /** Each new leader proposes again, because an entry can be lost with its leader. */
   private proposeGoal(goal: Goal | null): Goal | null {
-    const { leader, ghost } = this.cluster;
+    const { leader, checker } = this.cluster;
     if (leader?.paxos?.isOpen !== true) return goal;
     const { ballot, configuration } = leader.paxos;
-    if (configuration.id !== ghost.configuration.id) return goal;
+    if (configuration.id !== checker.configuration.id) return goal;
     if (goal !== null && sameBallot(goal.ballot, ballot)) return goal;
     const slot = leader.propose();
     return slot === null ? goal : { ballot, slot };
   }
 
   private hasReached(goal: number): boolean {
-    const { ghost, all } = this.cluster;
+    const { checker, all } = this.cluster;
     return all
-      .filter(({ id }) => isVoterIn(ghost.configuration, id))
+      .filter(({ id }) => isVoterIn(checker.configuration, id))
       .every(({ paxos, applied }) => paxos !== null && applied >= goal);
   }
 }

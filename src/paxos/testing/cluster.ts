@@ -36,7 +36,7 @@ export interface Fetched {
 export class PaxosCluster implements World {
   readonly prng: Prng;
   readonly options: PaxosClusterOptions;
-  readonly ghost: SafetyChecker;
+  readonly checker: SafetyChecker;
   readonly links: MessageLinks;
   readonly members: Map<number, PaxosNode> = new Map();
   readonly fetches: { readonly to: number; readonly from: number }[] = [];
@@ -49,7 +49,7 @@ export class PaxosCluster implements World {
   constructor(prng: Prng, options: PaxosClusterOptions) {
     this.prng = prng;
     this.options = options;
-    this.ghost = new SafetyChecker(options.genesis);
+    this.checker = new SafetyChecker(options.genesis);
     this.links = new MessageLinks(prng.fork(), options.links);
     this.proposed = [options.genesis];
     checkQuorumsIntersect(options.genesis);
@@ -254,7 +254,7 @@ export class PaxosCluster implements World {
   }
 
   private install(member: PaxosNode, anchor: Anchor, configuration: Configuration): boolean {
-    check(this.ghost.isChosen(anchor), 'snapshots hold what is chosen', `${member.id}`);
+    check(this.checker.isChosen(anchor), 'snapshots hold what is chosen', `${member.id}`);
     let isKnown = false;
     member.step((paxos) => {
       isKnown = paxos.learn(anchor, [], anchor.hash);

@@ -65,7 +65,7 @@ interface PendingRead {
 
 /** A replica's environment, which `PaxosCluster` implements. */
 export interface World {
-  readonly ghost: SafetyChecker;
+  readonly checker: SafetyChecker;
   readonly prng: Prng;
   send(from: number, to: number, message: Message): void;
   fetch(to: number, from: number): void;
@@ -164,7 +164,7 @@ export class PaxosNode {
     const { storage, world } = this;
     const reached = storage.behind(applied).filter(({ kind }) => kind === EntryKind.configuration);
     const ids = reached.map(({ body }) => configurationIn(body).id);
-    const known = world.ghost.configurationBehind(applied).id;
+    const known = world.checker.configurationBehind(applied).id;
     return Math.max(known, ...ids) < storage.state.configuration.id;
   }
 
@@ -223,7 +223,7 @@ export class PaxosNode {
     const slot = Math.max(paxos.storedSlot, paxos.watermark?.slot ?? 0);
     if (slot <= this.storage.base.slot) return;
     const own = this.storage.at(slot);
-    const isThere = own !== null && this.world.ghost.isChosen(own);
+    const isThere = own !== null && this.world.checker.isChosen(own);
     check(isThere, 'stored only what is durable', `${this.id}: slot ${slot}`);
   }
 
@@ -244,9 +244,9 @@ export class PaxosNode {
   }
 
   private apply(entry: Entry): void {
-    const { ghost } = this.world;
+    const { checker } = this.world;
     check(entry.slot === this.applied + 1, 'applied in order', `${this.id}: slot ${entry.slot}`);
-    check(ghost.isChosen(entry), 'applied only what is chosen', `${this.id}: slot ${entry.slot}`);
+    check(checker.isChosen(entry), 'applied only what is chosen', `${this.id}: slot ${entry.slot}`);
     this.applied = entry.slot;
   }
 
@@ -269,11 +269,11 @@ export class PaxosNode {
 
   /** Paxos Made Simple, section 2.1: a replica learns only values that are chosen. */
   private checkDecided(paxos: Paxos): void {
-    const { ghost } = this.world;
+    const { checker } = this.world;
     for (let slot = this.checkedDecided + 1; slot <= paxos.decidedSlot; slot++) {
       const hash = paxos.hashAt(slot);
       if (hash === null) continue;
-      check(ghost.isChosen({ slot, hash }), 'decided only what is chosen', `${this.id}: ${slot}`);
+      check(checker.isChosen({ slot, hash }), 'decided only what is chosen', `${this.id}: ${slot}`);
     }
     this.checkedDecided = Math.max(this.checkedDecided, paxos.decidedSlot);
   }
@@ -296,7 +296,7 @@ export class PaxosNode {
 
   private becameDurable(write: DiskWrite, before: ReturnType<PaxosNode['mark']>): void {
     const { id, storage } = this;
-    const { ghost } = this.world;
+    const { checker } = this.world;
     checkNothingGoesBack(id, before, storage);
     if (write.kind !== 'state') {
       const from = write.kind === 'adopt' ? write.fromSlot : (write.entries[0]?.slot ?? 0);
@@ -309,8 +309,8 @@ export class PaxosNode {
       sameBallot(before.accepted, state.accepted) &&
       before.configurationId === state.configuration.id;
     const fresh = write.kind === 'state' ? [] : write.entries;
-    ghost.accepted(id, state, isSame ? fresh : storage.entries);
-    checkStopSigns(id, storage, ghost);
+    checker.accepted(id, state, isSame ? fresh : storage.entries);
+    checkStopSigns(id, storage, checker);
   }
 
   /** Under one ballot, an accepted entry may be replaced only by a chosen one. */
@@ -321,7 +321,7 @@ export class PaxosNode {
     if (!sameBallot(accepted, storage.state.accepted)) return;
     const [first] = write.entries;
     check(
-      first !== undefined && this.world.ghost.isChosen(first),
+      first !== undefined && this.world.checker.isChosen(first),
       'an accepted entry stays',
       `${this.id} cut at ${from}`,
     );

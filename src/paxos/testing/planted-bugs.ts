@@ -90,9 +90,9 @@ function mixLogs({ election, core }: Insides): void {
   replaceMethod(election, 'win', (win) => () => {
     const promises = (election as unknown as { promises: Map<number, Promised> }).promises;
     const after = (election as unknown as { decidedBefore: number }).decidedBefore;
-    const own = { accepted: core.accepted, entries: core.slots.slice(after + 1, 1e9) };
+    const own = { accepted: core.accepted, entries: core.log.slice(after + 1, 1e9) };
     const logs = [own, ...promises.values()].sort((a, b) => compareBallots(b.accepted, a.accepted));
-    let previous = core.slots.hashAt(after) as Uint8Array;
+    let previous = core.log.hashAt(after) as Uint8Array;
     const mixed: Entry[] = [];
     for (let slot = after + 1; ; slot++) {
       const found = logs.map(({ entries }) => entries[slot - after - 1]).find((e) => e);
@@ -149,7 +149,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     ...broken(({ core }, paxos) => {
       replaceMethod(paxos, 'propose', (propose) => (...args) => {
         const slot = propose(...args);
-        core.durable = core.slots.lastSlot;
+        core.durable = core.log.lastSlot;
         return slot;
       });
     }),
@@ -193,7 +193,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
         replaceMethod(core, 'truncate', (truncate) => (...args) => {
           const { durable } = core;
           truncate(...args);
-          core.durable = Math.min(durable, core.slots.lastSlot + 1);
+          core.durable = Math.min(durable, core.log.lastSlot + 1);
         });
       }),
     },
@@ -230,7 +230,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ),
   bug('an accept does not name its predecessor', 'logs have no gaps; ZOOKEEPER-4925', 2000, {
     ...broken(({ core }) => {
-      core.slots.agreesWith = () => true;
+      core.log.agreesWith = () => true;
     }),
   }),
   bug('entries follow a stop-sign that is not chosen', 'one reconfiguration at a time', 2000, {
@@ -318,10 +318,10 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
           return entries.length > 0 && learn(...args);
         });
         replaceMethod(paxos, 'installed', (installed) => (...args) => {
-          const { agreesWith } = core.slots;
-          core.slots.agreesWith = () => false;
+          const { agreesWith } = core.log;
+          core.log.agreesWith = () => false;
           installed(...args);
-          core.slots.agreesWith = agreesWith;
+          core.log.agreesWith = agreesWith;
         });
       }),
     },
@@ -365,7 +365,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     ...broken(({ acceptor, core }) => {
       replaceMethod(acceptor, 'count', (count) => () => {
         const { durable } = core;
-        core.durable = core.slots.lastSlot;
+        core.durable = core.log.lastSlot;
         count();
         core.durable = durable;
       });
@@ -379,7 +379,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       ...broken(({ core }) => {
         replaceMethod(core, 'deliver', (deliver) => () => {
           const { durable } = core;
-          core.durable = core.slots.lastSlot;
+          core.durable = core.log.lastSlot;
           deliver();
           core.durable = durable;
         });

@@ -171,10 +171,10 @@ export function checkChain(id: number, storage: StableStorage, fromSlot: number)
 }
 
 /** Sequence Paxos' stop-sign: nothing follows one that may still be replaced. */
-export function checkStopSigns(id: number, storage: StableStorage, ghost: SafetyChecker): void {
+export function checkStopSigns(id: number, storage: StableStorage, checker: SafetyChecker): void {
   for (const entry of storage.entries) {
     if (entry.kind !== EntryKind.configuration || entry.slot === storage.last.slot) continue;
-    check(ghost.isChosen(entry), 'after a stop-sign', `${id} continued after slot ${entry.slot}`);
+    check(checker.isChosen(entry), 'after a stop-sign', `${id} continued after slot ${entry.slot}`);
   }
 }
 

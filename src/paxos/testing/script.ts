@@ -101,7 +101,7 @@ class ScriptRunner {
         member.storage.damage(n);
         this.lines.push(describeMember(member));
       },
-      trim: () => member.storage.trim(n, world.ghost.configurationBehind(n)),
+      trim: () => member.storage.trim(n, world.checker.configurationBehind(n)),
       handover: () => member.step((paxos) => paxos.handOver()),
       reconfigure: () => {
         const voters = (words[0] ?? '').split(',').map(Number);

@@ -52,7 +52,7 @@ export function contenderQueueAt(
 
 /** Call it before another znode takes the place of this client's znode at `path`. */
 export function announceReplacement(zk: Client, path: string): void {
-  for (const line of LINES.get(zk)?.get(parentPath(path)) ?? []) line.disown(nameOf(path));
+  for (const queue of LINES.get(zk)?.get(parentPath(path)) ?? []) queue.disown(nameOf(path));
 }
 
 /**
@@ -92,12 +92,12 @@ class ContenderQueue {
   static join(zk: Client, directory: string, names: ContenderNames): ContenderQueue {
     const directories = LINES.get(zk) ?? new Map<string, Set<ContenderQueue>>();
     const lines = directories.get(directory) ?? new Set<ContenderQueue>();
-    const line =
+    const queue =
       [...lines].find((one) => one.session === zk.sessionId && one.names.rivals === names.rivals) ??
       new ContenderQueue(zk, directory, names);
-    LINES.set(zk, directories.set(directory, lines.add(line)));
-    line.contenders += 1;
-    return line;
+    LINES.set(zk, directories.set(directory, lines.add(queue)));
+    queue.contenders += 1;
+    return queue;
   }
 
   leave(): void {
@@ -230,16 +230,16 @@ class ContenderQueue {
 /** One contender's way through a line. */
 class QueueWaiter implements Gate {
   private readonly zk: Client;
-  private readonly line: ContenderQueue;
+  private readonly queue: ContenderQueue;
   /** Later contenders wait for an earlier one first, and share a listing after that. */
   private readonly firstListing: Promise<Listing> | null;
   /** The name of our znode, until it is granted. */
   private waitingAs: string | null = null;
 
-  constructor(zk: Client, line: ContenderQueue) {
+  constructor(zk: Client, queue: ContenderQueue) {
     this.zk = zk;
-    this.line = line;
-    this.firstListing = line.contenders === 1 ? line.list() : null;
+    this.queue = queue;
+    this.firstListing = queue.contenders === 1 ? queue.list() : null;
     // It is never awaited if the create fails.
     this.firstListing?.catch(() => {});
   }
@@ -249,17 +249,17 @@ class QueueWaiter implements Gate {
    * the line kept it, the next contender would spend a round trip to find that it has gone.
    */
   leave(): void {
-    if (this.waitingAs !== null) this.line.remove(this.waitingAs);
-    this.line.leave();
+    if (this.waitingAs !== null) this.queue.remove(this.waitingAs);
+    this.queue.leave();
   }
 
   async pass(place: CreatedNode, waits: boolean, signal: AbortSignal): Promise<Outcome> {
-    const { zk, line } = this;
-    if (place.stat.ephemeralOwner !== line.session) return 'lost';
+    const { zk, queue } = this;
+    if (place.stat.ephemeralOwner !== queue.session) return 'lost';
     const name = nameOf(place.path);
     const rank = rankOfOwn(place);
-    const sentBefore = line.listingsSent;
-    line.addOwn(name, rank);
+    const sentBefore = queue.listingsSent;
+    queue.addOwn(name, rank);
     this.waitingAs = name;
     let listing = this.firstListing;
     /** Whether the last reply has shown our znode. An operator may delete it while it waits. */
@@ -273,23 +273,23 @@ class QueueWaiter implements Gate {
         if (!isSeen && serial > sentBefore) return 'lost';
       }
       // The znode of a lost session can remain for a while.
-      if (zk.sessionId !== line.session) return 'lost';
-      const nearest = line.nearestAhead(rank);
+      if (zk.sessionId !== queue.session) return 'lost';
+      const nearest = queue.nearestAhead(rank);
       if (nearest !== undefined) {
-        if (!waits && (isSeen || (await line.exists(nearest.name, { signal })))) return 'taken';
-        if (hasChecked && !nearest.isOwn) line.survivor = nearest;
+        if (!waits && (isSeen || (await queue.exists(nearest.name, { signal })))) return 'taken';
+        if (hasChecked && !nearest.isOwn) queue.survivor = nearest;
         hasChecked = false;
         isSeen = false;
         if (waits && !(await this.isGoneAfterChange(nearest.name, signal))) continue;
         // If our own contender was granted, the line has already forgotten the rivals before it.
         if (nearest.isOwn) continue;
-        const check = line.checkOthersAhead(rank);
+        const check = queue.checkOthersAhead(rank);
         hasChecked = true;
-        if (check === null) listing = line.list();
+        if (check === null) listing = queue.list();
         else await unlessAborted(check, signal);
-      } else if (!line.covers(name)) listing = line.list();
+      } else if (!queue.covers(name)) listing = queue.list();
       else if (isSeen) break;
-      else if (await line.exists(name, { signal })) isSeen = true;
+      else if (await queue.exists(name, { signal })) isSeen = true;
       else return 'lost';
     }
     this.waitingAs = null;
@@ -297,9 +297,9 @@ class QueueWaiter implements Gate {
   }
 
   private async isGoneAfterChange(name: string, signal: AbortSignal): Promise<boolean> {
-    const { zk, line } = this;
-    const isGone = await isGoneAfterChange(zk, childPath(line.directory, name), signal);
-    if (isGone) line.remove(name);
+    const { zk, queue } = this;
+    const isGone = await isGoneAfterChange(zk, childPath(queue.directory, name), signal);
+    if (isGone) queue.remove(name);
     return isGone;
   }
 }

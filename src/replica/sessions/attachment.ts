@@ -19,7 +19,7 @@ export interface AttachedClient extends Watcher {
   /** A write with this number, or a duplicate, is applied next. Called only while barriers wait. */
   beforeWrite?(sequence: number): void;
   /** The leader has confirmed a report, so held output can be retried. */
-  onFresh(): void;
+  onLeaseConfirmed(): void;
   /** The session has expired, or may have, or a newer local connection has taken it over. */
   onDetached(): void;
 }

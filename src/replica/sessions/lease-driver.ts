@@ -50,7 +50,7 @@ export class LeaseDriver {
     );
   }
 
-  /** False if the request must wait. The client then gets `onFresh` when it should retry. */
+  /** False if the request must wait. The client then gets `onLeaseConfirmed` when it should retry. */
   mayAnswer(attachment: SessionAttachment, nowMs: number): boolean {
     if (attachment.covers(nowMs)) return true;
     this.hold(attachment);
@@ -62,7 +62,7 @@ export class LeaseDriver {
     this.reportIfAwaited();
   }
 
-  /** The connection's output must wait. The client gets `onFresh` when it should retry. */
+  /** The connection's output must wait. The client gets `onLeaseConfirmed` when it should retry. */
   mute(attachment: SessionAttachment): void {
     this.leases.mute(attachment);
     this.reportIfAwaited();
@@ -148,7 +148,7 @@ export class LeaseDriver {
   /** In slices, because every active client is waiting after a failover. */
   private resume(attachments: readonly SessionAttachment[]): void {
     if (attachments.length === 0) return;
-    const work = each(attachments, RESUME_COST, ({ client }) => client.onFresh());
+    const work = each(attachments, RESUME_COST, ({ client }) => client.onLeaseConfirmed());
     slicesOf(this.options.clock).run(work);
   }
 }

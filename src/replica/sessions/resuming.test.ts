@@ -16,7 +16,7 @@ it('a replica resumes many held clients over several turns, each of them once', 
   const resumed: number[] = [];
   let [inTurn, mostInTurn] = [0, 0];
   clients.forEach((client, i) => {
-    client.onFresh = () => {
+    client.onLeaseConfirmed = () => {
       resumed.push(i);
       if (inTurn === 0) clock.afterTurn(() => (inTurn = 0));
       mostInTurn = Math.max(mostInTurn, ++inTurn);

@@ -74,7 +74,7 @@ export interface Permit {
 
 interface Watch {
   readonly writer: string;
-  readonly silence: UploadIdleTimer;
+  readonly idleTimer: UploadIdleTimer;
 }
 
 /**
@@ -206,7 +206,7 @@ export class BootstrapGate implements CreationGate {
 
   private beginWatch(): Watch {
     const writer = hexOf(this.io.secrets.randomBytes(WRITER_ID_BYTES));
-    this.watch = { writer, silence: new UploadIdleTimer(writer, this.markMs) };
+    this.watch = { writer, idleTimer: new UploadIdleTimer(writer, this.markMs) };
     return this.watch;
   }
 
@@ -232,17 +232,17 @@ export class BootstrapGate implements CreationGate {
   private async decide(request: ArchiveRequest, watch: Watch): Promise<Permit | null> {
     const { io } = this;
     const { origin, isCreator } = request;
-    const { silence } = watch;
+    const { idleTimer } = watch;
     const archive = await this.list();
     if (origin === 'restore') return this.claimAbove(archive, request.epoch, watch);
-    silence.listed(archive, io.clock.monotonicMs(), io.clock.wallMs());
+    idleTimer.listed(archive, io.clock.monotonicMs(), io.clock.wallMs());
     if (await this.hasHidden(archive)) return null;
     const plan = planBootstrap({
       candidates: await candidatesFor(request, archive),
       obstacle: this.obstacleTo(request),
       nowMs: io.clock.wallMs(),
-      unchangedMs: silence.observedMs,
-      isDisturbed: silence.isDisturbed,
+      unchangedMs: idleTimer.observedMs,
+      isDisturbed: idleTimer.isDisturbed,
       silenceMs: 3 * this.markMs,
     });
     switch (plan.kind) {
@@ -300,7 +300,7 @@ export class BootstrapGate implements CreationGate {
     history: ArchivedHistory,
     watch: Watch,
   ): Promise<Permit | null> {
-    const { version } = watch.silence;
+    const { version } = watch.idleTimer;
     if (this.downloaded?.version !== version) {
       this.downloaded = null;
       this.downloaded = { version, restored: await this.download(archive, history) };
@@ -354,7 +354,7 @@ export class BootstrapGate implements CreationGate {
       this.log('error', BLOCKED, error.message);
       return;
     }
-    this.watch?.silence.interrupt();
+    this.watch?.idleTimer.interrupt();
     this.log('warn', UNREACHABLE, errorOf(error).message);
   }
 

@@ -40,7 +40,7 @@ export interface DeletedFileMonitorOptions {
 export class DeletedFileMonitor {
   private readonly options: DeletedFileMonitorOptions;
   /** Null while nothing is missing. */
-  private losses: MissingFiles | null = null;
+  private missing: MissingFiles | null = null;
   /** A snapshot was requested for the current losses. */
   private hasRequested = false;
   private hasFailed = false;
@@ -55,16 +55,16 @@ export class DeletedFileMonitor {
   }
 
   get isDetached(): boolean {
-    return this.losses?.isDetached === true;
+    return this.missing?.isDetached === true;
   }
 
   get takesSnapshots(): boolean {
-    return this.losses?.takesSnapshots !== false;
+    return this.missing?.takesSnapshots !== false;
   }
 
   get conditions(): Condition[] {
     const conditions: Condition[] = this.isWritable ? [] : [{ code: 'data-directory-unwritable' }];
-    if (this.losses === null) return conditions;
+    if (this.missing === null) return conditions;
     if (this.isDetached) return [{ code: 'data-directory-lost' }];
     const code = this.options.replica.writes.isHeld ? 'log-missing' : 'files-missing';
     return [...conditions, { code }];
@@ -93,7 +93,7 @@ export class DeletedFileMonitor {
     this.isChecking = true;
     this.checking = this.check(false).then(() => {
       this.isChecking = false;
-      const isRepairing = this.losses !== null && !this.isDetached && !this.hasFailed;
+      const isRepairing = this.missing !== null && !this.isDetached && !this.hasFailed;
       this.task?.sleep(isRepairing ? REPAIR_STEP_MS : CHECK_MS);
     });
   }
@@ -137,18 +137,19 @@ export class DeletedFileMonitor {
 
   private isIntact({ paths, isLogBroken }: MissingFiles): boolean {
     const { replica, snapshotter } = this.options;
-    const isDue = this.losses?.needsSnapshot === true && !this.isDetached && replica.state.slot > 0;
+    const isDue =
+      this.missing?.needsSnapshot === true && !this.isDetached && replica.state.slot > 0;
     const awaitsSnapshot = isDue && (!this.hasRequested || snapshotter.owesRepair);
     return paths.length === 0 && !isLogBroken && !awaitsSnapshot;
   }
 
   /** True if the losses are new. */
   private note(found: MissingFiles): boolean {
-    const before = this.losses;
+    const before = this.missing;
     const isNew = before === null || before.isDetached !== found.isDetached;
     // An inspection reports a missing snapshot only once.
     const needsSnapshot = found.needsSnapshot || (!isNew && before.needsSnapshot);
-    this.losses = { ...found, needsSnapshot };
+    this.missing = { ...found, needsSnapshot };
     if (!isNew) return false;
     this.hasRequested = false;
     const files = found.paths.slice(0, FILES_LOGGED_MAX);
@@ -173,7 +174,7 @@ export class DeletedFileMonitor {
     const { storage, replica, snapshotter } = this.options;
     const { slot } = replica.state;
     if (slot === 0 || (found.isDetached && !found.takesSnapshots)) return false;
-    if (!this.hasRequested) return this.losses?.needsSnapshot === true;
+    if (!this.hasRequested) return this.missing?.needsSnapshot === true;
     // A lost segment may have entries that were not applied when the last snapshot began.
     const isBehind = found.needsSnapshot && slot > storage.snapshots.newestSlot;
     return isBehind && !found.isDetached && !snapshotter.owesRepair;
@@ -181,8 +182,8 @@ export class DeletedFileMonitor {
 
   private end(): void {
     const { logger, replica } = this.options;
-    if (this.losses !== null) logger.info({}, 'the files needed for a restart are complete again');
-    this.losses = null;
+    if (this.missing !== null) logger.info({}, 'the files needed for a restart are complete again');
+    this.missing = null;
     this.hasRequested = false;
     if (replica.writes.isHeld) replica.writes.release();
   }

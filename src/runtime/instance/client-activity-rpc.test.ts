@@ -46,9 +46,9 @@ it("accepts operators' requests from a member, and not from its copy or an obser
     return row.length > 0;
   });
   const origin = originOf(own.id as string);
-  const asker = newAsker();
+  const rpcClient = newAsker();
   const base = { clusterId: null, serverId: 99, identity: OTHER_ID, line: '' };
-  const probe = await asker.ask(addressOf(follower), {
+  const probe = await rpcClient.ask(addressOf(follower), {
     hello: { ...base, purpose: Purpose.probe, toServerId: follower },
     replyType: FrameType.probeReply,
     decode: decodeProbeReply,
@@ -62,7 +62,7 @@ it("accepts operators' requests from a member, and not from its copy or an obser
     { ...member, serverId: 9, identity: OTHER_ID, process: OTHER_ID },
   ];
   const ask = (address: Peer, hello: Hello) =>
-    asker.ask(address, {
+    rpcClient.ask(address, {
       hello,
       onWelcome: (frames) => {
         frames.begin(FrameType.aboutClients).ustring('{"about":"sessions","match":""}');

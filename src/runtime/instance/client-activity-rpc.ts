@@ -33,7 +33,7 @@ export function startClientActivityRpc(
   };
 
   const member = peering instanceof MemberPeering ? peering : null;
-  const questions = new ClientActivityRpc({
+  const rpc = new ClientActivityRpc({
     self: role,
     clock,
     clusterId,
@@ -44,6 +44,6 @@ export function startClientActivityRpc(
     },
     refuse: member === null ? refuseUnlisted : (hello) => member.known.refuseNonMember(hello),
   });
-  questions.start();
-  return questions;
+  rpc.start();
+  return rpc;
 }

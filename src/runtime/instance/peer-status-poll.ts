@@ -74,12 +74,12 @@ export function startPeerStatusPoll(
 /** Collects the facts for `/safe-to-stop` and the console from the other members' quorum ports. */
 export class PeerStatusPoll {
   private readonly options: PeerStatusPollOptions;
-  private readonly asker: PeerRpcClient;
+  private readonly rpcClient: PeerRpcClient;
   private readonly inFlight = new Map<Scope, Promise<EnsemblePoll>>();
 
   constructor(options: PeerStatusPollOptions) {
     this.options = options;
-    this.asker = new PeerRpcClient(options.role.peerIo, options.clock);
+    this.rpcClient = new PeerRpcClient(options.role.peerIo, options.clock);
   }
 
   start(): void {
@@ -97,7 +97,7 @@ export class PeerStatusPoll {
 
   stop(): void {
     this.options.role.listener.serve(Purpose.voterReport, null);
-    this.asker.stop();
+    this.rpcClient.stop();
   }
 
   async verdict(): Promise<StopVerdict> {
@@ -146,7 +146,7 @@ export class PeerStatusPoll {
       cancel = clock.after(ANSWER_MS_MAX, () => resolve({ kind: 'silent' }));
     });
     const answers = await Promise.all(
-      addresses.map((one) => Promise.race([this.asker.ask(one, question), overdue])),
+      addresses.map((one) => Promise.race([this.rpcClient.ask(one, question), overdue])),
     );
     cancel();
     const answer = answers.find((one) => one.kind === 'reply');

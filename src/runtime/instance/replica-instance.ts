@@ -242,15 +242,15 @@ export class ReplicaInstance {
     const accept = this.clientPort.accept.bind(this.clientPort);
     listener.attach(accept);
     const lookup = startSessionLookup(this.options, this.context, this.peering);
-    const questions = startClientActivityRpc(this.options, this.peering);
+    const rpc = startClientActivityRpc(this.options, this.peering);
     const peerStatusPoll = startPeerStatusPoll(this.options, this.replica, this.peering);
-    for (const task of [lookup, questions, peerStatusPoll]) this.stops.push(() => task?.stop());
+    for (const task of [lookup, rpc, peerStatusPoll]) this.stops.push(() => task?.stop());
     const { storage, status } = this.options;
     const { context, replica, member } = this;
     const writeSnapshot = (): void => this.requestSnapshot();
     const controls = createControls({ io, storage, replica, member, writeSnapshot });
     const gossip = () => status.gossip;
-    const activity = new EnsembleActivity({ context, questions, gossip, logger: io.logger });
+    const activity = new EnsembleActivity({ context, rpc, gossip, logger: io.logger });
     context.pollPolicy = (policy) => activity.check(policy);
     context.pollUse = (detail) => activity.use(detail);
     status.clients = { context, storage, controls, lookup, activity, peerStatusPoll, accept };

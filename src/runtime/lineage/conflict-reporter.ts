@@ -14,14 +14,14 @@ export class ConflictReporter {
   settings: JoinSettings = { isStandalone: false, autoReplace: true, appliesLines: true };
   /** See `Dispute`. A server that gives way keeps those of the order that it obeys. */
   linesToSet: readonly NumberedLine[] = [];
-  private readonly own: LocalHistoryReporter;
+  private readonly localHistory: LocalHistoryReporter;
   private readonly inFile: readonly NamedServer[];
   /** Null while there is no other ensemble. */
   private search: DivergentWriteSearch | null = null;
   private isSearching = false;
 
-  constructor(own: LocalHistoryReporter, inFile: readonly NamedServer[]) {
-    this.own = own;
+  constructor(localHistory: LocalHistoryReporter, inFile: readonly NamedServer[]) {
+    this.localHistory = localHistory;
     this.inFile = inFile;
   }
 
@@ -40,10 +40,10 @@ export class ConflictReporter {
 
   /** Reads what has been added to the log, unless a read is in flight. */
   async refresh(): Promise<void> {
-    const { search, own } = this;
-    if (search === null || own.instance === null || this.isSearching) return;
-    const { storage, replica } = own.instance;
-    const { openings } = own.memory;
+    const { search, localHistory } = this;
+    if (search === null || localHistory.instance === null || this.isSearching) return;
+    const { storage, replica } = localHistory.instance;
+    const { openings } = localHistory.memory;
     this.isSearching = true;
     try {
       await search.run({ storage, openings, decidedSlot: replica.paxos.storedSlot });
@@ -55,7 +55,7 @@ export class ConflictReporter {
   describe(): Dispute | undefined {
     const { search, settings, linesToSet } = this;
     if (search === null) return undefined;
-    const { instance, state } = this.own;
+    const { instance, state } = this.localHistory;
     const members = (instance?.replica.state ?? state)?.membership?.members ?? [];
     const tailSlot = instance?.storage.log.tail.slot;
     const { result } = search;
@@ -70,7 +70,7 @@ export class ConflictReporter {
 
   /** The log has the addresses that a wildcard stands for, and the changes that reconfig made. */
   private linesWith(members: readonly NamedServer[]): readonly NumberedLine[] {
-    const logged = this.own.instance?.peering?.admissionStatus.trustsLog ? members : [];
+    const logged = this.localHistory.instance?.peering?.admissionStatus.trustsLog ? members : [];
     const inFile = this.inFile.map(
       (line) => (hasWildcard(line) && logged.find(({ id }) => id === line.id)) || line,
     );

@@ -64,8 +64,8 @@ export class LineageCommands implements LineageStatus {
     // `recover` restarts the role, and the other survivors must still see that it has run.
     const { isRecovering = false, departure = null } = this.current ?? {};
     if (next !== null) next.isRecovering = isRecovering && departure === null;
-    if (next !== null) next.dispute.settings = joinSettingsOf(this.config);
-    this.linesToSet = this.current?.hasLeft ? this.current.dispute.linesToSet : null;
+    if (next !== null) next.conflictReporter.settings = joinSettingsOf(this.config);
+    this.linesToSet = this.current?.hasLeft ? this.current.conflictReporter.linesToSet : null;
     this.current = next;
   }
 
@@ -152,7 +152,7 @@ export class LineageCommands implements LineageStatus {
   ): Promise<QuorumRecoveryReport> {
     const plan = await planOf(lineage, request.keep);
     if (plan.refusal !== null) return { ...plan, archive: null };
-    const { instance } = lineage.own;
+    const { instance } = lineage.localHistory;
     if (instance === null) throw new CommandRefusedError(CHANGED);
     const acceptsLoss = request.acceptLoss === true;
     const archive = await this.archiveCheck.report(lineage.io, instance, {
@@ -194,8 +194,8 @@ export class LineageCommands implements LineageStatus {
     this.failure = null;
     const change = (): Promise<void> => rescueInPlace(this.io, lineage.directories, serverId);
     const restart = async (): Promise<void> => {
-      if (lineage.own.instance === null) throw new Error('the server is restarting');
-      await lineage.own.instance.startOver({ reason: 'quoll recover', change });
+      if (lineage.localHistory.instance === null) throw new Error('the server is restarting');
+      await lineage.localHistory.instance.startOver({ reason: 'quoll recover', change });
     };
     const fail = (error: unknown): void => {
       this.io.logger.error({ error, reason: 'quoll recover' }, 'cannot change the data directory');
@@ -219,7 +219,7 @@ async function withoutNote(
   { serverId, addresses }: PeerAddress,
   isRefused: boolean,
 ): Promise<PeerAnswer['answer']> {
-  const rejected = addresses.map((one) => self.peerIo.rejections?.at(one) ?? 'unknown');
+  const rejected = addresses.map((one) => self.peerIo.authFailures?.at(one) ?? 'unknown');
   if (rejected.some((credential) => credential !== 'unknown')) return 'rejecting';
   if (isRefused) return 'refused';
   const ids = { serverId: self.serverId, toServerId: serverId };
@@ -228,24 +228,24 @@ async function withoutNote(
 }
 
 async function planOf(lineage: LineageDriver, keep: unknown): Promise<QuorumRecoveryReport> {
-  const { own, self } = lineage;
-  const peers = lineage.neighbors.peers(own.instance?.peering?.others());
-  await Promise.all([lineage.ask(peers), own.refreshPosition()]);
+  const { localHistory, self } = lineage;
+  const peers = lineage.neighbors.peers(localHistory.instance?.peering?.others());
+  await Promise.all([lineage.ask(peers), localHistory.refreshPosition()]);
   const { note } = lineage;
-  if (own.instance === null) {
+  if (localHistory.instance === null) {
     throw new CommandRefusedError(
       note.clusterId === null
         ? 'this server has no data; run the command on a server that has'
         : 'this server is loading its data, or has been recovered and waits for empty servers',
     );
   }
-  const { replica, peering } = own.instance;
+  const { replica, peering } = localHistory.instance;
   const heard: SideMember[] = [selfIn(lineage)];
   const compare = async (peer: (typeof peers)[number]): Promise<PeerAnswer> => {
     const { serverId } = peer;
-    const sightings = self.peerPoll.read('lineage', [peer]);
-    const [first] = answering(sightings);
-    const isRefused = sightings.some(({ state }) => state === 'refused');
+    const pollResults = self.peerPoll.read('lineage', [peer]);
+    const [first] = answering(pollResults);
+    const isRefused = pollResults.some(({ state }) => state === 'refused');
     if (first === undefined)
       return { serverId, answer: await withoutNote(lineage, peer, isRefused) };
     heard.push(first);

@@ -79,8 +79,8 @@ export interface LineageSelf {
 /** Polls other ensembles, gives the facts to `stepLineage`, and performs its actions. */
 export class LineageDriver {
   readonly self: LineageSelf;
-  readonly own: LocalHistoryReporter;
-  readonly dispute: ConflictReporter;
+  readonly localHistory: LocalHistoryReporter;
+  readonly conflictReporter: ConflictReporter;
   readonly directories: Directories;
   readonly neighbors: NeighborPoller;
   /** See `LineageNote.isRecovering`. */
@@ -111,8 +111,8 @@ export class LineageDriver {
     this.io = io;
     this.directories = directories;
     this.runId = new Reader(io.secrets.randomBytes(4)).i32();
-    this.own = new LocalHistoryReporter(io.clock, this.timeouts);
-    this.dispute = new ConflictReporter(this.own, self.servers);
+    this.localHistory = new LocalHistoryReporter(io.clock, this.timeouts);
+    this.conflictReporter = new ConflictReporter(this.localHistory, self.servers);
     const { peerPoll, serverId } = self;
     const inFile = peerAddresses(self.servers, null).filter((one) => one.serverId !== serverId);
     this.neighbors = new NeighborPoller({
@@ -120,7 +120,7 @@ export class LineageDriver {
       clock: io.clock,
       hello: () => ({ clusterId: this.clusterId, line: self.line }),
       noteAgeMs: this.timeouts.noteAgeMs,
-      listed: () => [...inFile, ...(this.own.instance?.peering?.configuredOthers() ?? [])],
+      listed: () => [...inFile, ...(this.localHistory.instance?.peering?.configuredOthers() ?? [])],
     });
   }
 
@@ -138,12 +138,12 @@ export class LineageDriver {
     this.clusterId = isUnchosen ? null : (newest?.clusterId ?? null);
     this.ancestors = this.stored = ancestors;
     if (notes !== null && newest !== null && sameBytes(notes.clusterId, newest.clusterId))
-      this.own.memory = notes;
+      this.localHistory.memory = notes;
     this.review();
     for (const purpose of PURPOSES) {
       this.self.listener.serve(purpose, (hello, frames) => {
         this.noteForeign(hello);
-        this.own.noteLeader();
+        this.localHistory.noteLeader();
         putNote(frames.begin(FrameType.lineage), this.note);
         frames.end();
         this.searchWrites();
@@ -161,20 +161,20 @@ export class LineageDriver {
   }
 
   /** The data directory has been recovered. */
-  belongsTo(clusterId: Uint8Array, state: State, memory: Memory = this.own.memory): void {
+  belongsTo(clusterId: Uint8Array, state: State, memory: Memory = this.localHistory.memory): void {
     this.clusterId = clusterId;
-    Object.assign(this.own, { state, memory });
+    Object.assign(this.localHistory, { state, memory });
     if (this.ancestors.length > 0) this.review();
   }
 
   attach(instance: LineageInstance): void {
-    Object.assign(this.own, { instance, state: null });
+    Object.assign(this.localHistory, { instance, state: null });
     this.round();
   }
 
   detach(): void {
-    this.own.noteLeader();
-    this.own.instance = null;
+    this.localHistory.noteLeader();
+    this.localHistory.instance = null;
   }
 
   /** Resolves when nothing is being written any more. */
@@ -225,10 +225,11 @@ export class LineageDriver {
     const { serverId, servers } = this.self;
     const clusterId = this.departure === null ? this.clusterId : null;
     const ancestors = clusterId === null ? [] : this.ancestors;
-    const own = this.own.describe();
+    const own = this.localHistory.describe();
     const inFile = addressesOfAll(servers);
     const addresses = [...new Set([...inFile, ...this.neighbors.addresses])];
-    const logged = this.own.instance?.replica.paxos.configuration.quorums.voters.length ?? 0;
+    const logged =
+      this.localHistory.instance?.replica.paxos.configuration.quorums.voters.length ?? 0;
     // A recovered server adds its peers one by one, so those that are waiting count too.
     const voters = Math.max(logged, 1 + serverIdsOf(this.neighbors.inContact('member')).length);
     const isAtHome = own.hasLeader || !areDisjoint(own.used.current, inFile);
@@ -242,7 +243,10 @@ export class LineageDriver {
       listed: servers.map(({ id }) => id),
       details: { ...own, isAtHome, rank: siblingRank(voters, ancestors, inFile) },
       live: { ...own, ...this.order, runId, heldBy, addresses },
-      dispute: clusterId === null && this.order === NO_ORDER ? undefined : this.dispute.describe(),
+      dispute:
+        clusterId === null && this.order === NO_ORDER
+          ? undefined
+          : this.conflictReporter.describe(),
     };
   }
 
@@ -265,7 +269,7 @@ export class LineageDriver {
 
   /** Brings the note's evidence of client writes up to date, in the background. */
   searchWrites(): void {
-    this.dispute.refresh().catch(this.retry);
+    this.conflictReporter.refresh().catch(this.retry);
   }
 
   /** Ends the holds that have resulted from contacts until now. */
@@ -306,22 +310,26 @@ export class LineageDriver {
     this.state = state;
     for (const action of actions) this.perform(action);
     if (this.departure === null)
-      this.dispute.update(clusterId, neighbors.all, state.plan.conflict !== null);
+      this.conflictReporter.update(clusterId, neighbors.all, state.plan.conflict !== null);
   }
 
   /** Brings the facts up to date: this server's own, the neighbors, and their ancestors. */
   private learn(): void {
-    const { neighbors, own } = this;
-    own.noteLeader();
+    const { neighbors, localHistory } = this;
+    localHistory.noteLeader();
     // Rescued or restored data ends at slot 1, so a later slot has had a leader.
-    const hasFormed = ((own.instance?.replica.state ?? own.state)?.slot ?? 0) > 1;
+    const hasFormed = ((localHistory.instance?.replica.state ?? localHistory.state)?.slot ?? 0) > 1;
     if (hasFormed && this.ancestors.some((one) => !one.hasFormed)) {
       this.ancestors = this.ancestors.map((one) => ({ ...one, hasFormed }));
       this.isRecovering = false;
     }
     const listed = addressesOfAll(this.self.servers);
-    const { current, former } = own.memory.used;
-    const known = own.instance?.peering?.knownAddresses ?? [...listed, ...current, ...former];
+    const { current, former } = localHistory.memory.used;
+    const known = localHistory.instance?.peering?.knownAddresses ?? [
+      ...listed,
+      ...current,
+      ...former,
+    ];
     neighbors.update({ note: this.note, listed, known }, this.plan.holds);
     for (const { reply } of neighbors.inContact('member'))
       this.ancestors = mergeAncestors(this.ancestors, reply.ancestors);
@@ -329,7 +337,7 @@ export class LineageDriver {
 
   private gatherFacts(): StepFacts {
     const { neighbors, self } = this;
-    const { instance } = this.own;
+    const { instance } = this.localHistory;
     const membership = instance?.replica.state.membership;
     const isAlone = membership?.number === 1 && membership.members.length === 1;
     return {
@@ -348,7 +356,7 @@ export class LineageDriver {
 
   private perform(action: LineageAction): void {
     if (action.kind === 'leave') {
-      this.dispute.linesToSet = action.linesToSet;
+      this.conflictReporter.linesToSet = action.linesToSet;
       this.leave();
     } else if (action.kind === 'report') {
       const { code, servers, detail } = action.finding;
@@ -362,15 +370,15 @@ export class LineageDriver {
   }
 
   private round(): void {
-    const { own, neighbors, departure } = this;
-    const { instance } = own;
+    const { localHistory, neighbors, departure } = this;
+    const { instance } = localHistory;
     if (this.isStopped || this.clusterId === null) return;
     if (departure && this.order === NO_ORDER) instance?.startOver(departure).catch(this.retry);
     if (departure) return;
     this.review();
     void this.save();
     this.searchWrites();
-    if (instance?.replica.hasLeader === false) own.refreshPosition().catch(this.retry);
+    if (instance?.replica.hasLeader === false) localHistory.refreshPosition().catch(this.retry);
     // Members that do not reach the other ensemble themselves learn of it from this server.
     const hasNews = this.note.live?.heldBy.some(({ isFirstHand }) => isFirstHand);
     const purpose = hasNews ? Purpose.lineageNews : Purpose.lineage;
@@ -386,27 +394,27 @@ export class LineageDriver {
   }
 
   private async giveWay({ ancestors }: LineageNote): Promise<void> {
-    const { own } = this;
-    const { instance } = own;
+    const { localHistory } = this;
+    const { instance } = localHistory;
     const record = findAncestor(ancestors, this.clusterId);
     if (instance === null || record === undefined) return;
     const { storage, replica } = instance;
     const { hash } = storage.log.tail;
-    const { openings } = own.memory;
-    const position = await own.refreshPosition();
+    const { openings } = localHistory.memory;
+    const position = await localHistory.refreshPosition();
     const log = { storage, position, openings, decidedSlot: replica.paxos.storedSlot };
     const why = await whyToGiveWay(log, record);
     // Until it has stopped, the server may acknowledge a write that the comparison has not seen.
     const isUnchanged = (): boolean => sameBytes(storage.log.tail.hash, hash);
-    if (why === null || instance !== own.instance || !isUnchanged()) return;
+    if (why === null || instance !== localHistory.instance || !isUnchanged()) return;
     await instance.startOver(this.setAsideRequest('replaced', why, isUnchanged));
   }
 
   /** A connected member that has a leader is not asked again, unless there is a dispute. */
   private unsettled(): PeerAddress[] {
-    const { neighbors, plan, own } = this;
+    const { neighbors, plan, localHistory } = this;
     // A note from before a move would look like a clone's once the former addresses are forgotten.
-    const isMoving = own.memory.used.former.length > 0;
+    const isMoving = localHistory.memory.used.former.length > 0;
     if (isMoving || (plan.conflict ?? plan.misplaced ?? plan.holds[0])) return neighbors.peers();
     // Version 0.1.0 refuses the question.
     const isLed = ({ state, reply }: PollResult<LineageNote>): boolean =>
@@ -414,7 +422,7 @@ export class LineageDriver {
       (state === 'reply' && !!reply?.hasLeader && isOfEnsemble(reply, this.clusterId));
     // A server can restart on a clone's volume between two rounds.
     const isSettled = (peer: PeerAddress): boolean =>
-      !!own.instance?.peering?.isMember(peer.serverId) &&
+      !!localHistory.instance?.peering?.isMember(peer.serverId) &&
       this.self.peerPoll.read('lineage', [peer]).some(isLed);
     return neighbors.peers().filter((peer) => !isSettled(peer));
   }

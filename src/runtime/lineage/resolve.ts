@@ -42,7 +42,7 @@ export async function resolve(
       );
   };
   try {
-    lineage.dispute.linesToSet = rejoiningOf(lineage, conflict, keep).lines;
+    lineage.conflictReporter.linesToSet = rejoiningOf(lineage, conflict, keep).lines;
     lineage.order = { ...NO_ORDER, setsAside: runsOf(losers) };
     await tell(losers, (now, to) => !isOfEnsemble(now, to.reply.clusterId));
     lineage.order = { ...NO_ORDER, releases: runsOf(kept) };
@@ -51,7 +51,7 @@ export async function resolve(
     await tell(kept, ({ live }) => !live?.heldBy.some(({ isFirstHand }) => isFirstHand));
   } finally {
     lineage.order = NO_ORDER;
-    if (lineage.departure === null) lineage.dispute.linesToSet = [];
+    if (lineage.departure === null) lineage.conflictReporter.linesToSet = [];
   }
 }
 

@@ -14,11 +14,11 @@ export class CatchUpReceiver implements FetchTarget {
   /** The slot of the snapshot that is being received; 0 if there is none. */
   private incomingSlot = 0;
   private readonly options: PeeringOptions;
-  private readonly memory: PeerNotesStore | undefined;
+  private readonly peerNotes: PeerNotesStore | undefined;
 
-  constructor(options: PeeringOptions, memory?: PeerNotesStore) {
+  constructor(options: PeeringOptions, peerNotes?: PeerNotesStore) {
     this.options = options;
-    this.memory = memory;
+    this.peerNotes = peerNotes;
   }
 
   get learnFrom(): Anchor {
@@ -61,7 +61,7 @@ export class CatchUpReceiver implements FetchTarget {
           // a good one.
           await install.verify();
           await restartFromSnapshot(async () => {
-            await this.memory?.adoptBallots(ballots, slot);
+            await this.peerNotes?.adoptBallots(ballots, slot);
             await install.finish();
           });
         } catch (error) {

@@ -31,7 +31,7 @@ export interface MemberPeeringOptions extends PeeringOptions {
     readonly lineage: LineageDriver;
     readonly serverLines: ServerLines | null;
     readonly nonMembers: NonMemberIdentities;
-    readonly memory: PeerNotesStore;
+    readonly peerNotes: PeerNotesStore;
     readonly startState: StartupWatermarks;
   };
 }
@@ -61,7 +61,7 @@ export class KnownPeers {
   }
 
   members(): readonly PeerAddress[] {
-    return this.admission.directory.members();
+    return this.admission.addressBook.members();
   }
 
   /** The other members, with every address at which they may be dialled. */
@@ -74,10 +74,10 @@ export class KnownPeers {
 
   /** The other members, at the addresses in the log and the files. */
   configuredOthers(): PeerAddress[] {
-    const { directory } = this.admission;
+    const { addressBook } = this.admission;
     return this.members()
       .filter(({ serverId }) => serverId !== this.options.role.serverId)
-      .map((member) => ({ ...member, addresses: directory.configured(member.serverId) }));
+      .map((member) => ({ ...member, addresses: addressBook.configured(member.serverId) }));
   }
 
   /** False while old entries are applied, whose membership may lack the current members. */
@@ -106,7 +106,7 @@ export class KnownPeers {
     const line = parseServerLine(this.connected.get(serverId)?.line ?? '');
     return distinct([
       ...addresses,
-      ...this.admission.directory.configured(serverId),
+      ...this.admission.addressBook.configured(serverId),
       ...(this.learners.has(serverId) ? addressesInFiles(serverId, this.countedHellos()) : []),
       ...(seen === null ? [] : [seen]),
       ...(typeof line === 'string' ? [] : quorumAddresses(line)),

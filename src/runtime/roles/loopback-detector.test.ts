@@ -30,14 +30,16 @@ it.each([
     const datagrams = {
       addressTowards: async ({ host }) => SOURCES[host] ?? Promise.reject(new Error('ENOTFOUND')),
     } as Datagrams;
-    const watch = new LoopbackBindDetector(
+    const detector = new LoopbackBindDetector(
       config,
       { address, hasBeenCalled },
       { clock, datagrams },
     );
-    expect(watch.conditions).toEqual([]);
+    expect(detector.conditions).toEqual([]);
     clock.advance(2 * DEFAULT_TIMEOUTS.contactMs);
     await new Promise(setImmediate);
-    expect(watch.conditions).toEqual(warns ? [{ code: 'loopback-address', detail: address }] : []);
+    expect(detector.conditions).toEqual(
+      warns ? [{ code: 'loopback-address', detail: address }] : [],
+    );
   },
 );

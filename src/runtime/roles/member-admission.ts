@@ -38,7 +38,7 @@ const REJOINING =
 
 export interface MemberAdmissionOptions extends PeeringOptions {
   readonly role: ReplicatedRole & {
-    readonly memory: PeerNotesStore;
+    readonly peerNotes: PeerNotesStore;
     readonly startState: StartupWatermarks;
     readonly lineage: LineageDriver;
     readonly firstMembership: Membership | null;
@@ -54,7 +54,7 @@ export interface MemberAdmissionOptions extends PeeringOptions {
 
 /** Runs `cluster/admission` for one replica instance of a member. */
 export class MemberAdmission {
-  readonly directory: PeerAddressBook;
+  readonly addressBook: PeerAddressBook;
   readonly gate: PeerAdmission;
   private readonly options: MemberAdmissionOptions;
   private running: {
@@ -76,23 +76,23 @@ export class MemberAdmission {
   constructor(options: MemberAdmissionOptions) {
     this.options = options;
     const { role, io, membership, onTrust } = options;
-    const { memory, serverId, peerPoll, startState } = role;
+    const { peerNotes, serverId, peerPoll, startState } = role;
     const { clock, logger, checksums } = io;
     const files = serversInFiles(role.config);
     // Until slot 1 is applied the files name the peers. If they name none, that slot has to.
     const namesPeers = files.some(({ id }) => id !== serverId);
     const known = () => membership() ?? (namesPeers ? null : role.firstMembership);
-    const self = { serverId, files, memory, checksums };
-    const directory = new PeerAddressBook({ ...self, membership: known, onTrust });
+    const self = { serverId, files, peerNotes, checksums };
+    const addressBook = new PeerAddressBook({ ...self, membership: known, onTrust });
     const conflictsAt = this.conflictsAt.bind(this);
-    this.directory = directory;
+    this.addressBook = addressBook;
     this.gate = new PeerAdmission({
       ...options,
       clock,
       logger,
       peerPoll,
-      directory,
-      memory,
+      addressBook,
+      peerNotes,
       startState,
       conflictsAt,
     });
@@ -110,23 +110,23 @@ export class MemberAdmission {
       isRolledBack: paxos?.isRolledBack === true,
       awaited: election?.awaited ?? [],
       serverAhead: election?.serverAhead ?? null,
-      trustsLog: this.options.role.memory.trustsLog,
+      trustsLog: this.options.role.peerNotes.trustsLog,
     };
   }
 
   start(replica: Replica, config: ServerConfig): void {
     const { role, io, storage } = this.options;
-    const { memory } = role;
+    const { peerNotes } = role;
     const { clock } = io;
     const { paxos } = replica;
-    const history = { paxos, memory, readLog: storage.readLog.bind(storage) };
+    const history = { paxos, peerNotes, readLog: storage.readLog.bind(storage) };
     this.running = { replica, history, startedMs: clock.monotonicMs() };
     role.startWait.begin();
     this.gate.start(replica, config.forceSync);
     paxos.abstain(this.abstains);
     this.stops = [
       startTask(clock, 'admission', () => this.poll(replica, config)),
-      startTask(clock, 'peerNotes', () => memory.saveIfDue()),
+      startTask(clock, 'peerNotes', () => peerNotes.saveIfDue()),
     ];
   }
 
@@ -146,7 +146,7 @@ export class MemberAdmission {
       replica.paxos.configuration === this.settledIn &&
       !this.options.role.lineage.holdsElections;
     if (!isSettled) this.reviewElection(replica, startedMs);
-    if (replica.isLeading && !this.wasLeading) this.directory.review(true);
+    if (replica.isLeading && !this.wasLeading) this.addressBook.review(true);
     this.wasLeading = replica.isLeading;
     // After a fetch, the log of an idle leader has no further entry that would reach `decided`.
     if (this.hasNotedUse || !replica.hasLeader || replica.isLeading) return;
@@ -159,17 +159,17 @@ export class MemberAdmission {
   membersChanged(): void {
     const { role, membership } = this.options;
     this.settledIn = null;
-    this.directory.review(this.running?.replica.isLeading === true);
+    this.addressBook.review(this.running?.replica.isLeading === true);
     const voters = membership()?.members.filter((one) => one.role === 'participant') ?? [];
     const listed = role.servers.filter(({ id }) => voters.some((voter) => voter.id === id));
-    role.memory.noteVoters(listed.map(({ id }) => id));
+    role.peerNotes.noteVoters(listed.map(({ id }) => id));
   }
 
   decided(entries: readonly Entry[]): void {
-    const { memory } = this.options.role;
+    const { peerNotes } = this.options.role;
     for (const entry of entries) {
-      if (entry.kind === EntryKind.opening) memory.noteOpening(entry);
-      memory.noteBallot(entry);
+      if (entry.kind === EntryKind.opening) peerNotes.noteOpening(entry);
+      peerNotes.noteBallot(entry);
     }
     // The leader is at a listed address, and its log continues this one.
     const replica = this.running?.replica;
@@ -177,7 +177,7 @@ export class MemberAdmission {
     const { ballot, accepted } = replica.paxos;
     this.hasNotedUse = sameBallot(ballot, accepted) && entries.at(-1)?.round === ballot.round;
     if (!this.hasNotedUse) return;
-    this.directory.noteUse();
+    this.addressBook.noteUse();
     this.options.role.startState.end();
   }
 
@@ -186,14 +186,18 @@ export class MemberAdmission {
   }
 
   get notes(): PeerNotesStore {
-    return this.options.role.memory;
+    return this.options.role.peerNotes;
   }
 
   isForeignTo(addresses: readonly string[] | null): boolean {
-    const { serverId, memory } = this.options.role;
+    const { serverId, peerNotes } = this.options.role;
     // A released version names none. After a move, its vote for the first entry may need a fetch.
     if (addresses === null && this.running?.replica.paxos.leaderId === serverId) return false;
-    return this.directory.isForeign(serverId, memory.used, addresses ?? this.directory.present);
+    return this.addressBook.isForeign(
+      serverId,
+      peerNotes.used,
+      addresses ?? this.addressBook.present,
+    );
   }
 
   /** True if the server at `address` has decided other entries. Null if that cannot be told. */
@@ -217,18 +221,18 @@ export class MemberAdmission {
     // Any other address may be a copy's, which says nothing about the server itself.
     const reached = this.options.connections().welcomeOf(id)?.address;
     const isReached = reached !== undefined && sameAddress(reached, address);
-    if (isReached || this.directory.lists(id, address)) this.gate.noteConflict(id);
+    if (isReached || this.addressBook.lists(id, address)) this.gate.noteConflict(id);
     return true;
   }
 
   private reviewElection(replica: Replica, startedMs: number): void {
     const { role, io, storage, connections } = this.options;
-    const { serverId, peerPoll, memory } = role;
+    const { serverId, peerPoll, peerNotes } = role;
     const facts = {
       serverId,
       configuration: replica.paxos.configuration,
       listed: role.initialConfiguration.quorums,
-      knownVoters: memory.knownVoters,
+      knownVoters: peerNotes.knownVoters,
       clusterId: storage.identity.clusterId,
       waitedMs: io.clock.monotonicMs() - startedMs,
       isWaitOver: role.startWait.isOver,
@@ -237,7 +241,7 @@ export class MemberAdmission {
       hasTried: (id: number) => connections().hasTried(id),
       isRefusedBy: (id: number) => connections().refusalOf(id) === DUPLICATE_ID,
       counts: (id: number) => this.gate.counts(id),
-      isForeign: this.directory.isForeign.bind(this.directory),
+      isForeign: this.addressBook.isForeign.bind(this.addressBook),
     };
     const asked = votersToAsk(facts);
     const peers = peerAddresses(
@@ -274,7 +278,7 @@ export class MemberAdmission {
     if (voters.every(({ id }) => id === role.serverId || this.gate.counts(id))) return;
     this.isReading = true;
     // An unreadable or half-written file is no reason to forget the addresses.
-    this.directory.edited = await io.readServerLines(file).catch(() => this.directory.edited);
+    this.addressBook.edited = await io.readServerLines(file).catch(() => this.addressBook.edited);
     this.isReading = false;
   }
 
@@ -285,7 +289,7 @@ export class MemberAdmission {
   private poll(replica: Replica, config: ServerConfig): void {
     const { io, startOver, mayRestart, canElect } = this.options;
     this.gate.poll();
-    if (this.hasNotedUse) this.directory.noteUse();
+    if (this.hasNotedUse) this.addressBook.noteUse();
     void this.rereadFiles(replica);
     const leader = this.gate.conflictingLeader;
     if (leader === null || replica.hasLeader || canElect(replica) || !mayRestart()) return;

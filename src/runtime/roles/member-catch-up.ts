@@ -25,14 +25,14 @@ export class MemberCatchUp {
     const { peerIo, identity, process, line } = role;
     const { serverId } = role.config;
     const { clusterId } = storage.identity;
-    this.target = new CatchUpReceiver(options, role.memory);
+    this.target = new CatchUpReceiver(options, role.peerNotes);
     this.fetcher = new Fetcher({
       io: peerIo,
       clock: io.clock,
       hello: { clusterId, serverId, identity, line, process },
       prefersSnapshot: options.prefersSnapshot,
       peers: () => this.allowedSources(),
-      addresses: () => admission.directory.known,
+      addresses: () => admission.addressBook.known,
       conflicts: (from, address, theirs) => admission.conflicts(from, address, theirs),
       target: this.target,
     });

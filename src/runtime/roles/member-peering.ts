@@ -153,7 +153,7 @@ export class MemberPeering implements Peering {
 
   /** The addresses that this server's files, log and volume know. */
   get knownAddresses(): string[] {
-    return this.admission.directory.known;
+    return this.admission.addressBook.known;
   }
 
   /** The peers that count are a quorum with this server. */
@@ -280,7 +280,7 @@ export class MemberPeering implements Peering {
 
   /** Saves the notes that outlast the log. */
   beforeSnapshot(): Promise<void> {
-    return this.options.role.memory.flush();
+    return this.options.role.peerNotes.flush();
   }
 
   /** Entries are decided, and about to be applied. */

@@ -94,7 +94,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   private readonly text: string;
   private readonly published: PublishedAddress;
   private bootstrapper: EnsembleBootstrap | null = null;
-  readonly startState: StartupWatermarks = new StartupWatermarks(() => this.memory);
+  readonly startState: StartupWatermarks = new StartupWatermarks(() => this.peerNotes);
   private peerMemory: PeerNotesStore | null = null;
   /** The addresses of the ensemble that this server has found while it was empty. */
   private joined: readonly string[] = [];
@@ -115,7 +115,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       config,
       this.listener,
       this.published,
-      () => this.memory,
+      () => this.peerNotes,
     );
     this.lineage = new LineageDriver(this, io, place);
     this.line = lineOf(config.servers, config.serverId);
@@ -134,7 +134,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     return this.peerMemory?.trustsLog === true;
   }
 
-  get memory(): PeerNotesStore {
+  get peerNotes(): PeerNotesStore {
     assert(this.peerMemory !== null, 'the notes about peers are not loaded yet');
     return this.peerMemory;
   }
@@ -167,9 +167,9 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
 
   /** Reports what keeps this server from working with its peers, until the role closes. */
   reportTo(status: ProcessStatus): void {
-    const watch = new LoopbackBindDetector(this.config, this.listener, this.io);
+    const detector = new LoopbackBindDetector(this.config, this.listener, this.io);
     const unregister = status.report(() => [
-      ...watch.conditions,
+      ...detector.conditions,
       ...rejectedCredentials(this),
       ...this.setAsideWithoutLeader(),
       ...(this.awaitedByConversion !== null && !this.lineage.refusesClients
@@ -177,7 +177,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
         : []),
     ]);
     this.stopReporting = () => {
-      watch.stop();
+      detector.stop();
       unregister();
     };
   }
@@ -224,14 +224,14 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       result = converted;
     }
     await this.loadMemory({ plan, found, storage, recovered });
-    this.lineage.belongsTo(clusterId, recovered.state, this.memory);
+    this.lineage.belongsTo(clusterId, recovered.state, this.peerNotes);
     if (this.reconciles) {
       const { inheritedLines } = found;
       this.serverLines = await loadServerLines(io.disk, dataDir, config, result, inheritedLines);
     }
     if (plan.kind === 'bootstrap') {
       result = await this.bootstrapFromPeers(storage, recovered);
-      this.memory.used = boundTo(this.memory.used, this.joined);
+      this.peerNotes.used = boundTo(this.peerNotes.used, this.joined);
       await fetchFirstSnapshot(this, io, storage, result);
     }
     const isNew = this.bootstrapper !== null || result.state.membership === null;
@@ -376,7 +376,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     serveBootstrap(listener, note, (hello) => this.nonMembers.note(hello));
     serveProbes(this, clusterId, {
       configurationId: () => membership()?.number ?? 0,
-      used: () => this.memory.used,
+      used: () => this.peerNotes.used,
     });
     serveJoining(listener, () => {
       const present = known();

@@ -34,7 +34,7 @@ export function createPeerIo(
     logger,
     nowMs,
     timeouts,
-    rejections: new AuthFailureTracker(nowMs),
+    authFailures: new AuthFailureTracker(nowMs),
     level: levelSupported,
   };
 }

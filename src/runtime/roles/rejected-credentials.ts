@@ -11,11 +11,11 @@ const CODES = [
 
 /** Names the listed servers that are running, but do not share this server's credentials. */
 export function rejectedCredentials({ peerIo, servers }: ReplicatedRole): Condition[] {
-  const { rejections } = peerIo;
-  if (rejections === undefined || rejections.isEmpty) return [];
+  const { authFailures } = peerIo;
+  if (authFailures === undefined || authFailures.isEmpty) return [];
   return CODES.flatMap(([credential, code]) => {
     const ids = servers
-      .filter((one) => quorumAddresses(one).some((at) => rejections.lastingAt(at) === credential))
+      .filter((one) => quorumAddresses(one).some((at) => authFailures.lastingAt(at) === credential))
       .map(({ id }) => id);
     return ids.length > 0 ? [{ code, servers: ids }] : [];
   });

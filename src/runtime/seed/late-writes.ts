@@ -48,7 +48,7 @@ export class LateZooKeeperWriteDetector {
   private readonly dataDir: string;
   private readonly directory: string;
   private readonly advice: string;
-  private readonly watch: LogAppendDetector;
+  private readonly appendDetector: LogAppendDetector;
   private readonly loggedMs = new Map<string, number>();
   private cancel = (): void => {};
   private isStopped = false;
@@ -57,7 +57,7 @@ export class LateZooKeeperWriteDetector {
     this.io = io;
     this.dataDir = dataDir;
     this.directory = zooKeeperDirectories(dataDir, dataLogDir).logs;
-    this.watch = new LogAppendDetector(io.disk, this.directory, end);
+    this.appendDetector = new LogAppendDetector(io.disk, this.directory, end);
     this.advice =
       'Stop all ZooKeeper servers. List the writes that Quoll lacks with ' +
       `"quoll log ${this.directory} --since ${zxidText(end.zxid + 1)} --data", ` +
@@ -72,18 +72,19 @@ export class LateZooKeeperWriteDetector {
   ): Promise<LateZooKeeperWriteDetector> {
     const late = new LateZooKeeperWriteDetector(config, io, end);
     await late.poll();
-    if (late.watch.hasClientWrites) throw unusable(late.directory, HAS_WRITES, late.advice);
+    if (late.appendDetector.hasClientWrites)
+      throw unusable(late.directory, HAS_WRITES, late.advice);
     return late;
   }
 
   get isDetected(): boolean {
-    return this.watch.hasGrown && !this.isStopped;
+    return this.appendDetector.hasGrown && !this.isStopped;
   }
 
   /** Polls until `stop`, or until the operator removes the marker. */
   start(): void {
     if (this.isStopped) return;
-    const { hasGrown, hasClientWrites } = this.watch;
+    const { hasGrown, hasClientWrites } = this.appendDetector;
     if (hasGrown)
       this.log('error', hasClientWrites ? HAS_WRITES : HAS_RUN, { advice: this.advice });
     this.cancel = startTask(this.io.clock, 'lateWrites', () => {
@@ -101,7 +102,7 @@ export class LateZooKeeperWriteDetector {
   private async poll(): Promise<void> {
     try {
       if ((await readFencedEnd(this.io.disk, this.dataDir)) === null) this.stop();
-      else await this.watch.poll();
+      else await this.appendDetector.poll();
     } catch (error) {
       this.log('warn', "cannot check ZooKeeper's log", { reason: errorOf(error).message });
     }

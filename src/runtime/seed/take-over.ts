@@ -87,15 +87,15 @@ async function loadAndFence(
     if (fatal !== undefined) throw unusable(dataDir, fatal.what, fatal.advice);
     return status.zxid;
   };
-  const openLog = new RunningZooKeeperDetector(config, io);
+  const runningDetector = new RunningZooKeeperDetector(config, io);
   // The log first, so that no port answers while the wait for ZooKeeper goes on.
   const claimPorts = async (): Promise<boolean> =>
-    !(await openLog.holdsCutover()) && (await bindClientPorts(ports.listener));
+    !(await runningDetector.holdsCutover()) && (await bindClientPorts(ports.listener));
   if (stage !== null) {
     await rehearse(config, io, true);
     await preload({ dataDir, io, reader, stage, check, claimPorts });
   } else if (await bindClientPorts(ports.listener)) {
-    await refuseOpenLog(dataDir, openLog);
+    await refuseOpenLog(dataDir, runningDetector);
     await removeStaleStage(disk, dataDir);
   } else throw stillRunning(dataDir, 'the client port is in use');
   await ports.openHttp();
@@ -108,7 +108,7 @@ async function loadAndFence(
   }
   // Before the fence, so that ZooKeeper can simply be restarted if its files are unusable.
   const zxidAtStop = stage === null ? await check() : await reader.follow();
-  const status = await fenceAndRead(config, io, reader, openLog, window, zxidAtStop);
+  const status = await fenceAndRead(config, io, reader, runningDetector, window, zxidAtStop);
   const { zxid, currentEpoch: epoch, acceptedEpoch } = status;
   const seed = { kind: 'take-over' as const, epoch, acceptedEpoch, zxid };
   const verify = await watchLog(config, io, { zxid, ...reader.logEnd });
@@ -179,10 +179,14 @@ async function watchLog(
   const earlier = await readFencedEnd(disk, dataDir);
   if (earlier !== null && earlier.zxid < end.zxid) await dropIdentity();
   await writeFencedEnd(disk, dataDir, end);
-  const watch = new LogAppendDetector(disk, zooKeeperDirectories(dataDir, dataLogDir).logs, end);
+  const appendDetector = new LogAppendDetector(
+    disk,
+    zooKeeperDirectories(dataDir, dataLogDir).logs,
+    end,
+  );
   return async () => {
-    await watch.poll();
-    if (!watch.hasGrown) return;
+    await appendDetector.poll();
+    if (!appendDetector.hasGrown) return;
     await dropIdentity();
     throw stillRunning(dataDir, GROWING);
   };
@@ -206,7 +210,7 @@ async function fenceAndRead(
   config: ServerConfig,
   { disk }: TakeOverIo,
   reader: ZooKeeperReader,
-  openLog: RunningZooKeeperDetector,
+  runningDetector: RunningZooKeeperDetector,
   window: TakeOverCancelWindow,
   zxidAtStop: number,
 ): Promise<ZooKeeperStatus> {
@@ -214,7 +218,7 @@ async function fenceAndRead(
   const isNew = await fence(config, disk, window);
   try {
     // ZooKeeper may have been restarted during the load.
-    await refuseOpenLog(dataDir, openLog);
+    await refuseOpenLog(dataDir, runningDetector);
     const status = await reader.readToEnd();
     // A free port proves nothing if ZooKeeper runs in another network namespace.
     if (status.zxid !== zxidAtStop) throw stillRunning(dataDir, GROWING);
@@ -233,8 +237,11 @@ async function bindClientPorts(listener: ClientListener): Promise<boolean> {
   return true;
 }
 
-async function refuseOpenLog(dataDir: string, openLog: RunningZooKeeperDetector): Promise<void> {
-  const path = await openLog.findLasting();
+async function refuseOpenLog(
+  dataDir: string,
+  runningDetector: RunningZooKeeperDetector,
+): Promise<void> {
+  const path = await runningDetector.findLasting();
   if (path !== null) throw stillRunning(dataDir, `another process has ${path} open for writing`);
 }
 

@@ -56,7 +56,7 @@ export class LargeFrame {
 
   /** The reader spans `header`, and is at the xid. */
   handle(caller: Caller, reader: Reader): void {
-    const { largeReads, limits, counters, refusals } = caller.context;
+    const { largeReads, limits, counters, rejectionLog } = caller.context;
     if (this.body !== null) {
       largeReads.received(caller, this.body);
       handleRequest(caller, reader);
@@ -69,7 +69,7 @@ export class LargeFrame {
         ? [READ_TOO_LONG, limits.memory.keeperRequestBytes]
         : [WRITE_TOO_LONG, limits.frameBytesMax];
     counters.framesRefused++;
-    refusals.log(message, caller.remoteAddress, { bytes: this.length, limit });
+    rejectionLog.log(message, caller.remoteAddress, { bytes: this.length, limit });
     this.refuse(caller, reader.i32());
   }
 

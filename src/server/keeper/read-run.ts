@@ -31,16 +31,16 @@ const PLAIN_READS: Readonly<Record<number, PlainRead>> = {
 export class ReadBatchExecutor {
   readonly listings: KeeperListings;
   private readonly caller: Caller;
-  private readonly asker: ReadCaller;
+  private readonly readCaller: ReadCaller;
   private readonly out: Writer;
   private readonly watched: Read[] = [];
   private hasRead = false;
 
-  constructor(caller: Caller, asker: ReadCaller, out: Writer, bytesMax: number) {
+  constructor(caller: Caller, readCaller: ReadCaller, out: Writer, bytesMax: number) {
     this.caller = caller;
-    this.asker = asker;
+    this.readCaller = readCaller;
     this.out = out;
-    this.listings = new KeeperListings(caller.context.state, asker, bytesMax);
+    this.listings = new KeeperListings(caller.context.state, readCaller, bytesMax);
   }
 
   /**
@@ -95,7 +95,13 @@ export class ReadBatchExecutor {
     if (opcode === Op.filteredList) return listings.filtered(path, read.filter, out);
     const { query } = this.caller.context.state;
     const from = out.at;
-    const code = query[PLAIN_READS[opcode] as PlainRead](path, 0, path.length, this.asker, out);
+    const code = query[PLAIN_READS[opcode] as PlainRead](
+      path,
+      0,
+      path.length,
+      this.readCaller,
+      out,
+    );
     listings.spentBytes += out.at - from;
     if (opcode === Op.getData) listings.dataBytes += out.at - from;
     return code;

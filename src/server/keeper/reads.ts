@@ -36,23 +36,23 @@ function runAtOnce(caller: Caller, reader: Reader, opcode: number): number | 'to
   const { replies } = caller;
   const out = replies.begin();
   const from = out.at;
-  const run = new ReadBatchExecutor(caller, caller, out, KEEPER_READ_BYTES_MAX);
+  const batch = new ReadBatchExecutor(caller, caller, out, KEEPER_READ_BYTES_MAX);
   let code: number = Err.ok;
   try {
     for (const read of decodeReads(reader, opcode)) {
-      code = run.add(read, opcode);
+      code = batch.add(read, opcode);
       if (code !== Err.ok) break;
     }
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     code = Err.marshallingError;
   }
-  if (code === Err.ok) code = run.setWatches();
+  if (code === Err.ok) code = batch.setWatches();
   if (code !== Err.ok) out.cut(from);
   else if (opcode === Op.multiRead) writeMultiEnd(out);
   // Work that left no bytes in the reply also counts towards the connection's share of the turn.
-  replies.encodedBytes += Math.max(run.listings.spentBytes - (out.at - from), 0);
-  return run.listings.isOverLimit ? 'tooLarge' : code;
+  replies.encodedBytes += Math.max(batch.listings.spentBytes - (out.at - from), 0);
+  return batch.listings.isOverLimit ? 'tooLarge' : code;
 }
 
 /** Estimates the work of a read or multiRead in bytes, without moving the reader. */

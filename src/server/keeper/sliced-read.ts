@@ -23,7 +23,7 @@ export class KeeperSlicedRead implements SlicedRead {
   replyBytes = 0;
   private readonly caller: Caller;
   /** An auth packet that arrived after the request must not change what it may read. */
-  private readonly asker: ReadCaller;
+  private readonly readCaller: ReadCaller;
   private readonly xid: number;
   private readonly opcode: number;
   private readonly body: Uint8Array;
@@ -35,7 +35,7 @@ export class KeeperSlicedRead implements SlicedRead {
     this.caller = caller;
     const { identities, flags, context } = caller;
     const use = caller.openUse();
-    this.asker = {
+    this.readCaller = {
       identities,
       flags,
       readTraffic: caller.readTraffic,
@@ -78,14 +78,14 @@ export class KeeperSlicedRead implements SlicedRead {
   /** Returns the error code of the reply, or null if more slices follow. */
   private runSlice(): number | null {
     const out = new Writer(CONNECTION_BYTES_PER_TURN);
-    const run = new ReadBatchExecutor(this.caller, this.asker, out, this.sliceBytesMax);
+    const batch = new ReadBatchExecutor(this.caller, this.readCaller, out, this.sliceBytesMax);
     try {
       for (let next = this.reads.next(); !next.done; next = this.reads.next()) {
         if (!this.isAtomic && needsOneState(next.value)) return this.restartAtomically();
-        const code = run.add(next.value, this.opcode);
-        if (run.listings.isOverLimit) this.logTooLarge();
+        const code = batch.add(next.value, this.opcode);
+        if (batch.listings.isOverLimit) this.logTooLarge();
         if (code !== Err.ok) return code;
-        if (this.isAtomic || run.listings.spentBytes < CONNECTION_BYTES_PER_TURN) continue;
+        if (this.isAtomic || batch.listings.spentBytes < CONNECTION_BYTES_PER_TURN) continue;
         this.keep(out);
         return null;
       }
@@ -95,7 +95,7 @@ export class KeeperSlicedRead implements SlicedRead {
     }
     if (this.opcode === Op.multiRead) writeMultiEnd(out);
     this.keep(out);
-    return run.setWatches();
+    return batch.setWatches();
   }
 
   private restartAtomically(): null {
@@ -116,7 +116,7 @@ export class KeeperSlicedRead implements SlicedRead {
   private logTooLarge(): void {
     const { context, remoteAddress } = this.caller;
     const limit = this.isAtomic ? this.sliceBytesMax : context.limits.memory.keeperReplyBytes;
-    context.refusals.log(TOO_LARGE, remoteAddress, { limit });
+    context.rejectionLog.log(TOO_LARGE, remoteAddress, { limit });
   }
 }
 

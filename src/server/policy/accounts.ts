@@ -29,13 +29,13 @@ export class TenantAccount {
   /** Null: no limit. */
   reads: RateLimitQueue | null = null;
   writes: RateLimitQueue | null = null;
-  readonly turns: FairShareQueue;
+  readonly fairShare: FairShareQueue;
   private readonly all: TenantAccounts;
 
   constructor(all: TenantAccounts, tenant: Tenant) {
     this.all = all;
     this.tenant = tenant;
-    this.turns = new FairShareQueue(all.turn);
+    this.fairShare = new FairShareQueue(all.turn);
     this.setLimits(tenant);
   }
 

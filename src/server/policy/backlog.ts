@@ -38,7 +38,7 @@ export class HeldRequests {
         : context.replica.leases.keepAlive(attachment, nowMs, stalledMs);
     if (isAlive) return;
     context.policyMonitor.backlogsDropped++;
-    context.refusals.log(DROPPED, caller.remoteAddress, { tenant: tenant.name }, tenant.name);
+    context.rejectionLog.log(DROPPED, caller.remoteAddress, { tenant: tenant.name }, tenant.name);
     caller.close();
   }
 }

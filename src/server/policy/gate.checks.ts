@@ -52,9 +52,9 @@ function checkAccount(account: TenantAccount, gates: readonly TenantGate[]): voi
   counts(account.requests, (gate) => gate['caller'].pending.count, 'pending requests');
   counts(account.writeBytes, (gate) => gate['caller'].pending.writeBytes, 'pending writes');
   const backlogOf = (gate: TenantGate): number =>
-    gate.isHolding ? gate['backlog']['countedBytes'] : 0;
+    gate.isHolding ? gate['heldRequests']['countedBytes'] : 0;
   counts(account.backlogBytes, backlogOf, 'held input');
-  for (const queue of [account.reads, account.writes, account.turns])
+  for (const queue of [account.reads, account.writes, account.fairShare])
     counts(
       queue?.waiters.size ?? 0,
       (gate) => Number(!!queue && gate['waitsFor'] === queue),

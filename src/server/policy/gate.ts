@@ -49,7 +49,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   account: TenantAccount;
   private readonly caller: Caller;
   private readonly input: HeldInput;
-  private readonly backlog: HeldRequests;
+  private readonly heldRequests: HeldRequests;
   private hasSession: boolean;
   private refuseAtMs: number = Number.POSITIVE_INFINITY;
   private waitsFor: WaitQueue | 'session' | null = null;
@@ -80,7 +80,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   constructor(caller: Caller, input: HeldInput, tenant: Tenant) {
     this.caller = caller;
     this.input = input;
-    this.backlog = new HeldRequests(caller);
+    this.heldRequests = new HeldRequests(caller);
     this.hasSession = caller.phase === 'ready';
     this.account = caller.context.accounts.of(tenant);
     this.count(1);
@@ -145,9 +145,9 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
         return this.hold(this.rate, 'tenant-rate');
     }
     if (caller.context.accounts.connectedCount < 2) return null;
-    const { turns } = account;
-    const isBehind = turns.waiters.size > 0 && this.pass !== turns;
-    return isBehind || turns.isUsedUp ? this.hold(turns, 'tenant-turn') : null;
+    const { fairShare } = account;
+    const isBehind = fairShare.waiters.size > 0 && this.pass !== fairShare;
+    return isBehind || fairShare.isUsedUp ? this.hold(fairShare, 'tenant-turn') : null;
   }
 
   /** For a request that `waitOf` has passed, whose body is `bytes[from, to)`. */
@@ -217,7 +217,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   chargeWork(bytes: number): void {
     const { number } = this.caller.context.replica.turn;
     // Many connections with one request each cost mostly system calls.
-    this.account.turns.spend(number === this.turnNumber ? bytes : bytes + WRITE_COST_BYTES);
+    this.account.fairShare.spend(number === this.turnNumber ? bytes : bytes + WRITE_COST_BYTES);
     this.turnNumber = number;
   }
 
@@ -229,14 +229,14 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   /** The frame stage charges the work of encoding. A shared body costs only its sending. */
   chargeReply(kind: 'reads' | 'writes', bytes: number, sharedBytes: number): void {
     this.charge(kind, Math.floor((bytes + sharedBytes) / TOKEN_BYTES));
-    this.account.turns.spend(sharedBytes >>> 1);
+    this.account.fairShare.spend(sharedBytes >>> 1);
   }
 
   /** Whether the held connection, with so much input in a buffer of this size, may read more. */
   mayReadAhead(bytes: number, bufferBytes: number): boolean {
-    const { account, backlog } = this;
-    backlog.count(account, bufferBytes);
-    return backlog.mayGrow(account, bytes, this.waitsFor === account.turns);
+    const { account, heldRequests } = this;
+    heldRequests.count(account, bufferBytes);
+    return heldRequests.mayGrow(account, bytes, this.waitsFor === account.fairShare);
   }
 
   release(queue: WaitQueue | null, tokens: number): void {
@@ -246,7 +246,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     this.passTokens = tokens;
     this.input.wake();
     // A connection that back-pressure has stopped keeps its place for one request.
-    if (this.passTokens < tokens || queue === this.account.turns) this.pass = null;
+    if (this.passTokens < tokens || queue === this.account.fairShare) this.pass = null;
     this.passTokens = 1;
   }
 
@@ -257,7 +257,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
       this.report(waitsFor, 0, null);
     if (waitsFor === 'session' && account.sessions < account.tenant.sessions) this.release(null, 0);
     else if (waitsFor === 'session' && nowMs >= this.refuseAtMs) this.endSession();
-    else this.backlog.keepAlive(account, nowMs, stalledMs, this.input.receivedMs);
+    else this.heldRequests.keepAlive(account, nowMs, stalledMs, this.input.receivedMs);
   }
 
   private count(sign: 1 | -1): void {
@@ -396,7 +396,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
       check(!this.isHolding, 'a connection waits in one queue');
       const isDryRun =
         what instanceof GrowthThrottle ? what.isDryRun : this.account.tenant.isDryRun;
-      check(!isDryRun || what === this.account.turns, 'a dry run holds no request');
+      check(!isDryRun || what === this.account.fairShare, 'a dry run holds no request');
     }
     this.waitsFor = what;
     this.heldMs = nowMs;
@@ -410,7 +410,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     if (waitsFor === null) return;
     const { accounts } = this.caller.context;
     this.waitsFor = null;
-    this.backlog.count(this.account, 0);
+    this.heldRequests.count(this.account, 0);
     accounts.held.delete(this);
     if (waitsFor !== 'session') waitsFor.waiters.delete(this);
     if (waitsFor instanceof RateLimitQueue || (waitsFor instanceof GrowthThrottle && this.isSlowed))

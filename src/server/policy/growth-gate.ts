@@ -42,20 +42,20 @@ export class GrowthGate {
     this.charges = [];
     if (tenant === null || tenant.isOperator || context.accounts.throttles.isEmpty) return null;
     if (opcode !== Op.multi && !isNodeWrite(opcode)) return null;
-    const { places, dryRunPlaces } = tenant.policy;
+    const { trie, dryRunTrie } = tenant.policy;
     const body = new Reader(bytes.subarray(from, to));
     let found: Throttled | null = null;
-    for (const all of growthOf(caller, dryRunPlaces ?? places, opcode, body)) {
+    for (const all of growthOf(caller, dryRunTrie ?? trie, opcode, body)) {
       for (const throttle of context.accounts.throttles.of(all.limit.entry)) {
         const growth = all[throttle.resource];
         if (growth === 0) continue;
         throttle.measure();
         this.charges.push({ throttle, growth, lasting: all.lasting[throttle.resource] });
         if (growth < 0 || found?.throttle.isDryRun === false) continue;
-        const grower: GrowthSource = { session: this.session, newcomer: this.newcomer };
-        const verdict = throttle.judge(grower, growth, caller.pending.count === 0);
+        const source: GrowthSource = { session: this.session, newcomer: this.newcomer };
+        const verdict = throttle.judge(source, growth, caller.pending.count === 0);
         if (verdict === 'now' || (throttle.isDryRun && verdict === 'soon')) continue;
-        found = { throttle, rank: throttle.rankOf(grower, growth), isSlowed: verdict === 'slowed' };
+        found = { throttle, rank: throttle.rankOf(source, growth), isSlowed: verdict === 'slowed' };
       }
     }
     return found;

@@ -120,7 +120,7 @@ export class GrowthThrottle implements WaitQueue {
    * When a write may be submitted; `soon` is after writes in flight. Call `measure` first.
    * `isSettled`: the connection has no pending request.
    */
-  judge(grower: GrowthSource, growth: number, isSettled: boolean): 'now' | 'soon' | 'slowed' {
+  judge(source: GrowthSource, growth: number, isSettled: boolean): 'now' | 'soon' | 'slowed' {
     const { used, inFlight, ceiling } = this;
     // Apply refuses it, unless an earlier write of the connection makes room.
     if (used + growth > this.limit) return isSettled ? 'now' : 'soon';
@@ -130,7 +130,7 @@ export class GrowthThrottle implements WaitQueue {
     const servers = this.state.membership?.members.length ?? 0;
     if (inFlight > 0 && 2 * servers * inFlight > ceiling - used && !this.isDryRun) return 'soon';
     if (!this.isBeyond(growth)) return 'now';
-    const rank = this.rankOf(grower, growth);
+    const rank = this.rankOf(source, growth);
     // The write passes if `needed + growth` fits under the ceiling, where `needed` is the usage
     // plus what this session must leave free for others. That is as much as it has grown itself,
     // up to `reserve`. A session that has reached `reserve` counts from the recent peak instead of
@@ -163,9 +163,9 @@ export class GrowthThrottle implements WaitQueue {
   }
 
   /** Lets a command predict its delays; `subtree/delays.ts` repeats the rules of `judge`. */
-  allowanceOf(grower: GrowthSource): Allowance {
+  allowanceOf(source: GrowthSource): Allowance {
     const { threshold, ceiling, burst } = this;
-    const grown = Math.max(this.rankOf(grower, 1) - 1, 0);
+    const grown = Math.max(this.rankOf(source, 1) - 1, 0);
     return { threshold, ceiling, perSecond: 1_000 * this.perMs, burst, grown };
   }
 

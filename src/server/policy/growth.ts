@@ -57,12 +57,7 @@ export function forEachOperation(
  * Estimates from the local tree what a write adds to each limited subtree if it succeeds. While the
  * connection has earlier writes in flight, any create may succeed.
  */
-export function growthOf(
-  caller: Caller,
-  places: PolicyTrie,
-  opcode: number,
-  body: Reader,
-): Growth[] {
+export function growthOf(caller: Caller, trie: PolicyTrie, opcode: number, body: Reader): Growth[] {
   const { bytes } = body;
   const { tenant } = caller;
   const all: Growth[] = [];
@@ -71,7 +66,7 @@ export function growthOf(
     const { pathFrom: from, pathTo } = one;
     // With its suffix, /a becomes a sibling of /a.
     const to = one.isSequential ? Math.max(lastSlash(bytes, from, pathTo), from) : pathTo;
-    const { limits } = places.at(bytes, from, to);
+    const { limits } = trie.at(bytes, from, to);
     const needed = neededBy(one.opcode as NodeWriteOpcode);
     if (limits.length === 0 || tenant?.may(needed, bytes, from, to) === false) return;
     estimate ??= new GrowthEstimator(caller, bytes, opcode === Op.multi);

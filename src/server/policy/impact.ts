@@ -81,7 +81,7 @@ function lostSubtrees({ all }: LostPermissions, { state }: ServerView): string[]
 function* lostUse(caller: Caller, losses: LostPermissions, tenant: Tenant): Work<string | null> {
   const { state, subscriptions, replica } = caller.context;
   const isHidden = (path: string): boolean =>
-    (losses.at(path) & Perm.read) !== 0 && !tenant.policy.places.of(path).allows(tenant, SEE);
+    (losses.at(path) & Perm.read) !== 0 && !tenant.policy.trie.of(path).allows(tenant, SEE);
   let count = 0;
   for (const { path } of replica.watches.table.watchesOf(caller)) {
     if (isHidden(path)) return path;

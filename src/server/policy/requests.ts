@@ -145,16 +145,16 @@ function subtreeRules(
   path: string,
 ): SubtreeRules | null {
   const { tree } = context.state;
-  const { places, entries } = tenant.policy;
-  const place = places.of(path);
-  if (!place.allows(tenant, SEE)) return null;
+  const { trie, entries } = tenant.policy;
+  const trieNode = trie.of(path);
+  if (!trieNode.allows(tenant, SEE)) return null;
   const isSeen = (entry: string): boolean => tenant.seesPath(entry);
-  const forbidsDelete = !place.allowsThroughout(tenant, Perm.delete);
-  const hidesZnodes = !place.allowsThroughout(tenant, Perm.read);
+  const forbidsDelete = !trieNode.allowsThroughout(tenant, Perm.delete);
+  const hidesZnodes = !trieNode.allowsThroughout(tenant, Perm.read);
   // Where the caller may neither read nor delete, the answer would show whether znodes exist.
   const protector =
-    forbidsDelete && hidesZnodes ? null : protectorIn(tree, findPath(tree, path), place);
-  const writes = writeRules(tenant, tree, place);
+    forbidsDelete && hidesZnodes ? null : protectorIn(tree, findPath(tree, path), trieNode);
+  const writes = writeRules(tenant, tree, trieNode);
   return {
     forbidsDelete,
     protectedBy: protector === null || isSeen(protector) ? protector : path,

@@ -44,7 +44,7 @@ function* closeRevoked(callers: readonly Caller[], before: Policy | null, policy
     const tenant = policy.tenantOf(caller.identities);
     const losses = cache.of(before?.tenantOf(caller.identities) ?? null, tenant);
     if (!(yield* mustReadAgain(caller, losses)) || caller.phase !== 'ready') continue;
-    caller.context.refusals.log(
+    caller.context.rejectionLog.log(
       REVOKED,
       caller.remoteAddress,
       { tenant: tenant.name },

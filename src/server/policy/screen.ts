@@ -6,7 +6,7 @@ import type { ApplyOutcome } from '../../state/outcome.ts';
 import { neededBy } from '../../state/policy/writes.ts';
 import type { TrialFailure } from '../../state/trial.ts';
 import type { WriteRequest } from '../../state/write-request.ts';
-import type { Caller, Screen } from '../caller.ts';
+import type { Caller, Precheck } from '../caller.ts';
 import type { WriteReply } from '../replies.ts';
 import type { ConnectionWait } from '../waits.ts';
 import { forEachOperation, growthOf } from './growth.ts';
@@ -22,7 +22,7 @@ export const PRECHECK_BARRIER = -1;
  * waits for the connection's earlier writes and for a read index, since either may bring the
  * permission. If it still fails then, that failure is as valid as one at apply.
  */
-export class WritePrecheck implements Screen {
+export class WritePrecheck implements Precheck {
   /** Of the connection's oldest pending write, which is a rejection in the log. */
   private failure: TrialFailure | null = null;
   private readonly caller: Caller;
@@ -94,7 +94,7 @@ function mayBeRefused(caller: Caller, opcode: number, body: Reader): boolean {
   if (isDenied || !isWellFormed) return true;
   const { tenant, context } = caller;
   if (tenant === null || tenant.isOperator) return false;
-  return growthOf(caller, tenant.policy.places, opcode, body).some(({ limit, znodes, bytes }) => {
+  return growthOf(caller, tenant.policy.trie, opcode, body).some(({ limit, znodes, bytes }) => {
     const used = pathUsage(context.state.tree, limit.entry);
     return (
       (znodes > 0 && used.znodes + znodes > limit.znodes) ||
@@ -110,12 +110,12 @@ function denies(caller: Caller, one: WriteRequest, bytes: Uint8Array): boolean {
   const needed = neededBy(one.opcode as NodeWriteOpcode);
   const parentEnd = Math.max(lastSlash(bytes, from, to), from);
   if (tenant !== null) {
-    const place = tenant.policy.places.at(bytes, from, to);
-    if (!place.allows(tenant, needed)) return true;
-    if (needed === Perm.delete && place.protectedBy !== null) return true;
+    const trieNode = tenant.policy.trie.at(bytes, from, to);
+    if (!trieNode.allows(tenant, needed)) return true;
+    if (needed === Perm.delete && trieNode.protectedBy !== null) return true;
     if (
       one.isSequential &&
-      !tenant.policy.places.at(bytes, from, parentEnd).below.allows(tenant, needed)
+      !tenant.policy.trie.at(bytes, from, parentEnd).below.allows(tenant, needed)
     )
       return true;
   }

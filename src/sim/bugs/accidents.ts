@@ -16,7 +16,7 @@ export const ACCIDENT_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'cluster/admission/address-book.ts',
-        'if (memory.trustsLog) return members;',
+        'if (peerNotes.trustsLog) return members;',
         'return members;',
       ),
     ],

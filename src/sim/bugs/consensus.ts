@@ -20,10 +20,10 @@ const MEMBERS_CHANGE = {
 const SLOT_BY_SLOT = `
     {
       const after = this.decidedBefore;
-      const own = core.slots.slice(after + 1, Number.POSITIVE_INFINITY);
+      const own = core.log.slice(after + 1, Number.POSITIVE_INFINITY);
       const logs = [own, ...[...promises.values()].map(({ entries }) => entries)];
       const mixed = [];
-      let previous = core.slots.hashAt(after);
+      let previous = core.log.hashAt(after);
       for (let slot = after + 1; ; slot++) {
         const found = logs.flatMap((log) => log[slot - after - 1] ?? []);
         const [top] = found.sort((a, b) => b.round - a.round);
@@ -55,7 +55,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
       edit(
         'paxos/acceptor.ts',
         'const withEntries = isAhead && !isCorrupt;',
-        'const withEntries = !isCorrupt && message.decided >= slots.baseSlot;',
+        'const withEntries = !isCorrupt && message.decided >= log.baseSlot;',
       ),
     ],
     faultEdits: DEEP_PIPELINE,
@@ -107,7 +107,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
     layer,
     breaks: 'a log has no gaps',
     edits: [
-      edit('paxos/paxos.ts', 'if (!core.slots.agreesWith(after)) return false;', ''),
+      edit('paxos/paxos.ts', 'if (!core.log.agreesWith(after)) return false;', ''),
       edit('cluster/catch-up/fetcher.ts', 'this.frames, slot + 1,', 'this.frames, slot + 2,'),
     ],
     focus: { ...LEADERS_CHANGE, ...LITTLE_MEMORY },
@@ -148,7 +148,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
       edit(
         'paxos/leader.ts',
         'return this.core.isAcceptedDurable ? this.core.durable : 0;',
-        'return this.core.slots.lastSlot;',
+        'return this.core.log.lastSlot;',
       ),
     ],
     focus: { ...TAKING_TURNS, faults: ['takingTurns', 'slowDisk', 'powerOff'] },
@@ -202,8 +202,8 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'paxos/core.ts',
-        'return Math.min(chosen, this.slots.lastSlot, (stopSign ?? Number.POSITIVE_INFINITY) - 1);',
-        'return Math.min(this.slots.lastSlot, (stopSign ?? Number.POSITIVE_INFINITY) - 1);',
+        'return Math.min(chosen, this.log.lastSlot, (stopSign ?? Number.POSITIVE_INFINITY) - 1);',
+        'return Math.min(this.log.lastSlot, (stopSign ?? Number.POSITIVE_INFINITY) - 1);',
       ),
     ],
     focus: { ...TAKING_TURNS, faults: ['takingTurns', 'kill'] },

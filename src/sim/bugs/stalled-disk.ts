@@ -44,8 +44,8 @@ export const STALLED_DISK_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'paxos/core.ts',
-        'const { slots, stored } = this;',
-        'const { slots, delivered: stored } = this;',
+        'const { log, stored } = this;',
+        'const { log, delivered: stored } = this;',
       ),
     ],
     focus: { ...STALLS, ...LITTLE_MEMORY },

@@ -49,7 +49,7 @@ export const TENANT_BUGS: readonly PlantedBug[] = [
     name: 'a listing shows the names that the policy hides',
     layer: 'server',
     breaks: 'no read reveals a forbidden path',
-    edits: [edit('state/query.ts', 'place?.hidesChildren(tenant) === true', 'false')],
+    edits: [edit('state/query.ts', 'trieNode?.hidesChildren(tenant) === true', 'false')],
     focus,
   },
   {

@@ -69,7 +69,7 @@ class LineageReplay {
     },
     leave: (server) => this.leave(this.servers[server]),
     elect: () => this.elect(),
-    follow: (server) => this.servers[server].lineage?.own.noteLeader(),
+    follow: (server) => this.servers[server].lineage?.localHistory.noteLeader(),
     depose: () => {
       this.old.hasLeader = false;
       this.clock.advance(ELECTION_MS);

@@ -28,7 +28,7 @@ function replaceGetter(type: Any, name: string, get: (self: Any) => unknown) {
 /** Switches each rule of the models off in the real code. */
 export const SWITCH_OFF: Record<string, () => void> = {
   BEST_LOG: () => {
-    replace(Acceptor, 'isAheadOf', ({ core }, _, { last }) => core.slots.lastSlot > last);
+    replace(Acceptor, 'isAheadOf', ({ core }, _, { last }) => core.log.lastSlot > last);
     replace(Election, 'onPromise', ({ core }, old, from, promise) =>
       old(from, { ...promise, accepted: core.accepted }),
     );
@@ -37,7 +37,7 @@ export const SWITCH_OFF: Record<string, () => void> = {
     replace(Acceptor, 'onAcceptSync', (_, old, from, chunk) =>
       old(from, { ...chunk, isLast: true }),
     ),
-  DURABLE_VOTE: () => replace(Leader, 'ownVote', ({ core }) => core.slots.lastSlot),
+  DURABLE_VOTE: () => replace(Leader, 'ownVote', ({ core }) => core.log.lastSlot),
   READ_INDEX: () => replaceGetter(Leader, 'readIndex', ({ core }) => core.decided),
   ENDORSER_DECIDES: () => replace(Leader, 'decidesWith', () => true),
   MARKED_ENDORSEMENT: () =>

@@ -29,7 +29,7 @@ export function configurationOf(
 export class ModelServer {
   readonly id: number;
   storage: StableStorage;
-  memory = emptyMemory();
+  peerNotes = emptyMemory();
   /** Writes stay in flight while this is set. */
   isDiskSlow = false;
   paxos!: Paxos;
@@ -45,7 +45,7 @@ export class ModelServer {
 
   /** Starts a process on what the disk has, without the writes that were in flight. */
   start(): void {
-    const { id, storage, memory } = this;
+    const { id, storage, peerNotes } = this;
     const { state, entries, isCorrupt } = storage;
     storage.queue.length = this.writesDurable = 0;
     this.isDiskSlow = false;
@@ -57,8 +57,8 @@ export class ModelServer {
     paxos.learn(decided, [], decided.hash);
     for (const learner of [3, 4]) paxos.addLearner(learner);
     this.paxos = paxos;
-    this.rollbacks = new RollbackDetector({ paxos, memory, logger, forceSync: true });
-    this.startState = new StartupWatermarks(() => memory);
+    this.rollbacks = new RollbackDetector({ paxos, peerNotes, logger, forceSync: true });
+    this.startState = new StartupWatermarks(() => peerNotes);
     this.startState.begin(paxos.extent);
   }
 
@@ -68,7 +68,7 @@ export class ModelServer {
     const copy = Object.assign(Object.create(StableStorage.prototype), this.storage, { entries });
     return () => {
       this.storage = copy;
-      this.memory = emptyMemory();
+      this.peerNotes = emptyMemory();
     };
   }
 

@@ -44,7 +44,7 @@ function setPolicy(
   const call = new Call(Op.setPolicy, '', () => undefined);
   call.body = body.written();
   // biome-ignore lint/complexity/useLiteralKeys: raw requests are not part of the public client
-  return zk['engine'].submit(call, {});
+  return zk['driver'].submit(call, {});
 }
 
 const flood = (zk: Client) => Array.from({ length: 60 }, () => zk.exists('/'));

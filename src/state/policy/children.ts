@@ -7,8 +7,13 @@ import { findPath } from './subtrees.ts';
 import { type PolicyTrieNode, SEE } from './trie-node.ts';
 
 /** The children that have a place of their own, and that the tenant may or may not see. */
-function namedChildren(tree: Tree, place: PolicyTrieNode, tenant: Tenant, isSeen: boolean): Row[] {
-  return place.children
+function namedChildren(
+  tree: Tree,
+  trieNode: PolicyTrieNode,
+  tenant: Tenant,
+  isSeen: boolean,
+): Row[] {
+  return trieNode.children
     .filter((child) => child.allows(tenant, SEE) === isSeen)
     .map(({ path }) => findPath(tree, path))
     .filter((row) => row !== 0);
@@ -18,14 +23,16 @@ function namedChildren(tree: Tree, place: PolicyTrieNode, tenant: Tenant, isSeen
 export function visibleChildren(
   tree: Tree,
   parent: Row,
-  place: PolicyTrieNode,
+  trieNode: PolicyTrieNode,
   tenant: Tenant,
 ): Row[] {
   // The parent may have millions of children that the reply will not pay for.
-  if (!place.below.allows(tenant, Perm.read)) {
-    return namedChildren(tree, place, tenant, true).sort((a, b) => tree.czxid(a) - tree.czxid(b));
+  if (!trieNode.below.allows(tenant, Perm.read)) {
+    return namedChildren(tree, trieNode, tenant, true).sort(
+      (a, b) => tree.czxid(a) - tree.czxid(b),
+    );
   }
-  const hidden = new Set(namedChildren(tree, place, tenant, false));
+  const hidden = new Set(namedChildren(tree, trieNode, tenant, false));
   const rows: Row[] = [];
   for (let row = tree.firstChild(parent); row !== 0; row = tree.nextSibling(row)) {
     if (!hidden.has(row)) rows.push(row);
@@ -36,12 +43,12 @@ export function visibleChildren(
 export function visibleCount(
   tree: Tree,
   parent: Row,
-  place: PolicyTrieNode,
+  trieNode: PolicyTrieNode,
   tenant: Tenant,
 ): number {
-  return place.below.allows(tenant, Perm.read)
-    ? tree.childCount(parent) - namedChildren(tree, place, tenant, false).length
-    : namedChildren(tree, place, tenant, true).length;
+  return trieNode.below.allows(tenant, Perm.read)
+    ? tree.childCount(parent) - namedChildren(tree, trieNode, tenant, false).length
+    : namedChildren(tree, trieNode, tenant, true).length;
 }
 
 /** As a jute vector of strings. */

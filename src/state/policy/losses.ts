@@ -22,7 +22,7 @@ export class LostPermissions {
   constructor(before: Tenant | null, after: Tenant) {
     this.before = before;
     this.after = after;
-    const paths = new Set([...(before?.policy.places.paths ?? []), ...after.policy.places.paths]);
+    const paths = new Set([...(before?.policy.trie.paths ?? []), ...after.policy.trie.paths]);
     this.all = [...paths].flatMap((path) => this.lossAt(path) ?? []);
     for (const { path, perms } of this.all) {
       if ((perms & Perm.read) === 0) continue;
@@ -39,7 +39,7 @@ export class LostPermissions {
 
   /** The `Perm` bits lost at one znode. */
   at(path: string): number {
-    return this.lost(this.before?.policy.places.of(path), this.after.policy.places.of(path));
+    return this.lost(this.before?.policy.trie.of(path), this.after.policy.trie.of(path));
   }
 
   /** Whether it can no longer read the znode, or one below it. */
@@ -49,13 +49,13 @@ export class LostPermissions {
 
   /** Whether the new policy leaves it nothing outside the system paths. */
   get isTotal(): boolean {
-    const { root } = this.after.policy.places;
+    const { root } = this.after.policy.trie;
     return !root.allows(this.after, Perm.all | SEE);
   }
 
   private lossAt(path: string): Loss | null {
-    const was = this.before?.policy.places.of(path);
-    const now = this.after.policy.places.of(path);
+    const was = this.before?.policy.trie.of(path);
+    const now = this.after.policy.trie.of(path);
     const perms = this.lost(was, now) | this.lost(was?.below, now.below);
     return perms === 0 ? null : { path, perms, wasGranted: (was?.access ?? null) !== null };
   }

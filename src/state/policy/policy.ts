@@ -52,17 +52,17 @@ export class Tenant implements Grantee {
 
   /** Whether it has any of the permissions at the path `bytes[from, to)`. Counts no refusal. */
   may(perms: number, bytes: Uint8Array, from: number, to: number): boolean {
-    return this.policy.places.at(bytes, from, to).allows(this, perms);
+    return this.policy.trie.at(bytes, from, to).allows(this, perms);
   }
 
   /** Whether a listing would show it the path. */
   seesPath(path: string): boolean {
-    return this.policy.places.of(path).allows(this, SEE);
+    return this.policy.trie.of(path).allows(this, SEE);
   }
 
   /** Whether it may read every path, as a monitoring system may. */
   get readsEverything(): boolean {
-    return this.policy.places.root.allowsThroughout(this, Perm.read);
+    return this.policy.trie.root.allowsThroughout(this, Perm.read);
   }
 
   /** Whether it may see the sessions and addresses of a tenant; null: of an unknown one. */
@@ -82,10 +82,10 @@ export class Policy {
   /** By index: the document's, then `default` unless the document has it, then the operator. */
   readonly tenants: readonly Tenant[];
   /** The entries that are enforced. */
-  readonly places: PolicyTrie;
+  readonly trie: PolicyTrie;
   /** All entries, as if none were a dry run. Null if none is. */
-  readonly dryRunPlaces: PolicyTrie | null;
-  private readonly members = new TenantMatcher();
+  readonly dryRunTrie: PolicyTrie | null;
+  private readonly matcher = new TenantMatcher();
   private readonly defaultTenant: Tenant;
   private readonly known = new WeakMap<Identities, Tenant>();
 
@@ -106,12 +106,12 @@ export class Policy {
     this.tenants = entries.map((entry, index) => new Tenant(this, index, entry));
     this.defaultTenant = this.tenants.find(({ isDefault }) => isDefault) as Tenant;
     for (const [index, { members = [] }] of entries.entries()) {
-      for (const member of members) this.members.add(member, index);
+      for (const member of members) this.matcher.add(member, index);
     }
     const paths = Object.entries(document.paths);
     const enforced = paths.filter(([, { dryRun }]) => !dryRun);
-    this.places = new PolicyTrie(new Map(enforced), entries.length);
-    this.dryRunPlaces =
+    this.trie = new PolicyTrie(new Map(enforced), entries.length);
+    this.dryRunTrie =
       enforced.length === paths.length ? null : new PolicyTrie(new Map(paths), entries.length);
   }
 
@@ -119,7 +119,7 @@ export class Policy {
     let tenant = this.known.get(identities);
     if (tenant === undefined) {
       const isOperator = identities.isSuper || identities.isLocal;
-      const index = isOperator ? this.tenants.length - 1 : this.members.indexOf(identities);
+      const index = isOperator ? this.tenants.length - 1 : this.matcher.indexOf(identities);
       tenant = this.tenants[index] ?? this.defaultTenant;
       this.known.set(identities, tenant);
     }

@@ -42,8 +42,8 @@ export function pathText(bytes: Uint8Array, from: number, to: number): string {
 }
 
 /** The entry to name for a refusal of access. The system paths have rules without an entry. */
-export function accessEntry(place: PolicyTrieNode): string {
-  return (place.quotaOf?.access ?? place.access)?.entry ?? '/';
+export function accessEntry(trieNode: PolicyTrieNode): string {
+  return (trieNode.quotaOf?.access ?? trieNode.access)?.entry ?? '/';
 }
 
 /**
@@ -58,11 +58,11 @@ export function admit(
   to: number,
   sink: RefusalSink,
 ): PolicyTrieNode | null {
-  const { places, dryRunPlaces } = tenant.policy;
-  const place = places.at(bytes, from, to);
-  const isAllowed = place.allows(tenant, perms);
-  if (isAllowed && dryRunPlaces === null) return place;
-  const deciding = isAllowed ? (dryRunPlaces?.at(bytes, from, to) ?? place) : place;
+  const { trie, dryRunTrie } = tenant.policy;
+  const trieNode = trie.at(bytes, from, to);
+  const isAllowed = trieNode.allows(tenant, perms);
+  if (isAllowed && dryRunTrie === null) return trieNode;
+  const deciding = isAllowed ? (dryRunTrie?.at(bytes, from, to) ?? trieNode) : trieNode;
   if (!deciding.allows(tenant, perms)) {
     const entry = accessEntry(deciding);
     const path = pathText(bytes, from, to);
@@ -75,5 +75,5 @@ export function admit(
       perms,
     });
   }
-  return isAllowed ? place : null;
+  return isAllowed ? trieNode : null;
 }

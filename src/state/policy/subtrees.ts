@@ -31,18 +31,18 @@ export function isPersistent(tree: Tree, row: Row): boolean {
  * The entry that protects a persistent znode at or below `top`, whose place is given; or null. To
  * bound the time, a protected subtree too large for one recursive delete counts as having one.
  */
-export function protectorIn(tree: Tree, top: Row, place: PolicyTrieNode): string | null {
+export function protectorIn(tree: Tree, top: Row, trieNode: PolicyTrieNode): string | null {
   if (top === 0) return null;
-  if (place.protectedBy === null) {
-    for (const child of place.children) {
+  if (trieNode.protectedBy === null) {
+    for (const child of trieNode.children) {
       const entry = protectorIn(tree, findPath(tree, child.path), child);
       if (entry !== null) return entry;
     }
     return null;
   }
-  if (znodesIn(tree, top) > RECURSIVE_DELETE_ZNODES_MAX) return place.protectedBy;
+  if (znodesIn(tree, top) > RECURSIVE_DELETE_ZNODES_MAX) return trieNode.protectedBy;
   for (let row = top; row !== 0; row = nextInPreorder(tree, row, top)) {
-    if (isPersistent(tree, row)) return place.protectedBy;
+    if (isPersistent(tree, row)) return trieNode.protectedBy;
   }
   return null;
 }

@@ -140,8 +140,8 @@ export class PolicyTrieNode {
   }
 
   private compute(tenant: Grantee): number {
-    const isSeen = (place: PolicyTrieNode): boolean =>
-      (place.permsOf(tenant) & Perm.read) !== 0 || place.leadsToGrant(tenant);
+    const isSeen = (trieNode: PolicyTrieNode): boolean =>
+      (trieNode.permsOf(tenant) & Perm.read) !== 0 || trieNode.leadsToGrant(tenant);
     const bits =
       COMPUTED |
       this.permsOf(tenant) |

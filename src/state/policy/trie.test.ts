@@ -10,9 +10,9 @@ it('finds the same entry for a path whatever it looked up before', () => {
   for (const path of PATHS) {
     const expected = newPlaces().of(path).access?.entry;
     for (const before of PATHS) {
-      const places = newPlaces();
-      places.of(before);
-      expect(places.of(path).access?.entry, `${path} after ${before}`).toBe(expected);
+      const trie = newPlaces();
+      trie.of(before);
+      expect(trie.of(path).access?.entry, `${path} after ${before}`).toBe(expected);
     }
   }
 });

@@ -53,17 +53,17 @@ export class PolicyTrie {
   }
 
   private walk(bytes: Uint8Array, from: number, to: number): PolicyTrieNode {
-    let place = this.root;
-    if (to - from <= 1) return place;
-    for (let at = from; at < to && !place.isLeaf; ) {
+    let trieNode = this.root;
+    if (to - from <= 1) return trieNode;
+    for (let at = from; at < to && !trieNode.isLeaf; ) {
       let end = at + 1;
       while (end < to && bytes[end] !== SLASH) end++;
-      const { below } = place;
-      place = place.child(bytes, at + 1, end);
-      if (place !== below && place.isLeaf) this.recent = place;
+      const { below } = trieNode;
+      trieNode = trieNode.child(bytes, at + 1, end);
+      if (trieNode !== below && trieNode.isLeaf) this.recent = trieNode;
       at = end;
     }
-    return place;
+    return trieNode;
   }
 
   of(path: string): PolicyTrieNode {
@@ -88,40 +88,40 @@ export class PolicyTrie {
   }
 
   private make(path: string): PolicyTrieNode {
-    let place = this.byPath.get(path);
-    if (place !== undefined) return place;
-    place = new PolicyTrieNode(path, this.tenantCount);
-    this.byPath.set(path, place);
-    this.make(parentPath(path)).add(place);
-    return place;
+    let trieNode = this.byPath.get(path);
+    if (trieNode !== undefined) return trieNode;
+    trieNode = new PolicyTrieNode(path, this.tenantCount);
+    this.byPath.set(path, trieNode);
+    this.make(parentPath(path)).add(trieNode);
+    return trieNode;
   }
 
   private fill(
-    place: PolicyTrieNode,
+    trieNode: PolicyTrieNode,
     parent: PolicyTrieNode,
     depth: number,
     entries: ReadonlyMap<string, PathEntry>,
   ): void {
-    const { path } = place;
+    const { path } = trieNode;
     const { access, protect, znodes = NO_LIMIT, bytes = NO_LIMIT } = entries.get(path) ?? {};
-    inherit(place, parent);
-    place.isSystem = isSystemSubtree(path);
+    inherit(trieNode, parent);
+    trieNode.isSystem = isSystemSubtree(path);
     if (access !== undefined) {
       const grants = Object.entries(access).map(
         ([name, text]) => [name, permsOfLetters(text)] as const,
       );
-      place.access = { entry: path, isSystem: place.isSystem, grants: new Map(grants) };
+      trieNode.access = { entry: path, isSystem: trieNode.isSystem, grants: new Map(grants) };
     }
-    if (protect) place.protectedBy ??= path;
+    if (protect) trieNode.protectedBy ??= path;
     if (znodes !== NO_LIMIT || bytes !== NO_LIMIT) {
-      place.limits = [{ entry: path, depth, znodes, bytes }, ...parent.limits];
+      trieNode.limits = [{ entry: path, depth, znodes, bytes }, ...parent.limits];
     }
-    place.isPublic = PUBLIC_ZNODES.includes(path) || isWithin(path, KEEPER);
-    if (place.children.length > 0 || PUBLIC_ZNODES.includes(path) || path === QUOTAS) {
-      place.below = new PolicyTrieNode(childPath(path, '*'), this.tenantCount);
-      inherit(place.below, place);
+    trieNode.isPublic = PUBLIC_ZNODES.includes(path) || isWithin(path, KEEPER);
+    if (trieNode.children.length > 0 || PUBLIC_ZNODES.includes(path) || path === QUOTAS) {
+      trieNode.below = new PolicyTrieNode(childPath(path, '*'), this.tenantCount);
+      inherit(trieNode.below, trieNode);
     }
-    for (const child of place.children) this.fill(child, place, depth + 1, entries);
+    for (const child of trieNode.children) this.fill(child, trieNode, depth + 1, entries);
   }
 
   /** Ties the places below `quota` to those below `target`. */
@@ -140,10 +140,10 @@ function isAtOrBelow(top: Uint8Array, bytes: Uint8Array, from: number, to: numbe
   return equalBytes(top, 0, bytes, from, top.length);
 }
 
-function inherit(place: PolicyTrieNode, parent: PolicyTrieNode): void {
-  place.access = parent.access;
-  place.protectedBy = parent.protectedBy;
-  place.limits = parent.limits;
-  place.isSystem = parent.isSystem;
-  place.isPublic = isWithin(parent.path, KEEPER);
+function inherit(trieNode: PolicyTrieNode, parent: PolicyTrieNode): void {
+  trieNode.access = parent.access;
+  trieNode.protectedBy = parent.protectedBy;
+  trieNode.limits = parent.limits;
+  trieNode.isSystem = parent.isSystem;
+  trieNode.isPublic = isWithin(parent.path, KEEPER);
 }

@@ -11,13 +11,13 @@ const PERMS = [Perm.create, Perm.delete, Perm.read, Perm.write, Perm.admin];
 export function writeRules(tenant: Tenant, tree: Tree, top: PolicyTrieNode): WriteRules {
   const limits = new Map<string, SizeLimit>();
   const places = [top];
-  for (const place of places) {
-    for (const child of place.children) if (child.allows(tenant, SEE)) places.push(child);
+  for (const trieNode of places) {
+    for (const child of trieNode.children) if (child.allows(tenant, SEE)) places.push(child);
     // A shared limit's usage includes other tenants' znodes. A writer could measure it anyway.
-    const mayFill = place.allows(tenant, Perm.create | Perm.write);
-    for (const limit of place.limits) {
+    const mayFill = trieNode.allows(tenant, Perm.create | Perm.write);
+    for (const limit of trieNode.limits) {
       if (limits.has(limit.entry)) continue;
-      if (mayFill || tenant.policy.places.of(limit.entry).allows(tenant, Perm.read))
+      if (mayFill || tenant.policy.trie.of(limit.entry).allows(tenant, Perm.read))
         limits.set(limit.entry, limit);
     }
   }

@@ -80,62 +80,63 @@ export function neededBy(opcode: NodeWriteOpcode): number {
  * znode exists. NodeExists answers a create that only makes sure of an ancestor.
  */
 export function checkPolicy(c: ApplyContext, policy: Policy): number {
-  const error = checkPlaces(c, policy, policy.places);
-  if (error === Err.ok && policy.dryRunPlaces !== null) checkPlaces(c, policy, policy.dryRunPlaces);
+  const error = checkPlaces(c, policy, policy.trie);
+  if (error === Err.ok && policy.dryRunTrie !== null) checkPlaces(c, policy, policy.dryRunTrie);
   return error;
 }
 
-function checkPlaces(c: ApplyContext, policy: Policy, places: PolicyTrie): number {
+function checkPlaces(c: ApplyContext, policy: Policy, trie: PolicyTrie): number {
   const { tree, request } = c;
   const { pathFrom: from, pathTo: to } = request;
   const opcode = request.opcode as NodeWriteOpcode;
   const needed = neededBy(opcode);
-  const place = request.isSequential ? sequentialPlace(c, places) : places.at(c.bytes, from, to);
-  if (places === policy.places) c.place = place;
+  const trieNode = request.isSequential ? sequentialPlace(c, trie) : trie.at(c.bytes, from, to);
+  if (trie === policy.trie) c.trieNode = trieNode;
   const tenant = c.tenant(policy);
   const isRecursive = opcode === Op.removeRecursive;
   let isAllowed: boolean;
-  if (isRecursive) isAllowed = place.allowsThroughout(tenant, needed);
+  if (isRecursive) isAllowed = trieNode.allowsThroughout(tenant, needed);
   else if (opcode === Op.guard) {
-    isAllowed = [Perm.admin, Perm.create].some((one) => place.allowsThroughout(tenant, one));
+    isAllowed = [Perm.admin, Perm.create].some((one) => trieNode.allowsThroughout(tenant, one));
   } else {
     opcode satisfies SingleWriteOpcode;
     const writesData = opcode === Op.setExact && request.hasData;
-    isAllowed = place.allows(tenant, needed) && (!writesData || place.allows(tenant, Perm.write));
+    isAllowed =
+      trieNode.allows(tenant, needed) && (!writesData || trieNode.allows(tenant, Perm.write));
   }
   if (!isAllowed) {
-    if (needed === Perm.create && !request.isSequential && place.allows(tenant, SEE)) {
+    if (needed === Perm.create && !request.isSequential && trieNode.allows(tenant, SEE)) {
       const row = c.find(from, to);
       if (row !== 0 && c.allows(row, Perm.read)) return Err.nodeExists;
     }
-    report(c, policy, places, accessEntry(place), 'access');
+    report(c, policy, trie, accessEntry(trieNode), 'access');
     return Err.noAuth;
   }
-  if (needed !== Perm.delete || (place.protectedBy === null && !isRecursive)) return Err.ok;
+  if (needed !== Perm.delete || (trieNode.protectedBy === null && !isRecursive)) return Err.ok;
   const row = c.find(from, to);
   const isProtected = row !== 0 && isPersistent(tree, row);
   const entry = isRecursive
-    ? protectorIn(tree, row, place)
+    ? protectorIn(tree, row, trieNode)
     : isProtected
-      ? place.protectedBy
+      ? trieNode.protectedBy
       : null;
   if (entry === null) return Err.ok;
-  report(c, policy, places, entry, 'protect');
+  report(c, policy, trie, entry, 'protect');
   return Err.noAuth;
 }
 
 /** The suffix is part of the name: a sequential create of `/kafka` makes a sibling of `/kafka`. */
-function sequentialPlace(c: ApplyContext, places: PolicyTrie): PolicyTrieNode {
+function sequentialPlace(c: ApplyContext, trie: PolicyTrie): PolicyTrieNode {
   const { bytes, path } = c;
   const { pathFrom: from, pathTo: to } = c.request;
   const slash = Math.max(lastSlash(bytes, from, to), from);
-  const place = places.at(bytes, from, slash);
-  if (place.isLeaf) return place;
+  const trieNode = trie.at(bytes, from, slash);
+  if (trieNode.isLeaf) return trieNode;
   const parent = c.find(from, slash);
   path.clear();
   path.raw(bytes, from, to);
   writeSequence(path, parent === 0 ? 0 : c.tree.cversion(parent));
-  return places.at(path.bytes, 0, path.at);
+  return trie.at(path.bytes, 0, path.at);
 }
 
 /**
@@ -155,8 +156,8 @@ export function checkSize(
   if (policy === null || bytes <= 0) return Err.ok;
   const tenant = c.tenant(policy);
   if (tenant.isOperator) return Err.ok;
-  const { places, dryRunPlaces: dry } = policy;
-  if (exceeds(c, policy, places, c.place as PolicyTrieNode, row, znodes, bytes)) {
+  const { trie, dryRunTrie: dry } = policy;
+  if (exceeds(c, policy, trie, c.trieNode as PolicyTrieNode, row, znodes, bytes)) {
     return tenant.limitError;
   }
   if (dry !== null) exceeds(c, policy, dry, dry.at(path, from, to), row, znodes, bytes);
@@ -166,7 +167,7 @@ export function checkSize(
 function exceeds(
   c: ApplyContext,
   policy: Policy,
-  places: PolicyTrie,
+  trie: PolicyTrie,
   { limits }: PolicyTrieNode,
   row: Row,
   znodes: number,
@@ -183,7 +184,7 @@ function exceeds(
     const top = depth === limit.depth ? at : 0;
     const isTooMany = znodes > 0 && znodesIn(tree, top) + znodes > limit.znodes;
     if (isTooMany || bytesIn(tree, top) + bytes > limit.bytes) {
-      report(c, policy, places, limit.entry, isTooMany ? 'znodes' : 'bytes');
+      report(c, policy, trie, limit.entry, isTooMany ? 'znodes' : 'bytes');
       return true;
     }
   }
@@ -193,12 +194,12 @@ function exceeds(
 function report(
   c: ApplyContext,
   policy: Policy,
-  places: PolicyTrie,
+  trie: PolicyTrie,
   entry: string,
   reason: PolicyRefusal['reason'],
 ): void {
   const path = pathText(c.bytes, c.request.pathFrom, c.request.pathTo);
-  const isDryRun = places !== policy.places;
+  const isDryRun = trie !== policy.trie;
   const perms = reason === 'access' ? neededBy(c.request.opcode as NodeWriteOpcode) : 0;
   c.outcome.refused({ tenant: c.tenant(policy).name, entry, reason, isDryRun, path, perms });
 }

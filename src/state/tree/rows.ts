@@ -64,7 +64,7 @@ export class ZnodeRows {
   private savedFlags = 0;
   readonly undo: SavedRowCopies = new SavedRowCopies();
   undoing = false;
-  readonly snapshotSaves: SavedRowCopies = new SavedRowCopies();
+  readonly snapshotCopies: SavedRowCopies = new SavedRowCopies();
   /**
    * Rows in [snapshotCursor, snapshotEnd) are yet to be copied, as they were when the snapshot
    * began.
@@ -90,7 +90,7 @@ export class ZnodeRows {
       this.extras.bytesUsed +
       this.sizes.bytesUsed +
       this.undo.bytesUsed +
-      this.snapshotSaves.bytesUsed +
+      this.snapshotCopies.bytesUsed +
       this.snapshotHeads.byteLength
     );
   }
@@ -233,7 +233,7 @@ export class ZnodeRows {
     if (row >= this.snapshotCursor && row < this.snapshotEnd && (flags & FLAG_SNAPSHOT) === 0) {
       const chunk = row >>> ROWS_PER_CHUNK_LOG2;
       const link = this.snapshotHeads[chunk] as number;
-      this.snapshotHeads[chunk] = this.addSave(this.snapshotSaves, row, link, ints, at);
+      this.snapshotHeads[chunk] = this.addSave(this.snapshotCopies, row, link, ints, at);
       saved |= FLAG_SNAPSHOT;
     }
     if (this.undoing && (flags & FLAG_UNDO) === 0) {
@@ -244,15 +244,15 @@ export class ZnodeRows {
   }
 
   private addSave(
-    saves: SavedRowCopies,
+    copies: SavedRowCopies,
     row: Row,
     link: number,
     ints: Int32Array,
     at: number,
   ): number {
-    const save = saves.add(row, link, ints, at);
-    const page = saves.page(save);
-    const sidesAt = saves.sidesAt(save);
+    const save = copies.add(row, link, ints, at);
+    const page = copies.page(save);
+    const sidesAt = copies.sidesAt(save);
     this.readSides(row, page, sidesAt);
     this.sizes.read(row, page, sidesAt + SIDE_WORDS);
     return save;
@@ -308,14 +308,14 @@ export class ZnodeRows {
   stopSnapshot(): void {
     for (let chunk = 0; chunk < this.snapshotHeads.length; chunk++) {
       for (let save = this.snapshotHeads[chunk] as number; save !== 0; ) {
-        this.unmark(this.snapshotSaves.row(save));
-        save = this.snapshotSaves.link(save);
+        this.unmark(this.snapshotCopies.row(save));
+        save = this.snapshotCopies.link(save);
       }
     }
     this.snapshotCursor = 0;
     this.snapshotEnd = 0;
     this.snapshotHeads = NO_WORDS;
-    this.snapshotSaves.clear();
+    this.snapshotCopies.clear();
     this.savedFlags &= ~FLAG_SNAPSHOT;
   }
 
@@ -346,21 +346,21 @@ export class ZnodeRows {
   }
 
   private patch(chunk: number, from: Row, to: Row, target: Int32Array, sides: Int32Array): void {
-    const saves = this.snapshotSaves;
+    const copies = this.snapshotCopies;
     let kept = 0;
     for (let save = this.snapshotHeads[chunk] as number; save !== 0; ) {
-      const link = saves.link(save);
-      const row = saves.row(save);
+      const link = copies.link(save);
+      const row = copies.row(save);
       if (row < to) {
-        const page = saves.page(save);
-        const at = saves.at(save) + 2;
+        const page = copies.page(save);
+        const at = copies.at(save) + 2;
         target.set(page.subarray(at, at + ROW_WORDS), (row - from) * ROW_WORDS);
-        const sidesAt = saves.sidesAt(save);
+        const sidesAt = copies.sidesAt(save);
         sides.set(page.subarray(sidesAt, sidesAt + SIDE_WORDS), (row - from) * SIDE_WORDS);
         this.unmark(row);
-        saves.release(save);
+        copies.release(save);
       } else {
-        saves.setLink(save, kept);
+        copies.setLink(save, kept);
         kept = save;
       }
       save = link;

@@ -72,13 +72,13 @@ export class UndoJournal {
   rollback(): void {
     const { rows, lists, digest } = this.parts;
     assert(rows.undoing, 'rollback without a transaction');
-    const saves = rows.undo;
+    const copies = rows.undo;
     // Three passes. Were each row restored and indexed in turn, this would find a duplicate:
     // delete /a (row 5), create /b (row 5 again), create /a (row 6); row 5 returns as /a while
     // row 6 still has that path.
-    for (let save = 1; save <= saves.count; save++) this.vacate(saves.row(save));
-    for (let save = 1; save <= saves.count; save++) rows.restore(save);
-    for (let save = 1; save <= saves.count; save++) this.occupy(saves.row(save));
+    for (let save = 1; save <= copies.count; save++) this.vacate(copies.row(save));
+    for (let save = 1; save <= copies.count; save++) rows.restore(save);
+    for (let save = 1; save <= copies.count; save++) this.occupy(copies.row(save));
     rows.free = this.rowsFree;
     rows.end = this.rowsEnd;
     rows.linkedEnd = this.linkedEnd;

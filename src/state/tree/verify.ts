@@ -119,7 +119,7 @@ interface Family {
 class TreeVerifier {
   private readonly parts: TreeParts;
   private readonly entries: HashPartitions;
-  private readonly claims: ArenaSlotOwnership;
+  private readonly ownership: ArenaSlotOwnership;
   private readonly keyLow: number;
   private readonly keyHigh: number;
   private readonly verifyContent: boolean;
@@ -135,7 +135,7 @@ class TreeVerifier {
   constructor(parts: TreeParts, entries: HashPartitions, { seed, verifyContent }: VerifyOptions) {
     this.entries = entries;
     this.parts = parts;
-    this.claims = new ArenaSlotOwnership(parts.rows, parts.arena);
+    this.ownership = new ArenaSlotOwnership(parts.rows, parts.arena);
     this.verifyContent = verifyContent;
     this.keyLow = seed[0] | 0;
     this.keyHigh = seed[1] | 0;
@@ -151,7 +151,7 @@ class TreeVerifier {
     }
     checkSnapshot(this.met === count, 'fewer znodes than announced');
     this.sumSizes();
-    this.claims.freeOthers();
+    this.ownership.freeOthers();
     return this.dataBytes;
   }
 
@@ -172,7 +172,7 @@ class TreeVerifier {
     const ints = rows.ints[root >>> ROWS_PER_CHUNK_LOG2] as Int32Array;
     const at = (root & ROW_IN_CHUNK) * ROW_WORDS;
     const isAlone = ints[at + NEXT_SIBLING] === 0 && ints[at + PREVIOUS_SIBLING] === 0;
-    const nameLength = this.claims.claim(root, ints, at);
+    const nameLength = this.ownership.claim(root, ints, at);
     const isPlain = ((ints[at + BLOB] as number) & FLAG_SYSTEM) === 0;
     checkSnapshot(isAlone && nameLength === 0 && isPlain, 'invalid root');
     ints[at + PATH_HASH] = ROOT_HASH;
@@ -239,7 +239,7 @@ class TreeVerifier {
       const at = (row & ROW_IN_CHUNK) * ROW_WORDS;
       if (ints[at + PARENT] !== parent) rejectSnapshot('child of another parent');
       if (ints[at + PREVIOUS_SIBLING] !== previous) rejectSnapshot('siblings out of order');
-      const nameLength = this.claims.claim(row, ints, at);
+      const nameLength = this.ownership.claim(row, ints, at);
       if (((ints[at + BLOB] as number) & FLAG_SYSTEM) !== flag) rejectSnapshot('wrong flag');
       if (nameLength === 0) rejectSnapshot('znode without a name');
       digests += (ints[at + DIGEST] as number) >>> 0;

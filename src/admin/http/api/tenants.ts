@@ -57,17 +57,17 @@ export const TENANT_ROUTES: readonly Route[] = [
     },
     ({ session: { connection } }, { path }): PathRights => {
       const { tenant } = connection;
-      const place = tenant?.policy.places.of(path);
-      if (tenant === null || place === undefined)
+      const trieNode = tenant?.policy.trie.of(path);
+      if (tenant === null || trieNode === undefined)
         return { perms: 'cdrwa', childPerms: 'cdrwa', mayCreate: true };
       // A tenant may create an entry's own znode, whatever its rights on the other children.
-      const below = [place.below, ...place.children].map((child) => child.permsOf(tenant));
+      const below = [trieNode.below, ...trieNode.children].map((child) => child.permsOf(tenant));
       const childPerms = lettersOfPerms(below.reduce((all, perms) => all | perms));
-      const { places, entries } = tenant.policy;
+      const { trie, entries } = tenant.policy;
       const mayCreate = ['/', ...entries].some(
-        (entry) => places.of(entry).permsOf(tenant) & Perm.create,
+        (entry) => trie.of(entry).permsOf(tenant) & Perm.create,
       );
-      return { perms: lettersOfPerms(place.permsOf(tenant)), childPerms, mayCreate };
+      return { perms: lettersOfPerms(trieNode.permsOf(tenant)), childPerms, mayCreate };
     },
   ),
 ];
@@ -94,7 +94,7 @@ async function usageOf(view: AuthorizedTreeView, caller: Tenant | null): Promise
   const paths: PolicyUsage['paths'] = [];
   for (const path of policy.entries) {
     if (view.shouldPause()) await view.pause();
-    const perms = policy.places.of(path).permsOf(caller);
+    const perms = policy.trie.of(path).permsOf(caller);
     if ((perms & Perm.read) === 0) continue;
     const entry = policy.document.paths[path] as PathEntry;
     const { znodes, bytes } = pathUsage(view.tree, path);
@@ -120,7 +120,7 @@ export async function grantsAnything(
   const { policy, acls } = view.context.state;
   if (policy !== null) {
     const tenant = policy.tenantOf(identities);
-    if (!policy.places.root.allows(tenant, Perm.all | SEE)) return false;
+    if (!policy.trie.root.allows(tenant, Perm.all | SEE)) return false;
     const others = identities.list.filter(({ scheme }) => scheme !== 'digest');
     if (tenant !== policy.tenantOf(new Identities(others))) return true;
   }
