@@ -232,7 +232,7 @@ it('classifies every entry point', () => {
   }).toEqual(Object.fromEntries(Object.entries(ACCESS).map(([key, rows]) => [key, names(rows)])));
 });
 
-interface Site {
+interface TenantServer {
   readonly run: TestRun;
   readonly http: HttpClient;
   readonly owner: RawSession;
@@ -241,7 +241,10 @@ interface Site {
   contents(): Promise<unknown>;
 }
 
-async function start(root: PolicyDocument['paths'], lines: readonly string[]): Promise<Site> {
+async function start(
+  root: PolicyDocument['paths'],
+  lines: readonly string[],
+): Promise<TenantServer> {
   const settings = ['4lw.commands.whitelist=*', 'extendedTypesEnabled=true', 'maxClientCnxns=0'];
   // The owner's session is silent during the whole test.
   settings.push('maxSessionTimeout=600000');

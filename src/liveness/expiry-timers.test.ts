@@ -122,27 +122,32 @@ describe('a grant that is taken back to 2,000', () => {
 });
 
 describe('a session that has timed out', () => {
-  type Scene = ReturnType<typeof started>;
+  type Timers = ReturnType<typeof started>;
 
   it.each([
     ['expires if nothing has happened since', () => {}, true, []],
-    ['is not reported again if it was closed', ({ expiry }: Scene) => expiry.stop(0, 1), false, []],
+    [
+      'is not reported again if it was closed',
+      ({ expiry }: Timers) => expiry.stop(0, 1),
+      false,
+      [],
+    ],
     [
       'runs again if it was attached again',
-      ({ expiry }: Scene) => expiry.start(0, 1, 1_000, 2_100),
+      ({ expiry }: Timers) => expiry.start(0, 1, 1_000, 2_100),
       false,
       [1],
     ],
     [
       'runs again, once, if it was attached again and extended',
-      ({ expiry, touch }: Scene) => {
+      ({ expiry, touch }: Timers) => {
         expiry.start(0, 1, 1_000, 2_100);
         touch(1, 1, 200, 2_100);
       },
       false,
       [1],
     ],
-    ['runs again if it was extended', ({ touch }: Scene) => touch(1, 1, 100, 2_100), false, [1]],
+    ['runs again if it was extended', ({ touch }: Timers) => touch(1, 1, 100, 2_100), false, [1]],
   ])('%s', (_, event, isExpired, later) => {
     const scene = started();
     expect(scene.sweep(2_100)).toEqual([1]);
