@@ -20,12 +20,12 @@ interface Shared {
 export class SessionPool {
   private readonly status: ProcessStatus;
   private readonly shared = new Map<string, Shared>();
-  private readonly slots: Record<SessionUse, ConcurrencyLimit<object>>;
+  private readonly limits: Record<SessionUse, ConcurrencyLimit<object>>;
 
   constructor({ status, config }: HttpHost) {
     const callerMax = Math.max(config.maxClientCnxns || STREAMS_MAX, CALLER_STREAMS_MAX);
     this.status = status;
-    this.slots = {
+    this.limits = {
       requests: new ConcurrencyLimit(status, 'http-sessions', POOLED_SESSIONS_MAX),
       events: new ConcurrencyLimit(status, 'http-streams', STREAMS_MAX, callerMax),
     };
@@ -36,9 +36,9 @@ export class SessionPool {
     const { clients } = this.status;
     if (clients === null || !this.status.serving()) throw notServing(this.status.service());
     const slot = {};
-    const release = (): void => this.slots[use].delete(slot);
+    const release = (): void => this.limits[use].delete(slot);
     const holder = { address: principal.address, login: JSON.stringify(principal) };
-    if (!this.slots[use].add(slot, holder)) {
+    if (!this.limits[use].add(slot, holder)) {
       const what = use === 'events' ? 'watches' : 'sessions';
       throw new HttpError(429, 'tooManySessions', `too many HTTP ${what} are open`);
     }
