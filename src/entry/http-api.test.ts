@@ -275,6 +275,7 @@ it('describes its routes in OpenAPI', async () => {
   expect(paths['/node'].delete.parameters).toMatchObject([
     { name: 'path', required: true },
     { name: 'version', required: true },
+    { name: 'czxid', required: false },
   ]);
   expect(paths['/acl'].put.requestBody.content['application/json'].schema).toMatchObject({
     required: ['acl', 'version'],

@@ -24,7 +24,8 @@ function operationRows(name, { parameters, requestBody, responses }) {
     [name, { statuses: Object.keys(responses) }],
     ...parameters.flatMap(({ name: key, required, schema }) => [
       [`${name} ?${key} required`, { min: Number(required) }],
-      ...schemaRows(`${name} ?${key}`, schema),
+      // Releases up to 0.6.0 call every parameter a string, which it is in a URL.
+      ...schemaRows(`${name} ?${key}`, { ...schema, type: [...new Set(['string', schema.type])] }),
     ]),
     ...bodyRows(`${name} request`, requestBody),
     ...Object.entries(responses).flatMap(([status, body]) => bodyRows(`${name} ${status}`, body)),

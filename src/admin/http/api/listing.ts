@@ -10,9 +10,10 @@ import { nameFilter } from '../names.ts';
 import { AuthorizedTreeView } from '../tree-view.ts';
 import { type Route, route } from './route.ts';
 import { entryOf, limitSchema, pathSchema, statSchema } from './schemas.ts';
-import { listSorted } from './sorted-children.ts';
+import { listSorted, SORTED_CURSOR } from './sorted-children.ts';
 
 const ROWS_PER_PAGE_MAX = 2_000_000;
+const CURSOR = /^([0-9a-f]{8})-([0-9]{1,10})$/;
 
 const query = z.strictObject({
   path: pathSchema.default('/'),
@@ -21,10 +22,14 @@ const query = z.strictObject({
     .max(256)
     .default('')
     .describe('Part of the stored or percent-decoded name, in any case.'),
-  cursor: z.string().optional(),
+  cursor: z.string().meta({ pattern: CURSOR.source }).optional(),
   limit: limitSchema,
 });
 const childrenQuery = query.extend({
+  cursor: z
+    .string()
+    .meta({ pattern: `${CURSOR.source}|${SORTED_CURSOR.source}` })
+    .optional(),
   order: z.enum(['none', 'name']).default('none'),
   around: z.string().optional().describe('With order=name: returns the page of this name.'),
 });
@@ -116,7 +121,7 @@ function tagOf(tree: Tree): string {
 }
 
 function rowOf(tree: Tree, cursor: string): Row {
-  const [, tag, row] = /^([\da-f]{8})-(\d{1,10})$/.exec(cursor) ?? [];
+  const [, tag, row] = CURSOR.exec(cursor) ?? [];
   if (tag === undefined) throw badRequest('cursor: must be the next of a page');
   if (tag === tagOf(tree)) return Number(row);
   throw new HttpError(

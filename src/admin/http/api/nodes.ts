@@ -3,6 +3,7 @@ import { parentPath } from '../../../base/path.ts';
 import { VERSION_MAX, VERSION_MIN } from '../../../base/znode-version.ts';
 import { CreateMode, Op } from '../../../protocol/constants.ts';
 import type { RecordOf } from '../../../protocol/records.ts';
+import { TTL_MS_MAX } from '../../../state/node-kind.ts';
 import { permsText } from '../../../subtree/acl.ts';
 import { aclOfRecords } from '../../../subtree/listing.ts';
 import { isPath } from '../../../subtree/paths.ts';
@@ -13,7 +14,16 @@ import { AclInput } from './acl-input.ts';
 import { aclItems, aclSchema } from './acl-schema.ts';
 import { type Route, route } from './route.ts';
 import { currentAcl, czxidSchema as czxid, ExpectedZnode } from './same-znode.ts';
-import { integerParameter, NOT_A_PATH, nodeStatOf, pathSchema, statSchema } from './schemas.ts';
+import {
+  integerParameter,
+  NOT_A_PATH,
+  nodeStatOf,
+  notBoth,
+  pathPrefixSchema,
+  pathSchema,
+  statSchema,
+  when,
+} from './schemas.ts';
 import { warned, warningsSchema } from './warnings.ts';
 
 const OPEN_ACL = [{ scheme: 'world', id: 'anyone', perms: 'cdrwa' }];
@@ -28,6 +38,18 @@ const content = z.strictObject({
   data: z.base64().nullable().optional(),
   text: z.string().optional().describe('UTF-8 text, in place of data.'),
 });
+const wholeAcl = aclSchema.meta({ minItems: 1 });
+const ttlRule = when(
+  'mode',
+  ['persistentWithTTL', 'persistentSequentialWithTTL'],
+  { required: ['ttlMs'], properties: { ttlMs: { maximum: TTL_MS_MAX } } },
+  { not: { required: ['ttlMs'] } },
+);
+const dataOrText = {
+  ...notBoth('data', 'text'),
+  if: { required: ['data'] },
+  else: { required: ['text'] },
+};
 const creation = content.extend({
   mode: z
     .enum([
@@ -38,7 +60,7 @@ const creation = content.extend({
       'persistentSequentialWithTTL',
     ])
     .default('persistent'),
-  acl: aclSchema.optional(),
+  acl: wholeAcl.optional(),
   ttlMs: z.int().min(1).optional(),
   parentCzxid: czxid,
 });
@@ -67,8 +89,8 @@ export const NODE_ROUTES: readonly Route[] = [
       method: 'POST',
       path: '/node',
       summary: 'Create a znode',
-      query: z.strictObject({ path: z.string() }),
-      body: creation,
+      query: z.strictObject({ path: pathPrefixSchema }),
+      body: creation.meta({ ...notBoth('data', 'text'), ...ttlRule }),
       response: written,
       status: 201,
     },
@@ -80,7 +102,7 @@ export const NODE_ROUTES: readonly Route[] = [
       path: '/node',
       summary: 'Replace the data of a znode',
       query,
-      body: content.extend({ version, czxid }),
+      body: content.extend({ version, czxid }).meta(dataOrText),
       response: written,
     },
     async (call, { path }, body) => {
@@ -124,7 +146,7 @@ export const NODE_ROUTES: readonly Route[] = [
       path: '/acl',
       summary: 'Replace an ACL; version is compared with aversion',
       query,
-      body: z.strictObject({ acl: aclSchema, version, czxid }),
+      body: z.strictObject({ acl: wholeAcl, version, czxid }),
       response: written,
     },
     async (call, { path }, body) => {

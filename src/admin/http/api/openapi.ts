@@ -1,9 +1,30 @@
 import * as z from 'zod';
 import { VERSION } from '../../../base/build.ts';
+import { dumpSchema } from './dump-schema.ts';
 import type { Route } from './route.ts';
 import { API_PREFIX, ROUTES } from './routes.ts';
 
+export type Schema = z.core.JSONSchema.JSONSchema;
+
+interface Field {
+  readonly name: string;
+  readonly required: boolean;
+  readonly schema: Schema;
+}
+
 const failure = z.object({ code: z.string(), error: z.string() });
+
+const READ_ONLY = header(
+  'Quoll-Read-Only',
+  'boolean',
+  'The server is in read-only mode, so its data may be out of date.',
+);
+const WARNING = header(
+  'Quoll-Warning',
+  'string',
+  'Why the dump may be incomplete, percent-encoded.',
+);
+const RETRY_AFTER = header('Retry-After', 'integer', 'With status 429: the seconds to wait.');
 
 /** Built from the schemas that validate requests. */
 export function openApiDocument(): object {
@@ -26,22 +47,43 @@ export function openApiDocument(): object {
 function operationOf(route: Route): object {
   const { method, path, summary, query, response, status = 200, mediaType } = route;
   const body = route.body ?? route.file;
-  const { properties = {}, required = [] } = jsonSchema(query ?? z.object({}));
   return {
     operationId: `${method.toLowerCase()}_${path.slice(1).replace('/', '_')}`,
     summary,
-    parameters: Object.entries(properties).map(([name, schema]) => ({
-      name,
-      in: 'query',
-      required: required.includes(name),
-      schema,
-    })),
+    parameters: fieldsOf(query).map((field) => ({ ...field, in: 'query' })),
     requestBody: body && { required: true, content: contentOf(body) },
     responses: {
-      [status]: { description: 'Success', content: response && contentOf(response, mediaType) },
-      default: { description: 'Failure', content: contentOf(failure) },
+      [status]: {
+        description: 'Success',
+        headers: { ...READ_ONLY, ...(response === dumpSchema && WARNING) },
+        content: response && contentOf(response, mediaType),
+      },
+      default: {
+        description: 'Failure',
+        headers: { ...READ_ONLY, ...RETRY_AFTER },
+        content: contentOf(failure),
+      },
     },
   };
+}
+
+/** Numbers and booleans in a query arrive as text; only the parsed form has their type. */
+export function fieldsOf(object: z.ZodType = z.object({})): Field[] {
+  const { properties = {}, required = [] } = jsonSchema(object);
+  const outputs = z.toJSONSchema(object, { io: 'output', unrepresentable: 'any' }).properties ?? {};
+  return Object.entries(properties).map(([name, input]) => {
+    const output = outputs[name] as Schema;
+    const isParsed = output.type === 'integer' || output.type === 'boolean';
+    return {
+      name,
+      required: required.includes(name),
+      schema: isParsed ? output : (input as Schema),
+    };
+  });
+}
+
+function header(name: string, type: string, description: string): object {
+  return { [name]: { description, schema: { type } } };
 }
 
 function contentOf(schema: z.ZodType, mediaType = 'application/json'): object {

@@ -1,27 +1,14 @@
 import { expect, it } from 'vitest';
-import * as z from 'zod';
+import type * as z from 'zod';
 import { FAILURES } from '../errors.ts';
 import { ERRORS, INTRODUCTION, ROUTE_NOTES, SUBTREES } from './notes.test-helper.ts';
+import { fieldsOf, type Schema } from './openapi.ts';
 import type { Route } from './route.ts';
 import { ROUTES } from './routes.ts';
-
-type Schema = z.core.JSONSchema.JSONSchema;
 
 const code = (text: unknown) => `\`${text}\``;
 const nameOf = ({ method, path }: Route) => `${method} ${path}`;
 const isSubtree = ({ path }: Route) => path.startsWith('/subtree/');
-
-function fieldsOf(type: z.ZodType | undefined) {
-  if (type === undefined) return [];
-  const { properties = {}, required = [] } = z.toJSONSchema(type, { io: 'input' });
-  // A query parameter is text as input: its type and default exist only after parsing.
-  const parsed = z.toJSONSchema(type, { io: 'output', unrepresentable: 'any' }).properties ?? {};
-  return Object.entries(properties).map(([name, schema]) => ({
-    name,
-    schema: { ...(schema as Schema), ...(parsed[name] as Schema) },
-    isRequired: required.includes(name),
-  }));
-}
 
 function typeOf({ type, anyOf, contentEncoding, items }: Schema): string {
   if (anyOf !== undefined) return anyOf.map(typeOf).join(' or ');
@@ -33,9 +20,9 @@ function typeOf({ type, anyOf, contentEncoding, items }: Schema): string {
 function inputsOf(place: string, type: z.ZodType | undefined): string[] {
   // The introduction describes it for all routes.
   const fields = fieldsOf(type).filter(({ name }) => name !== 'sync');
-  return fields.map(({ name, schema, isRequired }) => {
+  return fields.map(({ name, schema, required }) => {
     const facts = [
-      isRequired && 'Required.',
+      required && 'Required.',
       schema.description,
       schema.enum && `One of ${schema.enum.map(code).join(', ')}.`,
       schema.maxLength !== undefined && `At most ${schema.maxLength} characters.`,

@@ -8,7 +8,41 @@ import type { AuthorizedTreeView } from '../tree-view.ts';
 
 export const NOT_A_PATH = 'must be a znode path such as /app/config';
 
-export const pathSchema: z.ZodType<string> = z.string().refine(isPath, NOT_A_PATH);
+// The rules of `isPath`, for the OpenAPI document. Many validators have no lookahead.
+const NOT_A_DOT = String.raw` -\x2d0-~\xa0-\ud7ff\uf900-\uffef`;
+const NAME = String.raw`(?:\.{0,2}[${NOT_A_DOT}]|\.{3})[.${NOT_A_DOT}]*`;
+
+export const pathSchema: z.ZodType<string> = z
+  .string()
+  .refine(isPath, NOT_A_PATH)
+  .meta({ pattern: `^(?:/|(?:/${NAME})+)$`, examples: ['/app'] });
+
+/** A path once a sequence number is appended. The handler checks it, because it knows the mode. */
+export const pathPrefixSchema: z.ZodType<string> = z
+  .string()
+  .meta({ pattern: `^(?:/${NAME})*/[.${NOT_A_DOT}]*$`, examples: ['/app'] });
+
+/**
+ * For `meta`: tells the OpenAPI document of a rule that a handler enforces. Unlike a union, it leaves
+ * the object a single type in generated clients.
+ */
+export function when(
+  field: string,
+  values: unknown[],
+  then: object,
+  otherwise: object,
+): z.GlobalMeta {
+  return {
+    if: { required: [field], properties: { [field]: { enum: values } } },
+    then,
+    else: otherwise,
+  };
+}
+
+/** Like `when`, for two fields that exclude each other. */
+export function notBoth(one: string, other: string): z.GlobalMeta {
+  return { not: { required: [one, other] } };
+}
 
 /** Not `z.coerce`, which reads an empty parameter as 0. */
 export function integerParameter(min: number, max: number): z.ZodType<number> {

@@ -12,7 +12,7 @@ import { entryOf } from './schemas.ts';
 /** Names are ordered by this many bytes, so that a cursor fits in a URL. */
 const KEY_BYTES_MAX = 2_048;
 const HASH_BYTES = 6;
-const CURSOR = /^(from|before)\.(\d{1,15})\.([\w-]+)$/;
+export const SORTED_CURSOR: RegExp = /^(from|before)\.([0-9]{1,15})\.([A-Za-z0-9_-]+)$/;
 
 interface Key extends Text {
   /** Orders the names that agree in their first `KEY_BYTES_MAX` bytes. Rows can change. */
@@ -133,7 +133,7 @@ function positionOf({ cursor, around }: SortedQuery): Position {
     return { side: 'around', key: keyOfName(Buffer.from(around)) };
   }
   if (cursor === undefined) return { side: 'from', key: keyOfName(new Uint8Array()) };
-  const [, side, hash, name] = CURSOR.exec(cursor) ?? [];
+  const [, side, hash, name] = SORTED_CURSOR.exec(cursor) ?? [];
   if (name === undefined) throw badRequest('cursor: must be the next or previous of a page');
   const key = keyOfName(Buffer.from(name, 'base64url'));
   return {

@@ -15,9 +15,10 @@ import { badRequest } from '../errors.ts';
 import { AuthorizedTreeView } from '../tree-view.ts';
 import { AclInput } from './acl-input.ts';
 import { aclSchema } from './acl-schema.ts';
+import { dumpSchema } from './dump-schema.ts';
 import { type Route, readBody, route } from './route.ts';
 import { czxidSchema as czxid, ExpectedZnode } from './same-znode.ts';
-import { pathSchema } from './schemas.ts';
+import { pathSchema, when } from './schemas.ts';
 import { deleteRecursively } from './subtree-delete.ts';
 import {
   JOB_BYTES_MAX,
@@ -47,7 +48,6 @@ const destination = z.strictObject({
   dryRun,
   czxid,
 });
-const dump = z.looseObject({ format: z.string(), root: z.string(), znodes: z.array(z.object()) });
 const paths = z.object({ count: z.int(), paths: z.array(z.string()).describe('The first 100.') });
 const transfer = z.object({
   path: z.string(),
@@ -69,11 +69,17 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       path: '/subtree/delete',
       summary: 'Count or delete a znode and its descendants',
       query,
-      body: z.strictObject({
-        znodes: z.int().min(1).optional().describe('From a dry run. A larger subtree is refused.'),
-        dryRun,
-        czxid,
-      }),
+      body: z
+        .strictObject({
+          znodes: z
+            .int()
+            .min(1)
+            .optional()
+            .describe('From a dry run. A larger subtree is refused.'),
+          dryRun,
+          czxid,
+        })
+        .meta(when('dryRun', [true], {}, { required: ['znodes'] })),
       response: z.object({ znodes: z.int(), ephemerals: z.int(), bytes: z.int() }),
     },
     async (call, { path }, body) => {
@@ -141,7 +147,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       path: '/subtree/export',
       summary: 'Read a subtree in the format of quoll dump',
       query: query.extend({ acl: z.stringbool().default(true), czxid }),
-      response: dump,
+      response: dumpSchema,
     },
     async (call, { path, acl, czxid }) => {
       const root = await ExpectedZnode.check(call, path, czxid);
@@ -164,7 +170,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
         acl: z.stringbool().default(true),
         dryRun: z.stringbool().default(false),
       }),
-      file: dump,
+      file: dumpSchema,
       response: transfer,
     },
     (call, { path, ...choices }) =>
@@ -186,12 +192,14 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       path: '/subtree/acl',
       summary: 'Replace, grant or revoke permissions throughout a subtree',
       query,
-      body: z.strictObject({
-        mode: z.enum(['set', 'add', 'remove']),
-        acl: aclSchema,
-        dryRun,
-        czxid,
-      }),
+      body: z
+        .strictObject({
+          mode: z.enum(['set', 'add', 'remove']),
+          acl: aclSchema,
+          dryRun,
+          czxid,
+        })
+        .meta(when('mode', ['set'], { properties: { acl: { minItems: 1 } } }, {})),
       response: z.object({ changed: paths, unchanged: z.int(), warnings: warningsSchema }),
     },
     async (call, { path }, body) => {

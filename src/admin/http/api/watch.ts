@@ -13,6 +13,8 @@ import { pathSchema, statSchema } from './schemas.ts';
 /** In the order of the protocol's event types, which start at 1. */
 const TYPES = ['created', 'deleted', 'dataChanged', 'childrenChanged'] as const;
 export const UNSENT_BYTES_MAX: number = 2 ** 20;
+/** What `parsePosition` reads, for the OpenAPI document. */
+const POSITION_PATTERN = String.raw`^\s*(0[xX][01]?[0-9a-fA-F]{1,13}(-[0-9a-fA-F]{8})?|[0-9]{1,16})\s*$`;
 const HEARTBEAT_MS = 10_000;
 const HEADERS = { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' };
 
@@ -27,7 +29,11 @@ const querySchema = z.strictObject({
   path: pathSchema,
   recursive: z.stringbool().default(false),
   data: z.stringbool().optional().describe('Selects the change stream, with or without values.'),
-  from: z.string().optional().describe('An event id or a zxid. Last-Event-ID overrides it.'),
+  from: z
+    .string()
+    .meta({ pattern: POSITION_PATTERN })
+    .optional()
+    .describe('An event id or a zxid. Last-Event-ID overrides it.'),
   scope: z.enum(['node', 'children', 'subtree']).optional(),
 });
 
@@ -43,8 +49,8 @@ const eventSchema = z
     data: z.base64().nullable().optional(),
   })
   .describe(
-    'A watch has only type and path. Only a change stream has aclChanged and revoked, and only a ' +
-      'watch has childrenChanged.',
+    'The data of an unnamed event. A watch has only type and path. Only a change stream has ' +
+      'aclChanged and revoked, and only a watch has childrenChanged.',
   ) satisfies z.ZodType<EitherEvent>;
 
 export const WATCH_ROUTE: Route = route(
