@@ -13,8 +13,9 @@ if [ ! -x nginx/usr/sbin/nginx ]; then
 fi
 nginx/usr/sbin/nginx -v
 
+# In a directory of another name, Hypothesis would parse every library for constants on each run.
 version=4.32.5
-if [ ! -d "python/schemathesis-$version.dist-info" ]; then
-  rm -rf python
-  /usr/bin/python3 -m pip install -q --only-binary :all: --target python "schemathesis==$version"
+if [ ! -d "site-packages/schemathesis-$version.dist-info" ]; then
+  rm -rf site-packages
+  /usr/bin/python3 -m pip install -q --only-binary :all: --target site-packages "schemathesis==$version"
 fi
