@@ -150,7 +150,9 @@ class ListedDeletion {
     });
   }
 
-  /** Throws if the server would deny the delete. The multi cannot succeed, so it changes nothing. */
+  /**
+   * Throws if the server would deny the delete. The multi cannot succeed, so it changes nothing.
+   */
   private async probe(path: string): Promise<void> {
     const twice = this.zk.multi().delete(path).delete(path).commit(this.options);
     await twice.catch(ignoring([...OUTDATED, ...REFUSED_MULTI], null));
