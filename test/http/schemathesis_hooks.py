@@ -34,6 +34,8 @@ def is_beyond_schemas(case, response):
         return "Sequential" not in case.body.get("mode", "")
     if refusal.startswith("badRequest: cursor: ") and case.operation.label == "GET /children":
         return (case.query.get("order") == "name") != ("." in case.query["cursor"])
+    if refusal.startswith("badRequest: from "):
+        return case.query["from"].strip().isdigit() and int(case.query["from"]) >= 2**53
     if refusal.startswith("badArguments: ") and names_reserved_znode(case):
         return True
     return any(re.match(pattern, refusal) for pattern in BEYOND_SCHEMAS)
