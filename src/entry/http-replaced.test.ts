@@ -5,6 +5,7 @@ import { Op } from '../protocol/constants.ts';
 import { GuardAction } from '../protocol/exact.ts';
 import { exactly, treeOf } from '../subtree/subtree.test-helper.ts';
 import { startHttp, superClient } from './http.test-helper.ts';
+import { RawSession } from './tenants.test-helper.ts';
 
 const acl = [{ scheme: 'world', id: 'anyone', perms: 'ra' }];
 const REQUESTS = {
@@ -30,7 +31,7 @@ async function start() {
     const [method, path, body] = REQUESTS[name](expected);
     return http.send(method, path, body);
   };
-  return { http, zk, czxid, replace, send };
+  return { run, http, zk, czxid, replace, send };
 }
 
 /** Runs `action` just before the server sends the nth request of this type for an HTTP caller. */
@@ -72,6 +73,27 @@ it('reports a write that a replacement has overtaken', async () => {
   const { json } = await send('save', await czxid());
   expect(json.warnings).toEqual([expect.stringContaining('applied to the new znode')]);
 });
+
+it.each([
+  ['save', Op.setData],
+  ['delete', Op.delete],
+] as const)(
+  '%s is withdrawn if the znode is replaced while a rate limit holds it',
+  async (name, type) => {
+    const { run, http, zk, czxid, replace, send } = await start();
+    const operator = await RawSession.open(run, 'super');
+    await zk.create('/debt');
+    await operator.setPolicy({ tenants: [{ name: 'default', writesPerSecond: 4 }], paths: {} });
+    const neighbour = await RawSession.open(run, 'neighbour');
+    beforeRequest(type, 1, async () => {
+      await neighbour.write({ opcode: Op.setData, path: '/debt', data: 'x'.repeat(1e6) });
+      void replace();
+    });
+    expect((await send(name, await czxid())).json?.code).toBe('conflict');
+    await operator.setPolicy(null);
+    expect(atob((await http.get('node?path=/a')).json.data)).toBe('second');
+  },
+);
 
 it('warns of a guarded source in a copy and an export', async () => {
   const { http, zk } = await start();

@@ -111,7 +111,11 @@ export class HttpCall {
       if (access !== 'acl') await session.call(Op.ping, null);
       if (signal.aborted) throw httpFailureOf(Err.connectionLoss);
       const { connection } = session;
-      this.authorized = { connection, call: (type, body) => session.call(type, body, signal) };
+      this.authorized = {
+        connection,
+        call: (type, body, own) =>
+          session.call(type, body, own ? AbortSignal.any([signal, own]) : signal),
+      };
       return handler();
     });
   }

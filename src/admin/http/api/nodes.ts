@@ -110,7 +110,7 @@ export const NODE_ROUTES: readonly Route[] = [
       if (data === undefined) throw badRequest('body: data or text is required');
       const request = { path, data, version: body.version };
       const expected = await ExpectedZnode.check(call, path, body.czxid);
-      const { stat } = await call.session.call<RecordOf<'SetDataResponse'>>(Op.setData, request);
+      const { stat } = await expected.write<RecordOf<'SetDataResponse'>>(Op.setData, request);
       return { path, stat: nodeStatOf(stat), ...warned(expected.warningsAfter(stat)) };
     },
   ),
@@ -123,8 +123,8 @@ export const NODE_ROUTES: readonly Route[] = [
       status: 204,
     },
     async (call, request) => {
-      await ExpectedZnode.check(call, request.path, request.czxid);
-      await call.session.call(Op.delete, { path: request.path, version: request.version });
+      const expected = await ExpectedZnode.check(call, request.path, request.czxid);
+      await expected.write(Op.delete, { path: request.path, version: request.version });
     },
   ),
   route(
@@ -153,7 +153,7 @@ export const NODE_ROUTES: readonly Route[] = [
       const { acl, warnings } = await reviewedAcl(call, body.acl, path);
       const expected = await ExpectedZnode.check(call, path, body.czxid);
       const request = { path, acl, version: body.version };
-      const { stat } = await call.session.call<RecordOf<'SetACLResponse'>>(Op.setACL, request);
+      const { stat } = await expected.write<RecordOf<'SetACLResponse'>>(Op.setACL, request);
       warnings.unshift(...expected.warningsAfter(stat));
       return { path, stat: nodeStatOf(stat), ...warned(warnings) };
     },
@@ -173,7 +173,7 @@ async function create(
   const data = dataOf(body);
   const parent = parentPath(path);
   const { acl, warnings } = await reviewedAcl(call, body.acl ?? OPEN_ACL, parent);
-  await ExpectedZnode.check(call, parent, body.parentCzxid);
+  const expected = await ExpectedZnode.check(call, parent, body.parentCzxid);
   const request = {
     path,
     data: data === undefined ? new Uint8Array() : data,
@@ -182,7 +182,7 @@ async function create(
     ttl: ttlMs ?? 0,
   };
   const opcode = mode === 'container' ? Op.createContainer : ttlMs ? Op.createTTL : Op.create2;
-  const reply = await call.session.call<RecordOf<'Create2Response'>>(opcode, request);
+  const reply = await expected.write<RecordOf<'Create2Response'>>(opcode, request);
   return { path: reply.path ?? path, stat: nodeStatOf(reply.stat), ...warned(warnings) };
 }
 

@@ -3,10 +3,14 @@
 import * as z from 'zod';
 import { utf8Encode } from '../../../base/utf8.ts';
 import { Op } from '../../../protocol/constants.ts';
+import type { Body } from '../../../protocol/frames.ts';
 import type { RecordOf } from '../../../protocol/records.ts';
 import { SubtreeError } from '../../../subtree/errors.ts';
 import type { TreeClient } from '../../../subtree/tree.ts';
 import type { HttpCall } from '../call.ts';
+import { HttpError } from '../errors.ts';
+
+const RECHECK_MS = 10;
 
 export const czxidSchema: z.ZodOptional<z.ZodString> = z
   .string()
@@ -41,8 +45,30 @@ export class ExpectedZnode {
     czxid: string | undefined,
   ): Promise<ExpectedZnode> {
     const expected = new ExpectedZnode(call, path, czxid);
-    if (czxid !== undefined) expected.compare((await currentAcl(call, path)).stat.czxid);
+    if (czxid !== undefined && !expected.matches((await currentAcl(call, path)).stat.czxid))
+      throw expected.conflict();
     return expected;
+  }
+
+  /** A rate limit can hold a write for seconds. A replacement during that time withdraws it. */
+  async write<T extends Body>(type: number, request: Body): Promise<T> {
+    const { session } = this.call;
+    if (this.czxid === undefined) return session.call(type, request);
+    const replaced = new AbortController();
+    const timer = setTimeout(() => {
+      if (this.isReplacedLocally()) replaced.abort();
+      else timer.refresh();
+    }, RECHECK_MS);
+    try {
+      return await session.call<T>(type, request, replaced.signal);
+    } catch (error) {
+      // On a connection that is still open, only a withdrawn request fails with this code.
+      const isLost = error instanceof HttpError && error.code === 'connectionLoss';
+      const isWithdrawn = isLost && replaced.signal.aborted && session.connection.phase === 'ready';
+      throw isWithdrawn ? this.conflict() : error;
+    } finally {
+      clearTimeout(timer);
+    }
   }
 
   /** The stat in the reply to a write shows whether a replacement overtook that write. */
@@ -83,19 +109,20 @@ export class ExpectedZnode {
   }
 
   private compareLocally(): void {
-    if (this.czxid === undefined) return;
+    if (this.isReplacedLocally()) throw this.conflict();
+  }
+
+  private isReplacedLocally(): boolean {
+    if (this.czxid === undefined) return false;
     const { tree } = this.call.session.connection.context.state;
     const bytes = utf8Encode(this.path);
     const row = tree.find(bytes, 0, bytes.length);
-    if (row !== 0) this.compare(tree.czxid(row));
+    return row !== 0 && !this.matches(tree.czxid(row));
   }
 
-  private compare(czxid: number): void {
-    if (this.matches(czxid)) return;
-    throw new SubtreeError(
-      'conflict',
-      `${this.path} was deleted and created again after it was read; read it again`,
-    );
+  private conflict(): SubtreeError {
+    const message = `${this.path} was deleted and created again after it was read; read it again`;
+    return new SubtreeError('conflict', message);
   }
 
   private matches(czxid: number): boolean {
