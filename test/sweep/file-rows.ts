@@ -60,6 +60,11 @@ function copyFiles(from: string, to: string): void {
   cpSync(from, to, { recursive: true, filter: (path) => !statSync(path).isSocket() });
 }
 
+/** Without the file, a command that opens the log would first write 64 MiB of zeros. */
+function emptyReserve(dataDir: string): void {
+  writeFileSync(`${dataDir}/quoll/reserve`, '');
+}
+
 /** Builds a source once. Each run gets a copy, outside the files that are compared. */
 function source(
   name: string,
@@ -94,6 +99,7 @@ const stoppedDirectory = source('data', async (testbed, path) => {
     `127.0.0.1:${run.server.port}`,
   );
   await run.end(true);
+  emptyReserve(path);
 });
 
 const exportOf = source('exported', async (testbed, path) =>
@@ -158,6 +164,7 @@ async function corruptLog(testbed: SweepTestbed): Promise<string[]> {
   const { storage } = await recover(new NodeDisk(), { dataDir });
   for (let i = 0; i < 40; i++) await append(storage, [new Uint8Array(700).fill(i + 1)]);
   await storage.close();
+  emptyReserve(dataDir);
   const log = `${dataDir}/quoll/log`;
   // Whether the next segment has been preallocated yet differs between runs.
   const last = `${log}/${readdirSync(log).sort().at(-1)}`;
