@@ -7,6 +7,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -159,14 +160,13 @@ const fromStopped: SweepRow['prepare'] = async (testbed) => [
 ];
 
 /** Later segments exist, so the flipped bit is not taken for a torn write. */
-async function corruptLog(testbed: SweepTestbed): Promise<string[]> {
-  const dataDir = testbed.file('data');
+const corruptDirectory = source('corrupt', async (_, dataDir) => {
   const { storage } = await recover(new NodeDisk(), { dataDir });
   for (let i = 0; i < 40; i++) await append(storage, [new Uint8Array(700).fill(i + 1)]);
   await storage.close();
   emptyReserve(dataDir);
   const log = `${dataDir}/quoll/log`;
-  // Whether the next segment has been preallocated yet differs between runs.
+  // A spare segment would only add stops.
   const last = `${log}/${readdirSync(log).sort().at(-1)}`;
   if (!readFileSync(last).includes(Buffer.alloc(700, 40))) rmSync(last);
   const segment = `${log}/${readdirSync(log).sort()[1]}`;
@@ -174,7 +174,11 @@ async function corruptLog(testbed: SweepTestbed): Promise<string[]> {
     segment,
     readFileSync(segment).map((byte, at) => (at === 2_000 ? byte ^ 1 : byte)),
   );
-  return [dataDir, '--accept-loss'];
+});
+
+async function corruptLog(testbed: SweepTestbed): Promise<string[]> {
+  renameSync(await corruptDirectory(testbed), testbed.file('data'));
+  return [testbed.file('data'), '--accept-loss'];
 }
 
 /** The entries that stay, and the files with the removed ones. */
