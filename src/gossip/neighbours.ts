@@ -30,7 +30,7 @@ export interface Neighbour {
   /** How many such slots in a row arrived in a later tick. */
   leads: number;
   firstLeadAt: number;
-  /** We have pruned it, so it is slower than its number of hops suggests. */
+  /** Pruned, and not ahead since, so it is slower than its number of hops suggests. */
   wasSlower: boolean;
   heardAt: number;
   announcedAt: number;

@@ -130,6 +130,8 @@ export class LogGapRepair {
       const { ahead } = each;
       if (ahead === null || ahead.slot > this.tail.last) continue;
       each.ahead = null;
+      // One lost packet can get the best feeder pruned.
+      if (!this.isReceiving) each.wasSlower = false;
       if (each.leads === 0) each.firstLeadAt = ahead.at;
       each.leads = ahead.at < this.core.now && !this.isReceiving ? each.leads + 1 : 0;
     }

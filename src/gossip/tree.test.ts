@@ -130,6 +130,15 @@ describe('the tree', () => {
     expect(lone.said('want')).toMatchObject([{ to: idOf(2), message: { slot: 2, feed: true } }]);
   });
 
+  it('returns to a nearer neighbour that it has pruned, once that is ahead again', () => {
+    const lone = linked(2).hears(push(log.slice(0, 1), true, 6), 1);
+    lone.hears(push(log.slice(0, 1)), 2).ticks(GOSSIP_TUNING.digestTicks);
+    expect(lone.said('prune')).toMatchObject([{ to: idOf(2) }]);
+    expect(lone.hears(have(1), 2).said('want')).toEqual([]);
+    lone.hears(have(2), 2).hears(push(log.slice(1, 2), true, 6), 1);
+    expect(lone.hears(have(2), 2).said('want')).toMatchObject([{ to: idOf(2) }]);
+  });
+
   it('feeds a requester from the requested slot on', () => {
     const lone = linked(2).hears(push(log.slice(0, 3)), 1);
     lone.said();
