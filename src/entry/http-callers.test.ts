@@ -118,9 +118,18 @@ it.each([
   const socket = send(http, request).end();
   const answer = text(socket);
   await Promise.race([held, answer]);
-  await expect.poll(() => socket.bytesRead > 2 || socket.closed).toBe(true);
+  await expect.poll(() => socket.bytesRead > 3 || socket.closed).toBe(true);
   await release();
   expect(await answer).toMatch(OK);
+});
+
+it('drops a write whose caller has left before a busy server reads it', async () => {
+  const { http, zk, requests, running } = await startLimited();
+  await httpAs(http, 'shop').get('whoami');
+  const socket = send(http, '');
+  socket.write(PUT, () => socket.destroy());
+  await expect.poll(() => [requests.length, running()]).toEqual([2, 0]);
+  expect(await zk.exists('/a')).toMatchObject({ version: 0 });
 });
 
 it('tells a caller that has left from one that has closed its output, over TLS too', async () => {

@@ -1,15 +1,18 @@
 import { setMaxListeners } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { Duplex } from 'node:stream';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import type { Stream } from '../../io/network.ts';
 import type { HttpConnection } from './host.ts';
 
 /** Every response begins with these bytes, so they can be sent before its status is known. */
 const RESPONSE_START = Buffer.from('HTTP/1.1 ');
-/** A faster response leaves in one piece. */
+/** A faster response to a read leaves in one piece. */
 const PROBE_FROM_MS = 100;
 /** The pause after each byte of `RESPONSE_START`. A reset takes a round trip to arrive. */
 const PROBE_PAUSES_MS = [1, 20, 100, 400, 1_500, 3_000, 5_000, 10_000, 10_000];
+/** Enough for a reset to cross a local network. */
+const PROBES_BEFORE_WRITE = 3;
 
 /** Presents a `Stream` to `node:http`, so that HTTPS shares the TLS code of the client port. */
 export class HttpSocket extends Duplex implements HttpConnection {
@@ -71,6 +74,19 @@ export class HttpSocket extends Duplex implements HttpConnection {
     this.detectsSinceMs = performance.now();
     if (this.isInputEnded) this.probeAfter(PROBE_FROM_MS);
     return this.signal;
+  }
+
+  /** A request can wait in the kernel of a busy or stopped server until its caller has given up. */
+  async hasCallerLeft(): Promise<boolean> {
+    await pollSockets();
+    if (this.isInputEnded) {
+      for (let i = 0; i < PROBES_BEFORE_WRITE && !this.signal.aborted; i++) {
+        if (i > 0) await sleep(PROBE_PAUSES_MS[i - 1]);
+        if (this.probedBytes <= i) this.probe();
+      }
+      await pollSockets();
+    }
+    return this.signal.aborted;
   }
 
   /**
@@ -153,4 +169,10 @@ export class HttpSocket extends Duplex implements HttpConnection {
     this.stream.destroy();
     done();
   }
+}
+
+/** The event loop reads and closes sockets between two rounds of `setImmediate`. */
+async function pollSockets(): Promise<void> {
+  await setImmediate();
+  await setImmediate();
 }

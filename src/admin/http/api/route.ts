@@ -46,6 +46,8 @@ export function route<Q, B, R>(
     const query = schema && validate(schema, queryOf(call.request), 'query');
     const body = spec.body && validate(spec.body, await readJson(call), 'body');
     if (isRead && (query as { sync: boolean }).sync) await call.sync();
+    if (spec.method !== 'GET' && (await call.socket.hasCallerLeft()))
+      throw new HttpError(503, 'connectionLoss', 'the caller disconnected');
     const result = await run(call, query as Q, body as B);
     if (result instanceof Response) return result;
     const status = spec.status ?? 200;
