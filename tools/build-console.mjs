@@ -31,6 +31,12 @@ export async function buildConsole() {
     'node_modules/uplot/dist/uPlot.min.css',
     ...STYLES.map((name) => `src/console/styles/${name}.css`),
   ];
-  writeFileSync('dist/console/console.css', sheets.map(read).join('\n'));
+  // Without comments and indentation. No string in these sheets spans lines or contains `/*`.
+  const css = sheets
+    .map(read)
+    .join('\n')
+    .replace(/\/\*.*?\*\//gs, '')
+    .replace(/([{};,])\s*\n\s*/g, '$1');
+  writeFileSync('dist/console/console.css', css);
   return output.flatMap((chunk) => chunk.moduleIds);
 }
