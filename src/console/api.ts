@@ -1,6 +1,7 @@
-import type { ApiFailure, JobEvent, JobProgress, Page } from '../admin/http/api-types.ts';
+import type { ApiFailure, JobEvent, JobProgress, Page, Warned } from '../admin/http/api-types.ts';
 import { ANY_VERSION } from '../base/znode-version.ts';
 import { encodeText, toBase64 } from './data.ts';
+import { showNotice } from './notices.ts';
 
 export type Query = Record<string, string | number | boolean | null>;
 
@@ -17,7 +18,22 @@ export function hasCode(error: Error | null, code: string): boolean {
   return error instanceof ApiError && error.code === code;
 }
 
+/** Status 429. */
+export class BusyError extends ApiError {
+  readonly retryAfterMs: number;
+
+  constructor({ code, error }: ApiFailure, headers: Headers) {
+    const seconds = Math.min(
+      Math.max(Number(headers.get('retry-after')) || 0, 1),
+      RETRY_SECONDS_MAX,
+    );
+    super({ code, error: `The server is busy (${error}). Try again in ${seconds} s.` });
+    this.retryAfterMs = 1000 * seconds;
+  }
+}
+
 const TIMEOUT_MS = 30_000;
+const RETRY_SECONDS_MAX = 60;
 
 /** Kept in memory only, so that the password is gone when the page closes. */
 let credentials: Record<string, string> = {};
@@ -36,14 +52,18 @@ async function request(route: string, query: Query, init: RequestInit): Promise<
     if (value !== null && value !== '') url.searchParams.set(key, String(value));
   }
   const headers = { ...credentials, ...init.headers };
-  const response = await fetch(url, { ...init, headers }).catch(() => {
-    const outcome =
-      init.method === undefined ? '' : ' The change may or may not have been applied.';
+  const outcome = init.method === undefined ? '' : ' The change may or may not have been applied.';
+  // Chromium's cache would make each request wait for another tab's request for the same URL.
+  const response = await fetch(url, { ...init, headers, cache: 'no-store' }).catch(() => {
     throw new ApiError({ code: 'unreachable', error: `The server does not respond.${outcome}` });
   });
+  if (response.headers.has('quoll-read-only')) showNotice('readOnly');
   if (response.ok) return response;
-  const fallback = { code: 'http', error: `The request failed with HTTP ${response.status}.` };
-  throw new ApiError({ ...fallback, ...(await response.json().catch(() => null)) });
+  const { status } = response;
+  // A proxy's own error does not say whether the server got the request.
+  const error = `The request failed with HTTP ${status}.${status >= 500 ? outcome : ''}`;
+  const failure = { code: 'http', error, ...(await response.json().catch(() => null)) };
+  throw status === 429 ? new BusyError(failure, response.headers) : new ApiError(failure);
 }
 
 export function withTimeout(signal: AbortSignal, ms: number): AbortSignal {
@@ -76,29 +96,43 @@ export async function getPage<T>(
   }
 }
 
-/** A `version` is one that the page has read, and the API would not check it if it is -1. */
+/**
+ * Resolves to the warnings. A `version` is one that the page has read, and the API would not check
+ * it if it is -1.
+ */
 export async function write(
   method: 'POST' | 'PUT' | 'DELETE',
   route: string,
   query: Query,
   body?: Record<string, unknown>,
-): Promise<void> {
+): Promise<string[]> {
   if ((body?.version ?? query.version) === ANY_VERSION) {
     const command = route === 'acl' ? 'acl --set' : method === 'DELETE' ? 'rm' : 'edit';
     throw new Error(
       `Nothing was changed, because the console cannot detect another client's change at version -1. Use "quoll ${command}" for this change.`,
     );
   }
-  await request(route, query, {
+  const response = await request(route, query, {
     method,
     headers: { 'content-type': 'application/json' },
     body: body === undefined ? null : JSON.stringify(body),
     signal: AbortSignal.timeout(TIMEOUT_MS),
   });
+  // The status has confirmed the write, even if there is no body.
+  const { warnings = [] }: Warned = await response.json().catch(() => ({}));
+  return warnings;
 }
 
-export async function download(route: string, query: Query): Promise<Blob> {
-  return (await request(route, query, {}).catch(verbatim)).blob();
+export async function download(
+  route: string,
+  query: Query,
+): Promise<{ file: Blob; warnings: string[] }> {
+  const response = await request(route, query, {}).catch(verbatim);
+  const warning = response.headers.get('quoll-warning');
+  return {
+    file: await response.blob(),
+    warnings: warning === null ? [] : [decodeURIComponent(warning)],
+  };
 }
 
 /** Posts a subtree operation, and follows its progress for as long as it takes. */

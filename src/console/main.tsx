@@ -11,6 +11,7 @@ import { Login } from './login.tsx';
 import { useRoute } from './route.ts';
 import { TreePage } from './tree/page.tsx';
 import { Icon } from './ui/icon.tsx';
+import { Notices } from './ui/notices.tsx';
 import { Badge } from './ui/parts.tsx';
 import { ThemeButton } from './ui/theme.tsx';
 
@@ -60,6 +61,7 @@ function App(): VNode {
       </aside>
       {/* The key discards everything that was loaded with the previous user's permissions. */}
       <main key={`user:${user ?? ''}`}>
+        <Notices />
         {page === 'ensemble' && <EnsemblePage {...monitor} />}
         {page === 'tree' && <TreePage path={route.selection ?? '/'} />}
         {page === 'sessions' && <SessionsPage id={route.selection} />}

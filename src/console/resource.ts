@@ -1,5 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { get, type Query } from './api.ts';
+import { BusyError, get, type Query } from './api.ts';
+import { showNotice } from './notices.ts';
 
 export interface Resource<T> {
   /** The last successful result for the current key. */
@@ -72,7 +73,15 @@ export function useResource<T>(
       } catch (failure) {
         error = failure as Error;
       }
-      if (!signal.aborted) setState({ key, value, error });
+      if (signal.aborted) return;
+      if (error instanceof BusyError) {
+        // What the page shows stays, and the load is repeated when the server allows it.
+        const { retryAfterMs } = error;
+        showNotice('busy', retryAfterMs);
+        reload.current?.();
+        return new Promise((resolve) => setTimeout(resolve, retryAfterMs));
+      }
+      setState({ key, value, error });
       const restMs = REST_FACTOR * (performance.now() - startedMs);
       if (isCostly) await new Promise((resolve) => setTimeout(resolve, restMs));
     };

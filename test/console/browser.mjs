@@ -2,6 +2,10 @@ import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { chromium, firefox } from 'playwright-core';
 
+/** A name for loopback that Chromium takes for another host, and so for no secure context. */
+export const OTHER_HOST = 'quoll.test';
+export const TIMEOUT_MS = 90_000;
+
 const FLAGS = [
   '--disable-gpu',
   '--disable-quic',
@@ -10,7 +14,9 @@ const FLAGS = [
   '--disable-component-update',
   '--disable-sync',
   '--no-proxy-server',
-  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+  // Ten tabs then need one renderer process.
+  '--process-per-site',
+  `--host-resolver-rules=MAP ${OTHER_HOST} 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1`,
 ];
 
 /** Every address but loopback goes to a proxy that does not exist. */
@@ -48,7 +54,7 @@ export function launchBrowser(name) {
  */
 export async function openPage(browser, url) {
   const page = await browser.newPage({ viewport: { width: 1360, height: 962 } });
-  page.setDefaultTimeout(90_000);
+  page.setDefaultTimeout(TIMEOUT_MS);
   const problems = [];
   page.on('pageerror', (error) => problems.push(error.stack));
   page.on('console', (message) => {

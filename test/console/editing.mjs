@@ -10,10 +10,10 @@ import {
   dialog,
   enter,
   link,
-  openZnode,
   page,
   screenshot,
   see,
+  select,
   serverId,
   stored,
   submit,
@@ -31,12 +31,6 @@ async function type(text) {
   await editor().press('ControlOrMeta+a');
   await page.keyboard.press('Delete');
   await page.keyboard.insertText(text);
-}
-
-async function select(path) {
-  await openZnode(path);
-  await page.locator(`.outline a[aria-current="true"][title="${path}"]`).waitFor();
-  await card('Stat').waitFor();
 }
 
 async function previewAndRun(action, expected) {
@@ -181,7 +175,8 @@ export function editingTests() {
     await button('Preview').click();
     await see('Unchanged: 6 znodes');
     await page.getByLabel('Scheme').fill('digest');
-    await page.getByLabel('Identity').fill('bob:password');
+    await page.getByLabel('User').fill('bob');
+    await page.getByLabel('Password').fill('password');
     await previewAndRun('Apply', 'Changed: 6 znodes');
     const url = `${urls.get(serverId)}api/v1/node?path=${path}/partitions/1/state`;
     const headers = { authorization: `Basic ${btoa('bob:password')}` };

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before } from 'node:test';
 import { parseArgs } from 'node:util';
 import { connect } from '../../dist/client.js';
+import { violationsOf } from './accessibility.mjs';
 import { launchBrowser, openPage } from './browser.mjs';
 import { createEnsemble, populate, startTraffic } from './site.mjs';
 
@@ -39,9 +40,23 @@ export async function openZnode(path) {
   await enter('Search names', path);
 }
 
+export async function select(path) {
+  await openZnode(path);
+  await page.locator(`.outline a[aria-current="true"][title="${path}"]`).waitFor();
+  await card('Stat').waitFor();
+}
+
+/** Each page and the main dialogs. Checking every view would take too long. */
+const CHECKED_VIEWS =
+  /^(clients|conflict|copy|ensemble|history|locks|password|paths|phone|problems|read-only|sessions|tenants)$/;
+
+/** Checks the accessibility of a view, and saves its picture if that was asked for. */
 export async function screenshot(name, colorScheme = 'light') {
-  if (options.screenshots === undefined) return;
+  const isChecked = options.browser === 'chromium' && CHECKED_VIEWS.test(name);
+  if (!isChecked && options.screenshots === undefined) return;
   await page.emulateMedia({ colorScheme });
+  if (isChecked) problems.push(...(await violationsOf(page)).map((line) => `${name}: ${line}`));
+  if (options.screenshots === undefined) return;
   await page.screenshot({ path: `${options.screenshots}/${name}.png`, animations: 'disabled' });
 }
 
@@ -58,6 +73,7 @@ before(async () => {
 afterEach(async () => {
   // A dialog left open by a failed test would block the others.
   await page.evaluate(() => document.querySelector('dialog')?.close());
+  if (options.browser === 'chromium') await page.unrouteAll();
   assert.deepEqual(problems.splice(0), []);
 });
 

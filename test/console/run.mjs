@@ -9,6 +9,7 @@ import { gzipSync } from 'node:zlib';
 import { connect, Mutex, Perm } from '../../dist/client.js';
 import { projectRoot } from '../lib/servers.mjs';
 import { eventually, pauseMs } from '../lib/waiting.mjs';
+import { dialogTests } from './dialogs.mjs';
 import { editingTests } from './editing.mjs';
 import {
   button,
@@ -33,6 +34,7 @@ import {
   zk,
 } from './fixture.mjs';
 import { historyTests } from './history.mjs';
+import { tabTests } from './tabs.mjs';
 
 test('loads under 62 kB compressed, the editor and the problems on demand, and has a strict policy', async () => {
   const folder = `${projectRoot}/dist/console`;
@@ -198,6 +200,8 @@ test('ranks the busiest and the largest paths', async () => {
 
 editingTests();
 historyTests();
+dialogTests();
+tabTests();
 
 test('shows the server and address of a session on another server', async () => {
   const otherId = (serverId % 3) + 1;
@@ -377,8 +381,13 @@ test('follows a failover, the loss of quorum and a restart of its server', async
   await see('Unavailable');
   await see(/No quorum: \d of 3 voters/);
   await screenshot('no-leader');
+  await openZnode('/config/checkout');
+  await card('Data').waitFor();
+  await see('answered in read-only mode');
+  await screenshot('read-only');
   await ensemble.kill(viewed);
   await see('Unreachable');
   await ensemble.startAll([1, 2, 3]);
   await see('Healthy');
+  await page.getByText('answered in read-only mode').waitFor({ state: 'detached' });
 });

@@ -3,9 +3,15 @@ import { appendFileSync, mkdirSync } from 'node:fs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { freePort } from '../lib/servers.mjs';
 import { pauseMs } from '../lib/waiting.mjs';
+import { OTHER_HOST } from './browser.mjs';
 
 export async function createEnsemble(joined) {
-  const settings = { 'admin.enableServer': true, 'admin.serverAddress': '127.0.0.1' };
+  const settings = {
+    'admin.enableServer': true,
+    'admin.serverAddress': '127.0.0.1',
+    'quoll.http.allowedHosts': OTHER_HOST,
+    'readonlymode.enabled': true,
+  };
   const ensemble = await Ensemble.create('console', { size: 3, joined, sealed: true, settings });
   const archive = `${ensemble.directory}/archive`;
   mkdirSync(archive);

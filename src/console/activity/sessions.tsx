@@ -87,7 +87,7 @@ function identityOf({ client }: SessionSummary): string {
 }
 
 function EndDialog({ id, onClose }: { id: string; onClose: () => void }): VNode {
-  const end = (): Promise<void> =>
+  const end = (): Promise<unknown> =>
     write('DELETE', 'session', { id }).catch((error: Error) => {
       throw hasCode(error, 'noAuth')
         ? new Error('Log in as the super user to end a session.')

@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ApiEnsemble, ApiStatus, Stats } from '../../admin/http/api-types.ts';
 import { get, hasCode, withTimeout } from '../api.ts';
 import { useApi, useResource } from '../resource.ts';
+import { sharedAmongTabs } from '../tabs.ts';
 import { type Health, healthOf } from './health.ts';
 import { type Sample, sampleBetween } from './samples.ts';
 
@@ -10,6 +11,12 @@ const UNREACHABLE_AFTER_MS = 5000;
 const REFRESH = { everyMs: 1000 };
 /** Each request makes the server connect to all other members. */
 const STATUS_REFRESH = { everyMs: 3000 };
+/** The pause, and a request that waits four seconds for a hung member. */
+const STATUS_AGE_MS_MAX = 8000;
+
+const loadStatus = sharedAmongTabs('status', STATUS_AGE_MS_MAX, (signal) =>
+  get<ApiStatus>('status', {}, withTimeout(signal, 2 * UNREACHABLE_AFTER_MS)),
+);
 
 export interface Monitor {
   ensemble: ApiEnsemble | null;
@@ -55,11 +62,7 @@ export function useMonitor(): Monitor {
     (signal) => get<ApiEnsemble>('ensemble', {}, withTimeout(signal, UNREACHABLE_AFTER_MS)),
     REFRESH,
   );
-  const status = useResource(
-    'status',
-    (signal) => get<ApiStatus>('status', {}, withTimeout(signal, 2 * UNREACHABLE_AFTER_MS)),
-    STATUS_REFRESH,
-  );
+  const status = useResource('status', loadStatus, STATUS_REFRESH);
   const stats = useApi<Stats>('stats', {}, REFRESH).value;
   const samples = useSamples(stats);
   return {

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { AclChanges, ApiNodeAcl } from '../../admin/http/api-types.ts';
 import { plural, shortPath } from '../format.ts';
-import { AclFields, NoAdminWarning } from '../tree/acl.tsx';
+import { AclFields, NoAdminWarning, useAclDraft } from '../tree/acl.tsx';
 import type { EditProps } from '../tree/dialogs.tsx';
 import { Choice } from '../ui/parts.tsx';
 import { Paths, PreviewDialog } from './preview-dialog.tsx';
@@ -16,7 +16,7 @@ const MODES = {
 
 export function SubtreeAcl({ node, onClose }: EditProps<ApiNodeAcl>): VNode {
   const { path } = node;
-  const [acl, setAcl] = useState(node.acl);
+  const { acl, setAcl, isChanged } = useAclDraft(node.acl);
   const [mode, setMode] = useState('set');
   const { run, progress } = useJob<AclChanges>('acl');
   return (
@@ -24,8 +24,9 @@ export function SubtreeAcl({ node, onClose }: EditProps<ApiNodeAcl>): VNode {
       title={`ACLs of ${shortPath(path)} and its descendants`}
       action="Apply"
       progress={progress}
+      hasDraft={isChanged}
       inputKey={JSON.stringify(acl)}
-      run={(_, dryRun) => run({ path }, { mode, acl, dryRun })}
+      run={(_, dryRun) => run({ path }, { mode, acl, dryRun, czxid: node.stat.czxid })}
       report={({ changed, unchanged }) => (
         <>
           <Paths label="Changed" of={changed} />

@@ -4,17 +4,17 @@ import type { Deletion } from '../../admin/http/api-types.ts';
 import { parentPath } from '../../base/path.ts';
 import { formatBytes, plural, shortPath } from '../format.ts';
 import { linkTo } from '../route.ts';
-import type { EditProps } from '../tree/dialogs.tsx';
+import type { EditProps, Target } from '../tree/dialogs.tsx';
 import { Dialog, KEEP_OPEN } from '../ui/dialog.tsx';
 import { Failure } from '../ui/parts.tsx';
 import { UndoNote } from '../ui/undo-note.tsx';
 import { useJob } from './use-job.tsx';
 
-export function DeleteSubtree({ node: { path }, onClose }: EditProps<{ path: string }>): VNode {
+export function DeleteSubtree({ node: { path, czxid }, onClose }: EditProps<Target>): VNode {
   const { run, progress } = useJob<Deletion>('delete');
   const [counted, setCounted] = useState<Deletion | null>(null);
   const [error, setError] = useState<Error | null>(null);
-  const count = (): Promise<void> => run({ path }, { dryRun: true }).then(setCounted);
+  const count = (): Promise<void> => run({ path }, { dryRun: true, czxid }).then(setCounted);
   useEffect(() => void count().catch(setError), []);
   const submit = async (): Promise<typeof KEEP_OPEN | undefined> => {
     setError(null);
@@ -23,7 +23,7 @@ export function DeleteSubtree({ node: { path }, onClose }: EditProps<{ path: str
       return KEEP_OPEN;
     }
     // After a failure, the user confirms a new count.
-    await run({ path }, { znodes: counted.znodes }).finally(() => setCounted(null));
+    await run({ path }, { znodes: counted.znodes, czxid }).finally(() => setCounted(null));
     location.hash = linkTo('tree', parentPath(path));
     return undefined;
   };
@@ -32,6 +32,7 @@ export function DeleteSubtree({ node: { path }, onClose }: EditProps<{ path: str
       title={`Delete ${shortPath(path)} and its descendants?`}
       action={counted === null ? 'Count' : `Delete ${plural(counted.znodes, 'znode')}`}
       cancel={counted !== null && progress !== null ? 'Stop' : 'Cancel'}
+      hasDraft={counted !== null && progress !== null}
       onSubmit={submit}
       onClose={onClose}
     >

@@ -1,9 +1,9 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import type { PathList } from '../../admin/http/api-types.ts';
+import type { PathList, Warned } from '../../admin/http/api-types.ts';
 import { plural, shortPath } from '../format.ts';
 import { Dialog, type Fields, KEEP_OPEN } from '../ui/dialog.tsx';
-import type { Parent } from '../ui/parts.tsx';
+import { type Parent, SCROLLABLE, Warnings } from '../ui/parts.tsx';
 
 interface Props<T> extends Parent {
   title: string;
@@ -11,6 +11,7 @@ interface Props<T> extends Parent {
   progress: VNode | null;
   /** Changes with input that fires no input event. */
   inputKey?: string;
+  hasDraft?: boolean;
   run: (field: Fields, dryRun: boolean) => Promise<T>;
   report: (result: T) => ComponentChildren;
   /** Gets the result, or null if the operation did not complete. */
@@ -18,7 +19,7 @@ interface Props<T> extends Parent {
 }
 
 /** Shows a dry run of the current input before it offers the operation, and then its result. */
-export function PreviewDialog<T>(props: Props<T>): VNode {
+export function PreviewDialog<T extends Warned>(props: Props<T>): VNode {
   const { title, action, progress, inputKey, run, report, onClose, children } = props;
   const [edits, setEdits] = useState(0);
   const key = `${edits} ${inputKey}`;
@@ -39,7 +40,7 @@ export function PreviewDialog<T>(props: Props<T>): VNode {
       title={title}
       action={isDone ? 'Close' : isPreviewed ? action : 'Preview'}
       cancel={isDone ? null : progress === null ? 'Cancel' : 'Stop'}
-      hasDraft={progress !== null}
+      hasDraft={progress !== null || (props.hasDraft === true && !isDone)}
       onSubmit={submit}
       onClose={() => onClose(outcome.current)}
     >
@@ -54,6 +55,7 @@ export function PreviewDialog<T>(props: Props<T>): VNode {
       {isPreviewed && (
         <section class="report" aria-label="Report">
           <b>{isDone ? 'Done' : 'Preview: nothing has been changed yet'}</b>
+          <Warnings of={preview.result.warnings} />
           {report(preview.result)}
         </section>
       )}
@@ -77,7 +79,7 @@ export function Paths({
       <summary>
         {label}: {plural(of.count, 'znode')}
       </summary>
-      <ul class="mono">
+      <ul class="mono" {...SCROLLABLE}>
         {of.paths.map((path) => (
           <li key={path}>{shortPath(path)}</li>
         ))}

@@ -5,13 +5,13 @@ import { nameOf } from '../../base/path.ts';
 import { download } from '../api.ts';
 import { plural, shortPath } from '../format.ts';
 import { linkTo } from '../route.ts';
-import type { EditProps } from '../tree/dialogs.tsx';
+import type { EditProps, Target } from '../tree/dialogs.tsx';
 import { Dialog, type Fields } from '../ui/dialog.tsx';
 import { Choice } from '../ui/parts.tsx';
 import { Paths, PreviewDialog } from './preview-dialog.tsx';
 import { useJob } from './use-job.tsx';
 
-type Props = EditProps<{ path: string }>;
+type Props = EditProps<Target>;
 
 const EXISTING_FOR_MOVE = {
   refuse: 'Refuse',
@@ -84,7 +84,7 @@ function showDestination(result: Transfer | null, onClose: () => void): void {
 }
 
 export function CopyOrMove({
-  node: { path },
+  node: { path, czxid },
   isMove,
   onClose,
 }: Props & { isMove: boolean }): VNode {
@@ -95,7 +95,9 @@ export function CopyOrMove({
       title={`${action} ${shortPath(path)}`}
       action={action}
       progress={progress}
-      run={(field, dryRun) => run({ path }, { to: field('to'), ...choicesOf(field), dryRun })}
+      run={(field, dryRun) =>
+        run({ path }, { to: field('to'), ...choicesOf(field), dryRun, czxid })
+      }
       report={report}
       onClose={(result) => showDestination(result, onClose)}
     >
@@ -141,14 +143,15 @@ export function Load({ onClose }: Pick<Props, 'onClose'>): VNode {
   );
 }
 
-export function Dump({ node: { path }, onClose }: Props): VNode {
-  const save = async (field: Fields): Promise<void> => {
-    const href = URL.createObjectURL(
-      await download('subtree/export', { path, acl: field('acl') !== '' }),
-    );
+export function Dump({ node: { path, czxid }, onClose }: Props): VNode {
+  const save = async (field: Fields): Promise<string[]> => {
+    const query = { path, czxid: czxid ?? null, acl: field('acl') !== '' };
+    const { file, warnings } = await download('subtree/export', query);
+    const href = URL.createObjectURL(file);
     const name = `${nameOf(path).slice(0, 100) || 'root'}.json`;
     Object.assign(document.createElement('a'), { href, download: name }).click();
     URL.revokeObjectURL(href);
+    return warnings;
   };
   return (
     <Dialog title={`Dump ${shortPath(path)}`} action="Download" onSubmit={save} onClose={onClose}>

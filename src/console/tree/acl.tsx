@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { AclItem, ApiNodeAcl } from '../../admin/http/api-types.ts';
+import type { AclItem, ApiNodeAcl, NewAclItem } from '../../admin/http/api-types.ts';
 import { write } from '../api.ts';
 import { printable, shortPath } from '../format.ts';
 import { Dialog } from '../ui/dialog.tsx';
@@ -30,13 +30,64 @@ export function AclTable({ acl }: { acl: AclItem[] }): VNode {
   );
 }
 
-function EntryFields({
-  item,
-  onReplace,
-}: {
-  item: AclItem;
-  onReplace: (...items: AclItem[]) => void;
-}): VNode {
+/** Gives each stored digest id the explicit form of a hash, so that the server need not guess. */
+function explicit(item: AclItem): NewAclItem {
+  if (item.scheme !== 'digest') return item;
+  const [id = '', ...rest] = item.id.split(':');
+  return { ...item, id, hash: rest.join(':') };
+}
+
+export function useAclDraft(stored: AclItem[]): {
+  acl: NewAclItem[];
+  setAcl: (acl: NewAclItem[]) => void;
+  isChanged: boolean;
+} {
+  const initial = stored.map(explicit);
+  const [acl, setAcl] = useState(initial);
+  return { acl, setAcl, isChanged: JSON.stringify(acl) !== JSON.stringify(initial) };
+}
+
+interface EntryProps {
+  item: NewAclItem;
+  onReplace: (...items: NewAclItem[]) => void;
+}
+
+function SecretFields({ item: { password, hash, ...rest }, onReplace }: EntryProps): VNode {
+  const [form, label] = hash === undefined ? ['password', 'Password'] : ['hash', 'Hash'];
+  return (
+    <>
+      <select
+        aria-label="Given as"
+        value={form}
+        onInput={({ currentTarget }) => onReplace({ ...rest, [currentTarget.value]: '' })}
+      >
+        <option value="password">Password</option>
+        <option value="hash">Hash</option>
+      </select>
+      <input
+        class="secret"
+        aria-label={label}
+        placeholder={label}
+        required
+        autocomplete="off"
+        spellcheck={false}
+        value={hash ?? password}
+        onInput={({ currentTarget }) => onReplace({ ...rest, [form]: currentTarget.value })}
+      />
+    </>
+  );
+}
+
+function EntryFields({ item, onReplace }: EntryProps): VNode {
+  const isDigest = item.scheme === 'digest';
+  const label = isDigest ? 'User' : 'Identity';
+  const setScheme = (scheme: string): void =>
+    onReplace({
+      scheme,
+      id: item.id,
+      perms: item.perms,
+      ...(scheme === 'digest' && { password: '' }),
+    });
   const toggle = (letter: string): void => {
     const perms = item.perms.includes(letter)
       ? item.perms.replace(letter, '')
@@ -50,17 +101,19 @@ function EntryFields({
         placeholder="Scheme"
         required
         value={item.scheme}
-        onInput={({ currentTarget }) => onReplace({ ...item, scheme: currentTarget.value })}
+        onInput={({ currentTarget }) => setScheme(currentTarget.value)}
       />
       <input
-        aria-label="Identity"
-        placeholder={item.scheme === 'digest' ? 'user:password' : 'Identity'}
+        aria-label={label}
+        placeholder={label}
+        required={item.password !== undefined}
         autocomplete="off"
         spellcheck={false}
         value={item.id}
         onInput={({ currentTarget }) => onReplace({ ...item, id: currentTarget.value })}
       />
       <Button onClick={() => onReplace()}>Remove</Button>
+      {isDigest && <SecretFields item={item} onReplace={onReplace} />}
       <div class="actions">
         {PERMISSIONS.map((name) => (
           <label key={name}>
@@ -81,8 +134,8 @@ export function AclFields({
   acl,
   onChange,
 }: {
-  acl: AclItem[];
-  onChange: (acl: AclItem[]) => void;
+  acl: NewAclItem[];
+  onChange: (acl: NewAclItem[]) => void;
 }): VNode {
   return (
     <>
@@ -99,7 +152,7 @@ export function AclFields({
       <small>
         Schemes: world, digest, ip, sasl, x509, and auth for the user who is logged in.
         {acl.some(({ scheme }) => scheme === 'digest') &&
-          ' A digest identity is user:password or user:hash. Only the hash is stored.'}
+          ' The server stores only the hash of a password.'}
       </small>
     </>
   );
@@ -115,13 +168,16 @@ export function NoAdminWarning({ acl }: { acl: AclItem[] }): VNode | null {
 }
 
 export function EditAcl({ node, onClose }: EditProps<ApiNodeAcl>): VNode {
-  const [acl, setAcl] = useState(node.acl);
-  const save = (): Promise<void> =>
-    write('PUT', 'acl', { path: node.path }, { acl, version: node.stat.aversion });
+  const { acl, setAcl, isChanged } = useAclDraft(node.acl);
+  const { aversion: version, czxid } = node.stat;
+  const save = (): Promise<string[]> =>
+    write('PUT', 'acl', { path: node.path }, { acl, version, czxid });
   return (
     <Dialog
       title={`ACL of ${shortPath(node.path)}`}
       action="Save"
+      hasDraft={isChanged}
+      isSave
       onSubmit={save}
       onClose={onClose}
     >

@@ -3,7 +3,7 @@ import { useMemo, useState } from 'preact/hooks';
 import { decodeText, hexDump, indentJson, type JsonToken } from '../data.ts';
 import { formatBytes } from '../format.ts';
 import { isGzip } from '../gzip.ts';
-import { Button, Card, Note } from '../ui/parts.tsx';
+import { Button, Card, Note, SCROLLABLE } from '../ui/parts.tsx';
 import type { Content, Notation } from './content.ts';
 
 const VIEWS = ['Text', 'JSON', 'Hex'] as const;
@@ -88,7 +88,9 @@ export function DataCard({
   return (
     <Card title="Data" actions={actions}>
       {content ? (
-        <pre class={view.toLowerCase()}>{content}</pre>
+        <pre class={view.toLowerCase()} {...SCROLLABLE}>
+          {content}
+        </pre>
       ) : (
         <Note>
           {bytes.length === 0 ? 'This znode has no data.' : 'The data is not valid JSON.'}

@@ -64,7 +64,7 @@ function Actions(props: {
   onClose: () => void;
 }): VNode {
   const { path, node, isMissing, rights, open, onClose } = props;
-  const target = { node: { path }, onClose };
+  const target = { node: { path, czxid: node?.stat.czxid }, onClose };
   const isFixed = node === null || path === '/' || !rights.perms.includes('d');
   const deletion =
     node?.stat.numChildren === 0 ? (

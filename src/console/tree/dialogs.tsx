@@ -11,9 +11,15 @@ import { Choice } from '../ui/parts.tsx';
 import { UndoNote } from '../ui/undo-note.tsx';
 
 export interface EditProps<T> {
-  /** As it was when the dialog opened. Its version is the one that the write expects. */
+  /** As it was when the dialog opened. The write expects its version and its czxid. */
   node: T;
   onClose: () => void;
+}
+
+/** The czxid is undefined if the page could not read the znode. */
+export interface Target {
+  path: string;
+  czxid: string | undefined;
 }
 
 /** The ACL of a new znode. `chosenAcl` reads it. */
@@ -28,12 +34,13 @@ export function chosenAcl(field: Fields): AclItem[] {
   return [{ ...identity, perms: 'cdrwa' }];
 }
 
-export function CreateChild({ node, onClose }: EditProps<{ path: string }>): VNode {
+export function CreateChild({ node, onClose }: EditProps<Target>): VNode {
   const [name, setName] = useState('');
   const editor = useEditor({ path: name, initial: '' });
   const create = async (field: Fields): Promise<void> => {
     const path = childPath(node.path, name);
-    await write('POST', 'node', { path }, { text: editor.read(), acl: chosenAcl(field) });
+    const body = { text: editor.read(), acl: chosenAcl(field), parentCzxid: node.czxid };
+    await write('POST', 'node', { path }, body);
     location.hash = linkTo('tree', path);
   };
   return (
@@ -41,6 +48,7 @@ export function CreateChild({ node, onClose }: EditProps<{ path: string }>): VNo
       title={`New child of ${shortPath(node.path)}`}
       action="Create"
       hasDraft={editor.isChanged}
+      isSave
       onSubmit={create}
       onClose={onClose}
     >
@@ -63,7 +71,7 @@ export function CreateChild({ node, onClose }: EditProps<{ path: string }>): VNo
 
 export function DeleteNode({ node: { path, stat }, onClose }: EditProps<Written>): VNode {
   const remove = async (): Promise<void> => {
-    await write('DELETE', 'node', { path, version: stat.version });
+    await write('DELETE', 'node', { path, version: stat.version, czxid: stat.czxid });
     location.hash = linkTo('tree', parentPath(path));
   };
   return (

@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { fromBase64 } from '../data.ts';
 import { type Difference, differenceOf } from '../difference.ts';
 import { gunzip } from '../gzip.ts';
-import { Note } from '../ui/parts.tsx';
+import { Note, SCROLLABLE } from '../ui/parts.tsx';
 
 const KINDS: Record<string, string> = { '+': 'added', '-': 'removed', ' ': 'same' };
 
@@ -28,7 +28,7 @@ export function DataDifference(props: { before: string | null; after: string | n
   if (difference === null) return <Note>Loading…</Note>;
   if (difference.lines.length === 0) return <Note>The content is the same.</Note>;
   return (
-    <pre class="difference">
+    <pre class="difference" {...SCROLLABLE}>
       {difference.lines.map((line, index) => (
         <span key={index} class={KINDS[line.charAt(0)] ?? 'punctuation'}>
           {line}

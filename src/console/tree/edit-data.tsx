@@ -21,17 +21,18 @@ export function EditData({ node, asHex, isGzip, onClose }: EditProps<Content> & 
   );
   const isHex = draft.encoding === 'hex';
   const editor = useEditor({ path, initial: draft.text, isHex, original, autofocus: true });
-  const { version } = (theirs ?? node).stat;
-  const save = async (): Promise<typeof KEEP_OPEN | undefined> => {
+  const { version, czxid } = (theirs ?? node).stat;
+  const isReplaced = czxid !== node.stat.czxid;
+  const overwritten = isReplaced ? 'the new znode' : `version ${version}`;
+  const save = async (): Promise<typeof KEEP_OPEN | string[]> => {
     const text = editor.read();
     const bytes = fromDraft({ ...draft, text });
     // Compressing again would change the bytes, and null data would become empty.
     const data = text === draft.text ? node.data : toBase64(isGzip ? await gzip(bytes) : bytes);
     try {
-      await write('PUT', 'node', { path }, { data, version });
-      return undefined;
+      return await write('PUT', 'node', { path }, { data, version, czxid });
     } catch (error) {
-      if (!hasCode(error as Error, 'badVersion')) throw error;
+      if (!['badVersion', 'conflict'].some((code) => hasCode(error as Error, code))) throw error;
       setTheirs(await loadContent(path));
       return KEEP_OPEN;
     }
@@ -39,16 +40,21 @@ export function EditData({ node, asHex, isGzip, onClose }: EditProps<Content> & 
   return (
     <Dialog
       title={`Edit ${shortPath(path)}`}
-      action={theirs === null ? 'Save' : `Overwrite version ${version}`}
+      action={theirs === null ? 'Save' : `Overwrite ${overwritten}`}
       isWide
+      isSave={theirs === null}
       hasDraft={editor.isChanged}
       onSubmit={save}
       onClose={onClose}
     >
       {theirs !== null && (
         <p class="alert warning" role="alert">
-          Another client changed this znode to version {version}, so your draft was not saved. Red
-          lines are only in their version, and green lines only in yours.
+          Another client{' '}
+          {isReplaced
+            ? 'deleted this znode and created it again'
+            : `changed this znode to version ${version}`}
+          , so your draft was not saved. Red lines are only in their version, and green lines only
+          in yours.
         </p>
       )}
       {editor.field}

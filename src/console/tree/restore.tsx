@@ -12,10 +12,15 @@ export function RestoreValue(
 ): VNode {
   const { path, node, change, onClose } = props;
   const { data } = change;
-  const restore = (field: Fields): Promise<void> =>
+  const restore = (field: Fields): Promise<string[]> =>
     node === null
       ? write('POST', 'node', { path }, { data, acl: chosenAcl(field) })
-      : write('PUT', 'node', { path }, { data, version: node.stat.version });
+      : write(
+          'PUT',
+          'node',
+          { path },
+          { data, version: node.stat.version, czxid: node.stat.czxid },
+        );
   return (
     <Dialog
       title={`Restore version ${change.stat.version} of ${shortPath(path)}?`}

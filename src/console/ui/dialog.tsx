@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { Button, Failure, type Parent } from './parts.tsx';
+import { useSaveKey, useUnloadQuestion } from '../drafts.ts';
+import { Button, Failure, type Parent, Warnings } from './parts.tsx';
 
 /** What `onSubmit` resolves to if the dialog has something more to show. */
 export const KEEP_OPEN = 'keep open';
@@ -14,9 +15,11 @@ interface Props extends Parent {
   /** The label of the closing button; null for none. */
   cancel?: string | null;
   isWide?: boolean;
-  /** Escape does not close the dialog then. */
+  /** Escape does not close the dialog then, and leaving the page asks first. */
   hasDraft?: boolean;
-  /** If it rejects, the dialog shows the error and keeps the input. */
+  /** Ctrl-S submits. Not for an action that needs a confirmation. */
+  isSave?: boolean;
+  /** If it rejects, the dialog shows the error and keeps the input. It may resolve to warnings. */
   onSubmit: (field: Fields) => Promise<unknown>;
   onClose: () => void;
 }
@@ -32,26 +35,37 @@ function ignoreHeldEnter(event: KeyboardEvent): void {
 
 /** A modal form. The browser traps focus in it, and restores focus when it closes. */
 export function Dialog(props: Props): VNode {
-  const { title, action, cancel = 'Cancel', isWide, hasDraft, onSubmit, onClose, children } = props;
+  const { title, action, cancel = 'Cancel', isWide, isSave, onSubmit, onClose, children } = props;
   const dialog = useRef<HTMLDialogElement>(null);
   const [error, setError] = useState<Error | null>(null);
   const [isBusy, setBusy] = useState(false);
+  const [warnings, setWarnings] = useState<string[]>([]);
+  const isDone = warnings.length > 0;
+  const hasDraft = props.hasDraft === true && !isDone;
+  useUnloadQuestion(hasDraft);
+  useSaveKey(() => isSave && !isDone && dialog.current?.querySelector('form')?.requestSubmit());
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const close = (): void => dialog.current?.close();
+  const finish = (outcome: unknown): void => {
+    if (Array.isArray(outcome) && outcome.length > 0) setWarnings(outcome);
+    else if (outcome !== KEEP_OPEN) close();
+  };
   const submit = (event: Event): void => {
     event.preventDefault();
-    if (isBusy) return;
+    if (isDone) close();
+    if (isBusy || isDone) return;
     const fields = new FormData(event.currentTarget as HTMLFormElement);
     setBusy(true);
     setError(null);
     void onSubmit((name) => String(fields.get(name) ?? ''))
-      .then((outcome) => outcome === KEEP_OPEN || close(), setError)
+      .then(finish, setError)
       .finally(() => setBusy(false));
   };
   return (
     <dialog
       ref={dialog}
       class={isWide ? 'wide' : undefined}
+      data-draft={hasDraft}
       closedby={hasDraft ? 'none' : 'closerequest'}
       onCancel={(event) => hasDraft && event.preventDefault()}
       onClose={onClose}
@@ -59,12 +73,13 @@ export function Dialog(props: Props): VNode {
     >
       <form onSubmit={submit} onKeyDown={ignoreHeldEnter}>
         <h2>{title}</h2>
-        {children}
+        {isDone ? <b>Done, with a warning</b> : children}
+        <Warnings of={warnings} />
         <Failure error={error} />
         <footer class="actions">
-          {cancel !== null && <Button onClick={close}>{cancel}</Button>}
+          {cancel !== null && !isDone && <Button onClick={close}>{cancel}</Button>}
           <button type="submit" class="primary" aria-disabled={isBusy} onClick={ignoreDoubleClick}>
-            {action}
+            {isDone ? 'Close' : action}
           </button>
         </footer>
       </form>

@@ -6,6 +6,9 @@ import { linkTo } from '../route.ts';
 
 export type Tone = 'good' | 'warning' | 'bad' | 'neutral';
 
+/** Lets the keyboard reach an element that scrolls. */
+export const SCROLLABLE = { tabIndex: 0 };
+
 export interface Parent {
   children?: ComponentChildren;
 }
@@ -84,7 +87,7 @@ export function Note({ children }: Parent): VNode {
 
 export function Table({ columns, children }: Parent & { columns: string[] }): VNode {
   return (
-    <div class="table">
+    <div class="table" {...SCROLLABLE}>
       <table>
         <thead>
           <tr>
@@ -134,6 +137,8 @@ export function SessionLink({ id }: { id: string }): VNode {
 const ADVICE = Object.entries({
   badVersion:
     'Another client changed this znode, so your change was not applied. Cancel to see the current version.',
+  conflict:
+    'This znode was deleted and created again, so your change was not applied. Cancel to see the new znode.',
   noAuth: 'Permission denied. Log in as a user who has access.',
   noNode: 'This znode does not exist.',
   nodeExists: 'A znode with this name already exists.',
@@ -147,6 +152,18 @@ export function Failure({ error }: { error: Error | null }): VNode | null {
     <p class="alert bad" role="alert" title={error.message}>
       {advice ?? printable(error.message)}
     </p>
+  );
+}
+
+export function Warnings({ of = [] }: { of: readonly string[] | undefined }): VNode {
+  return (
+    <>
+      {of.map((text) => (
+        <p key={text} class="alert warning" role="alert">
+          {printable(text)}
+        </p>
+      ))}
+    </>
   );
 }
 

@@ -1,0 +1,33 @@
+import { useLayoutEffect } from 'preact/hooks';
+
+const QUESTION = 'Leave this page? Unsaved changes are lost, and a running operation stops.';
+
+/** Asks the user if a dialog has a draft. One that has just saved is already closed. */
+export function mayLeavePage(): boolean {
+  return document.querySelector('dialog[open][data-draft="true"]') === null || confirm(QUESTION);
+}
+
+/** Makes the browser ask before it reloads or closes the tab, or goes to another site. */
+export function useUnloadQuestion(hasDraft: boolean): void {
+  useLayoutEffect(() => {
+    const ask = (event: Event): void => event.preventDefault();
+    if (hasDraft) addEventListener('beforeunload', ask);
+    return () => removeEventListener('beforeunload', ask);
+  }, [hasDraft]);
+}
+
+/** Calls `save` on Ctrl-S or Command-S, for which the browser would offer to save the page. */
+export function useSaveKey(save: () => void): void {
+  useLayoutEffect(() => {
+    const onKey = (event: KeyboardEvent): void => {
+      if (!(event.ctrlKey || event.metaKey) || event.altKey || event.shiftKey) return;
+      // On a layout without Latin letters, the position of the key counts.
+      const isS = /^[ -~]$/.test(event.key) ? /s/i.test(event.key) : event.code === 'KeyS';
+      if (!isS) return;
+      event.preventDefault();
+      if (!event.repeat) save();
+    };
+    addEventListener('keydown', onKey);
+    return () => removeEventListener('keydown', onKey);
+  });
+}
