@@ -193,9 +193,11 @@ it('counts large shared ACLs against the limit of a subtree', async () => {
   });
 });
 
-it('keeps a digest id that is a hash of another algorithm', async () => {
+it('keeps an explicit hash of another algorithm', async () => {
   const { zk, post } = await start();
-  const id = `ann:${Buffer.alloc(32, 7).toString('base64')}`;
-  await post('acl?path=/app/a/b', { mode: 'add', acl: [{ scheme: 'digest', id, perms: 'r' }] });
+  const hash = Buffer.alloc(32, 7).toString('base64');
+  const id = `ann:${hash}`;
+  const acl = [{ scheme: 'digest', id: 'ann', hash, perms: 'r' }];
+  await post('acl?path=/app/a/b', { mode: 'add', acl });
   expect((await zk.getACL('/app/a/b')).acl).toContainEqual({ perms: 1, scheme: 'digest', id });
 });
