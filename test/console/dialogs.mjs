@@ -98,7 +98,7 @@ export function dialogTests() {
     assert.equal(String(await stored('/draft')), 'unsaved');
 
     await button('Edit ACL').click();
-    await page.getByLabel('write').uncheck();
+    await dialog().getByLabel('write').uncheck();
     await answer('history.back()', 'accept');
     await closed();
     assert.equal((await zk.exists('/draft')).aversion, 0);
@@ -107,11 +107,11 @@ export function dialogTests() {
   test('dialogs: a password that looks like a hash works, and a stored hash stays', async () => {
     const password = Buffer.alloc(20, 'secret').toString('base64');
     await openOn('/generated', 'Edit ACL');
-    await page.getByLabel('read').uncheck();
+    await dialog().getByLabel('read').uncheck();
     await button('Add entry').click();
     await page.getByLabel('Scheme').last().fill('digest');
-    await page.getByLabel('User').fill('app');
-    await page.getByLabel('Password').fill(password);
+    await dialog().getByLabel('User').fill('app');
+    await dialog().getByLabel('Password').fill(password);
     await screenshot('password');
     await submit('Save');
     await see('app:', card('ACL'));

@@ -175,8 +175,8 @@ export function editingTests() {
     await button('Preview').click();
     await see('Unchanged: 6 znodes');
     await page.getByLabel('Scheme').fill('digest');
-    await page.getByLabel('User').fill('bob');
-    await page.getByLabel('Password').fill('password');
+    await dialog().getByLabel('User').fill('bob');
+    await dialog().getByLabel('Password').fill('password');
     await previewAndRun('Apply', 'Changed: 6 znodes');
     const url = `${urls.get(serverId)}api/v1/node?path=${path}/partitions/1/state`;
     const headers = { authorization: `Basic ${btoa('bob:password')}` };
