@@ -13,11 +13,11 @@ import {
   serverId,
   stored,
   submit,
+  type,
   urls,
   zk,
 } from './fixture.mjs';
 
-const editor = () => dialog().getByRole('textbox', { name: 'Data' });
 const closed = () => page.locator('dialog').waitFor({ state: 'detached' });
 
 async function openOn(path, action) {
@@ -76,7 +76,7 @@ export function dialogTests() {
 
   test('dialogs: the editor overwrites a new znode only after it has shown it', async () => {
     await openOn('/release', 'Edit data');
-    await editor().fill('mine');
+    await type('mine');
     await zk.multi().delete('/release').create('/release', 'theirs').commit();
     await button('Save').click();
     await see('theirs', dialog().locator('.cm-deletedChunk'));
@@ -89,7 +89,7 @@ export function dialogTests() {
 
   test('dialogs: Back and reload ask before they drop a draft, and Ctrl-S saves it', async () => {
     await openOn('/draft', 'Edit data');
-    await editor().fill('unsaved');
+    await type('unsaved');
     assert.equal(await answer('history.back()', 'dismiss'), 'confirm');
     await eventually('the address is back', () => page.url().endsWith('at=/draft'));
     assert.equal(await answer('location.reload()', 'dismiss'), 'beforeunload');
@@ -143,7 +143,7 @@ export function dialogTests() {
 
   test('dialogs: status 429 keeps the page and the draft, and no write is repeated', async () => {
     await openOn('/busy', 'Edit data');
-    await editor().fill('mine');
+    await type('mine');
     const json = { code: 'tooManyRequests', error: '64 requests are in flight' };
     let reply = { status: 429, json, headers: { 'retry-after': '2' } };
     const methods = [];

@@ -17,6 +17,7 @@ import {
   serverId,
   stored,
   submit,
+  type,
   urls,
   zk,
 } from './fixture.mjs';
@@ -25,13 +26,6 @@ import { populateDubbo, populateKafka } from './site.mjs';
 const editor = () => dialog().getByRole('textbox', { name: 'Data' });
 const draft = async () => (await dialog().locator('.cm-line').allTextContents()).join('\n');
 const selected = () => page.locator('.outline a[aria-current="true"]');
-
-/** `fill` lets Chromium replace the highlighted text, which it does with inline styles. */
-async function type(text) {
-  await editor().press('ControlOrMeta+a');
-  await page.keyboard.press('Delete');
-  await page.keyboard.insertText(text);
-}
 
 async function previewAndRun(action, expected) {
   await button('Preview').click();

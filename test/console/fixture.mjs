@@ -30,6 +30,16 @@ export async function enter(label, text) {
   await page.keyboard.press('Enter');
 }
 
+/**
+ * Replaces the editor's text. `fill` selects it behind the editor's back, so its autofocus can undo
+ * the selection, and Chromium replaces highlighted text with inline styles.
+ */
+export async function type(text, name = 'Data') {
+  await dialog().getByRole('textbox', { name }).press('ControlOrMeta+a');
+  await page.keyboard.press('Delete');
+  await page.keyboard.insertText(text);
+}
+
 export async function submit(action) {
   await button(action, dialog()).click();
   await page.locator('dialog').waitFor({ state: 'detached' });

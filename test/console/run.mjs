@@ -29,6 +29,7 @@ import {
   stopTraffic,
   stored,
   submit,
+  type,
   urls,
   visit,
   zk,
@@ -90,7 +91,7 @@ test('updates live, and does not overwrite a concurrent change', async () => {
   await see('first', card('Data'));
   await see(/^Live$/);
   await button('Edit data').click();
-  await dialog().getByRole('textbox').fill('mine');
+  await type('mine');
   await zk.setData('/config/banner', 'theirs\r\n');
   await see('theirs');
   await button('Save').click();
@@ -100,7 +101,7 @@ test('updates live, and does not overwrite a concurrent change', async () => {
   assert.equal(String(await stored('/config/banner')), 'theirs\r\n');
   await submit('Cancel');
   await button('Edit data').click();
-  await dialog().getByRole('textbox').fill('grüße\n');
+  await type('grüße\n');
   await submit('Save');
   assert.equal(String(await stored('/config/banner')), 'grüße\r\n');
 });
@@ -124,7 +125,7 @@ test('edits binary data as hex', async () => {
   await openZnode('/binary');
   await see('ff 00');
   await button('Edit data').click();
-  await page.getByLabel('Data (hex)').fill('ff 00 80');
+  await type('ff 00 80', 'Data (hex)');
   await submit('Save');
   assert.deepEqual(await stored('/binary'), Buffer.of(0xff, 0, 0x80));
 });
