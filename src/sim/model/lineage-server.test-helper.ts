@@ -127,7 +127,7 @@ export class LineageServer {
     );
     const surveyor = { serverId, identity: null, peerIo: peerTime(() => clock.monotonicMs()) };
     const peerPoll = new PeerPoll(surveyor as never, clock);
-    Object.assign(peerPoll, { asker: { ask: this.ask.bind(this), stop: () => {} } });
+    Object.assign(peerPoll, { rpcClient: { ask: this.ask.bind(this), stop: () => {} } });
     const serve = (_: number, answer: LineageServer['answer']): void => {
       this.answer = answer;
     };
