@@ -152,7 +152,9 @@ test('in a browser', async (t) => {
     await set('second');
     await shown('second');
     await page.getByRole('button', { name: 'Edit data' }).click();
-    await page.getByRole('dialog').getByRole('textbox').fill('third');
+    await page.getByRole('dialog').getByRole('textbox').press('ControlOrMeta+a');
+    await page.keyboard.press('Delete');
+    await page.keyboard.insertText('third');
     await page.getByRole('button', { name: 'Save', exact: true }).click();
     await page.locator('dialog').waitFor({ state: 'detached' });
     assert.equal(atob((await direct('GET', 'node?path=/banner')).body.data), 'third');
