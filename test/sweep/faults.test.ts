@@ -238,6 +238,15 @@ test('another ensemble at the same address keeps the saved source', async (testb
   });
 });
 
+test('--release keeps several sources that only their directory names', async (testbed) => {
+  const args = ['undo', ...(await loseApp(testbed))];
+  await killed(testbed, args, 1);
+  const file = savedFile(testbed);
+  cpSync(file, file.replace(/\.undo$/, '0.undo'));
+  expect((await quoll(testbed, ...args, '--release')).err).toContain(file);
+  expect(Object.keys(testbed.listing())).toHaveLength(2);
+});
+
 test('a finished undo keeps the source of another ensemble with the same zxid', async (testbed) => {
   const args = ['undo', ...(await loseApp(testbed))];
   await killed(testbed, args);

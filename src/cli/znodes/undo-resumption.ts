@@ -157,7 +157,11 @@ export class UndoResumption {
     });
     const from = await realpath(this.args.from ?? '').catch(() => null);
     const dataDir = this.target.dataDir ?? null;
-    const named = this.inherited.filter((undo) => undo.file === from || undo.dataDir === dataDir);
+    const matching = this.inherited.filter(
+      (undo) => undo.file === from || undo.dataDir === dataDir,
+    );
+    // Several sources from one directory may belong to different ensembles.
+    const named = matching.length > 1 ? matching.filter(({ file }) => file === from) : matching;
     await this.remove(released.concat(named));
     this.warnOfSaved(released.concat(named));
   }
