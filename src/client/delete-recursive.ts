@@ -146,7 +146,7 @@ class ListedDeletion {
       const key = JSON.stringify(acl ?? parent);
       if (isOpen || judged.has(key)) return;
       judged.add(key);
-      await this.probe(child);
+      await this.probe(child).catch(ignoring(REFUSED_MULTI, null));
     });
   }
 
@@ -155,7 +155,7 @@ class ListedDeletion {
    */
   private async probe(path: string): Promise<void> {
     const twice = this.zk.multi().delete(path).delete(path).commit(this.options);
-    await twice.catch(ignoring([...OUTDATED, ...REFUSED_MULTI], null));
+    await twice.catch(ignoring(OUTDATED, null));
   }
 
   /** False if a znode has new children. The server applies pipelined deletes in order. */
