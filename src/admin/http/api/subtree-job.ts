@@ -86,7 +86,11 @@ export async function runJob<T>(call: HttpCall, run: (job: SubtreeJob) => Promis
     return await run(job);
   } catch (error) {
     if (!socket.signal.aborted) throw error;
-    throw new HttpError(503, 'connectionLoss', 'the caller disconnected');
+    throw new HttpError(
+      503,
+      'connectionLoss',
+      'the caller disconnected; the operation may be partly done',
+    );
   } finally {
     jobs.delete(call);
     session?.close();
