@@ -4,7 +4,7 @@
 
 /** Takes the one turn to keep a stream open. Calls `onLost` when another tab takes it. */
 export function takeStreamTurn(onLost: () => void, signal: AbortSignal): void {
-  const channel = new BroadcastChannel('quoll stream');
+  const channel = new BroadcastChannel('quoll-stream');
   channel.onmessage = onLost;
   channel.postMessage(null);
   signal.addEventListener('abort', () => channel.close());
