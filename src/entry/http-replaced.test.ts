@@ -1,5 +1,7 @@
 // Requests whose znode is not what the caller takes it for: created again, or half-loaded.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { RECHECK_MS } from '../admin/http/api/same-znode.ts';
 import { InProcessSession } from '../admin/http/session.ts';
 import { Op } from '../protocol/constants.ts';
 import { GuardAction } from '../protocol/exact.ts';
@@ -69,7 +71,14 @@ it.each(['deleteAll', 'aclAll', 'copy', 'move', 'export'] as const)(
 
 it('reports a write that a replacement has overtaken', async () => {
   const { czxid, replace, send } = await start();
-  beforeRequest(Op.setData, 1, replace);
+  const { call } = InProcessSession.prototype;
+  const spy = vi.spyOn(InProcessSession.prototype, 'call');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(async function (this: InProcessSession, type, body) {
+    if (type === Op.setData) await replace();
+    // Without its signal, the write cannot be withdrawn, as if it were in flight.
+    return call.call(this, type, body);
+  });
   const { json } = await send('save', await czxid());
   expect(json.warnings).toEqual([expect.stringContaining('applied to the new znode')]);
 });
@@ -92,6 +101,45 @@ it.each([
     expect((await send(name, await czxid())).json?.code).toBe('conflict');
     await operator.setPolicy(null);
     expect(atob((await http.get('node?path=/a')).json.data)).toBe('second');
+  },
+);
+
+it.each([
+  ['delete', Op.multi, [], { znodes: 1 }],
+  ['delete', Op.removeRecursive, ['/a/b'], { znodes: 2 }],
+  ['acl', Op.setACL, ['/a/b', '/a/c'], { mode: 'set', acl }],
+  ['move', Op.multi, [], { to: '/b' }],
+])(
+  '/subtree/%s spares a znode that is replaced while a rate limit holds opcode %i',
+  async (job, type, children, body) => {
+    const { run, http, zk, czxid } = await start();
+    const operator = await RawSession.open(run, 'super');
+    for (const path of ['/debt', ...children]) await zk.create(path);
+    await operator.setPolicy({ tenants: [{ name: 'default', writesPerSecond: 4 }], paths: {} });
+    const neighbour = await RawSession.open(run, 'neighbour');
+    const { call } = InProcessSession.prototype;
+    let debt: Promise<unknown> | undefined;
+    let isHeld = false;
+    const spy = vi.spyOn(InProcessSession.prototype, 'call');
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementation(async function (this: InProcessSession, ...args) {
+      if (args[0] === type) {
+        debt ??= neighbour.write({ opcode: Op.setData, path: '/debt', data: 'x'.repeat(1e6) });
+        await debt;
+        isHeld = true;
+      }
+      return call.apply(this, args);
+    });
+    const answer = http.send('POST', `subtree/${job}?path=/a`, { ...body, czxid: await czxid() });
+    await expect.poll(() => isHeld).toBe(true);
+    await zk.deleteRecursive('/a');
+    for (const path of ['/a', ...children]) await zk.create(path, 'second');
+    // The server is in this process, so its shorter timer runs first.
+    await sleep(2 * RECHECK_MS);
+    await operator.setPolicy(null);
+    expect(await answer).toMatchObject({ status: 409, json: { code: 'conflict' } });
+    for (const path of ['/a', ...children])
+      expect(await zk.exists(path)).toMatchObject({ aversion: 0 });
   },
 );
 

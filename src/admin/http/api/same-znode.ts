@@ -7,10 +7,10 @@ import type { Body } from '../../../protocol/frames.ts';
 import type { RecordOf } from '../../../protocol/records.ts';
 import { SubtreeError } from '../../../subtree/errors.ts';
 import type { TreeClient } from '../../../subtree/tree.ts';
-import type { HttpCall } from '../call.ts';
+import type { CallSession, HttpCall } from '../call.ts';
 import { HttpError } from '../errors.ts';
 
-const RECHECK_MS = 10;
+export const RECHECK_MS = 10;
 
 export const czxidSchema: z.ZodOptional<z.ZodString> = z
   .string()
@@ -31,6 +31,7 @@ export class ExpectedZnode {
   private readonly call: HttpCall;
   private readonly path: string;
   private readonly czxid: string | undefined;
+  private readonly replaced = new AbortController();
 
   private constructor(call: HttpCall, path: string, czxid: string | undefined) {
     this.call = call;
@@ -50,17 +51,31 @@ export class ExpectedZnode {
     return expected;
   }
 
-  /** A rate limit can hold a write for seconds. A replacement during that time withdraws it. */
-  async write<T extends Body>(type: number, request: Body): Promise<T> {
+  /** Aborted when `whileUnchanged` has seen a replacement. */
+  get signal(): AbortSignal {
+    return this.replaced.signal;
+  }
+
+  write<T extends Body>(type: number, request: Body): Promise<T> {
     const { session } = this.call;
     if (this.czxid === undefined) return session.call(type, request);
-    const replaced = new AbortController();
+    return this.whileUnchanged(session, () => session.call<T>(type, request, this.signal));
+  }
+
+  /**
+   * A rate limit can hold a write for seconds. `send` passes `signal` to the session, so that a
+   * replacement during that time withdraws the write.
+   */
+  async whileUnchanged<T>(session: CallSession, send: () => Promise<T>): Promise<T> {
+    if (this.czxid === undefined) return send();
+    const { replaced } = this;
+    this.compareLocally();
     const timer = setTimeout(() => {
       if (this.isReplacedLocally()) replaced.abort();
       else timer.refresh();
     }, RECHECK_MS);
     try {
-      return await session.call<T>(type, request, replaced.signal);
+      return await send();
     } catch (error) {
       // On a connection that is still open, only a withdrawn request fails with this code.
       const isLost = error instanceof HttpError && error.code === 'connectionLoss';
@@ -89,22 +104,6 @@ export class ExpectedZnode {
       ...tree,
       list: async (path, options) => checked(path, await tree.list(path, options)),
       getExact: async (path) => checked(path, await tree.getExact(path)),
-    };
-  }
-
-  /** Compares again before each write, because listing a subtree can take seconds. */
-  asTarget(tree: TreeClient): TreeClient {
-    const checked =
-      <A extends unknown[]>(write: (...args: A) => Promise<void>) =>
-      async (...args: A): Promise<void> => {
-        this.compareLocally();
-        await write(...args);
-      };
-    return {
-      ...tree,
-      commit: checked(tree.commit),
-      setAcl: checked(tree.setAcl),
-      ...(tree.deleteAtomically && { deleteAtomically: checked(tree.deleteAtomically) }),
     };
   }
 

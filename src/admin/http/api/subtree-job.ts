@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import type { Reader } from '../../../base/reader.ts';
 import { utf8Encode } from '../../../base/utf8.ts';
@@ -12,6 +13,7 @@ import {
   Scope,
 } from '../../../protocol/changes.ts';
 import { Err, Op } from '../../../protocol/constants.ts';
+import type { Body } from '../../../protocol/frames.ts';
 import { hasFeature } from '../../../server/keeper/features.ts';
 import { SubtreeError } from '../../../subtree/errors.ts';
 import { type ProtocolSession, protocolTree } from '../../../subtree/protocol-tree.ts';
@@ -23,6 +25,7 @@ import type { JobEvent } from '../api-types.ts';
 import type { AdminPort, HttpCall } from '../call.ts';
 import { asHttpError, HttpError } from '../errors.ts';
 import type { InProcessSession } from '../session.ts';
+import type { ExpectedZnode } from './same-znode.ts';
 
 /** A job holds its subtree in the server's heap, and sorts it on the event loop. */
 export const JOB_ZNODES_MAX = 20_000;
@@ -35,6 +38,7 @@ const ACL_ENTRY_BYTES = 64;
 export const JOBS_MAX = 2;
 const PROGRESS_INTERVAL_MS = 200;
 const EVENTS_TYPE = 'application/x-ndjson';
+const WRITE_OPCODES: readonly number[] = [Op.multi, Op.removeRecursive, Op.setACL];
 /** A stopped job still releases its guards, and gives a complete copy its final ACLs. */
 const FINISHING_OPCODES = [Op.guard, Op.setACL];
 
@@ -53,9 +57,13 @@ const running = new WeakMap<AdminPort, Set<HttpCall>>();
 
 /**
  * Runs a subtree operation in a session of its own, so that it delays none of the caller's other
- * requests. It stops when the caller disconnects.
+ * requests. It stops when the caller disconnects, or when `target` is replaced.
  */
-export async function runJob<T>(call: HttpCall, run: (job: SubtreeJob) => Promise<T>): Promise<T> {
+export async function runJob<T>(
+  call: HttpCall,
+  run: (job: SubtreeJob) => Promise<T>,
+  target?: ExpectedZnode,
+): Promise<T> {
   const { port, socket } = call;
   const jobs = running.get(port) ?? new Set();
   running.set(port, jobs);
@@ -66,8 +74,8 @@ export async function runJob<T>(call: HttpCall, run: (job: SubtreeJob) => Promis
   let session: InProcessSession | undefined;
   try {
     session = await call.openSession('requests');
-    const unlimitedTree = treeOf(call, session, FINISHING_OPCODES);
-    const aclTree = limited(treeOf(call, session, []), session);
+    const unlimitedTree = treeOf(call, session, FINISHING_OPCODES, target);
+    const aclTree = limited(treeOf(call, session, [], target), session);
     const warnings: string[] = [];
     const options = {
       signal: socket.signal,
@@ -101,9 +109,10 @@ export async function runJob<T>(call: HttpCall, run: (job: SubtreeJob) => Promis
 export async function runWithProgress<T>(
   call: HttpCall,
   run: (job: SubtreeJob) => Promise<T>,
+  target?: ExpectedZnode,
 ): Promise<T | Response> {
   const { outgoing, request } = call;
-  if (!request.headers.get('accept')?.includes(EVENTS_TYPE)) return runJob(call, run);
+  if (!request.headers.get('accept')?.includes(EVENTS_TYPE)) return runJob(call, run, target);
   const send = (event: JobEvent<T>): void => {
     if (!outgoing.headersSent)
       outgoing.writeHead(200, { 'content-type': EVENTS_TYPE, 'x-accel-buffering': 'no' });
@@ -116,8 +125,10 @@ export async function runWithProgress<T>(
     send({ progress });
   };
   try {
-    const result = await runJob(call, (job) =>
-      run({ ...job, options: { ...job.options, onProgress } }),
+    const result = await runJob(
+      call,
+      (job) => run({ ...job, options: { ...job.options, onProgress } }),
+      target,
     );
     send({ result });
   } catch (error) {
@@ -134,8 +145,9 @@ export function runWriting<T>(
   call: HttpCall,
   finishing: string,
   run: (job: SubtreeJob) => Promise<T>,
+  target?: ExpectedZnode,
 ): Promise<T | Response> {
-  return runWithProgress(call, (job) => {
+  const write = (job: SubtreeJob): Promise<T> => {
     let hasBegun = false;
     const onProgress = (progress: PhaseProgress): void => {
       hasBegun ||= isWriting(progress);
@@ -147,7 +159,8 @@ export function runWriting<T>(
       const message = `${failure.message}; it may be partly done; to finish it, ${finishing}`;
       throw new HttpError(failure.status, failure.code, message);
     });
-  });
+  };
+  return runWithProgress(call, write, target);
 }
 
 export function tooLarge(what: string): SubtreeError {
@@ -159,10 +172,21 @@ export function tooLarge(what: string): SubtreeError {
 }
 
 /** When the caller leaves, the waiting requests are dropped unless their opcode is in `kept`. */
-function treeOf(call: HttpCall, session: InProcessSession, kept: readonly number[]): TreeClient {
+function treeOf(
+  call: HttpCall,
+  session: InProcessSession,
+  kept: readonly number[],
+  target: ExpectedZnode | undefined,
+): TreeClient {
   const { signal } = call.socket;
+  const writeSignal = target ? AbortSignal.any([signal, target.signal]) : signal;
+  setMaxListeners(0, writeSignal);
+  const send = <T extends Body>(type: number, body: Body): Promise<T> =>
+    target && WRITE_OPCODES.includes(type)
+      ? target.whileUnchanged(session, () => session.call<T>(type, body, writeSignal))
+      : session.call(type, body, kept.includes(type) ? undefined : signal);
   const requests: ProtocolSession = {
-    call: (type, body) => session.call(type, body, kept.includes(type) ? undefined : signal),
+    call: send,
     subscribe: (path, flags, start) => list(session, path, flags, start(), signal),
   };
   const hasRemoveRecursive = hasFeature(session.connection.context, 'removeRecursive');

@@ -26,6 +26,7 @@ import {
   runJob,
   runWithProgress,
   runWriting,
+  type SubtreeJob,
   tooLarge,
 } from './subtree-job.ts';
 import { guardWarningHeader, warned, warningsSchema } from './warnings.ts';
@@ -86,13 +87,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       const confirmed = body.dryRun ? null : body.znodes;
       if (confirmed === undefined) throw badRequest('znodes: is required; a dryRun counts them');
       const root = await ExpectedZnode.check(call, path, body.czxid);
-      return runWithProgress(call, (job) => {
-        const trees = {
-          tree: root.asTarget(job.tree),
-          unlimitedTree: root.asTarget(job.unlimitedTree),
-        };
-        return deleteRecursively(call, { ...job, ...trees }, path, confirmed);
-      });
+      return runWithProgress(call, (job) => deleteRecursively(call, job, path, confirmed), root);
     },
   ),
   route(
@@ -206,16 +201,17 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       const input = new AclInput(call, body.acl);
       const edit = { mode: body.mode, acl: input.entries };
       const root = await ExpectedZnode.check(call, path, body.czxid);
-      return runWriting(call, 'repeat it', async ({ aclTree: tree, options, warnings }) => {
+      const change = async ({ aclTree: tree, options, warnings }: SubtreeJob) => {
         const review = async (stored: AclList[], resulting: AclList[]): Promise<void> => {
           if (input.hasDoubts && edit.mode !== 'remove')
             warnings.push(...(await input.review(stored, resulting)));
         };
         const all = { ...options, dryRun: body.dryRun, review };
-        const report = await changeAcls(root.asTarget(tree), path, edit, all);
-        const changed = listOf(report.changed.map((change) => change.path));
+        const report = await changeAcls(tree, path, edit, all);
+        const changed = listOf(report.changed.map((one) => one.path));
         return { ...report, changed, ...warned(warnings) };
-      });
+      };
+      return runWriting(call, 'repeat it', change, root);
     },
   ),
 ];
