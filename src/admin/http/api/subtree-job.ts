@@ -13,7 +13,9 @@ import {
   Scope,
 } from '../../../protocol/changes.ts';
 import { Err, Op } from '../../../protocol/constants.ts';
+import { GuardAction } from '../../../protocol/exact.ts';
 import type { Body } from '../../../protocol/frames.ts';
+import type { RecordOf } from '../../../protocol/records.ts';
 import { hasFeature } from '../../../server/keeper/features.ts';
 import { SubtreeError } from '../../../subtree/errors.ts';
 import { type ProtocolSession, protocolTree } from '../../../subtree/protocol-tree.ts';
@@ -39,8 +41,6 @@ export const JOBS_MAX = 2;
 const PROGRESS_INTERVAL_MS = 200;
 const EVENTS_TYPE = 'application/x-ndjson';
 const WRITE_OPCODES: readonly number[] = [Op.multi, Op.removeRecursive, Op.setACL];
-/** A stopped job still releases its guards, and gives a complete copy its final ACLs. */
-const FINISHING_OPCODES = [Op.guard, Op.setACL];
 
 export interface SubtreeJob {
   readonly tree: TreeClient;
@@ -74,8 +74,11 @@ export async function runJob<T>(
   let session: InProcessSession | undefined;
   try {
     session = await call.openSession('requests');
-    const unlimitedTree = treeOf(call, session, FINISHING_OPCODES, target);
-    const aclTree = limited(treeOf(call, session, [], target), session);
+    const unlimitedTree = treeOf(call, session, isFinishing, target);
+    const aclTree = limited(
+      treeOf(call, session, () => false, target),
+      session,
+    );
     const warnings: string[] = [];
     const options = {
       signal: socket.signal,
@@ -171,11 +174,17 @@ export function tooLarge(what: string): SubtreeError {
   );
 }
 
-/** When the caller leaves, the waiting requests are dropped unless their opcode is in `kept`. */
+/** A stopped job still releases its guards, and gives a complete copy its final ACLs. */
+function isFinishing(type: number, body: Body): boolean {
+  if (type !== Op.guard) return type === Op.setACL;
+  return (body as RecordOf<'GuardRequest'>).action === GuardAction.release;
+}
+
+/** When the caller leaves, the waiting requests are dropped unless `isKept` selects them. */
 function treeOf(
   call: HttpCall,
   session: InProcessSession,
-  kept: readonly number[],
+  isKept: (type: number, body: Body) => boolean,
   target: ExpectedZnode | undefined,
 ): TreeClient {
   const { signal } = call.socket;
@@ -184,7 +193,7 @@ function treeOf(
   const send = <T extends Body>(type: number, body: Body): Promise<T> =>
     target && WRITE_OPCODES.includes(type)
       ? target.whileUnchanged(session, () => session.call<T>(type, body, writeSignal))
-      : session.call(type, body, kept.includes(type) ? undefined : signal);
+      : session.call(type, body, isKept(type, body) ? undefined : signal);
   const requests: ProtocolSession = {
     call: send,
     subscribe: (path, flags, start) => list(session, path, flags, start(), signal),
