@@ -1,19 +1,24 @@
 // What a socket gives the client port: back-pressure, order, and an end when the caller leaves.
 import { once } from 'node:events';
+import { request as httpRequest } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { HttpCall } from '../admin/http/call.ts';
 import { InProcessSession } from '../admin/http/session.ts';
+import type { HttpSocket } from '../admin/http/socket.ts';
 import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { Op } from '../protocol/constants.ts';
 import { TestCa } from '../security/tls/certificates.test-helper.ts';
+import { treeOf } from '../subtree/subtree.test-helper.ts';
 import { type HttpClient, startHttp, superClient } from './http.test-helper.ts';
 import { httpAs, memberOf, RawSession } from './tenants.test-helper.ts';
 
 const VALUE = { text: 'late', version: -1 };
 const PUT = requestOf('PUT', 'node?path=/a', VALUE);
+const COPY = requestOf('POST', 'subtree/copy?path=/a', { to: '/b' });
 const OK = /^HTTP\/1.1 200 OK\r\n/;
 
 /** A request of the tenant `shop`. */
@@ -28,6 +33,29 @@ function send(http: HttpClient, request: string): Socket {
   onTestFinished(() => void socket.destroy());
   socket.write(request);
   return socket;
+}
+
+/** Sends a request with Node.js's client, which checks the framing of the response. */
+function open(http: HttpClient, route: string, body?: object, accept = '*/*') {
+  const socket = send(http, '');
+  const request = httpRequest(`${http.base}/api/v1/${route}`, {
+    method: body === undefined ? 'GET' : 'POST',
+    headers: { authorization: 'digest shop:pw', 'content-type': 'application/json', accept },
+    createConnection: () => socket,
+  });
+  request.on('error', () => {}).end(JSON.stringify(body));
+  return { socket, response: once(request, 'response').then(([response]) => response) };
+}
+
+/** Waits until the server has seen that the caller of the first request has closed its output. */
+async function halfClosed(requests: HttpCall[]): Promise<HttpSocket> {
+  await expect.poll(() => requests[0]?.socket.readableEnded).toBe(true);
+  return (requests[0] as HttpCall).socket;
+}
+
+/** Skips the pauses between probes. Nine of them take 30 s. */
+function probe(socket: HttpSocket, count: number): void {
+  for (let i = 0; i < count; i++) (socket as unknown as { probe(): void }).probe();
 }
 
 /** A server on which the writes of `shop` wait from `hold` until `release`. */
@@ -63,6 +91,7 @@ async function startLimited(...lines: string[]) {
     zk,
     hold,
     holdAt,
+    calls,
     callsOf,
     requests: requests.mock.contexts as HttpCall[],
     release: () => operator.setPolicy(null),
@@ -111,7 +140,7 @@ it.each([
 
 it.each([
   ['write', Op.setData, PUT],
-  ['copy', Op.multi, requestOf('POST', 'subtree/copy?path=/a', { to: '/b' })],
+  ['copy', Op.multi, COPY],
 ])('answers the slow %s of a caller that has closed its output', async (_, opcode, request) => {
   const { http, holdAt, release } = await startLimited();
   const held = holdAt(opcode);
@@ -121,6 +150,126 @@ it.each([
   await expect.poll(() => socket.bytesRead > 3 || socket.closed).toBe(true);
   await release();
   expect(await answer).toMatch(OK);
+});
+
+it.each([
+  ['copy', 'guard'],
+  ['move', 'guard'],
+  ['import', 'guard'],
+  ['copy', 'multi'],
+] as const)('leaves no guard if /subtree/%s is abandoned at its first %s', async (job, name) => {
+  const { http, zk, holdAt, requests, running, release, callsOf } = await startLimited();
+  for (const path of ['/a', '/a/child']) await zk.setData(path, Buffer.alloc(600_000));
+  const dump = (await http.get('subtree/export?path=/a')).json;
+  const held = holdAt(Op[name]);
+  const [path, body] = job === 'import' ? ['/b', dump] : ['/a', { to: '/b' }];
+  const socket = send(http, requestOf('POST', `subtree/${job}?path=${path}`, body));
+  await held;
+  socket.destroy();
+  await expect.poll(() => requests[1]?.socket.destroyed).toBe(true);
+  await release();
+  await expect.poll(running).toBe(0);
+  // Only a guard that has been taken is released.
+  expect(callsOf(Op.guard)).toBe(name === 'guard' ? 1 : 2);
+  expect((await treeOf(zk).announcement())?.guards).toEqual([]);
+  expect(await zk.exists('/b')).toBeNull();
+});
+
+it('answers a half-closed caller however long its request takes', async () => {
+  const { http, holdAt, requests, release } = await startLimited();
+  const held = holdAt(Op.multi);
+  const { socket, response } = open(http, 'subtree/copy?path=/a', { to: '/b' });
+  await held;
+  socket.end();
+  probe(await halfClosed(requests), 35);
+  await release();
+  expect(JSON.parse(await text(await response))).toMatchObject({ created: { count: 2 } });
+});
+
+it('notices that a half-closed caller leaves, however late', async () => {
+  const { zk, holdWrites, requests, running, release } = await startLimited();
+  const [socket] = (await holdWrites(1)) as [Socket];
+  socket.end().resume();
+  const accepted = await halfClosed(requests);
+  probe(accepted, 35);
+  expect(accepted.signal.aborted).toBe(false);
+  socket.destroy();
+  await vi.waitUntil(() => {
+    probe(accepted, 1);
+    return running() === 0;
+  }, 60_000);
+  await release();
+  expect(await zk.exists('/a')).toMatchObject({ version: 0 });
+});
+
+it.each([
+  ['progresses', 1, OK],
+  ['stalls', 2, /^HTTP\/1.1 503 .*"connectionLoss".*may be partly done/s],
+])('tells a half-closed HTTP/1.0 caller the outcome of a job that %s', async (_, checks, told) => {
+  const { http, holdAt, requests, release } = await startLimited();
+  const held = holdAt(Op.multi);
+  const socket = send(http, COPY.replace('1.1', '1.0'));
+  await held;
+  const answer = text(socket.end());
+  const accepted = await halfClosed(requests);
+  probe(accepted, 'HTTP/1.1 '.length - Reflect.get(accepted, 'probedBytes') + checks);
+  await release();
+  expect(await answer).toMatch(told);
+});
+
+it.each(['end', 'destroy'] as const)(
+  'tells a half-closed caller from one that has left during progress events: %s',
+  async (close) => {
+    const { http, zk, holdAt, calls, requests, running, release } = await startLimited();
+    const held = holdAt(Op.setACL);
+    const call = calls.getMockImplementation() as InProcessSession['call'];
+    calls.mockImplementation(async function (this: InProcessSession, ...args) {
+      // A faster job sends no progress.
+      if (args[0] === Op.sync) await sleep(250);
+      return call.apply(this, args);
+    });
+    const edit = { mode: 'add', acl: [{ scheme: 'ip', id: '127.0.0.1', perms: 'r' }] };
+    const { socket, response } = open(http, 'subtree/acl?path=/a', edit, 'application/x-ndjson');
+    const answer = text(await response).catch(() => '');
+    await held;
+    socket[close]();
+    if (close === 'end') probe(await halfClosed(requests), 35);
+    else await expect.poll(running).toBe(0);
+    await release();
+    const events = (await answer)
+      .split('\n')
+      .slice(0, -1)
+      .map((line) => JSON.parse(line));
+    expect(events.at(-1)?.result?.changed.count).toBe(close === 'end' ? 2 : undefined);
+    expect(await zk.exists('/a')).toMatchObject({ aversion: close === 'end' ? 1 : 0 });
+  },
+);
+
+it('sends a half-closed caller a whole export, and lets every caller detect a cut', async () => {
+  const { http, zk, requests, running } = await startLimited();
+  for (let i = 0; i < 12; i++) await zk.create(`/a/€${i}`, Buffer.alloc(1e6, 'x'));
+  const route = 'subtree/export?path=/a';
+  const begin = async () => {
+    const { socket, response } = open(http, route);
+    return { socket, body: await response };
+  };
+  const staying = await begin();
+  staying.socket.end();
+  const dump = await text(staying.body);
+  expect(JSON.parse(dump).znodes).toHaveLength(14);
+
+  const cut = await begin();
+  requests[1]?.socket.destroy();
+  await expect(text(cut.body)).rejects.toThrow('aborted');
+
+  const leaving = await begin();
+  leaving.socket.end(() => leaving.socket.destroy());
+  await expect.poll(running).toBe(0);
+
+  const unchunked = await text(send(http, requestOf('GET', route).replace('1.1', '1.0')));
+  const [head, body = ''] = unchunked.split('\r\n\r\n');
+  expect(head).toContain(`content-length: ${Buffer.byteLength(dump)}\r\n`);
+  expect(body.length).toBe(dump.length);
 });
 
 it('drops a write whose caller has left before a busy server reads it', async () => {

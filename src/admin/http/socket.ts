@@ -7,6 +7,12 @@ import type { HttpConnection } from './host.ts';
 
 /** Every response begins with these bytes, so they can be sent before its status is known. */
 const RESPONSE_START = Buffer.from('HTTP/1.1 ');
+/** Completes `RESPONSE_START` to an interim response, which HTTP/1.1 callers must skip. */
+const INTERIM_END = Buffer.from('100 Continue\r\n\r\n');
+/** A response of this type is written in whole lines of JSON, which may begin with spaces. */
+export const JSON_LINES_TYPE = 'application/x-ndjson';
+/** How long a request may make no progress if its caller cannot be probed. */
+const STALL_MS = 30_000;
 /** A faster response to a read leaves in one piece. */
 const PROBE_FROM_MS = 100;
 /** The pause after each byte of `RESPONSE_START`. A reset takes a round trip to arrive. */
@@ -28,6 +34,9 @@ export class HttpSocket extends Duplex implements HttpConnection {
   private probeTimer: NodeJS.Timeout | undefined;
   /** How much of the next response has been sent as probes. */
   private probedBytes = 0;
+  /** The probes in the body of the current response. */
+  private probedSpaces = 0;
+  private hasProgressed = false;
   private onWritten: (() => void) | null = null;
 
   constructor(stream: Stream, idleTimeoutMs: number) {
@@ -47,7 +56,7 @@ export class HttpSocket extends Duplex implements HttpConnection {
     const [response] = this.responses;
     if (response === undefined || response.writableEnded || this.onWritten !== null) return false;
     // An event stream never ends, and its caller resumes it.
-    if (response.getHeader('content-type') === 'text/event-stream') return false;
+    if (isEventStream(response)) return false;
     return response.req.complete || response.req.readableLength > 0;
   }
 
@@ -63,6 +72,8 @@ export class HttpSocket extends Duplex implements HttpConnection {
     response.once('close', () => {
       this.responses.shift();
       this.detectsSinceMs = null;
+      this.probedSpaces = 0;
+      this.hasProgressed = false;
       clearTimeout(this.probeTimer);
     });
     if (previous === undefined) start();
@@ -74,6 +85,11 @@ export class HttpSocket extends Duplex implements HttpConnection {
     this.detectsSinceMs = performance.now();
     if (this.isInputEnded) this.probeAfter(PROBE_FROM_MS);
     return this.signal;
+  }
+
+  /** A step of the running request has finished. */
+  recordProgress(): void {
+    this.hasProgressed = true;
   }
 
   /** A request can wait in the kernel of a busy or stopped server until its caller has given up. */
@@ -94,14 +110,30 @@ export class HttpSocket extends Duplex implements HttpConnection {
    * sent something: the first resets the connection, which fails the next write.
    */
   private probe(): void {
-    if (!this.writable || this.responses[0]?.headersSent !== false) return;
+    const [response] = this.responses;
+    if (!this.writable || response === undefined || response.writableEnded) return;
+    if (!response.headersSent) this.probeBefore(response);
+    // The other bodies are written without long pauses, so they need no probes.
+    else if (response.getHeader('content-type') === JSON_LINES_TYPE) {
+      this.probeAfter(PROBE_PAUSES_MS[this.probedSpaces++ % PROBE_PAUSES_MS.length] as number);
+      response.write(' ');
+    }
+  }
+
+  private probeBefore({ req }: ServerResponse): void {
     const pauseMs = PROBE_PAUSES_MS[this.probedBytes];
-    // From here on, the caller could leave unnoticed.
-    if (pauseMs === undefined) this.aborter.abort();
-    else {
+    if (pauseMs !== undefined) {
       this.probeAfter(pauseMs);
       this.stream.write(RESPONSE_START.subarray(this.probedBytes, ++this.probedBytes));
-    }
+    } else if (req.httpVersion === '1.1') {
+      this.probedBytes = 0;
+      this.probeAfter(0);
+      this.stream.write(INTERIM_END);
+    } else if (this.hasProgressed) {
+      // HTTP/1.0 has no interim responses, so from here on the caller could leave unnoticed.
+      this.hasProgressed = false;
+      this.probeAfter(STALL_MS);
+    } else this.aborter.abort();
   }
 
   private probeAfter(delayMs: number): void {
@@ -129,8 +161,8 @@ export class HttpSocket extends Duplex implements HttpConnection {
   onEnd(): void {
     const [response] = this.responses;
     this.isInputEnded = true;
-    // A caller that closes only its output does so after its request, not during the response.
-    if (response?.headersSent && !response.writableEnded) this.aborter.abort();
+    // An event stream has no last byte that its caller could be waiting for.
+    if (response && isEventStream(response) && !response.writableEnded) this.aborter.abort();
     else if (this.detectsSinceMs !== null)
       this.probeAfter(this.detectsSinceMs + PROBE_FROM_MS - performance.now());
     this.push(null);
@@ -169,6 +201,10 @@ export class HttpSocket extends Duplex implements HttpConnection {
     this.stream.destroy();
     done();
   }
+}
+
+function isEventStream(response: ServerResponse): boolean {
+  return response.getHeader('content-type') === 'text/event-stream';
 }
 
 /** The event loop reads and closes sockets between two rounds of `setImmediate`. */

@@ -27,6 +27,7 @@ import type { JobEvent } from '../api-types.ts';
 import type { AdminPort, HttpCall } from '../call.ts';
 import { asHttpError, HttpError } from '../errors.ts';
 import type { InProcessSession } from '../session.ts';
+import { JSON_LINES_TYPE } from '../socket.ts';
 import type { ExpectedZnode } from './same-znode.ts';
 
 /** A job holds its subtree in the server's heap, and sorts it on the event loop. */
@@ -39,7 +40,6 @@ const ACL_ENTRY_BYTES = 64;
 /** A login that has none may start one more, because a rate limit can make a job last long. */
 export const JOBS_MAX = 2;
 const PROGRESS_INTERVAL_MS = 200;
-const EVENTS_TYPE = 'application/x-ndjson';
 const WRITE_OPCODES: readonly number[] = [Op.multi, Op.removeRecursive, Op.setACL];
 
 export interface SubtreeJob {
@@ -115,10 +115,10 @@ export async function runWithProgress<T>(
   target?: ExpectedZnode,
 ): Promise<T | Response> {
   const { outgoing, request } = call;
-  if (!request.headers.get('accept')?.includes(EVENTS_TYPE)) return runJob(call, run, target);
+  if (!request.headers.get('accept')?.includes(JSON_LINES_TYPE)) return runJob(call, run, target);
   const send = (event: JobEvent<T>): void => {
     if (!outgoing.headersSent)
-      outgoing.writeHead(200, { 'content-type': EVENTS_TYPE, 'x-accel-buffering': 'no' });
+      outgoing.writeHead(200, { 'content-type': JSON_LINES_TYPE, 'x-accel-buffering': 'no' });
     outgoing.write(`${JSON.stringify(event)}\n`);
   };
   let dueMs = performance.now() + PROGRESS_INTERVAL_MS;
@@ -195,7 +195,8 @@ function treeOf(
       ? target.whileUnchanged(session, () => session.call<T>(type, body, writeSignal))
       : session.call(type, body, isKept(type, body) ? undefined : signal);
   const requests: ProtocolSession = {
-    call: send,
+    call: <T extends Body>(type: number, body: Body) =>
+      send<T>(type, body).finally(() => call.socket.recordProgress()),
     subscribe: (path, flags, start) => list(session, path, flags, start(), signal),
   };
   const hasRemoveRecursive = hasFeature(session.connection.context, 'removeRecursive');

@@ -149,7 +149,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       await checkSize(call, path);
       return runJob(call, async ({ tree, options, warnings }) => {
         const subtree = await readSubtree(root.asSource(tree), path, { ...options, acl });
-        return sendLines(call, dumpLines(subtree), guardWarningHeader(warnings));
+        return sendLines(call, () => dumpLines(subtree), guardWarningHeader(warnings));
       });
     },
   ),
@@ -255,22 +255,34 @@ function transferOf(
   };
 }
 
-/** Lets the event loop run between chunks, and waits for a slow reader. */
+/** Waits for a slow reader. */
 async function sendLines(
-  call: HttpCall,
-  lines: Iterable<string>,
+  { outgoing, socket }: HttpCall,
+  lines: () => Iterable<string>,
   headers: Record<string, string>,
 ): Promise<Response> {
-  const { outgoing, socket } = call;
+  // Without chunked encoding, only the length tells a whole body from a truncated one.
+  if (!outgoing.useChunkedEncodingByDefault) {
+    let bytes = 0;
+    for await (const chunk of chunksOf(lines())) bytes += Buffer.byteLength(chunk);
+    outgoing.setHeader('content-length', bytes);
+  }
   outgoing.writeHead(200, { 'content-type': 'application/json', ...headers });
+  for await (const chunk of chunksOf(lines()))
+    if (!outgoing.write(chunk)) await once(outgoing, 'drain', { signal: socket.signal });
+  outgoing.end();
+  return RESPONSE_ALREADY_SENT;
+}
+
+/** Lets the event loop run between chunks. */
+async function* chunksOf(lines: Iterable<string>): AsyncGenerator<string> {
   let chunk = '';
   for (const line of lines) {
     chunk += line;
     if (chunk.length < CHUNK_CHARS) continue;
-    if (!outgoing.write(chunk)) await once(outgoing, 'drain', { signal: socket.signal });
+    yield chunk;
     chunk = '';
     await setImmediate();
   }
-  outgoing.end(chunk);
-  return RESPONSE_ALREADY_SENT;
+  yield chunk;
 }
