@@ -1,16 +1,27 @@
 // The promises of docs/guarantees.md and of a shutdown, for callers of the JSON API.
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
+import { finished } from 'node:stream/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { HttpCall } from '../admin/http/call.ts';
+import { CreateMode } from '../protocol/constants.ts';
 import {
   ensembleOf,
   type TestEnsemble,
   type TestNetwork,
 } from '../runtime/ensemble.test-helper.ts';
 import { TestRun } from '../runtime/running-server.test-helper.ts';
-import { type Answer, HTTP_LINES, HttpClient, startHttp } from './http.test-helper.ts';
+import { type Answer, HTTP_LINES, HttpClient, startHttp, superClient } from './http.test-helper.ts';
 import { httpAs } from './tenants.test-helper.ts';
+
+const READS = [
+  'node?path=/held',
+  'children',
+  'search?q=held',
+  'largest',
+  'subtree/export?path=/held',
+  'locks',
+];
 
 const httpOf = (ensemble: TestEnsemble, id: number) =>
   new HttpClient(ensemble.run(id).server.httpUrl);
@@ -94,6 +105,78 @@ it('a read with sync, and a copy, see a write that their server has not received
   await expect.poll(() => requests.mock.calls.length).toBe(answers.length);
   deliver();
   for (const answer of answers) expect(await answer).toMatchObject({ status: 200 });
+});
+
+it('with linearizableReads, each read sees a write that its server has not received yet', async () => {
+  const ensemble = await ensembleOf([
+    ...HTTP_LINES,
+    'quoll.linearizableReads=true',
+    'quoll.electionTimeoutMs=10000',
+    'tickTime=30000',
+  ]);
+  const [follower = 0] = await ensemble.followers();
+  const owner = await superClient(ensemble.run(await ensemble.leader()));
+  // In sessions of their own, the reads do not wait behind each other.
+  const reads = [...READS, `session?id=0x${owner.sessionId.toString(16)}`].map((route, i) => ({
+    route,
+    http: httpAs(httpOf(ensemble, follower), i < READS.length ? `reader${i}` : 'super'),
+  }));
+  await Promise.all(reads.map(({ http }) => write(http, 'opens the session')));
+  const deliver = (ensemble.networks.get(follower) as TestNetwork).holdInput();
+  await owner.create('/held');
+  await owner.create('/held/lock-', '', { ephemeral: true, sequential: true });
+  const requests = vi.spyOn(HttpCall.prototype, 'authorize');
+  onTestFinished(() => requests.mockRestore());
+  const answers = reads.map(({ route, http }) => http.get(route));
+  await expect.poll(() => requests.mock.calls.length).toBe(answers.length);
+  deliver();
+  for (const [i, answer] of (await Promise.all(answers)).entries())
+    expect
+      .soft([answer.status, answer.text], reads[i]?.route)
+      .toEqual([200, expect.stringContaining('/held')]);
+});
+
+it('a server that is cut off ends its streams, and answers no read of an expired session', async () => {
+  const ensemble = await ensembleOf([...HTTP_LINES, 'tickTime=500', 'maxSessionTimeout=4000']);
+  const [follower = 0, other = 0] = await ensemble.followers();
+  const [cutOff, connected] = [httpOf(ensemble, follower), httpOf(ensemble, other)];
+  const stream = await vi.waitUntil(async () => {
+    const response = await cutOff.open('GET', 'watch?path=/');
+    const isReady = String(await once(response, 'data')).includes('event: ready');
+    return isReady && { ended: finished(response) };
+  }, 60_000);
+  await write(cutOff, 'old');
+  const network = ensemble.networks.get(follower) as TestNetwork;
+  network.isDown = true;
+  await write(connected, 'new');
+  // The leader expires the sessions of the other server, which leaves the one that asks.
+  await expect
+    .poll(async () => (await connected.get('sessions?sync=true')).json.items?.length)
+    .toBe(1);
+  const routes = [...READS, 'sessions', 'acl?path=/'];
+  const answers = await Promise.all(routes.map((route) => cutOff.get(route)));
+  expect(answers.map(({ status }) => status)).toEqual(routes.map(() => 503));
+  await stream.ended;
+  network.isDown = false;
+  await expect.poll(async () => (await cutOff.get('node?path=/')).json.data).toBe(btoa('new'));
+});
+
+it("a crashed client's session expires, and a stream reports the end of its znode", async () => {
+  const { run, http } = await startHttp('tickTime=500');
+  const stream = await http.open('GET', 'watch?path=/owned');
+  let events = '';
+  stream.on('data', (chunk) => {
+    events += chunk;
+  });
+  const timeoutMs = 3_000;
+  const client = await run.client(timeoutMs);
+  const lastRequestMs = performance.now();
+  expect(await client.create('/owned', '', CreateMode.ephemeral)).toBe(0);
+  client.destroy();
+  await expect.poll(() => events).toContain('deleted');
+  // Load can only delay the expiry.
+  expect(performance.now() - lastRequestMs).toBeGreaterThanOrEqual(timeoutMs);
+  expect((await http.get('node?path=/owned')).status).toBe(404);
 });
 
 it('an ended session answers nothing more: its stream ends, and requests get a new one', async () => {

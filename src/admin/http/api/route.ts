@@ -39,13 +39,15 @@ export function route<Q, B, R>(
   spec: Spec<Q, B, R>,
   run: (call: HttpCall, query: Q, body: B) => NoInfer<R> | Promise<NoInfer<R> | Response>,
 ): Route {
-  const isRead =
-    spec.method === 'GET' && accessOf('route', `GET ${API_PREFIX}${spec.path}`) !== 'open';
+  const access = accessOf('route', `${spec.method} ${API_PREFIX}${spec.path}`);
+  const isRead = spec.method === 'GET' && access !== 'open';
   const schema: z.ZodType | undefined = isRead ? withSync(spec.query) : spec.query;
   const handle = async (call: HttpCall): Promise<Response> => {
     const query = schema && validate(schema, queryOf(call.request), 'query');
     const body = spec.body && validate(spec.body, await readJson(call), 'body');
     if (isRead && (query as { sync: boolean }).sync) await call.sync();
+    // Only the routes under ACLs begin with a read request, which waits by itself.
+    else if (isRead && access !== 'acl' && hasLinearizableReads(call)) await call.sync();
     if (spec.method !== 'GET' && (await call.socket.hasCallerLeft()))
       throw new HttpError(503, 'connectionLoss', 'the caller disconnected');
     const result = await run(call, query as Q, body as B);
@@ -55,6 +57,10 @@ export function route<Q, B, R>(
     return sendJson(call.outgoing, result, status);
   };
   return { ...spec, ...(schema && { query: schema }), handle };
+}
+
+function hasLinearizableReads({ session: { connection } }: HttpCall): boolean {
+  return connection.context.limits.linearizableReads && connection.readOnlySession === null;
 }
 
 function withSync(query: z.ZodType = z.object({})): z.ZodType {
