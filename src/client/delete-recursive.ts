@@ -17,8 +17,11 @@ const ANY_COUNT = 2 ** 31 - 1;
 const REFUSED_WHOLE = [Err.notEmpty, Err.noAuth, Err.badArguments];
 /** Another client has changed the subtree since it was listed. */
 const OUTDATED = [Err.noNode, Err.notEmpty];
-/** Single deletes may pass a server that is full, or that has a lower limit for requests. */
-const REFUSED_MULTI = [Err.systemError, Err.connectionLoss, Err.marshallingError];
+/** Single deletes may pass a server that refuses even a small multi, as a full one does. */
+const REFUSED_PROBE = [Err.systemError, Err.marshallingError];
+/** A server with a lower limit for requests closes the connection. */
+const REFUSED_MULTI = [...REFUSED_PROBE, Err.connectionLoss];
+const PROBE_ATTEMPTS_MAX = 3;
 /** What a delete takes in a multi besides its path. The multi's own header and end take as much. */
 const PART_BYTES = 17;
 
@@ -146,16 +149,19 @@ class ListedDeletion {
       const key = JSON.stringify(acl ?? parent);
       if (isOpen || judged.has(key)) return;
       judged.add(key);
-      await this.probe(child).catch(ignoring(REFUSED_MULTI, null));
+      await this.probe(child).catch(ignoring(REFUSED_PROBE, null));
     });
   }
 
   /**
    * Throws if the server would deny the delete. The multi cannot succeed, so it changes nothing.
    */
-  private async probe(path: string): Promise<void> {
+  private async probe(path: string, attempt = 1): Promise<void> {
     const twice = this.zk.multi().delete(path).delete(path).commit(this.options);
-    await twice.catch(ignoring(OUTDATED, null));
+    await twice.catch(ignoring(OUTDATED, null)).catch((error: unknown) => {
+      if (!hasCode(error, [Err.connectionLoss]) || attempt === PROBE_ATTEMPTS_MAX) throw error;
+      return this.probe(path, attempt + 1);
+    });
   }
 
   /** False if a znode has new children. The server applies pipelined deletes in order. */

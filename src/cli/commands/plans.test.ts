@@ -1,9 +1,10 @@
 /** Copies, moves and undos under a tenant policy. */
 import { writeFileSync } from 'node:fs';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { errorOf } from '../../client/errors.ts';
 import { connect } from '../../entry/client.ts';
 import { memberOf, RawSession } from '../../entry/tenants.test-helper.ts';
-import { Op } from '../../protocol/constants.ts';
+import { Err, Op } from '../../protocol/constants.ts';
 import { GuardAction } from '../../protocol/exact.ts';
 import { TestRun } from '../../runtime/running-server.test-helper.ts';
 import { rulesOf } from '../../subtree/policy.ts';
@@ -290,4 +291,35 @@ it('lets the client delete a large subtree unless a forbidden znode exists', asy
   await zk.deleteRecursive('/nested/large/kept');
   await shop.deleteRecursive('/nested/large');
   expect(await zk.exists('/nested/large')).toBeNull();
+});
+
+it.each([
+  ['the policy', 1, 'NoAuthError'],
+  ['the policy', Infinity, 'ConnectionLossError'],
+  ['an ACL', 1, 'NoAuthError'],
+  ['an ACL', Infinity, 'ConnectionLossError'],
+])('deletes nothing that %s forbids in part, with %d lost probes', async (rule, losses, name) => {
+  const auth = [{ scheme: 'digest', auth: 'shop:pw' }];
+  const shop = await connect(server, { auth, maxRequestBytes: 200 });
+  const root = rule === 'an ACL' ? '/nested/closed' : '/nested/large';
+  onTestFinished(() => shop.close().then(() => zk.deleteRecursive(root)));
+  const names = ['kept', 'kept/a', ...'abcdefghij'];
+  for (const one of names) await zk.createRecursive(`${root}/${one}`);
+  if (rule === 'an ACL')
+    await zk.setACL(`${root}/kept`, [{ scheme: 'world', id: 'anyone', perms: 1 }]);
+  const newMulti = shop.multi.bind(shop);
+  let lost = 0;
+  vi.spyOn(shop, 'multi').mockImplementation(() => {
+    const multi = newMulti();
+    const commit = multi.commit.bind(multi);
+    multi.commit = (options) =>
+      commit(options).catch((error) => {
+        if (error.code !== Err.noAuth || lost++ >= losses) throw error;
+        throw errorOf({ code: Err.connectionLoss, operation: 'multi', path: root });
+      });
+    return multi;
+  });
+  const failure = await shop.deleteRecursive(root).catch((error) => error);
+  expect(await zk.getAllChildrenNumber(root)).toBe(names.length);
+  expect(failure).toMatchObject({ name });
 });
