@@ -1,5 +1,5 @@
 #!/bin/sh
-# Puts Debian's nginx and schemathesis (PyPI) in .tmp/http-tools.
+# Puts Debian's nginx in .tmp/http-tools.
 set -eu
 tools="$(cd "$(dirname "$0")/../.." && pwd)/.tmp/http-tools"
 mkdir -p "$tools"
@@ -12,10 +12,3 @@ if [ ! -x nginx/usr/sbin/nginx ]; then
   rm nginx_*.deb
 fi
 nginx/usr/sbin/nginx -v
-
-# In a directory of another name, Hypothesis would parse every library for constants on each run.
-version=4.32.5
-if [ ! -d "site-packages/schemathesis-$version.dist-info" ]; then
-  rm -rf site-packages
-  /usr/bin/python3 -m pip install -q --only-binary :all: --target site-packages "schemathesis==$version"
-fi

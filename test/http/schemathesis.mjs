@@ -1,4 +1,4 @@
-// Compares the server with its OpenAPI document. First run test/http/install.sh.
+// Compares the server with its OpenAPI document. First run install-schemathesis.sh.
 // Arguments are passed to `schemathesis run`, as in `--max-examples 20 --include-path /node`.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

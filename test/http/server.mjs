@@ -4,7 +4,7 @@ import { freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
-/** Where install.sh puts its programs. */
+/** Where the install scripts put their programs. */
 export const TOOLS = join(projectRoot, '.tmp/http-tools');
 
 /** A standalone server on loopback. It has no peers and no archive, so it connects to nothing. */
