@@ -188,7 +188,11 @@ for (const sign of ['guard', 'saved source']) {
     const before = await testbed.znodes();
     expect((await quoll(testbed, ...relative)).err).toMatch(/unfinished.*--until (ZXID|0x)/);
     expect(await testbed.znodes()).toEqual(before);
-    await quoll(testbed, ...args, '--release');
+    await quoll(
+      testbed,
+      ...(sign === 'guard' ? args : args.with(3, savedFile(testbed))),
+      '--release',
+    );
     expect(testbed.listing()).toEqual({});
     expect((await quoll(testbed, ...relative)).err).not.toContain('unfinished');
   });
@@ -238,13 +242,12 @@ test('another ensemble at the same address keeps the saved source', async (testb
   });
 });
 
-test('--release keeps several sources that only their directory names', async (testbed) => {
+test('--release keeps a source that only its directory names', async (testbed) => {
   const args = ['undo', ...(await loseApp(testbed))];
   await killed(testbed, args, 1);
   const file = savedFile(testbed);
-  cpSync(file, file.replace(/\.undo$/, '0.undo'));
   expect((await quoll(testbed, ...args, '--release')).err).toContain(file);
-  expect(Object.keys(testbed.listing())).toHaveLength(2);
+  expect(savedFile(testbed)).toBe(file);
 });
 
 test('a finished undo keeps the source of another ensemble with the same zxid', async (testbed) => {

@@ -144,7 +144,7 @@ export class UndoResumption {
   }
 
   /**
-   * Call after the guards are released. Deletes the source that --from names, and those of the
+   * Call after the guards are released. Deletes the file that --from names, and those of the
    * guards, whose path may differ from their undo's root. Neither an address nor a guard identifies
    * an ensemble by itself: a forwarded port can lead elsewhere, and a clone has the same guards.
    */
@@ -156,12 +156,7 @@ export class UndoResumption {
       return undo.servers === servers && guards.some(isOwn) && !remaining.some(isOwn);
     });
     const from = await realpath(this.args.from ?? '').catch(() => null);
-    const dataDir = this.target.dataDir ?? null;
-    const matching = this.inherited.filter(
-      (undo) => undo.file === from || undo.dataDir === dataDir,
-    );
-    // Several sources from one directory may belong to different ensembles.
-    const named = matching.length > 1 ? matching.filter(({ file }) => file === from) : matching;
+    const named = this.inherited.filter(({ file }) => file === from);
     await this.remove(released.concat(named));
     this.warnOfSaved(released.concat(named));
   }
