@@ -93,8 +93,17 @@ export function dialogTests() {
     assert.equal(await answer('history.back()', 'dismiss'), 'confirm');
     await eventually('the address is back', () => page.url().endsWith('at=/draft'));
     assert.equal(await answer('location.reload()', 'dismiss'), 'beforeunload');
+    const held = [];
+    await page.route('**/api/v1/node?*', (route) =>
+      route.request().method() === 'PUT' ? held.push(route) : route.continue(),
+    );
     await page.keyboard.press('ControlOrMeta+s');
+    await eventually('the write is sent', () => held.length > 0);
+    await page.keyboard.type('late');
+    assert.equal(await dialog().locator('.cm-content').innerText(), 'unsaved');
+    await held[0].continue();
     await closed();
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
     assert.equal(String(await stored('/draft')), 'unsaved');
 
     await button('Edit ACL').click();

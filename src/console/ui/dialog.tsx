@@ -61,6 +61,8 @@ export function Dialog(props: Props): VNode {
       .then(finish, setError)
       .finally(() => setBusy(false));
   };
+  // The reply closes the dialog, which would drop text that was entered after the submit.
+  const refuseIfBusy = (event: Event): unknown => isBusy && event.preventDefault();
   return (
     <dialog
       ref={dialog}
@@ -71,7 +73,12 @@ export function Dialog(props: Props): VNode {
       onClose={onClose}
       aria-label={title}
     >
-      <form onSubmit={submit} onKeyDown={ignoreHeldEnter}>
+      <form
+        onSubmit={submit}
+        onKeyDown={ignoreHeldEnter}
+        onBeforeInputCapture={refuseIfBusy}
+        onPasteCapture={refuseIfBusy}
+      >
         <h2>{title}</h2>
         {isDone ? <b>Done, with a warning</b> : children}
         <Warnings of={warnings} />
