@@ -43,7 +43,7 @@ export function route<Q, B, R>(
   const isRead = spec.method === 'GET' && access !== 'open';
   const schema: z.ZodType | undefined = isRead ? withSync(spec.query) : spec.query;
   const handle = async (call: HttpCall): Promise<Response> => {
-    const query = schema && validate(schema, queryOf(call.request), 'query');
+    const query = schema && validate(schema, queryOf(call.request, !spec.query), 'query');
     const body = spec.body && validate(spec.body, await readJson(call), 'body');
     if (isRead && (query as { sync: boolean }).sync) await call.sync();
     // Only the routes under ACLs begin with a read request, which waits by itself.
@@ -74,11 +74,11 @@ function validate<T>(schema: z.ZodType<T>, value: unknown, subject: string): T {
   throw badRequest(`${issue?.path.join('.') || subject}: ${issue?.message.slice(0, 200)}`);
 }
 
-function queryOf(request: Request): Record<string, string> {
+function queryOf(request: Request, isSyncOnly: boolean): Record<string, string> {
   const { searchParams } = new URL(request.url);
-  const query = Object.fromEntries(searchParams);
-  if (Object.keys(query).length < searchParams.size)
-    throw badRequest('a query parameter is repeated');
+  const pairs = [...searchParams].filter(([name]) => !isSyncOnly || name === 'sync');
+  const query = Object.fromEntries(pairs);
+  if (Object.keys(query).length < pairs.length) throw badRequest('a query parameter is repeated');
   return query;
 }
 
