@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { WATCH_ROUTE } from '../admin/http/api/watch.ts';
 import { HttpError } from '../admin/http/errors.ts';
 import { SessionPool } from '../admin/http/session-pool.ts';
 import { startHttp, superClient } from './http.test-helper.ts';
@@ -13,6 +14,7 @@ async function events(stream: IncomingMessage, isLast: (event: Record<string, st
     const [, field, value = ''] = /^(\w+): (.*)/.exec(line) ?? [];
     if (field !== undefined) event[field] = value;
     if (line !== '' || event.data === undefined) continue;
+    if (event.event === undefined) WATCH_ROUTE.response!.parse(JSON.parse(event.data));
     if (event.event !== 'progress') all.push(event);
     if (isLast(event)) break;
     event = {};

@@ -15,7 +15,7 @@ BEYOND_SCHEMAS = [
     # A cursor or position is valid only if this server has issued it.
     r"(staleCursor|foreignPosition|positionTooOld): ",
     # The valid schemes and ids depend on the configuration, the caller and the stored ACL.
-    r"invalidACL: ",
+    r"invalidACL: (?!a password or hash needs|a digest id has no|the hash of .* is hidden)",
     # The znodes of a dump must form a tree.
     r"badFile: .* (is outside the root|is listed twice|is not listed|is ephemeral)",
 ]

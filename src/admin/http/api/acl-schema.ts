@@ -1,11 +1,19 @@
 import * as z from 'zod';
 import type { AclItem, NewAclItem } from '../api-types.ts';
 import { badRequest } from '../errors.ts';
-import { notBoth } from './schemas.ts';
+import { notBoth, when } from './schemas.ts';
 
 export const ENTRIES_MAX = 1_000;
 
 const DIGEST_USER = { properties: { scheme: { const: 'digest' }, id: { pattern: '^[^:]*$' } } };
+/** A digest entry has a password or a hash, in one of three fields. `x` is a hidden hash. */
+const DIGEST_SECRET = {
+  anyOf: [
+    { required: ['password'] },
+    { required: ['hash'], properties: { hash: { not: { const: 'x' } } } },
+    { properties: { id: { pattern: '^[^:]*:([^x]|x[\\s\\S])' } } },
+  ],
+};
 
 const item = z.strictObject({
   scheme: z.string(),
@@ -22,6 +30,7 @@ const newItem = item
   })
   .meta({
     ...notBoth('password', 'hash'),
+    ...when('scheme', ['digest'], DIGEST_SECRET, {}),
     dependentSchemas: { password: DIGEST_USER, hash: DIGEST_USER },
     examples: [{ scheme: 'world', id: 'anyone', perms: 'r' }],
   });

@@ -39,6 +39,7 @@ it('allows exactly the paths that the server allows', () => {
 });
 
 const ENTRY = { scheme: 'world', id: 'anyone', perms: 'r' };
+const digestAcl = (entry: object) => ({ acl: [{ scheme: 'digest', perms: 'r', ...entry }] });
 const DUMP = { format: 'quoll-subtree', version: 1, root: '/a', znodes: [{ path: '/a' }] };
 
 it.each([
@@ -50,6 +51,9 @@ it.each([
   ['PUT /node', { version: 0, text: '' }, { text: undefined }],
   ['PUT /acl', { version: 0, acl: [ENTRY] }, { acl: [] }],
   ['PUT /acl', { version: 0, acl: Array(1_000).fill(ENTRY) }, { acl: Array(1_001).fill(ENTRY) }],
+  ['POST /node', digestAcl({ id: 'ann:pw' }), digestAcl({ id: 'ann' })],
+  ['POST /node', digestAcl({ id: 'ann:x:y' }), digestAcl({ id: 'ann:x' })],
+  ['POST /node', digestAcl({ id: 'ann', password: 'x' }), digestAcl({ id: 'ann', hash: 'x' })],
   ['POST /subtree/acl', { mode: 'add', acl: [] }, { mode: 'set' }],
   ['POST /subtree/delete', { dryRun: true }, { dryRun: false }],
   ['POST /subtree/copy', { to: '/a' }, { to: 'a' }],
