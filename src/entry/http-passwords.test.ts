@@ -24,7 +24,7 @@ async function start() {
       '/a',
       ids.map((id) => ({ scheme: 'digest', id, perms: 31 })),
     );
-  return { zk, write, storedBy, store };
+  return { zk, http, write, storedBy, store };
 }
 
 it.each(ROUTES)('%s hashes every explicit password, and no explicit hash', async (route) => {
@@ -74,7 +74,7 @@ it('judges a grant by the resulting ACL of each znode', async () => {
   expect((await write('add', [AMBIGUOUS])).json.warnings).toHaveLength(1);
 });
 
-it.each(ROUTES)('%s accepts stored ids as they are', async (route) => {
+it.each(ROUTES)('%s accepts a stored id that is ambiguous or no hash', async (route) => {
   const { write, store, storedBy } = await start();
   await store(AMBIGUOUS.id, 'bob:clear');
   const { status, json } = await write(route, [AMBIGUOUS, digest('bob', { hash: 'clear' })]);
@@ -88,6 +88,32 @@ it('removes any id', async () => {
   const acl = [AMBIGUOUS, digest('bob', { hash: 'clear' }), digest(`joe:${generated(16)}`)];
   expect((await write('remove', acl)).json.warnings).toBeUndefined();
   expect(await storedBy('remove')).toEqual(['eve:stays']);
+});
+
+it('removes user:password both as a hash and as clear text', async () => {
+  const { write, store, storedBy } = await start();
+  await store(digestOf('bob', 'clear'), 'bob:clear', 'eve:stays');
+  await write('remove', [digest('bob:clear')]);
+  expect(await storedBy('remove')).toEqual(['eve:stays']);
+});
+
+it('an import names the ids that no login matches, without repeating them', async () => {
+  const { http } = await start();
+  const dump = (await http.get('subtree/export?path=/a')).text;
+  const load = (path: string, id: string) =>
+    http.send(
+      'POST',
+      `subtree/import?path=${path}`,
+      JSON.parse(dump.replace('world:anyone', `digest:${id}`)),
+    );
+  const warned = (await load('/b', AMBIGUOUS.id)).text;
+  expect(warned).toMatch(/"warnings".*ann.*digestAlg/);
+  expect(warned).not.toContain(generated(32));
+  expect((await load('/c', digestOf('ann', 'pw'))).text).not.toContain('digestAlg');
+  expect((await load('/d&acl=false', AMBIGUOUS.id)).text).not.toContain('digestAlg');
+  const refused = (await load('/e', 'hunter2')).text;
+  expect(refused).toContain('invalidACL');
+  expect(refused).not.toContain('hunter2');
 });
 
 it('warns of an explicit hash that no login matches', async () => {

@@ -5,7 +5,7 @@ import type { ExactAnnouncement, GuardInfo } from '../protocol/exact.ts';
 import { isSameAcl } from './acl.ts';
 import { type Ancestor, ancestorsOf, missingAncestors, unclosedAncestors } from './ancestors.ts';
 import { type WriteTarget, writesOf, type ZnodeWrites } from './changes.ts';
-import { isRedacted, lacksHash } from './digest.ts';
+import { isRedacted, lacksHash, userOf } from './digest.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { guardedError, guardsOf, UNDO_LABEL } from './guard.ts';
 import { eachPaced, mapPaced } from './pace.ts';
@@ -182,7 +182,9 @@ function checked(tree: TreeClient, znode: Znode): Znode {
   checkWritable(tree, path);
   const entry = acl?.find(lacksHash);
   if (entry !== undefined) {
-    const message = `the ACL for ${path} has no password hash for the digest user ${entry.id.split(':')[0]}, who would be locked out; correct it, or leave ACLs out`;
+    // An id without a user may be a password.
+    const user = entry.id.includes(':') ? `the digest user ${userOf(entry.id)}` : 'a digest user';
+    const message = `the ACL for ${path} has no password hash for ${user}, who would be locked out; correct it, or leave ACLs out`;
     throw new SubtreeError('invalidACL', message);
   }
   const bytes = requestBytes(tree, [{ kind: 'create', path, data, acl: acl ?? OPEN_ACL }]);

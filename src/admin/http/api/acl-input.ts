@@ -10,6 +10,7 @@ import {
 } from '../../../subtree/digest.ts';
 import { SubtreeError } from '../../../subtree/errors.ts';
 import { eachPaced } from '../../../subtree/pace.ts';
+import type { Subtree } from '../../../subtree/read.ts';
 import type { NewAclItem } from '../api-types.ts';
 import type { HttpCall } from '../call.ts';
 
@@ -21,6 +22,8 @@ type Doubt = 'ambiguous' | 'otherAlgorithm' | 'notAHash';
 /** The ACL entries of a request, with their passwords hashed. No message repeats a digest id. */
 export class AclInput {
   readonly entries: AclList;
+  /** The `user:password` entries as given, because a client may have stored one in clear text. */
+  readonly unhashed: AclEntry[] = [];
   private readonly call: HttpCall;
   private readonly algorithm: string;
   private readonly hasOwnHash: (entry: AclEntry) => boolean;
@@ -75,8 +78,10 @@ export class AclInput {
     if (isRedacted(entry)) throw invalid(`the hash of ${userOf(id)} is hidden as x; ${FORMS}`);
     if (hash !== undefined)
       this.doubts.set(entry.id, lacksHash(entry) ? 'notAHash' : 'otherAlgorithm');
-    else if (lacksHash(entry)) return hashPasswords([entry], this.algorithm)[0] ?? entry;
-    else this.doubts.set(entry.id, 'ambiguous');
+    else if (lacksHash(entry)) {
+      this.unhashed.push(entry);
+      return hashPasswords([entry], this.algorithm)[0] ?? entry;
+    } else this.doubts.set(entry.id, 'ambiguous');
     return entry;
   }
 
@@ -90,6 +95,21 @@ export class AclInput {
       .filter((entry) => entry.perms !== 0 && this.hasOwnHash(entry));
     return new Set(usable.map(({ id }) => userOf(id)));
   }
+}
+
+/** A dump holds the ids that its source had stored, so they are written as given. */
+export async function dumpAclWarnings(call: HttpCall, { znodes }: Subtree): Promise<string[]> {
+  const { digestAlg } = call.port.config;
+  const hasOwnHash = hashTest(digestAlg);
+  let warning: string | undefined;
+  await eachPaced(znodes, ({ path, acl }) => {
+    const digests = acl?.filter(({ scheme }) => scheme === 'digest') ?? [];
+    const users = new Set(digests.filter(hasOwnHash).map(({ id }) => userOf(id)));
+    const entry = digests.find((one) => !users.has(userOf(one.id)) && !lacksHash(one));
+    if (entry === undefined) return;
+    warning ??= `the digest id of ${userOf(entry.id)} on ${path} is not a hash of digestAlg (${digestAlg}), so it matches no login; a dump must hold hashes, not passwords`;
+  });
+  return warning === undefined ? [] : [warning];
 }
 
 function invalid(message: string): SubtreeError {

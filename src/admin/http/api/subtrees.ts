@@ -13,7 +13,7 @@ import type { PathList, Transfer } from '../api-types.ts';
 import type { HttpCall } from '../call.ts';
 import { badRequest } from '../errors.ts';
 import { AuthorizedTreeView } from '../tree-view.ts';
-import { AclInput } from './acl-input.ts';
+import { AclInput, dumpAclWarnings } from './acl-input.ts';
 import { aclSchema } from './acl-schema.ts';
 import { dumpSchema } from './dump-schema.ts';
 import { type Route, readBody, route } from './route.ts';
@@ -177,6 +177,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
         const to = { tree, path: path ?? source.root };
         if (to.path.length > DESTINATION_CHARS_MAX)
           throw badRequest(`the destination is longer than ${DESTINATION_CHARS_MAX} characters`);
+        if (choices.acl) warnings.push(...(await dumpAclWarnings(call, source)));
         const all = { ...options, ...choices, exact: isExactDump(source), label: 'load' };
         return transferOf(to.path, await writeSubtree(source, to, all), warnings);
       }),
@@ -199,7 +200,8 @@ export const SUBTREE_ROUTES: readonly Route[] = [
     },
     async (call, { path }, body) => {
       const input = new AclInput(call, body.acl);
-      const edit = { mode: body.mode, acl: input.entries };
+      const acl = body.mode === 'remove' ? input.entries.concat(input.unhashed) : input.entries;
+      const edit = { mode: body.mode, acl };
       const root = await ExpectedZnode.check(call, path, body.czxid);
       const change = async ({ aclTree: tree, options, warnings }: SubtreeJob) => {
         const review = async (stored: AclList[], resulting: AclList[]): Promise<void> => {
