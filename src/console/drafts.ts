@@ -16,6 +16,22 @@ export function useUnloadQuestion(hasDraft: boolean): void {
   }, [hasDraft]);
 }
 
+/** The reply to a save closes its dialog, which would drop the edits made since. */
+export function useEditLock(isSaving: boolean): void {
+  useLayoutEffect(() => {
+    const done = new AbortController();
+    const refuse = (event: Event): void => {
+      if ((event as KeyboardEvent).key === 'Tab' || (event.target as Element).closest('footer'))
+        return;
+      event.preventDefault();
+      event.stopPropagation();
+    };
+    for (const type of isSaving ? ['keydown', 'beforeinput', 'paste', 'click'] : [])
+      addEventListener(type, refuse, { capture: true, signal: done.signal });
+    return () => done.abort();
+  }, [isSaving]);
+}
+
 /** Calls `save` on Ctrl-S or Command-S, for which the browser would offer to save the page. */
 export function useSaveKey(save: () => void): void {
   useLayoutEffect(() => {

@@ -100,6 +100,7 @@ export function dialogTests() {
     await page.keyboard.press('ControlOrMeta+s');
     await eventually('the write is sent', () => held.length > 0);
     await page.keyboard.type('late');
+    await page.keyboard.press('Backspace');
     assert.equal(await dialog().locator('.cm-content').innerText(), 'unsaved');
     await held[0].continue();
     await closed();

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { useSaveKey, useUnloadQuestion } from '../drafts.ts';
+import { useEditLock, useSaveKey, useUnloadQuestion } from '../drafts.ts';
 import { Button, Failure, type Parent, Warnings } from './parts.tsx';
 
 /** What `onSubmit` resolves to if the dialog has something more to show. */
@@ -17,7 +17,7 @@ interface Props extends Parent {
   isWide?: boolean;
   /** Escape does not close the dialog then, and leaving the page asks first. */
   hasDraft?: boolean;
-  /** Ctrl-S submits. Not for an action that needs a confirmation. */
+  /** Set by an editor. If true, Ctrl-S submits; false while saving needs a confirmation. */
   isSave?: boolean;
   /** If it rejects, the dialog shows the error and keeps the input. It may resolve to warnings. */
   onSubmit: (field: Fields) => Promise<unknown>;
@@ -43,6 +43,7 @@ export function Dialog(props: Props): VNode {
   const isDone = warnings.length > 0;
   const hasDraft = props.hasDraft === true && !isDone;
   useUnloadQuestion(hasDraft);
+  useEditLock(isBusy && isSave !== undefined);
   useSaveKey(() => isSave && !isDone && dialog.current?.querySelector('form')?.requestSubmit());
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const close = (): void => dialog.current?.close();
@@ -61,8 +62,6 @@ export function Dialog(props: Props): VNode {
       .then(finish, setError)
       .finally(() => setBusy(false));
   };
-  // The reply closes the dialog, which would drop text that was entered after the submit.
-  const refuseIfBusy = (event: Event): unknown => isBusy && event.preventDefault();
   return (
     <dialog
       ref={dialog}
@@ -73,12 +72,7 @@ export function Dialog(props: Props): VNode {
       onClose={onClose}
       aria-label={title}
     >
-      <form
-        onSubmit={submit}
-        onKeyDown={ignoreHeldEnter}
-        onBeforeInputCapture={refuseIfBusy}
-        onPasteCapture={refuseIfBusy}
-      >
+      <form onSubmit={submit} onKeyDown={ignoreHeldEnter}>
         <h2>{title}</h2>
         {isDone ? <b>Done, with a warning</b> : children}
         <Warnings of={warnings} />
