@@ -92,8 +92,8 @@ it('removes any id', async () => {
 
 it('removes user:password both as a hash and as clear text', async () => {
   const { write, store, storedBy } = await start();
-  await store(digestOf('bob', 'clear'), 'bob:clear', 'eve:stays');
-  await write('remove', [digest('bob:clear')]);
+  await store(digestOf('bob', 'clear'), 'bob:clear', AMBIGUOUS.id, 'eve:stays');
+  await write('remove', [digest('bob:clear'), digest('ann', { password: generated(32) })]);
   expect(await storedBy('remove')).toEqual(['eve:stays']);
 });
 

@@ -22,7 +22,7 @@ type Doubt = 'ambiguous' | 'otherAlgorithm' | 'notAHash';
 /** The ACL entries of a request, with their passwords hashed. No message repeats a digest id. */
 export class AclInput {
   readonly entries: AclList;
-  /** The `user:password` entries as given, because a client may have stored one in clear text. */
+  /** The entries with a password, as `user:password`, because an ACL may hold one in clear text. */
   readonly unhashed: AclEntry[] = [];
   private readonly call: HttpCall;
   private readonly algorithm: string;
@@ -71,8 +71,10 @@ export class AclInput {
     const forms = [password, hash].filter((one) => one !== undefined).length;
     if (forms > 0 && (forms > 1 || scheme !== 'digest' || id.includes(':')))
       throw invalid(`a password or hash needs the scheme digest; ${FORMS}`);
-    if (password !== undefined)
+    if (password !== undefined) {
+      this.unhashed.push({ scheme, perms, id: `${id}:${password}` });
       return { scheme, perms, id: digestId(id, password, this.algorithm) };
+    }
     const entry = { scheme, perms, id: hash === undefined ? id : `${id}:${hash}` };
     if (scheme !== 'digest' || this.hasOwnHash(entry)) return entry;
     if (isRedacted(entry)) throw invalid(`the hash of ${userOf(id)} is hidden as x; ${FORMS}`);
