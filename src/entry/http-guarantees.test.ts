@@ -134,6 +134,11 @@ it('with linearizableReads, each read sees a write that its server has not recei
     expect
       .soft([answer.status, answer.text], reads[i]?.route)
       .toEqual([200, expect.stringContaining('/held')]);
+  // A sync would wait behind the caller's rate-limited writes.
+  const syncs = vi.spyOn(HttpCall.prototype, 'sync');
+  onTestFinished(() => syncs.mockRestore());
+  expect((await reads[0]!.http.get('whoami')).status).toBe(200);
+  expect(syncs).not.toHaveBeenCalled();
 });
 
 it('a server that is cut off ends its streams, and answers no read of an expired session', async () => {

@@ -30,6 +30,12 @@ export const ENVELOPE_BYTES = 4_096;
 /** The longest ACL has 4,000. */
 export const VALUES_MAX = 10_000;
 
+/**
+ * These show znodes or sessions without a read request, so `linearizableReads` needs a sync. It
+ * waits behind rate-limited writes, which the routes that explain a limit must not do.
+ */
+const DIRECT_READS = ['/locks', '/session', '/sessions', '/history'];
+
 const sync = z
   .stringbool()
   .default(false)
@@ -39,15 +45,15 @@ export function route<Q, B, R>(
   spec: Spec<Q, B, R>,
   run: (call: HttpCall, query: Q, body: B) => NoInfer<R> | Promise<NoInfer<R> | Response>,
 ): Route {
-  const access = accessOf('route', `${spec.method} ${API_PREFIX}${spec.path}`);
-  const isRead = spec.method === 'GET' && access !== 'open';
+  const isRead =
+    spec.method === 'GET' && accessOf('route', `GET ${API_PREFIX}${spec.path}`) !== 'open';
   const schema: z.ZodType | undefined = isRead ? withSync(spec.query) : spec.query;
   const handle = async (call: HttpCall): Promise<Response> => {
     const query = schema && validate(schema, queryOf(call.request, !spec.query), 'query');
     const body = spec.body && validate(spec.body, await readJson(call), 'body');
     if (isRead && (query as { sync: boolean }).sync) await call.sync();
-    // Only the routes under ACLs begin with a read request, which waits by itself.
-    else if (isRead && access !== 'acl' && hasLinearizableReads(call)) await call.sync();
+    else if (isRead && DIRECT_READS.includes(spec.path) && hasLinearizableReads(call))
+      await call.sync();
     if (spec.method !== 'GET' && (await call.socket.hasCallerLeft()))
       throw new HttpError(503, 'connectionLoss', 'the caller disconnected');
     const result = await run(call, query as Q, body as B);
@@ -60,7 +66,8 @@ export function route<Q, B, R>(
 }
 
 function hasLinearizableReads({ session: { connection } }: HttpCall): boolean {
-  return connection.context.limits.linearizableReads && connection.readOnlySession === null;
+  const { limits, replica } = connection.context;
+  return limits.linearizableReads && connection.readOnlySession === null && !replica.paxos.isAlone;
 }
 
 function withSync(query: z.ZodType = z.object({})): z.ZodType {
