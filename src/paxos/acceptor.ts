@@ -197,7 +197,7 @@ export class Acceptor {
       this.report(true);
       return;
     }
-    if (!this.stage(message)) return;
+    if (!this.stage(from, message)) return;
     if (!message.isLast) {
       // On a slow link the remaining chunks may outlast the leader's timeout, so answer now.
       this.answer(from, message.ballot, NO_PROBE, false);
@@ -210,7 +210,7 @@ export class Acceptor {
   }
 
   /** Takes a chunk of the leader's log; false if it does not fit what was taken before. */
-  private stage(message: AcceptSync): boolean {
+  private stage(from: number, message: AcceptSync): boolean {
     const { core } = this;
     const { log } = core;
     if (message.isFirst) {
@@ -223,7 +223,7 @@ export class Acceptor {
     if (staging === null || !sameBallot(staging.ballot, message.ballot)) return false;
     const last = staging.entries[staging.entries.length - 1] ?? staging.after;
     if (message.after.slot !== last.slot) return false;
-    const chained = chainEntries(core.options.chain, last, message.entries, message.hash);
+    const chained = this.verified(from, last, message);
     if (chained === null) return false;
     staging.entries.push(...chained);
     return true;
@@ -234,10 +234,10 @@ export class Acceptor {
     this.noteLeader(from, message.ballot);
     if (!core.inSync || !sameBallot(core.accepted, message.ballot)) return;
     const { log } = core;
-    const { after, entries } = message;
+    const { after } = message;
     // A message was lost or the log has changed. The next heartbeat reply tells the leader.
     if (after.slot > log.lastSlot || after.slot < log.baseSlot) return;
-    const chained = chainEntries(core.options.chain, after, entries, message.hash);
+    const chained = this.verified(from, after, message);
     if (chained === null) return;
     const fresh = chained.filter((entry) => entry.slot > log.lastSlot);
     const overlap = chained[chained.length - fresh.length - 1] ?? after;
@@ -250,6 +250,17 @@ export class Acceptor {
       if (core.openStopSign !== null || !sameBallot(core.accepted, message.ballot)) return;
       core.append(segment);
     }
+  }
+
+  /**
+   * Null if the entries do not match their hash. The leader would resend entries that are corrupt
+   * in its memory for ever, so the decided ones are fetched, which reads them from a disk.
+   */
+  private verified(from: number, after: Anchor, message: Accept | AcceptSync): Entry[] | null {
+    const { core } = this;
+    const chained = chainEntries(core.options.chain, after, message.entries, message.hash);
+    if (chained === null && message.decided > core.decided) core.output.fetchFrom = from;
+    return chained;
   }
 
   onDecide(from: number, message: Decide): void {
