@@ -196,6 +196,11 @@ export class LineageDriver {
     return this.plan.holds.some(({ by }) => by !== 'successor');
   }
 
+  /** A restart stops the poll, so it waits until `quoll resolve` has told the other servers. */
+  get mayDepart(): boolean {
+    return this.order === NO_ORDER;
+  }
+
   get holdsElections(): boolean {
     return this.isLooking || this.plan.holdsElections || this.departure !== null;
   }
@@ -373,7 +378,7 @@ export class LineageDriver {
     const { localHistory, neighbors, departure } = this;
     const { instance } = localHistory;
     if (this.isStopped || this.clusterId === null) return;
-    if (departure && this.order === NO_ORDER) instance?.startOver(departure).catch(this.retry);
+    if (departure && this.mayDepart) instance?.startOver(departure).catch(this.retry);
     if (departure) return;
     this.review();
     void this.save();

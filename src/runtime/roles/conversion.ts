@@ -91,7 +91,7 @@ async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
     }
     awaitsSilentPeer = !role.startWait.isOver && awaitedIn(probes).length > 0;
     const isFree = !awaitsSilentPeer && !lineage.isLooking && !lineage.refusesClients;
-    if (lineage.departure !== null || (plan.kind === 'convert' && isFree)) return;
+    if (lineage.departure ? lineage.mayDepart : plan.kind === 'convert' && isFree) return;
     io.stopped?.throwIfAborted();
     onWait(plan.missing);
     if (plan.missing.length > 0 && plan.missing.join() !== logged) {

@@ -173,3 +173,17 @@ describe('the prospect of joining', () => {
     expect(await site.errorOf(1)).toContain('quoll replace 1');
   });
 });
+
+it.each([0, 0.2, 0.4, 0.6])(
+  'a successor that still waits for its peers leaves only after far servers have confirmed (%#)',
+  async (seconds) => {
+    const site = await split();
+    site.network.links.setDistance(['s1'], ['s2', 's3'], 300);
+    site.run([1], ALL);
+    await compare(site, 1, 'old');
+    await site.wait(seconds);
+    await site.ask(1, { command: 'resolve', keep: 'old' });
+    await site.until(() => site.serving().length === ALL.length);
+    expect(await site.names(...ALL)).toEqual(['data', 'data', 'data']);
+  },
+);
