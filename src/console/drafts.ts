@@ -1,6 +1,7 @@
 import { useLayoutEffect } from 'preact/hooks';
 
 const QUESTION = 'Leave this page? Unsaved changes are lost, and a running operation stops.';
+const EDIT_EVENTS = ['keydown', 'beforeinput', 'cut', 'paste', 'drop', 'mousedown', 'click'];
 
 /** Asks the user if a dialog has a draft. One that has just saved is already closed. */
 export function mayLeavePage(): boolean {
@@ -21,12 +22,13 @@ export function useEditLock(isSaving: boolean): void {
   useLayoutEffect(() => {
     const done = new AbortController();
     const refuse = (event: Event): void => {
-      if ((event as KeyboardEvent).key === 'Tab' || (event.target as Element).closest('footer'))
-        return;
+      const { key, ctrlKey, metaKey } = event as KeyboardEvent;
+      const editsNothing = ctrlKey || metaKey ? /^[acr+-]$/ : /^(Tab|F\d)/;
+      if (editsNothing.test(key) || (event.target as Element).closest('footer')) return;
       event.preventDefault();
       event.stopPropagation();
     };
-    for (const type of isSaving ? ['keydown', 'beforeinput', 'paste', 'click'] : [])
+    for (const type of isSaving ? EDIT_EVENTS : [])
       addEventListener(type, refuse, { capture: true, signal: done.signal });
     return () => done.abort();
   }, [isSaving]);
