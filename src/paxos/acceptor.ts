@@ -3,7 +3,7 @@ import { assert } from '../base/assert.ts';
 import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from './ballot.ts';
 import { segmentsOf } from './configuration.ts';
 import type { PaxosState } from './core.ts';
-import { chainEntries, type Entry } from './entry.ts';
+import type { Entry } from './entry.ts';
 import type {
   Accept,
   Accepted,
@@ -223,7 +223,7 @@ export class Acceptor {
     if (staging === null || !sameBallot(staging.ballot, message.ballot)) return false;
     const last = staging.entries[staging.entries.length - 1] ?? staging.after;
     if (message.after.slot !== last.slot) return false;
-    const chained = this.verified(from, last, message);
+    const chained = core.verified(from, last, message);
     if (chained === null) return false;
     staging.entries.push(...chained);
     return true;
@@ -237,7 +237,7 @@ export class Acceptor {
     const { after } = message;
     // A message was lost or the log has changed. The next heartbeat reply tells the leader.
     if (after.slot > log.lastSlot || after.slot < log.baseSlot) return;
-    const chained = this.verified(from, after, message);
+    const chained = core.verified(from, after, message);
     if (chained === null) return;
     const fresh = chained.filter((entry) => entry.slot > log.lastSlot);
     const overlap = chained[chained.length - fresh.length - 1] ?? after;
@@ -250,17 +250,6 @@ export class Acceptor {
       if (core.openStopSign !== null || !sameBallot(core.accepted, message.ballot)) return;
       core.append(segment);
     }
-  }
-
-  /**
-   * Null if the entries do not match their hash. The leader would resend entries that are corrupt
-   * in its memory for ever, so the decided ones are fetched, which reads them from a disk.
-   */
-  private verified(from: number, after: Anchor, message: Accept | AcceptSync): Entry[] | null {
-    const { core } = this;
-    const chained = chainEntries(core.options.chain, after, message.entries, message.hash);
-    if (chained === null && message.decided > core.decided) core.output.fetchFrom = from;
-    return chained;
   }
 
   onDecide(from: number, message: Decide): void {

@@ -11,10 +11,10 @@ import {
   quorumsOf,
   segmentsOf,
 } from './configuration.ts';
-import { type ChainHash, type Entry, EntryKind } from './entry.ts';
+import { type ChainHash, chainEntries, type Entry, EntryKind } from './entry.ts';
 import { PostRollbackBallots } from './fresh-ballots.ts';
 import { type HardState, stateIn } from './hard-state.ts';
-import type { Message } from './messages.ts';
+import type { Accept, AcceptSync, Message, Promise1b } from './messages.ts';
 import { emptyOutput, type PaxosOutput } from './output.ts';
 import type { Quorums } from './quorum.ts';
 import { InMemoryLog } from './slots.ts';
@@ -492,6 +492,16 @@ export class PaxosState {
     if (!log.exceeds(last, retainBytes, SLOTS_RETAINED_MAX)) return;
     while (last < stored && log.exceeds(last, retainBytes / 2, SLOTS_RETAINED_MAX / 2)) last++;
     log.release(last);
+  }
+
+  /**
+   * Null if the entries do not match their hash. A peer would keep resending entries that are
+   * corrupt in its memory, so the decided ones are fetched, which reads them from a disk.
+   */
+  verified(from: number, after: Anchor, message: Accept | AcceptSync | Promise1b): Entry[] | null {
+    const chained = chainEntries(this.options.chain, after, message.entries, message.hash);
+    if (chained === null && message.decided > this.decided) this.output.fetchFrom = from;
+    return chained;
   }
 
   hardState(): HardState {

@@ -314,6 +314,14 @@ describe('a candidate', () => {
     expect(solo.paxos.role).toBe('candidate');
   });
 
+  it.each([
+    [0, null],
+    [1, 2],
+  ])('fetches after a corrupt promise only if that has decided entries (%i)', (decided, from) => {
+    const solo = candidate().receive(2, 'promise', { ...START, hash: NO_HASH, decided });
+    expect(solo.output.fetchFrom).toBe(from);
+  });
+
   it('takes a promise that starts again in place of an incomplete one', () => {
     const solo = candidate().receive(2, 'promise', START);
     const { paxos } = solo.receive(2, 'promise', { ...LONGER, ...part('', 'abc'), last: 3 });

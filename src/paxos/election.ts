@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import type { Acceptor } from './acceptor.ts';
 import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from './ballot.ts';
 import type { PaxosState } from './core.ts';
-import { chainEntries, type Entry } from './entry.ts';
+import type { Entry } from './entry.ts';
 import type { Nack, PreVote, PreVoteReply, Promise1b } from './messages.ts';
 import { isCheck, needsCheck, PromiseRevalidation } from './promise-checks.ts';
 
@@ -491,7 +491,7 @@ export class Election {
     if (message.entries.length > 0) {
       const end = promised.entries[promised.entries.length - 1] ?? { ...anchor, hash: anchor.hash };
       if (message.after.slot !== end.slot) return false;
-      const chained = chainEntries(core.options.chain, end, message.entries, message.hash);
+      const chained = core.verified(from, end, message);
       if (chained === null) return false;
       promised.entries.push(...chained);
     }

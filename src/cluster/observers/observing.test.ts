@@ -36,6 +36,20 @@ describe('an observer', () => {
     expect(world.voter(observer.voter).observers.count).toBe(1);
   });
 
+  it.each([
+    ['fetches entries that continue its log but do not match their hash', 0, true],
+    ['fetches nothing from another history', 1, false],
+  ])('%s', (_, ownHash, fetches) => {
+    const world = worldLedBy(1);
+    const observer = world.observer(300);
+    world.clock.advance(20_000);
+    observer.paxos.learnFrom.hash.fill(ownHash);
+    observer.learn = () => false;
+    world.voter(observer.voter).decide(1);
+    world.clock.advance(100);
+    expect(observer.fetched.length > 0).toBe(fetches);
+  });
+
   it('stays with the leader if there is no other voter', () => {
     const world = worldLedBy(1);
     world.network.cut('zk2');

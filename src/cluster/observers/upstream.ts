@@ -1,5 +1,6 @@
 import type { Anchor } from '../../base/anchor.ts';
 import { Backoff } from '../../base/backoff.ts';
+import { sameBytes } from '../../base/bytes.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import { SCHEDULE } from '../../io/schedule.ts';
@@ -305,6 +306,8 @@ export class Upstream implements PeerPort, UpstreamListener {
     if (!fits && after.slot + entries.length > replica.paxos.decidedSlot) {
       link.isFed = false;
       this.refused(link.member.serverId, after);
+      // With the right anchor, they are corrupt in the voter's memory. A fetch reads a disk.
+      if (sameBytes(after.hash, replica.paxos.learnFrom.hash)) this.fetch(link.member.serverId);
     }
     if (!replica.hasDiskBacklog) return;
     this.isPaused = true;
