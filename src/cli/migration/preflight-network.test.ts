@@ -30,7 +30,8 @@ async function check(ports: Record<string, string>, lines: string | null = LINES
     },
   };
   const result = checkNetwork(config, { network: { connect }, clientOf: async () => client });
-  await vi.runAllTimersAsync();
+  // Not all timers: a server of an earlier test file may still repeat its own in this process.
+  await vi.advanceTimersByTimeAsync(5_000);
   const { warnings, notChecked } = await result;
   return { warnings: warnings.map(({ what }) => what), notChecked: notChecked.join('\n'), closed };
 }
