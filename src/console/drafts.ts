@@ -23,8 +23,9 @@ export function useEditLock(isSaving: boolean): void {
     const done = new AbortController();
     const refuse = (event: Event): void => {
       const { key, ctrlKey, metaKey } = event as KeyboardEvent;
-      const editsNothing = ctrlKey || metaKey ? /^[acr+-]$/ : /^(Tab|F\d)/;
-      if (editsNothing.test(key) || (event.target as Element).closest('footer')) return;
+      const editsNothing = ctrlKey || metaKey ? /^([acr+-]|Tab)$/ : /^(Tab|F\d)/;
+      const exempt = event.type === 'mousedown' ? ':not(select)' : 'footer *';
+      if (editsNothing.test(key) || (event.target as Element).matches(exempt)) return;
       event.preventDefault();
       event.stopPropagation();
     };
