@@ -1,5 +1,6 @@
 import type { Anchor } from '../base/anchor.ts';
 import { assert } from '../base/assert.ts';
+import { sameBytes } from '../base/bytes.ts';
 import { SLOTS_RETAINED_MAX } from '../base/limits.ts';
 import { AdaptiveTimeouts, type AdaptiveTimeoutsOptions } from './adaptive-timeouts.ts';
 import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from './ballot.ts';
@@ -500,8 +501,11 @@ export class PaxosState {
    */
   verified(from: number, after: Anchor, message: Accept | AcceptSync | Promise1b): Entry[] | null {
     const chained = chainEntries(this.options.chain, after, message.entries, message.hash);
-    if (chained === null && message.decided > this.decided) this.output.fetchFrom = from;
-    return chained;
+    if (chained !== null) return chained;
+    // Intact entries of another history do not match either.
+    if (sameBytes(after.hash, message.after.hash)) this.output.corruptFrom = from;
+    if (message.decided > this.decided) this.output.fetchFrom = from;
+    return null;
   }
 
   hardState(): HardState {

@@ -322,6 +322,13 @@ describe('a candidate', () => {
     expect(solo.output.fetchFrom).toBe(from);
   });
 
+  it('reports a promise as corrupt only if it follows the same history', () => {
+    const reportAfter = (after: typeof START.after) =>
+      candidate().receive(2, 'promise', { ...START, after, hash: NO_HASH }).output.corruptFrom;
+    expect(reportAfter(START.after)).toBe(2);
+    expect(reportAfter({ ...START.after, hash: START.hash })).toBeNull();
+  });
+
   it('takes a promise that starts again in place of an incomplete one', () => {
     const solo = candidate().receive(2, 'promise', START);
     const { paxos } = solo.receive(2, 'promise', { ...LONGER, ...part('', 'abc'), last: 3 });

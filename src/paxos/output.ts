@@ -39,10 +39,12 @@ export interface PaxosOutput {
    * The peer to fetch from, if this replica lacks decided entries that will not be pushed to it.
    */
   fetchFrom: number | null;
+  /** A peer whose entries were dropped, because they did not match their hash. */
+  corruptFrom: number | null;
 }
 
 export function emptyOutput(): PaxosOutput {
-  return { writes: [], sends: [], decided: [], fetchFrom: null };
+  return { writes: [], sends: [], decided: [], fetchFrom: null, corruptFrom: null };
 }
 
 /** The shared empty output. Most turns of an idle or standalone replica have no work. */

@@ -513,9 +513,9 @@ export class Paxos {
     else this.leading.flush();
     this.settle();
     const { output } = this.core;
-    const { writes, sends, decided, fetchFrom } = output;
+    const { writes, sends, decided, fetchFrom, corruptFrom } = output;
     const isEmpty = writes.length === 0 && sends.length === 0 && decided.length === 0;
-    if (isEmpty && fetchFrom === null) return NO_OUTPUT;
+    if (isEmpty && fetchFrom === null && corruptFrom === null) return NO_OUTPUT;
     this.core.output = emptyOutput();
     return output;
   }

@@ -243,12 +243,13 @@ export class Solo {
     }
   }
 
-  private collect({ writes, sends, decided, fetchFrom }: PaxosOutput): void {
+  private collect({ writes, sends, decided, fetchFrom, corruptFrom }: PaxosOutput): void {
     this.writes += writes.length;
     this.output.writes.push(...writes);
     this.output.sends.push(...sends);
     this.output.decided.push(...decided);
     this.output.fetchFrom ??= fetchFrom;
+    this.output.corruptFrom ??= corruptFrom;
     for (const { message } of sends) {
       if (message.type === 'preVote') this.askedFor = message.ballot;
       if (message.type === 'heartbeat') this.probe = message.probe;

@@ -54,6 +54,8 @@ export interface ReplicaOptions {
   readonly onFatal: (error: Error) => void;
   /** State digests differ from this slot on, with no majority; null when that is resolved. */
   readonly onDispute?: (slot: number | null) => void;
+  /** Entries from this peer did not match their hash. */
+  readonly onCorruptEntries?: (peer: number) => void;
   readonly onSoftQuota?: (exceeded: ExceededQuota) => void;
   /** Sees the outcome of every command; valid during the call. */
   readonly audit?: { applied(outcome: ApplyOutcome): void } | undefined;

@@ -570,6 +570,7 @@ export class Replica {
     }
     this.applier.add(output.decided);
     if (output.fetchFrom !== null) options.peers.fetch(output.fetchFrom);
+    if (output.corruptFrom !== null) options.onCorruptEntries?.(output.corruptFrom);
     this.leader.noteLeader();
     this.leadership.answerConfirmed(this.inbox);
     this.writes.add(output.writes);

@@ -1,4 +1,5 @@
 import type { Anchor } from '../../base/anchor.ts';
+import { assert } from '../../base/assert.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { AdaptiveTimeoutsOptions } from '../adaptive-timeouts.ts';
 import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from '../ballot.ts';
@@ -238,6 +239,7 @@ export class PaxosNode {
       this.world.send(this.id, to, message);
     }
     for (const entry of output.decided) this.apply(entry);
+    assert(output.corruptFrom === null, 'intact entries were reported as corrupt');
     if (output.fetchFrom !== null) this.world.fetch(this.id, output.fetchFrom);
     this.writesDurable += early;
     if (early > 0) this.step((paxos) => paxos.written(this.writesDurable));

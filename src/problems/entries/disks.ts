@@ -219,6 +219,19 @@ export const DISKS: Entries = {
     logs: ['diverged from the majority'],
     see: [DIVERGED],
   } satisfies OwnEntry,
+  'corrupt-entries': {
+    severity: 'warning',
+    title: 'log entries from another server do not match their hash',
+    steps: [
+      'Check the memory of the server that the message names as `peer`, and of the server that logs it.',
+      'If writes have stopped, start any servers that are down. If several servers then name the same peer, stop that peer.',
+      'Start the peer again only after the other servers have committed a write. Otherwise it could commit the corrupt entry from its disk.',
+    ],
+    clients:
+      'The corrupt entries are dropped. Writes stop while a leader holds a corrupt entry that is not committed yet.',
+    causes: 'Faulty memory or a bug.',
+    logs: ['a peer sent corrupt log entries'],
+  } satisfies OwnEntry,
   'digest-mismatch': {
     steps: [
       'If that is impossible, you have to choose. The metric `quoll_state_digest` at `/metrics` on the HTTP port shows which servers agree, but not which are right, so check their hardware and their logs.',

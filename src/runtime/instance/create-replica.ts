@@ -1,6 +1,7 @@
 import type { ServerConfig } from '../../config/server-config.ts';
 import { RESET_INTERVAL_MS } from '../../config/timeouts.ts';
 import type { Recovered } from '../../datadir/recover.ts';
+import { LogRateLimiter } from '../../io/log-rate-limiter.ts';
 import type { Logger } from '../../io/logger.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import { Paxos } from '../../paxos/paxos.ts';
@@ -19,6 +20,9 @@ import type { ServerRole } from '../roles/role.ts';
 import { flagsOf } from './command-flags.ts';
 import { featureLevelMax, featureLevelWarner } from './feature-level.ts';
 import { QuotaWarnings } from './quota-warnings.ts';
+
+/** A leader resends dropped entries after every heartbeat. */
+const CORRUPTION_LOG_INTERVAL_MS = 10_000;
 
 const MESSAGE_SIZES: MessageSizes = { retainBytes: 16_777_216, chunkBytes: 1_048_576 };
 
@@ -49,6 +53,7 @@ export function createReplica(
   const { state } = recovered;
   const sizes = io.messageSizes ?? MESSAGE_SIZES;
   const quotaWarnings = new QuotaWarnings(clock, logger);
+  const corruptionWarnings = new LogRateLimiter(clock, CORRUPTION_LOG_INTERVAL_MS);
   const { serverId } = role;
   const { timeouts } = config;
   const levelMax = featureLevelMax(config, state);
@@ -104,6 +109,10 @@ export function createReplica(
     audit: io.audit,
     onFatal: events.onFatal,
     onDispute: (slot) => logDigestMismatch(logger, slot),
+    onCorruptEntries: (peer) => {
+      if (corruptionWarnings.ask() !== null)
+        logger.warn({ peer }, 'a peer sent corrupt log entries');
+    },
     // Only the leader logs it, as in ZooKeeper.
     onSoftQuota: (quota) => {
       if (replica.isLeading) quotaWarnings.exceeded(quota);
