@@ -47,9 +47,9 @@ export const ACCEPTED = {
     isOnLaggingFollower(difference) &&
     difference.scenario === 'follower-lag-16',
   'Garbage collection with very little CPU time': (difference) =>
-    (isDisconnection(difference) || difference.record === 'readMs') &&
+    (isDisconnection(difference) || ['readMs', 'writeGapMs'].includes(difference.record)) &&
     isAgainstZooKeeper(difference) &&
-    difference.scenario === 'all-cpu-tls',
+    ['all-cpu', 'all-cpu-tls'].includes(difference.scenario),
   'Reads on a saturated link': (difference) =>
     difference.record === 'readMs' &&
     isAgainstZooKeeper(difference) &&

@@ -112,6 +112,7 @@ const halfWorking = [
 const CONDITIONS = {
   bandwidth: { title: '4 Mbit/s', mbit: 4, valueBytes: 900_000 },
   cpu: { title: '3 % of a core', cpuShare: 0.03 },
+  quota: { title: '10 % of a core', cpuShare: 0.1 },
   delay: { title: '600 ms round trip', roundTripMs: 600 },
   loss: { title: '5 % loss', lossPercent: 5 },
   disk: { title: '300 ms fsync', syncMs: 300 },
