@@ -92,7 +92,7 @@ export function goalsOf(name, isTimed) {
   try {
     return keepsWorking(name, isTimed);
   } catch {
-    const known = [...Object.keys(SELECTIONS), 'delay', 'loss', 'disk'].join(', ');
+    const known = [...Object.keys(SELECTIONS), 'delay', 'loss', 'disk', 'quota'].join(', ');
     throw new Error(`unknown name "${name}"; use ${known}, or two conditions such as delay+loss`);
   }
 }
