@@ -225,7 +225,7 @@ export const DISKS: Entries = {
     steps: [
       'Check the memory of the server that the message names as `peer`, and of the server that logs it.',
       'If writes have stopped, do not restart the peer, because it could commit the corrupt entry from its disk. Start any other servers that are down.',
-      'If several servers name the same peer, stop it. Keep it stopped until its memory is repaired and the other servers have committed a write.',
+      'If several servers name the same peer, and the servers that are up have a quorum without it, stop that peer. Keep it stopped until its memory is repaired and the other servers have committed a write.',
     ],
     clients:
       'The corrupt entries are dropped. Writes stop while a leader holds a corrupt entry that is not committed yet.',
