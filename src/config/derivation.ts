@@ -6,6 +6,8 @@ import type { Settings } from './settings.ts';
 export interface Derivation {
   readonly settings: Settings;
   readonly memoryBytes: number;
+  /** The server is a test or embedded server. */
+  readonly isInProcess?: boolean | undefined;
   /** Throws an Error that says why a file can't be read. */
   readonly readFile: (path: string) => string;
   /** Java system properties, which a JAAS file may refer to. */

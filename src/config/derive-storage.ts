@@ -14,6 +14,8 @@ type Storage = Pick<
   | 'snapSizeLimitBytes'
   | 'snapRetainCount'
   | 'purge'
+  | 'undoBytes'
+  | 'undoMs'
   | 'historyBytes'
   | 'featureLevelMax'
   | 'enforceQuota'
@@ -28,6 +30,8 @@ const RETAIN_MIN = 3;
 export const HISTORY_DEFAULT_BYTES = 33_554_432;
 export const HISTORY_MEMORY_DIVISOR = 32;
 const HISTORY_BYTES_MIN = 4_096;
+const UNDO_HOURS_MIN = 24;
+const HOUR_MS = 3_600_000;
 
 export function deriveStorage(d: Derivation): Storage {
   const settings = d.settings;
@@ -55,6 +59,8 @@ export function deriveStorage(d: Derivation): Storage {
     snapSizeLimitBytes: snapSizeLimitBytes(d),
     snapRetainCount: raised(d, 'autopurge.snapRetainCount', RETAIN_MIN),
     purge: settings.boolean('quoll.purge'),
+    undoBytes: undoBytes(d),
+    undoMs: Math.max(UNDO_HOURS_MIN, settings.number('autopurge.purgeInterval')) * HOUR_MS,
     historyBytes: historyBytes(d),
     featureLevelMax: featureLevelMax(d),
     enforceQuota: settings.boolean('enforceQuota'),
@@ -90,6 +96,16 @@ function snapSizeLimitBytes(d: Derivation): number {
 function featureLevelMax({ settings }: Derivation): number | null {
   const value = settings.get('quoll.maxFeatureLevel')?.value;
   return typeof value === 'number' ? value : null;
+}
+
+/** Dynamic observers and servers inside another program are disposable, or short of space. */
+function undoBytes(d: Derivation): number | null {
+  const key = 'quoll.undoBytes';
+  const value = d.settings.get(key)?.value;
+  if (typeof value === 'number') return value;
+  if (!d.isInProcess && d.settings.words('gossip.join').length === 0) return null;
+  noteDerived(d, key, '0');
+  return 0;
 }
 
 function historyBytes(d: Derivation): number {

@@ -27,15 +27,16 @@ const LOG_FORMATS: readonly LogFormat[] = ['auto', 'pretty', 'json'];
 /** Turns settings into a `ServerConfig`, and reports contradictions. */
 export function deriveConfig(
   settings: Settings,
-  machine: Pick<Derivation, 'memoryBytes' | 'readFile' | 'properties'> &
+  machine: Pick<Derivation, 'memoryBytes' | 'isInProcess' | 'readFile' | 'properties'> &
     Pick<HttpConfig, 'jmxExporter'> &
     Pick<ServerConfig, 'zkEnvAccessKeys' | 'unreadZkEnv'>,
   problems: ConfigProblem[],
 ): Derived {
-  const { memoryBytes, readFile, properties } = machine;
+  const { memoryBytes, isInProcess, readFile, properties } = machine;
   const d: Derivation = {
     settings,
     memoryBytes,
+    isInProcess,
     readFile,
     properties,
     problems,

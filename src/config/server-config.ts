@@ -133,6 +133,10 @@ export interface ServerConfig {
   readonly snapRetainCount: number;
   /** False: old snapshots and logs stay forever. */
   readonly purge: boolean;
+  /** Disk space for history beyond `snapRetainCount`; 0: none; null: a share of the volume. */
+  readonly undoBytes: number | null;
+  /** How far back that history should reach. */
+  readonly undoMs: number;
 
   readonly containers: ContainerConfig;
 

@@ -92,6 +92,11 @@ export interface ServerKeys {
    * Default: 3.
    */
   readonly 'autopurge.snapRetainCount'?: number;
+  /**
+   * Hours of history to keep for `quoll undo`, within `quoll.undoBytes`. Values below 24 mean 24.
+   * Quoll purges after each snapshot, whatever the value. Default: 24.
+   */
+  readonly 'autopurge.purgeInterval'?: number;
   /** Interval between checks for empty containers and expired TTL znodes. Default: 60000. */
   readonly 'znode.container.checkIntervalMs'?: number;
   /** Maximum containers and TTL znodes deleted per minute. Default: 10000. */
@@ -305,6 +310,13 @@ export interface ServerKeys {
   readonly 'quoll.ignoreDigest'?: boolean;
   /** Deletes snapshots and logs that are no longer needed, after each snapshot. Default: true. */
   readonly 'quoll.purge'?: boolean;
+  /**
+   * Disk space for older log segments and snapshots, which `quoll log` and `quoll undo` read. They
+   * are deleted first when space is short. 0 keeps only what `autopurge.snapRetainCount` needs.
+   * Default: a tenth of the volume, at most 8g; 0 for test and embedded servers, dynamic observers,
+   * and volumes of unknown size.
+   */
+  readonly 'quoll.undoBytes'?: number | string;
   /** Minimum severity of log messages. Default: info. */
   readonly 'quoll.logLevel'?: 'debug' | 'info' | 'warn' | 'error';
   /** Log format. `auto` selects `pretty` on a terminal and `json` otherwise. Default: auto. */

@@ -592,6 +592,8 @@ const GOSSIP_KEYS = [
 const ELSEWHERE: Readonly<Record<string, string>> = {
   localSessionsEnabled: 'src/runtime/read-only.test.ts',
   electionPortBindRetry: 'src/runtime/roles/quorum-port.test.ts',
+  'autopurge.purgeInterval': 'src/config/derive-storage.test.ts',
+  'quoll.undoBytes': 'src/config/derive-storage.test.ts',
   clientPort: 'below',
   clientPortListenBacklog: 'below',
   'server.<id>': 'below',

@@ -73,13 +73,12 @@ export const storage: KeySection = {
       'Snapshots to keep. Values below 3 are raised to 3. A small volume keeps fewer, with a warning.',
       fileKey,
     ),
-    accepted(
+    honoured(
       'autopurge.purgeInterval',
       int(0, 'hours'),
-      null,
-      'How often old snapshots and logs are deleted.',
-      'Quoll purges after each snapshot; set quoll.purge=false to keep all files',
-      { property: null },
+      '24',
+      'Hours of history to keep for `quoll undo`, within `quoll.undoBytes`. Values below 24 mean 24. Quoll purges after each snapshot, whatever the value.',
+      fileKey,
     ),
     accepted('snapCount', int(0), '100000', 'Transactions between two snapshots.', BY_BYTES),
     accepted(
@@ -246,6 +245,17 @@ export const own: KeySection = {
       'true',
       'Deletes snapshots and logs that are no longer needed, after each snapshot.',
       { property: 'quoll.purge' },
+    ),
+    honoured(
+      'quoll.undoBytes',
+      { kind: 'size', min: 0, max: 1_099_511_627_776 },
+      null,
+      'Disk space for older log segments and snapshots, which `quoll log` and `quoll undo` read. They are deleted first when space is short. 0 keeps only what `autopurge.snapRetainCount` needs.',
+      {
+        property: 'quoll.undoBytes',
+        defaultNote:
+          'a tenth of the volume, at most 8g; 0 for test and embedded servers, dynamic observers, and volumes of unknown size',
+      },
     ),
     honoured(
       'quoll.logLevel',
