@@ -12,5 +12,7 @@ export interface StorageParts {
   readonly locks: readonly DirectoryLock[];
   readonly reserve: DiskSpaceReserve;
   readonly superblock: SuperblockStore;
+  /** The size of the smaller volume when it was opened; Infinity if unknown. */
+  readonly volumeBytes: number;
   readonly report: RecoveryReport;
 }

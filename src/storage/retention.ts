@@ -3,7 +3,7 @@ import type { MissingFileRestorer } from './needed-files.ts';
 import type { StorageParts } from './parts.ts';
 import { purge, SNAPSHOTS_KEPT_MIN } from './purge.ts';
 import type { Snapshots } from './snapshots.ts';
-import { type DiskUsage, fits, intervalBytes, isLow } from './space-budget.ts';
+import { type DiskUsage, fits, intervalBytes, isLow, undoBytesFor } from './space-budget.ts';
 
 const SNAPSHOTS_KEPT_DEFAULT = 3;
 const KEEPING_FEWER =
@@ -35,6 +35,8 @@ export class Retention {
   private queue: Promise<void> = Promise.resolve();
   /** The lowest number of kept snapshots that has been reported. */
   private lowestReported: number;
+  /** How many of the newest snapshots the last purge had room for. */
+  private kept: number;
 
   constructor(
     parts: StorageParts,
@@ -48,6 +50,26 @@ export class Retention {
     this.log = log;
     this.wanted = parts.options.snapRetainCount ?? SNAPSHOTS_KEPT_DEFAULT;
     this.lowestReported = this.wanted;
+    this.kept = this.wanted;
+  }
+
+  get keepsHistory(): boolean {
+    const { options, volumeBytes } = this.parts;
+    if (this.wanted === Number.POSITIVE_INFINITY) return true;
+    return (
+      options.history !== undefined && (options.history.bytesMax ?? undoBytesFor(volumeBytes)) > 0
+    );
+  }
+
+  get firstSlotWithoutHistory(): number {
+    const { snapshots, log } = this;
+    const all = snapshots.list();
+    if (this.wanted === Number.POSITIVE_INFINITY || all.length < SNAPSHOTS_KEPT_MIN)
+      return log.firstSlot;
+    const oldest = all.find((info, i) => i >= all.length - this.kept || snapshots.isPinned(info));
+    const needed = (oldest?.slot ?? 0) + 1;
+    const first = log.segments.findLast(({ firstSlot }) => firstSlot > 0 && firstSlot <= needed);
+    return first?.firstSlot ?? log.firstSlot;
   }
 
   /** Also purges between snapshots from now on, since other programs may fill the volume. */
@@ -105,6 +127,7 @@ export class Retention {
       this.lowestReported = kept;
       options.logger.warn({ kept, snapRetainCount: this.wanted }, KEEPING_FEWER);
     }
+    this.kept = kept < count ? kept : this.wanted;
     await purge(disk, paths.snapshots, this.snapshots, this.log, kept);
     await this.update();
   }

@@ -9,6 +9,8 @@ const RETAINED_SHARE = 5 / 8;
 const INTERVAL_SHARE = 1 / 8;
 /** Of the free space at shutdown. The file stays until the next process writes a snapshot. */
 const HISTORY_SHARE_OF_SPARE = 1 / 8;
+const UNDO_SHARE_OF_VOLUME = 1 / 10;
+const UNDO_BYTES_MAX = 8_589_934_592;
 /** Two retained snapshots, and the one being written. */
 const SNAPSHOTS_AT_PEAK = 3;
 
@@ -32,6 +34,12 @@ export function reserveBytesFor(totalBytes: number): number {
 
 export function segmentBytesFor(freeBytes: number): number {
   return freeBytes * SEGMENT_SHARE_OF_FREE;
+}
+
+/** The default size of the history for `quoll undo`. A volume of unknown size keeps none. */
+export function undoBytesFor(totalBytes: number): number {
+  if (!Number.isFinite(totalBytes)) return 0;
+  return Math.min(UNDO_BYTES_MAX, Math.floor(totalBytes * UNDO_SHARE_OF_VOLUME));
 }
 
 export function historyBytesFor(spareBytes: number): number {

@@ -84,7 +84,8 @@ async function openLocked(
     await removeTemporaries(disk, directory);
   }
   const volumes = await Promise.all(places.map((directory) => disk.space(directory)));
-  const reserveBytes = reserveBytesFor(Math.min(...volumes.map(({ totalBytes }) => totalBytes)));
+  const volumeBytes = Math.min(...volumes.map(({ totalBytes }) => totalBytes));
+  const reserveBytes = reserveBytesFor(volumeBytes);
   const reserve = new DiskSpaceReserve(disk, places, options.reserveBytes ?? reserveBytes);
   const copies = await readSuperblocks(disk, checksums, paths.own);
   const superblock = copies.newest ?? (await format(disk, options, paths, copies));
@@ -101,7 +102,7 @@ async function openLocked(
       await makeSure(disk, paths, store);
       await reserve.spend(() => moveLogIfNeeded(disk, paths, options.logger));
     }
-    const parts = { disk, options, paths, locks, reserve, superblock: store, report };
+    const parts = { disk, options, paths, locks, reserve, superblock: store, volumeBytes, report };
     const storage = new Storage(parts);
     await storage.open();
     return storage;
@@ -401,6 +402,16 @@ export class Storage {
   /** Whether the volume needs a snapshot of at most this size now, to trim the log. */
   isSnapshotDue(snapshotBytes: number): boolean {
     return this.retention?.isSnapshotDue(snapshotBytes, this.bytesSinceSnapshot) === true;
+  }
+
+  /** Whether this server keeps history for `quoll undo`, or all its files. */
+  get keepsHistory(): boolean {
+    return this.retention?.keepsHistory === true;
+  }
+
+  /** The first slot that the log would have without the history. At least `log.firstSlot`. */
+  get firstSlotWithoutHistory(): number {
+    return this.retention?.firstSlotWithoutHistory ?? this.log.firstSlot;
   }
 
   /** Measures the space that a new file in dataDir can take without touching the reserve. */

@@ -59,6 +59,12 @@ export interface RecoveryReport {
   readonly warnings: string[];
 }
 
+export interface HistoryLimits {
+  /** Null: a share of the volume. */
+  readonly bytesMax: number | null;
+  readonly keepMs: number;
+}
+
 export interface StorageOptions {
   readonly dataDir: string;
   /** Holds `quoll/log` instead of `dataDir`. */
@@ -79,6 +85,8 @@ export interface StorageOptions {
   readonly repair?: boolean;
   /** Snapshots that are kept, at least 2; Infinity keeps them all, and all of the log. */
   readonly snapRetainCount?: number;
+  /** Older files that are kept besides, for `quoll undo`. Default: none. */
+  readonly history?: HistoryLimits;
   readonly segmentBytesFirst?: number;
   readonly segmentBytesMax?: number;
   readonly reserveBytes?: number;

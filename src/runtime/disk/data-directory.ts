@@ -45,6 +45,7 @@ export class DataDirectory {
       forceSync: config.forceSync,
       repair: role.isDynamic,
       snapRetainCount: config.purge ? config.snapRetainCount : Number.POSITIVE_INFINITY,
+      history: { bytesMax: config.undoBytes, keepMs: config.undoMs },
       onDiskSpace: (hasDiskSpace) => {
         if (hasDiskSpace) logger.info({}, 'disk space available: accepting writes');
         else logger.error({ directory: config.dataLogDir }, NO_SPACE);
