@@ -75,17 +75,36 @@ test('a sealed chunk is neither written nor reused until it is unsealed', () => 
   expect(arena.chunks[chunk]?.length).toBe(0);
 });
 
-test('what is allocated while chunks are sealed never lies among them', () => {
+test('a chunk that is added while others are sealed reuses a number, and is not sealed', () => {
   const arena = new Arena();
   for (const bytes of [100, 200]) arena.allocate(bytes);
   arena.free(1, 0);
   arena.seal();
   arena.allocate(100);
-  expect(arena.isSealed(arena.chunk)).toBe(false);
-  arena.unsealAll();
-  arena.allocate(300);
   expect(arena.chunk).toBe(1);
+  expect([1, 2].map((chunk) => arena.isSealed(chunk))).toEqual([false, true]);
+  arena.unsealAll();
+  // Had unsealing listed the slab a second time, it would be offered again when it is full.
+  const slots = Math.floor(CHUNK_BYTES / slotBytes(sizeClass(100)));
+  for (let i = 1; i < slots; i++) arena.allocate(100);
+  expect(arena.chunk).toBe(1);
+  arena.allocate(100);
+  expect(arena.chunk).toBe(3);
 });
+
+test.each([100, 40_000])(
+  'short-lived blobs of %i bytes use up no numbers while sealed',
+  (bytes) => {
+    const arena = new Arena();
+    arena.allocate(bytes);
+    arena.seal();
+    for (let i = 0; i < 100; i++) {
+      arena.allocate(bytes);
+      arena.free(arena.chunk, arena.offset);
+    }
+    expect(arena.chunks.length).toBe(3);
+  },
+);
 
 test('a blob can overwrite only one of its own size class', () => {
   const arena = new Arena();

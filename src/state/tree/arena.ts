@@ -17,7 +17,7 @@ const POOL_MAX = 8;
 const BORROWED_SHARE_MIN = 7 / 8;
 
 /** Words in a chunk's metadata. */
-const META_WORDS = 8;
+const META_WORDS = 9;
 const CLASS = 0;
 /** Live slots. In a sealed chunk, this includes slots whose free is deferred. */
 const USED = 1;
@@ -30,6 +30,7 @@ const PREVIOUS_PARTIAL = 5;
 /** The head of this chunk's list of deferred frees. */
 const DEFERRED = 6;
 const IS_PARTIAL = 7;
+const IS_SEALED = 8;
 
 const NO_BYTES = new Uint8Array(0);
 const NO_VIEW = viewOf(NO_BYTES);
@@ -66,7 +67,8 @@ interface Chunk {
  * sparse chunks (`compact.ts`).
  *
  * During a snapshot, the existing chunks are sealed until they are copied. Nothing is allocated in
- * a sealed chunk and its frees are deferred, so it can be copied as it is.
+ * a sealed chunk and its frees are deferred, so it can be copied as it is. A chunk that is
+ * added meanwhile is not sealed, whatever its number, and is no part of the snapshot.
  */
 export class Arena {
   /** By chunk number, from 1; empty where there is none. */
@@ -89,18 +91,23 @@ export class Arena {
   chunk = 0;
   offset = 0;
 
-  /** Chunks in [sealedFrom, sealedTo) are sealed. */
+  /** No chunk outside [sealedFrom, sealedTo) is sealed. */
   private sealedFrom = 0;
   private sealedTo = 0;
   private deferredOffset: number[] = [0];
   private deferredLink: number[] = [0];
 
   constructor(firstChunk = 1) {
-    while (this.chunks.length < firstChunk) this.appendChunk();
+    this.skipNumbers(firstChunk);
+  }
+
+  /** For tests of high chunk numbers: those below `end` that are still new are never used. */
+  skipNumbers(end: number): void {
+    while (this.chunks.length < end) this.appendChunk();
   }
 
   isSealed(chunk: number): boolean {
-    return chunk >= this.sealedFrom && chunk < this.sealedTo;
+    return this.meta[chunk * META_WORDS + IS_SEALED] === 1;
   }
 
   classOf(chunk: number): number {
@@ -199,12 +206,11 @@ export class Arena {
   }
 
   /**
-   * Assigns a chunk number to `memory`. During a snapshot only new numbers are used, because a
-   * reused one would fall in the sealed range and be copied into the snapshot.
+   * Assigns a chunk number to `memory`. The numbers of dropped chunks come first, so the tables are
+   * only as long as the most chunks that have existed at once.
    */
   private addChunk(wanted: number, memory: Chunk): number {
-    const reused = this.sealedTo === 0 ? this.unusedChunks.pop() : undefined;
-    const chunk = reused ?? this.appendChunk();
+    const chunk = this.unusedChunks.pop() ?? this.appendChunk();
     this.install(chunk, wanted, memory);
     return chunk;
   }
@@ -301,7 +307,9 @@ export class Arena {
   /** Seals all existing chunks. `unseal` releases them in order. */
   seal(): void {
     for (let chunk = 1; chunk < this.chunks.length; chunk++) {
+      if ((this.chunks[chunk] as Uint8Array).length === 0) continue;
       if (this.meta[chunk * META_WORDS + IS_PARTIAL] !== 0) this.unlinkPartial(chunk);
+      this.meta[chunk * META_WORDS + IS_SEALED] = 1;
     }
     this.sealedFrom = 1;
     this.sealedTo = this.chunks.length;
@@ -311,7 +319,7 @@ export class Arena {
   unseal(to: number): void {
     while (this.sealedFrom < to) {
       const chunk = this.sealedFrom++;
-      if ((this.chunks[chunk] as Uint8Array).length !== 0) this.open(chunk);
+      if (this.isSealed(chunk)) this.open(chunk);
     }
     if (this.sealedFrom < this.sealedTo) return;
     this.sealedFrom = 0;
@@ -326,6 +334,7 @@ export class Arena {
 
   private open(chunk: number): void {
     const at = chunk * META_WORDS;
+    this.meta[at + IS_SEALED] = 0;
     if (this.meta[at + CLASS] !== LARGE && this.hasCapacity(chunk)) this.linkPartial(chunk);
     let entry = this.meta[at + DEFERRED] as number;
     this.meta[at + DEFERRED] = 0;
@@ -342,19 +351,19 @@ export class Arena {
     this.meta[at] = this.deferredOffset.length - 1;
   }
 
-  /** For the loader: adds a snapshot's chunk. Chunk numbers must ascend. */
-  adopt(chunk: number, wanted: number, top: number, bytes: Uint8Array): void {
-    while (this.chunks.length <= chunk) this.unusedChunks.push(this.appendChunk());
-    this.unusedChunks.pop();
-    this.install(chunk, wanted, { bytes, view: viewOf(bytes) });
+  /** For the loader: adds a snapshot's chunk, and returns its number. */
+  adopt(wanted: number, top: number, bytes: Uint8Array): number {
+    const chunk = this.addChunk(wanted, { bytes, view: viewOf(bytes) });
     this.meta[chunk * META_WORDS + TOP] = top;
+    return chunk;
   }
 
   /** As `adopt`, for a slab with no room to grow whose `bytes` are part of a larger buffer. */
-  borrow(chunk: number, wanted: number, bytes: Uint8Array): void {
-    this.adopt(chunk, wanted, bytes.length, bytes);
+  borrow(wanted: number, bytes: Uint8Array): number {
+    const chunk = this.adopt(wanted, bytes.length, bytes);
     this.borrowed.add(chunk);
     this.borrowedAtLoad++;
+    return chunk;
   }
 
   /**

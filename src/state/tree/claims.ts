@@ -24,15 +24,20 @@ export class ArenaSlotOwnership {
   /** By chunk: its first word in `bits`, and how many of its slots are owned. */
   private readonly starts: Int32Array;
   private readonly used: Int32Array;
-  /** The chunk of the previous claim, since siblings often share one. */
+  /** By the snapshot's chunk number: the arena's, or 0 if the snapshot has no such chunk. */
+  private readonly chunks: Int32Array;
+  /** The chunk of the previous claim, by both numbers, since siblings often share one. */
+  private storedChunk = 0;
   private chunk = 0;
   private sizeClass = 0;
   private slotBytes = 0;
   private top = 0;
 
-  constructor(rows: ZnodeRows, arena: Arena) {
+  constructor(rows: ZnodeRows, arena: Arena, storedChunks: readonly number[]) {
     this.rows = rows;
     this.arena = arena;
+    this.chunks = new Int32Array((storedChunks.at(-1) as number) + 1);
+    for (const [chunk, stored] of storedChunks.entries()) this.chunks[stored] = chunk;
     this.used = new Int32Array(arena.chunks.length);
     this.starts = new Int32Array(arena.chunks.length + 1);
     for (let chunk = 0; chunk < arena.chunks.length; chunk++) {
@@ -45,7 +50,8 @@ export class ArenaSlotOwnership {
 
   /**
    * Claims the blob of the row at offset `at` of `ints`. It must be an unclaimed slot of the right
-   * size. Returns the length of the row's name.
+   * size. Gives the row the arena's number for the chunk, so its name and data can be read only
+   * afterwards, and it can be claimed only once. Returns the length of the row's name.
    */
   claim(row: Row, ints: Int32Array, at: number): number {
     const word = ints[at + BLOB] as number;
@@ -58,15 +64,16 @@ export class ArenaSlotOwnership {
     const dataLength = ints[at + DATA_LENGTH] as number;
     if (dataLength < -1) rejectSnapshot('negative length');
     const bytes = nameLength + Math.max(dataLength, 0);
-    const chunk = ints[at + BLOB_CHUNK] as number;
-    if (chunk !== 0) this.mark(chunk, word & OFFSET_MASK, bytes);
+    const stored = ints[at + BLOB_CHUNK] as number;
+    if (stored !== 0) ints[at + BLOB_CHUNK] = this.mark(stored, word & OFFSET_MASK, bytes);
     else checkSnapshot(bytes === 0 && (word & OFFSET_MASK) === 0, 'name or data without a blob');
     return nameLength;
   }
 
-  private mark(chunk: number, offset: number, bytes: number): void {
-    if (chunk !== this.chunk) this.select(chunk);
-    const { bits, used, top } = this;
+  /** Returns the chunk's number in the arena. */
+  private mark(storedChunk: number, offset: number, bytes: number): number {
+    if (storedChunk !== this.storedChunk) this.select(storedChunk);
+    const { bits, used, top, chunk } = this;
     if (this.sizeClass !== sizeClass(bytes)) rejectSnapshot('blob size class mismatch');
     if (this.sizeClass === LARGE) {
       checkSnapshot(offset === 0 && top === largeBytes(bytes), 'large blob size mismatch');
@@ -78,12 +85,15 @@ export class ArenaSlotOwnership {
     if (((word >>> (slot & 31)) & 1) !== 0) rejectSnapshot('blob with two owners');
     bits[at] = word | (1 << (slot & 31));
     used[chunk] = (used[chunk] as number) + 1;
+    return chunk;
   }
 
-  private select(chunk: number): void {
+  private select(storedChunk: number): void {
     const { arena } = this;
-    this.top = chunk > 0 && chunk < arena.chunks.length ? arena.topOf(chunk) : 0;
-    if (this.top === 0) rejectSnapshot('blob refers to a missing chunk');
+    const chunk = this.chunks[storedChunk] ?? 0;
+    if (chunk === 0) rejectSnapshot('blob refers to a missing chunk');
+    this.storedChunk = storedChunk;
+    this.top = arena.topOf(chunk);
     this.chunk = chunk;
     this.sizeClass = arena.classOf(chunk);
     this.slotBytes = this.sizeClass === LARGE ? this.top : slotBytes(this.sizeClass);
@@ -93,7 +103,6 @@ export class ArenaSlotOwnership {
   freeOthers(): void {
     const { arena } = this;
     for (let chunk = 1; chunk < arena.chunks.length; chunk++) {
-      if (arena.topOf(chunk) === 0) continue;
       arena.rebuild(chunk, this.bits.subarray(this.starts[chunk]), this.used[chunk] as number);
     }
   }

@@ -43,3 +43,9 @@ export const H_DIGEST_HIGH = 10;
 export const H_DIGEST_LOW = 11;
 export const H_DATA_BYTES_HIGH = 12;
 export const H_DATA_BYTES_LOW = 13;
+
+/** The bytes of all paths and data, as a header announces them. */
+export function dataBytesOf(header: Int32Array): number {
+  const high = header[H_DATA_BYTES_HIGH] as number;
+  return high * 2 ** 32 + ((header[H_DATA_BYTES_LOW] as number) >>> 0);
+}

@@ -16,6 +16,7 @@ import { TreeDigest } from './digest.ts';
 import {
   BUFFERED_BYTES_MAX,
   BYTE_ORDER,
+  dataBytesOf,
   FORMAT_VERSION,
   H_BYTE_ORDER,
   H_CHUNKS_END,
@@ -55,8 +56,8 @@ const NO_WORDS = new Int32Array(0);
 const LIST_WORDS = 3;
 /** Keeps what a look-up reads of a row within one cache line (`layout.ts`). */
 const ROW_ALIGNMENT = 16;
-/** A smaller tree copies its slabs, which is quick and wastes no part of a read buffer. */
-const BORROWING_CHUNKS_MIN = 1024;
+/** A tree with less data copies its slabs, which is quick and wastes no part of a read buffer. */
+const BORROWING_BYTES_MIN = 209_715_200;
 /** Copied chunks may waste space in kept slices: this much, plus 1/16 of what is borrowed. */
 const WASTE_BYTES_MAX = 16_777_216;
 const SIDE_ITEM_WORDS: number = 1 + SIDE_WORDS;
@@ -64,6 +65,9 @@ const SIDE_ITEM_WORDS: number = 1 + SIDE_WORDS;
 /**
  * Loads a tree snapshot from slices of any size. Rows and blobs are written directly to their final
  * memory, and every length is validated before memory is allocated for it.
+ *
+ * Chunks are numbered anew, without gaps. A snapshot's numbers may be millions apart, and the
+ * arena's tables would be as long as the highest one.
  */
 export class TreeLoader {
   private readonly options: TreeOptions;
@@ -86,7 +90,11 @@ export class TreeLoader {
   /** The last row that had side table words, and how many rows are on lists. */
   private sideRow = 0;
   private listed = 0;
+  /** The chunk that is being read: its number in the snapshot, and in the arena. */
+  private storedChunk = 0;
   private chunk = 0;
+  /** By the arena's chunk number: the snapshot's. */
+  private readonly storedChunks: number[] = [0];
   private chunkDone = 0;
   private chunkTop = 0;
   /** Bytes that may still be copied out of kept slices; at 0 or below, borrowing has ended. */
@@ -148,7 +156,8 @@ export class TreeLoader {
     const index = new PathIndex(rows, arena);
     const parts: TreeParts = { rows, arena, names, index, lists, digest };
     const { seed, verifyContent = true } = this.options;
-    const totals = yield* verify(parts, this.header, this.listed, { seed, verifyContent });
+    const { header, listed, storedChunks } = this;
+    const totals = yield* verify(parts, { header, listed, storedChunks }, { seed, verifyContent });
     compact(parts);
     this.tree = new Tree(this.options, { ...parts, ...totals });
   }
@@ -207,29 +216,31 @@ export class TreeLoader {
     this.expect(true, new Uint8Array(ints.buffer), inChunk * ROW_BYTES, bytes);
   }
 
-  private startBlobs(chunk: number, sizeClass: number, top: number, bytes: number): void {
+  private startBlobs(storedChunk: number, sizeClass: number, top: number, bytes: number): void {
     const { arena } = this.get();
     checkSnapshot(bytes > 0, 'empty part of a chunk');
     if (this.chunkDone === this.chunkTop) {
-      const isNext = chunk > this.chunk && chunk < (this.header[H_CHUNKS_END] as number);
-      checkSnapshot(isNext, 'chunk out of order');
+      const end = this.header[H_CHUNKS_END] as number;
+      checkSnapshot(storedChunk > this.storedChunk && storedChunk < end, 'chunk out of order');
       checkTop(sizeClass, top);
-      this.chunk = chunk;
+      this.storedChunk = storedChunk;
+      this.storedChunks.push(storedChunk);
       this.chunkTop = top;
       this.chunkDone = 0;
       const isFullSlab = sizeClass !== LARGE && top + slotBytes(sizeClass) > CHUNK_BYTES;
       const kept = isFullSlab && bytes === top ? this.kept(bytes, 1) : null;
       if (kept !== null) {
-        arena.borrow(chunk, sizeClass, kept);
+        this.chunk = arena.borrow(sizeClass, kept);
         this.wasteLeft += bytes >>> 4;
         this.expect(true, kept, bytes, 0);
         return;
       }
       this.wasteLeft -= top;
       const length = sizeClass === LARGE ? top : CHUNK_BYTES;
-      arena.adopt(chunk, sizeClass, top, new Uint8Array(length));
+      this.chunk = arena.adopt(sizeClass, top, new Uint8Array(length));
     }
-    checkSnapshot(chunk === this.chunk && top === this.chunkTop, 'chunk is truncated');
+    const { chunk } = this;
+    checkSnapshot(storedChunk === this.storedChunk && top === this.chunkTop, 'chunk is truncated');
     checkSnapshot(sizeClass === arena.classOf(chunk), 'chunk of two classes');
     checkSnapshot(this.chunkDone + bytes <= top, 'chunk too long');
     this.expect(true, arena.chunks[chunk] as Uint8Array, this.chunkDone, bytes);
@@ -270,7 +281,8 @@ export class TreeLoader {
     checkSnapshot(first >= 1 && end > first && end - 1 <= ZNODES_MAX, 'invalid row numbers');
     const chunksEnd = header[H_CHUNKS_END] as number;
     checkSnapshot(chunksEnd >= 1 && chunksEnd <= CHUNKS_MAX, 'invalid chunk numbers');
-    if (chunksEnd >= BORROWING_CHUNKS_MIN) this.wasteLeft = WASTE_BYTES_MAX;
+    const { borrowingBytesMin = BORROWING_BYTES_MIN } = this.options;
+    if (dataBytesOf(header) >= borrowingBytesMin) this.wasteLeft = WASTE_BYTES_MAX;
     const rows = new ZnodeRows(first);
     const arena = new Arena();
     const names = new NameAndDataReader(rows, arena);

@@ -208,7 +208,7 @@ export class TreeSnapshot {
 
   private stepBlobs(): void {
     const { arena } = this.parts;
-    while (this.chunk < this.chunksEnd && arena.chunks[this.chunk]?.length === 0) this.chunk++;
+    while (this.chunk < this.chunksEnd && !arena.isSealed(this.chunk)) this.chunk++;
     if (this.chunk === this.chunksEnd) {
       this.item(Item.end, 0, 0, 0, 0);
       this.end();

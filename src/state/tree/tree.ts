@@ -70,6 +70,8 @@ export interface TreeOptions {
   readonly verifyContent?: boolean;
   /** The caller does not reuse the memory of a snapshot's slices, so the tree may keep it. */
   readonly keepsSlices?: boolean;
+  /** The size from which a tree leaves slabs in those slices, so that tests need no large one. */
+  readonly borrowingBytesMin?: number;
   /** The lowest row and chunk numbers, so that tests can reach large ones. */
   readonly firstRow?: Row;
   readonly firstChunk?: number;

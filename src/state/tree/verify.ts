@@ -1,14 +1,7 @@
 import { sipHash32 } from '../../base/siphash.ts';
 import { checkSnapshot, rejectSnapshot } from './check.ts';
 import { ArenaSlotOwnership } from './claims.ts';
-import {
-  H_COUNT,
-  H_DATA_BYTES_HIGH,
-  H_DATA_BYTES_LOW,
-  H_DIGEST_HIGH,
-  H_DIGEST_LOW,
-  H_ROOT,
-} from './format.ts';
+import { dataBytesOf, H_COUNT, H_DIGEST_HIGH, H_DIGEST_LOW, H_ROOT } from './format.ts';
 import type { HashPartitions } from './hash-partitions.ts';
 import {
   BLOB,
@@ -41,7 +34,6 @@ import type { TreeParts, TreeTotals } from './parts.ts';
 import type { ZnodeRows } from './rows.ts';
 import { isSystemParent } from './system.ts';
 
-const TWO_32 = 4_294_967_296;
 const ZNODE_FLOATS = 5;
 const SLASH = 0x2f;
 /**
@@ -50,6 +42,15 @@ const SLASH = 0x2f;
  */
 const RUN_ROWS = 128;
 const STEP_ROWS = 65_536;
+
+/** What the loader has read besides the tree's parts. */
+export interface SnapshotFacts {
+  readonly header: Int32Array;
+  /** How many rows are on lists. */
+  readonly listed: number;
+  /** By the arena's chunk number: the snapshot's, which the rows still have. It ascends. */
+  readonly storedChunks: readonly number[];
+}
 
 export interface VerifyOptions {
   readonly seed: readonly [number, number];
@@ -62,8 +63,7 @@ export interface VerifyOptions {
  */
 export function* verify(
   parts: TreeParts,
-  header: Int32Array,
-  listed: number,
+  { header, listed, storedChunks }: SnapshotFacts,
   options: VerifyOptions,
 ): Generator<void, TreeTotals> {
   const root = header[H_ROOT] as number;
@@ -71,12 +71,11 @@ export function* verify(
   checkSnapshot(parts.rows.isLive(root) && parts.rows.int(root, PARENT) === 0, 'no root');
   // An announced count alone must not reserve memory.
   const entries = parts.index.prepare(Math.min(count, parts.rows.end - parts.rows.first));
-  const dataBytes = yield* new TreeVerifier(parts, entries, options).all(root, count);
+  const ownership = new ArenaSlotOwnership(parts.rows, parts.arena, storedChunks);
+  const dataBytes = yield* new TreeVerifier(parts, entries, ownership, options).all(root, count);
   checkSnapshot(parts.index.build(entries), 'duplicate znode name');
   checkSnapshot(freeRows(parts.rows, count) === count, 'znodes outside the tree');
-  const expected =
-    (header[H_DATA_BYTES_HIGH] as number) * TWO_32 + ((header[H_DATA_BYTES_LOW] as number) >>> 0);
-  checkSnapshot(dataBytes === expected, 'data size mismatch');
+  checkSnapshot(dataBytes === dataBytesOf(header), 'data size mismatch');
   const { digest } = parts;
   const isDigest =
     digest.high === (header[H_DIGEST_HIGH] as number) >>> 0 &&
@@ -132,10 +131,15 @@ class TreeVerifier {
   private met = 0;
   private dataBytes = 0;
 
-  constructor(parts: TreeParts, entries: HashPartitions, { seed, verifyContent }: VerifyOptions) {
+  constructor(
+    parts: TreeParts,
+    entries: HashPartitions,
+    ownership: ArenaSlotOwnership,
+    { seed, verifyContent }: VerifyOptions,
+  ) {
     this.entries = entries;
     this.parts = parts;
-    this.ownership = new ArenaSlotOwnership(parts.rows, parts.arena);
+    this.ownership = ownership;
     this.verifyContent = verifyContent;
     this.keyLow = seed[0] | 0;
     this.keyHigh = seed[1] | 0;
