@@ -13,7 +13,7 @@ function serverWith(
   options: Partial<ContainerAndTtlReaperOptions>,
   hadChild = true,
 ): TestServer {
-  const server = new TestServer();
+  const server = new TestServer({ frameBytesMax: 1_000_000 });
   const client = server.client(20_000);
   let xid = 0;
   for (let i = 0; i < containers; i++) {
@@ -86,6 +86,23 @@ describe('the reaper', () => {
     server.clock.advance(400_000);
     expect(server.replica.waitingBytes).toBeGreaterThan(1_000_000);
     expect(server.replica.waitingBytes).toBeLessThan(1_200_000);
+  });
+
+  it('proposes long paths in portions, without waiting for the next check', () => {
+    const server = serverWith(0, { checkIntervalMs: 10_000, maxNeverUsedIntervalMs: 1 });
+    const client = server.client(40_000);
+    const parent = `/${'p'.repeat(500_000)}`;
+    server.exchange(client, request(1, Op.create, createBody(parent, '')));
+    const empty = server.state.tree.count;
+    for (let i = 0; i < 20; i++) {
+      const body = createBody(`${parent}/${i}`, '', CONTAINER);
+      server.exchange(client, request(2 + i, Op.createContainer, body));
+    }
+    const left = [10_000, 1_000, 1_000].map((ms) => {
+      server.clock.advance(ms);
+      return server.state.tree.count - empty;
+    });
+    expect(left).toEqual([11, 2, 0]);
   });
 
   it('keeps containers that never had a child, unless a maximum age is set', () => {

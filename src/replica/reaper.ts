@@ -8,6 +8,12 @@ export interface ContainerAndTtlReaperOptions {
 }
 
 const PENDING_BYTES_MAX = 1_048_576;
+/**
+ * Each proposal has a full path, while the tree stores a long parent path only once. So a check
+ * proposes this much at a time, and continues after a pause in which those proposals are applied.
+ */
+const PORTION_BYTES = 4_194_304;
+const PORTION_PAUSE_MS = 1_000;
 
 /**
  * Proposes to remove empty containers and expired TTL nodes, at a limited rate. Apply checks the
@@ -17,6 +23,7 @@ export class ContainerAndTtlReaper {
   private readonly replica: Replica;
   private readonly options: ContainerAndTtlReaperOptions;
   private stopTimer: () => void = () => {};
+  private cancelPortion: () => void = () => {};
   /** The remaining budget of removals. A fraction carries over to the next check. */
   private allowed = 0;
 
@@ -37,21 +44,37 @@ export class ContainerAndTtlReaper {
 
   stop(): void {
     this.stopTimer();
+    this.cancelPortion();
+  }
+
+  private get mayPropose(): boolean {
+    // Do not add to a backlog of undecided proposals.
+    return this.replica.isLeading && this.replica.waitingBytes <= PENDING_BYTES_MAX;
   }
 
   private check(): void {
-    const { state, clock } = this.replica;
-    if (!this.replica.isLeading) return;
-    // Do not add to a backlog of undecided proposals.
-    if (this.replica.waitingBytes > PENDING_BYTES_MAX) return;
-    const { checkIntervalMs, maxPerMinute, maxNeverUsedIntervalMs } = this.options;
+    if (!this.mayPropose) return;
+    const { checkIntervalMs, maxPerMinute } = this.options;
     const perCheck = (maxPerMinute * checkIntervalMs) / 60_000;
     this.allowed = Math.min(this.allowed + perCheck, Math.max(1, perCheck));
+    this.proposePortion();
+  }
+
+  private proposePortion(): void {
+    const { state, clock } = this.replica;
+    const { maxNeverUsedIntervalMs } = this.options;
+    this.cancelPortion();
+    let bytes = 0;
     state.forEachReapable(clock.wallMs(), maxNeverUsedIntervalMs, (_row, path, from, to) => {
       if (this.allowed < 1) return false;
       this.allowed--;
       this.replica.submitReap(path.subarray(from, to));
-      return true;
+      bytes += to - from;
+      return bytes < PORTION_BYTES;
+    });
+    if (bytes < PORTION_BYTES) return;
+    this.cancelPortion = clock.after(PORTION_PAUSE_MS, () => {
+      if (this.mayPropose) this.proposePortion();
     });
   }
 }
