@@ -28,6 +28,10 @@ const COMMAND_NAMES: Readonly<Record<number, string>> = {
   [CommandKind.setMembership]: 'reconfig',
 };
 
+/** The end of a session is one short command, but may have millions of records. */
+const UNDRAINED_CHARACTERS_MAX = 1_048_576;
+const RECORD_CHARACTERS = 128;
+
 type Part = Pick<LogRecord, 'operation' | 'path' | 'data' | 'cause' | 'error'>;
 
 interface Request {
@@ -52,7 +56,15 @@ export async function visitQuollLog(log: ReplayLog, visitor: RecordVisitor): Pro
       openEntry(batch, entry);
       while (batch.remaining > 0) {
         const from = batch.span();
-        visitCommand(state, new Reader(batch.bytes.subarray(from, batch.at)), visitor);
+        const command = new Reader(batch.bytes.subarray(from, batch.at));
+        let characters = 0;
+        for (const record of recordsOf(state, command, visitor.fromZxid)) {
+          visitor.onRecord(record);
+          characters += RECORD_CHARACTERS + (record.path?.length ?? 0);
+          if (characters < UNDRAINED_CHARACTERS_MAX) continue;
+          characters = 0;
+          await visitor.drain();
+        }
       }
       state.applied(entry.slot);
     }
@@ -60,11 +72,11 @@ export async function visitQuollLog(log: ReplayLog, visitor: RecordVisitor): Pro
   }
 }
 
-function visitCommand(state: State, command: Reader, visitor: RecordVisitor): void {
+function* recordsOf(state: State, command: Reader, fromZxid: number): Generator<LogRecord> {
   const before = state.zxid;
   const outcome = state.apply(command);
   // Retransmissions, reconnects and bookkeeping take no zxid.
-  if (state.zxid === before || state.zxid < visitor.fromZxid) return;
+  if (state.zxid === before || state.zxid < fromZxid) return;
   const header = new CommandHeader();
   command.at = 0;
   header.decode(command);
@@ -79,11 +91,11 @@ function visitCommand(state: State, command: Reader, visitor: RecordVisitor): vo
     error: outcome.error,
     identities: identities.list,
   };
-  for (const part of partsOf(outcome, command)) visitor.onRecord({ ...common, ...part });
+  for (const part of partsOf(outcome, command)) yield { ...common, ...part };
 }
 
-function partsOf(outcome: ApplyOutcome, body: Reader): Part[] {
-  const { kind, opcode, changes, closedSession } = outcome;
+function partsOf(outcome: ApplyOutcome, body: Reader): Iterable<Part> {
+  const { kind, opcode } = outcome;
   const name = COMMAND_NAMES[kind] ?? operationName(opcode);
   const requests = kind === CommandKind.write ? decodeRequests(opcode, body) : [];
   const failure = multiFailure(outcome);
@@ -99,12 +111,15 @@ function partsOf(outcome: ApplyOutcome, body: Reader): Part[] {
     if (parts.length > 0) return parts;
     return opcode === Op.multi ? [{ operation: name }] : requests.map(({ part }) => part);
   }
-  const parts: Part[] = closedSession || changes.count === 0 ? [{ operation: name }] : [];
+  return changeParts(outcome, name);
+}
+
+function* changeParts({ changes, closedSession }: ApplyOutcome, name: string): Generator<Part> {
+  if (closedSession || changes.count === 0) yield { operation: name };
   for (let i = 0; i < changes.count; i++) {
     const part = closedSession ? { operation: 'delete', cause: name } : { operation: name };
-    parts.push({ ...part, path: changes.path(i) });
+    yield { ...part, path: changes.path(i) };
   }
-  return parts;
 }
 
 /** One part per changed znode, and one for each operation that changed none. Checks are omitted. */
