@@ -1,9 +1,10 @@
 import type { Clock } from '../io/clock.ts';
 import type { Entry } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
-import type { ApplyOutcome, ExceededQuota } from '../state/outcome.ts';
+import type { ExceededQuota } from '../state/outcome.ts';
 import type { State } from '../state/state.ts';
 import type { PeerPort } from './peer-port.ts';
+import type { OutcomeAudit } from './pipeline/delivery.ts';
 import type { DurableStore } from './pipeline/writes.ts';
 import type { IdentityOf } from './reconfiguration.ts';
 import type { SessionIdGenerator } from './sessions/session-ids.ts';
@@ -57,8 +58,7 @@ export interface ReplicaOptions {
   /** Entries from this peer did not match their hash. */
   readonly onCorruptEntries?: (peer: number) => void;
   readonly onSoftQuota?: (exceeded: ExceededQuota) => void;
-  /** Sees the outcome of every command; valid during the call. */
-  readonly audit?: { applied(outcome: ApplyOutcome): void } | undefined;
+  readonly audit?: OutcomeAudit | undefined;
   /** Entries are decided, and about to be applied; their bytes may change then. */
   readonly onDecided?: (entries: readonly Entry[]) => void;
   /** Called between two slots, never in the middle of one: the place to begin a snapshot. */

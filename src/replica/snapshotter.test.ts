@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { DiskError } from '../io/disk.ts';
 import { silentLogger } from '../io/logger.ts';
 import { SimClock } from '../io/memory/clock.ts';
+import { SnapshotAbandonedError } from '../state/snapshot.ts';
 import { State } from '../state/state.ts';
 import { Snapshotter } from './snapshotter.ts';
 
@@ -40,6 +41,19 @@ function setUp(): { store: Store; clock: SimClock; snapshotter: Snapshotter; fat
 }
 
 const HASH = new Uint8Array(32);
+
+it('a snapshot that a mass deletion has ended is no failure, and is written at the next slot', async () => {
+  const { store, snapshotter, fatal } = setUp();
+  store.error = new SnapshotAbandonedError();
+  snapshotter.request();
+  snapshotter.applied(1, HASH);
+  await snapshotter.settled();
+  expect([fatal, snapshotter.failed, snapshotter.isFailing]).toEqual([[], 0, false]);
+  store.error = null;
+  snapshotter.applied(2, HASH);
+  await snapshotter.settled();
+  expect(store.slots).toEqual([2]);
+});
 
 it('a snapshot of a state that is ahead of the log is written only after the log', async () => {
   const store = new Store();

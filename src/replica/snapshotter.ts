@@ -3,7 +3,7 @@ import { Summary } from '../base/summary.ts';
 import type { Clock } from '../io/clock.ts';
 import { isDiskError } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
-import type { StateSnapshot } from '../state/snapshot.ts';
+import { SnapshotAbandonedError, type StateSnapshot } from '../state/snapshot.ts';
 import type { State } from '../state/state.ts';
 import { SnapshotDeadline } from './snapshot-deadline.ts';
 
@@ -275,6 +275,11 @@ export class Snapshotter {
           { slot, logBytes },
           'snapshot cancelled to shut down in time; the next start replays the log',
         );
+        return;
+      }
+      if (error instanceof SnapshotAbandonedError) {
+        this.isWanted = true;
+        this.logger.info({ slot }, 'snapshot postponed: a mass deletion needs its memory');
         return;
       }
       this.failed++;

@@ -72,7 +72,7 @@ export class ReplicaStats {
       const to = changes.pathTo(i);
       const bytes = to - from + changes.dataLength(i);
       // Building each of a closed session's long paths could take minutes.
-      if (changes.isDeferred(i)) this.writeTraffic.recordOther(bytes);
+      if (changes.isPathCostly(i)) this.writeTraffic.recordOther(bytes);
       else this.writeTraffic.record(changes.pathView(i), from, to, bytes);
       if (!changes.isTtl(i)) continue;
       if (changes.kind(i) === ChangeKind.created) this.ttlZnodesCreated++;

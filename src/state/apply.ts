@@ -66,6 +66,7 @@ export function applyCommand(c: ApplyContext, command: Reader): ApplyOutcome {
       throw new AssertionError(`unknown command kind ${c.header.kind}`);
   }
   c.tree.settle();
+  c.snapshot?.limitMemory();
   return c.outcome;
 }
 

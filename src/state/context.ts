@@ -47,6 +47,8 @@ export class ApplyContext {
   /** Scratch space for paths that are not literally in the command, such as sequential ones. */
   readonly path: Writer = new Writer(256);
   effects: Effects | null = null;
+  /** The snapshot in progress. */
+  snapshot: { limitMemory(): void } | null = null;
   /** The last zxid applied. */
   zxid = 0;
   timeMs = 0;

@@ -91,24 +91,30 @@ function noteChange(
   else changes.addCopy(kind, path, from, to, acl, parentAcl);
 }
 
-/** Removes a leaf, and updates its list, its ACL, its quota and the changes for watches. */
+/**
+ * Removes a leaf, and updates its list, its ACL, its quota and the changes for watches. With
+ * `keepsRow` no change is added, because `DeletedEphemerals` reads it from the row.
+ */
 export function removeNode(
   c: ApplyContext,
   row: Row,
   path: Uint8Array,
   from: number,
   to: number,
+  keepsRow = false,
 ): void {
   const { tree, acls } = c;
   const parent = tree.parent(row);
   const aclId = tree.acl(row);
   const dataLength = Math.max(tree.dataLength(row), 0);
   const list = listOf(c, tree.ownerHigh(row), tree.ownerLow(row));
-  noteChange(c, ChangeKind.deleted, path, from, to, acls.get(aclId), c.aclOf(parent));
-  c.outcome.changes.describeLast(0, list === c.lists.ttls);
+  if (!keepsRow) {
+    noteChange(c, ChangeKind.deleted, path, from, to, acls.get(aclId), c.aclOf(parent));
+    c.outcome.changes.describeLast(0, list === c.lists.ttls);
+  }
   c.effects?.deleting(row, path, from, to, acls.get(aclId));
   if (list !== 0) tree.listRemove(list, row);
-  tree.remove(row);
+  tree.remove(row, keepsRow);
   acls.release(aclId);
   tree.setPzxid(parent, c.zxid);
   c.quota.add(path, from, to, -1, -dataLength);

@@ -2,6 +2,7 @@ import { sharedViewOf } from '../base/bytes.ts';
 import { utf8Decode } from '../base/utf8.ts';
 import { Writer } from '../base/writer.ts';
 import { Acl } from './acl.ts';
+import type { DeletedEphemerals } from './deleted-ephemerals.ts';
 import type { PolicyRefusal } from './policy/refusal.ts';
 
 const NO_BYTES = new Uint8Array(0);
@@ -9,6 +10,7 @@ const NO_ACL = new Acl([]);
 /** Buffers that one command grew beyond these sizes are released afterwards. */
 const CHANGES_KEPT = 1_024;
 const PATHS_KEPT_BYTES = 65_536;
+const LONG_PARENT_BYTES = 1_024;
 /** A dry run can refuse every operation of a multi. */
 const REFUSALS_MAX = 16;
 
@@ -16,7 +18,7 @@ const REFUSALS_MAX = 16;
 export const ChangeKind = { created: 1, deleted: 2, dataChanged: 3 } as const;
 
 /** Where a change's path is. A reference to a new log entry would cost a write barrier. */
-const PathIn = { command: 0, copies: 1, deferred: 2 } as const;
+const PathIn = { command: 0, copies: 1, row: 2, rowOfLongPath: 3 } as const;
 
 class ZnodeChangeRecord {
   kind = 0;
@@ -31,23 +33,21 @@ class ZnodeChangeRecord {
 
 /**
  * The changes of one command, in order. Their objects are reused, so that an unwatched write
- * allocates nothing.
+ * allocates nothing. Read them in ascending order: those of a session's end are a linked list.
  */
 export class ChangeList {
   private length = 0;
   private readonly all: ZnodeChangeRecord[] = [];
   private command: Uint8Array = NO_BYTES;
   private paths: Writer = new Writer(1024);
-  private readonly deferred = new Map<number, () => Uint8Array>();
+  private ephemerals: DeletedEphemerals | null = null;
+  /** The one of `ephemerals` that was read last. */
+  private readonly ephemeral = new ZnodeChangeRecord();
   /** By index in the multi, for operations that changed no znode or several. */
   private readonly counts = new Map<number, number>();
 
   get count(): number {
     return this.length;
-  }
-
-  get hasDeferred(): boolean {
-    return this.deferred.size > 0;
   }
 
   /** A `ChangeKind`. */
@@ -60,18 +60,22 @@ export class ChangeList {
   }
 
   /**
-   * The buffer that has the path in UTF-8 from `pathFrom` to `pathTo`, valid until the next
-   * command. A deferred path is built on every call.
+   * The buffer that has the path in UTF-8 from `pathFrom` to `pathTo`. It is valid until the next
+   * command, or for a session's end until another path is read.
    */
   pathBuffer(i: number): Uint8Array {
     const { pathIn } = this.at(i);
-    if (pathIn === PathIn.command) return this.command;
-    return pathIn === PathIn.copies ? this.paths.bytes : (this.deferred.get(i)?.() ?? NO_BYTES);
+    return pathIn === PathIn.command ? this.command : this.pathWriter().bytes;
   }
 
   /** A view of `pathBuffer`. */
   pathView(i: number): DataView {
-    return this.at(i).pathIn === PathIn.copies ? this.paths.view : sharedViewOf(this.pathBuffer(i));
+    const { pathIn } = this.at(i);
+    return pathIn === PathIn.command ? sharedViewOf(this.command) : this.pathWriter().view;
+  }
+
+  private pathWriter(): Writer {
+    return this.ephemerals?.buildPath() ?? this.paths;
   }
 
   pathFrom(i: number): number {
@@ -102,8 +106,9 @@ export class ChangeList {
     return this.at(i).isTtl;
   }
 
-  isDeferred(i: number): boolean {
-    return this.at(i).pathIn === PathIn.deferred;
+  /** True if the path is long, and has to be built before it can be read. */
+  isPathCostly(i: number): boolean {
+    return this.at(i).pathIn === PathIn.rowOfLongPath;
   }
 
   /** Adds what only metrics need to the last change. */
@@ -128,7 +133,7 @@ export class ChangeList {
 
   clear(): void {
     if (this.counts.size > 0) this.counts.clear();
-    if (this.deferred.size > 0) this.deferred.clear();
+    if (this.ephemerals !== null) this.releaseEphemerals();
     if (this.length > CHANGES_KEPT) this.all.length = this.length = 0;
     // Drop the references, which would otherwise keep ACLs alive.
     for (let i = 0; i < this.length; i++) {
@@ -141,7 +146,19 @@ export class ChangeList {
   }
 
   private at(i: number): ZnodeChangeRecord {
+    if (this.ephemerals !== null) return this.ephemeralAt(this.ephemerals, i);
     return this.all[i] as ZnodeChangeRecord;
+  }
+
+  private ephemeralAt(deleted: DeletedEphemerals, i: number): ZnodeChangeRecord {
+    const change = this.ephemeral;
+    if (!deleted.seek(i)) return change;
+    change.kind = ChangeKind.deleted;
+    change.pathIn = deleted.parentBytes > LONG_PARENT_BYTES ? PathIn.rowOfLongPath : PathIn.row;
+    change.to = deleted.pathBytes;
+    change.acl = deleted.acl;
+    change.parentAcl = deleted.parentAcl;
+    return change;
   }
 
   /** For a path inside the command, which stays valid until the next command. */
@@ -178,16 +195,19 @@ export class ChangeList {
     this.push(kind, PathIn.copies, at, paths.at, acl, parent);
   }
 
-  /** Drops the copy that `addCopy` has just made; `build` returns the same path on demand. */
-  deferLast(build: () => Uint8Array): void {
-    const i = this.length - 1;
-    const change = this.at(i);
-    const { from } = change;
-    change.pathIn = PathIn.deferred;
-    change.from = 0;
-    change.to = this.paths.at - from;
-    this.paths.at = from;
-    this.deferred.set(i, build);
+  /** Makes these deletions the command's only changes. */
+  setEphemerals(deleted: DeletedEphemerals): void {
+    this.ephemerals = deleted;
+    this.length = deleted.count;
+  }
+
+  /** Forgets the changes of a session's end, and frees the rows that they are read from. */
+  releaseEphemerals(): void {
+    if (this.ephemerals === null) return;
+    this.ephemerals.release();
+    this.ephemerals = null;
+    this.ephemeral.acl = this.ephemeral.parentAcl = NO_ACL;
+    this.length = 0;
   }
 }
 

@@ -1,7 +1,7 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
-import { Writer } from '../base/writer.ts';
 import { Err } from '../protocol/constants.ts';
 import type { ApplyContext } from './context.ts';
+import { DeletedEphemerals } from './deleted-ephemerals.ts';
 import { Level } from './ensemble.ts';
 import { kindOf, NodeKind } from './node-kind.ts';
 import { removeNode } from './nodes.ts';
@@ -9,7 +9,6 @@ import { ApplyVerdict } from './outcome.ts';
 import type { Session } from './sessions.ts';
 import type { Row } from './tree/layout.ts';
 
-const COPIED_PARENT_BYTES_MAX = 1_024;
 const TWO_32 = 4_294_967_296;
 const SERVER_BYTE = 0xff00_0000;
 
@@ -103,35 +102,24 @@ function attached(c: ApplyContext, session: Session): void {
 
 /** Ends a session and deletes its ephemerals, each with its events, in the order of creation. */
 export function closeSession(c: ApplyContext, session: Session): void {
-  const { tree, path } = c;
-  for (let row: Row = tree.listFirst(session.list); row !== 0; ) {
-    const next = tree.listNext(row);
-    path.clear();
-    tree.writePath(row, path);
-    const parent = tree.parent(row);
-    const parentBytes = path.at - tree.nameLength(row) - 1;
-    removeNode(c, row, path.bytes, 0, path.at);
-    if (parentBytes > COPIED_PARENT_BYTES_MAX)
-      deferPath(c, parent, path.bytes.slice(parentBytes, path.at));
-    row = next;
-  }
-  tree.dropList(session.list);
+  if (c.tree.listSize(session.list) > 0) deleteEphemerals(c, session.list);
+  c.tree.dropList(session.list);
   c.sessions.close(session);
   c.outcome.closedSession = true;
 }
 
-/**
- * Builds the path of a change only on demand. The tree stores a long parent path once, but a copy
- * for each ephemeral could take gigabytes on every replica. The parent is not ephemeral, so it
- * exists until the next command.
- */
-function deferPath({ tree, outcome }: ApplyContext, parent: Row, tail: Uint8Array): void {
-  outcome.changes.deferLast(() => {
-    const path = new Writer();
-    tree.writePath(parent, path);
-    path.raw(tail, 0, tail.length);
-    return path.written();
-  });
+function deleteEphemerals(c: ApplyContext, list: number): void {
+  const { tree } = c;
+  const deleted = new DeletedEphemerals(tree, c.acls, c.path);
+  for (let row: Row = tree.listFirst(list); row !== 0; ) {
+    const next = tree.listNext(row);
+    deleted.add(row);
+    const path = deleted.buildPath();
+    removeNode(c, row, path.bytes, 0, path.at, true);
+    c.snapshot?.limitMemory();
+    row = next;
+  }
+  c.outcome.changes.setEphemerals(deleted);
 }
 
 /** Compares in constant time, to prevent timing attacks. */

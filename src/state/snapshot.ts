@@ -3,10 +3,23 @@ import type { AclUse } from './acl.ts';
 import type { ApplyContext } from './context.ts';
 import { encodeMembership } from './membership.ts';
 import type { SessionsSnapshot } from './sessions.ts';
+import { SAVE_WORDS } from './tree/saves.ts';
 import type { TreeSnapshot } from './tree/snapshot.ts';
 
 export const STATE_MAGIC = 0x514c5354;
 export const FORMAT = 2;
+
+/** How far deletions during a snapshot may take the tree beyond its limit. */
+const EXCESS_SHARE_MAX = 1 / 16;
+const EXCESS_BYTES_MIN = 4_194_304;
+/** What a snapshot retains for a deleted znode, at most. `bytesUsed` counts only the saved row. */
+const SAVED_ROW_BYTES = SAVE_WORDS * 4;
+const DEFERRED_FREE_BYTES = 32;
+
+/** The snapshot has ended early, to release its memory. A new one may begin at once. */
+export class SnapshotAbandonedError extends Error {
+  override readonly name = 'SnapshotAbandonedError';
+}
 
 /**
  * A point-in-time snapshot of the state, which stays exact while further commands are applied. It
@@ -29,17 +42,28 @@ export class StateSnapshot {
   private aclAt = 0;
   private sessions: SessionsSnapshot | null;
   private tree: TreeSnapshot | null;
+  private readonly context: ApplyContext;
+  /** The most znodes that the tree has had during this snapshot. */
+  private peakCount: number;
+  private isAbandoned = false;
 
   constructor(c: ApplyContext, slot: number) {
+    this.context = c;
+    this.peakCount = c.tree.count;
     this.sections = c.sections.capture();
     this.acls = c.acls.capture();
     this.sessions = c.sessions.beginSnapshot();
     this.tree = c.tree.beginSnapshot();
     this.head = encodeHead(c, slot, this.acls.length, this.sessions.count, this.sections.length);
+    c.snapshot = this;
   }
 
-  /** The next slice, of about `maxBytes`. Returns null, and ends the snapshot, after the last. */
+  /**
+   * The next slice, of about `maxBytes`. Returns null, and ends the snapshot, after the last.
+   * Throws `SnapshotAbandonedError` if `limitMemory` has ended it.
+   */
   next(maxBytes: number): Uint8Array | null {
+    if (this.isAbandoned) throw new SnapshotAbandonedError('a mass deletion ended the snapshot');
     const { head } = this;
     if (head !== null) {
       this.head = null;
@@ -66,6 +90,26 @@ export class StateSnapshot {
     this.sessions = null;
     this.tree?.end();
     this.tree = null;
+    if (this.context.snapshot === this) this.context.snapshot = null;
+  }
+
+  /**
+   * Abandons the snapshot if deletions have taken the tree too far beyond its limit. A full tree
+   * refuses no deletion, and the copy of a small znode is larger than the znode. Only a tree that
+   * loses many znodes is affected, so a steady load cannot prevent snapshots. Call it outside
+   * transactions.
+   */
+  limitMemory(): void {
+    const { tree } = this.context;
+    this.peakCount = Math.max(this.peakCount, tree.count);
+    const deleted = this.peakCount - tree.count;
+    const excessMax = Math.max(tree.maxBytes * EXCESS_SHARE_MAX, EXCESS_BYTES_MIN);
+    if (deleted * (SAVED_ROW_BYTES + DEFERRED_FREE_BYTES) <= excessMax) return;
+    if (tree.bytesUsed + deleted * DEFERRED_FREE_BYTES <= tree.maxBytes + excessMax) return;
+    // The writer may have taken the tree's last slice, and then nothing is retained.
+    if (!tree.isImaging) return;
+    this.isAbandoned = true;
+    this.end();
   }
 
   private nextAcls(maxBytes: number): Uint8Array {

@@ -155,7 +155,9 @@ export class State {
     this.context.effects?.beginEntry(hash);
   }
 
+  /** Call after the last command of a log entry. Its outcome is no longer valid then. */
   applied(slot: number): void {
+    this.context.outcome.changes.releaseEphemerals();
     this.slot = slot;
   }
 
@@ -202,6 +204,7 @@ export class State {
   }
 
   beginSnapshot(): StateSnapshot {
+    this.context.outcome.changes.releaseEphemerals();
     return new StateSnapshot(this.context, this.slot);
   }
 

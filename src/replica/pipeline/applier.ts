@@ -149,6 +149,7 @@ export class Applier {
       if (hasBarriers) this.delivery.announce(command);
       const outcome = this.state.apply(command);
       this.untimed += 1 + (length >>> COMMAND_BYTES_LOG2) + outcome.visitedZnodes;
+      if (outcome.closedSession) this.untimed += outcome.changes.count;
       if (!this.delivery.deliver(outcome, this.appliedMs)) {
         this.undelivered = outcome;
         this.isLate = true;

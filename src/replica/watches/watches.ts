@@ -182,12 +182,7 @@ export class WatchManager {
       this.closeSeries();
     }
     this.event.zxid = zxid;
-    // A deferred path is built from a row of the tree, which shrinking could move during a pause.
-    this.matchFrom(
-      changes,
-      0,
-      changes.hasDeferred ? Number.POSITIVE_INFINITY : this.matchesPerTurn,
-    );
+    this.matchFrom(changes, 0, this.matchesPerTurn);
     if (this.unmatched === null) return true;
     // Sending each change by itself would cost a socket write for each event, and delay the end.
     this.isPaused = this.backlog.isHeld = true;

@@ -36,6 +36,13 @@ export interface AuthenticationFailure {
 
 /** Longer fields are truncated, so that a few large requests cannot fill the sink's buffer. */
 const FIELD_CHARACTERS_MAX = 4_096;
+/**
+ * A sink writes only between turns, and drops what its buffer cannot hold. So the ephemerals of an
+ * ended session are recorded in portions, each half of what Node.js appends to a file in one turn.
+ */
+const CHARACTERS_PER_TURN = 262_144;
+/** An ephemeral's record without its path. */
+const RECORD_CHARACTERS = 160;
 
 /**
  * Records the writes of this server's clients. Outcomes come from the replica and not from the
@@ -46,6 +53,9 @@ export class AuditLog {
   private readonly serverUser: string;
   private readonly inFlight = new Map<string, { actor: AuditRecord; request: AuditedRequest }>();
   private isRunning = false;
+  /** The end of a session, and how many of its ephemerals have been recorded. */
+  private ended: ApplyOutcome | null = null;
+  private recorded = 0;
 
   constructor(sink: AuditSink, serverUser: string) {
     this.sink = sink;
@@ -91,7 +101,11 @@ export class AuditLog {
 
   /** Takes the outcome of every command that the replica applies. */
   applied(outcome: ApplyOutcome): void {
-    if (outcome.closedSession) this.ephemeralsDeleted(outcome);
+    if (outcome.closedSession) {
+      this.ended = outcome;
+      this.recorded = 0;
+      this.resume();
+    }
     if (outcome.kind !== CommandKind.write && outcome.kind !== CommandKind.reject) return;
     const { sessionHigh: high, sessionLow: low, generation, sequence, verdict } = outcome;
     const key = keyOf({ high, low, generation, sequence });
@@ -106,8 +120,17 @@ export class AuditLog {
     } else for (const operation of done) this.write({ ...actor, ...operation, result: 'success' });
   }
 
+  get isBehind(): boolean {
+    return this.ended !== null;
+  }
+
+  resume(): void {
+    this.recordEphemerals(CHARACTERS_PER_TURN);
+  }
+
   /** The replica has stopped. The other servers may still apply its writes. */
   abandonWrites(): void {
+    this.recordEphemerals(Number.POSITIVE_INFINITY);
     for (const { actor, request } of this.inFlight.values()) {
       for (const operation of request.parts ?? [request.whole]) {
         this.write({ ...actor, ...operation, result: 'unknown' });
@@ -116,16 +139,22 @@ export class AuditLog {
     this.inFlight.clear();
   }
 
-  private ephemeralsDeleted({ changes, sessionHigh: high, sessionLow: low }: ApplyOutcome): void {
-    for (let i = 0; i < changes.count; i++) {
+  private recordEphemerals(charactersMax: number): void {
+    if (this.ended === null) return;
+    const { changes, sessionHigh: high, sessionLow: low } = this.ended;
+    const session = sessionText({ high, low });
+    for (let characters = 0; this.recorded < changes.count && characters < charactersMax; ) {
+      const znode = changes.path(this.recorded++);
+      characters += RECORD_CHARACTERS + znode.length;
       this.write({
-        session: sessionText({ high, low }),
+        session,
         user: this.serverUser,
         operation: 'ephemeralZNodeDeletionOnSessionCloseOrExpire',
-        znode: changes.path(i),
+        znode,
         result: 'success',
       });
     }
+    if (this.recorded >= changes.count) this.ended = null;
   }
 
   private write(record: AuditRecord): void {

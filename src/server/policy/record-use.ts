@@ -34,7 +34,6 @@ export function recordOutcome(caller: Caller, { changes, closedSession }: ApplyO
   const { count } = changes;
   if (count > 1) use.writes += count - 1;
   for (let i = 0; i < count; i++) {
-    if (changes.isDeferred(i)) continue;
     const kind = changes.kind(i);
     const perm =
       kind === ChangeKind.dataChanged

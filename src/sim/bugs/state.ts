@@ -11,8 +11,8 @@ export const STATE_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'state/session-commands.ts',
-        'removeNode(c, row, path.bytes, 0, path.at);',
-        'if (c.header.sequence > 0) removeNode(c, row, path.bytes, 0, path.at);',
+        'if (c.tree.listSize(session.list) > 0) deleteEphemerals(c, session.list);',
+        'if (c.header.sequence > 0) deleteEphemerals(c, session.list);',
       ),
     ],
     focus: {

@@ -170,7 +170,9 @@ export class Harness {
     this.reader.reset(bytes, viewOf(bytes), 0, bytes.length);
     const outcome = this.state.apply(this.reader);
     this.session = [outcome.sessionHigh, outcome.sessionLow];
-    return resultOf(outcome);
+    const result = resultOf(outcome);
+    outcome.changes.releaseEphemerals();
+    return result;
   }
 
   open(timeoutMs = 10_000, hash: Uint8Array = PASSWORD_HASH): HarnessClient {

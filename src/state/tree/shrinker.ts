@@ -59,9 +59,9 @@ export class Shrinker {
     return spare >= Math.max(SPARE_BYTES_MIN, bytesUsed * share);
   }
 
-  /** True while a snapshot or a paused scan relies on the rows. A step then does nothing. */
+  /** True while a snapshot, a paused scan or an outcome relies on the rows. A step then waits. */
   get isBlocked(): boolean {
-    return this.tree.isImaging || this.tree.pausedScans > 0;
+    return this.tree.isImaging || this.tree.pausedScans > 0 || !this.tree.removed.isEmpty;
   }
 
   /** Begins or continues a pass. Call it between commands. False once the pass has ended. */

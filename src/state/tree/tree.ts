@@ -49,6 +49,7 @@ import { NameAndDataReader } from './names.ts';
 import type { TreeParts, TreeTotals } from './parts.ts';
 import { PathHasher } from './path-hasher.ts';
 import { PathIndex } from './path-index.ts';
+import { RemovedRows } from './removed-rows.ts';
 import { ZnodeRows } from './rows.ts';
 import { TreeSnapshot } from './snapshot.ts';
 import { isSystemParent } from './system.ts';
@@ -97,6 +98,8 @@ export class Tree extends ZnodeReader implements TreeParts {
   rowCursors = 0;
   /** Counts the moves of znodes to other rows. */
   rowMoves = 0;
+  /** While there are any, no znode may move and no snapshot may begin. */
+  readonly removed: RemovedRows;
   /** For this folder only. */
   readonly index: PathIndex;
   readonly lists: LinkedRowLists;
@@ -118,6 +121,7 @@ export class Tree extends ZnodeReader implements TreeParts {
     this.lists = loaded?.lists ?? new LinkedRowLists(this.rows);
     this.digest = loaded?.digest ?? new TreeDigest(this.rows, this.names);
     this.undo = new UndoJournal(this);
+    this.removed = new RemovedRows(this.rows);
     this.root = loaded?.root ?? this.addRoot();
     if (loaded !== undefined) {
       this.count = loaded.count;
@@ -297,8 +301,11 @@ export class Tree extends ZnodeReader implements TreeParts {
     return length;
   }
 
-  /** Removes a leaf that is on no list. The caller updates the parent's pzxid. */
-  remove(row: Row): void {
+  /**
+   * Removes a leaf that is on no list. The caller updates the parent's pzxid. With `keepsRow`, the
+   * row stays in `removed` until `freeRemoved`.
+   */
+  remove(row: Row, keepsRow = false): void {
     const rows = this.rows;
     assert(row !== this.root && rows.isLive(row), 'removed the root or a missing znode');
     assert(rows.families.get(row, FIRST_CHILD) === 0, 'removed a znode that has children');
@@ -312,6 +319,16 @@ export class Tree extends ZnodeReader implements TreeParts {
     this.dataBytes -= this.climb(parent, -1, -size, -nameLength) + nameLength + 1 + size;
     this.index.remove(row);
     this.digest.leave(row);
+    if (keepsRow) this.removed.add(row, parent);
+    else this.free(row);
+  }
+
+  freeRemoved(): void {
+    while (!this.removed.isEmpty) this.free(this.removed.shift());
+  }
+
+  private free(row: Row): void {
+    const rows = this.rows;
     this.undo.release(row);
     const kept = FLAG_TOUCHED | FLAG_UNDO | FLAG_SNAPSHOT;
     rows.setInt(row, BLOB, rows.int(row, BLOB) & kept);
@@ -519,6 +536,7 @@ export class Tree extends ZnodeReader implements TreeParts {
   /** Starts a snapshot of the tree as it is now. Only one may be in progress. */
   beginSnapshot(): TreeSnapshot {
     assert(!this.isImaging, 'a snapshot is already in progress');
+    assert(this.removed.isEmpty, 'snapshot started before removed rows were freed');
     this.digest.settle();
     this.snapshot = new TreeSnapshot(this, this, this.movableBytes);
     return this.snapshot;

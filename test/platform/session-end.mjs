@@ -1,0 +1,176 @@
+// A server with a memory limit of 512 MiB, whose tree has been filled with ephemerals until writes
+// are refused. It must end their sessions, and replay that, within the limit.
+// Usage: node test/platform/session-end.mjs [CASE...]
+import assert from 'node:assert/strict';
+import { createReadStream, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { createInterface } from 'node:readline';
+import { emulatedLimit, statusMib } from '../lib/memory-limit.mjs';
+import { fourLetterWord, freePort, startServer, writeConfig } from '../lib/servers.mjs';
+import { chosenByArguments, test } from '../lib/testing.mjs';
+import { eventually } from '../lib/waiting.mjs';
+import { Connection, Fields, Flag, OpCode } from '../lib/wire.mjs';
+
+const LIMIT_MIB = 512;
+/** Release 0.7.0, which needs more than the limit to end such a session. */
+const EXCEEDING_RELEASE = 'released-5398134a';
+const WAIT_MS = 120_000;
+const POLL_MS = 10;
+const MULTI_BYTES = 200_000;
+const RECURSIVE = 1;
+const PARENT = '/payments-production-service-instances';
+
+/** One standalone server, through all its starts. */
+class Site {
+  directory = mkdtempSync(`${tmpdir()}/quoll-session-end-`);
+  auditPath = `${this.directory}/audit.log`;
+  clients = [];
+  server = null;
+
+  constructor(t, port) {
+    this.t = t;
+    this.port = port;
+  }
+
+  async start(settings = {}, kind = 'quoll') {
+    const configPath = writeConfig(this.directory, this.port, settings);
+    const { wrapper } = emulatedLimit(LIMIT_MIB);
+    this.server = await startServer(kind, configPath, this.port, { wrapper });
+  }
+
+  async kill() {
+    this.server?.kill('SIGKILL');
+    await this.server?.exited;
+  }
+
+  get log() {
+    return readFileSync(this.server.logPath, 'utf8');
+  }
+
+  get peakMib() {
+    return statusMib(this.server.child.pid, 'VmHWM');
+  }
+
+  async open() {
+    this.clients.push(await Connection.open(this.port, null, 0, 4 * WAIT_MS));
+    return this.clients.at(-1);
+  }
+
+  /** The sessions take turns. Returns the number of ephemerals. */
+  async leak(sessions, parent = PARENT, name = 'i-') {
+    await sessions[0].write({ kind: 'create', path: parent, data: '', flags: 0 });
+    const flags = Flag.ephemeral | Flag.sequential;
+    const part = { kind: 'create', path: `${parent}/${name}`, data: '', flags };
+    const parts = Array(Math.ceil(MULTI_BYTES / (part.path.length + 60))).fill(part);
+    for (let multis = 0; ; multis++) {
+      const { err, body } = await sessions[multis % sessions.length].write({
+        kind: 'multi',
+        parts,
+      });
+      // The results of a failed multi have the type -1.
+      if (err === 0 && body.readInt32BE(0) !== -1) continue;
+      this.t.diagnostic(`${multis * parts.length} ephemerals: peak RSS ${this.peakMib} MiB`);
+      return multis * parts.length;
+    }
+  }
+
+  async expectEmptyWithinLimit(step) {
+    const isEmpty = async () => /^Node count: \d$/m.test(await fourLetterWord(this.port, 'srvr'));
+    await eventually('the ephemerals are deleted', isEmpty, WAIT_MS, POLL_MS);
+    this.t.diagnostic(`${step}: peak RSS ${this.peakMib} MiB`);
+    assert.ok(this.peakMib < LIMIT_MIB);
+  }
+}
+
+async function closeAndReplay(site, parent, name) {
+  await site.start();
+  const zk = await site.open();
+  await site.leak([zk], parent, name);
+  await zk.closeSession();
+  await site.expectEmptyWithinLimit('close');
+  await site.kill();
+  await site.start();
+  await site.expectEmptyWithinLimit('restart');
+}
+
+const cases = {
+  close: (site) => closeAndReplay(site),
+  'long-parent': (site) => closeAndReplay(site, `/${'p'.repeat(1_000)}`),
+  'long-names': (site) => closeAndReplay(site, PARENT, 'n'.repeat(1_000)),
+
+  async observed(site) {
+    await site.start({ 'audit.enable': true, 'quoll.auditLogFile': site.auditPath });
+    const zk = await site.open();
+    const count = await site.leak([zk]);
+    const [reading, stalled] = [await site.open(), await site.open()];
+    const watch = new Fields().text(PARENT).int(RECURSIVE).done();
+    for (const one of [reading, stalled]) await one.call(OpCode.addWatch, watch);
+    stalled.socket.pause();
+    let events = 0;
+    reading.onEvent = () => events++;
+    await zk.closeSession();
+    // The next write waits for the audit records.
+    await (await site.open()).closeSession();
+    await eventually('the events end', () => events === count || reading.isClosed, WAIT_MS);
+    site.t.diagnostic(`${events} events`);
+    await site.expectEmptyWithinLimit('close');
+    await site.server.stop(WAIT_MS);
+    let records = 0;
+    for await (const line of createInterface(createReadStream(site.auditPath)))
+      if (line.includes('ephemeralZNodeDeletion')) records++;
+    assert.equal(records, count);
+  },
+
+  async 'during-snapshot'(site) {
+    await site.start();
+    const [zk, other] = [await site.open(), await site.open()];
+    await site.leak([zk]);
+    const written = () => site.log.split('snapshot written').length;
+    await fourLetterWord(site.port, 'csnp');
+    await zk.closeSession();
+    const before = written();
+    await eventually('the snapshot ends', () => site.log.includes('snapshot postponed'), WAIT_MS);
+    await other.closeSession();
+    await eventually('the next snapshot is written', () => written() > before, WAIT_MS);
+    await site.expectEmptyWithinLimit('close');
+  },
+
+  /** The timers of all sessions restart with the server, so they expire together. */
+  async expiry(site) {
+    await site.start({ maxSessionTimeout: 20_000 });
+    const sessions = await Promise.all(Array.from({ length: 20 }, () => site.open()));
+    await site.leak(sessions);
+    await site.kill();
+    await site.start();
+    await site.expectEmptyWithinLimit('restart and expiry');
+  },
+
+  async upgrade(site) {
+    await site.start({}, EXCEEDING_RELEASE);
+    const zk = await site.open();
+    await site.leak([zk]);
+    zk.closeSession().catch(() => {});
+    await eventually('the release exceeds the limit', () => site.peakMib > LIMIT_MIB, WAIT_MS, 1);
+    await site.kill();
+    await site.start();
+    await site.expectEmptyWithinLimit('start of this version');
+  },
+};
+
+async function check(t, name) {
+  const site = new Site(t, await freePort());
+  try {
+    await cases[name](site);
+  } catch (error) {
+    if (site.server !== null) t.diagnostic(site.log.slice(-1000));
+    throw error;
+  } finally {
+    for (const client of site.clients) client.drop();
+    await site.kill();
+    rmSync(site.directory, { recursive: true });
+  }
+}
+
+for (const name of chosenByArguments(Object.keys(cases))) {
+  test(name, { timeout: 900_000 }, (t) => check(t, name));
+}
