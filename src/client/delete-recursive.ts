@@ -2,6 +2,7 @@ import { CLIENT_TREE_REQUESTS_MAX } from '../base/limits.ts';
 import { parentPath } from '../base/path.ts';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import { Err, Op, Perm } from '../protocol/constants.ts';
+import { fitsOneDeletion } from '../protocol/keeper.ts';
 import { RULES_PATH, type SubtreeRules } from '../protocol/policy.ts';
 import { Call } from './core/call.ts';
 import { errorOf, ZooKeeperError } from './errors.ts';
@@ -99,10 +100,12 @@ class ListedDeletion {
   private async deleteAtOnce(paths: readonly string[]): Promise<boolean> {
     const { chroot, requestBytesMax } = this.driver.session.options;
     const multi = this.zk.multi();
-    let bytes = PART_BYTES;
+    const framingBytes = PART_BYTES * (paths.length + 1);
+    let pathBytes = 0;
     for (const path of paths) {
-      bytes += PART_BYTES + utf8Encode(chroot + path).length;
-      if (bytes >= requestBytesMax) return false;
+      pathBytes += utf8Encode(chroot + path).length;
+      if (framingBytes + pathBytes >= requestBytesMax) return false;
+      if (!fitsOneDeletion(paths.length, pathBytes)) return false;
       multi.delete(path);
     }
     try {

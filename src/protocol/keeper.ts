@@ -1,5 +1,7 @@
 /** What ClickHouse Keeper adds to ZooKeeper's protocol, apart from the opcodes in `Op`. */
 
+import { RECURSIVE_DELETE_PATH_BYTES_MAX, RECURSIVE_DELETE_ZNODES_MAX } from '../base/limits.ts';
+
 /** A client reads these to learn about the server. No request but getData shows them. */
 export const KeeperPath = {
   featureFlags: '/keeper/feature_flags',
@@ -51,4 +53,12 @@ export function encodeKeeperFlags(flags: Iterable<number>): Uint8Array {
 
 export function hasKeeperFlag(bytes: Uint8Array, flag: number): boolean {
   return ((bytes[flag >> 3] ?? 0) & (0x80 >> (flag & 7))) !== 0;
+}
+
+/**
+ * Whether one transaction may delete this much. Clients keep their multis of deletes within the
+ * limits of removeRecursive too, because the server answers nobody while it applies one.
+ */
+export function fitsOneDeletion(znodes: number, pathBytes: number): boolean {
+  return znodes <= RECURSIVE_DELETE_ZNODES_MAX && pathBytes <= RECURSIVE_DELETE_PATH_BYTES_MAX;
 }

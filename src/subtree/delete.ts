@@ -1,6 +1,6 @@
-import { RECURSIVE_DELETE_PATH_BYTES_MAX, RECURSIVE_DELETE_ZNODES_MAX } from '../base/limits.ts';
 import { parentPath } from '../base/path.ts';
 import { Perm } from '../protocol/constants.ts';
+import { fitsOneDeletion } from '../protocol/keeper.ts';
 import { entryText, isOpenFor } from './acl.ts';
 import { hasCode, isInDoubt, SubtreeError, unless } from './errors.ts';
 import { guardedError, guardsOf, overlapping } from './guard.ts';
@@ -46,6 +46,7 @@ export async function deleteSubtree(
   const pathBytes = listed.reduce((sum, { path }) => sum + Buffer.byteLength(path), 0);
   const isDone =
     !options.dryRun &&
+    fitsOneDeletion(listed.length, pathBytes) &&
     ((await deleteAtOnce(tree, root, listed.length, pathBytes)) ||
       (await deleteInOneMulti(tree, listed)));
   if (!isDone) await checkDeletions(tree, root, await samplesOf(listed), options);
@@ -67,8 +68,7 @@ export async function deleteAtOnce(
   znodes: number,
   pathBytes: number,
 ): Promise<boolean> {
-  const fits =
-    znodes <= RECURSIVE_DELETE_ZNODES_MAX && pathBytes <= RECURSIVE_DELETE_PATH_BYTES_MAX;
+  const fits = fitsOneDeletion(znodes, pathBytes);
   if (tree.deleteAtomically === undefined || !fits || znodes === 1) return false;
   try {
     await tree.deleteAtomically(root, znodes);
