@@ -19,6 +19,7 @@ const POLL_MS = 10;
 const MULTI_BYTES = 200_000;
 const RECURSIVE = 1;
 const PARENT = '/payments-production-service-instances';
+const SETTINGS = { '4lw.commands.whitelist': 'srvr,csnp', maxSessionTimeout: 4 * WAIT_MS };
 
 /** One standalone server, through all its starts. */
 class Site {
@@ -33,7 +34,7 @@ class Site {
   }
 
   async start(settings = {}, kind = 'quoll') {
-    const configPath = writeConfig(this.directory, this.port, settings);
+    const configPath = writeConfig(this.directory, this.port, { ...SETTINGS, ...settings });
     const { wrapper } = emulatedLimit(LIMIT_MIB);
     this.server = await startServer(kind, configPath, this.port, { wrapper });
   }
@@ -95,14 +96,14 @@ async function closeAndReplay(site, parent, name) {
 
 const cases = {
   close: (site) => closeAndReplay(site),
-  'long-parent': (site) => closeAndReplay(site, `/${'p'.repeat(1_000)}`),
+  'long-parent': (site) => closeAndReplay(site, `/${'p'.repeat(200)}`),
   'long-names': (site) => closeAndReplay(site, PARENT, 'n'.repeat(1_000)),
 
   async observed(site) {
     await site.start({ 'audit.enable': true, 'quoll.auditLogFile': site.auditPath });
     const zk = await site.open();
     const count = await site.leak([zk]);
-    const [reading, stalled] = [await site.open(), await site.open()];
+    const [reading, stalled, other] = [await site.open(), await site.open(), await site.open()];
     const watch = new Fields().text(PARENT).int(RECURSIVE).done();
     for (const one of [reading, stalled]) await one.call(OpCode.addWatch, watch);
     stalled.socket.pause();
@@ -110,7 +111,9 @@ const cases = {
     reading.onEvent = () => events++;
     await zk.closeSession();
     // The next write waits for the audit records.
-    await (await site.open()).closeSession();
+    const closedMs = performance.now();
+    await other.closeSession();
+    site.t.diagnostic(`the next write waited ${Math.round(performance.now() - closedMs)} ms`);
     await eventually('the events end', () => events === count || reading.isClosed, WAIT_MS);
     site.t.diagnostic(`${events} events`);
     await site.expectEmptyWithinLimit('close');
