@@ -1,14 +1,12 @@
 import { GOSSIP_META_BYTES_MAX } from '../base/limits.ts';
 import { DecodeError, type Reader } from '../base/reader.ts';
+import { countBytes, putCount, takeCount } from '../base/varint.ts';
 import type { Writer } from '../base/writer.ts';
 import {
-  countBytes,
   isPlainText,
   MEMBER_ID_BYTES,
-  putCount,
   putMemberId,
   putText,
-  takeCount,
   takeMemberId,
   takeText,
   textBytes,

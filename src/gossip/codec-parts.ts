@@ -1,45 +1,10 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
+import { countBytes, putCount, takeCount } from '../base/varint.ts';
 import type { Writer } from '../base/writer.ts';
 import type { MemberId } from './member.ts';
 
 export const MEMBER_ID_BYTES = 16;
 export const HASH_BYTES = 32;
-
-/** Below 2^53, so that counts are exact. */
-const COUNT_MAX = 2 ** 52;
-
-/** A varint: seven bits per byte, lowest first. The top bit says that more bytes follow. */
-export function putCount(writer: Writer, count: number): void {
-  let rest = count;
-  while (rest >= 128) {
-    writer.u8((rest % 128) | 128);
-    rest = Math.floor(rest / 128);
-  }
-  writer.u8(rest);
-}
-
-export function countBytes(count: number): number {
-  let bytes = 1;
-  for (let rest = count; rest >= 128; rest = Math.floor(rest / 128)) bytes += 1;
-  return bytes;
-}
-
-/** Rejects overflow and trailing zero bytes, so that each number has one encoding. */
-export function takeCount(reader: Reader, below: number = COUNT_MAX): number {
-  let count = 0;
-  let scale = 1;
-  for (;;) {
-    const byte = reader.u8();
-    count += (byte & 127) * scale;
-    if (count >= below) throw new DecodeError('a number too high');
-    if (byte < 128) {
-      if (byte === 0 && scale > 1) throw new DecodeError('a number with a zero at its end');
-      return count;
-    }
-    scale *= 128;
-    if (scale > below) throw new DecodeError('a number too long');
-  }
-}
 
 export function putMemberId(writer: Writer, id: MemberId): void {
   for (let i = 0; i < MEMBER_ID_BYTES; i++)

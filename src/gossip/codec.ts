@@ -1,15 +1,13 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
+import { countBytes, putCount, takeCount } from '../base/varint.ts';
 import type { Writer } from '../base/writer.ts';
 import { factsBytes, putFacts, takeFacts } from './codec-facts.ts';
 import {
-  countBytes,
   HASH_BYTES,
   MEMBER_ID_BYTES,
-  putCount,
   putMemberId,
   putText,
   takeBool,
-  takeCount,
   takeMemberId,
   takeText,
   textBytes,
