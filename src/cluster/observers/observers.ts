@@ -9,6 +9,7 @@ import type { Replica } from '../../replica/replica.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Greeting, type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
+import { acceptPackedReports } from '../transport/session-frames.ts';
 import { FeatureLevelLimit } from './level-limit.ts';
 import { ObserverLink } from './observer-link.ts';
 import { ObserverLogTail } from './tail.ts';
@@ -110,6 +111,7 @@ export class ObserverMaster {
     this.holdLevel(replica, link);
     frames.begin(FrameType.welcome).raw(identity);
     frames.end();
+    acceptPackedReports(io, hello, frames);
     link.open();
     return link;
   }

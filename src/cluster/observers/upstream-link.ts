@@ -11,6 +11,7 @@ import { type Hello, Purpose } from '../transport/hello.ts';
 import { logRefusal, type PeerIo } from '../transport/listener.ts';
 import { OutageEndDetector } from '../transport/outage.ts';
 import type { PeerAddress } from '../transport/peers.ts';
+import { isCurrentVersion } from '../transport/session-frames.ts';
 import { PathProbes } from './path-probes.ts';
 
 /** Events of an observer's link. */
@@ -74,7 +75,8 @@ export class UpstreamLink implements FrameHandler {
     this.listener = listener;
     const { serverId: toServerId, addresses } = member;
     const address = addresses[attempt % addresses.length] ?? { host: '', port: 0 };
-    const hello = { ...options.hello, purpose: Purpose.observing, toServerId };
+    const offersPackedReports = isCurrentVersion(io);
+    const hello = { ...options.hello, purpose: Purpose.observing, toServerId, offersPackedReports };
     const taken = (frames: FrameStream): FrameHandler => {
       this.frames = frames;
       this.greetedAtMs = io.nowMs();
@@ -158,7 +160,7 @@ export class UpstreamLink implements FrameHandler {
     for (const part of inFrames(report)) {
       const writer = frames.begin(FrameType.touches);
       writer.f64(relayEpoch);
-      putReport(writer, part);
+      putReport(writer, part, frames.packsReports);
       frames.end();
     }
   }
@@ -184,6 +186,9 @@ export class UpstreamLink implements FrameHandler {
       case FrameType.welcome:
         this.roundTripMs = this.io.nowMs() - this.greetedAtMs;
         this.listener?.onWelcome(this);
+        return;
+      case FrameType.packedReports:
+        if (this.frames !== null) this.frames.packsReports = true;
         return;
       case FrameType.relayEpoch:
         this.takeRelayEpoch(payload);

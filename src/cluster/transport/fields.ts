@@ -6,11 +6,16 @@ import type { Ballot } from '../../paxos/ballot.ts';
 import { type BallotRange, LEADERS_MAX } from '../../paxos/ballot-ranges.ts';
 import { putBallot } from '../../paxos/codec.ts';
 import { DIGESTS_MAX, type StateDigest } from '../../replica/digests/digest-votes.ts';
+import {
+  NO_GRANT,
+  putPackedTouches,
+  shouldPack,
+  TOUCHES_MAX,
+  takePackedTouches,
+} from './packed-touches.ts';
 
-/** Touches in one frame. */
-export const TOUCHES_MAX = 100_000;
-/** In place of a generation, which starts at 1. */
-const NO_GRANT = 0;
+/** In place of the number of touches. Versions up to 0.7.0 would close the connection. */
+const PACKED = -1;
 /** The number of a partial report that continues in the next frame. Its confirmation is ignored. */
 const NO_REPORT = -1;
 const HASH_BYTES = 32;
@@ -91,9 +96,16 @@ export function putDigests(writer: Writer, digests: readonly StateDigest[]): voi
   putList(writer, digests, (digest) => putDigest(writer, digest));
 }
 
-export function putReport(writer: Writer, report: SessionReport): void {
+/** `mayPack`: the receiver reads packed touches. */
+export function putReport(writer: Writer, report: SessionReport, mayPack = false): void {
   const { number, touches, acceptsWithheld } = report;
   writer.f64(number);
+  if (mayPack && shouldPack(touches)) {
+    writer.i32(PACKED);
+    putPackedTouches(writer, touches);
+    writer.bool(acceptsWithheld);
+    return;
+  }
   writer.i32(touches.length);
   for (const { high, low } of touches) writer.i64Halves(high, low);
   // Versions below feature level 3 ignore the grants, which only keeps sessions for longer.
@@ -114,6 +126,7 @@ export function takeReport(reader: Reader): SessionReport {
 
 function takeTouches(reader: Reader): Touch[] {
   const count = reader.i32();
+  if (count === PACKED) return takePackedTouches(reader);
   if (count < 0 || count > TOUCHES_MAX || count * 8 > reader.remaining) {
     throw new DecodeError(`${count} touches`);
   }

@@ -52,6 +52,8 @@ export const FrameType = {
   endorsedReport: 34,
   requestEndorsement: 35,
   endorsement: 36,
+  /** Follows the welcome, if the hello has `offersPackedReports`. */
+  packedReports: 37,
   lineage: 40,
   gossipKeys: 47,
   /** Frames on the gossip port. The numbers in between are used elsewhere. */
@@ -126,6 +128,8 @@ export class FrameStream implements StreamHandler, Flushable {
   onOutputDrained: () => void = () => {};
   /** This side has closed the connection. */
   isDestroyed = false;
+  /** Both ends read packed reports. It ends with the connection, since a peer may be rolled back. */
+  packsReports = false;
   private readonly checksums: Checksums;
   private readonly turn: EventLoopTurn;
   private frameBytesMax = GREETING_BYTES_MAX;

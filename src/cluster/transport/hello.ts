@@ -78,6 +78,8 @@ export interface Hello {
   readonly offersReturnPath?: boolean;
   /** A fetch may be answered with a snapshot to save bytes. Needs `process`. Not up to 0.6.0. */
   readonly prefersSnapshot?: boolean;
+  /** The sender reads and writes packed reports. Needs `process`. Not up to 0.7.0. */
+  readonly offersPackedReports?: boolean;
 }
 
 /** A received hello. */
@@ -89,7 +91,7 @@ export interface Greeting extends Hello {
 /**
  * `magic:i32 version:i32 purpose:u8 clusterId:16 serverId:i32 identity:16 toServerId:i32
  * line:ustring level:i32 [serverLines:buffer [process:16 [offersReturnPath:bool
- * [prefersSnapshot:bool]]]]`
+ * [prefersSnapshot:bool [offersPackedReports:bool]]]]]`
  */
 export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_SUPPORTED): void {
   writer.i32(MAGIC);
@@ -105,9 +107,8 @@ export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_
   if (serverLines !== undefined || process !== undefined) writer.buffer(serverLines ?? null);
   if (process === undefined) return;
   writer.raw(process);
-  const { offersReturnPath = false, prefersSnapshot = false } = hello;
-  if (offersReturnPath || prefersSnapshot) writer.bool(offersReturnPath);
-  if (prefersSnapshot) writer.bool(true);
+  const flags = [hello.offersReturnPath, hello.prefersSnapshot, hello.offersPackedReports];
+  for (const flag of flags.slice(0, flags.lastIndexOf(true) + 1)) writer.bool(flag === true);
 }
 
 export function decodeHello(reader: Reader): Greeting {
@@ -130,6 +131,7 @@ export function decodeHello(reader: Reader): Greeting {
     process: reader.remaining > 0 ? decodeId(reader) : undefined,
     offersReturnPath: reader.remaining > 0 && reader.bool(),
     prefersSnapshot: reader.remaining > 0 && reader.bool(),
+    offersPackedReports: reader.remaining > 0 && reader.bool(),
   };
 }
 

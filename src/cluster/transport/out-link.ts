@@ -178,6 +178,10 @@ export class OutLink {
       this.refuse(frames, address, payload.ustring() ?? '');
       return;
     }
+    if (type === FrameType.packedReports) {
+      frames.packsReports = true;
+      return;
+    }
     if (type !== FrameType.welcome) {
       if (frames.isTrusted) this.options.onFrame?.(type, payload);
       return;

@@ -358,3 +358,16 @@ it('a peer that offers no return path gets only the frames that it knows', async
   ]);
   expect([two.ears.reports, one.ears.returnPaths]).toEqual([[[LAST_REPORT, []]], []]);
 });
+
+it.each([
+  ['a current peer', undefined, true],
+  ['an earlier version', 1, false],
+])('with %s, both ends agree on whether to pack reports', async (_, level, isPacked) => {
+  const { one, two, poll } = await pair('no encryption', level);
+  // Only the packed encoding sorts the touches.
+  const touches = [3, 2, 1].map((low) => ({ high: 1, low }));
+  const arriving = [[LAST_REPORT, isPacked ? touches.toReversed() : touches]];
+  one.peers.report(2, BALLOT, { number: LAST_REPORT, touches, acceptsWithheld: true });
+  two.peers.report(1, BALLOT, { number: LAST_REPORT, touches, acceptsWithheld: true });
+  await poll(() => [one.ears.reports, two.ears.reports]).toEqual([arriving, arriving]);
+});

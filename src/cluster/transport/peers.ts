@@ -20,6 +20,8 @@ import { type Greeting, type Hello, Purpose } from './hello.ts';
 import type { PeerIo, PeerListener } from './listener.ts';
 import { OutLink } from './out-link.ts';
 import {
+  acceptPackedReports,
+  isCurrentVersion,
   receiveSessionFrame,
   sendConfirmation,
   sendEndorsementFrame,
@@ -334,8 +336,8 @@ export class PeerConnections implements PeerPort, Connections {
       line,
       serverLines: this.options.serverLines,
       process,
-      // The simulator plays an earlier version by its level.
-      offersReturnPath: (io.level ?? LEVEL_SUPPORTED) >= LEVEL_SUPPORTED,
+      offersReturnPath: isCurrentVersion(io),
+      offersPackedReports: isCurrentVersion(io),
     };
     const link = new OutLink({
       io,
@@ -382,6 +384,7 @@ export class PeerConnections implements PeerPort, Connections {
     writer.raw(process);
     gate.welcome(writer, hello);
     frames.end();
+    acceptPackedReports(this.options.io, hello, frames);
     onCaller(hello, true);
     this.outgoing.get(id)?.hurry(hello.process);
     if (hello.offersReturnPath === true) this.replica?.inbox.onReturnPathChanged(id);

@@ -3,6 +3,7 @@ import type { Confirmation, SessionReport } from '../../liveness/messages.ts';
 import type { Ballot } from '../../paxos/ballot.ts';
 import { putBallot } from '../../paxos/codec.ts';
 import type { PeerInbox } from '../../replica/peer-inbox.ts';
+import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import {
   inFrames,
   putReport,
@@ -12,6 +13,21 @@ import {
   takeWithheld,
 } from './fields.ts';
 import { type FrameStream, FrameType } from './frames.ts';
+import type { Hello } from './hello.ts';
+import type { PeerIo } from './listener.ts';
+
+/** False only in the simulator, which plays an earlier version by its level. */
+export function isCurrentVersion({ level = LEVEL_SUPPORTED }: PeerIo): boolean {
+  return level >= LEVEL_SUPPORTED;
+}
+
+/** Call after the welcome. A released peer makes no offer, and so gets no frame that is new to it. */
+export function acceptPackedReports(io: PeerIo, hello: Hello, frames: FrameStream): void {
+  if (hello.offersPackedReports !== true || !isCurrentVersion(io)) return;
+  frames.packsReports = true;
+  frames.begin(FrameType.packedReports);
+  frames.end();
+}
 
 export function sendReport(
   frames: FrameStream,
@@ -22,7 +38,7 @@ export function sendReport(
   for (const part of inFrames(report)) {
     const writer = frames.begin(type);
     putBallot(writer, ballot);
-    putReport(writer, part);
+    putReport(writer, part, frames.packsReports);
     frames.end();
   }
 }
