@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CONGESTED_TOUCHES, LeaseGrantPlanner } from './grants.ts';
+import { CONGESTED_TOUCHES, LeaseGrantPlanner, QUEUED_TOUCHES } from './grants.ts';
 import { leaseOf } from './lease.test-helper.ts';
 import type { SessionLease } from './lease.ts';
 
@@ -39,6 +39,23 @@ describe('a standing grant', () => {
     grants.noteUnconfirmed(200, touches);
     expect(grants.next(leaseOf({ ...standing, heardMs }), false, 1, 1_010)?.windowMs).toBe(ms);
   });
+
+  it.each([
+    [[40], 91, QUEUED_TOUCHES, undefined],
+    [[40], 90, QUEUED_TOUCHES, 300],
+    [[40], 91, QUEUED_TOUCHES - 1, 300],
+    [[200, 40], 91, QUEUED_TOUCHES, undefined],
+    [[40, 200], 93, QUEUED_TOUCHES, undefined],
+    [[40, 200], 92, QUEUED_TOUCHES, 300],
+  ])(
+    'after round trips of %j, waiting %d ms for %d touches, gets %s',
+    (tookMs, waitedMs, touches, ms) => {
+      const grants = grantsOf();
+      for (const one of tookMs) grants.noteRoundTrip(one);
+      grants.noteUnconfirmed(waitedMs, touches);
+      expect(grants.next(leaseOf(standing), false, 1, 1_030)?.windowMs).toBe(ms);
+    },
+  );
 
   it.each([
     [10, 1_590],

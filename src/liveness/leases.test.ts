@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { QUEUED_TOUCHES } from './grants.ts';
 import { leaseOf } from './lease.test-helper.ts';
 import { FOREVER, NEVER, type SessionLease } from './lease.ts';
 import { SessionLeases } from './leases.ts';
@@ -531,5 +532,35 @@ describe('a quiet client', () => {
     if (isConfirmed) follower.confirm(1_590);
     follower.reportAgain();
     expect(grantsOf(follower, nowMs, nowMs + 500)).toEqual(grants);
+  });
+});
+
+describe('while many touches are queued, a held session', () => {
+  /** The usual round trip is 0, and the report of 1,400 has no confirmation. */
+  function queued(hasGrants: boolean) {
+    const { follower, one } = settled(hasGrants);
+    for (let i = 0; i < QUEUED_TOUCHES; i++) follower.open({ heardMs: 1_400 });
+    follower.hold(one);
+    follower.noteInput(one, 1_400);
+    follower.send(1_400);
+    const isReportedAt = (nowMs: number) => follower.beat(nowMs)?.[one.low] !== undefined;
+    return { follower, one, isReportedAt };
+  }
+
+  it('is reported half-way through its grant, and counts as alive meanwhile', () => {
+    const { one, isReportedAt } = queued(true);
+    expect([1_410, 1_420, 1_509].map(isReportedAt)).toEqual([true, false, false]);
+    expect(one.heardMs).toBe(1_509);
+    expect(isReportedAt(1_510)).toBe(true);
+  });
+
+  it('is reported at every heartbeat to a new leader, which may ignore reports', () => {
+    const { follower, isReportedAt } = queued(true);
+    follower.reportAgain();
+    expect([1_420, 1_440, 1_460].map(isReportedAt)).toEqual([true, true, true]);
+  });
+
+  it('is reported at every heartbeat below the feature level with grants', () => {
+    expect([1_420, 1_440].map(queued(false).isReportedAt)).toEqual([true, true]);
   });
 });

@@ -27,7 +27,9 @@ export class WireSession implements StreamHandler {
   readonly opened: Promise<unknown>;
   /** How long each ping has waited for its reply. */
   readonly pingsMs: number[] = [];
+  isClosed = false;
   private readonly machine: ClientMachine;
+  private readonly timeoutMs: number;
   private readonly input = new FrameBuffer();
   /** What waits for a frame, by xid. A ConnectResponse begins with 0. */
   private readonly waiting = new Map<number, ((frame: Reader) => void)[]>();
@@ -35,12 +37,13 @@ export class WireSession implements StreamHandler {
   private lastXid = 0;
   private cancelPing = (): void => {};
 
-  constructor(machine: ClientMachine, host: string) {
+  constructor(machine: ClientMachine, host: string, timeoutMs: number = SESSION_MS) {
     this.machine = machine;
+    this.timeoutMs = timeoutMs;
     this.opened = this.receive(0);
     const open = (stream: Stream): StreamHandler => {
       this.stream = stream;
-      this.send(connectRequest({ timeoutMs: SESSION_MS }));
+      this.send(connectRequest({ timeoutMs }));
       return this;
     };
     machine.network.connect({ host, port: CLIENT_PORT }, open, (error) => {
@@ -76,6 +79,7 @@ export class WireSession implements StreamHandler {
   onDrain(): void {}
 
   onClose(): void {
+    this.isClosed = true;
     this.cancelPing();
   }
 
@@ -83,7 +87,7 @@ export class WireSession implements StreamHandler {
     const { clock } = this.machine;
     this.stream?.write(bytes);
     this.cancelPing();
-    this.cancelPing = clock.after(SESSION_MS / 3, () => {
+    this.cancelPing = clock.after(this.timeoutMs / 3, () => {
       const sentAtMs = clock.monotonicMs();
       void this.call(Op.ping, undefined, Xid.ping).then(() => {
         this.pingsMs.push(clock.monotonicMs() - sentAtMs);
@@ -133,8 +137,8 @@ export class RoundTripTestbed extends Bench {
     await this.wait(0.5);
   }
 
-  async open(server: SimServer = this.server): Promise<WireSession> {
-    const session = new WireSession(this.clients, server.name);
+  async open(server: SimServer = this.server, timeoutMs?: number): Promise<WireSession> {
+    const session = new WireSession(this.clients, server.name, timeoutMs);
     await session.opened;
     return session;
   }
