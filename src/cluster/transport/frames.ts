@@ -128,7 +128,7 @@ export class FrameStream implements StreamHandler, Flushable {
   onOutputDrained: () => void = () => {};
   /** This side has closed the connection. */
   isDestroyed = false;
-  /** Both ends read packed reports. It ends with the connection, since a peer may be rolled back. */
+  /** Both ends read packed reports. Each connection agrees again: a peer may be rolled back. */
   packsReports = false;
   private readonly checksums: Checksums;
   private readonly turn: EventLoopTurn;
