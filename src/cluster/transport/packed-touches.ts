@@ -13,7 +13,7 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import { COUNT_MAX, putCount, takeCount } from '../../base/varint.ts';
 import type { Writer } from '../../base/writer.ts';
-import type { Touch } from '../../liveness/messages.ts';
+import type { LeaseGrant, Touch } from '../../liveness/messages.ts';
 
 /** Touches in one frame. */
 export const TOUCHES_MAX = 100_000;
@@ -21,8 +21,8 @@ export const TOUCHES_MAX = 100_000;
 export const NO_GRANT = 0;
 /** For fewer touches, the columns' headers take more bytes than they save. */
 const TOUCHES_MIN = 3;
-/** Above `TOUCHES_MAX`. A position and 32 bits of an id fit one number exactly. */
-const POSITIONS = 2 ** 17;
+/** For `sortedPositions`: where the next key with each digit goes. */
+const starts = new Int32Array(256);
 
 interface Range {
   readonly least: number;
@@ -42,27 +42,28 @@ export function shouldPack(touches: readonly Touch[]): boolean {
 /** The touches of one session keep their order, on which the leader's timer depends. */
 export function putPackedTouches(writer: Writer, touches: readonly Touch[]): void {
   const count = touches.length;
-  const keys = new Float64Array(count);
-  for (let i = 0; i < count; i++) keys[i] = ((touches[i] as Touch).low >>> 0) * POSITIONS + i;
-  keys.sort();
-  const highs: number[] = [];
-  const generations: number[] = [];
-  const serials: number[] = [];
-  const windows: number[] = [];
+  const lows = new Array<number>(count);
+  const highs = new ColumnWriter(count);
+  const generations = new ColumnWriter(count);
+  const serials = new ColumnWriter(count);
+  const windows = new ColumnWriter(count);
+  for (let i = 0; i < count; i++) {
+    const { high, low, grant } = touches[i] as Touch;
+    lows[i] = low | 0;
+    highs.set(i, high | 0);
+    generations.set(i, (grant?.generation ?? NO_GRANT) | 0);
+    serials.set(i, grant?.serial ?? 0);
+    windows.set(i, Math.ceil(grant?.windowMs ?? 0) | 0);
+  }
+  const order = sortedPositions(lows);
   putCount(writer, count);
   let lastLow = 0;
   for (let i = 0; i < count; i++) {
-    const key = keys[i] as number;
-    const low = Math.floor(key / POSITIONS);
-    const { high, grant } = touches[key - low * POSITIONS] as Touch;
-    putCount(writer, low - lastLow);
+    const low = lows[order[i] as number] as number;
+    putCount(writer, (low - lastLow) >>> 0);
     lastLow = low;
-    highs.push(high | 0);
-    generations.push((grant?.generation ?? NO_GRANT) | 0);
-    serials.push(grant?.serial ?? 0);
-    windows.push(Math.ceil(grant?.windowMs ?? 0) | 0);
   }
-  for (const column of [highs, generations, serials, windows]) putColumn(writer, column);
+  for (const column of [highs, generations, serials, windows]) column.put(writer, order);
 }
 
 /** A touch takes at least a byte, and no column has more values than there are touches. */
@@ -77,34 +78,70 @@ export function takePackedTouches(reader: Reader): Touch[] {
   const serials = new ColumnReader(reader, count, SERIALS);
   const windows = new ColumnReader(reader, count, I32);
   const touches: Touch[] = [];
+  let grant: LeaseGrant = { generation: NO_GRANT, serial: 0, windowMs: 0 };
   for (let i = 0; i < count; i++) {
     const high = highs.next() | 0;
     const low = (lows[i] as number) | 0;
     const generation = generations.next() | 0;
-    const grant = { generation, serial: serials.next(), windowMs: windows.next() | 0 };
+    const serial = serials.next();
+    const windowMs = windows.next() | 0;
+    if (generation !== grant.generation || serial !== grant.serial || windowMs !== grant.windowMs)
+      grant = { generation, serial, windowMs };
     touches.push(generation === NO_GRANT ? { high, low } : { high, low, grant });
   }
   return touches;
 }
 
-function putColumn(writer: Writer, column: readonly number[]): void {
-  const values = distinctOf(column);
-  putCount(writer, values.length);
-  writer.f64(values[0] as number);
-  for (let i = 1; i < values.length; i++)
-    putCount(writer, (values[i] as number) - (values[i - 1] as number));
-  const width = indexBits(values.length);
-  if (width === 0) return;
-  let pending = 0;
-  let pendingBits = 0;
-  for (let i = 0; i < column.length; i++) {
-    pending |= indexOf(values, column[i] as number) << pendingBits;
-    for (pendingBits += width; pendingBits >= 8; pendingBits -= 8) {
-      writer.u8(pending & 0xff);
-      pending >>>= 8;
-    }
+/** Collects one field of the touches. */
+class ColumnWriter {
+  /** Numbers the distinct values as they appear. */
+  private readonly ids = new Map<number, number>();
+  private readonly count: number;
+  /** The id of each touch's value. Null while all are 0, as in most columns. */
+  private idsByPosition: number[] | null = null;
+  private lastValue = Number.NaN;
+  private lastId = 0;
+
+  constructor(count: number) {
+    this.count = count;
   }
-  if (pendingBits > 0) writer.u8(pending);
+
+  set(position: number, value: number): void {
+    if (value !== this.lastValue) this.lookUp(value);
+    if (this.idsByPosition !== null) this.idsByPosition[position] = this.lastId;
+  }
+
+  put(writer: Writer, order: readonly number[]): void {
+    const { ids, idsByPosition } = this;
+    const values = [...ids.keys()].sort((a, b) => a - b);
+    const indexes = new Array<number>(values.length);
+    putCount(writer, values.length);
+    for (const [index, value] of values.entries()) {
+      if (index === 0) writer.f64(value);
+      else putCount(writer, value - (values[index - 1] as number));
+      indexes[ids.get(value) as number] = index;
+    }
+    if (idsByPosition === null) return;
+    const width = indexBits(values.length);
+    let pending = 0;
+    let pendingBits = 0;
+    for (let i = 0; i < order.length; i++) {
+      pending |= (indexes[idsByPosition[order[i] as number] as number] as number) << pendingBits;
+      for (pendingBits += width; pendingBits >= 8; pendingBits -= 8) {
+        writer.u8(pending & 0xff);
+        pending >>>= 8;
+      }
+    }
+    if (pendingBits > 0) writer.u8(pending);
+  }
+
+  private lookUp(value: number): void {
+    const { ids } = this;
+    this.lastValue = value;
+    this.lastId = ids.get(value) ?? ids.size;
+    if (this.lastId === ids.size) ids.set(value, this.lastId);
+    if (this.lastId > 0) this.idsByPosition ??= new Array<number>(this.count).fill(0);
+  }
 }
 
 /** Yields a column's value for each touch in turn. The constructor moves `reader` past it. */
@@ -152,27 +189,31 @@ function takeRising(reader: Reader, first: number, count: number, below: number)
   return values;
 }
 
-/** In rising order. */
-function distinctOf(column: readonly number[]): number[] {
-  const distinct = new Set<number>();
-  let last = Number.NaN;
-  for (let i = 0; i < column.length; i++) {
-    // Most touches have the value of the one before, and a comparison is cheaper than a hash.
-    if (column[i] === last) continue;
-    last = column[i] as number;
-    distinct.add(last);
+/** A stable radix sort of unsigned keys. The built-in sort would cost more than all the rest. */
+function sortedPositions(keys: readonly number[]): number[] {
+  const count = keys.length;
+  let order = new Array<number>(count);
+  let next = new Array<number>(count);
+  let differingBits = 0;
+  for (let i = 0; i < count; i++) {
+    order[i] = i;
+    differingBits |= (keys[i] as number) ^ (keys[0] as number);
   }
-  return [...distinct].sort((a, b) => a - b);
-}
-
-function indexOf(rising: readonly number[], value: number): number {
-  let from = 0;
-  for (let to = rising.length - 1; from < to; ) {
-    const middle = (from + to) >>> 1;
-    if ((rising[middle] as number) < value) from = middle + 1;
-    else to = middle;
+  for (let shift = 0; shift < 32 && differingBits >>> shift !== 0; shift += 8) {
+    starts.fill(0);
+    for (let i = 0; i < count; i++) (starts[((keys[i] as number) >>> shift) & 0xff] as number)++;
+    for (let digit = 0, start = 0; digit < starts.length; digit++) {
+      const size = starts[digit] as number;
+      starts[digit] = start;
+      start += size;
+    }
+    for (let i = 0; i < count; i++) {
+      const position = order[i] as number;
+      next[(starts[((keys[position] as number) >>> shift) & 0xff] as number)++] = position;
+    }
+    [order, next] = [next, order];
   }
-  return from;
+  return order;
 }
 
 function indexBits(size: number): number {
