@@ -109,7 +109,8 @@ export const COMMANDS_PENDING_BYTES_MAX = 67_108_864;
 
 /**
  * Reads of one connection that wait for its own writes or for a barrier. If a write follows, they
- * all run at once, so their replies together must fit OUTPUT_MAX_BYTES.
+ * all run at once, so their replies together must fit OUTPUT_MAX_BYTES. For the same reason, a
+ * write waits for this many values of unknown size.
  */
 export const REQUESTS_DEFERRED_MAX = 64;
 /**

@@ -1,4 +1,5 @@
 import {
+  KEEPER_READ_BYTES_MAX,
   OUTPUT_HIGH_WATER_BYTES,
   OUTSTANDING_BYTES_MAX,
   OUTSTANDING_REQUESTS_MAX,
@@ -89,12 +90,31 @@ export function mustHoldOutput({ attachment, context, phase }: Caller): boolean 
 
 /**
  * Earlier reads must run before a write is applied, so they cannot pause once it is submitted. A
- * write therefore waits for reads that have paused for the client, and for barriers whose reads are
- * large enough to do so.
+ * write therefore waits for reads that have paused for the client, or may have to.
  */
-export function waitsForReads({ pending }: Caller, opcode: number): boolean {
+export function waitsForReads(caller: Caller, opcode: number): boolean {
+  const { pending } = caller;
+  if (pending.requests === 0 || operationOf(opcode).kind !== 'write') return false;
   const willPause = pending.barriers > 0 && pending.replyBytes > OUTPUT_HIGH_WATER_BYTES;
-  return (willPause || pending.isHeld) && operationOf(opcode).kind === 'write';
+  return willPause || pending.isHeld || mayOutgrowLimits(caller);
+}
+
+/**
+ * A server in an ensemble cannot know what the log holds ahead of a deferred read, so it assumes
+ * the largest values. A standalone server has those writes in memory, and already limits them.
+ */
+function mayOutgrowLimits({ pending, context }: Caller): boolean {
+  const { unknownValues } = pending;
+  if (unknownValues === 0 || context.replica.paxos.isAlone) return false;
+  if (unknownValues >= REQUESTS_DEFERRED_MAX) return true;
+  // With a raised `jute.maxbuffer`, the rules below would allow no pipeline of reads and writes.
+  if (pending.barriers === 0) return false;
+  const { limits, inFlight, pool } = context;
+  return (
+    pending.hasListing ||
+    unknownValues * limits.frameBytesMax >= KEEPER_READ_BYTES_MAX ||
+    inFlight.unknownValues * limits.frameBytesMax > pool.unreadBytesMax - pool.unreadBytes
+  );
 }
 
 /**

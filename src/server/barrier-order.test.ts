@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { REQUESTS_DEFERRED_MAX, SMALL_REQUESTS_DEFERRED_MAX } from '../base/limits.ts';
 import { Reader } from '../base/reader.ts';
 import { Err, Op, Xid } from '../protocol/constants.ts';
+import { encoded } from './keeper/keeper.test-helper.ts';
 import {
   connectRequest,
   createBody,
@@ -133,15 +134,101 @@ describe('deferred reads', () => {
     expect(connection.outstanding).toBe(1 + REQUESTS_DEFERRED_MAX);
   });
 
-  it('keep their connection if another session enlarges the value meanwhile', () => {
-    const { server, peer, other, connection } = serverWithBarriers();
+  it('keep their connection on a standalone server if the value grows meanwhile', () => {
+    const server = new TestServer({ frameBytesMax: 1_000_000 });
+    const [peer, other] = [server.client(), server.client()];
+    const [connection] = server.context.connections;
+    server.exchange(other, request(1, Op.create, createBody('/a', 'old')));
     peer.reading = false;
-    server.exchange(peer, sync(1), ...times(1_000, get));
     other.send(set(2, 'x'.repeat(900_000)));
-    server.exchange(peer, set(1_002, ''));
+    const elsewhere = (xid: number) => request(xid, Op.setData, setBody('/', ''));
+    server.exchange(peer, elsewhere(1), ...times(1_000, get), elsewhere(1_002));
     expect([connection.phase, connection.outstanding]).toEqual(['ready', 0]);
     expect(connection.unsentBytes).toBeGreaterThan(800_000_000);
     expect(server.context.pool.unreadBytes).toBeLessThan(2_000_000);
+  });
+});
+
+describe('reads whose values grow before they run', () => {
+  const LARGE = 'x'.repeat(990_000);
+  const getEach = (paths: string[]) =>
+    paths.map((path) => request(2, Op.getData, pathBody(path, false)));
+  const multiRead = (paths: string[]) => {
+    const reads = paths.map((path) => ({ type: Op.getData, request: { path, watch: false } }));
+    return [encoded(Op.multiRead, reads, 2)];
+  };
+
+  function serverWithValues(count: number) {
+    const scene = serverWithBarriers();
+    const { server, peer, other } = scene;
+    const paths = Array.from({ length: count }, (_, i) => `/v${i}`);
+    for (const path of paths) server.exchange(other, request(1, Op.create, createBody(path, '')));
+    server.exchange(peer, request(1, Op.getData, pathBody('/keeper/feature_flags', false)));
+    const grow = (): void => {
+      for (const path of paths)
+        server.exchange(other, request(1, Op.setData, setBody(path, LARGE)));
+    };
+    return { ...scene, paths, grow };
+  }
+
+  it.each([
+    ['140 reads and a write', 140, getEach, set(3, '')],
+    ["Keeper's multiRead and a write", 70, multiRead, set(3, '')],
+    ["Keeper's multiRead and a read", 70, multiRead, get(3)],
+  ])('are all answered: %s', (_, count, reads, last) => {
+    const { server, peer, paths, grow, answerOldest } = serverWithValues(count);
+    const frames = [sync(1), ...reads(paths), last];
+    server.exchange(peer, ...frames.slice(0, -1));
+    // A lagging server applies the large values only now, and its own write after them.
+    grow();
+    server.exchange(peer, last);
+    answerOldest();
+    const told = replies(peer).slice(1);
+    expect(told.map(({ err }) => err)).toEqual(frames.map(() => Err.ok));
+    expect(told.at(-1)?.xid).toBe(3);
+    const bytes = told.reduce((sum, { body }) => sum + body.length, 0);
+    expect(Math.floor(bytes / LARGE.length)).toBe(count);
+  });
+
+  const setTo = (path: string, version: number) =>
+    encoded(Op.setData, { path, data: new Uint8Array(1), version });
+  const readBack = (version: number) => (paths: string[]) =>
+    paths.flatMap((path) => [setTo(path, version), ...getEach([path])]);
+  const listing = () => [request(2, Op.getChildren, pathBody('/', false))];
+  const stats = (paths: string[]) =>
+    paths.map((path) => request(2, Op.exists, pathBody(path, false)));
+
+  it.each([
+    ['63 values behind a sync', true, sync(1), 63, getEach],
+    ['64 values behind a sync', false, sync(1), 64, getEach],
+    ['63 values behind a write', true, set(1, ''), 63, getEach],
+    ['64 values behind a write', false, set(1, ''), 64, getEach],
+    ['a multiRead of 64 values behind a write', false, set(1, ''), 64, multiRead],
+    ['a listing behind a sync', false, sync(1), 0, listing],
+    ['a listing behind a write', true, set(1, ''), 0, listing],
+    ['100 stats behind a sync', true, sync(1), 100, stats],
+    ['100 values that the connection has just set', true, set(1, ''), 100, readBack(-1)],
+    ['100 values that it has tried to set', false, set(1, ''), 100, readBack(7)],
+  ])('a write passes %s: %s', (_, passes, first, count, reads) => {
+    const { peer, paths, connection } = serverWithValues(count);
+    for (const frame of [first, ...reads(paths), set(3, '')]) peer.send(frame);
+    expect(connection.wait).toBe(passes ? null : 'earlier-requests');
+  });
+
+  it('a write passes fewer of them behind a sync if values may be larger', () => {
+    const { server, peer, paths, connection } = serverWithValues(8);
+    Object.assign(server.context.limits, { frameBytesMax: 10_000_000 });
+    server.exchange(peer, sync(1), ...getEach(paths), set(3, ''));
+    expect(connection.wait).toBe('earlier-requests');
+  });
+
+  it('the writes of all connections pass only as many as the server can hold', () => {
+    const { server, paths } = serverWithValues(60);
+    const peers = Array.from({ length: 6 }, () => server.client());
+    Object.assign(server.context.pool, { unreadBytesMax: 200_000_000 });
+    for (const peer of peers) peer.send(Buffer.concat([sync(1), ...getEach(paths), set(3, '')]));
+    const waits = [...server.context.connections].slice(-6).map(({ wait }) => wait);
+    expect(waits).toEqual([...Array(3).fill(null), ...Array(3).fill('earlier-requests')]);
   });
 });
 

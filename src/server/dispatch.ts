@@ -6,7 +6,7 @@ import { authorize } from './authorize.ts';
 import type { Caller } from './caller.ts';
 import { needsLeader, type OpcodeEntry, operationOf } from './opcodes.ts';
 import { elapsedMs, PendingKind } from './pending.ts';
-import { costOfRead } from './read-cost.ts';
+import { costOfRead, noteWrite } from './read-cost.ts';
 
 /**
  * Authorizes one request of an established session, then runs or defers it. The reader is at the
@@ -42,6 +42,7 @@ export function handleRequest(caller: Caller, reader: Reader): void {
   if (caller.readOnlySession !== null && needsLeader(operation)) {
     rejectReadOnly(caller, xid, opcode);
   } else if (operation.kind === 'write' || operation.kind === 'auth') {
+    if (caller.pending.requests > 0) noteWrite(caller, reader, opcode);
     operation.handler(caller, reader, xid, opcode);
   } else if (needsBarrier(caller, operation)) {
     caller.context.replica.requestBarrier(caller, caller.pending.pushed);
@@ -93,10 +94,10 @@ function mustWait(caller: Caller): boolean {
 
 /** An auth packet that arrives later must not change what the request may read. */
 function defer(caller: Caller, reader: Reader, from: number, kind: number): void {
-  const { replyBytes, isCostly } = costOfRead(caller, reader, caller.lastOpcode);
-  caller.pending.pushRequest(reader.bytes, from, reader.end, caller.nowMs * 1000, kind, replyBytes);
+  const cost = costOfRead(caller, reader, caller.lastOpcode);
+  caller.pending.pushRequest(reader.bytes, from, reader.end, caller.nowMs * 1000, kind, cost);
   caller.deferredIdentities.push(caller.identities);
-  if (isCostly) caller.pending.hasCostlyRead = true;
+  if (cost.isCostly) caller.pending.hasCostlyRead = true;
 }
 
 /** False for a ping that has had its reply. */

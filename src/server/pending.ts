@@ -11,11 +11,11 @@ export const PendingKind = {
   error: 3,
   /** Waits for a barrier or for a later write's turn in the log, and then becomes a `request`. */
   barrier: 4,
-  /** A large read that runs over several turns. No request follows it. */
+  /** A large read that runs over several turns. No write follows it, and no request is added. */
   running: 5,
 } as const;
 
-export const FIELDS = 6;
+export const FIELDS = 7;
 /** A larger buffer is freed once nothing is pending, so that idle connections stay small. */
 const KEPT_BYTES_MAX = 16_384;
 const NO_BYTES = new Uint8Array(0);
@@ -30,11 +30,25 @@ export function elapsedMs(nowMs: number, arrivedUs: number): number {
   return elapsedUs(nowMs, arrivedUs) / 1000;
 }
 
+/** What is known of the reply to a deferred request before it runs. */
+export interface ExpectedReply {
+  /** Its size in the current tree, without its header and stat. */
+  readonly replyBytes: number;
+  /** The values in it that other sessions may enlarge meanwhile. A listing counts as one. */
+  readonly unknownValues: number;
+  /** It has a listing, whose size `jute.maxbuffer` does not limit. */
+  readonly isListing: boolean;
+}
+
+export const EMPTY_REPLY: ExpectedReply = { replyBytes: 0, unknownValues: 0, isListing: false };
+
 /** The unanswered requests of all connections. Only numbers, so that counting is cheap. */
 export class InFlightRequests {
   requests = 0;
   /** Bytes of the large requests among them. */
   largeBytes = 0;
+  /** See `ExpectedReply`. */
+  unknownValues = 0;
 }
 
 /**
@@ -56,7 +70,12 @@ export class PendingRequests {
   largestWriteBytes = 0;
   /** Expected size of the replies to the requests that are executed later. */
   replyBytes = 0;
-  /** Those among them that wait for a barrier. */
+  /** See `ExpectedReply`. */
+  unknownValues = 0;
+  /** The entry with the id `afterSetId` follows a write that sets the data of the znode `setRow`. */
+  afterSetId = -1;
+  setRow = 0;
+  /** The deferred requests that wait for a barrier. */
   barriers = 0;
   /** Deferred requests all run in one turn, so none is read after a costly one until it has run. */
   hasCostlyRead = false;
@@ -67,6 +86,7 @@ export class PendingRequests {
   private bytesFrom = 0;
   private bytesTo = 0;
   private popped = 0;
+  private lastListingId = -1;
   /** For each large request: its sequence number on this connection, and its size. */
   private readonly large: number[] = [];
   private readonly inFlight: InFlightRequests;
@@ -79,6 +99,11 @@ export class PendingRequests {
   /** Bytes kept for later execution. */
   get byteCount(): number {
     return this.bytesTo - this.bytesFrom;
+  }
+
+  /** A deferred request has a listing. */
+  get hasListing(): boolean {
+    return this.lastListingId >= this.popped;
   }
 
   /** Kind of the oldest entry; 0 if there is none. */
@@ -116,7 +141,7 @@ export class PendingRequests {
   }
 
   push(kind: number, xid: number, detail: number, extra: number, writeBytes = 0): void {
-    if (CHECKS) check(this.kind !== PendingKind.running, 'no request follows a running read');
+    if (CHECKS) check(this.kind !== PendingKind.running, 'no request joins a running read');
     if (this.count * FIELDS === this.ring.length) this.grow();
     const at = this.wrap(this.head + this.count * FIELDS);
     this.ring[at] = kind;
@@ -145,22 +170,39 @@ export class PendingRequests {
     to: number,
     arrivedUs: number,
     kind: number = PendingKind.request,
-    replyBytes = 0,
+    { replyBytes, unknownValues, isListing }: ExpectedReply = EMPTY_REPLY,
   ): void {
     const length = to - from;
     if (this.bytesTo + length > this.bytes.length) this.makeRoom(length);
     copyBytes(source, from, to, this.bytes, this.bytesTo);
     this.push(kind, arrivedUs, this.bytesTo, this.bytesTo + length);
-    this.ring[this.wrap(this.head + (this.count - 1) * FIELDS) + 5] = replyBytes;
+    const at = this.wrap(this.head + (this.count - 1) * FIELDS);
+    this.ring[at + 5] = replyBytes;
+    this.ring[at + 6] = unknownValues;
     this.replyBytes += replyBytes;
+    this.unknownValues += unknownValues;
+    this.inFlight.unknownValues += unknownValues;
+    if (isListing) this.lastListingId = this.pushed - 1;
     this.bytesTo += length;
     this.requests++;
     if (kind === PendingKind.barrier) this.barriers++;
   }
 
+  /** The current request runs in slices. If it was deferred, it takes back its place. */
   pushRunning(): void {
-    this.push(PendingKind.running, 0, 0, 0);
     this.hasCostlyRead = true;
+    if (this.count === 0) {
+      this.push(PendingKind.running, 0, 0, 0);
+      return;
+    }
+    if (CHECKS) check(this.requests === this.count, 'no write follows a running read');
+    this.head = (this.head || this.ring.length) - FIELDS;
+    this.ring.fill(0, this.head, this.head + FIELDS);
+    this.ring[this.head] = PendingKind.running;
+    this.count++;
+    this.popped--;
+    this.inFlight.requests++;
+    this.account?.addPending(1, 0);
   }
 
   /** The entry now waits for its turn like any request. No effect if a write has released it. */
@@ -186,12 +228,15 @@ export class PendingRequests {
     if (this.kind === PendingKind.request) {
       this.bytesFrom = this.extra;
       this.replyBytes -= this.ring[this.head + 5] as number;
+      const unknownValues = this.ring[this.head + 6] as number;
+      this.unknownValues -= unknownValues;
+      this.inFlight.unknownValues -= unknownValues;
       this.requests--;
       if (this.requests === 0) {
         this.bytesFrom = this.bytesTo = 0;
         this.hasCostlyRead = false;
       }
-    } else if (this.kind === PendingKind.running) this.hasCostlyRead = false;
+    } else if (this.kind === PendingKind.running) this.hasCostlyRead = this.requests > 0;
     if (this.large.length > 0 && this.large[0] === this.popped) this.releaseLarge();
     const writeBytes = this.ring[this.head + 4] as number;
     this.writeBytes -= writeBytes;
@@ -208,9 +253,10 @@ export class PendingRequests {
   clear(): void {
     while (this.large.length > 0) this.releaseLarge();
     this.inFlight.requests -= this.count;
+    this.inFlight.unknownValues -= this.unknownValues;
     this.account?.addPending(-this.count, -this.writeBytes);
     this.popped += this.count;
-    this.writeBytes = this.largestWriteBytes = this.replyBytes = 0;
+    this.writeBytes = this.largestWriteBytes = this.replyBytes = this.unknownValues = 0;
     this.count = this.requests = this.barriers = 0;
     this.bytesFrom = this.bytesTo = 0;
   }

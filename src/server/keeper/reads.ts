@@ -4,6 +4,7 @@ import { Err, Op } from '../../protocol/constants.ts';
 import { writeMultiEnd } from '../../state/multi.ts';
 import type { State } from '../../state/state.ts';
 import type { Caller } from '../caller.ts';
+import { EMPTY_REPLY, type ExpectedReply } from '../pending.ts';
 import { decodeReads, type Read } from './read-request.ts';
 import { LOOKUP_COST_BYTES, ReadBatchExecutor } from './read-run.ts';
 import { KeeperSlicedRead } from './sliced-read.ts';
@@ -18,8 +19,8 @@ export function keeperRead(caller: Caller, reader: Reader, xid: number, opcode: 
   if (body === undefined) {
     const from = reader.at;
     const code = runAtOnce(caller, reader, opcode);
-    // A later request that is already in flight cannot wait for the slices.
-    if (code !== 'tooLarge' || caller.pending.count > 0) {
+    // A later write that is already in flight cannot wait for the slices.
+    if (code !== 'tooLarge' || caller.pending.count > caller.pending.requests) {
       caller.replies.end(xid, state.zxid, code === 'tooLarge' ? Err.marshallingError : code);
       return;
     }
@@ -56,17 +57,23 @@ function runAtOnce(caller: Caller, reader: Reader, opcode: number): number | 'to
 }
 
 /** Estimates the work of a read or multiRead in bytes, without moving the reader. */
-export function keeperReadCost(caller: Caller, reader: Reader, opcode: number): number {
+export function keeperReadCost(caller: Caller, reader: Reader, opcode: number): ExpectedReply {
   const { state, largeReads } = caller.context;
-  if (largeReads.bodyOf(caller) !== undefined) return Number.POSITIVE_INFINITY;
+  if (largeReads.bodyOf(caller) !== undefined)
+    return { ...EMPTY_REPLY, replyBytes: Number.POSITIVE_INFINITY };
   const from = reader.at;
   try {
-    let cost = 0;
-    for (const read of decodeReads(reader, opcode)) cost += costOf(state, read);
+    const cost = { ...EMPTY_REPLY };
+    for (const read of decodeReads(reader, opcode)) {
+      cost.replyBytes += costOf(state, read);
+      if (read.opcode === Op.exists) continue;
+      cost.unknownValues++;
+      cost.isListing ||= read.opcode !== Op.getData;
+    }
     return cost;
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
-    return 0;
+    return EMPTY_REPLY;
   } finally {
     reader.at = from;
   }
