@@ -322,6 +322,11 @@ export class Replica {
     return this.outbox.pendingBytes;
   }
 
+  /** The part of `pendingBytes` that has been sent towards the current leader. */
+  get forwardedBytes(): number {
+    return this.outbox.sentBytes;
+  }
+
   /** On the leader: commands of all replicas that have no slot yet, in bytes. */
   get waitingBytes(): number {
     return this.proposals.pendingBytes;

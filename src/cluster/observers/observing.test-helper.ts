@@ -117,6 +117,7 @@ export class TestObserver {
     onOtherLog: (slot) => this.told.push(`alone with slot ${slot}`),
   };
   hasDiskBacklog = false;
+  forwardedBytes = 0;
   leaderId: number | null = null;
 
   constructor(world: TestWorld, number: number, identity: number = number) {

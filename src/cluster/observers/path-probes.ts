@@ -6,7 +6,8 @@ export class PathProbes {
   /** The shortest round trip, and the number of answers, since `clear`. */
   ms: number = Number.POSITIVE_INFINITY;
   count = 0;
-  private lastNumber = 0;
+  /** The number of the latest request. Each is lower than the one before. */
+  lastNumber = 0;
   private readonly sentAtMs = new Map<number, number>();
 
   clear(): void {

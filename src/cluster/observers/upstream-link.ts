@@ -23,6 +23,8 @@ export interface UpstreamListener {
   onOutageEnded(link: UpstreamLink): void;
   onRelayEpoch(link: UpstreamLink): void;
   onReadIndex(link: UpstreamLink, number: number, slot: number): void;
+  /** A probe of the path has been answered. */
+  onProbe(link: UpstreamLink, number: number): void;
   /** Any frame that does not concern the link itself. */
   onNews(link: UpstreamLink, type: number, payload: Reader): void;
 }
@@ -34,6 +36,8 @@ export class UpstreamLink implements FrameHandler {
   readonly path: PathProbes = new PathProbes();
   /** An upper bound of the round trip to the member, once it has sent its welcome. */
   roundTripMs = 0;
+  /** The commands and entries that it has carried, behind which probes may have waited. */
+  loadBytes = 0;
   isOver = false;
   /** The member is silent, and only a raised limit keeps the link open. */
   isOverdue = false;
@@ -129,7 +133,7 @@ export class UpstreamLink implements FrameHandler {
     this.frames.end();
   }
 
-  /** Unsubscribes, because the entries arrive by gossip. */
+  /** Unsubscribes, because the entries arrive by gossip or would delay a probe. */
   rest(): void {
     this.isFed = false;
     this.frames?.begin(FrameType.pauseEntries);
@@ -147,6 +151,7 @@ export class UpstreamLink implements FrameHandler {
 
   forward({ number, commands }: Chunk): void {
     if (this.frames === null) return;
+    this.loadBytes += commands.at;
     const writer = this.frames.begin(FrameType.chunk);
     writer.f64(this.relayEpoch);
     writer.f64(number);
@@ -197,6 +202,7 @@ export class UpstreamLink implements FrameHandler {
         this.takeReadIndex(payload.f64(), payload.f64());
         return;
       default:
+        if (type === FrameType.entries) this.loadBytes += payload.remaining;
         this.listener?.onNews(this, type, payload);
     }
   }
@@ -214,6 +220,7 @@ export class UpstreamLink implements FrameHandler {
     }
     this.path.answered(number, this.io.nowMs());
     this.roundTripMs = Math.min(this.roundTripMs, this.path.ms);
+    this.listener?.onProbe(this, number);
   }
 
   private takeRelayEpoch(payload: Reader): void {

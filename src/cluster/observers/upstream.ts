@@ -101,6 +101,11 @@ export class Upstream implements PeerPort, UpstreamListener {
       random: options.random,
       voters: () => options.voters().filter(({ serverId }) => !this.isDoubted(serverId)),
       dialTrial: (member, attempt) => this.dial(member, attempt, null),
+      backlogBytes: () => this.replica?.forwardedBytes ?? 0,
+      onDrainEnded: () => {
+        this.catchUp();
+        this.replica?.turn.wake();
+      },
     });
     this.puller = new SlotPuller({
       clock: options.clock,
@@ -121,8 +126,8 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.stopChecks();
     this.stopRetry();
     this.puller.stop();
-    this.survey.restart();
     this.replica = null;
+    this.survey.restart();
     this.candidate?.close();
     this.current?.close();
     this.candidate = this.current = null;
@@ -152,12 +157,12 @@ export class Upstream implements PeerPort, UpstreamListener {
   catchUp(): void {
     const { current, replica } = this;
     if (current === null || replica === null || this.logSource.isUsed) return;
-    if (current.isFed || this.options.isFetching()) return;
+    if (current.isFed || this.options.isFetching() || this.survey.holdsEntries) return;
     current.follow(replica.paxos.decidedSlot);
   }
 
   takesCommands(): boolean {
-    return this.current?.frames?.takesCommands() ?? true;
+    return !this.survey.holdsCommands && (this.current?.frames?.takesCommands() ?? true);
   }
 
   forward(_to: number, _ballot: Ballot, chunk: Chunk): void {
@@ -240,6 +245,11 @@ export class Upstream implements PeerPort, UpstreamListener {
     if (link !== this.current || replica === null) return;
     replica.inbox.onReadIndex(number, slot);
     this.takeProgress(replica, slot, true);
+  }
+
+  onProbe(link: UpstreamLink, number: number): void {
+    const better = link === this.current ? this.survey.onProbe(link, number) : undefined;
+    if (better !== undefined) this.moveTo(better.member, better.attempt);
   }
 
   onNews(link: UpstreamLink, type: number, payload: Reader): void {

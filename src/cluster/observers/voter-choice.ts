@@ -1,5 +1,5 @@
 /** A smaller gain is not worth a move, however short the path is. */
-const GAIN_MS_MIN = 10;
+export const GAIN_MS_MIN = 10;
 const GAIN_SHARE_MIN = 0.2;
 
 /** The round trip from an observer to the leader through one voter. Infinite without an answer. */

@@ -25,7 +25,8 @@ export class Outbox {
   private chunkBytes = 0;
   /** How many of `chunks` have been handed out since the last `rewind`. */
   private sent = 0;
-  private sentBytes = 0;
+  /** The size of those chunks. */
+  sentBytes = 0;
   /** True while the next chunk waits for chunks in flight to be applied. */
   isHeldBack = false;
   /** The highest chunk number that may have been sent more than once. */
