@@ -160,6 +160,13 @@ export class PeerAdmission implements AdmissionGate {
     return this.select(leads)[0] ?? null;
   }
 
+  /** A peer that counts, and reports that it leads. */
+  get reportedLeader(): number | null {
+    const leads = ({ isCounted, report }: Caller) =>
+      isCounted === true && report?.isLeading === true;
+    return this.select(leads)[0] ?? null;
+  }
+
   /** The verified process of this server has decided entries that differ from those here. */
   noteConflict(id: number): void {
     const peer = this.callers.get(id);

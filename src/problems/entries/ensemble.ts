@@ -216,8 +216,9 @@ export const ELECTIONS: Entries = {
       'If a transfer keeps failing, fix what the field `error` names, on this server or on the sender.',
     ],
     causes:
-      'The server was stopped or partitioned, or cannot keep up with the writes. It receives a snapshot if its peers no longer have the log entries that it needs.',
+      'The server was stopped or partitioned, cannot keep up with the writes, or has just started and waits for a silent voter. It receives a snapshot if its peers no longer have the log entries that it needs.',
     logs: [
+      'waiting for silent peers: disconnecting clients so that they fail over',
       'receiving snapshot from peer',
       'failed to install snapshot from peer',
       'failed to send catch-up data to peer',

@@ -10,6 +10,7 @@ import type { Peer } from '../../io/network.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { State } from '../../state/state.ts';
 import type { Storage } from '../../storage/storage.ts';
+import type { StartWaitState } from '../roles/peering.ts';
 import type { StartOver } from '../startup/start-over.ts';
 
 /** What lineage needs of `MemberPeering`, which describes these members. */
@@ -17,6 +18,7 @@ export interface LineagePeering {
   readonly admissionStatus: AdmissionStatus;
   readonly knownAddresses: readonly string[];
   readonly hasQuorum: boolean;
+  readonly startWaitState: StartWaitState | null;
   isMember(serverId: number): boolean;
   others(): readonly PeerAddress[];
   configuredOthers(): readonly PeerAddress[];
@@ -57,13 +59,12 @@ export class LocalHistoryReporter {
 
   /** Call it regularly, and before the instance ends: an outage counts from the last call. */
   noteLeader(): void {
-    if (this.instance?.replica.hasLeader === true) this.leaderMs = this.clock.monotonicMs();
+    if (this.isLed) this.leaderMs = this.clock.monotonicMs();
   }
 
   describe(): Description {
     const { instance, position } = this;
-    const isLed = instance?.replica.hasLeader === true;
-    const leaderlessMs = isLed ? 0 : this.clock.monotonicMs() - this.leaderMs;
+    const leaderlessMs = this.isLed ? 0 : this.clock.monotonicMs() - this.leaderMs;
     const hasLeader = leaderlessMs < this.quorumLostMs;
     const paxos = instance?.replica.paxos;
     const state = instance?.replica.state ?? this.state;
@@ -78,6 +79,12 @@ export class LocalHistoryReporter {
       timeMs: state?.timeMs ?? 0,
       znodes: state?.tree.count ?? 0,
     };
+  }
+
+  private get isLed(): boolean {
+    if (this.instance === null) return false;
+    const { replica, peering } = this.instance;
+    return replica.hasLeader || peering?.startWaitState === 'hears-leader';
   }
 
   /** A standalone server is its own quorum, and so is rescued data that waits for its peers. */

@@ -13,6 +13,7 @@ import { REASONS } from '../../server/service/reasons.ts';
 import type { ReplicationFacts, ServiceState } from '../../server/service/state.ts';
 import type { DiskFaultPolicy } from '../disk/policy.ts';
 import { LagMonitor } from './lag-monitor.ts';
+import type { StartWaitState } from './peering.ts';
 
 /** As in ZooKeeper, a server looks for a leader for this long before it turns read-only. */
 const READ_ONLY_AFTER_MS = 2_000;
@@ -37,6 +38,8 @@ export interface AvailabilityOptions {
   readonly isContested?: () => boolean;
   /** See `Peering.isLeaderOverdue`. */
   readonly isLeaderOverdue?: () => boolean;
+  /** See `Peering.startWaitState`. */
+  readonly startWaitState?: () => StartWaitState | null;
   /** See `Peering.awaitsSnapshot`. */
   readonly awaitsSnapshot?: () => boolean;
   /** See `Peering.leaderDecidedSlot`. */
@@ -98,10 +101,11 @@ export class EnsembleAvailability implements Availability {
   get facts(): ReplicationFacts {
     const { ensemble, replica, disk } = this.options;
     const { paxos } = replica;
+    const willFollow = this.startWaitState === 'hears-leader';
     return {
       isVoter: isVoterIn(paxos.configuration, ensemble.serverId),
-      hasLeader: replica.hasLeader && !this.isStuckInElection,
-      hasLeadersLog: this.hasLeadersLog,
+      hasLeader: willFollow || (replica.hasLeader && !this.isStuckInElection),
+      hasLeadersLog: !willFollow && this.hasLeadersLog,
       lagMs: Math.round(replica.liveness.lag.lagMs),
       reachesLeader: !this.isLeaderUnreachable,
       isReadOnly: this.readOnly,
@@ -120,6 +124,10 @@ export class EnsembleAvailability implements Availability {
       isReadOnly: this.readOnly,
       syncLimitMs: this.options.ensemble.timeouts.syncLimitMs,
     };
+  }
+
+  private get startWaitState(): StartWaitState | null {
+    return this.options.startWaitState?.() ?? null;
   }
 
   private get isInContact(): boolean {
@@ -211,7 +219,11 @@ export class EnsembleAvailability implements Availability {
     // At every check, because each client has its own limit.
     if (isolation === null || drop('leaderless') === 0 || this.hasLoggedDrop) return;
     this.hasLoggedDrop = true;
-    const message = 'no leader: disconnecting clients so that they fail over';
+    // A client must not spend its session timeout here while other servers may serve it.
+    const message =
+      this.startWaitState === 'hears-leader'
+        ? 'waiting for silent peers: disconnecting clients so that they fail over'
+        : 'no leader: disconnecting clients so that they fail over';
     this.options.logger.info({ leaderlessMs: isolation.isolatedMs }, message);
   }
 
@@ -246,7 +258,8 @@ export class EnsembleAvailability implements Availability {
 
   private checkLeader(drop: Drop): void {
     const { clock, ensemble, tickTimeMs, logger, replica } = this.options;
-    if (replica.paxos.leaderId !== null) {
+    const { startWaitState } = this;
+    if (replica.paxos.leaderId !== null || startWaitState === 'hears-leader') {
       this.lostLeaderMs = null;
       if (!this.readOnly) return;
       this.readOnly = false;
@@ -255,7 +268,8 @@ export class EnsembleAvailability implements Availability {
       return;
     }
     const nowMs = clock.monotonicMs();
-    this.lostLeaderMs ??= nowMs;
+    if (this.lostLeaderMs === null || startWaitState === 'reaches-quorum')
+      this.lostLeaderMs = nowMs;
     if (!ensemble.readOnlyMode || this.readOnly) return;
     if (nowMs - this.lostLeaderMs < Math.max(READ_ONLY_AFTER_MS, tickTimeMs)) return;
     this.readOnly = true;

@@ -28,7 +28,7 @@ import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Membership } from '../../state/membership.ts';
 import type { LineageDriver } from '../lineage/lineage.ts';
-import type { PeeringOptions } from './peering.ts';
+import type { PeeringOptions, StartWaitState } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 
 const PROBE_INTERVAL_MS = 100;
@@ -112,6 +112,16 @@ export class MemberAdmission {
       serverAhead: election?.serverAhead ?? null,
       trustsLog: this.options.role.peerNotes.trustsLog,
     };
+  }
+
+  get startWaitState(): StartWaitState | null {
+    const replica = this.running?.replica;
+    if (replica === undefined || replica.paxos.leaderId !== null) return null;
+    const { role, canElect } = this.options;
+    const awaitsAnswers = this.election?.awaited != null && !role.startWait.isOver;
+    if (!this.abstains && !awaitsAnswers && !role.lineage.isLooking) return null;
+    if (this.gate.reportedLeader !== null) return 'hears-leader';
+    return canElect(replica) ? 'reaches-quorum' : null;
   }
 
   start(replica: Replica, config: ServerConfig): void {
@@ -293,6 +303,7 @@ export class MemberAdmission {
     void this.rereadFiles(replica);
     const leader = this.gate.conflictingLeader;
     if (leader === null || replica.hasLeader || canElect(replica) || !mayRestart()) return;
+    if (this.startWaitState !== null) return;
     const { decidedSlot } = replica.paxos;
     const cause = {
       reason: CONFLICTING,

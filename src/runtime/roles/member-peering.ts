@@ -22,7 +22,7 @@ import { MemberAdmission } from './member-admission.ts';
 import { MemberCatchUp } from './member-catch-up.ts';
 import { MemberLeadership } from './member-leadership.ts';
 import { NoLeaderReporter } from './no-leader-reporter.ts';
-import type { Peering } from './peering.ts';
+import type { Peering, StartWaitState } from './peering.ts';
 import { SlownessMonitor } from './slowness.ts';
 import { UnsteadyFollowerDetector } from './unsteady-followers.ts';
 
@@ -123,6 +123,10 @@ export class MemberPeering implements Peering {
 
   get isLeaderOverdue(): boolean {
     return this.replica?.paxos.isOverdue === true;
+  }
+
+  get startWaitState(): StartWaitState | null {
+    return this.admission.startWaitState;
   }
 
   get awaitsSnapshot(): boolean {

@@ -4,6 +4,7 @@ import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { KnownPeers, MemberPeeringOptions } from './known-peers.ts';
+import type { StartWaitState } from './peering.ts';
 import { rejectedCredentials } from './rejected-credentials.ts';
 
 /** An election takes about one check. After this many without a leader, an operator must act. */
@@ -11,6 +12,7 @@ const CHECKS_BEFORE_WARNING = 10;
 
 interface ReportedPeering {
   readonly known: KnownPeers;
+  readonly startWaitState: StartWaitState | null;
   isConnected(serverId: number): boolean;
   isMember(serverId: number): boolean;
 }
@@ -29,7 +31,8 @@ export class NoLeaderReporter {
 
   /** While there is no leader, logs the unreachable voters and the addresses that were tried. */
   logUnreachableVoters(replica: Replica): void {
-    this.checksWithoutLeader = replica.hasLeader ? 0 : this.checksWithoutLeader + 1;
+    const lacksLeader = !replica.hasLeader && this.peering.startWaitState === null;
+    this.checksWithoutLeader = lacksLeader ? this.checksWithoutLeader + 1 : 0;
     const { diagnosis } = this;
     const isNew = diagnosis?.cause !== this.loggedCause;
     this.loggedCause = diagnosis?.cause ?? '';

@@ -35,6 +35,12 @@ export interface PeeringOptions {
 }
 
 /**
+ * Only the wait for silent peers keeps a starting member from having a leader: it hears one that it
+ * may not follow yet, or reaches a quorum with which it may not elect one yet.
+ */
+export type StartWaitState = 'hears-leader' | 'reaches-quorum';
+
+/**
  * The connections of one replica instance to its peers: what members and dynamic observers have in
  * common. `MemberPeering` adds what only a member does. A standalone server has no peering.
  */
@@ -47,6 +53,8 @@ export interface Peering {
   readonly reachesLeader: boolean;
   /** The leader or its quorum is silent, and only a raised timeout keeps this server waiting. */
   readonly isLeaderOverdue: boolean;
+  /** Null at any other time, and absent on a dynamic observer. */
+  readonly startWaitState?: StartWaitState | null;
   /** A peer is sending a snapshot, without which this server cannot apply later entries. */
   readonly awaitsSnapshot: boolean;
   /** How far the leader is known to have decided, which may be beyond this log; 0 if unknown. */

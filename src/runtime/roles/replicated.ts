@@ -98,6 +98,7 @@ export abstract class ReplicatedRole {
       reachesLeader,
       isContested: () => this.lineage?.refusesClients === true,
       isLeaderOverdue: () => peering.isLeaderOverdue,
+      startWaitState: () => peering.startWaitState ?? null,
       awaitsSnapshot: () => peering.awaitsSnapshot,
       leaderDecidedSlot: () => peering.leaderDecidedSlot,
     });
