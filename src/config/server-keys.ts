@@ -81,10 +81,9 @@ export interface ServerKeys {
    */
   readonly 'fsync.warningthresholdms'?: number;
   /**
-   * Maximum log growth between snapshots. Quoll takes a snapshot after 64 MiB of log or a twelfth
-   * of the tree size, whichever is larger, to keep restarts short and snapshot overhead low. The
-   * interval is up to four times as long if znodes and writes average 8 KiB or more. A smaller
-   * value makes snapshots more frequent. Default: 4194304.
+   * Maximum log growth between snapshots. Quoll takes a snapshot earlier if replaying the log would
+   * make a restart slow, but normally not before 64 MiB. A smaller value makes snapshots more
+   * frequent. Default: 4194304.
    */
   readonly snapSizeLimitInKb?: number;
   /**

@@ -12,6 +12,7 @@ import { decodeHardState, type HardState, stateIn } from '../paxos/hard-state.ts
 import { Quorums } from '../paxos/quorum.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
 import { replay } from '../replica/replay.ts';
+import { type SnapshotBase, snapshotBaseOf } from '../replica/restart-cost.ts';
 import { State } from '../state/state.ts';
 import { GENESIS_HASH } from '../storage/record.ts';
 import type { Storage } from '../storage/storage.ts';
@@ -28,6 +29,8 @@ export interface Recovered {
   /** The log after that, which is not known to be decided yet. */
   readonly undecided: readonly Entry[];
   readonly snapshotSlot: number;
+  /** The state before the replay. */
+  readonly snapshotBase: SnapshotBase;
   /** The ballots of the replayed entries, and the leaders' first entries among them. */
   readonly ballots: readonly BallotRange[];
   readonly openings: readonly Anchor[];
@@ -94,6 +97,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
   if (base === null) options.prepare?.(state);
   const loadedMs = clock.monotonicMs();
   const start = { slot: base?.slot ?? 0, hash: base?.hash ?? GENESIS_HASH };
+  const snapshotBase = snapshotBaseOf(state, start.slot);
   options.hooks?.onRecovering(start.slot, start.hash);
   const history =
     options.history === undefined ? null : new ChangeBuffer(state, options.history.bytes);
@@ -110,6 +114,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     hardState: withLatest(hardStateOf(options), state),
     ...log,
     snapshotSlot: start.slot,
+    snapshotBase,
     loadMs: loadedMs - startedMs,
     replayMs: clock.monotonicMs() - loadedMs,
   };

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { silentLogger } from '../io/logger.ts';
 import { SimClock } from '../io/memory/clock.ts';
 import type { State } from '../state/state.ts';
+import { snapshotBaseOf } from './restart-cost.ts';
 import { type SnapshotSource, Snapshotter } from './snapshotter.ts';
 
 const MB = 1_000_000;
@@ -9,7 +10,7 @@ const SLICE = new Uint8Array(MB);
 const hash = new Uint8Array(32);
 
 /** A state of `stateMb` on a disk that takes `msPerMb` of simulated time. */
-function setUp({ stateMb = 2000, msPerMb = 4, logMb = 100, verifyMs = 0 } = {}) {
+function setUp({ stateMb = 2000, msPerMb = 4, logMb = 150, verifyMs = 0 } = {}) {
   const clock = new SimClock();
   const seen = { begun: 0, ended: 0, backlogs: 0, slots: [] as number[] };
   const beginSnapshot = () => {
@@ -32,17 +33,15 @@ function setUp({ stateMb = 2000, msPerMb = 4, logMb = 100, verifyMs = 0 } = {}) 
       seen.slots.push(slot);
     },
   };
+  const tree = { count: stateMb * 5_000 };
+  const state = { slot: 9, operations: 0, bytesUsed: stateMb * MB, tree, beginSnapshot };
   const snapshotter = new Snapshotter({
-    state: {
-      bytesUsed: stateMb * MB,
-      tree: { count: stateMb * 5_000 },
-      beginSnapshot,
-    } as unknown as State,
+    state: state as unknown as State,
     storage,
     clock,
     logger: silentLogger,
-    logBytesMax: 4000 * MB,
-    snapshotSlot: 0,
+    logBytesMax: 200 * MB,
+    base: snapshotBaseOf(state as unknown as State, 0),
     onFatal: (error) => expect.fail(error.message),
     onBacklog: () => seen.backlogs++,
   });
@@ -91,12 +90,12 @@ test('a completed repair does not delay a later shutdown', async () => {
   expect(await shutDown()).toBe(0);
 });
 
-test('a snapshot follows a twelfth of the state in log, and reports what was logged meanwhile', async () => {
-  const { snapshotter, storage, seen } = setUp({ stateMb: 1200, logMb: 99 });
+test('a snapshot follows an interval of log, and reports if another was logged meanwhile', async () => {
+  const { snapshotter, storage, seen } = setUp({ stateMb: 1200, logMb: 199 });
   snapshotter.applied(1, hash);
   storage.bytesSinceSnapshot += MB;
   snapshotter.applied(2, hash);
-  storage.bytesSinceSnapshot += 100 * MB;
+  storage.bytesSinceSnapshot += 200 * MB;
   await snapshotter.settled();
   expect(seen).toMatchObject({ slots: [2], backlogs: 1 });
 });

@@ -4,6 +4,7 @@ import { silentLogger } from '../io/logger.ts';
 import { SimClock } from '../io/memory/clock.ts';
 import { SnapshotAbandonedError } from '../state/snapshot.ts';
 import { State } from '../state/state.ts';
+import { snapshotBaseOf } from './restart-cost.ts';
 import { Snapshotter } from './snapshotter.ts';
 
 /** A store that fails on demand, and otherwise reads the snapshot to its end. */
@@ -28,13 +29,14 @@ function setUp(): { store: Store; clock: SimClock; snapshotter: Snapshotter; fat
   const store = new Store();
   const clock = new SimClock();
   const fatal: Error[] = [];
+  const state = new State({ seed: [1, 2] });
   const snapshotter = new Snapshotter({
-    state: new State({ seed: [1, 2] }),
+    state,
     storage: store,
     logger: silentLogger,
     clock,
     logBytesMax: 100,
-    snapshotSlot: 0,
+    base: snapshotBaseOf(state, 0),
     onFatal: (error) => fatal.push(error),
   });
   return { store, clock, snapshotter, fatal };
@@ -61,13 +63,14 @@ it('a snapshot of a state that is ahead of the log is written only after the log
   const stored = new Promise<void>((resolve) => {
     reachSlot = resolve;
   });
+  const state = new State({ seed: [1, 2] });
   const snapshotter = new Snapshotter({
-    state: new State({ seed: [1, 2] }),
+    state,
     storage: store,
     logger: silentLogger,
     clock: new SimClock(),
     logBytesMax: 100,
-    snapshotSlot: 0,
+    base: snapshotBaseOf(state, 0),
     onFatal: () => {},
     whenStored: () => stored,
   });
@@ -94,35 +97,6 @@ describe('snapshots', () => {
     await snapshotter.finish(() => ({ slot: 3, hash: HASH }));
     expect(store.slots).toEqual([2, 3]);
   });
-
-  it.each([
-    { znodes: 1_000, writeBytes: 100_000, mebibytes: 256 },
-    { znodes: 1_000, writeBytes: 200, mebibytes: 64 },
-    { znodes: 500_000, writeBytes: 100_000, mebibytes: 64 },
-  ])(
-    'of 100 MB in $znodes znodes follow $mebibytes MiB of $writeBytes-byte writes',
-    async (one) => {
-      const storage = new Store();
-      const beginSnapshot = () => new State({ seed: [1, 2] }).beginSnapshot();
-      const state = { zxid: 0, bytesUsed: 100e6, tree: { count: one.znodes }, beginSnapshot };
-      const snapshotter = new Snapshotter({
-        state: state as unknown as State,
-        storage,
-        logger: silentLogger,
-        clock: new SimClock(),
-        logBytesMax: 2 ** 32,
-        snapshotSlot: 0,
-        onFatal: () => {},
-      });
-      for (let slot = 1; slot <= 300; slot++) {
-        storage.bytesSinceSnapshot = slot * 2 ** 20;
-        state.zxid = Math.round(storage.bytesSinceSnapshot / one.writeBytes);
-        snapshotter.applied(slot, HASH);
-      }
-      await snapshotter.settled();
-      expect(storage.slots).toEqual([one.mebibytes]);
-    },
-  );
 
   it('are written at the next slot on request, then at the usual interval', async () => {
     const { store, snapshotter } = setUp();

@@ -6,6 +6,7 @@ import type { Logger } from '../io/logger.ts';
 import { SnapshotAbandonedError, type StateSnapshot } from '../state/snapshot.ts';
 import type { State } from '../state/state.ts';
 import { SnapshotDeadline } from './snapshot-deadline.ts';
+import { SnapshotInterval, type SnapshotIntervalOptions } from './snapshot-interval.ts';
 
 /** The log position of a snapshot. */
 export interface SnapshotPoint {
@@ -30,18 +31,11 @@ export interface SnapshotStore {
   writeSnapshot(point: SnapshotPoint, source: SnapshotSource): Promise<unknown>;
 }
 
-/** Replayed in about half a second. */
-const LOG_BYTES_MIN = 67_108_864;
 /**
  * The delay before a requested snapshot is retried after a full disk. Each attempt uses all free
  * space, including the reserve, and a peer may request one ten times a second.
  */
 const REST_MS = 30_000;
-/** A byte of log takes about as long to replay as this many bytes of state take to load. */
-const REPLAY_COST = 12;
-/** Per byte, values of this size replay several times faster than small ones. */
-const LARGE_VALUE_BYTES = 8_192;
-const LARGE_VALUE_SPEEDUP = 4;
 /** A smaller state always gets its last snapshot: any working disk writes it quickly. */
 const LARGE_STATE_BYTES = 33_554_432;
 /** The rest of a state's memory, such as the path index, is not written. */
@@ -50,12 +44,26 @@ const WRITTEN_SHARE = 0.85;
 /** A smaller snapshot is not worth replacing only because the state has shrunk. */
 const SHRUNK_BYTES_MIN = 8_388_608;
 
+export interface SnapshotterOptions extends SnapshotIntervalOptions {
+  readonly storage: SnapshotStore;
+  readonly logger: Logger;
+  readonly clock: Clock;
+  /** The disk can no longer be trusted: the process has to stop and recover. */
+  readonly onFatal: (error: Error) => void;
+  /** So much was logged during a snapshot that the next is due, even if no slot follows. */
+  readonly onBacklog?: () => void;
+  /** See `StalledDiskRunAhead.whenStored`. Absent: the state is never ahead of the log. */
+  readonly whenStored?: (slot: number) => Promise<void> | null;
+  /** Saves what must outlast the log, which is trimmed after the snapshot. */
+  readonly beforeWrite?: () => Promise<void> | null;
+}
+
 /** Ends the writing of a snapshot that has been cancelled. */
 class SnapshotCancelledError extends Error {}
 
 /**
- * Decides when to write a snapshot: after enough log bytes, and at shutdown. One is written at a
- * time. Commands continue meanwhile, and the snapshot stays consistent with its slot.
+ * Decides when to write a snapshot: after each interval, on request and at shutdown. One is written
+ * at a time. Commands continue meanwhile, and the snapshot stays consistent with its slot.
  */
 export class Snapshotter {
   private readonly state: State;
@@ -66,9 +74,7 @@ export class Snapshotter {
   private readonly onBacklog: (() => void) | undefined;
   private readonly whenStored: (slot: number) => Promise<void> | null;
   private readonly beforeWrite: () => Promise<void> | null;
-  private readonly logBytesMax: number;
-  /** Log bytes at the last failure: the next try comes after as much log again. */
-  private failedAtBytes = 0;
+  private readonly interval: SnapshotInterval;
   /** Whether a snapshot has been requested, however little the log has grown. */
   private isWanted = false;
   /** Repairs requested, and how many of them a completed snapshot has covered. */
@@ -79,9 +85,7 @@ export class Snapshotter {
   private isCancelled = false;
   private retryAtMs = Number.NEGATIVE_INFINITY;
   private running: Promise<void> | null = null;
-  private snapshotSlot: number;
-  private snapshotZxid: number;
-  /** The state's size when the last snapshot began, or at startup. */
+  /** The state's size when the last snapshot began. */
   private snapshotStateBytes: number;
   /** True from a failed snapshot until one succeeds. */
   isFailing = false;
@@ -89,32 +93,13 @@ export class Snapshotter {
   failed = 0;
   readonly tookMs: Summary = new Summary();
 
-  constructor(options: {
-    state: State;
-    storage: SnapshotStore;
-    logger: Logger;
-    clock: Clock;
-    /** A snapshot follows after this many bytes of log at the latest. */
-    logBytesMax: number;
-    /** Slot of the newest snapshot; 0 if there is none. */
-    snapshotSlot: number;
-    /** The disk can no longer be trusted: the process has to stop and recover. */
-    onFatal: (error: Error) => void;
-    /** So much was logged during a snapshot that the next may be due, even if no slot follows. */
-    onBacklog?: () => void;
-    /** See `StalledDiskRunAhead.whenStored`. Absent: the state is never ahead of the log. */
-    whenStored?: (slot: number) => Promise<void> | null;
-    /** Saves what must outlast the log, which is trimmed after the snapshot. */
-    beforeWrite?: () => Promise<void> | null;
-  }) {
+  constructor(options: SnapshotterOptions) {
     this.state = options.state;
     this.storage = options.storage;
     this.logger = options.logger;
     this.clock = options.clock;
-    this.logBytesMax = options.logBytesMax;
-    this.snapshotSlot = options.snapshotSlot;
-    this.snapshotZxid = options.state.zxid;
-    this.snapshotStateBytes = options.snapshotSlot === 0 ? 0 : options.state.bytesUsed;
+    this.interval = new SnapshotInterval(options);
+    this.snapshotStateBytes = options.base.stateBytes;
     this.onFatal = options.onFatal;
     this.onBacklog = options.onBacklog;
     this.whenStored = options.whenStored ?? (() => null);
@@ -130,8 +115,7 @@ export class Snapshotter {
     this.isWanted = false;
     this.running = this.write(slot, hash, isWanted).finally(() => {
       this.running = null;
-      if (this.snapshotSlot === slot && this.storage.bytesSinceSnapshot >= LOG_BYTES_MIN)
-        this.onBacklog?.();
+      if (this.interval.slot === slot && this.isIntervalOver(this.state.slot)) this.onBacklog?.();
     });
   }
 
@@ -179,8 +163,9 @@ export class Snapshotter {
   async finish(now: () => { slot: number; hash: Uint8Array } | null): Promise<void> {
     while (this.running !== null) await this.running;
     const point = now();
-    if (point === null || (point.slot <= this.snapshotSlot && !this.owesRepair)) return;
-    if (this.isOptional && (this.isCancelled || this.isReplayShort)) return;
+    if (point === null || (point.slot <= this.interval.slot && !this.owesRepair)) return;
+    const isReplayShort = this.interval.isReplayShort(point.slot, this.storage.bytesSinceSnapshot);
+    if (this.isOptional && (this.isCancelled || isReplayShort)) return;
     this.running = this.write(point.slot, point.hash).finally(() => {
       this.running = null;
     });
@@ -191,40 +176,14 @@ export class Snapshotter {
     return !this.owesRepair && this.state.bytesUsed >= LARGE_STATE_BYTES;
   }
 
-  /** Replay would add less than a tenth to the next start, far less than a snapshot takes. */
-  private get isReplayShort(): boolean {
-    return this.storage.bytesSinceSnapshot * REPLAY_COST < this.state.bytesUsed / 10;
-  }
-
   private isDue(slot: number): boolean {
-    const stateBytes = this.state.bytesUsed;
-    const isNew = slot > this.snapshotSlot;
-    const isEarly = this.isWanted || (isNew && this.storage.isSnapshotDue(stateBytes));
-    if (isEarly && this.clock.monotonicMs() >= this.retryAtMs) return true;
-    const bytes = this.storage.bytesSinceSnapshot;
-    const limit = this.logBytesLimit(stateBytes);
-    return isNew && bytes >= limit && bytes - this.failedAtBytes >= limit;
+    const isNew = slot > this.interval.slot;
+    const isEarly = this.isWanted || (isNew && this.storage.isSnapshotDue(this.state.bytesUsed));
+    return (isEarly && this.clock.monotonicMs() >= this.retryAtMs) || this.isIntervalOver(slot);
   }
 
-  /**
-   * As much log as replays in the time that the snapshot takes to load: a large state may stop
-   * without a last snapshot. The fixed minimum keeps a small tree from being written constantly.
-   */
-  private logBytesLimit(stateBytes: number): number {
-    const usual = Math.max(LOG_BYTES_MIN, stateBytes / REPLAY_COST);
-    const longer = this.hasLargeValues(stateBytes)
-      ? LARGE_VALUE_SPEEDUP * Math.min(usual, stateBytes)
-      : 0;
-    return Math.min(this.logBytesMax, Math.max(usual, longer));
-  }
-
-  /** The log alone does not tell, since a long command may be a multi of many small writes. */
-  private hasLargeValues(stateBytes: number): boolean {
-    const { zxid, tree } = this.state;
-    return (
-      stateBytes >= LARGE_VALUE_BYTES * tree.count &&
-      this.storage.bytesSinceSnapshot >= LARGE_VALUE_BYTES * (zxid - this.snapshotZxid)
-    );
+  private isIntervalOver(slot: number): boolean {
+    return slot > this.interval.slot && this.interval.isDue(slot, this.storage.bytesSinceSnapshot);
   }
 
   private sourceOf(snapshot: StateSnapshot): SnapshotSource {
@@ -250,7 +209,7 @@ export class Snapshotter {
     const startedMs = this.clock.monotonicMs();
     const { repairs } = this;
     const { zxid } = this.state;
-    this.snapshotZxid = zxid;
+    const startNextInterval = this.interval.begin(slot, this.storage.bytesSinceSnapshot);
     this.snapshotStateBytes = this.state.bytesUsed;
     const snapshot = this.state.beginSnapshot();
     try {
@@ -261,8 +220,7 @@ export class Snapshotter {
       if (saved !== null) await saved;
       await this.storage.writeSnapshot({ slot, hash, zxid }, this.sourceOf(snapshot));
       this.repaired = repairs;
-      this.snapshotSlot = slot;
-      this.failedAtBytes = 0;
+      startNextInterval();
       this.isFailing = false;
       const tookMs = this.clock.monotonicMs() - startedMs;
       this.tookMs.record(tookMs);
@@ -284,7 +242,7 @@ export class Snapshotter {
       }
       this.failed++;
       this.isFailing = true;
-      this.failedAtBytes = this.storage.bytesSinceSnapshot;
+      this.interval.postpone(this.state.slot, this.storage.bytesSinceSnapshot);
       if (isDiskError(error, 'ENOSPC')) {
         this.isWanted ||= isWanted;
         this.retryAtMs = this.clock.monotonicMs() + REST_MS;

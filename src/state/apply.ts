@@ -65,6 +65,8 @@ export function applyCommand(c: ApplyContext, command: Reader): ApplyOutcome {
     default:
       throw new AssertionError(`unknown command kind ${c.header.kind}`);
   }
+  const { outcome } = c;
+  c.operations += 1 + (outcome.closedSession ? outcome.changes.count : outcome.visitedZnodes);
   c.tree.settle();
   c.snapshot?.limitMemory();
   return c.outcome;

@@ -52,6 +52,8 @@ export class ApplyContext {
   /** The last zxid applied. */
   zxid = 0;
   timeMs = 0;
+  /** See `State.operations`. */
+  operations = 0;
   /** The command being applied. */
   bytes: Uint8Array = new Uint8Array(0);
   view: DataView = new DataView(new ArrayBuffer(0));

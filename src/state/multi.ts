@@ -62,6 +62,7 @@ function executeAll(c: ApplyContext, body: Reader): number {
   const { level } = c.ensemble;
   try {
     for (c.multiIndex = 0; request.decodeOfMulti(body, level); c.multiIndex++) {
+      c.operations++;
       writeMultiHeader(outcome.body, resultType(request.opcode), Err.ok);
       const error = execute(c);
       if (error !== Err.ok) {

@@ -76,6 +76,15 @@ export class State {
     this.context.timeMs = timeMs;
   }
 
+  /**
+   * The work of this object since it was created or loaded: one for each command, operation of a
+   * multi, ephemeral of a closed session, and znode that a write to a subtree visited. It is not
+   * replicated, and only estimates how long a replay would take.
+   */
+  get operations(): number {
+    return this.context.operations;
+  }
+
   /** Null before genesis, and on a standalone server. */
   get membership(): Membership | null {
     return this.context.ensemble.membership;

@@ -4,6 +4,7 @@ import { LOG_BODY_BYTES_MAX } from '../base/limits.ts';
 import { DecodeError } from '../base/reader.ts';
 import { SimDisk } from '../io/memory/disk.ts';
 import { checkStorage } from './check.ts';
+import { RECORD_HEADER_BYTES } from './record.ts';
 import {
   append,
   chain,
@@ -238,8 +239,7 @@ describe('snapshots', () => {
     expect(again.snapshotSlot).toBe(2);
     expect(Buffer.compare(again.snapshotBytes, body(700_000, 9))).toBe(0);
     expect(again.entries.map((entry) => entry.slot)).toEqual([3]);
-    expect(again.storage.bytesSinceSnapshot).toBeGreaterThanOrEqual(30);
-    expect(again.storage.bytesSinceSnapshot).toBeLessThan(1000);
+    expect(again.storage.bytesSinceSnapshot).toBe(RECORD_HEADER_BYTES + 30);
   });
 
   test('are purged beyond the number to keep, with the log before the oldest kept', async () => {

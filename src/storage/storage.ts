@@ -13,6 +13,7 @@ import { LogOpener, resetLog } from './log-opening.ts';
 import type { LogPlace } from './log-reading.ts';
 import { type DirectoryIds, MissingFileRestorer } from './needed-files.ts';
 import type { StorageParts } from './parts.ts';
+import { RECORD_HEADER_BYTES } from './record.ts';
 import { DiskSpaceReserve } from './reserve.ts';
 import { Retention, type SpaceWatcher } from './retention.ts';
 import { Scrubber } from './scrubber.ts';
@@ -328,7 +329,8 @@ export class Storage {
     try {
       for (; step.done !== true; step = await this.nextOf(entries)) {
         this.decidedSlot = Math.max(this.decidedSlot, opener.decidedSlot);
-        for (const entry of step.value) this.bytesAtSnapshot -= entry.body.length;
+        for (const { body } of step.value)
+          this.bytesAtSnapshot -= RECORD_HEADER_BYTES + body.length;
         yield step.value;
       }
     } finally {

@@ -93,15 +93,16 @@ export class ReplicaInstance {
   constructor(options: ReplicaInstanceOptions) {
     this.options = options;
     const { config, io, storage, recovered, role, status } = options;
-    const { state, snapshotSlot } = recovered;
+    const { state, snapshotBase: base } = recovered;
     const { clock, logger } = io;
     this.lastSlot = recovered.applied.slot;
     this.lastHash = recovered.applied.hash;
     const logBytesMax = config.snapSizeLimitBytes;
     const onFatal = (error: Error): void => this.fail(error);
-    const snapshots = { state, storage, logger, clock, logBytesMax, snapshotSlot, onFatal };
+    const snapshots = { state, storage, logger, clock, logBytesMax, base, onFatal };
     this.snapshotter = new Snapshotter({
       ...snapshots,
+      serverId: role.isReplicated ? role.serverId : undefined,
       onBacklog: () => this.snapshotIfDue(),
       whenStored: (slot) => this.replica.runAhead.whenStored(slot),
       beforeWrite: () => this.historyBudget.discard().then(() => this.member?.beforeSnapshot()),

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
+import { snapshotBaseOf } from '../../replica/restart-cost.ts';
 import { Snapshotter } from '../../replica/snapshotter.ts';
 import { State } from '../../state/state.ts';
 import { TreeShrinkScheduler } from './shrinking.ts';
@@ -24,7 +25,7 @@ function afterDeletion() {
     logger,
     clock,
     logBytesMax: MIB,
-    snapshotSlot: 1,
+    base: snapshotBaseOf(state, 1),
     onFatal: () => {},
     storage: {
       bytesSinceSnapshot: 0,
