@@ -43,6 +43,16 @@ export function threadsCpuMs(pid) {
   return nanoseconds / 1e6;
 }
 
+/** How long the main thread has been ready to run while other threads had the cores. */
+export function runQueueMs(pid) {
+  return Number(readFileSync(`/proc/${pid}/schedstat`, 'latin1').split(' ')[1]) / 1e6;
+}
+
+/** The bytes that a process has passed to system calls that write, to files and sockets alike. */
+export function bytesPassedToWrite(pid) {
+  return Number(/^wchar: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))[1]);
+}
+
 function statusBytes(pid, field) {
   const status = readFileSync(`/proc/${pid}/status`, 'latin1');
   const line = new RegExp(`^${field}:\\s+(\\d+) kB$`, 'm').exec(status);

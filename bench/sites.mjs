@@ -7,6 +7,7 @@ import '../test/lib/faults/private-network.mjs';
 import { parseArgs } from 'node:util';
 import { projectRoot } from '../test/lib/builds.mjs';
 import { record } from './figures.mjs';
+import { listOption } from './options.mjs';
 import { Program } from './servers.mjs';
 import { LAYOUTS, MultiSiteEnsemble } from './sites/ensemble.mjs';
 import { timeOperations } from './sites/operations.mjs';
@@ -26,19 +27,13 @@ const { values: options } = parseArgs({
 const roundTripMs = countOf('round-trip');
 const samples = countOf('samples');
 const failovers = countOf('failovers');
-const layouts = listOf('layouts', Object.keys(LAYOUTS));
-const systems = listOf('systems', ['quoll', 'zookeeper']);
+const layouts = listOption(options, 'layouts', Object.keys(LAYOUTS));
+const systems = listOption(options, 'systems', ['quoll', 'zookeeper']);
 const figures = {};
 
 function countOf(name) {
   if (!/^[1-9]\d*$/.test(options[name])) throw new Error(`--${name} must be a positive integer`);
   return Number(options[name]);
-}
-
-function listOf(name, known) {
-  const list = options[name].split(',');
-  if (list.every((one) => known.includes(one))) return list;
-  throw new Error(`--${name} must be a list of ${known.join(', ')}`);
 }
 
 function report(name, unit, side, values) {

@@ -21,6 +21,19 @@ export function spread(samples) {
   return (Math.max(...samples) - Math.min(...samples)) / 2 / middle;
 }
 
+/** The factors with which the amounts in each of `rows` add up most nearly to its total. */
+export function leastSquares(rows, totals) {
+  const columns = rows[0].map((_, i) => rows.map((row) => row[i]));
+  const dot = (a, b) => a.reduce((sum, value, i) => sum + value * b[i], 0);
+  let equations = columns.map((column) => [...columns, totals].map((other) => dot(column, other)));
+  for (const i of columns.keys()) {
+    const pivot = equations[i].map((value, _, all) => value / all[i]);
+    const eliminate = (equation) => equation.map((value, k) => value - equation[i] * pivot[k]);
+    equations = equations.map((equation, j) => (j === i ? pivot : eliminate(equation)));
+  }
+  return equations.map((equation) => equation.at(-1));
+}
+
 /** System time as a share of all CPU time, or null below one clock tick. */
 export function kernelShare({ user, system }) {
   return user + system > 0 ? system / (user + system) : null;
@@ -35,4 +48,8 @@ export function formatNumber(value) {
 export function formatValue(value, unit) {
   if (value === null || value === undefined) return '–';
   return unit === '/s' ? `${formatNumber(value)}/s` : `${formatNumber(value)} ${unit}`.trimEnd();
+}
+
+export function markdownRow(cells) {
+  return `| ${cells.join(' | ')} |`;
 }
