@@ -15,6 +15,19 @@ export const BATCH_BYTES_MAX = 1_048_576;
 /** Znodes that one tree can address: rows are 32-bit, and 0 means none. */
 export const ZNODES_MAX = 2_147_483_647;
 
+/** The highest `quoll.maxTreeBytes`. */
+export const TREE_BYTES_MAX = 34_359_738_368;
+
+/** The largest tree that a command builds from ZooKeeper's files, however much memory there is. */
+export const OFFLINE_TREE_BYTES_MAX: number = 4 * TREE_BYTES_MAX;
+
+/**
+ * The chunks of one tree. A value above 32 KiB takes one, and two if it is rewritten during a
+ * snapshot. The largest tree then needs just under half of these, which is all that versions up to
+ * 0.7.0 load. The rest is for the writes that were admitted before the tree was full.
+ */
+export const CHUNKS_MAX = 4_194_304;
+
 /** Replies of one connection that wait for the kernel; above it no further request is executed. */
 export const OUTPUT_HIGH_WATER_BYTES = 1_048_576;
 

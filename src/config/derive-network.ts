@@ -1,11 +1,14 @@
-import { type ConnectionThrottleLimits, JUTE_MAXBUFFER_MAX } from '../base/limits.ts';
+import {
+  type ConnectionThrottleLimits,
+  JUTE_MAXBUFFER_MAX,
+  TREE_BYTES_MAX,
+} from '../base/limits.ts';
 import { type Derivation, noteDerived, report } from './derivation.ts';
 import { FOUR_LETTER_WORDS, NAMED_ONLY_WORDS } from './four-letter-words.ts';
 import type { OwnServer } from './own-server.ts';
 import type { ServerConfig } from './server-config.ts';
 
 const INT_MAX = 2_147_483_647;
-const TREE_BYTES_MAX = 34_359_738_368;
 
 type ClientPort = Pick<
   ServerConfig,

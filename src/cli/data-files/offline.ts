@@ -1,3 +1,4 @@
+import { OFFLINE_TREE_BYTES_MAX } from '../../base/limits.ts';
 import type { OfflineIo } from '../../datadir/offline.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeClock } from '../../io/node/clock.ts';
@@ -11,7 +12,7 @@ import { slice } from '../../subtree/pace.ts';
 const MEMORY_SHARE = 0.75;
 
 export function offlineTreeBytes(): number {
-  return Math.floor(memoryBytes() * MEMORY_SHARE);
+  return Math.min(Math.floor(memoryBytes() * MEMORY_SHARE), OFFLINE_TREE_BYTES_MAX);
 }
 
 export function offlineIo(): OfflineIo {

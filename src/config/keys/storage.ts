@@ -1,3 +1,4 @@
+import { TREE_BYTES_MAX } from '../../base/limits.ts';
 import {
   accepted,
   boolean,
@@ -200,7 +201,7 @@ export const own: KeySection = {
   keys: [
     honoured(
       'quoll.maxTreeBytes',
-      { kind: 'size', min: 1_048_576, max: 34_359_738_368 },
+      { kind: 'size', min: 1_048_576, max: TREE_BYTES_MAX },
       null,
       'Memory limit of the tree. Above it, writes that enlarge the tree are rejected.',
       {

@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { partOf, viewOf } from '../../base/bytes.ts';
+import { CHUNKS_MAX } from '../../base/limits.ts';
 import { LargeBlobs } from './large-blobs.ts';
 
 /** A slab chunk; offsets in it take 18 bits. */
@@ -10,8 +11,6 @@ export const LARGE: number = 255;
 export const SLAB_CLASSES = 80;
 /** Larger than any frame that a client can send. The loader refuses larger blobs. */
 export const LARGE_MAX_BYTES = 1_073_741_824;
-/** Chunk numbers: 512 GiB of slab chunks, or 64 GiB of the smallest blobs with a chunk each. */
-export const CHUNKS_MAX = 2_097_152;
 /** Free chunks kept for reuse by any size class. The rest are left to the garbage collector. */
 const POOL_MAX = 8;
 const BORROWED_SHARE_MIN = 7 / 8;

@@ -1,9 +1,8 @@
-import { ZNODES_MAX } from '../../base/limits.ts';
+import { CHUNKS_MAX, ZNODES_MAX } from '../../base/limits.ts';
 import { DecodeError } from '../../base/reader.ts';
 import {
   Arena,
   CHUNK_BYTES,
-  CHUNKS_MAX,
   LARGE,
   LARGE_MAX_BYTES,
   SLAB_CLASSES,

@@ -23,7 +23,7 @@ import type { ZnodeRows } from './rows.ts';
  */
 const SLOTS = 1280;
 /** A segment splits rather than hold more. */
-const ENTRIES_MAX = 1040;
+export const ENTRIES_MAX = 1040;
 /** The highest average load of a segment at which random variation causes few splits. */
 const ENTRIES_EXPECTED_MAX = 1000;
 /** Two segments merge if they hold no more than this together, so that they do not split soon. */
@@ -37,7 +37,7 @@ const SEGMENT_WORDS = SLOTS * 2 + 2;
 /** `build` fills 64 segments at a time, which fit into a second-level cache. */
 const PARTITION_SEGMENTS_LOG2 = 6;
 /** 4 Mi segments hold 2^31 rows, so a greater depth means that the keyed hash has failed. */
-const DEPTH_MAX = 23;
+export const DEPTH_MAX = 23;
 const HASHES = 4_294_967_296;
 const SLASH = 0x2f;
 
