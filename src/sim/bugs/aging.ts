@@ -24,4 +24,18 @@ export const AGING_BUGS: readonly PlantedBug[] = [
     // Each new leader restarts its probe count, so writes go on between the elections.
     focus: { ageBits: 32, faults: [], safetyMs: 500, backToNormal: true, fillsDisks: false },
   },
+  {
+    name: 'a chunk takes a new number while a snapshot is written',
+    layer: 'state',
+    breaks: 'with bounded live data, no table grows with work',
+    edits: [
+      edit(
+        'state/tree/arena.ts',
+        'this.unusedChunks.pop() ?? this.appendChunk()',
+        '(this.sealedTo === 0 ? this.unusedChunks.pop() : undefined) ?? this.appendChunk()',
+      ),
+    ],
+    scenario: 'long-use',
+    isFast: true,
+  },
 ];

@@ -21,6 +21,7 @@ export type Scenario =
   | 'mixed-ensembles'
   | 'changes'
   | 'slow'
+  | 'long-use'
   | 'outage'
   | 'sick-leader'
   | 'all-sick'

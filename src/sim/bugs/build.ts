@@ -3,6 +3,7 @@ import { runArchive } from '../archive/scenario.test-helper.ts';
 import { drawOptions, type Options } from '../options.ts';
 import { runChanges } from '../scenarios/changes.test-helper.ts';
 import { runRule } from '../scenarios/joining-rules.test-helper.ts';
+import { runLongUse } from '../scenarios/long-use.test-helper.ts';
 import { runOutage } from '../scenarios/outage.test-helper.ts';
 import { runPortMapping } from '../scenarios/port-mapping.test-helper.ts';
 import { runAllSick, runSickLeader } from '../scenarios/sick-leader.test-helper.ts';
@@ -24,6 +25,7 @@ const SCENARIOS: Readonly<
   'take-over': runTakeOver,
   changes: runChanges,
   slow: runSlow,
+  'long-use': runLongUse,
   outage: runOutage,
   'sick-leader': runSickLeader,
   'all-sick': runAllSick,

@@ -1,56 +1,62 @@
-/**
- * Finds a server's tables by following the fields of its objects.
- * A table that only a closure holds is not found.
- */
+/** The tables of a simulated server. */
+import {
+  type Census,
+  censusOf,
+  classOf,
+  isObject,
+  itemsOf,
+  reachable,
+} from '../../base/testing/census.ts';
 
 /** The simulator's own objects, which lead to the other machines. */
 const OUTSIDE = /^(Sim[A-Z]|ProcessClock|NetworkWorld|TcpEndpoint|Bucket$)/;
 
-/** Their tables are named after the field that holds them. */
-const WRAPPERS = /^(Object|PairMap|ChurnMap|BucketQueue)$/;
 const CLIENTS = /^(Connection|SessionAttachment|TenantGate)$/;
 
 /** Ends the name of a table that holds a connection or its lease. */
 export const WITH_CLIENTS = ' (with clients)';
 
-/** How many entries the maps, sets and lists of objects have, by `Class.field`. */
+/**
+ * Classes and fields that fill up to a limit that a simulation does not reach, with that limit. A
+ * table that has no limit does not belong here.
+ */
+const FILLING = [
+  'LogTail', // GOSSIP_WINDOW_SLOTS and GOSSIP_WINDOW_BYTES
+  'DigestHistory', // POINTS_MAX
+  'DigestCheck.own', // DIGESTS_MAX
+  'DigestVotes', // DIGESTS_MAX
+  'IdentitiesCache', // BYTES_MAX
+  'LargeBlobs', // SPARES_MAX
+  'MemberTable.buried', // GOSSIP_TOMBSTONES_MAX
+  'NamespaceTraffic', // NAMESPACES_MAX
+  'ObserverLogTail', // OBSERVER_TAIL_SLOTS and OBSERVER_TAIL_BYTES
+  'OutputPool', // OUTPUT_POOL_SMALL_BUFFERS and OUTPUT_POOL_BYTES
+  'PeerNotesStore.ranges', // LEADERS_MAX
+  'PeerNotesStore.\\w+.(openings|ballots)', // LEADERS_MAX
+  'SubtreeUseRecorder', // CLIENTS_MAX and NODES_MAX
+  'UploadProgress.pending', // CHECKPOINTS_MAX
+];
+const NOT_MEASURED = new RegExp(`${OUTSIDE.source}|^(${FILLING.join('|')})$`);
+
+/** The full size of every table, also of typed arrays and arrays of numbers. */
+export function serverCensusOf(server: object): Census {
+  return censusOf(server, NOT_MEASURED);
+}
+
+/** How many entries are in use in the maps, sets and lists of objects, by `Class.field`. */
 export function tablesOf(server: object): Map<string, number> {
   const sizes = new Map<string, number>();
-  const names = new Map<object, string>([[server, 'server']]);
-  const visit = (child: unknown, name: string): void => {
-    if (isObject(child) && !names.has(child)) names.set(child, name);
-  };
-  for (const [value, name] of names) {
-    const type = typeOf(value);
-    if (OUTSIDE.test(type) || ArrayBuffer.isView(value)) continue;
-    const rows = rowsOf(value);
-    if (rows === null) {
-      const owner = WRAPPERS.test(type) ? name : type;
-      for (const [field, child] of Object.entries(value)) visit(child, `${owner}.${field}`);
-      continue;
-    }
-    const children = rows.flat().filter(isObject);
-    const table = children.some((child) => CLIENTS.test(typeOf(child)))
-      ? name + WITH_CLIENTS
-      : name;
-    sizes.set(table, (sizes.get(table) ?? 0) + rows.length);
-    for (const child of children) visit(child, `${name}[]`);
+  for (const [value, name] of reachable(server, OUTSIDE)) {
+    const items = itemsOf(value);
+    if (items === null) continue;
+    const hasClients = items.some((item) => isObject(item) && CLIENTS.test(classOf(item)));
+    const table = hasClients ? name + WITH_CLIENTS : name;
+    sizes.set(table, (sizes.get(table) ?? 0) + usedEntriesOf(value));
   }
   return sizes;
 }
 
-/** The keys and values of a table, without its vacant entries. Null for any other object. */
-function rowsOf(value: object): unknown[][] | null {
-  if (Array.isArray(value)) return value.filter(isObject).map((item) => [item]);
-  if (!(value instanceof Map || value instanceof Set)) return null;
-  return [...value.entries()].filter(([, item]) => item !== undefined);
-}
-
-/** The bundler numbers classes that share a name. */
-function typeOf(value: object): string {
-  return value.constructor?.name.replace(/\$\d+$/, '') ?? 'Object';
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null;
+function usedEntriesOf(table: object): number {
+  if (Array.isArray(table)) return table.filter(isObject).length;
+  return [...(table as Set<unknown>).values()].filter((item) => item !== undefined).length;
 }

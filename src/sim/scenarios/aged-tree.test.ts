@@ -19,7 +19,7 @@ const ARCHIVING = ['gossip.enabled=false', 'standaloneEnabled=false', ARCHIVE_UR
 const NO_HISTORY = ['quoll.undoBytes=0'];
 const VALUES = [10, 3_000, 40_000, 50_000].map((bytes, i) => String(i).repeat(bytes));
 
-/** Servers whose chunk numbers are far apart, as versions up to 0.7.0 leave them after some days. */
+/** Servers whose chunk numbers are far apart, as versions up to 0.7.0 leave them. */
 class AgedEnsemble extends Generations {
   override readonly bucket: Bucket = new Bucket(this.world);
 
