@@ -75,6 +75,7 @@ const TABLE = {
   changeSubscriptions: { periodMs: 200 },
   backupDownload: { periodMs: 250 },
   shutdownDrain: { periodMs: 250 },
+  undoHistory: { periodMs: 5_000 },
   fullDisk: { periodMs: 1_000 },
 } as const;
 

@@ -60,7 +60,8 @@ it('a server with a nearly full tree frees it before it loads the snapshot of a 
   const ensemble = await ensembleOf(LINES, {
     size: 2,
     role: (id) => (id === 2 ? ':observer' : ''),
-    linesOf: (id) => (id === 2 ? [`quoll.maxTreeBytes=${LIMIT}`] : ['snapSizeLimitInKb=4096']),
+    linesOf: (id) =>
+      id === 2 ? [`quoll.maxTreeBytes=${LIMIT}`] : ['snapSizeLimitInKb=4096', 'quoll.undoBytes=0'],
   });
   const voter = ensemble.run(1);
   await write(voter, VALUES, VALUE);

@@ -28,6 +28,7 @@ interface Case {
 }
 
 const ALL_WORDS = '4lw.commands.whitelist=*';
+const NO_HISTORY = 'quoll.undoBytes=0';
 const EVERYBODY = ['world', 'anyone'] as const;
 const TLS_SUFFIXES = [
   ...['location', 'password', 'passwordPath'].flatMap((key) => [
@@ -388,17 +389,17 @@ const CASES: readonly Case[] = [
   },
   {
     keys: ['autopurge.snapRetainCount'],
-    lines: ['snapSizeLimitInKb=1', 'autopurge.snapRetainCount=4', ALL_WORDS],
+    lines: ['snapSizeLimitInKb=1', 'autopurge.snapRetainCount=4', NO_HISTORY, ALL_WORDS],
     probe: snapshotsLeft(6),
     expected: 4,
-    otherwise: { lines: ['snapSizeLimitInKb=1', ALL_WORDS], expected: 3 },
+    otherwise: { lines: ['snapSizeLimitInKb=1', NO_HISTORY, ALL_WORDS], expected: 3 },
   },
   {
     keys: ['quoll.purge'],
     lines: ['snapSizeLimitInKb=1', 'quoll.purge=false', ALL_WORDS],
     probe: snapshotsLeft(6),
     expected: 6,
-    otherwise: { lines: ['snapSizeLimitInKb=1', ALL_WORDS], expected: 3 },
+    otherwise: { lines: ['snapSizeLimitInKb=1', NO_HISTORY, ALL_WORDS], expected: 3 },
   },
   {
     keys: ['znode.container.checkIntervalMs', 'znode.container.maxPerMinute'],

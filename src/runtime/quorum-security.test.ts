@@ -244,7 +244,9 @@ it('is not recovered while its handshakes time out, but beside a proxy and a hun
 
 it('installs a snapshot over TLS', async () => {
   const lines = [...(await credentials()).lines, 'sslQuorum=true'];
-  const ensemble = await ensembleOf([...lines, 'snapSizeLimitInKb=64'], { size: 2 });
+  const ensemble = await ensembleOf([...lines, 'snapSizeLimitInKb=64', 'quoll.undoBytes=0'], {
+    size: 2,
+  });
   const client = await ensemble.run(1).client();
   const data = 'x'.repeat(900_000);
   expect(await client.create('/c', data)).toBe(0);

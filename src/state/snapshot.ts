@@ -1,3 +1,4 @@
+import { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import type { AclUse } from './acl.ts';
 import type { ApplyContext } from './context.ts';
@@ -122,6 +123,14 @@ export class StateSnapshot {
     }
     return writer.written();
   }
+}
+
+/** The time of the last command, from a snapshot's first slice. Null for another format. */
+export function timeOfHead(head: Uint8Array): number | null {
+  const reader = new Reader(head);
+  if (reader.i32() !== STATE_MAGIC || reader.i32() !== FORMAT) return null;
+  reader.skip(8);
+  return reader.f64();
 }
 
 function encodeHead(

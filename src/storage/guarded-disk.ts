@@ -21,16 +21,19 @@ export class DataDirGuardedDisk implements Disk {
    * `Storage.isInPlace` whenever storage has been opened.
    */
   isInPlace: () => Promise<boolean> = () => Promise.resolve(true);
+  /** Creates files. Set this to `Storage.disk` too, so that the history makes room for them. */
+  creator: Pick<Disk, 'open'>;
   protected readonly own: string;
 
   constructor(disk: Disk, dataDir: string) {
     this.unguarded = disk;
+    this.creator = disk;
     this.own = pathsOf(dataDir).own;
   }
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
     if (mode !== 'read') await this.check(path);
-    return this.unguarded.open(path, mode);
+    return (mode === 'create' ? this.creator : this.unguarded).open(path, mode);
   }
 
   async makeDirectory(directory: string): Promise<void> {

@@ -29,11 +29,15 @@ export async function isMovePending(disk: Disk, paths: StoragePaths): Promise<bo
   return !(await hasSegments(disk, paths.log)) || exists(disk, paths.logParent, MOVING);
 }
 
-/** Moves the log into a new dataLogDir. Writing `LOCATION` commits; every step can be repeated. */
+/**
+ * Moves the log into a new dataLogDir. Writing `LOCATION` commits; every step can be repeated.
+ * `dropHistory` shortens a log that does not fit there, and returns false if it cannot.
+ */
 export async function moveLogIfNeeded(
   disk: Disk,
   paths: StoragePaths,
   logger: Logger,
+  dropHistory: (directory: string) => Promise<boolean>,
 ): Promise<void> {
   if (paths.logParent === paths.own) return;
   const from = pathsOf(paths.dataDir).log;
@@ -41,8 +45,10 @@ export async function moveLogIfNeeded(
     logger.info({ from, to: paths.log }, 'moving the transaction log to dataLogDir');
     await createAtomically(disk, paths.logParent, MOVING, async () => {});
     await disk.syncDirectory(paths.dataLogDir);
-    await removeLog(disk, paths.log);
-    for (const name of await logFiles(disk, from)) await copyFile(disk, from, paths.log, name);
+    await copyLog(disk, from, paths.log).catch(async (error: unknown) => {
+      if (!isDiskError(error, 'ENOSPC') || !(await dropHistory(from))) throw error;
+      await copyLog(disk, from, paths.log);
+    });
     await writeLocation(disk, paths);
   }
   if (!(await exists(disk, paths.logParent, MOVING))) return;
@@ -115,6 +121,11 @@ async function hasSegments(disk: Disk, directory: string): Promise<boolean> {
 /** Segments and staged adoptions, oldest first. */
 async function logFiles(disk: Disk, directory: string): Promise<string[]> {
   return (await listIfThere(disk, directory)).filter((name) => /\.(qlog|adopt)$/.test(name));
+}
+
+async function copyLog(disk: Disk, from: string, to: string): Promise<void> {
+  await removeLog(disk, to);
+  for (const name of await logFiles(disk, from)) await copyFile(disk, from, to, name);
 }
 
 async function removeLog(disk: Disk, directory: string): Promise<void> {

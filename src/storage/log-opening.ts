@@ -19,7 +19,11 @@ const SEGMENT_BYTES_MAX = 16_777_216;
 
 export interface OpeningParts extends StorageParts {
   readonly place: LogPlace;
+  /** See `RecoveryOptions`. */
+  readonly historyEndSlot: number;
   readonly onAllocation: () => void;
+  /** The log allocates segments from now on, although recovery has not ended. */
+  readonly onOpened: (log: LogWriter) => void;
 }
 
 /**
@@ -72,6 +76,7 @@ export class LogOpener {
         acceptLoss: options.acceptLoss ?? false,
         repair: options.repair ?? false,
         segmentBytesFirst: options.segmentBytesFirst ?? SEGMENT_BYTES_FIRST,
+        historyEndSlot: this.parts.historyEndSlot,
         logStart,
         isCorrupt,
         reserveLog: () => reserveLog(superblock),
@@ -179,13 +184,20 @@ export class LogOpener {
     const { slot, hash } = base;
     const { end } = segments[0] as Segment;
     const tail = { slot, hash };
-    return this.open({ segments, current: 0, lastWriteOffset: end, tail, mustReset: false });
+    return this.open({
+      segments,
+      older: [],
+      current: 0,
+      lastWriteOffset: end,
+      tail,
+      mustReset: false,
+    });
   }
 
   private async open(recovered: RecoveredLog): Promise<LogWriter> {
     const { options, disk, place, reserve } = this.parts;
     const forceSync = options.forceSync ?? true;
-    const { segments, current, lastWriteOffset, tail } = recovered;
+    const { segments, older, current, lastWriteOffset, tail } = recovered;
     const opened = await openSegments({ disk, forceSync }, segments.slice(current));
     const [first, ...ready] = opened as [(typeof opened)[0], ...typeof opened];
     try {
@@ -205,8 +217,9 @@ export class LogOpener {
         onAllocation: this.parts.onAllocation,
         onDiskSpace: options.onDiskSpace ?? (() => {}),
       },
-      { segments: segments.slice(0, current + 1), current: first, ready, tail },
+      { segments: segments.slice(0, current + 1), older, current: first, ready, tail },
     );
+    this.parts.onOpened(this.opened);
     return this.opened;
   }
 }

@@ -20,7 +20,14 @@ import {
   SegmentPreallocator,
 } from './preallocator.ts';
 import { encodeHeader, headerOffset, RECORD_HEADER_BYTES } from './record.ts';
-import { forgetRecords, noteRecord, SEGMENT_HEADER_BYTES, type Segment } from './segment.ts';
+import {
+  emptySegment,
+  forgetRecords,
+  noteRecord,
+  SEGMENT_HEADER_BYTES,
+  type Segment,
+} from './segment.ts';
+import { findSegment } from './segments.ts';
 import type { LogStart } from './superblock.ts';
 import type { LogEntry } from './types.ts';
 
@@ -35,6 +42,8 @@ const AVERAGED_WRITES = 16;
 /** What recovery found. */
 export interface LogContent {
   readonly segments: Segment[];
+  /** The sequence numbers of the segments before those, in ascending order. */
+  readonly older: readonly number[];
   /** The segment that takes the next record, if that fits. */
   readonly current: OpenSegment;
   /** The empty segments after it; at least one. */
@@ -84,7 +93,10 @@ export class LogWriter {
   /** True during a truncation or reset. */
   private isChanging = false;
   /** The latest removal of segments. Removals run one at a time. */
-  private removing: Promise<unknown> = Promise.resolve();
+  private removing: Promise<unknown>;
+  /** Resolves when `segments` has the history too, which the start did not wait for. */
+  readonly listed: Promise<void>;
+  private isResetting = false;
   /** Resolves when earlier segments have been synced and closed. */
   private leaving: Promise<void> = Promise.resolve();
 
@@ -95,6 +107,8 @@ export class LogWriter {
     this.file = content.current.file;
     this.last = content.tail;
     this.reader = new LogReader(options, this);
+    this.listed = this.listOlder(content.older);
+    this.removing = this.listed;
     const supplyOptions = {
       ...options,
       isNew: content.tail.slot === 0,
@@ -105,6 +119,15 @@ export class LogWriter {
       onFailure: (error: Error) => this.onSupplyFailure(error),
     };
     this.preallocator = new SegmentPreallocator(supplyOptions, content.ready);
+  }
+
+  /** A segment that cannot be opened is listed as empty, so that it is trimmed in its turn. */
+  private async listOlder(sequences: readonly number[]): Promise<void> {
+    const { options } = this;
+    for (const sequence of sequences.toReversed()) {
+      const found = await findSegment(options, sequence).catch(() => null);
+      this.segments.unshift(found?.segment ?? emptySegment(options.directory, sequence, 0));
+    }
   }
 
   get tail(): Anchor {
@@ -361,7 +384,8 @@ export class LogWriter {
       return true;
     };
     let removed = 0;
-    while (await this.inTurn(step)) removed++;
+    // A reset removes all segments anyway, and may itself be waiting for this call to free space.
+    while (!this.isResetting && (await this.inTurn(step))) removed++;
     // A failed allocation triggers a trim, so an unconditional retry would loop.
     if (removed > 0) this.preallocator.retry();
   }
@@ -432,6 +456,7 @@ export class LogWriter {
   async reset(anchor: Anchor): Promise<number> {
     assert(this.done === null, 'an append is in flight');
     this.isChanging = true;
+    this.isResetting = true;
     return this.inTurn(async () => {
       const old = [...this.segments, ...(await this.preallocator.drain())];
       const { reserve, segmentBytesFirst } = this.options;
@@ -450,6 +475,7 @@ export class LogWriter {
       for (const segment of old) await removeSegment(this.options, segment);
       this.preallocator.refill(rest);
       this.isChanging = false;
+      this.isResetting = false;
       return first.segment.sequence;
     });
   }
@@ -470,6 +496,7 @@ export class LogWriter {
   async close(): Promise<void> {
     assert(this.done === null || this.goOn !== null, 'an append is in flight');
     this.reader.close();
+    await this.listed;
     await this.preallocator.close();
     await this.sync();
     await this.leaving;

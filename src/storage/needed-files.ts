@@ -1,7 +1,7 @@
 import { listIfThere } from './files.ts';
 import type { LogWriter } from './log.ts';
 import type { StorageParts } from './parts.ts';
-import type { Segment } from './segment.ts';
+import { indexAfter, type Segment } from './segment.ts';
 import { MetadataFileCopies } from './small-files.ts';
 import type { Snapshots } from './snapshots.ts';
 import { isFormatted, SUPERBLOCK_COPIES, superblockName } from './superblock.ts';
@@ -88,6 +88,13 @@ export class MissingFileRestorer {
     };
   }
 
+  /** Whether the paths lead to the directories that were opened. `isDetached` may be seconds old. */
+  async areDirectoriesInPlace(): Promise<boolean> {
+    const { disk, paths } = this.parts;
+    const [own, log] = await Promise.all([disk.idOf(paths.own), disk.idOf(paths.log)]);
+    return own === this.ids.own && log === this.ids.log;
+  }
+
   /** The directories in which storage creates files, and the files that a start opens to write. */
   async findUnwritable(): Promise<string[]> {
     const { disk, paths } = this.parts;
@@ -160,8 +167,6 @@ export class MissingFileRestorer {
   /** Recovery begins with the segment that has the entry after the newest snapshot. */
   private neededClosedSegments(): Segment[] {
     const { segments } = this.log;
-    const nextSlot = this.snapshots.newestSlot + 1;
-    const first = segments.findLastIndex(({ firstSlot }) => firstSlot > 0 && firstSlot <= nextSlot);
-    return segments.slice(Math.max(0, first), -1);
+    return segments.slice(indexAfter(segments, this.snapshots.newestSlot), -1);
   }
 }

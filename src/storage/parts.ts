@@ -1,5 +1,6 @@
 import type { DirectoryLock, Disk } from '../io/disk.ts';
 import type { StoragePaths } from './files.ts';
+import type { SpaceReclaimer } from './reclaimer.ts';
 import type { DiskSpaceReserve } from './reserve.ts';
 import type { SuperblockStore } from './superblock-store.ts';
 import type { RecoveryReport, StorageOptions } from './types.ts';
@@ -12,7 +13,9 @@ export interface StorageParts {
   readonly locks: readonly DirectoryLock[];
   readonly reserve: DiskSpaceReserve;
   readonly superblock: SuperblockStore;
-  /** The size of the smaller volume when it was opened; Infinity if unknown. */
-  readonly volumeBytes: number;
+  /** Null if no history is kept. */
+  readonly reclaimer: SpaceReclaimer | null;
+  /** Unlike `disk`, it does not count the history as free space. */
+  readonly plainDisk: Disk;
   readonly report: RecoveryReport;
 }

@@ -143,7 +143,7 @@ export class SegmentPreallocator {
     const isBusy = this.work !== null || this.closed || this.draining;
     const isOwing = this.owesReserve && this.stopResting === null;
     if (isBusy || (this.ready.length >= READY_COUNT && !isOwing)) return;
-    this.run(this.makeNext());
+    this.run(this.options.reserve.spare(() => this.makeNext()));
   }
 
   private run(work: Promise<void>, isRescue = false): void {
@@ -190,10 +190,23 @@ export class SegmentPreallocator {
   }
 
   /**
-   * Called when an in-place write hits ENOSPC, as on copy-on-write file systems. Releases the
-   * reserve. `onReady` is called then, or whenever space may be available again.
+   * Called when an in-place write hits ENOSPC, as on copy-on-write file systems. Removes
+   * history, or else the reserve. `onReady` is called then, or whenever space may be available.
    */
   noteFull(): void {
+    const { reserve, onReady, onFailure } = this.options;
+    if (reserve.reclaimer === null) {
+      this.releaseReserve();
+      return;
+    }
+    this.releasing = reserve.reclaimer.reclaim().then((hasFreed) => {
+      if (this.closed) return;
+      if (hasFreed) onReady();
+      else this.releaseReserve();
+    }, onFailure);
+  }
+
+  private releaseReserve(): void {
     this.setDiskSpace(false);
     this.releasing = this.options.reserve.release().then(
       (hadSome) => {

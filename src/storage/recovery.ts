@@ -18,7 +18,7 @@ import {
   SEGMENT_HEADER_BYTES,
   type Segment,
 } from './segment.ts';
-import { type FoundSegment, findSegments, isUsed } from './segments.ts';
+import { type FoundSegment, findRecentSegments, findSegments, isUsed } from './segments.ts';
 import type { LogStart, SuperblockContent } from './superblock.ts';
 import type { SuperblockStore } from './superblock-store.ts';
 import type { LogEntry, RecoveryReport, SnapshotInfo } from './types.ts';
@@ -32,6 +32,8 @@ export interface RecoveryOptions {
   /** Truncate at corruption and leave the repair to peers, instead of failing the start. */
   readonly repair: boolean;
   readonly segmentBytesFirst: number;
+  /** The log up to this slot is history, whose segments need not be opened. 0 opens all. */
+  readonly historyEndSlot: number;
   /** From the superblock: where the log starts, and whether it lacks entries. */
   readonly logStart: LogStart;
   readonly isCorrupt: boolean;
@@ -62,6 +64,8 @@ export async function reserveLog(superblock: SuperblockStore): Promise<number> {
 /** The state of the log after all entries have been read. */
 export interface RecoveredLog {
   readonly segments: Segment[];
+  /** The sequence numbers of the segments before those, which were not opened. */
+  readonly older: readonly number[];
   /** Index of the segment that takes the next record. */
   readonly current: number;
   /** The offset of the last write in that segment, or its end if it has none. */
@@ -126,6 +130,7 @@ export class LogRecovery {
   /** The highest decided slot recorded in the snapshot and the records read so far. */
   decidedSlot: number;
   private found: FoundSegment[] = [];
+  private older: number[] = [];
   /** Index of the first segment that is read. */
   private start = 0;
   private lastWriteOffset = 0;
@@ -144,7 +149,7 @@ export class LogRecovery {
 
   /** Yields the entries after the snapshot, then returns the state of the log. */
   async *entries(): AsyncGenerator<LogEntry[], RecoveredLog, undefined> {
-    this.found = await findSegments(this.options.place);
+    await this.find();
     const start = firstNeeded(this.found, this.anchor.slot);
     this.start = start;
     const begins = this.found[start]?.segment.firstSlot ?? 0;
@@ -173,6 +178,21 @@ export class LogRecovery {
       this.withoutEntries();
     const whole = broken === null ? this.found.length : await this.giveUp(broken);
     return this.result(whole, previous);
+  }
+
+  /** An abandoned log is set aside as a whole, so all its segments are needed. */
+  private async find(): Promise<void> {
+    const { place, historyEndSlot } = this.options;
+    if (historyEndSlot > 0) {
+      const { found, older } = await findRecentSegments(place, historyEndSlot);
+      const newest = found.at(-1)?.segment;
+      if (newest !== undefined && !isGivenUp(newest.sequence, this.options)) {
+        this.found = found;
+        this.older = older;
+        return;
+      }
+    }
+    this.found = await findSegments(place);
   }
 
   private segmentAt(index: number): Segment {
@@ -395,7 +415,7 @@ export class LogRecovery {
     // If everything that was read is discarded, the remaining segments are about to be removed too.
     const hasRecords = firstSlot > 0 && current >= this.start;
     const lastWriteOffset = hasRecords ? this.lastWriteOffset : recordsEnd;
-    return { segments, current, lastWriteOffset, tail: this.tail, mustReset };
+    return { segments, older: this.older, current, lastWriteOffset, tail: this.tail, mustReset };
   }
 
   private fileBreak(index: number, file: string, slot: number, what: string): Break {

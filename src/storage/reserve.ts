@@ -1,5 +1,6 @@
 import { type Disk, type DiskFile, isDiskError } from '../io/disk.ts';
 import { createAtomically, listIfThere, writeAll, writeZeros } from './files.ts';
+import type { SpaceReclaimer } from './reclaimer.ts';
 
 const NAME = 'reserve';
 
@@ -12,12 +13,20 @@ export class DiskSpaceReserve {
   private readonly disk: Disk;
   private readonly directories: ReadonlySet<string>;
   readonly bytes: number;
+  /** The history goes before the reserve. Null if none is kept. */
+  readonly reclaimer: SpaceReclaimer | null;
   /** How often the file has been deleted to free its space. */
   private releases = 0;
   /** The latest creation or deletion of the file. They run one at a time. */
   private change: Promise<void> = Promise.resolve();
 
-  constructor(disk: Disk, directories: readonly string[], bytes: number) {
+  constructor(
+    disk: Disk,
+    directories: readonly string[],
+    bytes: number,
+    reclaimer: SpaceReclaimer | null = null,
+  ) {
+    this.reclaimer = reclaimer;
     this.disk = disk;
     this.directories = new Set(directories);
     this.bytes = bytes;
@@ -61,7 +70,7 @@ export class DiskSpaceReserve {
   async spend<T>(work: () => Promise<T>): Promise<T> {
     const { releases } = this;
     try {
-      return await work();
+      return await this.spare(work);
     } catch (error) {
       if (!isDiskError(error, 'ENOSPC')) throw error;
       await this.release();
@@ -69,6 +78,11 @@ export class DiskSpaceReserve {
       if (this.releases === releases) throw error;
       return work();
     }
+  }
+
+  /** Runs `work`, which must be repeatable, in the history's space but not in the reserve's. */
+  spare<T>(work: () => Promise<T>): Promise<T> {
+    return this.reclaimer === null ? work() : this.reclaimer.retry(work);
   }
 
   private create(directory: string): Promise<void> {

@@ -1,13 +1,26 @@
+import { startTask } from '../io/scheduler.ts';
+import { UndoHistory } from './history.ts';
 import type { LogWriter } from './log.ts';
 import type { MissingFileRestorer } from './needed-files.ts';
 import type { StorageParts } from './parts.ts';
-import { purge, SNAPSHOTS_KEPT_MIN } from './purge.ts';
+import { purge, retainCountOf, SNAPSHOTS_KEPT_MIN } from './purge.ts';
+import type { Reclaimable } from './reclaimer.ts';
+import { indexAfter } from './segment.ts';
 import type { Snapshots } from './snapshots.ts';
-import { type DiskUsage, fits, intervalBytes, isLow, undoBytesFor } from './space-budget.ts';
+import {
+  bytesOf,
+  type DiskUsage,
+  fits,
+  type HistoryRoom,
+  intervalBytes,
+  isLow,
+  type Sizes,
+  undoRoomFor,
+} from './space-budget.ts';
 
-const SNAPSHOTS_KEPT_DEFAULT = 3;
 const KEEPING_FEWER =
   'low disk space: keeping fewer snapshots than autopurge.snapRetainCount; enlarge the volume';
+const NOTHING: Sizes = { snapshots: 0, log: 0 };
 
 export interface SpaceWatcher {
   /** Free space was measured, so `isSnapshotDue` may have changed. */
@@ -15,13 +28,20 @@ export interface SpaceWatcher {
   readonly onFailure: (error: Error) => void;
 }
 
+/** The history counts as free space here, so that it changes no decision about other files. */
 interface Measurement {
   readonly usage: DiskUsage;
   readonly spareBytes: number;
+  /** The sizes of the volumes. */
+  readonly volumes: Sizes;
 }
 
 /** Keeps snapshots and log within their volumes: purges them, and asks for early snapshots. */
-export class Retention {
+export class Retention implements Reclaimable {
+  readonly history: UndoHistory;
+  removals = 0;
+  /** Closes files that a purge has removed. */
+  closeRemoved: () => Promise<void> = async () => {};
   private readonly parts: StorageParts;
   private readonly snapshots: Snapshots;
   private readonly log: LogWriter;
@@ -35,41 +55,37 @@ export class Retention {
   private queue: Promise<void> = Promise.resolve();
   /** The lowest number of kept snapshots that has been reported. */
   private lowestReported: number;
-  /** How many of the newest snapshots the last purge had room for. */
-  private kept: number;
+  /** Null unless there is history to watch. */
+  private stopChecking: (() => void) | null = null;
+  private isChecking = false;
 
   constructor(
     parts: StorageParts,
     snapshots: Snapshots,
     log: LogWriter,
     files: MissingFileRestorer,
+    historyEndSlot: number,
   ) {
     this.files = files;
     this.parts = parts;
     this.snapshots = snapshots;
     this.log = log;
-    this.wanted = parts.options.snapRetainCount ?? SNAPSHOTS_KEPT_DEFAULT;
+    this.wanted = retainCountOf(parts.options);
     this.lowestReported = this.wanted;
-    this.kept = this.wanted;
+    this.history = new UndoHistory(parts, snapshots, log, historyEndSlot);
   }
 
   get keepsHistory(): boolean {
-    const { options, volumeBytes } = this.parts;
-    if (this.wanted === Number.POSITIVE_INFINITY) return true;
-    return (
-      options.history !== undefined && (options.history.bytesMax ?? undoBytesFor(volumeBytes)) > 0
-    );
+    return this.wanted === Number.POSITIVE_INFINITY || this.parts.reclaimer !== null;
   }
 
-  get firstSlotWithoutHistory(): number {
-    const { snapshots, log } = this;
-    const all = snapshots.list();
-    if (this.wanted === Number.POSITIVE_INFINITY || all.length < SNAPSHOTS_KEPT_MIN)
-      return log.firstSlot;
-    const oldest = all.find((info, i) => i >= all.length - this.kept || snapshots.isPinned(info));
-    const needed = (oldest?.slot ?? 0) + 1;
-    const first = log.segments.findLast(({ firstSlot }) => firstSlot > 0 && firstSlot <= needed);
-    return first?.firstSlot ?? log.firstSlot;
+  /** Zero on a server without history, whose old files only await the next purge. */
+  get historyBytes(): Sizes {
+    return this.parts.reclaimer === null ? NOTHING : this.history.bytes;
+  }
+
+  get bytesOnVolumes(): Sizes {
+    return onVolumes(this.historyBytes, this.usage?.isShared === true);
   }
 
   /** Also purges between snapshots from now on, since other programs may fill the volume. */
@@ -87,13 +103,20 @@ export class Retention {
   /** Resolves when no purge is running. */
   stop(): Promise<void> {
     this.watcher = null;
+    this.scheduleChecks();
     return this.queue;
   }
 
   purge(): Promise<void> {
-    const purged = this.queue.then(() => this.purgeNow());
-    this.queue = purged.catch(() => {});
-    return purged;
+    return this.inTurn(() => this.purgeNow());
+  }
+
+  halve(): Promise<void> {
+    return this.inTurn(() => this.shortenTo(sumOf(this.historyBytes) / 2));
+  }
+
+  dropHistory(): Promise<void> {
+    return this.inTurn(() => this.shortenTo(0));
   }
 
   /**
@@ -108,37 +131,107 @@ export class Retention {
     if (!isLow(usage) || snapshotBytes > spareBytes + this.parts.reserve.bytes / 2) return false;
     // The log after a snapshot that a peer is reading cannot be trimmed.
     if (snapshots.list().some((info) => snapshots.isPinned(info))) return false;
-    return bytesOf(this.log.segments.slice(0, -1)) > SNAPSHOTS_KEPT_MIN * snapshotBytes;
+    const closedBytes = bytesOf(this.log.segments.slice(0, -1)) - this.historyBytes.log;
+    return closedBytes > SNAPSHOTS_KEPT_MIN * snapshotBytes;
   }
 
   async measureSpare(): Promise<number> {
     return (await this.measure()).spareBytes;
   }
 
+  private inTurn(work: () => Promise<void>): Promise<void> {
+    const turn = this.queue.then(() => this.log.listed).then(work);
+    this.queue = turn.catch(() => {});
+    return turn;
+  }
+
   private async purgeNow(): Promise<void> {
     // The files at these paths may be another server's by now.
-    if (this.wanted === Number.POSITIVE_INFINITY || this.files.isDetached) return;
-    const { disk, paths, options } = this.parts;
-    const { usage } = await this.update();
-    const count = this.snapshots.list().length;
-    let kept = Math.min(this.wanted, count);
-    while (kept > SNAPSHOTS_KEPT_MIN && !this.canKeep(usage, kept)) kept--;
+    if (this.files.isDetached) return;
+    await this.history.readTimes();
+    if (this.wanted === Number.POSITIVE_INFINITY) return;
+    const measured = await this.update();
+    const count = this.history.retainableCount;
+    const most = Math.min(this.wanted, count);
+    let kept = most;
+    while (kept > SNAPSHOTS_KEPT_MIN && !this.canKeep(measured.usage, kept)) kept--;
     if (kept < count && kept < this.lowestReported) {
       this.lowestReported = kept;
-      options.logger.warn({ kept, snapRetainCount: this.wanted }, KEEPING_FEWER);
+      this.parts.options.logger.warn({ kept, snapRetainCount: this.wanted }, KEEPING_FEWER);
     }
-    this.kept = kept < count ? kept : this.wanted;
-    await purge(disk, paths.snapshots, this.snapshots, this.log, kept);
+    this.history.retain(kept < most ? kept : this.wanted);
+    await this.remove(kept < most ? null : this.roomIn(measured));
     await this.update();
+  }
+
+  /** An idle server allocates nothing, but its history ages, and the volume may fill up. */
+  private checkHistory(): void {
+    const { watcher } = this;
+    if (watcher === null || this.isChecking) return;
+    this.isChecking = true;
+    const check = async (): Promise<void> => {
+      // Other checks report a directory that cannot be read.
+      const measured = await this.measure().catch(() => null);
+      if (measured !== null) await this.shorten(this.roomIn(measured));
+    };
+    this.inTurn(check)
+      .catch(watcher.onFailure)
+      .finally(() => {
+        this.isChecking = false;
+      });
+  }
+
+  private scheduleChecks(): void {
+    if (this.watcher !== null && sumOf(this.historyBytes) > 0) {
+      const { clock } = this.parts.options;
+      this.stopChecking ??= startTask(clock, 'undoHistory', () => this.checkHistory());
+    } else {
+      this.stopChecking?.();
+      this.stopChecking = null;
+    }
+  }
+
+  private shortenTo(bytes: number): Promise<void> {
+    return this.shorten({ snapshots: bytes, log: bytes, total: bytes });
+  }
+
+  /** Removes history only. */
+  private async shorten(room: HistoryRoom | null): Promise<void> {
+    const { files } = this;
+    if (sumOf(this.historyBytes) === 0 || (room !== null && this.history.isSettled(room))) return;
+    if (!files.isDetached && (await files.areDirectoriesInPlace())) await this.remove(room);
+  }
+
+  /** Removes what is neither retained nor part of a history that fits into `room`. */
+  private async remove(room: HistoryRoom | null): Promise<void> {
+    const { history, snapshots, log } = this;
+    const { plainDisk, paths } = this.parts;
+    const oldest = log.segments[0];
+    const before = snapshots.list();
+    const slots = room === null ? [] : history.plan(room);
+    await purge(plainDisk, paths.snapshots, snapshots, log, history.retainedCount, slots);
+    if (log.segments[0] !== oldest || before.some((info) => !snapshots.list().includes(info))) {
+      await this.closeRemoved();
+      this.removals++;
+    }
+    // Their index would take memory in proportion to the history, and is seldom used.
+    for (const { marks } of history.oldSegments) marks.length = 0;
+    this.scheduleChecks();
+  }
+
+  /** Null if there is no room for history. */
+  private roomIn({ usage, volumes }: Measurement): HistoryRoom | null {
+    const { options, reclaimer } = this.parts;
+    if (reclaimer === null || !this.log.hasDiskSpace) return null;
+    const snapshotBytes = this.snapshots.list().at(-1)?.bytes ?? 0;
+    return undoRoomFor(usage, volumes, snapshotBytes, options.history?.bytesMax ?? null);
   }
 
   private canKeep(usage: DiskUsage, count: number): boolean {
     const kept = this.snapshots.list().slice(-count);
     const { segments } = this.log;
-    const needed = (kept[0]?.slot ?? 0) + 1;
-    const first = segments.findLastIndex(({ firstSlot }) => firstSlot > 0 && firstSlot <= needed);
     const nextBytes = kept.at(-1)?.bytes ?? 0;
-    const log = bytesOf(segments.slice(Math.max(0, first)));
+    const log = bytesOf(segments.slice(indexAfter(segments, kept[0]?.slot ?? 0)));
     return fits(usage, { snapshots: bytesOf(kept) + nextBytes, log });
   }
 
@@ -150,22 +243,35 @@ export class Retention {
   }
 
   private async measure(): Promise<Measurement> {
-    const { disk, paths, reserve } = this.parts;
+    const { plainDisk: disk, paths, reserve } = this.parts;
     const missingBytes = (await reserve.existsIn(paths.own)) ? 0 : reserve.bytes;
     const [data, log] = await Promise.all([disk.space(paths.snapshots), disk.space(paths.log)]);
     const isShared = data.device === log.device;
+    const { historyBytes } = this;
+    const history = onVolumes(historyBytes, isShared);
     // A full quota does not show in the free space of the file system.
     const { hasDiskSpace } = this.log;
-    const spareBytes = data.freeBytes - missingBytes;
     const usage = {
-      used: { snapshots: bytesOf(this.snapshots.list()), log: bytesOf(this.log.segments) },
-      free: { snapshots: data.freeBytes, log: hasDiskSpace ? log.freeBytes : 0 },
+      used: {
+        snapshots: bytesOf(this.snapshots.list()) - historyBytes.snapshots,
+        log: bytesOf(this.log.segments) - historyBytes.log,
+      },
+      free: {
+        snapshots: data.freeBytes + history.snapshots,
+        log: (hasDiskSpace ? log.freeBytes : 0) + history.log,
+      },
       isShared,
     };
-    return { usage, spareBytes: isShared && !hasDiskSpace ? Math.min(spareBytes, 0) : spareBytes };
+    const spare = data.freeBytes - missingBytes;
+    const spareBytes = (isShared && !hasDiskSpace ? Math.min(spare, 0) : spare) + history.snapshots;
+    return { usage, spareBytes, volumes: { snapshots: data.totalBytes, log: log.totalBytes } };
   }
 }
 
-function bytesOf(files: readonly { readonly bytes: number }[]): number {
-  return files.reduce((sum, { bytes }) => sum + bytes, 0);
+function sumOf({ snapshots, log }: Sizes): number {
+  return snapshots + log;
+}
+
+function onVolumes(sizes: Sizes, isShared: boolean): Sizes {
+  return isShared ? { snapshots: sumOf(sizes), log: sumOf(sizes) } : sizes;
 }

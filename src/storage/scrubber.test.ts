@@ -102,10 +102,10 @@ test('a missing file is reported while a snapshot can still replace it', async (
 
 test('reads stay within the rate limit', async () => {
   const { disk, clock, damages } = await scrubbed(500);
-  disk.flipBit(closedSegments(disk)[1] as string, 8 * 700);
+  disk.flipBit(closedSegments(disk)[0] as string, 8 * 700);
   await clock.pass(1);
   expect(damages).toEqual([]);
-  // A segment with four records of 1,000 bytes precedes it.
+  // The newest snapshot and the segment after it are read first.
   await clock.pass(4);
   expect(damages).toEqual([]);
   await clock.pass(30);

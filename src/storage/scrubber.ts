@@ -5,7 +5,7 @@ import { StorageError } from './errors.ts';
 import type { LogWriter } from './log.ts';
 import { type LogPlace, offsetBefore, unreadable } from './log-reading.ts';
 import { SegmentScan } from './scan.ts';
-import type { Segment } from './segment.ts';
+import { indexAfter, type Segment } from './segment.ts';
 import { readSnapshotInfo } from './snapshot-file.ts';
 import { readSlices } from './snapshot-reader.ts';
 import type { Snapshots } from './snapshots.ts';
@@ -17,6 +17,7 @@ export interface ScrubberOptions {
   readonly snapshots: Snapshots;
   readonly clock: Clock;
   readonly bytesPerSecond: number;
+  readonly isHistory: (path: string) => boolean;
   readonly onCorruption: (corruption: DetectedCorruption) => void;
 }
 
@@ -39,6 +40,8 @@ export class Scrubber {
   /** The reads in progress, or null. */
   private work: Promise<void> | null = null;
   private isStopped = false;
+  /** The file that the pass has open. */
+  private openPath: string | null = null;
 
   constructor(options: ScrubberOptions) {
     this.options = options;
@@ -50,6 +53,16 @@ export class Scrubber {
     this.stopTicking();
     await this.work;
     await this.pass?.return();
+  }
+
+  /** Leaves a file that has been removed, because its space is free only once it is closed. */
+  async closeRemoved(): Promise<void> {
+    const { log, snapshots } = this.options;
+    const isOpen = (path: string): boolean => path === this.openPath;
+    const isListed =
+      log.segments.some(({ path }) => isOpen(path)) ||
+      snapshots.list().some(({ file }) => isOpen(file));
+    if (this.openPath !== null && !isListed) await this.pass?.next();
   }
 
   private tick(): void {
@@ -78,14 +91,23 @@ export class Scrubber {
     }
   }
 
-  /** Yields the size of each read. */
+  /** Yields the size of each read. The history can take hours, so it comes last. */
   private async *readAll(): AsyncGenerator<number, void, undefined> {
     const { log, snapshots } = this.options;
-    for (const segment of [...log.segments]) {
-      yield* this.guarded('log', segment.path, (file) => this.readSegment(file, segment));
-    }
-    for (const info of [...snapshots.list()]) {
+    await log.listed;
+    const segments = [...log.segments];
+    // What a restart reads, then what it falls back to, one snapshot at a time.
+    for (const info of snapshots.list().toReversed()) {
+      const next = segments.splice(indexAfter(segments, info.slot));
+      yield* this.readSegments(next);
       yield* this.guarded('snapshot', info.file, (file) => this.readSnapshot(file, info));
+    }
+    yield* this.readSegments(segments);
+  }
+
+  private async *readSegments(segments: Segment[]): AsyncGenerator<number, void, undefined> {
+    for (const segment of segments) {
+      yield* this.guarded('log', segment.path, (file) => this.readSegment(file, segment));
     }
   }
 
@@ -95,19 +117,23 @@ export class Scrubber {
     read: (file: DiskFile) => AsyncGenerator<number, void, undefined>,
   ): AsyncGenerator<number, void, undefined> {
     let file: DiskFile | null = null;
+    // Asked now, because a corrupt snapshot is no longer listed.
+    const place = this.options.isHistory(path) ? { isHistory: true } : {};
     try {
+      this.openPath = path;
       file = await this.options.place.disk.open(path, 'read');
       yield* read(file);
     } catch (error) {
       // The file was trimmed or purged after the pass began.
       if (isDiskError(error, 'ENOENT') && !this.isMissed(path)) return;
       const slot = error instanceof StorageError ? error.slot : -1;
-      const damage = { kind, file: path, slot, message: (error as Error).message };
+      const damage = { kind, file: path, slot, message: (error as Error).message, ...place };
       this.options.onCorruption(
         isDiskError(error, 'ENOENT') ? { ...damage, isMissing: true } : damage,
       );
     } finally {
       await file?.close();
+      this.openPath = null;
     }
   }
 

@@ -61,6 +61,12 @@ export function forgetRecords(segment: Segment, offset: number): void {
   segment.end = offset;
 }
 
+/** The index of the segment with which a replay after `slot` begins; 0 if none reaches back. */
+export function indexAfter(segments: readonly Segment[], slot: number): number {
+  const index = segments.findLastIndex(({ firstSlot }) => firstSlot > 0 && firstSlot <= slot + 1);
+  return Math.max(0, index);
+}
+
 export function isSegmentName(name: string): boolean {
   return numberInName(name, SEGMENT_EXTENSION) >= 0;
 }

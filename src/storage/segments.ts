@@ -25,14 +25,35 @@ export interface FoundSegment {
 /** The segments, oldest first; `firstSlot` is what the header of the first record says. */
 export async function findSegments(place: LogPlace): Promise<FoundSegment[]> {
   const found: FoundSegment[] = [];
-  for (const name of await listIfThere(place.disk, place.directory)) {
-    const sequence = numberInName(name, SEGMENT_EXTENSION);
-    if (sequence >= 0) found.push(await findSegment(place, sequence));
-  }
+  for (const sequence of await sequencesIn(place)) found.push(await findSegment(place, sequence));
   return found;
 }
 
-function findSegment(place: LogPlace, sequence: number): Promise<FoundSegment> {
+/**
+ * Like `findSegments`, but only back to the used segment before the one that follows `slot`. The
+ * older ones, which may be hundreds, are not opened; `older` has their sequence numbers.
+ */
+export async function findRecentSegments(
+  place: LogPlace,
+  slot: number,
+): Promise<{ found: FoundSegment[]; older: number[] }> {
+  const older = await sequencesIn(place);
+  const found: FoundSegment[] = [];
+  for (let reaching = 0; reaching < 2 && older.length > 0; ) {
+    const one = await findSegment(place, older.pop() as number);
+    const { firstSlot } = one.segment;
+    if (one.bad === null && firstSlot > 0 && firstSlot <= slot + 1) reaching++;
+    found.unshift(one);
+  }
+  return { found, older };
+}
+
+async function sequencesIn({ disk, directory }: LogPlace): Promise<number[]> {
+  const names = await listIfThere(disk, directory);
+  return names.map((name) => numberInName(name, SEGMENT_EXTENSION)).filter((one) => one >= 0);
+}
+
+export function findSegment(place: LogPlace, sequence: number): Promise<FoundSegment> {
   const { disk, checksums, directory, clusterId } = place;
   const path = `${directory}/${hex16(sequence)}${SEGMENT_EXTENSION}`;
   return withFile(disk, path, async (file) => {

@@ -13,6 +13,7 @@ import {
 } from './snapshot-file.ts';
 import type { SnapshotInfo } from './types.ts';
 
+const FIRST_SLICE_BYTES_MAX = 65_536;
 /** The read size, which also bounds the checksumming between two yields to the event loop. */
 const BLOCK_BYTES = 524_288;
 /**
@@ -82,6 +83,20 @@ export async function* readSlices(
   } finally {
     await blocks.stop();
   }
+}
+
+/** The first slice, if it is intact and as short as a state's head; otherwise null. */
+export async function readFirstSlice(
+  file: ReadableFile,
+  checksums: Checksums,
+): Promise<Uint8Array | null> {
+  const bytes = new Uint8Array(FIRST_SLICE_BYTES_MAX);
+  const read = await file.read(bytes, SNAPSHOT_HEADER_BYTES);
+  const view = viewOf(bytes);
+  const end = CHUNK_HEADER_BYTES + decodeChunkHeader(checksums, bytes, view, 0);
+  if (end < CHUNK_HEADER_BYTES || end > read) return null;
+  const isIntact = checksums.crc32(bytes, CHUNK_HEADER_BYTES, end, 0) === view.getUint32(12);
+  return isIntact ? bytes.subarray(CHUNK_HEADER_BYTES, end) : null;
 }
 
 /** The chunk of a slice from `readSlices`, whose verified header precedes it in memory. */

@@ -10,7 +10,7 @@ import {
   type SnapshotHeader,
   snapshotName,
 } from './snapshot-file.ts';
-import { readSlices, verifySnapshot } from './snapshot-reader.ts';
+import { readFirstSlice, readSlices, verifySnapshot } from './snapshot-reader.ts';
 import { writeChunks } from './snapshot-writer.ts';
 import type { SliceSource, SnapshotContent, SnapshotHandle, SnapshotInfo } from './types.ts';
 
@@ -165,6 +165,11 @@ export class Snapshots {
       };
       return use({ ...fresh, slices, reuseMemory });
     });
+  }
+
+  readFirstSlice(info: SnapshotInfo): Promise<Uint8Array | null> {
+    const { disk, checksums } = this.options;
+    return withFile(disk, info.file, (file) => readFirstSlice(file, checksums));
   }
 
   /** Throws if the snapshot is corrupt. */

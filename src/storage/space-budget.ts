@@ -11,6 +11,9 @@ const INTERVAL_SHARE = 1 / 8;
 const HISTORY_SHARE_OF_SPARE = 1 / 8;
 const UNDO_SHARE_OF_VOLUME = 1 / 10;
 const UNDO_BYTES_MAX = 8_589_934_592;
+/** The history leaves free twice the space at which a server reports a low disk. */
+const UNDO_LEAVES_SHARE = 1 / 5;
+const UNDO_LEAVES_BYTES = 2_147_483_648;
 /** Two retained snapshots, and the one being written. */
 const SNAPSHOTS_AT_PEAK = 3;
 
@@ -28,6 +31,15 @@ export interface DiskUsage {
   readonly isShared: boolean;
 }
 
+/** The most that the history for `quoll undo` may take: of each kind of file, and in all. */
+export interface HistoryRoom extends Sizes {
+  readonly total: number;
+}
+
+export function bytesOf(files: readonly { readonly bytes: number }[]): number {
+  return files.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
 export function reserveBytesFor(totalBytes: number): number {
   return Math.min(RESERVE_BYTES_MAX, Math.floor(totalBytes * RESERVE_SHARE_OF_VOLUME));
 }
@@ -40,6 +52,27 @@ export function segmentBytesFor(freeBytes: number): number {
 export function undoBytesFor(totalBytes: number): number {
   if (!Number.isFinite(totalBytes)) return 0;
   return Math.min(UNDO_BYTES_MAX, Math.floor(totalBytes * UNDO_SHARE_OF_VOLUME));
+}
+
+/**
+ * The room for that history, given a `usage` in which it counts as free space. It leaves enough
+ * for the snapshots that may be written before the next measurement.
+ */
+export function undoRoomFor(
+  { used, free, isShared }: DiskUsage,
+  volumes: Sizes,
+  snapshotBytes: number,
+  bytesMax: number | null,
+): HistoryRoom {
+  const roomOn = (kind: keyof Sizes): number => {
+    const usedBytes = used.log + used.snapshots;
+    const low = Math.min(volumes[kind] * UNDO_LEAVES_SHARE, UNDO_LEAVES_BYTES + usedBytes);
+    const next = isShared || kind === 'snapshots' ? SNAPSHOTS_AT_PEAK * snapshotBytes : 0;
+    return Math.max(0, Math.min(bytesMax ?? undoBytesFor(volumes[kind]), free[kind] - low - next));
+  };
+  const log = roomOn('log');
+  const total = isShared ? log : (bytesMax ?? UNDO_BYTES_MAX);
+  return { snapshots: roomOn('snapshots'), log, total };
 }
 
 export function historyBytesFor(spareBytes: number): number {

@@ -6,6 +6,7 @@ import { removeStagedBut, runAdoption } from './adoption.ts';
 import { StorageError } from './errors.ts';
 import { pathsOf, removeIfThere, removeTemporaries, type StoragePaths } from './files.ts';
 import { format, refuseUnloadedData } from './format.ts';
+import { historyEndSlot } from './history.ts';
 import { SnapshotInstall } from './install.ts';
 import type { LogWriter } from './log.ts';
 import { moveLogIfNeeded } from './log-location.ts';
@@ -13,6 +14,8 @@ import { LogOpener, resetLog } from './log-opening.ts';
 import type { LogPlace } from './log-reading.ts';
 import { type DirectoryIds, MissingFileRestorer } from './needed-files.ts';
 import type { StorageParts } from './parts.ts';
+import { removeOldSegments } from './purge.ts';
+import { ReclaimingDisk, SpaceReclaimer } from './reclaimer.ts';
 import { RECORD_HEADER_BYTES } from './record.ts';
 import { DiskSpaceReserve } from './reserve.ts';
 import { Retention, type SpaceWatcher } from './retention.ts';
@@ -20,7 +23,7 @@ import { Scrubber } from './scrubber.ts';
 import { refuseForeignLog } from './segments.ts';
 import type { SnapshotHeader } from './snapshot-file.ts';
 import { Snapshots } from './snapshots.ts';
-import { reserveBytesFor } from './space-budget.ts';
+import { reserveBytesFor, type Sizes, undoBytesFor } from './space-budget.ts';
 import type { StagedSnapshot } from './staged-snapshot.ts';
 import { createSuperblocks, isFormatted, readSuperblocks } from './superblock.ts';
 import { SuperblockStore } from './superblock-store.ts';
@@ -67,7 +70,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
 }
 
 async function openLocked(
-  disk: Disk,
+  plainDisk: Disk,
   options: StorageOptions,
   paths: StoragePaths,
   locks: readonly DirectoryLock[],
@@ -82,12 +85,14 @@ async function openLocked(
   };
   const places = [paths.own, paths.logParent];
   for (const directory of new Set([...places, paths.log, paths.snapshots])) {
-    await removeTemporaries(disk, directory);
+    await removeTemporaries(plainDisk, directory);
   }
-  const volumes = await Promise.all(places.map((directory) => disk.space(directory)));
+  const volumes = await Promise.all(places.map((directory) => plainDisk.space(directory)));
   const volumeBytes = Math.min(...volumes.map(({ totalBytes }) => totalBytes));
-  const reserveBytes = reserveBytesFor(volumeBytes);
-  const reserve = new DiskSpaceReserve(disk, places, options.reserveBytes ?? reserveBytes);
+  const reclaimer = keepsUndoHistory(options, volumeBytes) ? new SpaceReclaimer() : null;
+  const disk = reclaimer === null ? plainDisk : new ReclaimingDisk(plainDisk, paths, reclaimer);
+  const reserveBytes = options.reserveBytes ?? reserveBytesFor(volumeBytes);
+  const reserve = new DiskSpaceReserve(disk, places, reserveBytes, reclaimer);
   const copies = await readSuperblocks(disk, checksums, paths.own);
   const superblock = copies.newest ?? (await format(disk, options, paths, copies));
   if (copies.newest !== null && copies.outdated.length > 0) {
@@ -101,16 +106,28 @@ async function openLocked(
   try {
     if (copies.newest !== null) {
       await makeSure(disk, paths, store);
-      await reserve.spend(() => moveLogIfNeeded(disk, paths, options.logger));
+      const place = { disk, checksums, clusterId: superblock.clusterId };
+      const dropHistory = async (directory: string): Promise<boolean> =>
+        reclaimer !== null && removeOldSegments({ ...place, directory }, paths, options);
+      await reserve.spend(() => moveLogIfNeeded(disk, paths, options.logger, dropHistory));
     }
-    const parts = { disk, options, paths, locks, reserve, superblock: store, volumeBytes, report };
-    const storage = new Storage(parts);
+    const parts = { disk, plainDisk, reclaimer, options, paths, locks, reserve, report };
+    const storage = new Storage({ ...parts, superblock: store });
     await storage.open();
     return storage;
   } catch (error) {
     await store.close();
     throw error;
   }
+}
+
+/** A server that keeps all its files removes none to make room. */
+function keepsUndoHistory(
+  { history, snapRetainCount }: StorageOptions,
+  volumeBytes: number,
+): boolean {
+  if (history === undefined || snapRetainCount === Number.POSITIVE_INFINITY) return false;
+  return (history.bytesMax ?? undoBytesFor(volumeBytes)) > 0;
 }
 
 /**
@@ -131,7 +148,8 @@ export class Storage {
   readonly report: RecoveryReport;
   readonly snapshots: Snapshots;
   private readonly parts: StorageParts;
-  private readonly disk: Disk;
+  /** For new files in the server's directories, which may take the space of the history. */
+  readonly disk: Disk;
   private readonly options: StorageOptions;
   private readonly paths: StoragePaths;
   private readonly locks: readonly DirectoryLock[];
@@ -146,6 +164,8 @@ export class Storage {
   /** The snapshot that was loaded; undefined before `loadSnapshot`. */
   private base: SnapshotInfo | null | undefined;
   private retention: Retention | null = null;
+  /** As of the start, before any snapshot is found to be corrupt. */
+  private historyEndSlot = 0;
   /** The log, or null until recovery has read it. */
   private opened: LogWriter | null = null;
   private directoryIds: DirectoryIds = { own: null, log: null };
@@ -185,6 +205,7 @@ export class Storage {
     const [own, log] = await Promise.all([disk.idOf(paths.own), disk.idOf(paths.log)]);
     this.directoryIds = { own, log };
     await this.snapshots.open();
+    this.historyEndSlot = historyEndSlot(this.parts, this.snapshots.list());
     const { adoption, installSlot } = this.superblock.current;
     await refuseForeignLog(this.logPlace());
     await removeStagedBut(this.logPlace(), adoption?.staged ?? null);
@@ -321,8 +342,14 @@ export class Storage {
     const mayRepair = hasPeers || this.options.repair === true;
     const repair = mayRepair && this.whyNoSnapshot === null;
     const options = { ...this.options, repair };
-    const onAllocation = (): void => this.retention?.check();
-    const parts = { ...this.parts, options, place: this.logPlace(), onAllocation };
+    const parts = {
+      ...this.parts,
+      options,
+      place: this.logPlace(),
+      historyEndSlot: Math.min(this.historyEndSlot, base?.slot ?? 0),
+      onAllocation: (): void => this.retention?.check(),
+      onOpened: (log: LogWriter): void => this.manage(log),
+    };
     const opener = new LogOpener(parts, base);
     const entries = opener.entries();
     let step = await this.nextOf(entries);
@@ -338,17 +365,17 @@ export class Storage {
       if (step.done !== true) await entries.return(undefined as never);
     }
     this.opened = step.value;
-    const restorer = new MissingFileRestorer(
-      this.parts,
-      this.directoryIds,
-      this.snapshots,
-      this.opened,
-    );
-    this.restorer = restorer;
-    this.retention = new Retention(this.parts, this.snapshots, this.opened, restorer);
     for (const warning of this.report.warnings) {
       this.options.logger.warn({ warning }, 'storage');
     }
+  }
+
+  private manage(log: LogWriter): void {
+    const { parts, snapshots } = this;
+    this.restorer = new MissingFileRestorer(parts, this.directoryIds, snapshots, log);
+    this.retention = new Retention(parts, snapshots, log, this.restorer, this.historyEndSlot);
+    this.retention.closeRemoved = async () => this.scrubber?.closeRemoved();
+    if (parts.reclaimer !== null) parts.reclaimer.history = this.retention;
   }
 
   /** If a newer snapshot was unreadable, reports that error instead of the gap that it causes. */
@@ -395,7 +422,13 @@ export class Storage {
    */
   async writeSnapshot(header: SnapshotHeader, source: SliceSource): Promise<SnapshotInfo> {
     const begunAt = this.log.bytesAppended;
-    const info = await this.snapshots.write(header, source, () => this.log.sync());
+    const info = await this.snapshots
+      .write(header, source, () => this.log.sync())
+      .catch(async (error: unknown) => {
+        // NFS may report a full quota only at a sync, which cannot be repeated.
+        if (isDiskError(error, 'ENOSPC')) await this.retention?.dropHistory();
+        throw error;
+      });
     this.bytesAtSnapshot = begunAt;
     await this.retention?.purge();
     return info;
@@ -413,7 +446,23 @@ export class Storage {
 
   /** The first slot that the log would have without the history. At least `log.firstSlot`. */
   get firstSlotWithoutHistory(): number {
-    return this.retention?.firstSlotWithoutHistory ?? this.log.firstSlot;
+    return this.retention?.history.nextSlot ?? this.log.firstSlot;
+  }
+
+  /** The time of the oldest state that `quoll undo` can read from these files; null if unknown. */
+  get historyStartMs(): number | null {
+    return this.retention?.history.startMs ?? null;
+  }
+
+  /** The size of the files that only the history needs. */
+  get historyBytes(): number {
+    const { snapshots = 0, log = 0 } = this.retention?.historyBytes ?? {};
+    return snapshots + log;
+  }
+
+  /** What removing the history would free on the volume of the snapshots, and of the log. */
+  get reclaimableBytes(): Sizes {
+    return this.retention?.bytesOnVolumes ?? { snapshots: 0, log: 0 };
   }
 
   /** Measures the space that a new file in dataDir can take without touching the reserve. */
@@ -499,6 +548,8 @@ export class Storage {
     this.changing = true;
     try {
       const staysLog = await this.log.holds(announced);
+      // The reset ends the history, and may need its space first.
+      if (!staysLog) await this.retention?.dropHistory();
       if (!staysLog) await this.superblock.update({ installSlot: slot, isLogAbsent: false });
       const info = await this.snapshots.take(temporary, announced);
       if (!staysLog) await resetLog(this.superblock, this.log, { slot, hash });
@@ -521,18 +572,24 @@ export class Storage {
     bytesPerSecond: number = SCRUB_BYTES_PER_SECOND,
   ): void {
     assert(this.scrubber === null, 'the scrubber is already running');
+    const history = this.retention?.history;
     this.scrubber = new Scrubber({
       place: this.logPlace(),
       log: this.log,
       snapshots: this.snapshots,
       clock: this.options.clock,
       bytesPerSecond,
-      onCorruption,
+      isHistory: (path) => this.parts.reclaimer !== null && history?.has(path) === true,
+      onCorruption: (corruption) => {
+        history?.noteBroken(corruption.file);
+        onCorruption(corruption);
+      },
     });
   }
 
   async close(): Promise<void> {
     await this.restorer?.close();
+    if (this.parts.reclaimer !== null) this.parts.reclaimer.history = null;
     await this.retention?.stop();
     await this.scrubber?.stop();
     await this.install?.abort();

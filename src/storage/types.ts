@@ -63,6 +63,14 @@ export interface HistoryLimits {
   /** Null: a share of the volume. */
   readonly bytesMax: number | null;
   readonly keepMs: number;
+  readonly times: ContentTimes;
+}
+
+/** Wall clock times in the content; null if there is none. */
+export interface ContentTimes {
+  /** Of the last transaction, from the first slice. 0 for a first state. */
+  readonly ofSnapshot: (firstSlice: Uint8Array) => number | null;
+  readonly ofEntry: (entry: LogEntry) => number | null;
 }
 
 export interface StorageOptions {
@@ -133,4 +141,6 @@ export interface DetectedCorruption {
   readonly message: string;
   /** The file was deleted, which is no sign of a failing disk. */
   readonly isMissing?: boolean;
+  /** Only `quoll log` and `quoll undo` would read the file, so nothing needs to replace it. */
+  readonly isHistory?: boolean;
 }

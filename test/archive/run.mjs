@@ -211,7 +211,12 @@ async function restoresByItself(ensemble, count) {
 
 async function check(t, name, store) {
   const restores = { 'quoll.archive.restoreAtBootstrap': true };
-  const settings = { ...store.settings, ...restores, snapSizeLimitInKb: 4_096 };
+  const settings = {
+    ...store.settings,
+    ...restores,
+    snapSizeLimitInKb: 4_096,
+    'quoll.undoBytes': 0,
+  };
   const ensemble = await Ensemble.create(`archive-${name}`, { size: 3, settings });
   const { writer, safe, czxid } = await loseEverything(ensemble, store);
   const list = async () => JSON.parse(await quoll(['archive', 'list', ...store.source, '--json']));

@@ -46,7 +46,7 @@ const warmUpMs = Math.min(120_000, Math.max(15_000, minutes * 15_000));
 const cleanupLimitMs = 60_000;
 const snapshotLimitKb = 16_384;
 /** Ephemerals, sessions and visitors come and go within seconds: short for many of them. */
-const settings = { tickTime: 500, snapSizeLimitInKb: snapshotLimitKb };
+const settings = { tickTime: 500, snapSizeLimitInKb: snapshotLimitKb, 'quoll.undoBytes': 0 };
 const megabyte = 1_048_576;
 
 /** How much the second half may exceed the first: a share of it, and a floor for small figures. */

@@ -55,6 +55,7 @@ const PURE = [
   'cluster/reconciler/plan.ts',
   'runtime/startup/plan.ts',
   'runtime/startup/plan-history.ts',
+  'storage/history-plan.ts',
 ];
 const BANNED_IN_PURE =
   /\b(Date|setTimeout|setInterval|setImmediate|queueMicrotask|process|Buffer|console)\b|Math\.random|\basync\b|\bawait\b|\bPromise\b/;
@@ -242,6 +243,7 @@ describe('style', () => {
       'io/memory/disk',
       'io/node/disk',
       'storage/guarded-disk',
+      'storage/reclaimer',
       'testing/disk',
     ];
     // These move a file that is complete and durable already.

@@ -18,6 +18,10 @@ export function handleCorruption(corruption: DetectedCorruption, options: Corrup
   const { logger, snapshotSlot, writeSnapshot } = options;
   const { kind, file, slot, message } = corruption;
   const fields = { file, slot, reason: message };
+  if (corruption.isHistory === true) {
+    logger.error(fields, 'corrupt file in the history: undo may not reach it; check the disk');
+    return;
+  }
   if (kind === 'log' && slot >= 0 && slot <= snapshotSlot()) {
     logger.error(fields, 'corrupt transaction log, already covered by a snapshot; check the disk');
     return;

@@ -1,6 +1,7 @@
 import type { ServerConfig } from '../../config/server-config.ts';
 import { readHistory } from '../../datadir/history-file.ts';
 import { type Recovered, recover } from '../../datadir/recover.ts';
+import { CONTENT_TIMES } from '../../datadir/times.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { State } from '../../state/state.ts';
 import { openStorage, type Storage } from '../../storage/storage.ts';
@@ -45,7 +46,7 @@ export class DataDirectory {
       forceSync: config.forceSync,
       repair: role.isDynamic,
       snapRetainCount: config.purge ? config.snapRetainCount : Number.POSITIVE_INFINITY,
-      history: { bytesMax: config.undoBytes, keepMs: config.undoMs },
+      history: { bytesMax: config.undoBytes, keepMs: config.undoMs, times: CONTENT_TIMES },
       onDiskSpace: (hasDiskSpace) => {
         if (hasDiskSpace) logger.info({}, 'disk space available: accepting writes');
         else logger.error({ directory: config.dataLogDir }, NO_SPACE);
@@ -53,6 +54,7 @@ export class DataDirectory {
     });
     this.storage = storage;
     io.disk.isInPlace = () => storage.isInPlace();
+    io.disk.creator = storage.disk;
     return storage;
   }
 

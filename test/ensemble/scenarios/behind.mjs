@@ -15,7 +15,9 @@ const writesMax = 400;
 const settings = { snapCount: 1000, snapSizeLimitInKb: 512, preAllocSize: 256 };
 
 export async function run(context) {
-  const options = { settings: { ...settings, 'autopurge.snapRetainCount': 3 } };
+  const options = {
+    settings: { ...settings, 'autopurge.snapRetainCount': 3, 'quoll.undoBytes': 0 },
+  };
   await withCrowd(context, 'behind', options, async (scenario) => {
     const { ensemble, random, crowd, report } = scenario;
     const [victim] = [random.pick(await ensemble.followers())];

@@ -155,7 +155,7 @@ const snapshot = {
   faulty: 'follower',
   isAlone: true,
   // Frequent snapshots let the servers trim their logs while the follower is away.
-  settings: { snapSizeLimitInKb: 8_192 },
+  settings: { snapSizeLimitInKb: 8_192, 'quoll.undoBytes': 0 },
   steps: [
     { actions: [['kill'], ['fill', 100_000, 100_000_000]] },
     { title: 'A follower catches up by a snapshot of 100,000 znodes', actions: [['catchUp']] },

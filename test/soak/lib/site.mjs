@@ -61,6 +61,7 @@ export class Site {
       // These are small, so that what they bound is full before the measurements begin.
       'quoll.archive.retention': '2m',
       'quoll.historyBytes': '1m',
+      'quoll.undoBytes': 0,
       snapSizeLimitInKb: 2_048,
     };
   }
