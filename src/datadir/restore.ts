@@ -21,6 +21,7 @@ import { randomSeedOf } from './recover.ts';
 import { type SeedContent, seedDirectory } from './seed.ts';
 import { SnapshotLoader } from './snapshot-loader.ts';
 import { type ReplayBase, type ReplayLog, StoredLogReader } from './stored-log.ts';
+import { baseText, CONTENT_TIMES } from './times.ts';
 import { WrongSourceError } from './unusable.ts';
 import { epochOf, zxidText } from './zookeeper/format.ts';
 import type { ZooKeeperRestoreSource } from './zookeeper/restore-source.ts';
@@ -183,7 +184,7 @@ async function loadDirectory(
   const log = await StoredLogReader.open(options, dataDir, dataLogDir);
   const { base, state, end, endsEarly } = await replayUntil(
     { log, name: dataDir, until },
-    'Use another server or a backup',
+    'Use a server with a longer history in "quoll status", or a backup',
     options.onProgress,
   );
   const parent = { clusterId: log.clusterId, end, decidedSlot: base.slot, position: null };
@@ -200,12 +201,9 @@ export async function replayUntil(
 ): Promise<{ base: ReplayBase; state: State; end: Anchor; endsEarly: boolean }> {
   const limit = { zxid: Number.POSITIVE_INFINITY, timeMs: Number.POSITIVE_INFINITY, ...until };
   const start = await loadBase(log, limit);
-  const tooEarly = new WrongSourceError(
-    name,
-    `the retained log starts later, after zxid ${zxidText(log.bases[0]?.zxid ?? 0)}`,
-    advice,
-  );
-  if (start === null) throw tooEarly;
+  const tooEarly = async (): Promise<Error> =>
+    new WrongSourceError(name, `the retained log starts later, ${await startText(log)}`, advice);
+  if (start === null) throw await tooEarly();
   const { base, state } = start;
   let end: Anchor = base;
   let endsEarly = Number.isFinite(limit.timeMs);
@@ -219,7 +217,7 @@ export async function replayUntil(
     if (last >= 0 || state.zxid >= limit.zxid) break;
   }
   // The first state of a history has no time.
-  if (Number.isFinite(limit.timeMs) && state.timeMs === 0) throw tooEarly;
+  if (Number.isFinite(limit.timeMs) && state.timeMs === 0) throw await tooEarly();
   if (state.zxid === 0)
     throw new WrongSourceError(name, 'the log has no transaction to restore', advice);
   if (Number.isFinite(limit.zxid) && state.zxid !== limit.zxid) {
@@ -231,12 +229,25 @@ export async function replayUntil(
 
 type Limit = Pick<State, 'zxid' | 'timeMs'>;
 
-/** The newest snapshot within the limit. Its time is known only after it has been loaded. */
+/** A first state has no time, so the first entry's stands in for it. */
+async function startText(log: ReplayLog): Promise<string> {
+  const [oldest] = log.bases;
+  let timeMs = oldest?.timeMs ?? null;
+  for await (const entries of oldest !== undefined && timeMs === 0 ? log.entries(oldest) : []) {
+    timeMs = entries.map(CONTENT_TIMES.ofEntry).find((ms) => ms !== null) ?? 0;
+    if (timeMs > 0) break;
+  }
+  return baseText(oldest?.zxid ?? 0, timeMs ?? 0);
+}
+
+/** The newest snapshot within the limit. Its time may be known only after it has been loaded. */
 async function loadBase(
   log: ReplayLog,
   limit: Limit,
 ): Promise<{ base: ReplayBase; state: State } | null> {
-  let candidates = log.bases.filter(({ zxid }) => zxid <= limit.zxid).reverse();
+  let candidates = log.bases
+    .filter(({ zxid, timeMs }) => zxid <= limit.zxid && (timeMs ?? 0) <= limit.timeMs)
+    .reverse();
   while (candidates.length > 0 || log.bases.length === 0) {
     const loaded = await log.load(candidates);
     if (loaded.state.timeMs <= limit.timeMs) return loaded;

@@ -13,12 +13,13 @@ import { SegmentScan } from '../storage/scan.ts';
 import { SEGMENT_HEADER_BYTES } from '../storage/segment.ts';
 import { type FoundSegment, findSegments } from '../storage/segments.ts';
 import { readSnapshotInfo, SNAPSHOT_EXTENSION } from '../storage/snapshot-file.ts';
-import { readSlices } from '../storage/snapshot-reader.ts';
+import { readFirstSlice, readSlices } from '../storage/snapshot-reader.ts';
 import { readSuperblocks } from '../storage/superblock.ts';
 import type { LogEntry } from '../storage/types.ts';
 import { randomSeedOf } from './recover.ts';
 import { logDirOf } from './set-aside.ts';
 import { type Pause, SnapshotLoader } from './snapshot-loader.ts';
+import { CONTENT_TIMES } from './times.ts';
 
 export interface StoredLogIo {
   readonly disk: Disk;
@@ -31,6 +32,8 @@ export interface StoredLogIo {
 export interface ReplayBase extends Anchor {
   readonly zxid: number;
   readonly file: string | null;
+  /** Of its last transaction, if that is known without loading it. */
+  readonly timeMs?: number | null;
 }
 
 /** Snapshots and the log after them: those of a data directory, or of an archive. */
@@ -108,13 +111,15 @@ export class StoredLogReader implements ReplayLog {
       (name) => numberInName(name, SNAPSHOT_EXTENSION) >= 0,
     );
     if (firstSlot === 1 || (firstSlot === undefined && names.length === 0)) {
-      this.bases.push({ slot: 0, hash: GENESIS_HASH, zxid: 0, file: null });
+      this.bases.push({ slot: 0, hash: GENESIS_HASH, zxid: 0, file: null, timeMs: 0 });
     }
     for (const name of firstSlot === undefined ? names.slice(-1) : names) {
       try {
-        const info = await withFile(disk, `${directory}/${name}`, (file) =>
-          readSnapshotInfo(file, checksums, clusterId),
-        );
+        const info = await withFile(disk, `${directory}/${name}`, async (file) => {
+          const found = await readSnapshotInfo(file, checksums, clusterId);
+          const head = await readFirstSlice(file, checksums).catch(() => null);
+          return { ...found, timeMs: head && CONTENT_TIMES.ofSnapshot(head) };
+        });
         if (info.slot + 1 >= (firstSlot ?? 0)) this.bases.push(info);
       } catch (error) {
         this.skipSnapshot(error);

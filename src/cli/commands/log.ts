@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { type Command, InvalidArgumentError } from 'commander';
 import { visitLineage } from '../../archive/visit.ts';
-import { visitQuollLog } from '../../datadir/log/quoll-records.ts';
+import { visitStoredLog } from '../../datadir/log/quoll-records.ts';
 import {
   firstZxidOf,
   type LogFilter,
@@ -136,7 +136,7 @@ async function visit(
     );
   const { dataDir, dataLogDir } = sourceDirectories(source, options.dataLogDir);
   if (await isFormatted(disk, `${dataDir}/quoll`))
-    return visitQuollLog(await StoredLogReader.open(io, dataDir, dataLogDir), visitor);
+    return visitStoredLog(await StoredLogReader.open(io, dataDir, dataLogDir), options, visitor);
   const { logs: directory } = await locateDirectories(disk, dataDir, dataLogDir);
   const logs = await listFiles(disk, directory, 'log');
   if (logs.length > 0) return visitZooKeeperLog(io, logs, visitor);

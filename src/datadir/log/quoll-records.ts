@@ -11,9 +11,11 @@ import type { ApplyOutcome } from '../../state/outcome.ts';
 import type { State } from '../../state/state.ts';
 import { WriteRequest } from '../../state/write-request.ts';
 import type { ReplayLog } from '../stored-log.ts';
+import { baseText } from '../times.ts';
 import { zxidText } from '../zookeeper/format.ts';
 import {
   dataOf,
+  type LogFilter,
   type LogRecord,
   operationName,
   type RecordVisitor,
@@ -40,14 +42,34 @@ interface Request {
   readonly part: Part;
 }
 
+/** Visits a data directory's log, which may span days, but only the part that the filter needs. */
+export function visitStoredLog(
+  log: ReplayLog,
+  filter: LogFilter,
+  visitor: RecordVisitor,
+): Promise<void> {
+  const { since, until, zxid } = filter;
+  const toZxid = zxid ?? (until !== undefined && 'zxid' in until ? until.zxid : undefined);
+  const sinceMs = since !== undefined && 'timeMs' in since ? since.timeMs : 0;
+  // A clock may have been set back, so nothing after a later or unknown time is skipped.
+  const later = log.bases.findIndex(({ timeMs }) => (timeMs ?? sinceMs) >= sinceMs);
+  const base = later < 0 ? log.bases.at(-1) : log.bases[later - 1];
+  const fromZxid = Math.max(visitor.fromZxid, base === undefined ? 0 : base.zxid + 1);
+  return visitQuollLog(log, { ...visitor, fromZxid }, toZxid);
+}
+
 /** Quoll logs requests, so zxids, errors and sequential names come from replaying them. */
-export async function visitQuollLog(log: ReplayLog, visitor: RecordVisitor): Promise<void> {
+export async function visitQuollLog(
+  log: ReplayLog,
+  visitor: RecordVisitor,
+  toZxid: number = Number.POSITIVE_INFINITY,
+): Promise<void> {
   visitor.onProgress({ step: 'loading a snapshot', done: 0, total: 0 });
   const earlier = log.bases.filter(({ zxid }) => zxid < visitor.fromZxid).reverse();
   const { base, state } = await log.load([...earlier, ...log.bases.slice(earlier.length)]);
   for (const warning of log.warnings) visitor.onWarning(warning);
   if (base.zxid >= Math.max(visitor.fromZxid, 1)) {
-    visitor.onWarning(`the retained log starts after zxid ${zxidText(base.zxid)}`);
+    visitor.onWarning(`the retained log starts ${baseText(base.zxid, state.timeMs)}`);
   }
   const batch = new Reader();
   for await (const entries of log.entries(base)) {
@@ -69,6 +91,7 @@ export async function visitQuollLog(log: ReplayLog, visitor: RecordVisitor): Pro
       state.applied(entry.slot);
     }
     await visitor.drain();
+    if (state.zxid >= toZxid) return;
   }
 }
 
