@@ -160,6 +160,8 @@ export class ProcessStatus implements ServerStatus {
   private readonly limitSources: (() => readonly LimitUsage[])[] = [];
   private readonly log: ServiceStateLogger;
   private sampledPosition = '';
+  /** The size of the history when the volumes were measured. */
+  private sampledHistory = { snapshots: 0, log: 0, total: 0 };
   /** The samples since the last write or snapshot. */
   private idleSamples = 0;
 
@@ -206,7 +208,7 @@ export class ProcessStatus implements ServerStatus {
     this.instance = instance;
     this.ensemble = ensemble === null ? null : ensembleStatus({ ...instance, ensemble });
     this.gossip = gossip === null ? null : gossipStatus(gossip);
-    this.storage = storageStatus(instance);
+    this.storage = storageStatus(instance, this.clock);
     for (const file of instance.storage.report.corruptFiles) this.corruptFiles.add(file);
     // Recovery blocks the event loop, but delays no request.
     this.loopDelay?.reset();
@@ -266,8 +268,7 @@ export class ProcessStatus implements ServerStatus {
       conditions.unshift({ code: diagnosis.cause, servers: diagnosis.servers });
     const facts = {
       phase,
-      volume: this.volume(),
-      usedBytes: usedBytesOf(this, this.config),
+      ...this.spaceWithoutHistory(),
       archive: this.archive,
       conditions,
     };
@@ -342,6 +343,19 @@ export class ProcessStatus implements ServerStatus {
     return volumes.sort((a, b) => a.freeBytes - b.freeBytes)[0] ?? null;
   }
 
+  /** The history is removed when space is short, so it must not cause a warning. */
+  private spaceWithoutHistory(): { volume: Volume | null; usedBytes: number } {
+    const { sampledHistory: history } = this;
+    const volumes = [
+      withMoreFree(this.dataDir.volume, history.snapshots),
+      withMoreFree(this.logDir.volume, history.log),
+    ].flat();
+    return {
+      volume: volumes.sort((a, b) => a.freeBytes - b.freeBytes)[0] ?? null,
+      usedBytes: Math.max(0, usedBytesOf(this, this.config) - history.total),
+    };
+  }
+
   environment(): ReturnType<ProcessProbe['environment']> {
     return this.process.environment();
   }
@@ -363,10 +377,18 @@ export class ProcessStatus implements ServerStatus {
     this.idleSamples = isSame ? this.idleSamples + 1 : 0;
     // Files are still created and deleted for a moment after a write or a snapshot.
     const listsFiles = this.idleSamples < 2 || this.idleSamples % IDLE_SAMPLES_PER_LISTING === 0;
-    void this.dataDir.sample(listsFiles);
-    void this.logDir.sample(listsFiles);
+    const samples = [this.dataDir.sample(listsFiles), this.logDir.sample(listsFiles)];
+    const storage = instance?.storage;
+    const history = storage && { ...storage.reclaimableBytes, total: storage.historyBytes };
+    void Promise.all(samples).then(() => {
+      this.sampledHistory = history ?? this.sampledHistory;
+    });
     instance?.sequences.step(slot);
   }
+}
+
+function withMoreFree(volume: Volume | null | undefined, bytes: number): Volume[] {
+  return volume == null ? [] : [{ ...volume, freeBytes: volume.freeBytes + bytes }];
 }
 
 /** Like ZooKeeper's, the directories are those below the configured ones that hold the files. */
@@ -392,7 +414,10 @@ function confOf(
   };
 }
 
-function storageStatus({ storage, snapshotter, recovered }: InstanceSource): StorageStatus {
+function storageStatus(
+  { storage, snapshotter, recovered }: InstanceSource,
+  clock: Clock,
+): StorageStatus {
   const { loadMs, replayMs, replayedCommands } = recovered;
   return {
     snapshotMs: snapshotter.tookMs,
@@ -403,6 +428,11 @@ function storageStatus({ storage, snapshotter, recovered }: InstanceSource): Sto
     snapshotsFailed: () => snapshotter.failed,
     snapshotCount: () => storage.snapshots.list().length,
     logBytes: () => storage.bytesSinceSnapshot,
+    historyMs: () => {
+      const startMs = storage.historyStartMs;
+      return startMs === null ? null : Math.max(0, clock.wallMs() - startMs);
+    },
+    historyBytes: () => storage.historyBytes,
   };
 }
 
@@ -416,6 +446,8 @@ function unopenedStorage(): StorageStatus {
     snapshotsFailed: () => 0,
     snapshotCount: () => 0,
     logBytes: () => 0,
+    historyMs: () => null,
+    historyBytes: () => 0,
   };
 }
 

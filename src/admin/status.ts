@@ -152,6 +152,10 @@ export interface StorageStatus {
   snapshotCount(): number;
   /** Bytes of log after the newest of them. */
   logBytes(): number;
+  /** How far back `quoll undo` can go with this server's files; null if unknown. */
+  historyMs(): number | null;
+  /** Bytes of the files that only this history needs. */
+  historyBytes(): number;
 }
 
 /** The parts of a running replica that ClickHouse Keeper's four-letter words use. */

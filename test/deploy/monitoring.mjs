@@ -76,6 +76,21 @@ function leaderThatLeavesClientsToFollowers() {
   };
 }
 
+/** Without its history, this server would have enough space. */
+function spaceThatHistoryTakes() {
+  const series = { ...causes.QuollDiskSpaceLow, quoll_undo_history_bytes: 1e9 };
+  return {
+    interval: '1m',
+    input_series: Object.entries(series).map(([name, value]) => ({
+      series: withTarget(name),
+      values: `${value}x40`,
+    })),
+    promql_expr_test: [
+      { expr: 'ALERTS{alertname="QuollDiskSpaceLow"}', eval_time: '40m', exp_samples: [] },
+    ],
+  };
+}
+
 /** The series of one job end, while another job stays healthy. */
 function allPodsGone() {
   const expr = 'count by (job) (ALERTS{alertstate="firing",severity="critical"})';
@@ -107,7 +122,7 @@ export async function alerts() {
       },
     ],
   }));
-  tests.push(allPodsGone(), leaderThatLeavesClientsToFollowers());
+  tests.push(allPodsGone(), leaderThatLeavesClientsToFollowers(), spaceThatHistoryTakes());
   await run([
     'promtool',
     'test',

@@ -37,6 +37,8 @@ export interface HealthReport extends Partial<ReplicaFacts> {
   readonly fingerprint?: readonly string[] | undefined;
   readonly usedBytes: number;
   readonly volume: Volume | null;
+  /** How far back `quoll undo` can go with its files. Absent up to version 0.7.0. */
+  readonly historyMs?: number | undefined;
   readonly refusesWrites: boolean;
   readonly isDiskStalled?: boolean;
   readonly diagnosis?: Diagnosis | undefined;
@@ -81,6 +83,7 @@ export function healthReportOf(status: ServerStatus): HealthReport {
     fingerprint: status.fingerprint,
     usedBytes: usedBytesOf(status, conf),
     volume: status.volume?.() ?? null,
+    historyMs: status.storage.historyMs() ?? undefined,
     refusesWrites: hasReason(service, 'disk-full'),
     isDiskStalled: isDiskBlocked(service),
     diagnosis: status.diagnosis?.() ?? undefined,

@@ -44,6 +44,8 @@ export const STATUS: ServerStatus = {
     loadMs: new Summary(),
     snapshotsFailed: () => 1,
     snapshotCount: () => 3,
+    historyMs: () => 90_000_000,
+    historyBytes: () => 4_096,
     logBytes: () => 4_096,
   },
   loopDelay: null,

@@ -140,6 +140,10 @@ const STORAGE: MetricGroup = {
     'quoll_data_dir_bytes quoll_log_dir_bytes': 'Size of the {data|log} directory, in bytes',
     quoll_disk_free_bytes:
       'Free space on the volume of the data and log directories. If they are on two volumes, the smaller value.',
+    quoll_undo_history_seconds:
+      'Age of the oldest state that `quoll undo` can read from the files of this server.',
+    quoll_undo_history_bytes:
+      'Size of the files that are kept only for `quoll undo`. They are deleted when space is short.',
     quoll_writes_refused:
       '1 while a full disk makes this server reject writes. `isro` then answers `ro`, which it does not for a tree at its memory limit. Alert when it is 1.',
     quoll_requests_refused_no_space:

@@ -14,6 +14,12 @@ const COLOURS = {
   note: 'cyan',
 } as const;
 
+const AGE_UNITS = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['m', 60_000],
+] as const;
+
 /** The output of `quoll status --json`. Null means unknown. */
 export interface StatusReport extends Assessment {
   readonly members: readonly {
@@ -24,6 +30,8 @@ export interface StatusReport extends Assessment {
     readonly version: string | null;
     readonly diskUsedBytes: number | null;
     readonly diskFreeBytes: number | null;
+    /** How far back `quoll undo` can go with this server's files. */
+    readonly historyMs: number | null;
   }[];
   readonly featureLevel: FeatureLevel | null;
   /** Null if no server archives. */
@@ -44,6 +52,7 @@ export function reportOf(poll: EnsemblePoll): StatusReport {
     version: shortVersion(member),
     diskUsedBytes: member.usedBytes ?? null,
     diskFreeBytes: member.health?.volume?.freeBytes ?? null,
+    historyMs: member.health?.historyMs ?? null,
   }));
   const { stopVerdict: _, ...assessment } = assess(poll);
   return {
@@ -78,11 +87,18 @@ function archiveLine({ archive, findings }: StatusReport): string {
   return `archive: ${printable(lag + (failing ? ', requests are failing' : by))}\n`;
 }
 
+/** Rounded down, in a unit that `--until` accepts. */
+function ageText(ms: number): string {
+  const [unit, unitMs] = AGE_UNITS.find(([, length]) => ms >= 2 * length) ?? ['s', 1_000];
+  return `${Math.floor(ms / unitMs)}${unit}`;
+}
+
 export function reportText(report: StatusReport, colours: boolean): string {
-  const head = ['server', 'address', 'role', 'lag', 'version', 'disk used', 'disk free'];
-  const rows = report.members.map(({ id, address, role, lag, version, ...disk }) => [
+  const head = ['server', 'address', 'role', 'lag', 'version', 'disk used', 'disk free', 'history'];
+  const rows = report.members.map(({ id, address, role, lag, version, historyMs, ...disk }) => [
     ...[id, address, role, lag, version].map((cell) => printable(`${cell ?? '-'}`)),
     ...[disk.diskUsedBytes, disk.diskFreeBytes].map((n) => (n === null ? '-' : bytesText(n))),
+    historyMs === null ? '-' : ageText(historyMs),
   ]);
   const findings = report.findings.map(
     ({ code, reason = code, severity, message, advice }) =>

@@ -1,0 +1,91 @@
+import { expect, it } from 'vitest';
+import { healthReportOf } from '../../admin/four-letter/health.ts';
+import type { ServerStatus } from '../../admin/status.ts';
+import { visitStoredLog } from '../../datadir/log/quoll-records.ts';
+import type { LogFilter, LogPosition } from '../../datadir/log/record.ts';
+import { restore } from '../../datadir/restore.ts';
+import { StoredLogReader } from '../../datadir/stored-log.ts';
+import type { SimServer } from '../server.ts';
+import { Migration } from './migration.test-helper.ts';
+
+const VALUE = 'x'.repeat(60_000);
+
+/** Deletes /app, then writes enough for a dozen snapshots. */
+async function afterDelete(lines: readonly string[]) {
+  const bed = new Migration({ lines: ['snapSizeLimitInKb=256', ...lines] });
+  for (const { disk } of bed.servers) disk.capacityBytes = 100_000_000;
+  bed.start();
+  const client = bed.client(1);
+  await bed.settle(client.create('/app'));
+  const stat = await bed.settle(client.exists('/app'));
+  await bed.world.run(2_000_000);
+  await bed.settle(client.delete('/app'));
+  for (let i = 0; i < 70; i++) await bed.settle(client.setData('/', VALUE));
+  await bed.world.run(1_000_000);
+  const last = await bed.settle(client.setData('/', ''));
+  const hasApp = async (server: SimServer, until: LogPosition): Promise<boolean> => {
+    const from = { dataDir: '/data', until };
+    const { state } = await bed.settle(restore({ ...bed.io(server), from, into: null }));
+    return state.find(Buffer.from('/app'), 0, 4) !== 0;
+  };
+  const before = { zxid: Number(stat?.czxid), timeMs: Number(stat?.ctime) };
+  return { bed, client, hasApp, before, lastMs: Number(last.mtime) };
+}
+
+it('every server can undo a delete after many snapshots and a restart', async () => {
+  const { bed, hasApp, before } = await afterDelete([]);
+  for (const server of bed.servers) {
+    server.shutDown();
+    await bed.errorOf(server.id);
+    bed.start();
+    await bed.world.run(2_000_000);
+    expect(await hasApp(server, { zxid: before.zxid })).toBe(true);
+    expect(await hasApp(server, { timeMs: before.timeMs })).toBe(true);
+    const { historyMs } = healthReportOf(bed.statuses.get(server.id) as ServerStatus);
+    expect(historyMs).toBeGreaterThan(5_000);
+    expect(historyMs).toBeLessThan(60_000);
+  }
+});
+
+it('without history, the refusal says how far back the files reach', async () => {
+  const { bed, hasApp, before } = await afterDelete(['quoll.undoBytes=0']);
+  await expect(hasApp(bed.servers[0], { zxid: before.zxid })).rejects.toThrow(
+    /the retained log starts later, after zxid 0x\w+ \(\d{4}-.*Z\)/,
+  );
+});
+
+it('the log is replayed only between the positions of a filter', async () => {
+  const { bed, before, lastMs } = await afterDelete([]);
+  const replayed = async (filter: LogFilter): Promise<number> => {
+    const log = await bed.settle(StoredLogReader.open(bed.io(bed.servers[0]), '/data'));
+    let records = 0;
+    const visitor = {
+      fromZxid: 0,
+      onProgress: () => {},
+      onRecord: () => records++,
+      onWarning: (warning: string) => expect.fail(warning),
+      drain: async () => {},
+    };
+    await bed.settle(visitStoredLog(log, filter, visitor));
+    return records;
+  };
+  expect(await replayed({ since: { timeMs: before.timeMs } })).toBeGreaterThan(72);
+  expect(await replayed({ until: { zxid: before.zxid } })).toBeLessThan(20);
+  expect(await replayed({ since: { timeMs: lastMs } })).toSatisfy((n) => n > 0 && n < 10);
+});
+
+it('idle servers give the space to other programs, and refuse no write', async () => {
+  const { bed, client } = await afterDelete([]);
+  const historyBytes = (): number[] =>
+    [...bed.statuses.values()].map(({ storage }) => storage.historyBytes());
+  expect(Math.min(...historyBytes())).toBeGreaterThan(0);
+  for (const { disk } of bed.servers) {
+    const { usedBytes } = disk;
+    const othersBytes = disk.capacityBytes - disk.usedBytes() - 5_000_000;
+    disk.usedBytes = () => usedBytes.call(disk) + othersBytes;
+  }
+  await bed.world.run(6_000_000);
+  expect(historyBytes()).toEqual([0, 0, 0]);
+  await bed.settle(client.setData('/', VALUE));
+  expect(bed.count('disk full')).toBe(0);
+});
