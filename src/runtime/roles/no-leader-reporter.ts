@@ -9,6 +9,8 @@ import { rejectedCredentials } from './rejected-credentials.ts';
 
 /** An election takes about one check. After this many without a leader, an operator must act. */
 const CHECKS_BEFORE_WARNING = 10;
+/** However long the wait at a start is, time for an election remains after it. */
+const CHECKS_IN_START_WAIT_MAX = 6;
 
 interface ReportedPeering {
   readonly known: KnownPeers;
@@ -31,8 +33,9 @@ export class NoLeaderReporter {
 
   /** While there is no leader, logs the unreachable voters and the addresses that were tried. */
   logUnreachableVoters(replica: Replica): void {
-    const lacksLeader = !replica.hasLeader && this.peering.startWaitState === null;
-    this.checksWithoutLeader = lacksLeader ? this.checksWithoutLeader + 1 : 0;
+    const checksMax = this.peering.startWaitState === null ? Infinity : CHECKS_IN_START_WAIT_MAX;
+    const checks = Math.min(this.checksWithoutLeader + 1, checksMax);
+    this.checksWithoutLeader = replica.hasLeader ? 0 : checks;
     const { diagnosis } = this;
     const isNew = diagnosis?.cause !== this.loggedCause;
     this.loggedCause = diagnosis?.cause ?? '';
