@@ -14,6 +14,7 @@ class Leaks {
   readonly skipped = new Set<number>();
   readonly recent: number[] = [];
   typed = new Int32Array(0);
+  lazy: Uint8Array | null = null;
   chain: Link | null = null;
 
   work(i: number): void {
@@ -24,6 +25,7 @@ class Leaks {
     this.skipped.add(i);
     this.recent[i % 8] = i;
     this.typed = new Int32Array(i);
+    if (i === 20) this.lazy = new Uint8Array(1_000);
     this.chain = Object.assign(new Link(), { next: this.chain });
   }
 }

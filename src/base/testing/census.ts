@@ -75,7 +75,8 @@ export interface Slack {
 
 /**
  * The tables that grow with work: their least size in the last quarter of the samples is above
- * twice their peak in the first quarter. Steady growth makes it three times that peak.
+ * twice their peak in the first quarter. Steady growth makes it three times that peak. A
+ * single step, as of a buffer that is allocated on first use, is no growth.
  */
 export function growingTables(samples: readonly Census[], slack: Slack): string[] {
   const quarter = Math.floor(samples.length / 4);
@@ -85,7 +86,8 @@ export function growingTables(samples: readonly Census[], slack: Slack): string[
     const early = Math.max(...sizes.slice(0, quarter));
     const late = Math.min(...sizes.slice(-quarter));
     const allowed = 2 * early + (name.endsWith(IN_BYTES) ? slack.bytes : slack.entries);
-    return late > allowed ? [`${name} grew from ${early} to ${late}`] : [];
+    const peaks = new Set(sizes.map((_, i) => Math.max(early, ...sizes.slice(0, i + 1))));
+    return late > allowed && peaks.size > 2 ? [`${name} grew from ${early} to ${late}`] : [];
   });
 }
 
