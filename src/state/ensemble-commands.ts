@@ -199,6 +199,8 @@ function changeMembership(c: ApplyContext, membership: Membership): void {
  * those clients would be rejected forever, and fencing tokens would repeat.
  */
 export function disband(c: ApplyContext): void {
+  // No command begins here, so the list still has the changes of the last one.
+  c.outcome.changes.clear();
   c.ensemble.disband();
   for (let epoch = 0; epoch < EPOCHS_MISSED_MAX; epoch++) c.openEpoch();
   showConfig(c, new Uint8Array(0), 0);
