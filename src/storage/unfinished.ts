@@ -40,6 +40,11 @@ export async function refuseUnfinished(disk: Disk, dataDir: string): Promise<voi
 
 export function unfinishedError(dataDir: string, command: string): StorageError {
   const what = `"quoll ${command}" did not finish writing this directory`;
-  const advice = 'Run it again, into this directory or another one';
+  const advice = `Run it again, into this directory or another one. ${startEmptyAdvice(dataDir)}`;
   return new StorageError('foreign', dataDir, -1, -1, what, advice);
+}
+
+/** Deleting only the marker could expose a partial result, and the folder may hold older data. */
+export function startEmptyAdvice(dataDir: string): string {
+  return `To start empty instead, move ${pathsOf(dataDir).own} out of the data directory`;
 }

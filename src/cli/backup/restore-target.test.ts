@@ -1,12 +1,23 @@
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+} from 'node:fs';
 import { open } from 'node:fs/promises';
 import { createServer } from 'node:http';
+import { resolve } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { skipOnWindows } from '../../base/testing/platform.test-helper.ts';
+import { escapePath, skipOnWindows } from '../../base/testing/platform.test-helper.ts';
 import { TestRun } from '../../runtime/running-server.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
+
+const START_EMPTY = /To start empty instead, move (.+) out of the data directory/;
 
 let run: TestRun;
 let backup: string;
@@ -54,6 +65,21 @@ it('marks the target if the store fails, and names the command that finishes it'
   const restored = files();
   expect(await fill('restore', ...source)).toMatchObject(failure(3, 'already contains data'));
   expect(files()).toEqual(restored);
+});
+
+it('says how to start empty if the archive proves empty after the store has failed', async () => {
+  await fill('restore', ...(await failingStore()));
+  mkdirSync(`${root}/empty/v1`, { recursive: true });
+  const { err } = await fill('restore', `${root}/empty`);
+  const start = () => TestRun.start([`dataDir=${escapePath(into)}`]);
+  const refusal = await start().catch(String);
+  const [folder, ofServer] = [err, refusal].map((text) => START_EMPTY.exec(text)?.[1]);
+  expect(resolve(ofServer)).toBe(resolve(folder));
+  renameSync(folder, `${root}/given-up`);
+  const started = await start();
+  onTestFinished(() => started.end());
+  const listed = await runWithStdio(['ls', '/', '--server', `127.0.0.1:${started.server.port}`]);
+  expect(listed.out).toBe('zookeeper\n');
 });
 
 it('leaves nothing after a wrong argument, a missing file or an empty archive', async () => {

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, rmdirSync } from 'node:fs';
 import { dirname, resolve, sep } from 'node:path';
 import { printable } from '../../base/printable.ts';
 import { DiskError } from '../../io/disk.ts';
+import { startEmptyAdvice } from '../../storage/unfinished.ts';
 import { withCleanup } from '../signals.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
 
@@ -31,7 +32,8 @@ export async function reportingUnfinished<T>(
   const isMarked = (): boolean => existsSync(path) || existsSync(`${path}.tmp`);
   const hadResult = !isMarked() && hasSnapshots(dirname(path));
   const report = (): void => {
-    const text = `${into} is unfinished, and no server will start on it. To finish it, run ${rerun}`;
+    const otherwise = marker === QUOLL_MARKER ? `${startEmptyAdvice(into)}. ` : '';
+    const text = `${into} is unfinished, and no server will start on it. ${otherwise}To finish it, run ${rerun}`;
     if (isMarked()) printWarning(terminal, printable(text));
     else if (!hadResult && hasSnapshots(dirname(path))) {
       const doubt = `${into} is completely written, but may be marked as unfinished after a power failure`;
