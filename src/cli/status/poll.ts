@@ -52,10 +52,7 @@ async function expand(
   if (ensemble === null || source?.peer === undefined) return { members: seeds, quorum: null };
   const { peer: origin, health } = source;
   const { servers, hierarchical } = ensemble;
-  const mbrs = source.version?.includes('quoll')
-    ? await host.ask(origin, 'mbrs').catch(() => '')
-    : '';
-  const rows = mbrs.startsWith('status\t') ? parseMembers(mbrs) : [];
+  const { mbrs, rows } = await askGossip(host, source);
   const hereId = Number(rows.find(({ here }) => here === 'here')?.server);
   const unmatched = new Set(seeds);
   const ask = async (peers: readonly Peer[], id?: number): Promise<ProbeResult> => {
@@ -97,10 +94,19 @@ async function expand(
     const other = found.id === undefined ? 'a standalone server' : `server ${found.id}`;
     return { id, error: `${other} answers at its client address`, obstacle: 'other-member' };
   });
-  const dynamic = await mapInBatches(joinedIn(mbrs), async (peer): Promise<PolledMember> => {
-    const found = await ask([isSecure ? { ...peer, port: origin.port } : peer]);
-    return { ...found, id: undefined, isDynamic: true };
-  });
+  const unlisted = [...unmatched].filter(
+    (seed) => !isOtherEnsemble(seed, source) && !servers.some(({ id }) => id === seed.id),
+  );
+  const given = (await mapInBatches(unlisted, (seed) => asDynamicSeed(host, seed))).flat();
+  for (const { seed } of given) unmatched.delete(seed);
+  const gossiped = await mapInBatches(
+    joinedIn(mbrs).filter((peer) => !given.some(({ client }) => client === addressText(peer))),
+    (peer) => ask([isSecure ? { ...peer, port: origin.port } : peer]),
+  );
+  const distinct = new Map(given.map(({ seed, client }) => [client ?? seed, seed])).values();
+  const dynamic = [...distinct, ...gossiped].map(
+    (one): PolledMember => ({ ...one, id: undefined, isDynamic: true }),
+  );
   const { electionSize = 0, writeSize = 0 } = health?.ensemble ?? {};
   const others = [...unmatched].flatMap((seed) => {
     if (isOtherEnsemble(seed, source)) return [asOtherEnsemble(seed)];
@@ -110,6 +116,31 @@ async function expand(
     members: [...named, ...dynamic, ...others],
     quorum: { voters: servers.filter(isVoter), hierarchical, electionSize, writeSize },
   };
+}
+
+async function askGossip(
+  host: StatusHost,
+  { peer, version }: ProbeResult,
+): Promise<{ mbrs: string; rows: GossipRows }> {
+  const mbrs =
+    peer && version?.includes('quoll') ? await host.ask(peer, 'mbrs').catch(() => '') : '';
+  return { mbrs, rows: mbrs.startsWith('status\t') ? parseMembers(mbrs) : [] };
+}
+
+/**
+ * Empty unless the seed, which has no server line, is a dynamic observer. Gossip may know it by
+ * another `client` address than the one that the user has given.
+ */
+async function asDynamicSeed(
+  host: StatusHost,
+  seed: ProbeResult,
+): Promise<{ seed: ProbeResult; client: string | undefined }[]> {
+  const own = (await askGossip(host, seed)).rows.find(({ here }) => here === 'here');
+  // Of the servers that report their connections, only a dynamic observer has no `votesWith`.
+  const isDynamic = own
+    ? own.server === '-'
+    : seed.health?.connectedTo !== undefined && seed.votesWith === undefined;
+  return isDynamic ? [{ seed, client: own?.client }] : [];
 }
 
 function isSameAddress(a: Peer | undefined, b: Peer | undefined): boolean {
