@@ -34,6 +34,7 @@ import { NodeSecrets } from '../io/node/secrets.ts';
 import { IoThreads } from '../io/node/threads/io-threads.ts';
 import { keepWildcardsToIpv4 } from '../io/node/wildcard.ts';
 import { createAuditLog } from '../runtime/audit.ts';
+import { wholeFingerprint } from '../runtime/file-identity.ts';
 import { generateToken, writeLocalAccess } from '../runtime/local-access.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
 import { openTransportSecurity } from '../security/transport-security.ts';
@@ -91,7 +92,7 @@ async function startWith(
   const { logger, stopped } = deps;
   const disk = new NodeDisk();
   const secrets = new NodeSecrets();
-  const token = generateToken(secrets, config.fingerprint);
+  const token = generateToken(secrets, wholeFingerprint(config));
   const clock = new NodeClock();
   const audit = await openAuditLog(config, clock, logger);
   const gssapi = new NodeGssapi(config.krb5Config);

@@ -1,4 +1,4 @@
-import { realpathSync } from 'node:fs';
+import { realpathSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { LoadedConfig } from '../../config/load.ts';
@@ -6,6 +6,7 @@ import type { Settings } from '../../config/settings.ts';
 import type { Peer } from '../../io/network.ts';
 import { parseJoinAddress } from '../../protocol/join-address.ts';
 import { isLoopbackHost, isWildcardHost, parseServerLine } from '../../protocol/server-line.ts';
+import type { FileIdentity } from '../../runtime/file-identity.ts';
 
 /** The local access token carries them, and must fit in an operator request. */
 const CHECKSUMS_MAX = 256;
@@ -19,16 +20,42 @@ export function fingerprintOf(file: string, settings: Settings): string[] {
     ({ host, port }) => `${host.toLowerCase()}:${port}`,
   );
   const places = addresses.length > 0 ? addresses : spellings(settings.text('dataDir') ?? '');
-  return [...new Set([...spellings(file), ...places])]
-    .slice(0, CHECKSUMS_MAX)
-    .map((text) => crc32(text).toString(16));
+  return [...new Set([...spellings(file), ...places])].slice(0, CHECKSUMS_MAX).map(checksum);
+}
+
+/** What a command compares with the server. */
+export function identityOf(file: string, settings: Settings): FileIdentity {
+  const directory = quorumAddresses(settings).length === 0 ? directoryOf(settings) : null;
+  return { checksums: fingerprintOf(file, settings), directory };
 }
 
 /** The configuration of a server that starts from `file`. */
 export function withFingerprint(loaded: LoadedConfig, file: string | undefined): LoadedConfig {
   const { config, settings } = loaded;
   if (config === null || file === undefined) return loaded;
-  return { ...loaded, config: { ...config, fingerprint: fingerprintOf(file, settings) } };
+  const fingerprint = fingerprintOf(file, settings);
+  const directory = directoryOf(settings);
+  // The images give a standalone server the line `server.1=localhost:2888:3888`.
+  const [first, ...others] = quorumAddresses(settings);
+  const isAlone = first === undefined || (others.length === 0 && isLoopbackHost(first.host));
+  const directoryFingerprint = directory ? [directory.id, ...(isAlone ? [] : directory.paths)] : [];
+  return { ...loaded, config: { ...config, fingerprint, directoryFingerprint } };
+}
+
+/** A container sees its volume at another path than the host does, but with the same inode. */
+function directoryOf(settings: Settings): FileIdentity['directory'] {
+  const dataDir = settings.text('dataDir') ?? '';
+  try {
+    const { dev, ino } = statSync(dataDir, { bigint: true });
+    const paths = spellings(dataDir).map((path) => checksum(`dataDir ${path}`));
+    return ino === 0n ? null : { id: checksum(`inode ${dev}:${ino}`), paths };
+  } catch {
+    return null;
+  }
+}
+
+function checksum(text: string): string {
+  return crc32(text).toString(16);
 }
 
 function quorumAddresses(settings: Settings): Peer[] {

@@ -5,6 +5,7 @@ import { addressText } from '../../base/format.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Peer } from '../../io/network.ts';
+import { identityOf } from '../configuration/fingerprint.ts';
 import { loadWithoutMyid } from '../configuration/load-config.ts';
 import { isSameFile, refuseAmbiguousPaths } from '../configuration/relative-paths.ts';
 import { askWord } from '../connection/ask-word.ts';
@@ -16,9 +17,9 @@ import { InvocationError } from '../exit-code.ts';
 import { statusHost } from '../status/host.ts';
 import { probe, probeAny } from '../status/probe.ts';
 import { clientAddresses, ownAddress } from './addresses.ts';
+import { isLocalHost, leadsTo, mayBeLocalHost } from './local-host.ts';
 import {
-  askFingerprint,
-  isLocalHost,
+  askIsOtherServer,
   isOtherServer,
   localAccessOf,
   otherServerError,
@@ -91,10 +92,12 @@ async function setOwnServer(
   const { host, port } = ownAddress(config, usesTls);
   const own = { host: await hostToDial(host, args), port: port || (bound?.port ?? 0) };
   if (own.port === 0) throw new InvocationError(`${file} has no fixed client port; pass --server`);
-  const isLocal = await isLocalHost(host);
   // `wait` runs before a starting server has replaced the token of its previous start.
   const stored = command.name() === 'wait' ? [] : storedFingerprint(dataDir);
-  if (isLocal && isOtherServer((await askFingerprint(own, args)) ?? stored, file, settings))
+  const isOtherDirectory = isOtherServer(stored, file, settings);
+  const isOther = async (): Promise<boolean> =>
+    (await askIsOtherServer(own, identityOf(file, settings), args)) ?? isOtherDirectory;
+  if ((await mayBeLocalHost(host)) && (await isOther()))
     throw otherServerError(`at ${addressText(own)}`, file, 'name a server with --server');
   const isStatus = command.name() === 'status';
   // Only a server that serves is sure to know the other members.
@@ -104,8 +107,13 @@ async function setOwnServer(
     : [own];
   setDefault(command, 'server', [...new Set(servers.map(addressText))].join());
   // The token goes only to the server that wrote it. A TLS port may have an address of its own.
-  const isIssuer = isLocal && (usesTls || (await isLocalHost(host, bound?.host)));
-  if (!isIssuer || isOtherServer(stored, file, settings)) return;
+  // A container's address is not one of this machine's, so the fingerprint has to vouch for it.
+  const boundHost = bound?.host ?? 'localhost';
+  const isBoundHost = boundHost !== 'localhost' && (await leadsTo(host, boundHost));
+  const isIssuer = (await isLocalHost(host))
+    ? usesTls || isBoundHost || [host, boundHost].includes('localhost')
+    : isBoundHost && stored.length > 0;
+  if (!isIssuer || isOtherDirectory) return;
   // A command that needs the token reports why it cannot read it.
   const needsToken = !(isStatus || hasCredentials(args));
   if (hasOption(command, 'dataDir') && (access !== null || needsToken))

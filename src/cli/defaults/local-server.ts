@@ -1,20 +1,18 @@
 /** Whether the server on this machine is the one that a file describes. */
-import { lookup } from 'node:dns';
-import { networkInterfaces } from 'node:os';
-import { promisify } from 'node:util';
 import { parseBoundedJson } from '../../base/json-size.ts';
 import { printable } from '../../base/printable.ts';
 import type { Settings } from '../../config/settings.ts';
 import type { Peer } from '../../io/network.ts';
 import { readFile } from '../../io/node/machine.ts';
-import { isLoopbackHost } from '../../protocol/server-line.ts';
+import { describesServer, type FileIdentity, fileQuestion } from '../../runtime/file-identity.ts';
 import {
   fingerprintIn,
   type LocalAccess,
   localAccessPath,
   parseLocalAccess,
 } from '../../runtime/local-access.ts';
-import { fingerprintOf } from '../configuration/fingerprint.ts';
+import { encodeOperatorRequest } from '../../server/operator-request.ts';
+import { identityOf } from '../configuration/fingerprint.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { loadDialer } from '../connection/load.ts';
 import type { TlsArguments } from '../connection/options.ts';
@@ -37,21 +35,28 @@ export function storedFingerprint(dataDir: string): string[] {
   return fingerprintIn(localAccessOf(dataDir)?.token ?? '');
 }
 
-/** Null if the server does not answer `hlth`. */
-export async function askFingerprint(server: Peer, args: TlsArguments): Promise<string[] | null> {
+/** Whether the running server denies that the file describes it. Null if it does not tell. */
+export async function askIsOtherServer(
+  server: Peer,
+  file: FileIdentity,
+  args: TlsArguments,
+): Promise<boolean | null> {
   try {
     const network = await loadDialer(args);
-    const text = await askWord(network, server, 'hlth', ANSWER_TIMEOUT_MS);
-    const { fingerprint } = Object(parseBoundedJson(text));
-    return Array.isArray(fingerprint) ? fingerprint : [];
+    const ask = async (request: string | Uint8Array): Promise<Record<string, unknown>> =>
+      Object(parseBoundedJson(await askWord(network, server, request, ANSWER_TIMEOUT_MS)));
+    const { result } = await ask(encodeOperatorRequest(fileQuestion(file)));
+    if (typeof result === 'boolean') return !result;
+    // Version 0.7.0 tells only through a word that its whitelist may lack.
+    const { fingerprint } = await ask('hlth');
+    return Array.isArray(fingerprint) && !describesServer(file, fingerprint);
   } catch {
     return null;
   }
 }
 
-/** Versions up to 0.6.0 have no fingerprint, which proves nothing. */
 export function isOtherServer(found: readonly string[], file: string, settings: Settings): boolean {
-  return found.length > 0 && !fingerprintOf(file, settings).some((one) => found.includes(one));
+  return !describesServer(identityOf(file, settings), found);
 }
 
 export function otherServerError(where: string, file: string, advice: string): InvocationError {
@@ -59,20 +64,5 @@ export function otherServerError(where: string, file: string, advice: string): I
     printable(
       `the server ${where} started from another file than ${file}, and shares no quorum address with it; pass that server's own file, or ${advice}`,
     ),
-  );
-}
-
-/** Whether the name leads only to this machine, and to `bound` if the server listens only there. */
-export async function isLocalHost(host: string, bound = 'localhost'): Promise<boolean> {
-  if (host === 'localhost' || host === bound) return true;
-  const found = await promisify(lookup)(host, { all: true }).catch(() => []);
-  const addresses = found.map(({ address }) => address);
-  const isBound = bound === 'localhost' ? addresses.length > 0 : addresses.includes(bound);
-  return isBound && addresses.every((one) => isLoopbackHost(one) || hasInterface(one));
-}
-
-function hasInterface(address: string): boolean {
-  return Object.values(networkInterfaces()).some((list) =>
-    list?.some((one) => one.address === address),
   );
 }

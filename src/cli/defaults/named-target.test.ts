@@ -1,15 +1,20 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { shellWord } from '../../base/shell-word.ts';
 import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { startServer } from '../../entry/server.ts';
 import { silentLogger } from '../../io/logger.ts';
+import { fileQuestion, wholeFingerprint } from '../../runtime/file-identity.ts';
 import { localAccessPath } from '../../runtime/local-access.ts';
 import { freePorts, newDirectory } from '../../runtime/running-server.test-helper.ts';
+import { encodeOperatorRequest } from '../../server/operator-request.ts';
 import { createCertificates } from '../configuration/certs.ts';
 import { fingerprintOf, withFingerprint } from '../configuration/fingerprint.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
+import { askWord } from '../connection/ask-word.ts';
+import { loadDialer } from '../connection/load.ts';
+import { parseServer } from '../connection/server-address.ts';
 import { createProgram } from '../program.ts';
 import { runProgram } from '../run-program.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
@@ -77,10 +82,21 @@ describe("another ensemble's file", () => {
     expect((await quoll('log', file)).out).toContain('/orders');
   });
 
-  it('is refused if it shares only the client port', async () => {
-    const { shared } = await production();
+  it.each(['*', 'srvr'])('is refused if it shares only the port; words %s', async (words) => {
+    const { shared } = await production([`4lw.commands.whitelist=${words}`]);
     const staging = configFile(['dataDir=/absent', shared[1]]);
     expect(await quoll('rm /orders', staging)).toMatchObject(REFUSED);
+  });
+
+  it('is refused without the token and without hlth, and learns only that', async () => {
+    const { shared, dataDir, file, address } = await production(['4lw.commands.whitelist=srvr']);
+    rmSync(localAccessPath(dataDir));
+    const staging = configFile([...shared, ...STAGING]);
+    expect(await quoll('rm /orders', staging)).toMatchObject(REFUSED);
+    expect((await quoll('exists /orders', file)).code).toBe(0);
+    const question = encodeOperatorRequest(fileQuestion({ checksums: ['1'], directory: null }));
+    const answer = await askWord(await loadDialer({}), parseServer(address), question);
+    expect(answer).toBe('{"result":false}');
   });
 
   it.each([true, false])('sends no token to its host; 0.6.0: %s', async (isReleased) => {
@@ -101,6 +117,38 @@ describe("another ensemble's file", () => {
     const [first, second] = [started, named].map((hosts) => configFile(serverLines(hosts)));
     const found = fingerprintOf(first, load(first).settings);
     expect(isOtherServer(found, second, load(second).settings)).toBe(expected);
+  });
+});
+
+describe("a host's file for a server in a container", () => {
+  it('authorizes if it names the volume of a standalone server', async () => {
+    const { shared } = await production(['4lw.commands.whitelist=srvr']);
+    expect(await quoll('sessions', configFile(shared))).toMatchObject({ code: 0 });
+  });
+
+  it.each([
+    ['another path', 'localhost', [], false],
+    ['another path', 'a b c', [], false],
+    ['another path', 'a b c', STAGING, true],
+    ['the same path', 'a b c', [], true],
+    ['another volume', 'localhost', [], true],
+  ])('with %s, for the hosts "%s" and the lines %j: refused %s', (kind, hosts, lines, expected) => {
+    const parent = newDirectory();
+    const [inside, outside] = [join(parent, 'inside'), join(parent, 'outside')];
+    mkdirSync(inside);
+    writeFileSync(join(inside, 'myid'), '1');
+    const file = configFile([
+      `dataDir=${escapePath(inside)}`,
+      ...serverLines(hosts),
+      'clientPort=1',
+    ]);
+    const found = wholeFingerprint(withFingerprint(load(file), file).config);
+    // A rename keeps the inode, as a mount does.
+    if (kind === 'another path') renameSync(inside, outside);
+    else mkdirSync(outside);
+    const dataDir = kind === 'the same path' ? inside : outside;
+    const named = configFile([`dataDir=${escapePath(dataDir)}`, ...lines]);
+    expect(isOtherServer(found, named, load(named).settings)).toBe(expected);
   });
 });
 

@@ -13,6 +13,7 @@ import { Authenticator } from '../../server/auth.ts';
 import type { OperatorCaller } from '../../server/operator-request.ts';
 import { Identities } from '../../state/identities.ts';
 import { authOptionsOf } from '../context.ts';
+import { describesServer, parseFileQuestion, wholeFingerprint } from '../file-identity.ts';
 import type { Platform, StartupResults } from '../io.ts';
 import type { OperatorCredential, OperatorReply, OperatorResults } from './messages.ts';
 
@@ -52,6 +53,9 @@ export class OperatorDispatcher implements OperatorActions {
 
   /** Never rejects. */
   async answer(text: string, caller: OperatorCaller): Promise<string> {
+    const file = parseFileQuestion(text);
+    if (file !== null)
+      return JSON.stringify({ result: describesServer(file, wholeFingerprint(this.config)) });
     let reply: OperatorReply<unknown>;
     try {
       const fields = parseRequest(text);
