@@ -1,3 +1,4 @@
+import { endByInterrupt, interruption } from './interruption.ts';
 import { runCommandLine } from './program.ts';
 import { exitDespiteBlockedThreads } from './serve/serve-host.ts';
 import { exitCleanlyAfterHangup, restoreNohup } from './signals.ts';
@@ -10,12 +11,13 @@ restoreNohup();
 exitCleanlyAfterHangup();
 
 // `launch.ts` runs it as a script, and those can't wait at the top.
-void runCommandLine(process.argv.slice(2), processTerminal()).then((code) => {
+void runCommandLine(process.argv.slice(2), processTerminal()).then(async (code) => {
   process.exitCode = code;
   if (process.argv[2] === 'serve') exitDespiteBlockedThreads(code);
-  // The timer fires only if something else keeps the loop alive.
-  const linger = (): void => void setTimeout(() => process.exit(), LINGER_MS).unref();
   // Pipes are asynchronous: exiting would truncate the output of a slow reader, such as a pager.
-  if (process.stdout.writableLength > 0) process.stdout.write('', linger);
-  else linger();
+  if (process.stdout.writableLength > 0)
+    await new Promise((done) => process.stdout.write('', done));
+  if (interruption.signal === 'SIGINT') endByInterrupt();
+  // The timer fires only if something else keeps the loop alive.
+  setTimeout(() => process.exit(), LINGER_MS).unref();
 });

@@ -4,7 +4,9 @@ import { withoutPasswords } from '../subtree/digest.ts';
 import { keepOwnership } from './data-files/ownership.ts';
 import { SuggestedCommandRewriter } from './defaults/printed-commands.ts';
 import { CommandError, ExitCode, explain } from './exit-code.ts';
+import { interruption } from './interruption.ts';
 import { JsonErrorReporter } from './json-failures.ts';
+import { interruptedError } from './signals.ts';
 import { printFailure, type Terminal } from './terminal.ts';
 
 /** Their output is only a notice, and their exit code says how the servers ended. */
@@ -38,6 +40,8 @@ export async function runProgram(
   // A guess, for arguments that cannot be parsed.
   const errorReporter = new JsonErrorReporter(rewriter.terminal, args.includes('--json'));
   const { terminal } = errorReporter;
+  interruption.signal = null;
+  interruption.report = () => terminal.reportsFailure?.('interrupted', interruptedError());
   let code: number = ExitCode.ok;
   try {
     const program = build(terminal, (result) => {

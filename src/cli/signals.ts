@@ -1,7 +1,9 @@
 import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
+import { setImmediate } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { CommandError } from './exit-code.ts';
+import { canEndBySignal, endByInterrupt, interruption } from './interruption.ts';
 import { isDetached } from './terminal.ts';
 
 /** As of the start: a terminal that has hung up no longer counts as one. */
@@ -59,20 +61,59 @@ export async function withSignals<T>(
   }
 }
 
+/**
+ * Lets the listeners run for a signal that has arrived, which removing them would discard. Node.js
+ * reads signals in the poll phase of its event loop, and one lies between any two immediates.
+ */
+export async function deliverSignals(): Promise<void> {
+  await setImmediate();
+  await setImmediate();
+}
+
+async function withLateSignals<T>(result: Promise<T>): Promise<T> {
+  try {
+    return await result;
+  } finally {
+    await deliverSignals();
+  }
+}
+
 /** A stop signal aborts the signal, so that `work` can stop cleanly. */
-export function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export function abortable<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const abort = new AbortController();
-  const stop = (): void => abort.abort(new CommandError('interrupted', { code: 'interrupted' }));
+  const stop = (): void => abort.abort(interruptedError());
   return withSignals(STOP_SIGNALS, stop, () => work(abort.signal));
+}
+
+/** Like `abortable`. If `work` then fails, the command counts as interrupted by that signal. */
+export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const received = new Set<NodeJS.Signals>();
+  try {
+    return await withSignals(
+      STOP_SIGNALS,
+      (signal) => received.add(signal),
+      () => withLateSignals(abortable(work)),
+    );
+  } catch (error) {
+    interruption.signal = STOP_SIGNALS.find((one) => received.has(one)) ?? null;
+    throw error;
+  }
+}
+
+export function interruptedError(): CommandError {
+  return new CommandError('interrupted', { code: 'interrupted' });
 }
 
 /** If a stop signal arrives while `work` runs, calls `cleanUp`, and then lets the signal act. */
 export function withCleanup<T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> {
   const onSignal = (signal: NodeJS.Signals): void => {
     cleanUp();
+    const isEnd = signal === 'SIGINT' && process.listenerCount(signal) === 1 && canEndBySignal();
+    if (isEnd) interruption.report();
     // Last, because timeout(1) sends its signal twice.
     for (const one of STOP_SIGNALS) process.off(one, onSignal);
-    raise(signal);
+    if (isEnd) endByInterrupt();
+    else raise(signal);
   };
-  return withSignals(STOP_SIGNALS, onSignal, work);
+  return withSignals(STOP_SIGNALS, onSignal, () => withLateSignals(work()));
 }

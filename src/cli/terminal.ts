@@ -17,6 +17,11 @@ export interface Terminal {
   outFailure?(): NodeJS.ErrnoException | null;
 }
 
+const FULL_PIPE_RETRY_MS = 10;
+
+/** What Node.js still holds for standard error, because its pipe is full. */
+const unwrittenErrors: string[] = [];
+
 export function processTerminal(): Terminal {
   if (fstatSync(process.stdout.fd).isFile()) process.stdout._write = writeCompletely;
   // The reader may exit at any time, as `head` does. That is not an error, least of all for a
@@ -30,10 +35,33 @@ export function processTerminal(): Terminal {
     outFailure: () => outFailure,
     outColumns: () => process.stdout.columns || undefined,
     out: (text) => void process.stdout.write(text),
-    err: (text) => void process.stderr.write(text),
+    err: writeError,
     outColours: wantsColours(process.stdout.isTTY, process.env),
     errColours: wantsColours(process.stderr.isTTY, process.env),
   };
+}
+
+function writeError(text: string): void {
+  let isHeld = false;
+  process.stderr.write(text, () => isHeld && unwrittenErrors.shift());
+  isHeld = process.stderr.writableLength > 0;
+  if (isHeld) unwrittenErrors.push(text);
+}
+
+/**
+ * Writes what Node.js still holds for standard error, for a process that ends next. It blocks,
+ * because the command's work would go on during a wait, and contradict the text.
+ */
+export function finishErrorOutput(): void {
+  const bytes = Buffer.from(unwrittenErrors.splice(0).join(''));
+  for (let at = 0; at < bytes.length; ) {
+    try {
+      at += writeSync(process.stderr.fd, bytes, at);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') return;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FULL_PIPE_RETRY_MS);
+    }
+  }
 }
 
 /**

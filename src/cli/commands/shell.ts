@@ -7,6 +7,7 @@ import { addConnectionOptions, type ConnectionArguments } from '../connection/op
 import { maxRequestOption, REPLY_BYTES_MAX, serversOption } from '../connection/servers.ts';
 import { durationOption } from '../durations.ts';
 import { ExitCode } from '../exit-code.ts';
+import { interruption } from '../interruption.ts';
 import { runInteractive } from '../shell/interactive.ts';
 import { loadShellSettings } from '../shell/java-settings.ts';
 import { runOneShot } from '../shell/one-shots.ts';
@@ -103,11 +104,15 @@ async function runShell(
     await shell.run(['connect']);
     if (shell.zk === null) return shell.exitCode;
     if (words.length > 0) await shell.run(words);
-    else if (isInteractive) await runInteractive(shell, stdio);
-    else {
+    else if (isInteractive) {
+      await runInteractive(shell, stdio);
+      // The user has gone on after any interruption.
+      interruption.signal = null;
+    } else {
       // Twice the request size leaves space for base64.
       for await (const line of scriptLines(stdio.stdin, 2 * args.maxRequestBytes)) {
         await shell.runLine(line);
+        if (interruption.signal !== null) break;
         if (shell.hasQuit || (args.failFast && shell.exitCode !== ExitCode.ok)) break;
       }
     }

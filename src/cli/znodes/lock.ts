@@ -5,7 +5,7 @@ import { OperationTimeoutError } from '../../client/errors.ts';
 import type { Grant } from '../../recipes/locks/grant.ts';
 import { Mutex } from '../../recipes/locks/mutex.ts';
 import { checkPath } from '../../subtree/paths.ts';
-import { interruptible, withSignals } from '../signals.ts';
+import { abortable, withSignals } from '../signals.ts';
 import { printFailure, printWarning } from '../terminal.ts';
 import { type CommandProcesses, startProcessGroup } from './process-group.ts';
 import type { Run, ZnodeRun } from './run.ts';
@@ -40,7 +40,7 @@ export function runLocked(run: Run, args: LockArguments): Promise<void> {
 async function lockAndRun(run: ZnodeRun, args: LockArguments): Promise<void> {
   const { zk, path, terminal, setExitCode } = run;
   checkPath(path);
-  const grant = await interruptible((signal) => acquire(run, args, signal));
+  const grant = await abortable((signal) => acquire(run, args, signal));
   if (grant === null) {
     printFailure(terminal, printable(`another client holds the lock ${path}`));
     return setExitCode(LockExit.busy);

@@ -9,7 +9,7 @@ import type { ListOptions } from '../../subtree/read.ts';
 import { isWriting, type PhaseProgress } from '../../subtree/steps.ts';
 import { CommandError } from '../exit-code.ts';
 import { withProgress } from '../progress.ts';
-import { interruptible } from '../signals.ts';
+import { deliverSignals, interruptible } from '../signals.ts';
 
 const LABELS: Readonly<Record<PhaseProgress['phase'], string>> = {
   read: 'reading',
@@ -46,14 +46,20 @@ export async function withSteps<T>(
   finishing = '',
 ): Promise<T> {
   let reached = '';
-  const run = (signal: AbortSignal, show: OnProgress): Promise<T> => {
+  const run = async (signal: AbortSignal, show: OnProgress): Promise<T> => {
     const onProgress = ({ phase, done, total }: PhaseProgress): void => {
       if (isWriting({ phase })) reached = ` (${LABELS[phase]}: at least ${done} of ${total})`;
       // A new text is drawn at once, so the count changes in steps.
       const soFar = total === null && done >= 1_000 ? `: ${done - (done % 1_000)} znodes` : '';
       show({ step: LABELS[phase] + soFar, done, total: total ?? 0 });
     };
-    return work({ signal, onProgress, heapBytesMax: inputHeapBytes() });
+    const result = await work({ signal, onProgress, heapBytesMax: inputHeapBytes() });
+    // After a signal during the last read, the command must not go on to its writes.
+    if (finishing === '' && reached === '') {
+      await deliverSignals();
+      signal.throwIfAborted();
+    }
+    return result;
   };
   try {
     return await interruptible((signal) => withProgress((show) => run(signal, show)));

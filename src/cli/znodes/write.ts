@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { errorOf } from '../../base/error-of.ts';
 import { JUTE_MAXBUFFER_DEFAULT } from '../../base/limits.ts';
 import { parentPath } from '../../base/path.ts';
@@ -212,8 +213,12 @@ export async function removeSubtree(
   path: string,
   signal?: AbortSignal,
 ): Promise<void> {
-  await statOf(zk, path);
-  await checkDeletable(clientTree(zk, JUTE_MAXBUFFER_DEFAULT), path);
+  const check = async (): Promise<void> => {
+    await statOf(zk, path);
+    await checkDeletable(clientTree(zk, JUTE_MAXBUFFER_DEFAULT), path);
+  };
+  // A signal must not wait for a slow server, nor be lost to a NoNode that --force accepts.
+  await (signal ? Promise.race([check(), once(signal, 'abort')]) : check());
   signal?.throwIfAborted();
   const abort = new AbortController();
   const giveUp = (cause: Error): void =>

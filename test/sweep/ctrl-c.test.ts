@@ -1,0 +1,115 @@
+/** How the built program ends after a signal. A script goes on unless it ends by SIGINT. */
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, constants, createReadStream, existsSync, openSync, writeSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
+import { fileURLToPath } from 'node:url';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { skipOnWindows } from '../../src/base/testing/platform.test-helper.ts';
+import { createApp, SMALL_BATCHES } from './server-rows.ts';
+import { BIN } from './stops.ts';
+import { login, SweepTestbed } from './testbed.ts';
+
+const ZKCLI = fileURLToPath(new URL('../../deploy/bin/zkCli.sh', import.meta.url));
+const BY_SIGINT = [null, 'SIGINT'];
+
+beforeEach((context) => skipOnWindows(context, 'signals'));
+
+function start(program: string, args: string[], stderr: number | 'pipe' = 'pipe') {
+  const env = { ...process.env, QUOLL_BIN: BIN };
+  const child = spawn(program, args, { env, stdio: ['pipe', 'ignore', stderr] });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  return { child, ended: once(child, 'exit') };
+}
+
+/** The signal arrives during the first write, whose reply is lost. */
+async function stopped(testbed: SweepTestbed, line: string, signal = 'SIGINT', script = '') {
+  const { relay } = testbed;
+  await createApp(testbed);
+  await testbed.zk.create('/second');
+  const target = ['--server', relay.address, '--auth', login('super')];
+  const words = line.split(' ').filter(Boolean);
+  const { child, ended } =
+    words[0] === 'zkCli.sh'
+      ? start('bash', [ZKCLI, ...target, ...words.slice(1)])
+      : start(process.execPath, [BIN, ...words, ...target]);
+  relay.onWrite = () => {
+    relay.onWrite = () => 'pass';
+    child.kill(signal as NodeJS.Signals);
+    return 'loseReply';
+  };
+  child.stdin?.end(script);
+  return { err: await text(child.stderr as NodeJS.ReadableStream), end: await ended };
+}
+
+it.each([
+  ['rm -r /app', 'finish it with'],
+  [`mv /app /new ${SMALL_BATCHES.join(' ')}`, 'finish it with'],
+  ['create -p /app/a/b', 'warning: '],
+])('%s prints its advice and its error, and ends by SIGINT', (line, advice) =>
+  SweepTestbed.with([], async (testbed) => {
+    const { err, end } = await stopped(testbed, `${line} --json`);
+    expect(end, err).toEqual(BY_SIGINT);
+    expect(err).toContain(advice);
+    expect(JSON.parse(err.trim().split('\n').at(-1) ?? '')).toHaveProperty('code');
+  }),
+);
+
+it.each([
+  ['rm -r /app', 'SIGTERM', '', [1, null]],
+  ['zkCli.sh rm -r /app', 'SIGINT', '', BY_SIGINT],
+  ['zkCli.sh', 'SIGINT', 'rm -r /app\nrm /second\n', BY_SIGINT],
+  ['zkCli.sh', 'SIGTERM', 'rm -r /app\nrm /second\n', [1, null]],
+])('%s stops on %s with the script %j', (line, signal, script, expected) =>
+  SweepTestbed.with([], async (testbed) => {
+    expect((await stopped(testbed, line, signal, script)).end).toEqual(expected);
+    expect(await testbed.zk.exists('/second')).not.toBeNull();
+  }),
+);
+
+it('lock returns an exit code after Ctrl-C', () =>
+  SweepTestbed.with([], async ({ zk, server }) => {
+    await zk.create('/lock');
+    const args = [BIN, 'lock', '/lock', '--server', server, '--', 'cat'];
+    const holder = start(process.execPath, args);
+    await expect.poll(() => zk.getChildren('/lock')).toHaveLength(1);
+    const { child, ended } = start(process.execPath, args);
+    await once(child.stderr as NodeJS.ReadableStream, 'data');
+    child.kill('SIGINT');
+    expect(await ended).toEqual([1, null]);
+    holder.child.stdin?.end();
+    await holder.ended;
+  }));
+
+/** A pipe that takes nothing more until `read` is called. */
+function fullPipe(path: string) {
+  execFileSync('mkfifo', [path]);
+  const fd = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
+  expect(() => {
+    for (;;) writeSync(fd, '\n'.repeat(512));
+  }).toThrow('EAGAIN');
+  const reader = openSync(path, 'r');
+  const read = (): Promise<string> => {
+    closeSync(fd);
+    return text(createReadStream('', { fd: reader }));
+  };
+  return { fd, read };
+}
+
+it('restore waits for a full pipe to take its advice', () =>
+  SweepTestbed.with([], async (testbed) => {
+    const { fd, read } = fullPipe(testbed.file('pipe'));
+    const args = [BIN, 'restore', '-', '--into', testbed.file('new'), '--json'];
+    const { child, ended } = start(process.execPath, args, fd);
+    const hasInput = () => Object.keys(testbed.listing()).some((key) => key.endsWith('/input'));
+    await expect.poll(hasInput).toBe(true);
+    const [input = ''] = Object.keys(testbed.listing()).filter((key) => key.endsWith('/input'));
+    child.kill('SIGINT');
+    // The command removes it after it has printed the warning.
+    await expect.poll(() => existsSync(testbed.file(input.slice('file '.length)))).toBe(false);
+    expect((await read()).trim().split('\n')).toEqual([
+      expect.stringContaining('is unfinished'),
+      '{"code":"interrupted","error":"interrupted"}',
+    ]);
+    expect(await ended).toEqual(BY_SIGINT);
+  }));
