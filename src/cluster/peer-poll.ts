@@ -3,7 +3,7 @@ import type { Peer } from '../io/network.ts';
 import { startTask } from '../io/scheduler.ts';
 import { decodeJoiningNote, type FoundEnsemble } from './bootstrap/joining.ts';
 import { type BootstrapNote, decodeNote } from './bootstrap/note.ts';
-import { type PeerHistory, requestEntries, takePeerHistory } from './catch-up/fetcher.ts';
+import { type PeerHistory, requestEntries, takePeerHistory } from './catch-up/incoming-transfer.ts';
 import { type LineageNote, takeNote } from './lineage/note.ts';
 import { decodeProbeReply, type ProbeReply } from './reconciler/probe.ts';
 import { PeerRpcClient, type RpcRequest } from './transport/ask.ts';

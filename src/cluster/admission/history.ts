@@ -3,7 +3,7 @@ import { equalBytes } from '../../base/bytes.ts';
 import { rangesConflict } from '../../paxos/ballot-ranges.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
-import type { PeerHistory } from '../catch-up/fetcher.ts';
+import type { PeerHistory } from '../catch-up/incoming-transfer.ts';
 import type { PeerNotesStore } from './peer-notes-store.ts';
 
 export interface HistoryOptions {

@@ -9,7 +9,7 @@ import { type FrameHandler, type FrameStream, FrameType } from '../transport/fra
 import type { Greeting } from '../transport/hello.ts';
 import type { Acceptance, PeerListener } from '../transport/listener.ts';
 import { type FetchSource, serveFetches } from './fetch-server.ts';
-import { takePeerHistory } from './fetcher.ts';
+import { takePeerHistory } from './incoming-transfer.ts';
 
 const HASH = new Uint8Array(32);
 

@@ -8,7 +8,8 @@ import { FrameType } from '../transport/frames.ts';
 import { decodeHello, Purpose } from '../transport/hello.ts';
 import { joined, NamedNetwork, NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
-import { Fetcher, type SnapshotSink } from './fetcher.ts';
+import { Fetcher } from './fetcher.ts';
+import type { SnapshotSink } from './incoming-transfer.ts';
 
 const IDENTITY = new Uint8Array(16).fill(3);
 

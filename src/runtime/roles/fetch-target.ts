@@ -1,6 +1,6 @@
 import type { Anchor } from '../../base/anchor.ts';
 import type { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
-import type { FetchTarget, SnapshotSink } from '../../cluster/catch-up/fetcher.ts';
+import type { FetchTarget, SnapshotSink } from '../../cluster/catch-up/incoming-transfer.ts';
 import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import type { Unchained } from '../../paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';

@@ -1,4 +1,5 @@
-import { Fetcher, type FetchTarget } from '../../cluster/catch-up/fetcher.ts';
+import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
+import type { FetchTarget } from '../../cluster/catch-up/incoming-transfer.ts';
 import { lineOf, peerAddresses } from '../../cluster/voters.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { startTask } from '../../io/scheduler.ts';

@@ -13,7 +13,7 @@ import { anchorUpTo, contradicts, type HistoryOptions } from '../../cluster/admi
 import type { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
 import type { StartupWatermarks } from '../../cluster/admission/start-state.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
-import type { PeerHistory } from '../../cluster/catch-up/fetcher.ts';
+import type { PeerHistory } from '../../cluster/catch-up/incoming-transfer.ts';
 import type { Candidacy } from '../../cluster/leadership/candidacy.ts';
 import type { Connections } from '../../cluster/transport/gate.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';

@@ -108,7 +108,11 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
     breaks: 'a log has no gaps',
     edits: [
       edit('paxos/paxos.ts', 'if (!core.log.agreesWith(after)) return false;', ''),
-      edit('cluster/catch-up/fetcher.ts', 'this.frames, slot + 1,', 'this.frames, slot + 2,'),
+      edit(
+        'cluster/catch-up/incoming-transfer.ts',
+        'this.frames, slot + 1,',
+        'this.frames, slot + 2,',
+      ),
     ],
     focus: { ...LEADERS_CHANGE, ...LITTLE_MEMORY },
   },

@@ -1,0 +1,287 @@
+import type { Anchor } from '../../base/anchor.ts';
+import { equalBytes } from '../../base/bytes.ts';
+import { DecodeError, type Reader } from '../../base/reader.ts';
+import type { Clock } from '../../io/clock.ts';
+import { DiskError } from '../../io/disk.ts';
+import type { Peer } from '../../io/network.ts';
+import { startTask } from '../../io/scheduler.ts';
+import type { BallotRange } from '../../paxos/ballot-ranges.ts';
+import { takeEntries } from '../../paxos/codec.ts';
+import type { Unchained } from '../../paxos/entry.ts';
+import { putAddresses } from '../admission/used-addresses.ts';
+import { dial } from '../transport/dial.ts';
+import { takeAnchor, takeBallotRanges } from '../transport/fields.ts';
+import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
+import { type Hello, Purpose } from '../transport/hello.ts';
+import type { PeerIo } from '../transport/listener.ts';
+import type { PeerAddress } from '../transport/peers.ts';
+
+const HASH_BYTES = 32;
+
+/** Takes a snapshot's bytes, in order. */
+export interface SnapshotSink {
+  write(bytes: Uint8Array): Promise<void>;
+  /** Stops this replica instance. The next one starts from the received snapshot. */
+  finish(): Promise<unknown>;
+  abort(): Promise<void>;
+}
+
+export interface FetchTarget {
+  /** The anchor after which entries are fetched. */
+  readonly learnFrom: Anchor;
+  /** False if the entries do not fit. */
+  learn(after: Anchor, entries: readonly Unchained[], hash: Uint8Array): boolean;
+  /** True while so many bytes wait for the disk that the transfer should pause. */
+  readonly hasDiskBacklog: boolean;
+  beginInstall(
+    announced: Anchor & { zxid: number; bytes: number },
+    ballots: readonly BallotRange[],
+  ): Promise<SnapshotSink | null>;
+}
+
+/** What a peer has decided, as far as it says. */
+export interface PeerHistory {
+  readonly anchor: Anchor | null;
+  readonly ballots: readonly BallotRange[];
+  /** The first entry of the anchor's leader, for a receiver that has trimmed the anchor's slot. */
+  readonly opening: Anchor | null;
+}
+
+export interface FetcherOptions {
+  readonly io: PeerIo;
+  readonly clock: Clock;
+  readonly hello: Omit<Hello, 'purpose' | 'toServerId'>;
+  readonly peers: () => readonly PeerAddress[];
+  readonly target: FetchTarget;
+  /** A peer whose volume was last used with none of these addresses sends only an anchor. */
+  readonly addresses?: () => readonly string[];
+  /** A snapshot may replace a longer log, because installing it would disconnect no client. */
+  readonly prefersSnapshot?: () => boolean;
+  /** The peer's log after `after` does not fit the log here. */
+  readonly onRefused?: (from: number, after: Anchor) => void;
+  /** Resolves to true if `theirs` contradicts the history here, which ends the transfer. */
+  readonly conflicts?: (from: number, address: Peer, theirs: PeerHistory) => Promise<boolean>;
+  /** A transfer has ended; it may have brought nothing. */
+  readonly onEnd?: (helped: boolean) => void;
+}
+
+export function requestEntries(
+  frames: FrameStream,
+  fromSlot: number,
+  addresses?: readonly string[],
+): void {
+  const writer = frames.begin(FrameType.fetch);
+  writer.f64(fromSlot);
+  if (addresses !== undefined) putAddresses(writer, addresses);
+  frames.end();
+}
+
+/** Reads an `entries` frame for its comparison alone. */
+export function takePeerHistory(payload: Reader): PeerHistory {
+  const anchor = takeAnchor(payload);
+  payload.skip(HASH_BYTES);
+  takeEntries(payload);
+  return historyAfter(anchor, payload);
+}
+
+function historyAfter(anchor: Anchor | null, trailer: Reader): PeerHistory {
+  const ballots = takeBallotRanges(trailer);
+  return { anchor, ballots, opening: trailer.remaining > 0 ? takeAnchor(trailer) : null };
+}
+
+/** One attempt to fetch entries or a snapshot from one peer. */
+export class IncomingTransfer implements FrameHandler {
+  readonly peer: PeerAddress;
+  /** Until the peer sends something after this time, a short silence ends the transfer. */
+  doubtedMs = Number.NEGATIVE_INFINITY;
+  /** Set if the disk had no space for the snapshot. */
+  spaceError: DiskError | null = null;
+  wasOfferedSnapshot = false;
+  private readonly options: FetcherOptions;
+  private readonly onEnd: (helped: boolean) => void;
+  private frames: FrameStream | null = null;
+  private address: Peer | undefined;
+  private end: () => void = () => {};
+  private stopWatching: () => void = () => {};
+  private sink: SnapshotSink | null = null;
+  private bytesLeft = 0;
+  /**
+   * The processing of the received frames. They are handled one at a time, because the disk is
+   * slower than the network.
+   */
+  private work: Promise<void> = Promise.resolve();
+  private tasksLeft = 0;
+  /** Whether the transfer has brought entries or a snapshot. */
+  private helped = false;
+  /** Whether the peer has another entry where the log here ends. */
+  private hasDiverged = false;
+  private isOver = false;
+
+  constructor(options: FetcherOptions, peer: PeerAddress, onEnd: (helped: boolean) => void) {
+    this.options = options;
+    this.peer = peer;
+    this.onEnd = onEnd;
+  }
+
+  get isConnected(): boolean {
+    return this.frames !== null;
+  }
+
+  begin(): void {
+    this.stopWatching = startTask(this.options.clock, 'catchUp', () => this.watch());
+    this.dial(0);
+  }
+
+  /** A host may be reachable by one of its addresses only: all are tried before another peer is. */
+  private dial(nth: number): void {
+    const { io, clock, hello } = this.options;
+    const { serverId: toServerId, addresses } = this.peer;
+    const address = addresses[nth];
+    this.address = address;
+    if (address === undefined) {
+      this.finish();
+      return;
+    }
+    const greeting = { ...hello, purpose: Purpose.fetch, toServerId };
+    this.end = dial(
+      io,
+      clock,
+      address,
+      greeting,
+      (frames) => {
+        this.frames = frames;
+        // Send the request after the hello, which is written when this callback returns.
+        clock.afterTurn(() => this.ask());
+        return this;
+      },
+      () => this.dial(nth + 1),
+    );
+  }
+
+  stop(): void {
+    this.finish();
+  }
+
+  onFrame(type: number, payload: Reader): void {
+    switch (type) {
+      case FrameType.entries:
+        this.takeEntries(payload);
+        return;
+      case FrameType.snapshot:
+        this.takeSnapshot(payload);
+        return;
+      case FrameType.snapshotChunk:
+        this.takeChunk(payload.bytes.subarray(payload.at, payload.end));
+        return;
+      default:
+        this.end();
+    }
+  }
+
+  onClose(): void {
+    void this.work.then(() => this.finish());
+  }
+
+  private ask(): void {
+    if (this.isOver || this.frames === null) return;
+    const { slot } = this.options.target.learnFrom;
+    requestEntries(this.frames, slot + 1, this.options.addresses?.());
+  }
+
+  private takeEntries(payload: Reader): void {
+    const after = { slot: payload.f64(), hash: payload.raw(HASH_BYTES) };
+    const hash = payload.raw(HASH_BYTES);
+    if (!this.options.target.learn(after, takeEntries(payload), hash)) {
+      const own = this.options.target.learnFrom;
+      this.hasDiverged ||=
+        after.slot === own.slot && !equalBytes(after.hash, 0, own.hash, 0, HASH_BYTES);
+      this.options.onRefused?.(this.peer.serverId, after);
+      this.compare(historyAfter(after, payload));
+      return;
+    }
+    this.helped = true;
+    if (this.options.target.hasDiskBacklog) this.frames?.stream.pause();
+  }
+
+  /** A snapshot that follows waits for the result, because it would overwrite the other history. */
+  private compare(theirs: PeerHistory): void {
+    const { address, peer } = this;
+    const { conflicts } = this.options;
+    if (conflicts === undefined || address === undefined) return;
+    this.inOrder(async () => {
+      if (await conflicts(peer.serverId, address, theirs)) this.finish();
+    });
+  }
+
+  private takeSnapshot(payload: Reader): void {
+    const slot = payload.f64();
+    const hash = payload.raw(HASH_BYTES).slice();
+    const announced = { slot, hash, zxid: payload.f64(), bytes: payload.f64() };
+    this.bytesLeft = announced.bytes;
+    this.wasOfferedSnapshot = true;
+    const theirs = historyAfter(null, payload);
+    // A sender that knows no anchor may still know the ballots.
+    this.compare(theirs);
+    this.inOrder(async () => {
+      // A snapshot that only saves bytes must not hide a divergence, which the log would show.
+      if (this.hasDiverged && this.options.hello.prefersSnapshot === true) this.finish();
+      if (this.isOver) return;
+      this.sink = await this.options.target.beginInstall(announced, theirs.ballots);
+      const { serverId: server } = this.peer;
+      if (this.sink === null) this.end();
+      else this.options.io.logger.info({ server, slot }, 'receiving snapshot from peer');
+    });
+  }
+
+  private takeChunk(bytes: Uint8Array): void {
+    this.bytesLeft -= bytes.length;
+    if (this.bytesLeft < 0) throw new DecodeError('snapshot exceeds its announced size');
+    const isLast = this.bytesLeft === 0;
+    this.inOrder(async () => {
+      await this.sink?.write(bytes);
+      if (!isLast || this.sink === null) return;
+      const { sink } = this;
+      this.sink = null;
+      await sink.finish();
+      this.helped = true;
+    });
+  }
+
+  private inOrder(task: () => Promise<void>): void {
+    this.frames?.stream.pause();
+    this.tasksLeft++;
+    const done = this.work.then(task).finally(() => this.tasksLeft--);
+    this.work = done.then(
+      () => this.frames?.stream.resume(),
+      (error: unknown) => {
+        // The anchor that precedes a snapshot is no progress.
+        this.helped = false;
+        if (error instanceof DiskError && error.code === 'ENOSPC') this.spaceError = error;
+        else this.options.io.logger.warn({ error }, 'failed to install snapshot from peer');
+        this.end();
+      },
+    );
+  }
+
+  private watch(): void {
+    const { frames } = this;
+    if (frames === null) return;
+    if (this.sink === null && !this.options.target.hasDiskBacklog) frames.stream.resume();
+    const nowMs = this.options.io.nowMs();
+    // Do not count the time in which reading is paused for the local disk.
+    if (this.tasksLeft > 0) frames.heardMs = nowMs;
+    const { timeouts } = this.options.io;
+    const silentMs = nowMs - frames.heardMs;
+    const isGone = frames.heardMs < this.doubtedMs && silentMs > timeouts.configured.callerAliveMs;
+    if (isGone || timeouts.hasExpired('fetchSilence', this.peer.serverId, silentMs)) this.end();
+  }
+
+  private finish(): void {
+    if (this.isOver) return;
+    this.isOver = true;
+    this.stopWatching();
+    this.end();
+    void this.sink?.abort();
+    this.onEnd(this.helped);
+  }
+}
