@@ -1,5 +1,6 @@
 import type { ReadableLog } from './log-reader.ts';
 import { offsetBefore } from './log-reading.ts';
+import { headerOffset, RECORD_HEADER_BYTES } from './record.ts';
 import type { Segment } from './segment.ts';
 
 /** Estimates the bytes of the entries from `fromSlot` up to `toSlot`, without reading the log. */
@@ -11,6 +12,14 @@ export function logBytesBetween(log: ReadableLog, fromSlot: number, toSlot: numb
     bytes += offsetOf(segment, endSlot, toSlot + 1) - offsetOf(segment, endSlot, fromSlot);
   }
   return Math.max(0, bytes);
+}
+
+/** What the entries take in a segment, with their headers and padding. */
+export function recordBytesOf(entries: readonly { readonly body: Uint8Array }[]): number {
+  return entries.reduce(
+    (end, { body }) => headerOffset(end) + RECORD_HEADER_BYTES + body.length,
+    0,
+  );
 }
 
 /** A segment that recovery had no need to read has no index, so its entries count as equal. */

@@ -1,6 +1,7 @@
 import { startTask } from '../io/scheduler.ts';
 import { UndoHistory } from './history.ts';
 import type { LogWriter } from './log.ts';
+import { LogHolds } from './log-holds.ts';
 import type { MissingFileRestorer } from './needed-files.ts';
 import type { StorageParts } from './parts.ts';
 import { purge, retainCountOf, SNAPSHOTS_KEPT_MIN } from './purge.ts';
@@ -39,6 +40,7 @@ interface Measurement {
 /** Keeps snapshots and log within their volumes: purges them, and asks for early snapshots. */
 export class Retention implements Reclaimable {
   readonly history: UndoHistory;
+  readonly holds: LogHolds;
   removals = 0;
   /** Closes files that a purge has removed. */
   closeRemoved: () => Promise<void> = async () => {};
@@ -70,6 +72,7 @@ export class Retention implements Reclaimable {
     this.parts = parts;
     this.snapshots = snapshots;
     this.log = log;
+    this.holds = new LogHolds(snapshots, log);
     this.wanted = retainCountOf(parts.options);
     this.lowestReported = this.wanted;
     this.history = new UndoHistory(parts, snapshots, log, historyEndSlot);
@@ -146,6 +149,7 @@ export class Retention implements Reclaimable {
   }
 
   private async purgeNow(): Promise<void> {
+    this.holds.endReleased();
     // The files at these paths may be another server's by now.
     if (this.files.isDetached) return;
     await this.history.readTimes();
@@ -159,6 +163,7 @@ export class Retention implements Reclaimable {
       this.lowestReported = kept;
       this.parts.options.logger.warn({ kept, snapRetainCount: this.wanted }, KEEPING_FEWER);
     }
+    this.holds.fitInto(measured.usage, kept);
     this.history.retain(kept < most ? kept : this.wanted);
     await this.remove(kept < most ? null : this.roomIn(measured));
     await this.update();

@@ -89,26 +89,33 @@ export class Snapshots {
     this.known = this.known.filter((other) => other.file !== info.file);
   }
 
-  /** Opens the newest snapshot and pins it until the handle is closed. Null if there is none. */
-  async openNewest(): Promise<SnapshotHandle | null> {
+  /**
+   * Opens the newest snapshot; null if there is none. If `isPinned`, it is kept until the handle is
+   * closed. Otherwise a purge may remove it, and the open file stays readable.
+   */
+  async openNewest({
+    isPinned = true,
+  }: {
+    isPinned?: boolean;
+  } = {}): Promise<SnapshotHandle | null> {
     const info = this.known[this.known.length - 1];
     if (info === undefined) return null;
-    this.pin(info.file, 1);
+    const unpin = isPinned ? this.keep(info) : (): void => {};
     try {
       const file = await this.options.disk.open(info.file, 'read');
       const { slot, hash, zxid, bytes } = info;
       const close = async (): Promise<void> => {
-        this.pin(info.file, -1);
+        unpin();
         await file.close();
       };
       const read = (target: Uint8Array, at: number): Promise<number> => file.read(target, at);
       return { slot, hash, zxid, bytes, read, isIntact: () => this.isIntact(info), close };
     } catch (error) {
-      this.pin(info.file, -1);
+      unpin();
       if (!isDiskError(error, 'ENOENT')) throw error;
       // The file was lost in a disk fault, or deleted by an operator.
       this.forget(info);
-      return this.openNewest();
+      return this.openNewest({ isPinned });
     }
   }
 
@@ -123,13 +130,19 @@ export class Snapshots {
     }
   }
 
+  /** Pins the snapshot until the returned function is called. */
+  keep({ file }: SnapshotInfo): () => void {
+    this.pin(file, 1);
+    return () => this.pin(file, -1);
+  }
+
   private pin(file: string, change: 1 | -1): void {
     const count = (this.pins.get(file) ?? 0) + change;
     if (count === 0) this.pins.delete(file);
     else this.pins.set(file, count);
   }
 
-  /** Whether the snapshot is being read, and so must not be removed. */
+  /** Whether the snapshot is being read or held, and so must not be removed. */
   isPinned(info: SnapshotInfo): boolean {
     return this.pins.has(info.file);
   }

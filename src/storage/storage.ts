@@ -9,6 +9,7 @@ import { format, refuseUnloadedData } from './format.ts';
 import { historyEndSlot } from './history.ts';
 import { SnapshotInstall } from './install.ts';
 import type { LogWriter } from './log.ts';
+import type { LogHolds } from './log-holds.ts';
 import { moveLogIfNeeded } from './log-location.ts';
 import { LogOpener, resetLog } from './log-opening.ts';
 import type { LogPlace } from './log-reading.ts';
@@ -507,7 +508,12 @@ export class Storage {
     }
   }
 
-  /** Opens the newest snapshot for a peer. It is not purged until the handle is closed. */
+  get holds(): LogHolds {
+    assert(this.retention !== null, 'the log is not open until recovery has read it');
+    return this.retention.holds;
+  }
+
+  /** Opens the newest snapshot. It is not purged until the handle is closed. */
   openNewestSnapshot(): Promise<SnapshotHandle | null> {
     return this.snapshots.openNewest();
   }

@@ -1,0 +1,81 @@
+import type { LogWriter } from './log.ts';
+import { segmentOf } from './log-reading.ts';
+import { SNAPSHOTS_KEPT_MIN } from './purge.ts';
+import { indexAfter } from './segment.ts';
+import type { Snapshots } from './snapshots.ts';
+import { bytesOf, type DiskUsage, fits, isLow } from './space-budget.ts';
+import type { SnapshotInfo } from './types.ts';
+
+interface Hold {
+  readonly owner: string;
+  readonly snapshot: SnapshotInfo;
+  readonly unpin: () => void;
+  isReleased: boolean;
+}
+
+/**
+ * Keeps the log that peers need after the snapshot that they were sent. A hold pins that snapshot,
+ * because the log is trimmed only up to the oldest one.
+ */
+export class LogHolds {
+  private readonly snapshots: Snapshots;
+  private readonly log: LogWriter;
+  private readonly holds = new Set<Hold>();
+  /** The slot of the oldest snapshot that the last purge retained for a restart. */
+  private retainedSlot = 0;
+
+  constructor(snapshots: Snapshots, log: LogWriter) {
+    this.snapshots = snapshots;
+    this.log = log;
+  }
+
+  /** Where the log would begin without the holds and the history; 0 while nothing is held. */
+  get firstUnheldSlot(): number {
+    if (this.holds.size === 0 || this.retainedSlot === 0) return 0;
+    return segmentOf(this.log.segments, this.retainedSlot + 1)?.firstSlot ?? 0;
+  }
+
+  /**
+   * Holds the log after the snapshot of `slot`, if that still exists. Returns the release, which
+   * takes effect at the next purge: until then the owner may use the log, or take another hold.
+   */
+  take(owner: string, slot: number): () => void {
+    const snapshot = this.snapshots.list().find((info) => info.slot === slot);
+    if (snapshot === undefined) return () => {};
+    this.endWhere((old) => old.owner === owner && old.isReleased);
+    const hold = { owner, snapshot, unpin: this.snapshots.keep(snapshot), isReleased: false };
+    this.holds.add(hold);
+    return () => {
+      hold.isReleased = true;
+    };
+  }
+
+  /** Whether the entry of `slot` is held for the owner. */
+  covers(owner: string, slot: number): boolean {
+    return [...this.holds].some((hold) => hold.owner === owner && hold.snapshot.slot < slot);
+  }
+
+  endReleased(): void {
+    this.endWhere(({ isReleased }) => isReleased);
+  }
+
+  /** Call before a purge that retains `count` snapshots. Ends the holds that lack the space. */
+  fitInto(usage: DiskUsage, count: number): void {
+    const retained = this.snapshots.list().slice(-count);
+    this.retainedSlot = count < SNAPSHOTS_KEPT_MIN ? 0 : (retained[0]?.slot ?? 0);
+    const nextBytes = retained.at(-1)?.bytes ?? 0;
+    this.endWhere(({ snapshot }) => {
+      if (isLow(usage)) return true;
+      if (retained.includes(snapshot)) return false;
+      const { segments } = this.log;
+      const log = bytesOf(segments.slice(indexAfter(segments, snapshot.slot)));
+      const held = [...this.holds].map((hold) => hold.snapshot);
+      const snapshots = bytesOf([...new Set([...retained, ...held])]) + nextBytes;
+      return !fits(usage, { snapshots, log });
+    });
+  }
+
+  private endWhere(isOver: (hold: Hold) => boolean): void {
+    for (const hold of this.holds) if (isOver(hold) && this.holds.delete(hold)) hold.unpin();
+  }
+}
