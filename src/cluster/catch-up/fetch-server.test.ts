@@ -22,6 +22,9 @@ function entryAt(slot: number): Entry {
 class Bench {
   readonly frames: number[] = [];
   written = 0;
+  /** Earlier entries are kept only as history. */
+  firstRecentSlot = 0;
+  hello: Partial<Greeting> = {};
   opened = 0;
   /** How often the whole snapshot was read for verification. */
   verified = 0;
@@ -57,6 +60,12 @@ class Bench {
       },
       historyBytes: 0,
       logBytes: () => 0,
+      bytesAppended: 0,
+      newestSnapshotBytes: 10,
+      isOld: (slot) => slot <= this.firstRecentSlot,
+      isHeldFor: () => false,
+      holdLog: () => () => {},
+      baseAt: () => null,
       openNewestSnapshot: async () => {
         this.opened++;
         const close = async () => void this.opened--;
@@ -105,7 +114,10 @@ class Bench {
         this.end();
       },
     };
-    const handler = this.accepts({ serverId: 2 } as Greeting, stream as unknown as FrameStream);
+    const handler = this.accepts(
+      { serverId: 2, ...this.hello } as Greeting,
+      stream as unknown as FrameStream,
+    );
     if (handler === null || typeof handler === 'string') throw new Error(`${handler}`);
     return handler;
   }
@@ -146,6 +158,35 @@ test('entries are sent as far as the log reaches back', async () => {
   expect(bench.frames).toEqual([FrameType.entries, FrameType.fetchEnd]);
 });
 
+const { backlog, entries, snapshot, snapshotChunk, fetchEnd } = FrameType;
+const SNAPSHOT = [snapshot, snapshotChunk, fetchEnd];
+
+test.each([
+  ['version 0.7.0', {}, 3, SNAPSHOT],
+  ['version 0.7.0 without clients', { prefersSnapshot: true }, 3, SNAPSHOT],
+  ['version 0.7.0 that lacks only recent entries', {}, 4, [entries, fetchEnd]],
+  ['a server without history', { readsBacklog: true }, 3, [backlog, ...SNAPSHOT]],
+  ['an empty server', { readsBacklog: true }, 1, [backlog, ...SNAPSHOT]],
+  [
+    'a server with history',
+    { readsBacklog: true, wantsHistory: true },
+    2,
+    [backlog, entries, fetchEnd],
+  ],
+])('what a sender with history sends to %s', async (_, hello, slot, frames) => {
+  const bench = new Bench([1, 2, 3, 4, 5], 4, 5);
+  Object.assign(bench, { hello, firstRecentSlot: 3 });
+  await bench.fetch(slot);
+  expect(bench.frames).toEqual(frames);
+});
+
+test('a receiver that asks for the log alone is only told of the snapshot', async () => {
+  const bench = new Bench([5], 4, 5);
+  bench.hello = { wantsHistory: true };
+  await bench.fetch(3);
+  expect([bench.frames, bench.opened]).toEqual([[snapshot, fetchEnd], 0]);
+});
+
 /** An undecided entry can still be replaced, so sending it could give a slot two values. */
 test('what was read before it was decided is read again', async () => {
   const bench = new Bench([3, 4, 5], 2, 4);
@@ -157,8 +198,7 @@ test('what was read before it was decided is read again', async () => {
 test('a snapshot is sent if the log does not reach back far enough', async () => {
   const bench = new Bench([5], 4, 5);
   await bench.fetch(3);
-  const { snapshot, snapshotChunk, fetchEnd } = FrameType;
-  expect(bench.frames).toEqual([snapshot, snapshotChunk, fetchEnd]);
+  expect(bench.frames).toEqual(SNAPSHOT);
   expect([bench.opened, bench.written]).toEqual([0, 0]);
 });
 

@@ -1,10 +1,10 @@
 import type { Anchor } from '../../base/anchor.ts';
 import { OBSERVER_FETCHES_MAX } from '../../base/limits.ts';
 import type { Reader } from '../../base/reader.ts';
-import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import { putEntries } from '../../paxos/codec.ts';
 import type { Entry } from '../../paxos/entry.ts';
+import { recordBytesOf } from '../../storage/log-size.ts';
 import type { SnapshotHandle } from '../../storage/types.ts';
 import type { PeerNotesStore } from '../admission/peer-notes-store.ts';
 import { takeAddresses } from '../admission/used-addresses.ts';
@@ -13,6 +13,7 @@ import { putAnchor, putBallotRanges } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerListener } from '../transport/listener.ts';
+import type { HoldSource } from './hold-server.ts';
 
 const CHUNK_BYTES = 262_144;
 /** The most bytes buffered for a receiver before sending pauses. */
@@ -23,10 +24,7 @@ const LOG_FACTOR_MIN = 1.5;
 const SAVED_BYTES_MIN = 2_097_152;
 
 /** The log and snapshots that peers can fetch. */
-export interface FetchSource {
-  /** How long a transfer may be idle: `Timeouts.fetchIdleMs`. */
-  readonly idleMs: number;
-  readonly clock: Clock;
+export interface FetchSource extends HoldSource {
   /** The size of the change buffer, which is assumed for the receiver too. */
   readonly historyBytes: number;
   /** What slot 1 follows. */
@@ -36,12 +34,22 @@ export interface FetchSource {
   readLog(fromSlot: number, maxBytes: number): Promise<Entry[] | null>;
   /** About how many bytes the log has from one slot up to another. */
   logBytes(fromSlot: number, toSlot: number): number;
+  /** Grows by the size of each record that is appended to the log. */
+  readonly bytesAppended: number;
+  /** Whether the log reaches back to the anchor of `slot` only for the history, or for a hold. */
+  isOld(slot: number): boolean;
+  /** Whether the entry of `slot` is held for that replica. */
+  isHeldFor(identity: Uint8Array, slot: number): boolean;
+  /** The snapshot that the log begins with, if that is the one of `slot`. */
+  baseAt(slot: number): Anchor | null;
   /** The latest decided entry at or before `slot` whose hash is known without reading the log. */
   anchorUpTo(slot: number): Anchor | null;
   /** Lets a peer compare histories where the hashes have been trimmed. */
   readonly notes?: Pick<PeerNotesStore, 'ballots' | 'openingUpTo'> | undefined;
   /** True if this volume was last used with none of a peer's addresses; null: it has named none. */
   isForeignTo?(addresses: readonly string[] | null): boolean;
+  readonly newestSnapshotBytes: number;
+  /** The handle stays readable if the snapshot is purged. */
   openNewestSnapshot(): Promise<SnapshotHandle | null>;
   /** Requests a new snapshot, when neither the log nor the last snapshot can serve a peer. */
   writeSnapshot(): void;
@@ -51,7 +59,8 @@ export interface FetchSource {
 
 /**
  * Serves decided entries to lagging peers, or the newest snapshot if the log has been trimmed.
- * Every replica serves fetches, which takes load off the leader.
+ * Every replica serves fetches, which takes load off the leader. The log that is kept as history
+ * goes only to a peer that asks for it, because that peer bounds the transfer itself.
  */
 export function serveFetches(
   listener: PeerListener,
@@ -87,15 +96,23 @@ export function serveFetches(
   });
 }
 
+/** The length of log that is worth replacing with a snapshot of that size. */
+function costOf(snapshotBytes: number): number {
+  return LOG_FACTOR_MIN * snapshotBytes + SAVED_BYTES_MIN;
+}
+
 /** Answers one peer's catch-up request with decided entries or a snapshot. */
 class FetchRequestHandler implements FrameHandler {
-  private readonly prefersSnapshot: boolean;
+  private readonly hello: Hello;
   private readonly frames: FrameStream;
   private readonly source: FetchSource;
   private readonly logger: Logger;
   private readonly onClosed: () => void;
   /** Whether the snapshot of that slot, about to be sent, may be corrupt. */
   private readonly isDoubtful: (slot: number) => boolean;
+  /** The log that is still to be sent, and the least that it has been. */
+  private backlogBytes = 0;
+  private backlogBytesMin = 0;
   private isBusy = false;
   private isClosed = false;
   /** Resumes the transfer when the connection's output has drained. */
@@ -110,7 +127,7 @@ class FetchRequestHandler implements FrameHandler {
     onClosed: () => void,
     isDoubtful: (slot: number) => boolean = () => false,
   ) {
-    this.prefersSnapshot = hello.prefersSnapshot === true;
+    this.hello = hello;
     this.frames = frames;
     this.isDoubtful = isDoubtful;
     this.onClosed = onClosed;
@@ -143,17 +160,23 @@ class FetchRequestHandler implements FrameHandler {
   }
 
   private async serve(fromSlot: number, isForeign: boolean): Promise<void> {
+    const { source } = this;
     let slot = fromSlot;
+    // Only the start is estimated, so that the receiver sees its exact pace.
+    this.backlogBytesMin = source.logBytes(slot, source.decidedSlot);
+    let doneBytes = source.bytesAppended - this.backlogBytesMin;
     while (!this.isClosed) {
       // Take the decided slot before reading: an entry read earlier may be replaced by a decided
       // one.
-      const { decidedSlot } = this.source;
+      const { decidedSlot } = source;
       if (slot > decidedSlot || isForeign) {
         if (slot === fromSlot) this.sendAnchor(Math.min(slot - 1, decidedSlot));
         break;
       }
-      const after = slot === 1 ? this.source.beginning : await this.entryAt(slot - 1);
-      const entries = await this.source.readLog(slot, 4 * CHUNK_BYTES);
+      this.backlogBytes = Math.max(0, source.bytesAppended - doneBytes);
+      this.backlogBytesMin = Math.min(this.backlogBytesMin, this.backlogBytes);
+      const after = this.mayRead(slot) ? await this.anchorAt(slot - 1) : null;
+      const entries = after === null ? null : await source.readLog(slot, 4 * CHUNK_BYTES);
       if (entries === null || after === null) {
         this.sendAnchor(slot - 1);
         await this.sendSnapshot(slot);
@@ -163,7 +186,9 @@ class FetchRequestHandler implements FrameHandler {
       const decided = entries.filter((entry) => entry.slot <= decidedSlot);
       const last = decided[decided.length - 1];
       if (last === undefined) break;
+      this.sendBacklog();
       this.sendEntries(after, decided, last);
+      doneBytes += recordBytesOf(decided);
       slot = last.slot + 1;
       await this.hasCapacity();
     }
@@ -172,11 +197,25 @@ class FetchRequestHandler implements FrameHandler {
     this.frames.finish();
   }
 
+  /** A hold does not serve a receiver that has lost more ground than another snapshot costs. */
+  private mayRead(slot: number): boolean {
+    const { source, hello } = this;
+    if (hello.wantsHistory === true || !source.isOld(slot)) return true;
+    const lostBytes = this.backlogBytes - this.backlogBytesMin;
+    return source.isHeldFor(hello.identity, slot) && lostBytes < costOf(source.newestSnapshotBytes);
+  }
+
+  private sendBacklog(): void {
+    if (this.hello.readsBacklog !== true) return;
+    this.frames.begin(FrameType.backlog).f64(this.backlogBytes);
+    this.frames.end();
+  }
+
   /** Sends the newest snapshot if the receiver allows it and the log is much longer. */
   private async sendsSnapshotInstead(after: Anchor): Promise<boolean> {
     const { source } = this;
     const slot = after.slot + 1;
-    if (!this.prefersSnapshot) return false;
+    if (this.hello.prefersSnapshot !== true) return false;
     // An empty server receives slot 1 when it joins.
     const isEmpty = after.slot <= 1;
     // A snapshot empties the receiver's change buffer, which must survive a short restart.
@@ -186,16 +225,17 @@ class FetchRequestHandler implements FrameHandler {
     const snapshot = await source.openNewestSnapshot().catch(() => null);
     if (snapshot === null) return false;
     await snapshot.close();
-    const logBytesMin = LOG_FACTOR_MIN * snapshot.bytes + SAVED_BYTES_MIN;
-    if (source.logBytes(slot, snapshot.slot) < logBytesMin) return false;
+    if (source.logBytes(slot, snapshot.slot) < costOf(snapshot.bytes)) return false;
     if (after.slot > 0) this.sendEntries(after, [], after);
     await this.sendSnapshot(slot);
     return true;
   }
 
   /** The anchor of the entries, which the receiver compares with its own log. */
-  private async entryAt(slot: number): Promise<Anchor | null> {
-    return (await this.source.readLog(slot, 1))?.[0] ?? null;
+  private async anchorAt(slot: number): Promise<Anchor | null> {
+    const { source } = this;
+    if (slot === 0) return source.beginning;
+    return (await source.readLog(slot, 1))?.[0] ?? source.baseAt(slot);
   }
 
   /**
@@ -236,16 +276,28 @@ class FetchRequestHandler implements FrameHandler {
       this.source.writeSnapshot();
       return;
     }
+    this.announce(snapshot);
+    // This receiver asks its other peers for the log before it takes a snapshot.
+    if (this.hello.wantsHistory === true) await snapshot.close();
+    else await this.sendContent(snapshot);
+  }
+
+  private announce(snapshot: SnapshotHandle): void {
+    this.sendBacklog();
+    const writer = this.frames.begin(FrameType.snapshot);
+    writer.f64(snapshot.slot);
+    writer.raw(snapshot.hash);
+    writer.f64(snapshot.zxid);
+    writer.f64(snapshot.bytes);
+    putBallotRanges(writer, this.source.notes?.ballots ?? []);
+    this.frames.end();
+  }
+
+  private async sendContent(snapshot: SnapshotHandle): Promise<void> {
     const isDoubtful = this.isDoubtful(snapshot.slot);
     this.source.onSnapshot?.();
+    const release = this.source.holdLog(this.hello.identity, snapshot.slot);
     try {
-      const writer = this.frames.begin(FrameType.snapshot);
-      writer.f64(snapshot.slot);
-      writer.raw(snapshot.hash);
-      writer.f64(snapshot.zxid);
-      writer.f64(snapshot.bytes);
-      putBallotRanges(writer, this.source.notes?.ballots ?? []);
-      this.frames.end();
       const chunk = new Uint8Array(CHUNK_BYTES);
       for (let at = 0; at < snapshot.bytes && !this.isClosed; ) {
         const count = await snapshot.read(chunk, at);
@@ -255,6 +307,7 @@ class FetchRequestHandler implements FrameHandler {
         await this.hasCapacity();
       }
     } finally {
+      release();
       // A peer that asks for the same snapshot again could not use it, so verify it. If no other
       // peer has one, the retries would otherwise continue until the scrubber finds the corruption.
       if (isDoubtful && !(await snapshot.isIntact())) this.source.writeSnapshot();

@@ -1,7 +1,29 @@
+import type { PeerAddress } from '../transport/peers.ts';
 import { FetchBackoff } from './fetch-backoff.ts';
-import { type FetcherOptions, IncomingTransfer } from './incoming-transfer.ts';
+import { IncomingTransfer, type TransferOptions } from './incoming-transfer.ts';
+import { LogPace } from './log-pace.ts';
 
-/** Fetches decided entries, or a snapshot, from one peer after the other until one has helped. */
+const NO_LOG = 'no peer has the log that it lacks';
+const TOO_SLOW = 'catching up from the log would take too long';
+
+export interface FetcherOptions extends TransferOptions {
+  readonly peers: () => readonly PeerAddress[];
+  /** A snapshot may replace a longer log, because installing it would disconnect no client. */
+  readonly prefersSnapshot?: () => boolean;
+  /** Installing a snapshot would erase history that this server is configured to keep. */
+  readonly keepsHistory?: () => boolean;
+  /** How far the leader is known to have decided; 0 if unknown. */
+  readonly leaderDecidedSlot?: () => number;
+  /** No write can be decided until this server has caught up. */
+  readonly isUrgent?: () => boolean;
+  /** A transfer has ended; it may have brought nothing. */
+  readonly onEnd?: (helped: boolean) => void;
+}
+
+/**
+ * Fetches decided entries, or a snapshot, from one peer after the other until one has helped. A
+ * server that keeps history first asks every peer for the log alone.
+ */
 export class Fetcher {
   private readonly options: FetcherOptions;
   private current: IncomingTransfer | null = null;
@@ -10,11 +32,18 @@ export class Fetcher {
   private next = 0;
   /** A snapshot was offered and not installed, so the next transfer takes the log if it can. */
   private hasSnapshotFailed = false;
+  /** Since the last success, a peer that was asked for the log alone has had only a snapshot. */
+  private hasDeclinedSnapshot = false;
+  /** Why this catch-up no longer insists on the log; null while it does. */
+  private whyNotLog: string | null = null;
+  private pace = new LogPace();
   private readonly backoff: FetchBackoff;
 
   constructor(options: FetcherOptions) {
     this.options = options;
     this.backoff = new FetchBackoff(options.io);
+    // Each replica instance has its own fetcher.
+    options.hold?.noteLoaded();
   }
 
   get isBusy(): boolean {
@@ -28,11 +57,15 @@ export class Fetcher {
 
   /** Starts fetching, first from `from`. Does nothing during a transfer or a disk backlog. */
   start(from: number): void {
-    if (this.current !== null || this.options.target.hasDiskBacklog) return;
+    const { hold, target } = this.options;
+    hold?.noteBehind();
+    if (this.current !== null || target.hasDiskBacklog) return;
     const peers = this.options.peers();
-    const preferred = peers.findIndex(({ serverId }) => serverId === from);
-    // Try the peer that reported the lag first, then each other peer in turn.
-    if (this.next === 0) this.first = Math.max(0, preferred);
+    if (this.hasDeclinedSnapshot && this.next >= peers.length) this.allowSnapshot(NO_LOG);
+    const indexOf = (id?: number): number => peers.findIndex(({ serverId }) => serverId === id);
+    const holder = indexOf(hold?.preferredPeer?.serverId);
+    // Try the peer that holds its log or that reported the lag first, then each other peer in turn.
+    if (this.next === 0) this.first = holder >= 0 ? holder : Math.max(0, indexOf(from));
     const peer = peers[(this.first + this.next) % peers.length];
     if (peer === undefined) return;
     if (this.next % peers.length === 0) {
@@ -43,18 +76,7 @@ export class Fetcher {
       this.backoff.beginRound();
     }
     this.next++;
-    const prefersSnapshot = !this.hasSnapshotFailed && this.options.prefersSnapshot?.() === true;
-    const options = { ...this.options, hello: { ...this.options.hello, prefersSnapshot } };
-    const transfer = new IncomingTransfer(options, peer, (helped) => {
-      // An installed snapshot ends this replica instance, and the fetcher with it.
-      this.hasSnapshotFailed = transfer.wasOfferedSnapshot || (this.hasSnapshotFailed && !helped);
-      if (this.current === transfer) this.current = null;
-      if (helped) this.next = 0;
-      if (transfer.spaceError !== null) this.backoff.onNoSpace(transfer.spaceError);
-      this.options.onEnd?.(helped);
-    });
-    this.current = transfer;
-    transfer.begin();
+    this.fetchFrom(peer);
   }
 
   /**
@@ -68,5 +90,65 @@ export class Fetcher {
   stop(): void {
     this.current?.stop();
     this.current = null;
+  }
+
+  private fetchFrom(peer: PeerAddress): void {
+    const { options } = this;
+    // After a snapshot there is no history to keep, and no need for another snapshot.
+    const mayChoose = options.hold?.isActive !== true;
+    const wantsHistory = mayChoose && this.whyNotLog === null && options.keepsHistory?.() === true;
+    const allowsSnapshot = mayChoose && !wantsHistory && !this.hasSnapshotFailed;
+    const prefersSnapshot = allowsSnapshot && options.prefersSnapshot?.() === true;
+    const hello = { ...options.hello, prefersSnapshot, readsBacklog: true, wantsHistory };
+    this.pace.beginTransfer();
+    const transfer: IncomingTransfer = new IncomingTransfer({ ...options, hello }, peer, {
+      onEntries: () => {
+        if (wantsHistory) this.checkPace(transfer);
+      },
+      onInstalled: () => this.logLostHistory(),
+      onEnd: () => this.onEnd(transfer, wantsHistory),
+    });
+    this.current = transfer;
+    transfer.begin();
+  }
+
+  private checkPace(transfer: IncomingTransfer): void {
+    const { io, target, leaderDecidedSlot, isUrgent } = this.options;
+    // A sender up to version 0.7.0 reports no backlog.
+    const slots = (leaderDecidedSlot?.() ?? 0) - target.learnFrom.slot;
+    const backlog = transfer.backlogBytes ?? (slots > 0 ? slots : null);
+    this.pace.note(io.nowMs(), backlog, isUrgent?.() === true);
+    if (!this.pace.isTooSlow) return;
+    this.allowSnapshot(TOO_SLOW);
+    transfer.stop();
+  }
+
+  private allowSnapshot(reason: string): void {
+    this.whyNotLog = reason;
+    this.hasDeclinedSnapshot = false;
+    this.next = 0;
+  }
+
+  private logLostHistory(): void {
+    if (this.whyNotLog === null) return;
+    const message = 'history given up for a snapshot: undo earlier changes from another server';
+    this.options.io.logger.warn({ reason: this.whyNotLog }, message);
+  }
+
+  /** An installed snapshot ends this replica instance, and the fetcher with it. */
+  private onEnd(transfer: IncomingTransfer, wantedHistory: boolean): void {
+    const { helped, wasOfferedSnapshot, spaceError, peer } = transfer;
+    if (this.current === transfer) this.current = null;
+    if (wantedHistory)
+      this.hasDeclinedSnapshot = !helped && (this.hasDeclinedSnapshot || wasOfferedSnapshot);
+    else this.hasSnapshotFailed = wasOfferedSnapshot || (this.hasSnapshotFailed && !helped);
+    if (helped) this.next = 0;
+    else if (!wasOfferedSnapshot) this.options.hold?.noteUnhelpful(peer.serverId);
+    if (helped && transfer.isComplete && !wasOfferedSnapshot) {
+      this.whyNotLog = null;
+      this.pace = new LogPace();
+    }
+    if (spaceError !== null) this.backoff.onNoSpace(spaceError);
+    this.options.onEnd?.(helped);
   }
 }

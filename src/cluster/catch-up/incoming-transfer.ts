@@ -15,6 +15,7 @@ import { type FrameHandler, type FrameStream, FrameType } from '../transport/fra
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
+import type { LogHoldClient } from './hold-client.ts';
 
 const HASH_BYTES = 32;
 
@@ -47,22 +48,24 @@ export interface PeerHistory {
   readonly opening: Anchor | null;
 }
 
-export interface FetcherOptions {
+export interface TransferOptions {
   readonly io: PeerIo;
   readonly clock: Clock;
   readonly hello: Omit<Hello, 'purpose' | 'toServerId'>;
-  readonly peers: () => readonly PeerAddress[];
   readonly target: FetchTarget;
   /** A peer whose volume was last used with none of these addresses sends only an anchor. */
   readonly addresses?: () => readonly string[];
-  /** A snapshot may replace a longer log, because installing it would disconnect no client. */
-  readonly prefersSnapshot?: () => boolean;
+  readonly hold?: LogHoldClient;
   /** The peer's log after `after` does not fit the log here. */
   readonly onRefused?: (from: number, after: Anchor) => void;
   /** Resolves to true if `theirs` contradicts the history here, which ends the transfer. */
   readonly conflicts?: (from: number, address: Peer, theirs: PeerHistory) => Promise<boolean>;
-  /** A transfer has ended; it may have brought nothing. */
-  readonly onEnd?: (helped: boolean) => void;
+}
+
+export interface TransferEvents {
+  readonly onEntries: () => void;
+  readonly onInstalled: () => void;
+  readonly onEnd: () => void;
 }
 
 export function requestEntries(
@@ -93,12 +96,18 @@ function historyAfter(anchor: Anchor | null, trailer: Reader): PeerHistory {
 export class IncomingTransfer implements FrameHandler {
   readonly peer: PeerAddress;
   /** Until the peer sends something after this time, a short silence ends the transfer. */
-  doubtedMs = Number.NEGATIVE_INFINITY;
+  doubtedMs: number = Number.NEGATIVE_INFINITY;
   /** Set if the disk had no space for the snapshot. */
   spaceError: DiskError | null = null;
   wasOfferedSnapshot = false;
-  private readonly options: FetcherOptions;
-  private readonly onEnd: (helped: boolean) => void;
+  /** Whether the transfer has brought entries or a snapshot. */
+  helped = false;
+  /** Whether the peer has sent all that it had. */
+  isComplete = false;
+  /** The log that the peer has yet to send; null if its version does not say. */
+  backlogBytes: number | null = null;
+  private readonly options: TransferOptions;
+  private readonly events: TransferEvents;
   private frames: FrameStream | null = null;
   private address: Peer | undefined;
   private end: () => void = () => {};
@@ -111,16 +120,14 @@ export class IncomingTransfer implements FrameHandler {
    */
   private work: Promise<void> = Promise.resolve();
   private tasksLeft = 0;
-  /** Whether the transfer has brought entries or a snapshot. */
-  private helped = false;
   /** Whether the peer has another entry where the log here ends. */
   private hasDiverged = false;
   private isOver = false;
 
-  constructor(options: FetcherOptions, peer: PeerAddress, onEnd: (helped: boolean) => void) {
+  constructor(options: TransferOptions, peer: PeerAddress, events: TransferEvents) {
     this.options = options;
     this.peer = peer;
-    this.onEnd = onEnd;
+    this.events = events;
   }
 
   get isConnected(): boolean {
@@ -173,7 +180,11 @@ export class IncomingTransfer implements FrameHandler {
       case FrameType.snapshotChunk:
         this.takeChunk(payload.bytes.subarray(payload.at, payload.end));
         return;
+      case FrameType.backlog:
+        this.backlogBytes = payload.f64();
+        return;
       default:
+        this.isComplete = type === FrameType.fetchEnd;
         this.end();
     }
   }
@@ -200,7 +211,9 @@ export class IncomingTransfer implements FrameHandler {
       return;
     }
     this.helped = true;
+    this.options.hold?.noteProgress();
     if (this.options.target.hasDiskBacklog) this.frames?.stream.pause();
+    this.events.onEntries();
   }
 
   /** A snapshot that follows waits for the result, because it would overwrite the other history. */
@@ -223,14 +236,22 @@ export class IncomingTransfer implements FrameHandler {
     // A sender that knows no anchor may still know the ballots.
     this.compare(theirs);
     this.inOrder(async () => {
+      const { prefersSnapshot, wantsHistory } = this.options.hello;
       // A snapshot that only saves bytes must not hide a divergence, which the log would show.
-      if (this.hasDiverged && this.options.hello.prefersSnapshot === true) this.finish();
+      if (wantsHistory === true || (this.hasDiverged && prefersSnapshot === true)) this.finish();
       if (this.isOver) return;
       this.sink = await this.options.target.beginInstall(announced, theirs.ballots);
-      const { serverId: server } = this.peer;
       if (this.sink === null) this.end();
-      else this.options.io.logger.info({ server, slot }, 'receiving snapshot from peer');
+      else if (!this.isOver) this.onReceiving(slot);
     });
+  }
+
+  private onReceiving(slot: number): void {
+    const { io, hello, hold } = this.options;
+    io.logger.info({ server: this.peer.serverId, slot }, 'receiving snapshot from peer');
+    // The versions that report a backlog also hold their log.
+    const holdAddress = this.backlogBytes === null ? null : (this.address ?? null);
+    hold?.begin({ slot, sender: this.peer, holdAddress, hello });
   }
 
   private takeChunk(bytes: Uint8Array): void {
@@ -239,11 +260,18 @@ export class IncomingTransfer implements FrameHandler {
     const isLast = this.bytesLeft === 0;
     this.inOrder(async () => {
       await this.sink?.write(bytes);
-      if (!isLast || this.sink === null) return;
       const { sink } = this;
+      if (sink === null) return;
+      const { hold } = this.options;
+      hold?.noteProgress();
+      if (!isLast) return;
       this.sink = null;
-      await sink.finish();
+      await sink.finish().catch((error: unknown) => {
+        hold?.end();
+        throw error;
+      });
       this.helped = true;
+      this.events.onInstalled();
     });
   }
 
@@ -266,6 +294,7 @@ export class IncomingTransfer implements FrameHandler {
   private watch(): void {
     const { frames } = this;
     if (frames === null) return;
+    this.options.hold?.noteBehind();
     if (this.sink === null && !this.options.target.hasDiskBacklog) frames.stream.resume();
     const nowMs = this.options.io.nowMs();
     // Do not count the time in which reading is paused for the local disk.
@@ -281,7 +310,8 @@ export class IncomingTransfer implements FrameHandler {
     this.isOver = true;
     this.stopWatching();
     this.end();
+    if (this.sink !== null) this.options.hold?.end();
     void this.sink?.abort();
-    this.onEnd(this.helped);
+    this.events.onEnd();
   }
 }

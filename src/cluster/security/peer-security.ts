@@ -29,6 +29,7 @@ const OBSERVER_PURPOSES: readonly number[] = [
   Purpose.joining,
   Purpose.observing,
   Purpose.fetch,
+  Purpose.hold,
   Purpose.gossipKeys,
   Purpose.sessions,
 ];

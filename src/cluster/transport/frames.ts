@@ -54,6 +54,8 @@ export const FrameType = {
   endorsement: 36,
   /** Follows the welcome, if the hello has `offersPackedReports`. */
   packedReports: 37,
+  backlog: 38,
+  hold: 39,
   lineage: 40,
   gossipKeys: 47,
   /** Frames on the gossip port. The numbers in between are used elsewhere. */

@@ -45,6 +45,8 @@ export const Purpose = {
   handshakeCheck: 25,
   /** The same, from a member whose credentials have changed. The receiver tests the way back. */
   credentialsChanged: 26,
+  /** The receiver of a snapshot asks its sender to keep the log after it. */
+  hold: 27,
 } as const;
 
 /** The `toServerId` of a joining observer that knows an address but no server id. */
@@ -80,6 +82,10 @@ export interface Hello {
   readonly prefersSnapshot?: boolean;
   /** The sender reads and writes packed reports. Needs `process`. Not up to 0.7.0. */
   readonly offersPackedReports?: boolean;
+  /** A fetch may be answered with `backlog` frames. Needs `process`. Not up to 0.7.0. */
+  readonly readsBacklog?: boolean;
+  /** A fetch takes the log however old it is, and no snapshot. Needs `process`. Not up to 0.7.0. */
+  readonly wantsHistory?: boolean;
 }
 
 /** A received hello. */
@@ -91,7 +97,7 @@ export interface Greeting extends Hello {
 /**
  * `magic:i32 version:i32 purpose:u8 clusterId:16 serverId:i32 identity:16 toServerId:i32
  * line:ustring level:i32 [serverLines:buffer [process:16 [offersReturnPath:bool
- * [prefersSnapshot:bool [offersPackedReports:bool]]]]]`
+ * [prefersSnapshot:bool [offersPackedReports:bool [readsBacklog:bool [wantsHistory:bool]]]]]]]`
  */
 export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_SUPPORTED): void {
   writer.i32(MAGIC);
@@ -107,7 +113,13 @@ export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_
   if (serverLines !== undefined || process !== undefined) writer.buffer(serverLines ?? null);
   if (process === undefined) return;
   writer.raw(process);
-  const flags = [hello.offersReturnPath, hello.prefersSnapshot, hello.offersPackedReports];
+  const flags = [
+    hello.offersReturnPath,
+    hello.prefersSnapshot,
+    hello.offersPackedReports,
+    hello.readsBacklog,
+    hello.wantsHistory,
+  ];
   for (const flag of flags.slice(0, flags.lastIndexOf(true) + 1)) writer.bool(flag === true);
 }
 
@@ -132,6 +144,8 @@ export function decodeHello(reader: Reader): Greeting {
     offersReturnPath: reader.remaining > 0 && reader.bool(),
     prefersSnapshot: reader.remaining > 0 && reader.bool(),
     offersPackedReports: reader.remaining > 0 && reader.bool(),
+    readsBacklog: reader.remaining > 0 && reader.bool(),
+    wantsHistory: reader.remaining > 0 && reader.bool(),
   };
 }
 

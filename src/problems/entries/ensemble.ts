@@ -220,6 +220,7 @@ export const ELECTIONS: Entries = {
     logs: [
       'waiting for silent peers: disconnecting clients so that they fail over',
       'receiving snapshot from peer',
+      'history given up for a snapshot: undo earlier changes from another server',
       'failed to install snapshot from peer',
       'failed to send catch-up data to peer',
     ],

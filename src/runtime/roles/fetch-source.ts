@@ -1,3 +1,4 @@
+import { hexOf } from '../../base/bytes.ts';
 import type { FetchSource } from '../../cluster/catch-up/fetch-server.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -22,7 +23,23 @@ export function fetchSource(
     },
     readLog: (fromSlot, maxBytes) => storage.readLog(fromSlot, maxBytes),
     logBytes: (fromSlot, toSlot) => logBytesBetween(storage.log, fromSlot, toSlot),
-    openNewestSnapshot: () => storage.openNewestSnapshot(),
+    get bytesAppended() {
+      return storage.log.bytesAppended;
+    },
+    isOld: (slot) => {
+      const firstSlot = Math.max(storage.firstSlotWithoutHistory, storage.holds.firstUnheldSlot);
+      return firstSlot > storage.log.firstSlot && slot <= firstSlot;
+    },
+    holdLog: (identity, slot) => storage.holds.take(hexOf(identity), slot),
+    isHeldFor: (identity, slot) => storage.holds.covers(hexOf(identity), slot),
+    baseAt: (slot) => {
+      if (slot !== storage.log.firstSlot - 1) return null;
+      return storage.snapshots.list().find((info) => info.slot === slot) ?? null;
+    },
+    get newestSnapshotBytes() {
+      return storage.snapshots.list().at(-1)?.bytes ?? 0;
+    },
+    openNewestSnapshot: () => storage.snapshots.openNewest({ isPinned: false }),
     writeSnapshot,
     onSnapshot: () => void replica.stats.snapshotsSent++,
     anchorUpTo: (slot) => member.anchorUpTo(slot),

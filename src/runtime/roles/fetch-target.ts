@@ -25,6 +25,11 @@ export class CatchUpReceiver implements FetchTarget {
     return this.replica?.paxos.learnFrom ?? { slot: 0, hash: GENESIS_HASH };
   }
 
+  /** An empty server has none. It receives slot 1 when it joins. */
+  get keepsHistory(): boolean {
+    return this.options.storage.keepsHistory && this.learnFrom.slot > 1;
+  }
+
   get awaitsSnapshot(): boolean {
     return this.incomingSlot > (this.replica?.paxos.decidedSlot ?? 0);
   }

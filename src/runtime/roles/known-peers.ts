@@ -86,13 +86,13 @@ export class KnownPeers {
     return reached >= (this.replica?.paxos.configuration.id ?? 0);
   }
 
-  canElect({ paxos }: Replica): boolean {
+  canElect({ paxos }: Replica, withSelf = true): boolean {
     const { role } = this.options;
     const reached = this.members().filter(
       ({ serverId }) =>
         this.parts.peers.isConnected(serverId) && this.admission.gate.counts(serverId),
     );
-    const ids = [role.serverId, ...reached.map(({ serverId }) => serverId)];
+    const ids = [...(withSelf ? [role] : []), ...reached].map(({ serverId }) => serverId);
     return new Quorums(paxos.configuration.quorums).isElectionQuorum(new Set(ids));
   }
 

@@ -31,6 +31,10 @@ export class MemberCatchUp {
       clock: io.clock,
       hello: { clusterId, serverId, identity, line, process },
       prefersSnapshot: options.prefersSnapshot,
+      keepsHistory: () => this.target.keepsHistory,
+      leaderDecidedSlot: () => known.replica?.paxos.leaderDecidedSlot ?? 0,
+      isUrgent: () => this.isNeededForQuorum(),
+      hold: role.logHold,
       peers: () => this.allowedSources(),
       addresses: () => admission.addressBook.known,
       conflicts: (from, address, theirs) => admission.conflicts(from, address, theirs),
@@ -72,6 +76,12 @@ export class MemberCatchUp {
     if (isStranded) return [...named, ...this.known.others(), ...learners];
     const counted = learners.filter(({ serverId }) => admission.gate.counts(serverId));
     return [...named, ...this.known.configuredOthers(), ...counted];
+  }
+
+  private isNeededForQuorum(): boolean {
+    const { known } = this;
+    const { replica } = known;
+    return replica !== null && known.canElect(replica) && !known.canElect(replica, false);
   }
 
   private lacksQuorum(replica: Replica): boolean {

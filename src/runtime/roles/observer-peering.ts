@@ -4,6 +4,7 @@ import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import type { FoundEnsemble } from '../../cluster/bootstrap/joining.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
+import { serveLogHolds } from '../../cluster/catch-up/hold-server.ts';
 import { parseAddress } from '../../cluster/gossip/address.ts';
 import { originOf } from '../../cluster/observers/origin.ts';
 import { Upstream } from '../../cluster/observers/upstream.ts';
@@ -75,7 +76,10 @@ export class ObserverPeering implements Peering {
       clock,
       hello,
       prefersSnapshot: options.prefersSnapshot,
-      peers: () => [...this.neighbours(), ...this.members(false)],
+      keepsHistory: () => this.target.keepsHistory,
+      leaderDecidedSlot: () => this.leaderDecidedSlot,
+      hold: role.logHold,
+      peers: () => this.sources(),
       target: this.target,
       onRefused: (from, after) => this.peers.refused(from, after),
       onEnd: (helped) => {
@@ -152,12 +156,14 @@ export class ObserverPeering implements Peering {
       clusterId !== null && sameBytes(clusterId, storage.identity.clusterId)
         ? null
         : 'cluster id mismatch: the peer belongs to another ensemble';
-    serveFetches(listener, fetchSource(replica, this.options), refuse, io.logger);
+    const source = fetchSource(replica, this.options);
+    serveFetches(listener, source, refuse, io.logger);
     this.reviewTrust();
     if (!role.trustsLog && role.servers.length === 0) this.rediscover();
     this.peers.start(replica);
     const { heartbeatMs } = config.timeouts;
     this.stops = [
+      serveLogHolds(listener, source, refuse),
       replica.timer.start((stalledMs, ticks) => this.tick(replica, stalledMs, ticks)),
       startTask(clock, 'sessionReports', () => replica.reportTouches(), heartbeatMs),
       startTask(clock, 'helloTimeouts', () => listener.sweep()),
@@ -215,6 +221,14 @@ export class ObserverPeering implements Peering {
     const isEarly = clock.monotonicMs() - this.startedMs < FIND_MS_MAX;
     if (this.gossip !== null && isEarly && !this.hasTree) return;
     this.fetcher.start(this.neighbours().length > 0 ? ANY : from);
+  }
+
+  /** The sender of a snapshot may be an observer that the next random choice leaves out. */
+  private sources(): readonly PeerAddress[] {
+    const holder = this.options.role.logHold.preferredPeer;
+    const others = [...this.neighbours(), ...this.members(false)];
+    if (holder === null) return others;
+    return [holder, ...others.filter(({ serverId }) => serverId !== holder.serverId)];
   }
 
   /** Some observers that serve transfers and have applied more than this one. */

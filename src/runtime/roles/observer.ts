@@ -166,6 +166,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
 
   async close(): Promise<void> {
     this.peerPoll.stop();
+    this.logHold.end();
     await this.listener.close();
     await this.saving;
   }

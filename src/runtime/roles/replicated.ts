@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { LogHoldClient } from '../../cluster/catch-up/hold-client.ts';
 import { PeerPoll } from '../../cluster/peer-poll.ts';
 import { StartWait } from '../../cluster/start-wait.ts';
 import { Purpose } from '../../cluster/transport/hello.ts';
@@ -29,6 +30,7 @@ export abstract class ReplicatedRole {
   readonly peerIo: PeerIo;
   readonly listener: PeerListener;
   readonly peerPoll: PeerPoll;
+  readonly logHold: LogHoldClient;
   readonly startWait: StartWait;
   abstract readonly lineage: LineageDriver | null;
   protected readonly io: Io;
@@ -48,6 +50,7 @@ export abstract class ReplicatedRole {
     this.listener = new PeerListener(this.peerIo, config.serverId);
     this.startWait = new StartWait(this.peerIo.timeouts.configured, this.peerIo.nowMs);
     this.peerPoll = new PeerPoll(this, io.clock);
+    this.logHold = new LogHoldClient(this.peerIo, io.clock);
   }
 
   get serverId(): number {

@@ -1,0 +1,54 @@
+import type { Clock } from '../../io/clock.ts';
+import { type FrameStream, FrameType } from '../transport/frames.ts';
+import { type Hello, Purpose } from '../transport/hello.ts';
+import type { PeerListener } from '../transport/listener.ts';
+
+export interface HoldSource {
+  /** How long a receiver may be silent: `Timeouts.fetchIdleMs`. */
+  readonly idleMs: number;
+  readonly clock: Clock;
+  /** Keeps the log after the snapshot of `slot` for a replica. Returns the release. */
+  holdLog(identity: Uint8Array, slot: number): () => void;
+}
+
+/**
+ * Keeps the log after a snapshot for as long as its receiver is connected and repeats the request.
+ * The returned function ends all holds, whose connections would keep the replica in memory.
+ */
+export function serveLogHolds(
+  listener: PeerListener,
+  source: HoldSource,
+  refuse: (hello: Hello) => string | null,
+): () => void {
+  const connections = new Set<FrameStream>();
+  listener.serve(Purpose.hold, (hello, frames) => {
+    const reason = refuse(hello);
+    if (reason !== null) return reason;
+    connections.add(frames);
+    const wait = (): (() => void) => source.clock.after(source.idleMs, () => frames.destroy());
+    let stopWaiting = wait();
+    let release: (() => void) | null = null;
+    return {
+      onFrame: (type, payload) => {
+        if (type !== FrameType.hold) {
+          frames.destroy();
+          return;
+        }
+        release ??= source.holdLog(hello.identity, payload.f64());
+        stopWaiting();
+        stopWaiting = wait();
+        frames.begin(FrameType.hold);
+        frames.end();
+      },
+      onClose: () => {
+        connections.delete(frames);
+        stopWaiting();
+        release?.();
+      },
+    };
+  });
+  return () => {
+    listener.serve(Purpose.hold, null);
+    for (const frames of connections) frames.destroy();
+  };
+}

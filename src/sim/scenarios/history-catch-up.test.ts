@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+import { CatchUpTestbed } from './catch-up.test-helper.ts';
+
+const GIVES_UP = 'history given up for a snapshot';
+const KEEPS_ALL = ['quoll.purge=false'];
+/** 4 MB, which a server without history would replace with the snapshot of a small tree. */
+const MISSED_WRITES = 200;
+
+/** A follower is down, and has missed that many writes. */
+async function missing(writes: number, lines: readonly string[]) {
+  const scene = await new CatchUpTestbed(lines).begin(2);
+  const [away] = scene.followers;
+  away.kill();
+  await scene.write(writes);
+  return { scene, away };
+}
+
+describe('a restarted server that keeps history', () => {
+  it('takes the log if it would finish within a minute', async () => {
+    const { scene, away } = await missing(MISSED_WRITES, KEEPS_ALL);
+    scene.narrow(away, 120_000);
+    scene.writesPerSecond = 2;
+    expect(await scene.catchUp(away)).toBeGreaterThan(40);
+    expect(scene.snapshotsFetchedBy(away)).toBe(0);
+    expect(scene.storageOf(away).log.firstSlot).toBe(1);
+    expect(scene.logged(away, GIVES_UP)).toEqual([]);
+  });
+
+  it.each([
+    ['would take minutes', 0],
+    ['does not gain on the leader', 6],
+  ])('takes a snapshot, and logs that, if it %s', async (_, writesPerSecond) => {
+    const { scene, away } = await missing(2 * MISSED_WRITES, KEEPS_ALL);
+    scene.narrow(away, 80_000);
+    scene.writesPerSecond = writesPerSecond;
+    away.start();
+    await scene.until(() => scene.logged(away, GIVES_UP).length > 0, 30);
+    scene.writesPerSecond = 0;
+    await scene.catchUp(away);
+    expect(scene.logged(away, GIVES_UP)).toEqual([expect.stringContaining('would take too long')]);
+    expect(scene.snapshotsFetchedBy(away)).toBe(1);
+  });
+
+  it('does not keep a quorum waiting for a minute', async () => {
+    const { scene, away } = await missing(MISSED_WRITES, KEEPS_ALL);
+    scene.narrow(away, 100_000);
+    scene.followers.find((one) => one !== away)?.kill();
+    expect(await scene.catchUp(away)).toBeLessThan(15);
+  });
+
+  it.each([
+    ['takes the log from a follower if the leader lacks it', true],
+    ['takes one snapshot at once if no peer has the log', false],
+  ])('%s', async (_, hasSource) => {
+    const none = ['quoll.undoBytes=0'];
+    const ownLines = [KEEPS_ALL, none, hasSource ? KEEPS_ALL : none];
+    const scene = await new CatchUpTestbed([], { ownLines }).begin(2);
+    const [away, short] = scene.cluster.servers;
+    if (away === undefined || scene.leader !== short) throw new Error('server 2 does not lead');
+    away.kill();
+    await scene.write(MISSED_WRITES);
+    expect(await scene.catchUp(away)).toBeLessThan(1);
+    expect(scene.snapshotsFetchedBy(away)).toBe(hasSource ? 0 : 1);
+    const logged = hasSource ? [] : [expect.stringContaining('no peer has the log')];
+    expect(scene.logged(away, GIVES_UP)).toEqual(logged);
+  });
+});
+
+it('a server that keeps no history still takes the smaller snapshot', async () => {
+  const ownLines = [['quoll.undoBytes=0'], KEEPS_ALL, KEEPS_ALL];
+  const scene = await new CatchUpTestbed([], { ownLines }).begin(2);
+  const [away] = scene.followers;
+  away.kill();
+  await scene.write(MISSED_WRITES);
+  await scene.catchUp(away);
+  expect([away.id, scene.snapshotsFetchedBy(away)]).toEqual([1, 1]);
+  expect(scene.logged(away, GIVES_UP)).toEqual([]);
+});
