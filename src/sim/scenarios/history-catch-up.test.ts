@@ -76,3 +76,18 @@ it('a server that keeps no history still takes the smaller snapshot', async () =
   expect([away.id, scene.snapshotsFetchedBy(away)]).toEqual([1, 1]);
   expect(scene.logged(away, GIVES_UP)).toEqual([]);
 });
+
+it.each([
+  ['64m', 0],
+  ['0', 1],
+])('peers with history send a server with undoBytes=%s %i snapshots', async (size, count) => {
+  const ownLines = [size, '64m', '64m'].map((each) => [`quoll.undoBytes=${each}`]);
+  const scene = await new CatchUpTestbed([], { ownLines }).begin(2);
+  const [away] = scene.followers;
+  away.kill();
+  // More than three snapshots apart, but too little for a server to prefer a snapshot.
+  await scene.write(80);
+  expect(scene.storageOf(scene.leader).log.firstSlot).toBe(1);
+  await scene.catchUp(away);
+  expect([away.id, scene.snapshotsFetchedBy(away)]).toEqual([1, count]);
+});
