@@ -16,8 +16,8 @@ const USAGE = `npm run bench:manual -- [options] [PART...]
 
 Measures the named parts, or else the timed ones that have no saved result for this build. Prints the
 tables, and writes them into ${PAGES.join(', ')} once every timed part
-has a result. archive-requests and sites run only when they are named, and are written at once.
-Needs Node.js ${LTS}, except with --smoke.
+has a result. applications, archive-requests and sites run only when they are named, and are written
+at once. Needs Node.js ${LTS}, except with --smoke.
 
   --write   measure nothing, and use the saved results even if their builds differ
   --fresh   discard the saved results first

@@ -72,6 +72,17 @@ test('a cell of round trips has both systems', () => {
   expect(tableText(TABLES.roundTrips, { sites })).toContain('| Write | 0.0 / 2.1 | 1.0 / 2.1 |');
 });
 
+test('a row of an application has both systems, and their payload once', () => {
+  const sides = Object.keys(TABLES.applications.columns).flatMap((column, i) => [
+    [`${column}.quoll`, [i + 1.234]],
+    [`${column}.zookeeper`, [10 * i]],
+  ]);
+  const applications = resultOf('solr', '', Object.fromEntries(sides));
+  expect(sectionsOf({ applications }).applications).toContain(
+    '| Solr | 1.23 | 2.23 / 10 | 3.23 / 20 | 4.23 / 30 | 5.23 / 40 |\n\nMeasured with Quoll 1 ',
+  );
+});
+
 test('results of two machines or versions are not mixed', () => {
   for (const change of [{ version: '2' }, { machine: { ...machine, cpu: 'another' } }])
     expect(() => sectionsOf({ ...timed, tls: { ...timed.tls, ...change } })).toThrow(
@@ -87,7 +98,7 @@ test('a result from another Node.js than the LTS is not published', () => {
 test('the timed tables are replaced together, and those of a separate part by themselves', () => {
   const counted = { 'archive-requests': { ...timed.tls, version: '0' } };
   const ofSites = ['sitesHeadline', 'roundTrips', 'sites'];
-  const separate = [...ofSites, 'requests'];
+  const separate = [...ofSites, 'requests', 'applications'];
   expect(Object.keys(sectionsOf(timed))).toEqual(
     SECTIONS.filter((name) => !separate.includes(name)),
   );

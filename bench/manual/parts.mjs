@@ -1,7 +1,7 @@
 // The commands behind the manual's figures. `args` has the sizes that the tables' titles state,
 // `smoke` replaces them with tiny ones, and `minutes` is the usual time on two cores.
-// A part that `isSeparate` hardly depends on the machine's speed. It runs only when it is named, and
-// its tables say themselves which version they describe.
+// A part that `isSeparate` runs only when it is named, and its tables say themselves which version
+// they describe.
 
 const cases = (names) => names.split(' ').flatMap((name) => ['--case', name]);
 const words = (text) => text.split(' ');
@@ -91,6 +91,15 @@ export const PARTS = {
   ),
   'archive-requests': {
     ...script(30, 'archive.mjs requests', '--seconds 300', '--seconds 1'),
+    isSeparate: true,
+  },
+  applications: {
+    ...script(
+      6,
+      'applications.mjs --servers 3',
+      '--seconds 12 --warm-up 5',
+      '--seconds 0.2 --warm-up 0.1 --scale 0.01',
+    ),
     isSeparate: true,
   },
   sites: {

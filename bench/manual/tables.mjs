@@ -2,7 +2,7 @@
 import { ZOOKEEPER_VERSION } from '../servers.mjs';
 import { formatNumber, median } from '../stats.mjs';
 import { ROUND_TRIP_MS } from './parts.mjs';
-import { headlineNote, heapNote, RANGE_MAX, sitesNote } from './texts.mjs';
+import { applicationsNote, headlineNote, heapNote, RANGE_MAX, sitesNote } from './texts.mjs';
 
 export const PEERS = { quoll: 'Quoll', zookeeper: `ZooKeeper ${ZOOKEEPER_VERSION}` };
 const comparison = (rows) => ({ columns: PEERS, ratio: ['quoll', 'zookeeper'], rows });
@@ -61,6 +61,28 @@ export const TABLES = {
     '3,000 sessions, 300 requests a second': 'everyday/3000:300',
     '30,000 sessions that only ping': 'everyday/30000:0',
   }),
+  applications: {
+    columns: {
+      payload: 'Payload, MB',
+      cpu: 'CPU, % of a core',
+      p99: 'p99 latency, ms',
+      written: 'Written to disk, MB',
+      snapshots: 'Snapshots',
+    },
+    // Both systems get the same payload.
+    cellOf: ({ samples }, column) =>
+      (column === 'payload' ? ['quoll'] : Object.keys(PEERS))
+        .map((system) => valuesText(samples[`${column}.${system}`], '', 3))
+        .join(' / '),
+    note: applicationsNote,
+    rows: {
+      Solr: 'applications/solr',
+      ClickHouse: 'applications/clickhouse',
+      Kafka: 'applications/kafka',
+      Pulsar: 'applications/pulsar',
+      Pinot: 'applications/pinot',
+    },
+  },
   bursts: comparison({
     '5,000 watchers of one znode: CPU time': 'bursts/fanout.cpuMs',
     '5,000 watchers: longest stall': 'bursts/fanout.stallMs',

@@ -20,6 +20,9 @@ export const heapNote = (results) =>
 export const headlineNote = (results) =>
   `Each system runs three servers, and fsyncs every write before it replies. Values have 100 bytes unless stated, and single requests go to a follower. A figure is a median, and the range follows where the samples differ widely. ${heapNote(results)}`;
 
+export const applicationsNote = ({ applications }) =>
+  `Measured with Quoll ${applications.version} on ${describeHardware(applications.machine)}.`;
+
 export const sitesNote = ({ sites }) =>
   `Both tables were measured with Quoll ${sites.version} on ${describeHardware(sites.machine)}.`;
 
