@@ -1,6 +1,5 @@
 // Takes a secured ensemble through renewals, elections and snapshot installs, and looks for growth.
 //   node test/soak/ensemble.mjs [--minutes N] [--binary FILE]
-import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { connect, digestMd5 } from '../../dist/client.js';
@@ -8,8 +7,9 @@ import { scratchDirectory } from '../lib/builds.mjs';
 import { testWithReport } from '../lib/report.mjs';
 import { removeOnSuccess } from '../lib/testing.mjs';
 import { pauseMs } from '../lib/waiting.mjs';
+import { judgeGrowth, sizeText } from './lib/judge.mjs';
 import { retained } from './lib/retained.mjs';
-import { growth, sample } from './lib/samples.mjs';
+import { sample } from './lib/samples.mjs';
 import { Site, until } from './lib/site.mjs';
 
 const { values: options } = parseArgs({
@@ -42,8 +42,6 @@ const ARCHIVE_TOLERANCE = { share: 0.25, floor: 10 };
 /** The archive keeps the host name of each former uploader for a day, whatever its retention. */
 const countFiles = (directory) =>
   readdirSync(directory, { recursive: true }).filter((name) => !name.endsWith('.host')).length;
-const text = (name, value) =>
-  name.endsWith('Bytes') ? `${(value / MEGABYTE).toFixed(1)} MB` : String(Math.round(value));
 
 function connectTo(site, id) {
   return connect(`127.0.0.1:${site.ensemble.member(id).securePort}`, {
@@ -102,18 +100,9 @@ async function measure(site) {
 
 function summary({ servers, archiveFiles }) {
   const figures = Object.keys(TOLERANCES).map(
-    (name) => `${name} ${servers.map((one) => text(name, one[name])).join(', ')}`,
+    (name) => `${name} ${servers.map((one) => sizeText(name, one[name])).join(', ')}`,
   );
   return `${figures.join('; ')}; archive ${archiveFiles}`;
-}
-
-function judge(report, name, values, tolerance) {
-  assert.ok(values.every(Number.isFinite), `${name} is not reported`);
-  const { before, after, allowed, grows } = growth(values, tolerance);
-  report.check(
-    `${name}: ${text(name, before)} in the first half, ${text(name, after)} in the second`,
-    [grows ? `it grows by more than ${text(name, allowed)}` : null],
-  );
 }
 
 async function soak(report, site) {
@@ -132,7 +121,7 @@ async function soak(report, site) {
   const measured = rounds.slice(WARM_UP_ROUNDS);
   for (const [i, id] of ids.entries()) {
     for (const [name, tolerance] of Object.entries(TOLERANCES)) {
-      judge(
+      judgeGrowth(
         report,
         `server ${id}, ${name}`,
         measured.map(({ servers }) => servers[i][name]),
@@ -140,7 +129,7 @@ async function soak(report, site) {
       );
     }
   }
-  judge(
+  judgeGrowth(
     report,
     'files in the archive',
     measured.map((one) => one.archiveFiles),
