@@ -13,7 +13,7 @@ import { busyness } from './machine.mjs';
 import { mergeRuns } from './merge.mjs';
 import { markdownReport, terminalReport, warningsOf } from './report.mjs';
 import { hasGrown, SnapshotWatch } from './snapshots.mjs';
-import { median, quantile } from './stats.mjs';
+import { leastSquares, median, quantile } from './stats.mjs';
 import { untilCompiled } from './warm-up.mjs';
 
 function rowOf(goals, quoll, zookeeper, floors = {}) {
@@ -200,4 +200,15 @@ test('runs are merged by their samples, not by their medians', () => {
   const merged = mergeRuns([run([1, 2], [5]), run([9], [6])]);
   expect(merged.options).toEqual({ rounds: 3, seconds: 1, runs: 2 });
   expect(merged.rows[0]).toMatchObject({ samples: { quoll: [1, 2, 9] }, floors: { echo: [5, 6] } });
+});
+
+test('least squares find the cost of each amount from the totals', () => {
+  const rows = [
+    [1, 1, 100_000],
+    [1, 200, 26_000],
+    [300, 300, 40_000],
+    [2, 900, 30_000],
+  ];
+  const totals = rows.map(([a, b, c]) => 6_000 * a + 4_000 * b + 8.5 * c);
+  expect(leastSquares(rows, totals)).toEqual([6_000, 4_000, 8.5].map((x) => expect.closeTo(x)));
 });
