@@ -70,11 +70,13 @@ export async function deliverSignals(): Promise<void> {
   await setImmediate();
 }
 
+/** Ctrl-C may cause the failure itself, by ending a tunnel or the other end of a pipe. */
 async function withLateSignals<T>(result: Promise<T>): Promise<T> {
   try {
     return await result;
-  } finally {
+  } catch (error) {
     await deliverSignals();
+    throw error;
   }
 }
 
