@@ -63,6 +63,10 @@ export class SnapshotInterval {
 
   /** `logBytes` follow the newest snapshot, up to `slot`. */
   isDue(slot: number, logBytes: number): boolean {
+    // This runs for every slot, and most are far from either bound of `progress`.
+    const operations = this.state.operations - this.base.operations;
+    const bytes = Math.max(logBytes, operations * OPERATION_BYTES_MIN);
+    if (bytes / Math.min(LOG_BYTES_MIN, this.logBytesMax) < this.dueAt) return false;
     return this.progress(slot, logBytes) >= this.dueAt;
   }
 
