@@ -41,6 +41,8 @@ const SNAPSHOTS_MISSED = [0, 5];
 /** By then, each outage has been both short and long. */
 const WARM_UP_ROUNDS = SNAPSHOTS_MISSED.length;
 const MEASURED_ROUNDS_MIN = 4;
+/** Of each mix's rate. All run at once, and a server that returns needs CPU time to catch up. */
+const SPEED = 0.5;
 const SETTINGS = {
   snapSizeLimitInKb: 4_096,
   // Small, so that the change buffer is full before the measurements begin.
@@ -78,7 +80,8 @@ async function playOutage(ensemble, { id, signal }, snapshotsMissed) {
   const hasMissed = () => snapshotsOf(serving) >= wanted;
   await Promise.all([pauseMs(500), eventually('snapshots follow', hasMissed, LIMIT_MS, POLL_MS)]);
   if (signal === 'SIGSTOP') ensemble.signal(id, 'SIGCONT');
-  else await ensemble.start(id);
+  // A server that lags on a busy machine accepts no session, but it reaches a fixed zxid.
+  else await ensemble.start(id, { wait: false });
   await catchUp(ensemble, id);
 }
 
@@ -88,7 +91,7 @@ async function underLoad(loads, work) {
   const worked = work().finally(() => {
     isDone = true;
   });
-  await Promise.all([worked, ...loads.map((load) => load.run(() => isDone))]);
+  await Promise.all([worked, ...loads.map((load) => load.run(() => isDone, SPEED))]);
 }
 
 async function measure(ensemble, id) {
