@@ -26,6 +26,7 @@ export const releasedCommits = [
   'f2a0e274',
   'aaaac7ce',
   '4634cc03',
+  '5398134a',
 ];
 export const releasedCommit = releasedCommits.at(-1);
 

@@ -1,5 +1,5 @@
 // Writes testdata/COMMIT with the build of that commit: data directories, the trees and sessions
-// in them, a backup, archives, subtree dumps, tenant policies and the public surface.
+// in them, a backup, archives, subtree dumps, tenant policies, an undo's source and the public surface.
 // Needs Debian's ZooKeeper.
 //   node test/release/record.mjs [COMMIT]
 import assert from 'node:assert/strict';
@@ -15,12 +15,14 @@ import {
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { brotliCompressSync } from 'node:zlib';
 import { buildRelease, releasedCommit } from '../lib/builds.mjs';
 import { fourLetterWord } from '../lib/servers.mjs';
 import { eventually } from '../lib/waiting.mjs';
 import { Connection } from '../lib/wire.mjs';
 import { Deployment, layouts, layoutsOf, testdata } from './deployment.mjs';
 import { connectWith, leaveRecipes } from './recipes.mjs';
+import { recordUndo } from './saved-undo.mjs';
 import { serviceOf } from './service.mjs';
 import { quoll, surfaceOf } from './surface.mjs';
 import { leaveSlowedTenants, leaveTenants } from './tenants.mjs';
@@ -341,6 +343,12 @@ for (const layout of layoutsOf(commit)) {
     writeTable(`${layout}-tree`, tree);
   });
 }
+await withDeployment(layouts.standalone, async (deployment) => {
+  const [port] = await deployment.start();
+  const { file, contents } = await recordUndo(build, port, deployment.dataDirectory('standalone'));
+  writeFileSync(join(testdata, commit, 'saved.undo.br'), brotliCompressSync(file));
+  writeTable('undone', { contents });
+});
 writeTable('service', await withRecorded('ensemble', (all) => serviceOf(build, all)));
 // The client that left the recipes' znodes still looks for its server.
 process.exit(0);

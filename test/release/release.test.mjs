@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
+import { brotliDecompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ExitCode } from '../../src/cli/exit-code.ts';
 import { buildWorkingTree, releasedCommits } from '../lib/builds.mjs';
@@ -12,6 +13,7 @@ import { eventually } from '../lib/waiting.mjs';
 import { Connection, Fields, Flag, OpCode, Reader } from '../lib/wire.mjs';
 import { canOverlap, Deployment, layouts, layoutsOf, testdata } from './deployment.mjs';
 import { connectWith, continueRecipes } from './recipes.mjs';
+import { undoneContents, undoneRoot } from './saved-undo.mjs';
 import { serviceOf } from './service.mjs';
 import { breakingChanges, quoll, surfaceOf } from './surface.mjs';
 import { expectPolicyEnforced } from './tenants.mjs';
@@ -232,6 +234,19 @@ describe.each(releasedCommits)('release %s', (commit) => {
       rmSync(join(deployment.dataDirectory('shrunken'), 'quoll/log/0000000000000000.qlog'));
       const [port] = await deployment.start();
       expect(await syncedTree(port)).toEqual(pinned('shrunken-tree'));
+    });
+  }
+
+  if (releasedCommits.indexOf(commit) >= releasedCommits.indexOf('5398134a')) {
+    test('the saved source of an undo restores its subtree', async () => {
+      const [port] = await restored(layouts.standalone).start();
+      const file = join(build.root, `${commit}.undo`);
+      const packed = readFileSync(join(testdata, commit, 'saved.undo.br'));
+      writeFileSync(file, brotliDecompressSync(packed));
+      const undo = ['undo', undoneRoot, '--from', file, '--yes'];
+      const connection = ['--server', `127.0.0.1:${port}`, '--auth', SUPER_USER];
+      expect(await quoll(build, ...undo, ...connection)).toMatchObject({ code: 0 });
+      expect(await undoneContents(port)).toEqual(pinned('undone').contents);
     });
   }
 

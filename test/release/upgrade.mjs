@@ -47,6 +47,7 @@ const RELEASED_LEVELS = {
   'released-f2a0e274': 5,
   'released-aaaac7ce': 5,
   'released-4634cc03': 5,
+  'released-5398134a': 5,
 };
 /** A rollback to a release with the current level needs no preparation. */
 const holdOf = (level) => (level === LEVEL ? '' : `quoll.maxFeatureLevel=${level}\n`);
