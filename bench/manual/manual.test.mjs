@@ -34,10 +34,7 @@ test('the pages have a marker for every section', () => {
 test.runIf(published.includes(`Measured with Quoll ${version} `))(
   'the pages have every row (npm run bench:manual)',
   () => {
-    // Version 0.7.0 was not measured with the applications' mixes.
-    const { applications: _, ...earlier } = TABLES;
-    const tables = Object.values(version === '0.7.0' ? earlier : TABLES);
-    const titles = tables.flatMap(({ rows }) => Object.keys(rows));
+    const titles = Object.values(TABLES).flatMap(({ rows }) => Object.keys(rows));
     expect(titles.filter((title) => !published.includes(`\n| ${title} | `))).toEqual([]);
   },
 );
