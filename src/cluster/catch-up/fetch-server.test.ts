@@ -26,6 +26,8 @@ class Bench {
   firstRecentSlot = 0;
   hello: Partial<Greeting> = {};
   opened = 0;
+  /** The slots at which reads of the log began. */
+  readonly reads: number[] = [];
   /** How often the whole snapshot was read for verification. */
   verified = 0;
   /** Slots that are decided as soon as the log is read. */
@@ -54,6 +56,7 @@ class Bench {
         return decidedSlot + bench.decidedLate;
       },
       readLog: async (slot) => {
+        bench.reads.push(slot);
         bench.decidedLate = bench.decidesWhileReading;
         const entries = readable.filter((each) => each >= slot).map(entryAt);
         return entries[0]?.slot === slot ? entries : null;
@@ -193,6 +196,14 @@ test('what was read before it was decided is read again', async () => {
   bench.decidesWhileReading = 1;
   await bench.fetch(4);
   expect(bench.frames).toEqual([FrameType.entries, FrameType.entries, FrameType.fetchEnd]);
+});
+
+/** The history has no index, so each such read would scan its segment from the start. */
+test('only the first anchor of a transfer is read from the log', async () => {
+  const bench = new Bench([3, 4, 5], 2, 4);
+  bench.decidesWhileReading = 1;
+  await bench.fetch(4);
+  expect(bench.reads).toEqual([3, 4, 5]);
 });
 
 test('a snapshot is sent if the log does not reach back far enough', async () => {

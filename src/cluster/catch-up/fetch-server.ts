@@ -113,6 +113,7 @@ class FetchRequestHandler implements FrameHandler {
   /** The log that is still to be sent, and the least that it has been. */
   private backlogBytes = 0;
   private backlogBytesMin = 0;
+  private lastSent: Anchor | null = null;
   private isBusy = false;
   private isClosed = false;
   /** Resumes the transfer when the connection's output has drained. */
@@ -189,6 +190,7 @@ class FetchRequestHandler implements FrameHandler {
       this.sendBacklog();
       this.sendEntries(after, decided, last);
       doneBytes += recordBytesOf(decided);
+      this.lastSent = last;
       slot = last.slot + 1;
       await this.hasCapacity();
     }
@@ -235,6 +237,8 @@ class FetchRequestHandler implements FrameHandler {
   private async anchorAt(slot: number): Promise<Anchor | null> {
     const { source } = this;
     if (slot === 0) return source.beginning;
+    // Reading it again would scan its segment from the start, unless that has an index.
+    if (slot === this.lastSent?.slot) return this.lastSent;
     return (await source.readLog(slot, 1))?.[0] ?? source.baseAt(slot);
   }
 
