@@ -3,7 +3,7 @@ import { FetchBackoff } from './fetch-backoff.ts';
 import { IncomingTransfer, type TransferOptions } from './incoming-transfer.ts';
 import { LogPace } from './log-pace.ts';
 
-const NO_LOG = 'no peer has the log that it lacks';
+const NO_LOG = 'no peer has offered the log that it lacks';
 const TOO_SLOW = 'catching up from the log would take too long';
 
 export interface FetcherOptions extends TransferOptions {
@@ -57,11 +57,13 @@ export class Fetcher {
 
   /** Starts fetching, first from `from`. Does nothing during a transfer or a disk backlog. */
   start(from: number): void {
-    const { hold, target } = this.options;
+    const { hold, target, isUrgent } = this.options;
     hold?.noteBehind();
     if (this.current !== null || target.hasDiskBacklog) return;
     const peers = this.options.peers();
-    if (this.hasDeclinedSnapshot && this.next >= peers.length) this.allowSnapshot(NO_LOG);
+    // A quorum that needs this server lacks a peer, which may take seconds not to answer.
+    if (this.hasDeclinedSnapshot && (this.next >= peers.length || isUrgent?.() === true))
+      this.allowSnapshot(NO_LOG);
     const indexOf = (id?: number): number => peers.findIndex(({ serverId }) => serverId === id);
     const holder = indexOf(hold?.preferredPeer?.serverId);
     // Try the peer that holds its log or that reported the lag first, then each other peer in turn.

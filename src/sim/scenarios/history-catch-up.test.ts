@@ -48,6 +48,20 @@ describe('a restarted server that keeps history', () => {
     expect(await scene.catchUp(away)).toBeLessThan(15);
   });
 
+  it.each(['powerOff', 'pause'] as const)(
+    'does not keep a quorum waiting for the log of a peer after its %s',
+    async (fault) => {
+      const none = ['quoll.undoBytes=0'];
+      const scene = await new CatchUpTestbed([], { ownLines: [KEEPS_ALL, none, none] }).begin(2);
+      const [away, other] = scene.followers;
+      away.kill();
+      await scene.write(80);
+      other[fault]();
+      expect(await scene.catchUp(away)).toBeLessThan(1);
+      expect(scene.logged(away, GIVES_UP)).toHaveLength(1);
+    },
+  );
+
   it.each([
     ['takes the log from a follower if the leader lacks it', true],
     ['takes one snapshot at once if no peer has the log', false],
@@ -61,7 +75,7 @@ describe('a restarted server that keeps history', () => {
     await scene.write(MISSED_WRITES);
     expect(await scene.catchUp(away)).toBeLessThan(1);
     expect(scene.snapshotsFetchedBy(away)).toBe(hasSource ? 0 : 1);
-    const logged = hasSource ? [] : [expect.stringContaining('no peer has the log')];
+    const logged = hasSource ? [] : [expect.stringContaining('no peer has offered the log')];
     expect(scene.logged(away, GIVES_UP)).toEqual(logged);
   });
 });
