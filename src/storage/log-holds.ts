@@ -8,8 +8,10 @@ import type { SnapshotInfo } from './types.ts';
 
 interface Hold {
   readonly owner: string;
-  readonly snapshot: SnapshotInfo;
-  readonly unpin: () => void;
+  snapshot: SnapshotInfo;
+  unpin: () => void;
+  /** The owner has the log up to here. */
+  reachedSlot: number;
   isReleased: boolean;
 }
 
@@ -36,18 +38,24 @@ export class LogHolds {
   }
 
   /**
-   * Holds the log after the snapshot of `slot`, if that still exists. Returns the release, which
+   * Holds the log after `slot`, if a snapshot up to it still exists. Returns the release, which
    * takes effect at the next purge: until then the owner may use the log, or take another hold.
    */
   take(owner: string, slot: number): () => void {
-    const snapshot = this.snapshots.list().find((info) => info.slot === slot);
+    const snapshot = this.snapshotUpTo(slot);
     if (snapshot === undefined) return () => {};
     this.endWhere((old) => old.owner === owner && old.isReleased);
-    const hold = { owner, snapshot, unpin: this.snapshots.keep(snapshot), isReleased: false };
+    const unpin = this.snapshots.keep(snapshot);
+    const hold = { owner, snapshot, unpin, reachedSlot: slot, isReleased: false };
     this.holds.add(hold);
     return () => {
       hold.isReleased = true;
     };
+  }
+
+  /** The owner no longer needs the log up to `slot`. This too takes effect at the next purge. */
+  advance(owner: string, slot: number): void {
+    for (const hold of this.holds) if (hold.owner === owner) hold.reachedSlot = slot;
   }
 
   /** Whether the entry of `slot` is held for the owner. */
@@ -61,6 +69,7 @@ export class LogHolds {
 
   /** Call before a purge that retains `count` snapshots. Ends the holds that lack the space. */
   fitInto(usage: DiskUsage, count: number): void {
+    for (const hold of this.holds) this.moveOn(hold);
     const retained = this.snapshots.list().slice(-count);
     this.retainedSlot = count < SNAPSHOTS_KEPT_MIN ? 0 : (retained[0]?.slot ?? 0);
     const nextBytes = retained.at(-1)?.bytes ?? 0;
@@ -73,6 +82,18 @@ export class LogHolds {
       const snapshots = bytesOf([...new Set([...retained, ...held])]) + nextBytes;
       return !fits(usage, { snapshots, log });
     });
+  }
+
+  private moveOn(hold: Hold): void {
+    const next = this.snapshotUpTo(hold.reachedSlot);
+    if (next === undefined || next.slot <= hold.snapshot.slot) return;
+    hold.unpin();
+    hold.snapshot = next;
+    hold.unpin = this.snapshots.keep(next);
+  }
+
+  private snapshotUpTo(slot: number): SnapshotInfo | undefined {
+    return this.snapshots.list().findLast((info) => info.slot <= slot);
   }
 
   private endWhere(isOver: (hold: Hold) => boolean): void {

@@ -68,6 +68,7 @@ class Bench {
       isOld: (slot) => slot <= this.firstRecentSlot,
       isHeldFor: () => false,
       holdLog: () => () => {},
+      advanceHold: () => {},
       baseAt: () => null,
       openNewestSnapshot: async () => {
         this.opened++;

@@ -31,6 +31,8 @@ export class LogHoldClient {
   private readonly io: PeerIo;
   private readonly clock: Clock;
   private snapshot: IncomingSnapshot | null = null;
+  /** The snapshot's slot, and then that of the last entry fetched. */
+  private reachedSlot = 0;
   private progressAtMs = 0;
   /** When the new instance last had to fetch; null until it has started. */
   private behindAtMs: number | null = null;
@@ -53,7 +55,7 @@ export class LogHoldClient {
     this.snapshot = snapshot;
     this.preferredPeer = snapshot.sender;
     this.behindAtMs = null;
-    this.noteProgress();
+    this.noteProgress(snapshot.slot);
     this.stopRenewing = startTask(this.clock, 'logHold', () => this.renew());
     this.connect(snapshot);
   }
@@ -66,7 +68,8 @@ export class LogHoldClient {
     if (this.behindAtMs !== null) this.behindAtMs = this.io.nowMs();
   }
 
-  noteProgress(): void {
+  noteProgress(reachedSlot: number = this.reachedSlot): void {
+    this.reachedSlot = reachedSlot;
     this.progressAtMs = this.io.nowMs();
     this.noteBehind();
   }
@@ -115,7 +118,7 @@ export class LogHoldClient {
 
   private ask(): void {
     if (this.frames === null || this.snapshot === null) return;
-    this.frames.begin(FrameType.hold).f64(this.snapshot.slot);
+    this.frames.begin(FrameType.hold).f64(this.reachedSlot);
     this.frames.end();
   }
 

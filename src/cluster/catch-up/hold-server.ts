@@ -7,8 +7,10 @@ export interface HoldSource {
   /** How long a receiver may be silent: `Timeouts.fetchIdleMs`. */
   readonly idleMs: number;
   readonly clock: Clock;
-  /** Keeps the log after the snapshot of `slot` for a replica. Returns the release. */
+  /** Keeps the log after `slot` for a replica. Returns the release. */
   holdLog(identity: Uint8Array, slot: number): () => void;
+  /** That replica no longer needs the log up to `slot`. */
+  advanceHold(identity: Uint8Array, slot: number): void;
 }
 
 /**
@@ -34,7 +36,9 @@ export function serveLogHolds(
           frames.destroy();
           return;
         }
-        release ??= source.holdLog(hello.identity, payload.f64());
+        const slot = payload.f64();
+        release ??= source.holdLog(hello.identity, slot);
+        source.advanceHold(hello.identity, slot);
         stopWaiting();
         stopWaiting = wait();
         frames.begin(FrameType.hold);

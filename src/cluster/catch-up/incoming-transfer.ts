@@ -211,7 +211,7 @@ export class IncomingTransfer implements FrameHandler {
       return;
     }
     this.helped = true;
-    this.options.hold?.noteProgress();
+    this.options.hold?.noteProgress(this.options.target.learnFrom.slot);
     if (this.options.target.hasDiskBacklog) this.frames?.stream.pause();
     this.events.onEntries();
   }

@@ -31,6 +31,7 @@ export function fetchSource(
       return firstSlot > storage.log.firstSlot && slot <= firstSlot;
     },
     holdLog: (identity, slot) => storage.holds.take(hexOf(identity), slot),
+    advanceHold: (identity, slot) => storage.holds.advance(hexOf(identity), slot),
     isHeldFor: (identity, slot) => storage.holds.covers(hexOf(identity), slot),
     baseAt: (slot) => {
       if (slot !== storage.log.firstSlot - 1) return null;

@@ -88,6 +88,23 @@ describe("the sender's hold on its log ends", () => {
   });
 });
 
+it('the hold advances with a receiver that keeps having to fetch', async () => {
+  // The leader's window closes, so each burst leaves the follower behind its memory.
+  const setup = { messageSizes: { retainBytes: 100_000, chunkBytes: 4_096 } };
+  const scene = await new CatchUpTestbed(['quoll.undoBytes=0'], { setup }).begin(2);
+  const [slow] = scene.followers;
+  slow.kill();
+  await scene.write(80);
+  scene.narrow(slow, 200_000);
+  await scene.catchUp(slow);
+  for (let burst = 0; burst < 6; burst++) {
+    await scene.write(15);
+    await scene.wait(4);
+  }
+  expect(scene.snapshotsFetchedBy(slow)).toBe(1);
+  expect(scene.logBytesOf(scene.leader)).toBeLessThan(USUAL_LOG_BYTES_MAX);
+});
+
 it('a follower that falls further behind after its snapshot gets another, not an endless log', async () => {
   const { scene, slow } = await receiving();
   await scene.until(() => scene.logged(slow, INSTALLS).length > 0);
