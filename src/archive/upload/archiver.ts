@@ -348,8 +348,11 @@ export class Archiver implements ArchiveStatus {
   }
 
   private get canContinue(): boolean {
-    const { firstSlot } = this.options.source.storage.log;
-    return (this.progress.tip?.slot ?? 0) + 1 >= firstSlot;
+    const { storage } = this.options.source;
+    const { tip } = this.progress;
+    // The undo history may take long to upload, while nothing recent could be restored.
+    if (tip === null) return storage.firstSlotWithoutHistory <= 1;
+    return tip.slot + 1 >= storage.log.firstSlot;
   }
 
   /** How long a standby waits for the others, beyond the time in which they should upload. */

@@ -51,6 +51,18 @@ describe('the uploader', () => {
     expect(await ensemble.ranges()).toEqual([{ from: 0, to: ensemble.lastSlot }]);
   });
 
+  test('of a new archive starts from a snapshot, not from the undo history', async () => {
+    const lines = [SMALL_LOG, 'quoll.undoBytes=64m'];
+    const { site, ensemble } = await writing(1, () => lines);
+    await site.wait(20);
+    ensemble.kill();
+    const enabled = await ensemble.clone('c', lines).start();
+    await drain(site, enabled);
+    const [status] = enabled.statuses.values();
+    expect(status?.clients?.storage.log.firstSlot).toBe(1);
+    expect((await enabled.ranges())[0]?.from).toBeGreaterThan(ensemble.lastSlot / 2);
+  });
+
   test('that returns from a pause uploads beside its successor, and leaves one history', async () => {
     const { site, ensemble } = await writing(3);
     const first = ensemble.uploaders[0] as SimServer;
