@@ -103,6 +103,8 @@ it('the room is a tenth of each volume, at most 8 GiB, and ends before space is 
   expect(room([1_000, 10], 1)).toEqual([8, 1, 8]);
   expect(room([10], 0.25)).toEqual([0.5, 0.5, 0.5]);
   expect(room([10], 0.2)).toEqual([0, 0, 0]);
+  // An archive on the same volume fails below a quarter of it.
+  expect(room([4], 0.26)).toEqual([0, 0, 0]);
   expect(room([10], 1, 5 * GIB)).toEqual([5, 5, 5]);
   expect(room([10], 1, 50 * GIB)).toEqual([8, 8, 8]);
   expect(room([Number.POSITIVE_INFINITY], 1)).toEqual([0, 0, 0]);

@@ -11,8 +11,11 @@ const INTERVAL_SHARE = 1 / 8;
 const HISTORY_SHARE_OF_SPARE = 1 / 8;
 const UNDO_SHARE_OF_VOLUME = 1 / 10;
 const UNDO_BYTES_MAX = 8_589_934_592;
-/** The history leaves free twice the space at which a server reports a low disk. */
-const UNDO_LEAVES_SHARE = 1 / 5;
+/**
+ * The history leaves more space free than a server needs to report no low disk, and than an archive
+ * on the same volume needs for its uploads: a quarter of the volume, at most 2 GiB.
+ */
+const UNDO_LEAVES_SHARE = 3 / 10;
 const UNDO_LEAVES_BYTES = 2_147_483_648;
 /** Two retained snapshots, and the one being written. */
 const SNAPSHOTS_AT_PEAK = 3;
