@@ -1,3 +1,4 @@
+import { LOG_BYTES_MIN, LOG_SHARE_OF_STATE_MIN } from '../base/shortest-log.ts';
 import type { State } from '../state/state.ts';
 import {
   estimateLoadMs,
@@ -8,12 +9,9 @@ import {
 } from './restart-cost.ts';
 
 /**
- * However slow its replay, the log may grow by the larger of these two, so that a busy server does
- * not write snapshots constantly. An operation counts as at least the bytes of a short delete in a
- * multi, because one command can remove millions of znodes.
+ * However slow its replay, the log may reach its minimum length. An operation counts as at least
+ * the bytes of a short delete in a multi, because one command can remove millions of znodes.
  */
-const LOG_BYTES_MIN = 67_108_864;
-const LOG_SHARE_OF_STATE_MIN = 1 / 12;
 const OPERATION_BYTES_MIN = 32;
 
 /** A member shortens an interval by up to this share of it, to get out of step with its peers. */

@@ -1,3 +1,4 @@
+import { LOG_BYTES_MIN, LOG_SHARE_OF_STATE_MIN } from '../base/shortest-log.ts';
 import { startTask } from '../io/scheduler.ts';
 import { UndoHistory } from './history.ts';
 import type { LogWriter } from './log.ts';
@@ -15,6 +16,7 @@ import {
   type HistoryRoom,
   intervalBytes,
   isLow,
+  retainableIntervalBytes,
   type Sizes,
   undoRoomFor,
 } from './space-budget.ts';
@@ -49,6 +51,7 @@ export class Retention implements Reclaimable {
   private readonly log: LogWriter;
   private readonly files: MissingFileRestorer;
   private readonly wanted: number;
+  private readonly logBytesMin: number;
   private usage: DiskUsage | null = null;
   /** Free space for a snapshot. A released reserve does not count, so this can be negative. */
   private spareBytes = 0;
@@ -74,6 +77,7 @@ export class Retention implements Reclaimable {
     this.log = log;
     this.holds = new LogHolds(snapshots, log);
     this.wanted = retainCountOf(parts.options);
+    this.logBytesMin = parts.options.intervalBytesMin ?? LOG_BYTES_MIN;
     this.lowestReported = this.wanted;
     this.history = new UndoHistory(parts, snapshots, log, historyEndSlot);
   }
@@ -131,6 +135,8 @@ export class Retention implements Reclaimable {
     const { usage, spareBytes, snapshots } = this;
     if (usage === null) return false;
     if (snapshotBytes <= spareBytes && logBytes >= intervalBytes(usage, snapshotBytes)) return true;
+    if (logBytes >= this.logBytesMin && this.isLogTooLong(usage, snapshotBytes, logBytes))
+      return true;
     if (!isLow(usage) || snapshotBytes > spareBytes + this.parts.reserve.bytes / 2) return false;
     // The log after a snapshot that a peer is reading cannot be trimmed.
     if (snapshots.list().some((info) => snapshots.isPinned(info))) return false;
@@ -140,6 +146,19 @@ export class Retention implements Reclaimable {
 
   async measureSpare(): Promise<number> {
     return (await this.measure()).spareBytes;
+  }
+
+  /** Whether logs of this length would cost a retained snapshot that shorter ones can keep. */
+  private isLogTooLong(usage: DiskUsage, snapshotBytes: number, logBytes: number): boolean {
+    const { logBytesMin, wanted } = this;
+    const shortest = Math.max(logBytesMin, snapshotBytes * LOG_SHARE_OF_STATE_MIN);
+    if (logBytes < shortest || snapshotBytes > this.spareBytes) return false;
+    if (logBytes < retainableIntervalBytes(usage, snapshotBytes, wanted, logBytesMin)) return false;
+    // `snapshotBytes` is an upper bound, and would make a volume that just suffices look too small.
+    const fileBytes = this.snapshots.list().at(-1)?.bytes ?? 0;
+    const count = SNAPSHOTS_KEPT_MIN + 1;
+    const least = { snapshots: (count + 1) * fileBytes, log: count * shortest };
+    return wanted >= count && fits(usage, least);
   }
 
   private inTurn(work: () => Promise<void>): Promise<void> {
@@ -252,13 +271,13 @@ export class Retention implements Reclaimable {
     const missingBytes = (await reserve.existsIn(paths.own)) ? 0 : reserve.bytes;
     const [data, log] = await Promise.all([disk.space(paths.snapshots), disk.space(paths.log)]);
     const isShared = data.device === log.device;
-    const { historyBytes } = this;
+    const { historyBytes, snapshots } = this;
     const history = onVolumes(historyBytes, isShared);
     // A full quota does not show in the free space of the file system.
     const { hasDiskSpace } = this.log;
     const usage = {
       used: {
-        snapshots: bytesOf(this.snapshots.list()) - historyBytes.snapshots,
+        snapshots: bytesOf(snapshots.list()) + snapshots.unfinishedBytes - historyBytes.snapshots,
         log: bytesOf(this.log.segments) - historyBytes.log,
       },
       free: {

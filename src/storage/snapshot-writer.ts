@@ -28,6 +28,7 @@ export async function writeChunks(
   file: DiskFile,
   source: SliceSource,
   { checksums, reserve }: { readonly checksums: Checksums; readonly reserve: DiskSpaceReserve },
+  onGrown: (bytes: number) => void,
 ): Promise<void> {
   const batches = new SnapshotWriteBatcher(source, checksums);
   const syncs = new BackgroundSync(file);
@@ -36,6 +37,7 @@ export async function writeChunks(
     for (let buffers = batches.next(); buffers.length > 0; buffers = batches.next()) {
       await reserve.write(file, buffers, at);
       for (const { length } of buffers) at += length;
+      onGrown(at);
       source.throwIfCancelled?.();
       await syncs.grown(at);
     }

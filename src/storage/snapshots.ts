@@ -25,6 +25,8 @@ export interface SnapshotsOptions {
 
 /** The snapshots of one directory. One is written at a time. */
 export class Snapshots {
+  /** What the snapshot in progress has taken from the volume. */
+  unfinishedBytes = 0;
   private readonly options: SnapshotsOptions;
   /** The snapshots in the directory, oldest first. */
   private known: SnapshotInfo[] = [];
@@ -204,13 +206,19 @@ export class Snapshots {
   ): Promise<SnapshotInfo> {
     const { disk, directory, reserve, checksums, clusterId } = this.options;
     const name = snapshotName(header.slot);
-    await createAtomically(disk, directory, name, async (file) => {
-      await reserve.write(file, [encodeSnapshotHeader(checksums, clusterId, header)], 0);
-      await writeChunks(file, source, this.options);
-      await file.sync();
-      await verifySnapshot(file, checksums, clusterId, () => source.throwIfCancelled?.());
-      await beforeNaming();
-    });
-    return this.note(header.slot);
+    try {
+      await createAtomically(disk, directory, name, async (file) => {
+        await reserve.write(file, [encodeSnapshotHeader(checksums, clusterId, header)], 0);
+        await writeChunks(file, source, this.options, (bytes) => {
+          this.unfinishedBytes = bytes;
+        });
+        await file.sync();
+        await verifySnapshot(file, checksums, clusterId, () => source.throwIfCancelled?.());
+        await beforeNaming();
+      });
+      return await this.note(header.slot);
+    } finally {
+      this.unfinishedBytes = 0;
+    }
   }
 }

@@ -101,6 +101,20 @@ export function intervalBytes(usage: DiskUsage, snapshotBytes: number): number {
   return Math.max(forLog, budget * INTERVAL_SHARE) * INTERVAL_SHARE;
 }
 
+/**
+ * The longest log between snapshots with which `count` of them stay retained. The log that is
+ * written during the next snapshot counts as one more. `slackBytes` is for partly used segments.
+ */
+export function retainableIntervalBytes(
+  usage: DiskUsage,
+  snapshotBytes: number,
+  count: number,
+  slackBytes: number,
+): number {
+  const eachBytes = (logBudget(usage) * RETAINED_SHARE - slackBytes) / (count + 1);
+  return eachBytes - (usage.isShared ? snapshotBytes : 0);
+}
+
 export function isLow(usage: DiskUsage): boolean {
   return usage.free.log < logBudget(usage) * INTERVAL_SHARE;
 }

@@ -98,6 +98,7 @@ export interface StorageOptions {
   readonly segmentBytesFirst?: number;
   readonly segmentBytesMax?: number;
   readonly reserveBytes?: number;
+  readonly intervalBytesMin?: number;
   /** Called with false when the disk becomes full, and with true when it has space again. */
   readonly onDiskSpace?: (hasDiskSpace: boolean) => void;
 }
