@@ -25,7 +25,12 @@ class Store {
   }
 }
 
-function setUp(): { store: Store; clock: SimClock; snapshotter: Snapshotter; fatal: Error[] } {
+function setUp(onBacklog = (): void => {}): {
+  store: Store;
+  clock: SimClock;
+  snapshotter: Snapshotter;
+  fatal: Error[];
+} {
   const store = new Store();
   const clock = new SimClock();
   const fatal: Error[] = [];
@@ -38,6 +43,7 @@ function setUp(): { store: Store; clock: SimClock; snapshotter: Snapshotter; fat
     logBytesMax: 100,
     base: snapshotBaseOf(state, 0),
     onFatal: (error) => fatal.push(error),
+    onBacklog,
   });
   return { store, clock, snapshotter, fatal };
 }
@@ -55,6 +61,19 @@ it('a snapshot that a mass deletion has ended is no failure, and is written at t
   snapshotter.applied(2, HASH);
   await snapshotter.settled();
   expect(store.slots).toEqual([2]);
+});
+
+it('a repair that a mass deletion has ended is repeated although no slot follows', async () => {
+  const { store, snapshotter } = setUp(() => {
+    store.error = null;
+    snapshotter.applied(2, HASH);
+  });
+  store.error = new SnapshotAbandonedError();
+  snapshotter.requestRepair();
+  snapshotter.applied(1, HASH);
+  await snapshotter.settled();
+  await snapshotter.settled();
+  expect([store.slots, snapshotter.owesRepair]).toEqual([[2], false]);
 });
 
 it('a snapshot of a state that is ahead of the log is written only after the log', async () => {

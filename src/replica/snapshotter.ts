@@ -50,7 +50,7 @@ export interface SnapshotterOptions extends SnapshotIntervalOptions {
   readonly clock: Clock;
   /** The disk can no longer be trusted: the process has to stop and recover. */
   readonly onFatal: (error: Error) => void;
-  /** So much was logged during a snapshot that the next is due, even if no slot follows. */
+  /** A snapshot has ended, and the next is due even if no slot follows. */
   readonly onBacklog?: () => void;
   /** See `StalledDiskRunAhead.whenStored`. Absent: the state is never ahead of the log. */
   readonly whenStored?: (slot: number) => Promise<void> | null;
@@ -83,6 +83,8 @@ export class Snapshotter {
   /** When the shutdown began, or null before that. */
   private shutdownMs: number | null = null;
   private isCancelled = false;
+  /** A mass deletion has ended the last snapshot. It may have been the last write for long. */
+  private wasAbandoned = false;
   private retryAtMs = Number.NEGATIVE_INFINITY;
   private running: Promise<void> | null = null;
   /** The state's size when the last snapshot began. */
@@ -115,7 +117,8 @@ export class Snapshotter {
     this.isWanted = false;
     this.running = this.write(slot, hash, isWanted).finally(() => {
       this.running = null;
-      if (this.interval.slot === slot && this.isIntervalOver(this.state.slot)) this.onBacklog?.();
+      const isBehind = this.interval.slot === slot && this.isIntervalOver(this.state.slot);
+      if (isBehind || this.wasAbandoned) this.onBacklog?.();
     });
   }
 
@@ -211,6 +214,7 @@ export class Snapshotter {
     const { zxid } = this.state;
     const startNextInterval = this.interval.begin(slot, this.storage.bytesSinceSnapshot);
     this.snapshotStateBytes = this.state.bytesUsed;
+    this.wasAbandoned = false;
     const snapshot = this.state.beginSnapshot();
     try {
       // Recovery, adoption and trimming all need a log that reaches the newest snapshot.
@@ -236,7 +240,7 @@ export class Snapshotter {
         return;
       }
       if (error instanceof SnapshotAbandonedError) {
-        this.isWanted = true;
+        this.isWanted = this.wasAbandoned = true;
         this.logger.info({ slot }, 'snapshot postponed: a mass deletion needs its memory');
         return;
       }

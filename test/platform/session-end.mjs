@@ -126,14 +126,13 @@ const cases = {
 
   async 'during-snapshot'(site) {
     await site.start();
-    const [zk, other] = [await site.open(), await site.open()];
+    const zk = await site.open();
     await site.leak([zk]);
     const written = () => site.log.split('snapshot written').length;
     await fourLetterWord(site.port, 'csnp');
     await zk.closeSession();
     const before = written();
     await eventually('the snapshot ends', () => site.log.includes('snapshot postponed'), WAIT_MS);
-    await other.closeSession();
     await eventually('the next snapshot is written', () => written() > before, WAIT_MS);
     await site.expectEmptyWithinLimit('close');
   },
