@@ -166,6 +166,23 @@ describe('the gossip agent', () => {
     expect(agent.driver?.members()).toHaveLength(1);
   });
 
+  it.each([
+    ['too long', 'h'.repeat(253)],
+    ['not ASCII', 'b\u00fccher.example'],
+  ])('names a host that is %s for gossip, at the start and later', async (_, name) => {
+    const role = { ...outside([]), publishedLine: null as unknown };
+    const agent = newAgent(configOf(), role as AgentOptions['role']);
+    agent.start();
+    await run(1_500);
+    role.publishedLine = { addresses: [{ host: name, quorumPort: 2_888, electionPort: 3_888 }] };
+    agent.refresh();
+    await run(25_000);
+    expect(logged).toEqual([expect.stringContaining(`cannot advertise ${name}:3888: use a`)]);
+    role.publishedLine = null;
+    await run(10_000);
+    expect(agent.driver?.members()).toHaveLength(1);
+  });
+
   it('restarts with a higher incarnation after a disk error, which is not reported as a bug', async () => {
     const agent = newAgent();
     agent.start();

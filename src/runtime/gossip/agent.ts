@@ -4,6 +4,7 @@ import { parseAddress } from '../../cluster/gossip/address.ts';
 import { GossipDriver, type Incarnations } from '../../cluster/gossip/driver.ts';
 import { PeerTimeouts } from '../../cluster/transport/peer-timeouts.ts';
 import type { GossipConfig, ServerConfig } from '../../config/server-config.ts';
+import { isValidMeta } from '../../gossip/codec-facts.ts';
 import { type GossipMember, isRoot, type Meta } from '../../gossip/member.ts';
 import { GOSSIP_TUNING } from '../../gossip/options.ts';
 import type { MemberChange, MemberChangeKind } from '../../gossip/output.ts';
@@ -158,7 +159,9 @@ export class GossipAgent {
     const meta = this.currentMeta;
     if (this.meta !== null && isSameMeta(meta, this.meta)) return;
     this.meta = meta;
-    driver.setMeta(meta);
+    // The new start reports an address that gossip cannot advertise.
+    if (isValidMeta(meta)) driver.setMeta(meta);
+    else void this.rebind();
   }
 
   /** Everything else works without gossip, so isolation would otherwise go unnoticed. */
@@ -267,7 +270,9 @@ export class GossipAgent {
       metaAt: (port) => {
         this.endpoint = { ...endpoint, port };
         this.meta = this.currentMeta;
-        return this.meta;
+        if (isValidMeta(this.meta)) return this.meta;
+        const advice = 'use a host name of at most 200 ASCII characters, or an IP address';
+        throw new Error(`cannot advertise ${this.meta.address}: ${advice}`);
       },
       anchor: applied(),
       onFailed: (error) => this.failed(error),
