@@ -66,6 +66,8 @@ export interface DiskSpace {
   readonly device: number;
   readonly totalBytes: number;
   readonly freeBytes: number;
+  /** A tmpfs, whose files count towards the memory limit of the process that wrote them. */
+  readonly isInMemory?: boolean;
 }
 
 /** A directory that only this process serves. */

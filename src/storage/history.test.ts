@@ -121,6 +121,16 @@ describe('the history', () => {
     expect([storage.keepsHistory, slots()]).toEqual([false, [16, 18, 20]]);
   });
 
+  it('is off on a tmpfs, unless its size is set', async () => {
+    for (const bytesMax of [null, 100_000]) {
+      const disk = newDisk();
+      const space = disk.space.bind(disk);
+      disk.space = async (directory) => ({ ...(await space(directory)), isInMemory: true });
+      const { storage } = await start(disk, bytesMax);
+      expect(storage.keepsHistory).toBe(bytesMax !== null);
+    }
+  });
+
   it('survives a restart, which does not wait for its segments', async () => {
     const operations: number[] = [];
     for (const hours of [12, 48]) {

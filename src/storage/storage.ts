@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.ts';
 import { DecodeError } from '../base/reader.ts';
-import { type DirectoryLock, type Disk, isDiskError } from '../io/disk.ts';
+import { type DirectoryLock, type Disk, type DiskSpace, isDiskError } from '../io/disk.ts';
 import { LogRateLimiter } from '../io/log-rate-limiter.ts';
 import { removeStagedBut, runAdoption } from './adoption.ts';
 import { StorageError } from './errors.ts';
@@ -90,7 +90,7 @@ async function openLocked(
   }
   const volumes = await Promise.all(places.map((directory) => plainDisk.space(directory)));
   const volumeBytes = Math.min(...volumes.map(({ totalBytes }) => totalBytes));
-  const reclaimer = keepsUndoHistory(options, volumeBytes) ? new SpaceReclaimer() : null;
+  const reclaimer = keepsUndoHistory(options, volumes) ? new SpaceReclaimer() : null;
   const disk = reclaimer === null ? plainDisk : new ReclaimingDisk(plainDisk, paths, reclaimer);
   const reserveBytes = options.reserveBytes ?? reserveBytesFor(volumeBytes);
   const reserve = new DiskSpaceReserve(disk, places, reserveBytes, reclaimer);
@@ -125,10 +125,13 @@ async function openLocked(
 /** A server that keeps all its files removes none to make room. */
 function keepsUndoHistory(
   { history, snapRetainCount }: StorageOptions,
-  volumeBytes: number,
+  volumes: readonly DiskSpace[],
 ): boolean {
   if (history === undefined || snapRetainCount === Number.POSITIVE_INFINITY) return false;
-  return (history.bytesMax ?? undoBytesFor(volumeBytes)) > 0;
+  if (history.bytesMax !== null) return history.bytesMax > 0;
+  // A tenth of a tmpfs can be far more than the memory limit of a container.
+  if (volumes.some(({ isInMemory }) => isInMemory)) return false;
+  return undoBytesFor(Math.min(...volumes.map(({ totalBytes }) => totalBytes))) > 0;
 }
 
 /**

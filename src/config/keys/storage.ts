@@ -255,7 +255,7 @@ export const own: KeySection = {
       {
         property: 'quoll.undoBytes',
         defaultNote:
-          'a tenth of the volume, at most 8g; 0 for test and embedded servers, dynamic observers, and volumes of unknown size',
+          'a tenth of the volume, at most 8g; 0 for test and embedded servers, dynamic observers, a tmpfs, and volumes of unknown size',
       },
     ),
     honoured(

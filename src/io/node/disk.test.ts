@@ -102,3 +102,9 @@ test('a path is writable if only access(2) denies it, as with CAP_DAC_OVERRIDE',
   expect(readdirSync(directory)).toEqual(['file']);
   expect(readFileSync(`${directory}/file`, 'utf8')).toBe('kept');
 });
+
+test('recognizes a tmpfs', async (context) => {
+  skipUnlessLinux(context, '/dev/shm');
+  expect((await disk.space('/dev/shm')).isInMemory).toBe(true);
+  expect((await disk.space('/proc')).isInMemory).not.toBe(true);
+});

@@ -17,6 +17,7 @@ import { lockDirectory } from './lock.ts';
 import { type LockLease, leaseCovering } from './lock-lease.ts';
 import { giveDirectoryToOwner, giveToOwner } from './owner.ts';
 
+const TMPFS_MAGIC = 0x0102_1994;
 const BATCH_NAMES = 1_024;
 const { O_CREAT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR, R_OK, W_OK } = constants;
 
@@ -130,10 +131,11 @@ export class NodeDisk implements Disk {
     try {
       const { dev } = await call<Stats>(directory, 'stat', (done) => fs.stat(directory, done));
       const sizes = await call<StatsFs>(directory, 'statfs', (done) => fs.statfs(directory, done));
-      const { bsize, blocks, bavail } = sizes;
+      const { type, bsize, blocks, bavail } = sizes;
       // ramfs and some FUSE file systems report no blocks at all.
       if (blocks === 0) return UNKNOWN_SPACE;
-      return { device: dev, totalBytes: blocks * bsize, freeBytes: bavail * bsize };
+      const isInMemory = process.platform === 'linux' && type === TMPFS_MAGIC;
+      return { device: dev, totalBytes: blocks * bsize, freeBytes: bavail * bsize, isInMemory };
     } catch {
       return UNKNOWN_SPACE;
     }

@@ -91,7 +91,8 @@ async function runFor(context, kind) {
   const disks = new Disks();
   let victim = 0;
   const options = {
-    settings: { preAllocSize: 1024 },
+    // A tmpfs keeps no history by default.
+    settings: { preAllocSize: 1024, 'quoll.undoBytes': '4m' },
     cleanUp: () => disks.unmount(),
     prepare: (ensemble) => disks.mount(ensemble),
     homes: async (ensemble) => {
