@@ -92,7 +92,7 @@ async function runFor(context, kind) {
   let victim = 0;
   const options = {
     // A tmpfs keeps no history by default.
-    settings: { preAllocSize: 1024, 'quoll.undoBytes': '4m' },
+    settings: { preAllocSize: 1024, 'quoll.undoBytes': '40m' },
     cleanUp: () => disks.unmount(),
     prepare: (ensemble) => disks.mount(ensemble),
     homes: async (ensemble) => {
