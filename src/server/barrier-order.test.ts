@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { REQUESTS_DEFERRED_MAX, SMALL_REQUESTS_DEFERRED_MAX } from '../base/limits.ts';
 import { Reader } from '../base/reader.ts';
 import { Err, Op, Xid } from '../protocol/constants.ts';
@@ -212,6 +212,24 @@ describe('reads whose values grow before they run', () => {
   ])('a write passes %s: %s', (_, passes, first, count, reads) => {
     const { peer, paths, connection } = serverWithValues(count);
     for (const frame of [first, ...reads(paths), set(3, '')]) peer.send(frame);
+    expect(connection.wait).toBe(passes ? null : 'earlier-requests');
+  });
+
+  it.each([
+    [100, 110, true],
+    [100, 130, false],
+    [900, 90, true],
+    [900, 110, false],
+    [1_100, 0, false],
+  ])('%i + %i ms after a write arrived, the next passes them: %s', (tookMs, laterMs, passes) => {
+    const { server, peer, paths, connection } = serverWithValues(100);
+    const clock = vi.spyOn(server.clock, 'monotonicMs');
+    const fromMs = server.clock.monotonicMs();
+    peer.send(set(1, ''));
+    clock.mockReturnValue(fromMs + tookMs);
+    server.clock.settle();
+    clock.mockReturnValue(fromMs + tookMs + laterMs);
+    peer.send(Buffer.concat([sync(1), ...getEach(paths), ...listing(), set(3, '')]));
     expect(connection.wait).toBe(passes ? null : 'earlier-requests');
   });
 

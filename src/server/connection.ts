@@ -30,6 +30,7 @@ import { TenantGate } from './policy/gate.ts';
 import { recordOutcome } from './policy/record-use.ts';
 import { PRECHECK_BARRIER, type WritePrecheck } from './policy/screen.ts';
 import type { ClientUseRecord } from './policy/use-record.ts';
+import { noteApplied } from './read-cost.ts';
 import { type ReplyOwner, ReplyWriter } from './replies.ts';
 import type { PortServices } from './services.ts';
 import type { TrafficStats } from './stats.ts';
@@ -322,6 +323,8 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     if (this.phase === 'closed' || this.phase === 'leaving') return;
     if (CHECKS) check(this.pending.kind === PendingKind.write, 'outcomes arrive in order');
     const { xid, extra: arrivedUs } = this.pending;
+    const { appliedMs } = this.context.replica;
+    noteApplied(this.pending, elapsedMs(appliedMs, arrivedUs), appliedMs);
     this.appliedSequence = outcome.sequence;
     this.frames.gate?.applied(outcome);
     this.pending.pop();
@@ -329,7 +332,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.replies.outcome(xid, arrivedUs, this.frames.precheck?.replyTo(outcome) ?? outcome);
     if (outcome.refusals.length > 0) for (const refusal of outcome.refusals) this.refused(refusal);
     if (outcome.closedSession) this.leave();
-    else drainPending(this, this.frames.reader, this.context.replica.appliedMs);
+    else drainPending(this, this.frames.reader, appliedMs);
   }
 
   get isPipelining(): boolean {

@@ -72,6 +72,8 @@ export class PendingRequests {
   replyBytes = 0;
   /** See `ExpectedReply`. */
   unknownValues = 0;
+  /** Until then, the sizes in the local tree count as known. */
+  currentUntilMs = 0;
   /** The entry with the id `afterSetId` follows a write that sets the data of the znode `setRow`. */
   afterSetId = -1;
   setRow = 0;

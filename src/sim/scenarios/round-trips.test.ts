@@ -140,6 +140,20 @@ it('linearizable reads do not delay the writes of their session', async () => {
   expect(await slowestOfMix(testbed, [read, write])).toBeLessThan((1 + ALLOWANCE) * FAR_MS);
 });
 
+it.each([
+  ['40 reads', Array<Operation>(40).fill(read)],
+  ['a sync and a listing', [sync, list]],
+])('a steady pipeline of %s before each write keeps its round trip', async (_, reads) => {
+  const testbed = await new RoundTripTestbed('follower of three').form();
+  await testbed.setRoundTrip(100);
+  const session = await testbed.settle(testbed.open());
+  const round = () => Promise.all([...reads, write].map((operation) => operation(session)));
+  const latencies = await testbed.settle(testbed.repeat(24, 25, round));
+  // Only an applied write shows that the server does not lag.
+  expect(Math.max(...latencies)).toBeLessThan((4 + ALLOWANCE) * 100);
+  expect(Math.max(...latencies.slice(12))).toBeLessThan((1 + ALLOWANCE) * 100);
+});
+
 it('a read sees what another server at its site has just acknowledged', async () => {
   const testbed = await new RoundTripTestbed('follower of five').form();
   const { server, cluster, network } = testbed;
