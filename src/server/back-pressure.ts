@@ -110,10 +110,11 @@ function mayOutgrowLimits({ pending, context }: Caller): boolean {
   // With a raised `jute.maxbuffer`, the rules below would allow no pipeline of reads and writes.
   if (pending.barriers === 0) return false;
   const { limits, inFlight, pool } = context;
+  const serverValues = inFlight.passedValues - pending.passedValues + unknownValues;
   return (
     pending.hasListing ||
     unknownValues * limits.frameBytesMax >= KEEPER_READ_BYTES_MAX ||
-    inFlight.unknownValues * limits.frameBytesMax > pool.unreadBytesMax - pool.unreadBytes
+    serverValues * limits.frameBytesMax > pool.unreadBytesMax - pool.unreadBytes
   );
 }
 

@@ -248,6 +248,13 @@ describe('reads whose values grow before they run', () => {
     const waits = [...server.context.connections].slice(-6).map(({ wait }) => wait);
     expect(waits).toEqual([...Array(3).fill(null), ...Array(3).fill('earlier-requests')]);
   });
+
+  it('reads that no write follows delay no other connection', () => {
+    const { server, peer, paths, connection } = serverWithValues(1);
+    server.exchange(server.client(), sync(1), ...getEach(Array(1_000).fill('/a')));
+    peer.send(Buffer.concat([sync(1), ...getEach(paths), set(3, '')]));
+    expect(connection.wait).toBeNull();
+  });
 });
 
 describe('a delayed read', () => {

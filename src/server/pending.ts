@@ -47,8 +47,8 @@ export class InFlightRequests {
   requests = 0;
   /** Bytes of the large requests among them. */
   largeBytes = 0;
-  /** See `ExpectedReply`. */
-  unknownValues = 0;
+  /** See `PendingRequests`. */
+  passedValues = 0;
 }
 
 /**
@@ -72,6 +72,8 @@ export class PendingRequests {
   replyBytes = 0;
   /** See `ExpectedReply`. */
   unknownValues = 0;
+  /** Those among them that a write follows, so that their reads cannot pause. */
+  passedValues = 0;
   /** Until then, the sizes in the local tree count as known. */
   currentUntilMs = 0;
   /** The entry with the id `afterSetId` follows a write that sets the data of the znode `setRow`. */
@@ -153,6 +155,10 @@ export class PendingRequests {
     this.ring[at + 4] = writeBytes;
     this.writeBytes += writeBytes;
     if (writeBytes > this.largestWriteBytes) this.largestWriteBytes = writeBytes;
+    if (kind === PendingKind.write) {
+      this.inFlight.passedValues += this.unknownValues - this.passedValues;
+      this.passedValues = this.unknownValues;
+    }
     this.count++;
     this.pushed++;
     this.inFlight.requests++;
@@ -183,7 +189,6 @@ export class PendingRequests {
     this.ring[at + 6] = unknownValues;
     this.replyBytes += replyBytes;
     this.unknownValues += unknownValues;
-    this.inFlight.unknownValues += unknownValues;
     if (isListing) this.lastListingId = this.pushed - 1;
     this.bytesTo += length;
     this.requests++;
@@ -232,7 +237,9 @@ export class PendingRequests {
       this.replyBytes -= this.ring[this.head + 5] as number;
       const unknownValues = this.ring[this.head + 6] as number;
       this.unknownValues -= unknownValues;
-      this.inFlight.unknownValues -= unknownValues;
+      const passedValues = Math.min(unknownValues, this.passedValues);
+      this.passedValues -= passedValues;
+      this.inFlight.passedValues -= passedValues;
       this.requests--;
       if (this.requests === 0) {
         this.bytesFrom = this.bytesTo = 0;
@@ -255,10 +262,11 @@ export class PendingRequests {
   clear(): void {
     while (this.large.length > 0) this.releaseLarge();
     this.inFlight.requests -= this.count;
-    this.inFlight.unknownValues -= this.unknownValues;
+    this.inFlight.passedValues -= this.passedValues;
     this.account?.addPending(-this.count, -this.writeBytes);
     this.popped += this.count;
-    this.writeBytes = this.largestWriteBytes = this.replyBytes = this.unknownValues = 0;
+    this.writeBytes = this.largestWriteBytes = this.replyBytes = 0;
+    this.unknownValues = this.passedValues = 0;
     this.count = this.requests = this.barriers = 0;
     this.bytesFrom = this.bytesTo = 0;
   }

@@ -22,8 +22,8 @@ export function checkPort(context: ServerContext, hasDropped: boolean): void {
   const requests = connections.reduce((sum, { pending }) => sum + pending.count, 0);
   check(context.inFlight.requests === requests, 'the server counts all pending requests');
   check(requests > 0 || context.inFlight.largeBytes === 0, 'answered requests hold no memory');
-  const values = connections.reduce((sum, { pending }) => sum + pending.unknownValues, 0);
-  check(context.inFlight.unknownValues === values, 'the server counts all values of unknown size');
+  const values = connections.reduce((sum, { pending }) => sum + pending.passedValues, 0);
+  check(context.inFlight.passedValues === values, 'the server counts all values that writes pass');
   const gates = connections.flatMap(({ meter }) => meter ?? []);
   checkAccounts(context.accounts, gates);
 }
