@@ -95,7 +95,7 @@ const LINES = [
   '| Limit | Default | When exceeded | Setting |',
   '| --- | --- | --- | --- |',
   `| Request size | ${count(limits.JUTE_MAXBUFFER_DEFAULT)} bytes; can be raised to ${count(limits.JUTE_MAXBUFFER_MAX)} | Connection closed, as in ZooKeeper. A client that uses ClickHouse Keeper's extensions gets \`BadArguments\` instead. Both are counted in \`quoll_frames_refused\` | \`-Djute.maxbuffer\` |`,
-  `| Pending requests per connection | ${count(limits.OUTSTANDING_REQUESTS_MAX)} requests, or ${size(limits.OUTSTANDING_BYTES_MAX)}, or ${count(limits.SMALL_REQUESTS_DEFERRED_MAX)} reads behind a write or sync (${count(limits.REQUESTS_DEFERRED_MAX)} if they are listings, their replies reach ${size(limits.OUTPUT_HIGH_WATER_BYTES)}, or a write follows in an ensemble) | The server pauses reading the socket | – |`,
+  `| Pending requests per connection | ${count(limits.OUTSTANDING_REQUESTS_MAX)} requests, or ${size(limits.OUTSTANDING_BYTES_MAX)}, or ${count(limits.SMALL_REQUESTS_DEFERRED_MAX)} reads behind a write or sync (${count(limits.REQUESTS_DEFERRED_MAX)} if they are listings, their replies reach ${size(limits.OUTPUT_HIGH_WATER_BYTES)}, or a write follows on a server that may lag) | The server pauses reading the socket | – |`,
   `| Pending requests in total | ${count(defaultOf('globalOutstandingLimit'))} | The server pauses reading from the connections that have pending requests | \`globalOutstandingLimit\` |`,
   `| Writes waiting for the disk | [Up to](#memory) ${size(limits.COMMANDS_PENDING_BYTES_MAX)} | The server pauses reading from the connections that have pending requests | – |`,
   '| Pending large requests | Disabled | Connection closed; counted in `large_requests_rejected` | `largeRequestThreshold`, `largeRequestMaxBytes` |',
