@@ -80,13 +80,15 @@ async function write(ensemble, isEnough) {
   await connection.closeSession();
 }
 
-/** Until a server without history has none of its present segments. */
+/** Until a server has none of its present segments. The other may have history, or hold its log. */
 function writeUntilTrimmed(ensemble) {
-  const directory = join(ensemble.member(WITNESS).dataDirectory, 'quoll/log');
-  const segments = () => readdirSync(directory).filter((name) => name.endsWith('.qlog'));
-  const before = segments();
-  const isTrimmed = () => !segments().some((name) => before.includes(name));
-  return write(ensemble, (count) => count >= MISSED_WRITES && isTrimmed());
+  const trimmed = [WITNESS, LEADER].map((id) => {
+    const directory = join(ensemble.member(id).dataDirectory, 'quoll/log');
+    const segments = () => readdirSync(directory).filter((name) => name.endsWith('.qlog'));
+    const before = segments();
+    return () => !segments().some((name) => before.includes(name));
+  });
+  return write(ensemble, (count) => count >= MISSED_WRITES && trimmed.some((is) => is()));
 }
 
 async function caughtUp(ensemble) {
