@@ -174,7 +174,7 @@ describe('a far server that has missed 8 MB of writes to one znode', () => {
     role: 'observer' | 'voter',
     hasClient: boolean,
     setting = '',
-    archiveUrl = '',
+    ownSetting = '',
   ) {
     const lines = ['snapSizeLimitInKb=2048', 'quoll.purge=false', setting];
     const ensemble = await TwoSiteEnsemble.formed(1, role === 'observer' ? 1 : 0, lines);
@@ -194,7 +194,8 @@ describe('a far server that has missed 8 MB of writes to one znode', () => {
     network.links.heal();
     ensemble.moveAway([server], 100);
     if (!hasClient && role === 'observer') server.wipe();
-    server.config = { ...server.config, archive: simulatedConfig([archiveUrl], server.id).archive };
+    const { archive, purge } = simulatedConfig([ownSetting], server.id);
+    server.config = { ...server.config, archive, purge, undoBytes: 0 };
     cluster.startLater(server);
     await ensemble.pass(12_000);
     const reader = await ensemble.connect(server);
@@ -218,6 +219,11 @@ describe('a far server that has missed 8 MB of writes to one znode', () => {
   it('otherwise resumes a change stream from before its restart', async () => {
     const { resume } = await catchUp('voter', false);
     expect((await resume()).value?.data).toHaveLength(VALUE_BYTES);
+  });
+
+  it('fetches the log if it keeps all its files', async () => {
+    const { bytes } = await catchUp('voter', false, SMALL_BUFFER, 'quoll.purge=false');
+    expect(bytes).toBeGreaterThan(7e6);
   });
 
   it('fetches the log if it may have to archive it', async () => {
