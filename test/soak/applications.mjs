@@ -12,7 +12,7 @@ import { removeOnSuccess } from '../lib/testing.mjs';
 import { eventually, pauseMs } from '../lib/waiting.mjs';
 import { judgeGrowth, sizeText } from './lib/judge.mjs';
 import { probedEnvironment, retained } from './lib/retained.mjs';
-import { sample } from './lib/samples.mjs';
+import { growth, sample } from './lib/samples.mjs';
 
 const { values: options } = parseArgs({
   options: {
@@ -36,11 +36,14 @@ const OUTAGES = [
   { id: SUSPENDED, signal: 'SIGSTOP' },
   { id: RESTARTED, signal: 'SIGTERM' },
 ];
-/** The snapshots that the clients' server writes during an outage, by turns. It keeps three. */
-const SNAPSHOTS_MISSED = [0, 5];
+/**
+ * The snapshots that the clients' server writes during an outage, by turns. It keeps three, and the
+ * leader has the log of about five in memory and in its sockets.
+ */
+const SNAPSHOTS_MISSED = [0, 7];
 /** By then, each outage has been both short and long. */
 const WARM_UP_ROUNDS = SNAPSHOTS_MISSED.length;
-const MEASURED_ROUNDS_MIN = 4;
+const ROUNDS_MIN = WARM_UP_ROUNDS + 4;
 /** Of each mix's rate. All run at once, and a server that returns needs CPU time to catch up. */
 const SPEED = 0.5;
 const SETTINGS = {
@@ -48,6 +51,11 @@ const SETTINGS = {
   // Small, so that the change buffer is full before the measurements begin.
   'quoll.historyBytes': '1m',
 };
+/**
+ * A server that keeps history catches up from the log, so the one that should install snapshots
+ * keeps none. The others' limit is small, so that they trim their history all the time.
+ */
+const settingsOf = ({ id }) => ({ 'quoll.undoBytes': id === SUSPENDED ? 0 : '192m' });
 
 /** How much the second half may exceed the first: a share of it, and a floor for small figures. */
 const TOLERANCES = {
@@ -56,6 +64,8 @@ const TOLERANCES = {
   treeBytes: { share: 0.05, floor: 2 * MEGABYTE },
   residentBytes: { share: 0.1, floor: 12 * MEGABYTE },
 };
+/** What a planted leak has reached by the end of the run. The halves differ by a third or more. */
+const PLANTED = { heapBytes: 12 * MEGABYTE, bufferBytes: 96 * MEGABYTE };
 
 const probePathOf = ({ directory }) => join(directory, 'retained');
 const timesLogged = (member, message) => member.log.split(message).length - 1;
@@ -94,12 +104,17 @@ async function underLoad(loads, work) {
   await Promise.all([worked, ...loads.map((load) => load.run(() => isDone, SPEED))]);
 }
 
-async function measure(ensemble, id) {
+/** `share` is the part of the run that is over. */
+async function measure(ensemble, id, share) {
   await catchUp(ensemble, id);
   const member = ensemble.member(id);
   const { port, dataDirectory, process } = member;
   const place = { port, dataDirectory, pid: process.child.pid, probePath: probePathOf(member) };
-  return { ...(await retained(place)), ...(await sample(place)) };
+  const figures = { ...(await retained(place)), ...(await sample(place)) };
+  // Its restart frees the planted leak, which would otherwise count as resident memory.
+  if (id !== RESTARTED) return figures;
+  const leak = Object.entries(PLANTED).map(([name, bytes]) => [name, Math.round(bytes * share)]);
+  return { ...figures, planted: await retained(place, Object.fromEntries(leak)) };
 }
 
 function summary(servers) {
@@ -111,16 +126,18 @@ function summary(servers) {
 
 async function playRounds(report, ensemble, loads) {
   const rounds = [];
-  const endMs = performance.now() + durationMs;
-  while (performance.now() < endMs || rounds.length < WARM_UP_ROUNDS + MEASURED_ROUNDS_MIN) {
+  const startedMs = performance.now();
+  for (let share = 0; share < 1; ) {
     await underLoad(loads, async () => {
       for (const [i, outage] of OUTAGES.entries()) {
         const missed = SNAPSHOTS_MISSED[(rounds.length + i) % SNAPSHOTS_MISSED.length];
         await playOutage(ensemble, outage, missed);
       }
     });
+    const elapsedMs = performance.now() - startedMs;
+    share = Math.min(elapsedMs / durationMs, (rounds.length + 1) / ROUNDS_MIN);
     const servers = [];
-    for (const id of ensemble.ids) servers.push(await measure(ensemble, id));
+    for (const id of ensemble.ids) servers.push(await measure(ensemble, id, share));
     rounds.push(servers);
     report.progress(`round ${rounds.length}: ${summary(servers)}`);
   }
@@ -136,14 +153,20 @@ function judge(report, ensemble, rounds) {
       judgeGrowth(report, `server ${id}, ${name}`, values, tolerance);
     }
   }
+  for (const name of Object.keys(PLANTED)) {
+    const values = rounds.map((servers) => servers[ensemble.ids.indexOf(RESTARTED)].planted[name]);
+    const { before, after, grows } = growth(values, TOLERANCES[name]);
+    report.check(`${name} with a planted leak: ${sizeText(name, after - before)} more`, [
+      grows ? null : 'the leak was not found',
+    ]);
+  }
   const counts = new Set(rounds.at(-1).map(({ znodes }) => znodes));
   report.check('all servers have the same number of znodes', [
     counts.size === 1 ? null : [...counts].join(', '),
   ]);
-  report.check(
-    'the absent servers have installed snapshots',
-    [SUSPENDED, RESTARTED].map((id) => (installsOf(ensemble.member(id)) > 0 ? null : `not ${id}`)),
-  );
+  report.check('the server without history has installed snapshots', [
+    installsOf(ensemble.member(SUSPENDED)) > 0 ? null : 'it always got the log',
+  ]);
 }
 
 const directory = scratchDirectory('soak-applications');
@@ -154,6 +177,7 @@ testWithReport('application soak', { timeout: durationMs + 1_800_000 }, async (r
     directory,
     binary: options.binary,
     settings: SETTINGS,
+    settingsOf,
     launchOf: (member) => ({ env: probedEnvironment(probePathOf(member)) }),
   });
   const loads = [];
