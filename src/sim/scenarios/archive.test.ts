@@ -76,13 +76,16 @@ describe('the uploader', () => {
   });
 
   test('that has installed a snapshot lets a server with the whole log continue', async () => {
-    const { site, ensemble } = await writing(3, [SMALL_LOG]);
+    // Without history, a log this short may be trimmed between two uploads.
+    const historyOf = (id: number) => `quoll.undoBytes=${id === 1 ? 0 : '64m'}`;
+    const { site, ensemble } = await writing(3, (id) => [ARCHIVE_URL, SMALL_LOG, historyOf(id)]);
     const first = ensemble.uploaders[0] as SimServer;
+    expect(first.id).toBe(1);
     first.kill();
     await site.wait(5);
     ensemble.write(100, 200);
     await site.wait(45);
-    // The newest snapshot is then past the archive's end. More writes would trim every log.
+    // The newest snapshot is then past the archive's end.
     while ((await ensemble.archivedSlot()) > ensemble.lastSlot - 12) await site.wait(0.1);
     ensemble.stopWriting();
     await ensemble.start();
