@@ -184,7 +184,7 @@ export const DISKS: Entries = {
       'corrupt snapshot: writing a new one',
       'corrupt transaction log: writing a snapshot to replace it',
       'corrupt transaction log, already covered by a snapshot',
-      'corrupt file in the history',
+      'corrupt file in the history: undo may not reach it',
       'transaction log is corrupt',
       'log corruption will be repaired from peers',
     ],
