@@ -57,7 +57,7 @@ export function hasKeeperFlag(bytes: Uint8Array, flag: number): boolean {
 
 /**
  * Whether one transaction may delete this much. Clients keep their multis of deletes within the
- * limits of removeRecursive too, because the server answers nobody while it applies one.
+ * limits of removeRecursive too, because the server answers no client while it applies one.
  */
 export function fitsOneDeletion(znodes: number, pathBytes: number): boolean {
   return znodes <= RECURSIVE_DELETE_ZNODES_MAX && pathBytes <= RECURSIVE_DELETE_PATH_BYTES_MAX;
