@@ -9,6 +9,7 @@ import { MONITORING } from './entries/monitoring.ts';
 import { SECURITY } from './entries/security.ts';
 import { MIGRATION, STARTUP } from './entries/startup.ts';
 import { FINDINGS } from './findings.ts';
+import { keyOf, keysOf } from './names.ts';
 import {
   type Entries,
   type Problem,
@@ -85,12 +86,12 @@ const DETAILS: Entries = Object.assign({}, ...Object.values(ENTRIES));
 
 /** The problem with this code or keyword, or those that the alert of this name reports. */
 export function problemsNamed(name: string): Problem[] {
-  const wanted = name.toLowerCase().replaceAll(' ', '-');
-  return PROBLEMS.filter(({ code, alerts }) =>
-    [code, ...alerts, ...(DETAILS[code]?.keywords ?? [])].some(
-      (one) => one.toLowerCase() === wanted,
+  const matches = keysOf(name).map((wanted) =>
+    PROBLEMS.filter(({ code, alerts }) =>
+      [code, ...alerts, ...(DETAILS[code]?.keywords ?? [])].some((one) => keyOf(one) === wanted),
     ),
   );
+  return matches.find((problems) => problems.length > 0) ?? [];
 }
 
 /** The problems whose code, title, alert or log message contains the text. */

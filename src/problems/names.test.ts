@@ -1,0 +1,25 @@
+import { expect, it } from 'vitest';
+import { PROBLEMS, problemsNamed } from './catalogue.ts';
+import { keyOf, keysOf } from './names.ts';
+
+it.each([
+  ['SessionExpired', 'session-expired'],
+  ['SessionExpiredException', 'session-expired'],
+  ['org.apache.zookeeper.KeeperException$SessionExpiredException', 'session-expired'],
+  ['kazoo.exceptions.SessionExpiredError', 'session-expired'],
+  ['KeeperErrorCode = Session expired for /a for b', 'session-expired'],
+  ['ZSESSIONEXPIRED', 'session-expired'],
+  ['zk.ErrNoAuth', 'no-auth'],
+  ['NO_AUTH', 'no-auth'],
+  ['KeeperErrorCode = NoAuth', 'no-auth'],
+  ['Caused by: KeeperException$NoAuthException: KeeperErrorCode = NoAuth for /a', 'no-auth'],
+  ['ConnectionLossError: getData /a', 'connection-loss'],
+  ['java.io.IOException: Packet len 1200020 is out of range!', 'packet-len-is-out-of-range'],
+  ['Packet len1200020 is out of range!', 'packet-len-is-out-of-range'],
+])('reads "%s" as %s', (text, name) => {
+  expect(keysOf(text)).toContain(keyOf(name));
+});
+
+it('finds only its own entry for each code', () => {
+  for (const problem of PROBLEMS) expect(problemsNamed(problem.code)).toEqual([problem]);
+});
