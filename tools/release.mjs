@@ -1,52 +1,49 @@
-// Makes the files of a release from the last commit: the npm tarball, the packaged Helm chart and
-// their checksums. It publishes nothing. Needs git, Helm and the npm registry.
-//   node tools/release.mjs [DIRECTORY]
-import { execFileSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+// Makes the files of a release from the last commit, with their checksums. It publishes nothing.
+// Needs git and the npm registry; the chart needs Helm, and the deb and the rpm need nFPM.
+//   node tools/release.mjs [--only npm,chart,tar.gz,deb,rpm] [--node DIRECTORY|URL] [DIRECTORY]
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { writeChecksums } from './packages/checksums.mjs';
+import { PACKAGE_FORMATS, versionOf, writePackages } from './packages/packages.mjs';
+import { root, run } from './packages/run.mjs';
+import { downloadRuntime, inspectRuntime } from './packages/runtime.mjs';
 
-const root = resolve(import.meta.dirname, '..');
-// `.ci/run install` puts Helm there.
-const PATH = `${process.env.PATH}:${root}/.tmp/deploy-tools/kubernetes/bin`;
+const KINDS = ['npm', 'chart', ...PACKAGE_FORMATS];
 
-function run(cwd, program, ...args) {
-  const options = { cwd, env: { ...process.env, PATH }, encoding: 'utf8', stdio: 'pipe' };
-  try {
-    return execFileSync(program, args, options).trim();
-  } catch (error) {
-    throw error.code === 'ENOENT' ? new Error(`${program} is not on PATH; install it`) : error;
-  }
+async function findRuntime(node, scratch) {
+  const isUrl = /^https?:\/\//.test(node ?? '');
+  return inspectRuntime(isUrl ? await downloadRuntime(node, join(scratch, 'node')) : node);
 }
 
 /** Builds in a fresh copy, so that no uncommitted or stale file gets into the release. */
-function makeFiles(source, files) {
+async function makeFiles(scratch, kinds, node) {
+  const [source, files] = ['source', 'files'].map((name) => join(scratch, name));
+  for (const directory of [source, files]) mkdirSync(directory);
+  // A wrong runtime or a missing program is reported before the slow build.
+  const formats = PACKAGE_FORMATS.filter((format) => kinds.includes(format));
+  const runtime = formats.length > 0 ? await findRuntime(node, scratch) : null;
+  if (formats.some((format) => format !== 'tar.gz')) run(root, 'nfpm', '--version');
   run(root, 'git', 'archive', '--output', `${source}/source.tar`, 'HEAD');
   run(source, 'tar', '-xf', 'source.tar');
-  const { version } = JSON.parse(readFileSync(`${source}/package.json`, 'utf8'));
-  // Helm and npm give their files the same name.
-  run(source, 'helm', 'package', 'deploy/helm/quoll');
-  cpSync(`${source}/quoll-${version}.tgz`, `${files}/quoll-chart-${version}.tgz`);
+  if (kinds.includes('chart')) {
+    const version = versionOf(source);
+    // Helm and npm give their files the same name.
+    run(source, 'helm', 'package', 'deploy/helm/quoll');
+    cpSync(`${source}/quoll-${version}.tgz`, `${files}/quoll-chart-${version}.tgz`);
+  }
   run(source, 'npm', 'ci', '--prefer-offline');
-  run(source, 'npm', 'pack', '--pack-destination', files);
-  const sums = readdirSync(files).map((name) => {
-    const hash = createHash('sha256').update(readFileSync(join(files, name)));
-    return `${hash.digest('hex')}  ${name}\n`;
-  });
-  writeFileSync(`${files}/SHA256SUMS`, sums.join(''));
+  if (kinds.includes('npm')) run(source, 'npm', 'pack', '--pack-destination', files);
+  if (runtime !== null) writePackages(files, formats, { project: source, runtime });
+  writeChecksums(files);
+  return files;
 }
 
-function release(target) {
+async function release(target, { only, node }) {
+  const kinds = only?.split(',') ?? KINDS;
+  const unknown = kinds.find((kind) => !KINDS.includes(kind));
+  if (unknown !== undefined) throw new Error(`--only takes ${KINDS.join(', ')}, not "${unknown}"`);
   if (existsSync(target) && readdirSync(target).length > 0) {
     throw new Error(`${target} is not empty; remove it or name another directory`);
   }
@@ -55,10 +52,7 @@ function release(target) {
   }
   const scratch = mkdtempSync(join(tmpdir(), 'quoll-release-'));
   try {
-    const [source, files] = ['source', 'files'].map((name) => join(scratch, name));
-    for (const directory of [source, files]) mkdirSync(directory);
-    makeFiles(source, files);
-    cpSync(files, target, { recursive: true });
+    cpSync(await makeFiles(scratch, kinds, node), target, { recursive: true });
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
@@ -67,7 +61,10 @@ function release(target) {
 }
 
 try {
-  release(resolve(process.argv[2] ?? join(root, 'release')));
+  const options = { only: { type: 'string' }, node: { type: 'string' } };
+  const { values, positionals } = parseArgs({ options, allowPositionals: true });
+  if (positionals.length > 1) throw new Error(`name one directory, not ${positionals.join(', ')}`);
+  await release(resolve(positionals[0] ?? join(root, 'release')), values);
 } catch (error) {
   console.error(`error: ${error.message}${error.stdout ?? ''}`);
   process.exitCode = 1;

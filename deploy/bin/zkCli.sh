@@ -53,6 +53,8 @@ if [[ $1 == --config && -d $2 ]]; then
 fi
 load_environment
 export QUOLL_CLIENT_JVMFLAGS=${QUOLL_CLIENT_JVMFLAGS-$client_flags}
-built="$(dirname "$(readlink -f "$0")")/../../dist/quoll.cjs"
+package="$(dirname "$(readlink -f "$0")")/../.."
+built=$package/dist/quoll.cjs
+[[ ! -x $package/runtime/bin/node ]] || built=$package/bin/quoll
 [[ -z $QUOLL_BIN && -x $built ]] && QUOLL_BIN=$built
 exec "${QUOLL_BIN:-quoll}" shell "$@"

@@ -57,9 +57,19 @@ load_environment() {
 
 find_program() {
   local built
-  built="$(dirname "$(readlink -f "$0")")/../../dist/quoll.cjs"
+  package="$(dirname "$(readlink -f "$0")")/../.."
+  built=$package/dist/quoll.cjs
+  [[ ! -x $package/runtime/bin/node ]] || built=$package/bin/quoll
   [[ -z $QUOLL_BIN && -x $built ]] && QUOLL_BIN=$built
   command -v "${QUOLL_BIN:=quoll}" >/dev/null || fail "cannot run $QUOLL_BIN; install Quoll or set QUOLL_BIN"
+}
+
+# The archive, the deb and the rpm include Node.js. A copy of this script finds it through quoll.
+run_node() {
+  local node=$package/runtime/bin/node
+  [[ -x $node ]] || node="$(dirname "$(readlink -f "$(command -v "$QUOLL_BIN")")")/../runtime/bin/node"
+  [[ -x $node ]] || node=node
+  "$node" "$@"
 }
 
 find_config() {
@@ -74,7 +84,7 @@ find_config() {
 # Quoll parses the file, so that encodings, dynamic files and JVMFLAGS mean the same as to the server.
 read_settings() {
   IFS=$'\x1f' read -r data_dir port address secure_port secure_address < <(
-    "$QUOLL_BIN" config "$config" --json | node -p '
+    "$QUOLL_BIN" config "$config" --json | run_node -p '
       const { settings } = JSON.parse(fs.readFileSync(0));
       const valueOf = (name) => settings.find(({ key }) => key === name)?.value;
       process.argv.slice(1).map(valueOf).join("\x1f")

@@ -42,7 +42,7 @@ done
 # The Java of ZooKeeper 3.9 comes from Maven Central.
 command -v mvn >/dev/null || missing="$missing maven"
 
-# Any Go from 1.19 on will do.
+# The Go clients need Go 1.19. Building nFPM, unless it is on PATH, needs 1.21.
 command -v go >/dev/null || missing="$missing golang-go"
 
 if [ -n "$missing" ]; then

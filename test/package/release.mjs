@@ -1,4 +1,4 @@
-// tools/release.mjs. Needs the npm registry, and the Helm of test/deploy/install.sh.
+// tools/release.mjs. Needs the npm registry, and the Helm and nFPM of .ci/install.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
@@ -14,11 +14,21 @@ const release = () => run(process.execPath, `${projectRoot}/tools/release.mjs`, 
 
 removeOnSuccess(directory);
 
-test('a release has a working tarball and chart, and their checksums', async () => {
+test('a release has a working tarball, chart and packages, and their checksums', async () => {
   const [tarball, chart] = [`quoll-${version}.tgz`, `quoll-chart-${version}.tgz`];
   await release();
-  assert.deepEqual(readdirSync(directory).sort(), ['SHA256SUMS', tarball, chart]);
-  assert.equal(await run('sha256sum', '--check', 'SHA256SUMS'), `${tarball}: OK\n${chart}: OK\n`);
+  const linux = `quoll-${version}-linux-${process.arch}`;
+  const names = [`${linux}.deb`, `${linux}.rpm`, `${linux}.tar.gz`, tarball, chart];
+  assert.deepEqual(readdirSync(directory).sort(), ['SHA256SUMS', ...names]);
+  assert.equal(
+    await run('sha256sum', '--check', 'SHA256SUMS'),
+    names.map((name) => `${name}: OK\n`).join(''),
+  );
+  await run('tar', '-xzf', `${linux}.tar.gz`);
+  await run('dpkg-deb', '--extract', `${linux}.deb`, 'deb');
+  for (const folder of [linux, 'deb/usr']) {
+    assert.equal(await run(`${folder}/bin/quoll`, 'version'), `${version}\n`);
+  }
   const manifests = await run(helm, 'template', chart, '--set', 'image.repository=quoll');
   assert(manifests.includes(`image: "quoll:${version}"`));
   await run('tar', '-xzf', tarball);

@@ -5,7 +5,7 @@
 set -euo pipefail
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/quoll-ci
-recipes=(test/lib/builds.mjs test/containers/install.sh test/reply-order/install.sh)
+recipes=(test/lib/builds.mjs test/containers/install.sh test/reply-order/install.sh tools/packages/install-nfpm.sh)
 key=$({ cat "${recipes[@]}"; node --version; uname -m; } | sha256sum | cut -c1-16)
 archive=$cache/$key.tar
 
@@ -26,7 +26,7 @@ case $1 in
     trap 'rm -f "$archive.$$"' EXIT
     cd .tmp
     tar -cf "$archive.$$" --exclude='program.cjs.*.cache*' \
-      release-* containers/debian.tar reply-order/target
+      release-* containers/debian.tar reply-order/target nfpm
     mv "$archive.$$" "$archive"
     ;;
 esac
