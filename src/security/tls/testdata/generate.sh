@@ -1,5 +1,5 @@
 #!/bin/sh
-# Writes the stores of key-store.test.ts with OpenSSL 3 and Java 17. The keys protect nothing.
+# Writes the stores of key-store.test.ts with OpenSSL 3.4 and Java 17. The keys protect nothing.
 set -eu
 cd "$(dirname "$0")"
 rm -f ./*.jks ./*.p12
@@ -11,6 +11,9 @@ pkcs12() { openssl pkcs12 -export -inkey leaf.key -in leaf.crt -certfile ca.crt 
 pkcs12 -passout pass:pässword -out openssl.p12
 pkcs12 -passout pass: -out no-password.p12
 pkcs12 -passout pass:changeit -legacy -out legacy.p12
+pkcs12 -passout pass:pässword -pbmac1_pbkdf2 -out pbmac1.p12
+pkcs12 -passout pass: -pbmac1_pbkdf2 -pbmac1_pbkdf2_md sha1 -macalg sha512 -certpbe NONE -out pbmac1-mixed.p12
+pkcs12 -passout pass:changeit -iter 1000001 -nomaciter -certpbe NONE -out many-iterations.p12
 for type in jks pkcs12; do
   suffix=$(echo $type | sed s/kcs//)
   keytool -importkeystore -srckeystore legacy.p12 -srcstorepass changeit \
