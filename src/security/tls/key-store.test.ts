@@ -30,6 +30,9 @@ describe('stores', () => {
     ['secret-key.p12', 'changeit'],
     ['openssl.p12', 'pässword'],
     ['no-password.p12', ''],
+    ['pbmac1.p12', 'pässword'],
+    ['pbmac1-mixed.p12', ''],
+    ['many-iterations.p12', 'changeit'],
   ])('reads the key and chain of %s', async (name, password) => {
     const { chain } = await decodeKeyStore(store(fixture(name), password));
     expect(subjects(chain)).toEqual([LEAF, 'CN=ca']);
@@ -49,6 +52,13 @@ describe('stores', () => {
     const open = (password: string) => decodeKeyStore(store(fixture(name), password));
     await expect(open('changeit \n')).rejects.toThrow('trailing blanks');
     await expect(open('other ')).rejects.toThrow('check the store password');
+  });
+
+  it('rejects a store whose content does not match its PBMAC1', async () => {
+    // Its certificates are not encrypted, so only the MAC reveals the change.
+    const bytes = fixture('pbmac1-mixed.p12');
+    bytes.write('Other', bytes.indexOf('Quoll'));
+    await expect(decodeTrustStore(store(bytes))).rejects.toThrow('wrong password');
   });
 
   it('reads PEM in any order, encrypted, indented and as Windows saves it', async () => {
@@ -78,6 +88,7 @@ describe('stores', () => {
     for (const [bytes, reason] of [
       [fixture('keytool.jks'), 'wrong password'],
       [fixture('legacy.p12'), 'wrong password'],
+      [fixture('pbmac1.p12'), 'wrong password'],
       [fixture('legacy.p12').subarray(0, 500), 'corrupt PKCS#12'],
       [key + ca.pem, 'the private key matches no certificate'],
       [cert, 'no private key'],

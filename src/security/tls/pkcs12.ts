@@ -10,17 +10,43 @@ const FORGE_MODULE = typeof QUOLL_FORGE_MODULE === 'string' ? QUOLL_FORGE_MODULE
 const DECODE_MS_MAX = 30_000;
 
 /**
+ * node-forge does not know PBMAC1 (RFC 9579), so this part of the decoder verifies such a MAC and
+ * removes it. The RFC advises against keys under 20 bytes, which could be guessed.
+ */
+const PBMAC1 = `
+function verifyAndRemovePbmac1(pfx, password) {
+  const oidOf = (algorithm) => asn1.derToOid(algorithm.value[0].value);
+  const hashOf = (algorithm) => /^hmacWith(.+)/.exec(pki.oids[oidOf(algorithm)])[1];
+  const bytesOf = ({ value }) =>
+    Array.isArray(value) ? Buffer.concat(value.map(bytesOf)) : Buffer.from(value, 'latin1');
+  const [, content, macData] = pfx.value;
+  const [algorithm, mac] = macData?.value[0].value ?? [];
+  if (algorithm === undefined || oidOf(algorithm) !== '1.2.840.113549.1.5.14') return;
+  const [derivation, scheme] = algorithm.value[1].value;
+  const [salt, iterations, keyLength, prf] = derivation.value[1].value;
+  const [count, length] = [iterations, keyLength].map(({ value }) => asn1.derToInteger(value));
+  if (oidOf(derivation) !== pki.oids.pkcs5PBKDF2 || length < 20 || length > 128)
+    throw new Error('unsupported PBMAC1 parameters');
+  const key = pbkdf2Sync(password, bytesOf(salt), count, length, prf ? hashOf(prf) : 'sha1');
+  const actual = createHmac(hashOf(scheme), key).update(bytesOf(content.value[1])).digest();
+  if (!actual.equals(bytesOf(mac))) throw new Error('wrong password');
+  pfx.value.length = 2;
+}`;
+
+/**
  * node-forge derives keys in JavaScript, for long enough to cause an election during a reload, so
  * it runs in a temporary thread. That private copy is adjusted: PBKDF2 is native and takes the
  * password as UTF-8, RSA entries stay in their original encoding like all others, and bags with
- * secret keys or revocation lists, on which it would fail, are skipped.
+ * secret keys or revocation lists, on which it would fail, are skipped. A time limit replaces its
+ * limit of a million iterations, which valid stores can exceed.
  */
 const DECODER = `
 const { parentPort, workerData } = require('node:worker_threads');
-const { pbkdf2Sync } = require('node:crypto');
+const { createHmac, pbkdf2Sync } = require('node:crypto');
 const { asn1, pkcs5, pkcs12, pki } = require(workerData.forge);
 pkcs5.pbkdf2 = (password, salt, count, length, hash) =>
   pbkdf2Sync(password, Buffer.from(salt, 'latin1'), count, length, hash.algorithm).toString('latin1');
+pki.pbe.maxIterations = Infinity;
 pki.certificateFromAsn1 = pki.privateKeyFromAsn1 = () => { throw new Error('keep the ASN.1'); };
 pki.oids['2.16.840.1.113894.746875.1.1'] = 'javaTrusted';
 const { fromDer } = asn1;
@@ -32,7 +58,10 @@ asn1.fromDer = (...args) => {
   if (parsed.constructed) parsed.value = parsed.value.filter((one) => !isSkipped(one));
   return parsed;
 };
-const store = pkcs12.pkcs12FromAsn1(asn1.fromDer(workerData.bytes), workerData.password);
+${PBMAC1}
+const pfx = asn1.fromDer(workerData.bytes);
+verifyAndRemovePbmac1(pfx, workerData.password);
+const store = pkcs12.pkcs12FromAsn1(pfx, workerData.password);
 parentPort.postMessage(store.safeContents.flatMap((safe) => safe.safeBags).map((bag) => ({
   isKey: bag.type !== pki.oids.certBag,
   isTrusted: 'localKeyId' in bag.attributes || 'javaTrusted' in bag.attributes,
