@@ -111,7 +111,7 @@ describe('options', () => {
 
   it.each([
     ['localhost', true],
-    ['127.0.0.7', { serverName: '127.0.0.7' }],
+    ['zk1.test', { serverName: 'zk1.test' }],
   ])('send %s by SNI when tls is %j', async (name, tls) => {
     let hello = '';
     const port = await listen((socket) =>

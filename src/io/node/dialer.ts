@@ -20,7 +20,7 @@ export interface DialerTls {
   readonly cert?: string | Uint8Array;
   readonly key?: string | Uint8Array;
   readonly passphrase?: string;
-  /** The name that the server's certificate must have; left out, the host that is dialled. */
+  /** The name or IP address that the server's certificate must have. Default: the dialled host. */
   readonly serverName?: string;
   /** False takes any certificate: for tests only. */
   readonly rejectUnauthorized?: boolean;
@@ -135,19 +135,12 @@ export class Dialer implements Pick<Network, 'connect'> {
     if (tls === null) {
       return connectTcp({ host, port, lookup, noDelay: true, onread: { buffer, callback } });
     }
-    // Node.js sends SNI only on request. RFC 6066 allows neither an address nor a trailing dot.
-    const sni = isIP(host) === 0 ? { servername: host.replace(/\.$/, '') } : {};
     // Loaded on demand: the command line includes this module, and node:tls slows every start.
-    const { connect: connectTls, checkServerIdentity } = process.getBuiltinModule('node:tls');
-    const options = { host, port, lookup, ...sni, ...tlsOptions(tls) };
-    if (this.acceptsOwnName(host)) {
-      // Behind NAT, `--config` supplies an address as the name. Node.js would warn of it.
-      if (isIP(tls.serverName ?? '') !== 0) options.servername = sni.servername ?? '';
-      options.checkServerIdentity = (name, certificate) =>
-        checkServerIdentity(tls.serverName || name, certificate) &&
-        checkServerIdentity(host, certificate);
-    }
-    const socket = connectTls(options);
+    const socket = process.getBuiltinModule('node:tls').connect({
+      ...{ host, port, lookup },
+      ...tlsOptions(tls),
+      ...nameOptions(tls, host, this.acceptsOwnName(host)),
+    });
     socket.setNoDelay(true);
     socket.on('data', onData);
     return socket;
@@ -183,15 +176,31 @@ export interface CommandTls extends DialerTls {
   readonly acceptsAnyName?: boolean;
 }
 
-function tlsOptions(tls: CommandTls): ConnectionOptions {
-  const { ca, cert, key, passphrase, serverName, rejectUnauthorized = true } = tls;
+/** What the client sends by SNI, and what the server's certificate must name. */
+function nameOptions(tls: CommandTls, host: string, acceptsHost: boolean): ConnectionOptions {
+  const { checkServerIdentity } = process.getBuiltinModule('node:tls');
+  const expected = tls.serverName || host;
+  // Node.js sends SNI only on request. RFC 6066 allows neither an address nor a trailing dot.
+  const sent = [expected, host]
+    .map((name) => name.replace(/\.$/, ''))
+    .find((name) => isIP(name) === 0);
+  return {
+    ...(sent === undefined ? {} : { servername: sent }),
+    checkServerIdentity(_, certificate) {
+      if (tls.acceptsAnyName) return undefined;
+      const mismatch = checkServerIdentity(expected, certificate);
+      return mismatch && acceptsHost ? checkServerIdentity(host, certificate) : mismatch;
+    },
+  };
+}
+
+function tlsOptions(tls: DialerTls): ConnectionOptions {
+  const { ca, cert, key, passphrase, rejectUnauthorized = true } = tls;
   return {
     rejectUnauthorized,
-    ...(tls.acceptsAnyName ? { checkServerIdentity: () => undefined } : {}),
     ...(ca === undefined ? {} : { ca: ca as NonNullable<ConnectionOptions['ca']> }),
     ...(cert === undefined ? {} : { cert: cert as NonNullable<ConnectionOptions['cert']> }),
     ...(key === undefined ? {} : { key: key as NonNullable<ConnectionOptions['key']> }),
     ...(passphrase === undefined ? {} : { passphrase }),
-    ...(serverName === undefined || serverName === '' ? {} : { servername: serverName }),
   };
 }
