@@ -1,12 +1,15 @@
+import { execFileSync } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
+import { getHeapStatistics } from 'node:v8';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   DirectorySize,
   environmentEntries,
   maxFileDescriptors,
   openFileDescriptors,
+  processMemory,
 } from './process-facts.ts';
 
 describe('file descriptors', () => {
@@ -72,3 +75,17 @@ it('reports the environment when the working directory is gone', () => {
   onTestFinished(() => cwd.mockRestore());
   expect(environmentEntries()).toContainEqual(['user.dir', '<NA>']);
 });
+
+// With less memory, V8 makes the young generation smaller than its maximum.
+it.skipIf(processMemory().totalBytes < 2 ** 32)(
+  "leaves this V8's young generation out of the heap",
+  () => {
+    const args = [
+      '--max-old-space-size=256',
+      '-p',
+      'String(v8.getHeapStatistics().heap_size_limit)',
+    ];
+    const youngBytes = Number(execFileSync(process.execPath, args)) - 256 * 2 ** 20;
+    expect(processMemory().heapBytes).toBe(getHeapStatistics().heap_size_limit - youngBytes);
+  },
+);

@@ -29,10 +29,17 @@ export function maxFileDescriptors(): number {
   }
 }
 
-/** V8's limit includes the young generation: up to 48 MiB, or 192 MiB in newer versions. */
+/** The largest default size of V8's young generation, which Node.js does not report. */
+function youngGenerationMiB(): number {
+  const major = Number.parseInt(process.versions.node, 10);
+  if (major >= 26) return 96;
+  return major > 22 ? 192 : 48;
+}
+
+/** V8's limit includes the young generation, which holds no lasting data. */
 export function processMemory(): ProcessMemory {
   const limit = getHeapStatistics().heap_size_limit;
-  const young = (Number.parseInt(process.versions.node, 10) > 22 ? 192 : 48) * 1_048_576;
+  const young = youngGenerationMiB() * 1_048_576;
   return { heapBytes: Math.max(limit - young, limit / 4), totalBytes: memoryBytes() };
 }
 
