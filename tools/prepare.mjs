@@ -1,8 +1,9 @@
 // Builds if anything has changed since the last time. Besides `npm ci` and `npm start`, the first
 // `npx quoll` in a checkout runs it: npm links the package into a folder of its own, says nothing
 // meanwhile, and is broken for good if it is interrupted.
-import { execSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { repairGlobalGitInstall } from './global-git-install.mjs';
 
 const INPUTS = [
@@ -37,5 +38,26 @@ function isBuilt() {
   });
 }
 
+function hasBuildTools() {
+  try {
+    createRequire(import.meta.url).resolve('rolldown');
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Returns the exit code. A failed build has printed its own error. */
+function build() {
+  if (!hasBuildTools()) {
+    console.error(
+      'Cannot build Quoll: its development dependencies are not installed. ' +
+        `Run "npm ci --include=dev" in ${process.cwd()}, then try again.`,
+    );
+    return 1;
+  }
+  return spawnSync('npm run build --silent', { stdio: 'inherit', shell: true }).status ?? 1;
+}
+
 repairGlobalGitInstall();
-if (!isBuilt()) execSync('npm run build --silent', { stdio: 'inherit' });
+if (!isBuilt()) process.exitCode = build();

@@ -1,6 +1,6 @@
 // Installs the package in each supported way, and uses it from Jest, CommonJS TypeScript and Bun.
 // Needs `npm run build` and the npm registry. The git installs take the last commit.
-//   node test/package/install.mjs [tarball] [git] [tools] [managers] [contents]
+//   node test/package/install.mjs [clone] [tarball] [git] [tools] [managers] [contents]
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -87,16 +87,16 @@ async function readyAddress(server) {
   throw new Error(`the server exited before it was ready: ${server.stderr.read()}`);
 }
 
-async function checkInstalls(t, name, source) {
+async function checkInstalls(t, name, ...source) {
   await t.test(`${name}, local`, async () => {
     const project = newProject(`${name}-local`);
-    await run(project, 'npm', ...INSTALL, source);
+    await run(project, 'npm', ...INSTALL, ...source);
     const modules = join(project, 'node_modules');
     await serveAndWrite(project, modules, join(modules, '.bin/quoll'));
   });
   await t.test(`${name}, global`, async () => {
     const prefix = newProject(`${name}-global`);
-    await run(prefix, 'npm', ...INSTALL, '--global', '--prefix', prefix, source);
+    await run(prefix, 'npm', ...INSTALL, '--global', '--prefix', prefix, ...source);
     await serveAndWrite(prefix, join(prefix, 'lib/node_modules'), join(prefix, 'bin/quoll'));
   });
 }
@@ -114,6 +114,16 @@ async function lastCommitUrl() {
     'HEAD:refs/heads/main',
   );
   return `git+${pathToFileURL(repository)}`;
+}
+
+/** `npm pack` before `npm ci` says what is missing, and changes nothing. */
+async function checkFreshClone() {
+  const clone = join(scratch, 'clone');
+  await run(scratch, 'git', 'clone', '--shared', root, clone);
+  const { stderr } = await run(clone, 'npm', 'pack').then(assert.fail, (error) => error);
+  assert.match(stderr, /dependencies are not installed\. Run "npm ci/);
+  assert.doesNotMatch(stderr, /^\s+at /m);
+  assert.equal(await run(clone, 'git', 'status', '--porcelain'), '');
 }
 
 async function checkTools(t, tarball) {
@@ -248,8 +258,9 @@ async function checkContents(t, tarball) {
 
 let tarball;
 const groups = {
+  clone: checkFreshClone,
   tarball: (t) => checkInstalls(t, 'tarball', tarball),
-  git: async (t) => checkInstalls(t, 'git', await lastCommitUrl()),
+  git: async (t) => checkInstalls(t, 'git', '--allow-git=root', await lastCommitUrl()),
   tools: (t) => checkTools(t, tarball),
   managers: (t) => checkManagers(t, tarball),
   contents: (t) => checkContents(t, tarball),

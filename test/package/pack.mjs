@@ -19,7 +19,9 @@ export function packInto(directory) {
     }
     execFileSync(process.execPath, [join(root, 'tools/pack-manifest.mjs'), 'strip'], { cwd });
     const args = ['pack', '--ignore-scripts', '--json', '--pack-destination', directory];
-    const [{ filename }] = JSON.parse(execFileSync('npm', args, { cwd, encoding: 'utf8' }));
+    const packed = JSON.parse(execFileSync('npm', args, { cwd, encoding: 'utf8' }));
+    // An array before npm 12, and an object from then on.
+    const [{ filename }] = Object.values(packed);
     return join(directory, filename);
   } finally {
     rmSync(cwd, { recursive: true });
