@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
 import { chart, run, writeJson } from './programs.mjs';
@@ -129,4 +130,27 @@ export async function alerts() {
     'rules',
     writeJson('alerts.json', { rule_files: [rulesFile], tests }),
   ]);
+}
+
+/**
+ * Prometheus scrapes once a minute by default. Grafana's `$__rate_interval` can be as short as four
+ * times the query's `interval`, for which it assumes 15 s.
+ */
+export async function dashboard() {
+  const { panels } = JSON.parse(readFileSync(`${chart}/monitoring/dashboard.json`, 'utf8'));
+  const queries = panels.flatMap(({ targets = [] }) => targets);
+  const ranges = queries.flatMap(({ expr, interval = '15s' }) => {
+    const $__rate_interval = interval.replace(/\d+/, (count) => 4 * count);
+    const variables = { $job: 'zk', $instance: '.*', $__rate_interval };
+    const text = expr.replace(/\$\w+/g, (name) => variables[name]);
+    return [...text.matchAll(/\w+\((\w+)\{[^}]*\}\[\w+\]\)/g)];
+  });
+  assert(ranges.length > 0);
+  const exp_samples = [{ labels: '{}', value: 1 }];
+  const tests = ranges.map(([call, name]) => ({
+    interval: '1m',
+    input_series: [{ series: withTarget(name), values: '0+1x20' }],
+    promql_expr_test: [{ expr: `count(${call})`, eval_time: '10m30s', exp_samples }],
+  }));
+  await run(['promtool', 'test', 'rules', writeJson('dashboard.json', { tests })]);
 }

@@ -3,12 +3,12 @@
 import { parseArgs } from 'node:util';
 import { chosen, removeOnSuccess, test } from '../lib/testing.mjs';
 import * as chart from './chart.mjs';
-import { alerts } from './monitoring.mjs';
+import { alerts, dashboard } from './monitoring.mjs';
 import * as otherImages from './other-images.mjs';
 import { scratch, stopAll } from './programs.mjs';
 import * as scripts from './scripts.mjs';
 
-const parts = { ...scripts, ...otherImages, ...chart, alerts };
+const parts = { ...scripts, ...otherImages, ...chart, alerts, dashboard };
 const { values } = parseArgs({ options: { only: { type: 'string' } } });
 for (const name of chosen(values.only, Object.keys(parts))) {
   test(name, { timeout: 900_000 }, () => parts[name]().finally(stopAll));
