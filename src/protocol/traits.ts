@@ -173,6 +173,14 @@ export function traitsOf(opcode: number): Traits | undefined {
   return BY_OPCODE.get(opcode);
 }
 
+const OPERATION_NAMES = new Map<number, string>(
+  Object.entries(Op).map(([name, code]) => [code, name]),
+);
+
+export function operationName(opcode: number): string {
+  return OPERATION_NAMES.get(opcode === Op.create2 ? Op.create : opcode) ?? `opcode ${opcode}`;
+}
+
 /** Dense arrays, because every write and every part of a multi looks its opcode up. */
 const NEVER = 0xff;
 const LEVELS = new Uint8Array(Math.max(...Object.values(Op)) + 1).fill(NEVER);

@@ -3,7 +3,7 @@ import { DecodeError, Reader } from '../../base/reader.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { Op } from '../../protocol/constants.ts';
 import { GuardAction } from '../../protocol/exact.ts';
-import { isNodeWrite, traitsOf } from '../../protocol/traits.ts';
+import { isNodeWrite, operationName, traitsOf } from '../../protocol/traits.ts';
 import { openEntry } from '../../replica/pipeline/applier.ts';
 import { CommandHeader, CommandKind } from '../../state/command.ts';
 import { Identities } from '../../state/identities.ts';
@@ -17,7 +17,6 @@ import {
   dataOf,
   type LogFilter,
   type LogRecord,
-  operationName,
   type RecordVisitor,
   ROLLED_BACK,
 } from './record.ts';

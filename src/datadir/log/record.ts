@@ -1,5 +1,4 @@
 import type { Identity } from '../../protocol/acl.ts';
-import { Op } from '../../protocol/constants.ts';
 import type { OnProgress } from '../progress.ts';
 
 /** The error of the operations of a multi that another of its operations failed. */
@@ -45,14 +44,6 @@ export interface RecordVisitor {
   onWarning(warning: string): void;
   /** Awaited between blocks of the log, so that slow output bounds memory. */
   drain(): Promise<void>;
-}
-
-const OPERATION_NAMES = new Map<number, string>(
-  Object.entries(Op).map(([name, code]) => [code, name]),
-);
-
-export function operationName(opcode: number): string {
-  return OPERATION_NAMES.get(opcode === Op.create2 ? Op.create : opcode) ?? `opcode ${opcode}`;
 }
 
 export function dataOf(

@@ -1,6 +1,7 @@
 import { longText } from '../../base/format.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { Op } from '../../protocol/constants.ts';
+import { operationName } from '../../protocol/traits.ts';
 import { withFile } from '../../storage/files.ts';
 import type { OfflineIo } from '../offline.ts';
 import { logsFrom, type ZooKeeperFile } from '../zookeeper/directory.ts';
@@ -8,7 +9,7 @@ import { gapText, opensEpoch } from '../zookeeper/format.ts';
 import { HeapLimit } from '../zookeeper/heap.ts';
 import { LogCursor } from '../zookeeper/log-cursor.ts';
 import type { Transaction } from '../zookeeper/transaction.ts';
-import { dataOf, operationName, type RecordVisitor } from './record.ts';
+import { dataOf, type RecordVisitor } from './record.ts';
 
 /** A gap is only a warning: a follower that was sent a snapshot has one, and the rest is valid. */
 export async function visitZooKeeperLog(
