@@ -1,6 +1,7 @@
 import { type ClientHandling, REASONS, type ReasonRow } from '../server/service/reasons.ts';
 import { ARCHIVE } from './entries/archive.ts';
 import { CLIENTS } from './entries/clients.ts';
+import { CONNECTIONS } from './entries/connections.ts';
 import { DISKS } from './entries/disks.ts';
 import { COPIES_AND_CONFLICTS, ELECTIONS, STATUS } from './entries/ensemble.ts';
 import { GOSSIP } from './entries/gossip.ts';
@@ -31,6 +32,7 @@ const ENTRIES: Readonly<Record<string, Entries>> = {
   'Disks and corruption': DISKS,
   'Continuous backup': ARCHIVE,
   'Clients and tenants': CLIENTS,
+  'Lost connections and large messages': CONNECTIONS,
   'Shared limits': SHARED_LIMITS,
   'TLS, authentication and encryption': SECURITY,
   'Gossip and dynamic observers': GOSSIP,

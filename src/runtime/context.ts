@@ -15,6 +15,7 @@ import { ConnectionThrottle } from '../server/connection-throttle.ts';
 import type { ServerContext } from '../server/context.ts';
 import { DisconnectedReaders } from '../server/disconnected-readers.ts';
 import { LargeReadScheduler } from '../server/keeper/large-reads.ts';
+import { LargeMessageMonitor } from '../server/large-messages.ts';
 import { OutputPool } from '../server/output-pool.ts';
 import { InFlightRequests } from '../server/pending.ts';
 import { TenantAccounts } from '../server/policy/accounts.ts';
@@ -101,6 +102,7 @@ export function createContext(options: ContextOptions): ServerContext {
       randomFraction(secrets),
     ),
     rejectionLog,
+    largeMessages: new LargeMessageMonitor(replica.clock, options.logger, config.juteMaxbuffer),
     policyMonitor: new PolicyMonitor(rejectionLog, replica.clock),
     accounts: new TenantAccounts(replica, config.minSessionTimeoutMs),
     disconnectedReaders: disconnectedReadersOf(options),

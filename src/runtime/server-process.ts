@@ -72,6 +72,7 @@ export class ServerProcess implements RunningServer {
     }
     this.status.report(unenforcedQuotas(this.status, io.clock));
     this.status.report(tenantConditions(this.status, io.clock, config.http.revealsNames));
+    this.status.report(() => this.status.clients?.context.largeMessages.conditions() ?? []);
     this.status.report(certificateExpiry(this.status, io.clock));
     this.status.report(() => reloadFailures(this.io));
     this.status.report(() => {

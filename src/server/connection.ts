@@ -23,6 +23,8 @@ import {
 import { drainPending } from './dispatch.ts';
 import { FrameReader } from './frames.ts';
 import { ConnectHandshake } from './handshake.ts';
+import { LARGE_REPLY_BYTES_MIN } from './large-messages.ts';
+import { noteLargeOutcome } from './note-large.ts';
 import { OutputQueue } from './output.ts';
 import { elapsedMs, PendingKind, PendingRequests } from './pending.ts';
 import type { TenantAccount } from './policy/accounts.ts';
@@ -259,6 +261,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   onClose(): void {
     if (this.phase === 'closed') return;
     if (this.phase !== 'leaving') this.context.counters.connectionsDropped++;
+    if (this.phase === 'ready') this.context.largeMessages.noteDisconnect(this);
     this.markClosed();
     this.release();
   }
@@ -330,6 +333,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.pending.pop();
     recordOutcome(this, outcome);
     this.replies.outcome(xid, arrivedUs, this.frames.precheck?.replyTo(outcome) ?? outcome);
+    if (this.replies.lastBytes >= LARGE_REPLY_BYTES_MIN) noteLargeOutcome(this, outcome);
     if (outcome.refusals.length > 0) for (const refusal of outcome.refusals) this.refused(refusal);
     if (outcome.closedSession) this.leave();
     else drainPending(this, this.frames.reader, appliedMs);

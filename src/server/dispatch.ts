@@ -4,6 +4,7 @@ import type { Reader } from '../base/reader.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { authorize } from './authorize.ts';
 import type { Caller } from './caller.ts';
+import { noteLargeRequest } from './note-large.ts';
 import { needsLeader, type OpcodeEntry, operationOf } from './opcodes.ts';
 import { elapsedMs, PendingKind } from './pending.ts';
 import { costOfRead, noteWrite } from './read-cost.ts';
@@ -30,6 +31,8 @@ export function handleRequest(caller: Caller, reader: Reader): void {
     return;
   }
   caller.context.onRequest?.(opcode, reader, caller);
+  if (reader.end - from >= caller.context.largeMessages.requestBytesMin)
+    noteLargeRequest(caller, opcode, reader, from);
   if (operation.kind !== 'auth') {
     const { attachment, context, nowMs } = caller;
     caller.lastOpcode = opcode;

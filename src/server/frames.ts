@@ -17,6 +17,7 @@ import type { ConnectHandshake } from './handshake.ts';
 import { InputBuffer } from './input.ts';
 import type { KeeperFraming } from './keeper/framing.ts';
 import { LargeFrame } from './keeper/large-frame.ts';
+import { noteRefusedFrame } from './note-large.ts';
 import type { HeldInput, TenantGate } from './policy/gate.ts';
 import { SCREENED_BYTES_MIN, WritePrecheck } from './policy/screen.ts';
 import { type ConnectionWait, readsAhead, type Stall } from './waits.ts';
@@ -204,7 +205,7 @@ export class FrameReader implements HeldInput, WaitingInput {
         continue;
       }
       if (exceedsLimits(this.caller.context, length)) {
-        this.rejectFrame(length);
+        this.rejectFrame(length, bytes.subarray(at + 8 + (this.framing?.xidHighBytes ?? 0), to));
         return to;
       }
       if (to - at - 4 < length) break;
@@ -422,11 +423,19 @@ export class FrameReader implements HeldInput, WaitingInput {
     if (pending.pushed > pushedBefore && pending.count > 0) pending.markLarge(bytes);
   }
 
-  private rejectFrame(length: number): void {
+  /** `start` is what has arrived of the frame, from its opcode on. */
+  private rejectFrame(length: number, start: Uint8Array): void {
     const { context, remoteAddress, phase } = this.caller;
     if (length < 0 || length > context.limits.frameBytesMax) context.counters.framesRefused++;
     else context.counters.largeRequestsRejected++;
-    context.rejectionLog.logFrame(remoteAddress, length, phase === 'greeting', context.limits);
+    const request = noteRefusedFrame(this.caller, start, length);
+    context.rejectionLog.logFrame(
+      remoteAddress,
+      length,
+      phase === 'greeting',
+      context.limits,
+      request,
+    );
     this.caller.close();
   }
 

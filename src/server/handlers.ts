@@ -1,6 +1,8 @@
 import { DecodeError, type Reader } from '../base/reader.ts';
 import { Err } from '../protocol/constants.ts';
 import type { Caller } from './caller.ts';
+import { LARGE_REPLY_BYTES_MIN } from './large-messages.ts';
+import { noteLargeRead } from './note-large.ts';
 import { setWatches } from './watch-restore.ts';
 
 /** Executes a request whose header has been read. It yields exactly one reply, now or on apply. */
@@ -12,9 +14,12 @@ export type ReadHandler = (caller: Caller, reader: Reader, opcode: number) => nu
 /** The handler that frames the result of `query` as a reply. */
 export function replyWith(query: ReadHandler): Handler {
   return (caller, reader, xid, opcode) => {
+    const from = reader.at;
     caller.replies.begin();
     const code = runQuery(query, caller, reader, opcode);
     caller.replies.end(xid, caller.context.state.zxid, code);
+    if (caller.replies.lastBytes >= LARGE_REPLY_BYTES_MIN)
+      noteLargeRead(caller, opcode, reader, from);
   };
 }
 

@@ -1,6 +1,7 @@
 import type { Clock } from '../io/clock.ts';
 import { LogRateLimiter } from '../io/log-rate-limiter.ts';
 import type { LogFields, Logger } from '../io/logger.ts';
+import type { RequestSummary } from './request-summary.ts';
 
 /** Clients that keep reconnecting must not fill the disk with log lines. */
 const LOG_EVERY_MS = 60_000;
@@ -8,7 +9,7 @@ const REASONS_MAX = 1_000;
 const CLIENTS_MAX = 200;
 
 const TOO_LONG =
-  'connection closed: request exceeds the size limit; send less data or raise jute.maxbuffer';
+  'connection closed: request exceeds the size limit; send less data or raise jute.maxbuffer on all servers and clients';
 const TOO_LARGE =
   'connection closed: too many large requests in flight; raise largeRequestMaxBytes';
 const NOT_A_REQUEST = 'connection closed: invalid frame length, not a ZooKeeper request';
@@ -76,15 +77,25 @@ export class RejectedClientLogger {
   }
 
   /** Logs why a frame of length `bytes` was rejected. `isFirst`: it was to be the handshake. */
-  logFrame(from: string, bytes: number, isFirst: boolean, limits: FrameLimits): void {
+  logFrame(
+    from: string,
+    bytes: number,
+    isFirst: boolean,
+    limits: FrameLimits,
+    request: RequestSummary | null,
+  ): void {
     const { frameBytesMax, largeRequestsBytesMax } = limits;
     const wrongProtocol = isFirst ? detectProtocol(bytes) : null;
     if (wrongProtocol !== null) this.log(wrongProtocol, from, {});
     else if (bytes < 0) this.log(NOT_A_REQUEST, from, {});
     else if (bytes > frameBytesMax) {
-      this.log(TOO_LONG, from, { bytes, limit: frameBytesMax, key: 'jute.maxbuffer' });
+      this.log(TOO_LONG, from, { ...request, bytes, limit: frameBytesMax, key: 'jute.maxbuffer' });
     } else {
-      this.log(TOO_LARGE, from, { limit: largeRequestsBytesMax, key: 'largeRequestMaxBytes' });
+      this.log(TOO_LARGE, from, {
+        ...request,
+        limit: largeRequestsBytesMax,
+        key: 'largeRequestMaxBytes',
+      });
     }
   }
 }

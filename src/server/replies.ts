@@ -58,6 +58,8 @@ export class ReplyWriter implements BodyWriter {
   lastZxid = -1;
   lastReplyMs = 0;
   lastLatencyMs = 0;
+  /** The length of the latest reply's frame. */
+  lastBytes = 0;
   /** The work that replies took, as bytes encoded. The frame stage resets it in each turn. */
   encodedBytes = 0;
   private readonly owner: ReplyOwner;
@@ -278,7 +280,8 @@ export class ReplyWriter implements BodyWriter {
     this.recordReply(xid, zxid);
     const bytes = this.output.writer.at - this.replyAt - LENGTH_BYTES;
     this.encodedBytes += bytes;
-    if (bytes + this.sharedBytes >= TOKEN_BYTES) this.chargeLargeReply(kind, bytes);
+    this.lastBytes = bytes + this.sharedBytes;
+    if (this.lastBytes >= TOKEN_BYTES) this.chargeLargeReply(kind, bytes);
     if (this.isBulk) this.owner.context.sendQueue.addBulk(this.owner);
     else this.owner.markDirty();
     this.finishFrame(xid, zxid, error);

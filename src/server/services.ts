@@ -17,6 +17,7 @@ import type { ChildListCache } from './child-lists.ts';
 import type { ConnectionThrottle } from './connection-throttle.ts';
 import type { DisconnectedReaders } from './disconnected-readers.ts';
 import type { LargeReadScheduler } from './keeper/large-reads.ts';
+import type { LargeMessageMonitor } from './large-messages.ts';
 import type { OperatorHandler } from './operator-request.ts';
 import type { OutputPool } from './output-pool.ts';
 import type { InFlightRequests } from './pending.ts';
@@ -88,6 +89,7 @@ export interface Services {
   readonly inFlight: InFlightRequests;
   readonly throttle: ConnectionThrottle;
   readonly rejectionLog: RejectedClientLogger;
+  readonly largeMessages: LargeMessageMonitor;
   readonly policyMonitor: PolicyMonitor;
   readonly accounts: TenantAccounts;
   /** Null unless both read-only mode and local sessions are enabled. */

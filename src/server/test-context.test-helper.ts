@@ -2,7 +2,7 @@ import type { ConnectionThrottleLimits } from '../base/limits.ts';
 import { memoryBudget } from '../base/memory-budget.ts';
 import { ChangeBuffer } from '../history/change-buffer.ts';
 import { Subscriptions } from '../history/subscriptions.ts';
-import { silentLogger } from '../io/logger.ts';
+import { type Logger, silentLogger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
 import { SlicedWorkQueue } from '../io/slices.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -12,6 +12,7 @@ import { ConnectionThrottle } from './connection-throttle.ts';
 import type { ServerContext, ServerLimits } from './context.ts';
 import { DisconnectedReaders } from './disconnected-readers.ts';
 import { LargeReadScheduler } from './keeper/large-reads.ts';
+import { LargeMessageMonitor } from './large-messages.ts';
 import { OutputPool } from './output-pool.ts';
 import { InFlightRequests } from './pending.ts';
 import { TenantAccounts } from './policy/accounts.ts';
@@ -45,16 +46,18 @@ export function createServerContext(
   replica: Replica,
   secrets: Secrets,
   limits: Partial<ServerLimits> = {},
+  logger: Logger = silentLogger,
 ): ServerContext {
+  const { frameBytesMax = 10_000 } = limits;
   const superDigest = 'super:xQJmxLMiHGwaqBvst5y6rkB6HQs=';
   const localToken = 'a token';
   const auth = { digestEnabled: true, digestAlgorithm: 'SHA1', superDigest, localToken };
-  const rejectionLog = new RejectedClientLogger(replica.clock, silentLogger);
+  const rejectionLog = new RejectedClientLogger(replica.clock, logger);
   return {
     replica,
     state: replica.state,
     limits: {
-      frameBytesMax: 10_000,
+      frameBytesMax,
       minSessionTimeoutMs: 2_000,
       maxSessionTimeoutMs: 20_000,
       connectionsPerAddressMax: 0,
@@ -88,6 +91,7 @@ export function createServerContext(
     inFlight: new InFlightRequests(),
     throttle: new ConnectionThrottle(THROTTLE_OFF, 0, () => 1),
     rejectionLog,
+    largeMessages: new LargeMessageMonitor(replica.clock, logger, frameBytesMax),
     policyMonitor: new PolicyMonitor(rejectionLog, replica.clock),
     accounts: new TenantAccounts(replica, 2_000),
     disconnectedReaders: new DisconnectedReaders(replica.state),

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { type LogFields, silentLogger } from '../io/logger.ts';
 import { SimClock } from '../io/memory/clock.ts';
 import { InstantNetwork, type InstantPeer } from '../io/memory/instant-network.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
@@ -69,6 +70,8 @@ export class TestServer {
   readonly context: ServerContext;
   readonly port: ClientPort;
   readonly fatal: Error[] = [];
+  /** About rejected clients and large messages. */
+  readonly warnings: LogFields[] = [];
   writable = true;
   attachable = true;
   memoryFull = false;
@@ -101,7 +104,10 @@ export class TestServer {
       onApplied: () => {},
     });
     this.context = {
-      ...createServerContext(this.replica, new NodeSecrets(), limits),
+      ...createServerContext(this.replica, new NodeSecrets(), limits, {
+        ...silentLogger,
+        warn: (fields, message) => void this.warnings.push({ message, ...fields }),
+      }),
       ...(throttle === undefined ? {} : { throttle }),
       audit: extra.audit ?? null,
       writable: () => this.writable,

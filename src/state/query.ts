@@ -58,6 +58,8 @@ export interface BodyWriter {
  * A path is `bytes[from, to)`.
  */
 export class StateReader {
+  /** Where, in the request of the latest multiRead, the read with the largest result begins. */
+  largestReadAt = 0;
   private readonly context: ApplyContext;
   /** Of the path that was last admitted; null without a policy. */
   private trieNode: PolicyTrieNode | null = null;
@@ -271,10 +273,15 @@ export class StateReader {
     const bytesMax =
       resultBytesMax === null ? MULTI_READ_BYTES_MAX : MULTI_READ_CONFIGURED_BYTES_MAX;
     try {
-      for (let ops = 1, total = 0; ; ops++) {
+      for (let ops = 1, total = 0, largest = -1; ; ops++) {
+        const { at } = body;
         const bytes = this.readOne(body, caller, out, from + bytesMax);
         if (bytes === null) break;
         total += bytes;
+        if (bytes > largest) {
+          largest = bytes;
+          this.largestReadAt = at;
+        }
         if (exceeds(ops, opsMax) || exceeds(total, resultBytesMax ?? 0)) {
           out.cut(from);
           return Err.badArguments;

@@ -7,7 +7,7 @@ import { readOperatorRequest } from '../../src/server/operator-request.ts';
 /** `drop` and `loseReply` end the connection: before the server gets the write, or afterwards. */
 export type Treatment = 'pass' | 'drop' | 'loseReply';
 
-const READING = ['status', 'shed-progress', 'top', 'sessions', 'plan-recovery'];
+const READING = ['status', 'shed-progress', 'top', 'large-messages', 'sessions', 'plan-recovery'];
 
 /** Passes the client protocol to a server on this machine, and asks what to do with each write. */
 export class WriteRelay {

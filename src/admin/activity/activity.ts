@@ -13,6 +13,7 @@ import {
 import type { EnsembleUse, ServerUse, UseDetail } from '../../protocol/use.ts';
 import type { SessionId } from '../../replica/sessions/session-ids.ts';
 import type { ServerContext } from '../../server/context.ts';
+import type { LargeMessage } from '../../server/large-messages.ts';
 import { reportUse } from '../../server/policy/ephemeral-use.ts';
 import { countImported, impactOf } from '../../server/policy/impact.ts';
 import { Identities } from '../../state/identities.ts';
@@ -25,7 +26,13 @@ import {
   localSessions,
 } from './local.ts';
 import { type GossipMembers, type Poll, type PollReply, pollServers } from './poll.ts';
-import type { Coverage, ServerLoad, SessionList, SessionRow } from './report.ts';
+import type {
+  Coverage,
+  ServerLargeMessage,
+  ServerLoad,
+  SessionList,
+  SessionRow,
+} from './report.ts';
 import { type SampleWindow, sampleRequests } from './sampler.ts';
 import { mergeRestrictions, mergeUse } from './use.ts';
 
@@ -35,6 +42,7 @@ const END_POLL_MS = 20;
 /** What servers ask each other, as JSON. */
 type Question =
   | { readonly about: 'load' }
+  | { readonly about: 'large-messages' }
   | { readonly about: 'sessions'; readonly match: string }
   | { readonly about: 'policy'; readonly document: PolicyDocument }
   | { readonly about: 'use'; readonly detail: UseDetail }
@@ -132,6 +140,12 @@ export class EnsembleActivity {
     return { ...coverage, sessions, isTruncated };
   }
 
+  /** Versions up to 0.7.0 record none, and refuse the question. */
+  async largeMessages(): Promise<ServerLargeMessage[]> {
+    const { answers } = await this.poll<LargeMessage[]>({ about: 'large-messages' });
+    return answers.flatMap(({ server, result }) => result.map((one) => ({ ...one, server })));
+  }
+
   /** What a policy would do to the clients of all servers. */
   async check({ document }: Policy): Promise<PolicyPoll> {
     const { sessions } = this.context.state;
@@ -218,6 +232,7 @@ export class EnsembleActivity {
     const { context } = this;
     const { slices } = context.replica;
     if (question.about === 'load') return slices.result(localLoad(context, await this.sample()));
+    if (question.about === 'large-messages') return context.largeMessages.recent();
     if (question.about === 'sessions')
       return slices.result(localSessions(context, String(question.match)));
     if (question.about === 'policy') return slices.result(localImpact(context, question.document));

@@ -1,4 +1,5 @@
 import type { Restriction } from '../../protocol/use.ts';
+import type { LargeMessage } from '../../server/large-messages.ts';
 import type { ConnectionWait } from '../../server/waits.ts';
 
 /** What clients use. Rates are per second. */
@@ -74,6 +75,10 @@ export interface SessionRow {
 export interface SessionList extends Coverage {
   readonly sessions: SessionRow[];
   readonly isTruncated: boolean;
+}
+
+export interface ServerLargeMessage extends LargeMessage {
+  readonly server: string;
 }
 
 export function noLoad(): LoadFigures {

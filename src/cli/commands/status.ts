@@ -9,6 +9,7 @@ import { addConnectionOptions, type ConnectionArguments } from '../connection/op
 import { serversOption } from '../connection/servers.ts';
 import { guardsText, hasHiddenGuard, readGuards } from '../status/guards.ts';
 import { statusHost } from '../status/host.ts';
+import { largeMessagesText, readLargeMessages } from '../status/large-messages.ts';
 import { pollEnsemble } from '../status/poll.ts';
 import { reportOf, reportText } from '../status/report.ts';
 
@@ -28,7 +29,7 @@ export function registerStatus(program: Command, { terminal, setExitCode }: Comm
     .command('status')
     .description('check the health of every server of an ensemble')
     .addOption(serversOption())
-    .option('--data-dir <dir>', 'the dataDir of a server on this machine, to see every guard')
+    .option('--data-dir <dir>', 'the dataDir of a server on this machine, to see hidden paths')
     .option('--json', 'print JSON');
   addConnectionOptions(command)
     .addHelpText('after', HELP)
@@ -43,12 +44,16 @@ export function registerStatus(program: Command, { terminal, setExitCode }: Comm
         const { hosts } = parseConnectString(servers);
         const host = statusHost(await loadEnsembleConnection(args, hosts));
         const report = reportOf(await pollEnsemble(host, hosts));
-        const guards = await readGuards(report, target, connection, { ...args, ...given });
+        const operator = { ...args, ...given };
+        const guards = await readGuards(report, target, connection, operator);
+        const largeMessages = await readLargeMessages(report, target, connection, operator);
         const hasHiddenGuards = hasHiddenGuard(report, guards);
         terminal.out(
           args.json
-            ? `${printable(JSON.stringify({ ...report, guards, hasHiddenGuards }))}\n`
-            : reportText(report, terminal.outColours) + guardsText(guards, hasHiddenGuards),
+            ? `${printable(JSON.stringify({ ...report, guards, hasHiddenGuards, largeMessages }))}\n`
+            : reportText(report, terminal.outColours) +
+                guardsText(guards, hasHiddenGuards) +
+                largeMessagesText(largeMessages),
         );
         setExitCode(EXIT_CODES[report.status]);
       },

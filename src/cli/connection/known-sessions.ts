@@ -12,13 +12,17 @@ export async function knownSessions(
   zk: Client,
   target: OperatorTarget,
 ): Promise<SessionList | null> {
-  const identities = await zk.whoAmI().catch(() => []);
+  const mayAsk = await isOperator(zk);
   const { server } = zk;
-  if (server === null || !identities.some(({ scheme }) => scheme === 'super' || scheme === 'local'))
-    return null;
+  if (server === null || !mayAsk) return null;
   const operator = await clientOf({ ...target, server });
   return operator.send({ command: 'sessions', match: '' }).catch((error: unknown) => {
     if (error instanceof CommandError) return null;
     throw error;
   });
+}
+
+export async function isOperator(zk: Client): Promise<boolean> {
+  const identities = await zk.whoAmI().catch(() => []);
+  return identities.some(({ scheme }) => scheme === 'super' || scheme === 'local');
 }

@@ -13,7 +13,7 @@ const NOT_A_MEMBER = 'a dynamic observer knows only its own clients; run this on
 /** The operator's commands that show and end the ensemble's clients. */
 export function clientCommands(
   status: ProcessStatus,
-): Pick<OperatorTable, 'top' | 'sessions' | 'end-session'> {
+): Pick<OperatorTable, 'top' | 'large-messages' | 'sessions' | 'end-session'> {
   const activity = (): EnsembleActivity => {
     if (status.clients === null) throw new CommandRefusedError(NOT_SERVING);
     if (status.clients.activity.isDynamicObserver) throw new CommandRefusedError(NOT_A_MEMBER);
@@ -23,6 +23,10 @@ export function clientCommands(
     top: {
       audit: null,
       run: async () => summarize(await activity().load(), TOP_ROWS_MAX),
+    },
+    'large-messages': {
+      audit: null,
+      run: async () => status.clients?.activity.largeMessages() ?? [],
     },
     sessions: {
       audit: null,

@@ -1,4 +1,4 @@
-import type { SessionList, Top } from '../../admin/activity/report.ts';
+import type { ServerLargeMessage, SessionList, Top } from '../../admin/activity/report.ts';
 import type { EnsembleConflict } from '../../admin/status.ts';
 import type { ArchiveComparison } from '../../archive/compare.ts';
 import type { Transferred } from '../../cluster/leadership/transfer.ts';
@@ -14,6 +14,7 @@ export type OperatorCommand =
   | { readonly command: 'shed'; readonly percent: number; readonly overSeconds: number }
   | { readonly command: 'shed-progress' }
   | { readonly command: 'top' }
+  | { readonly command: 'large-messages' }
   | { readonly command: 'sessions'; readonly match: string }
   | { readonly command: 'end-session'; readonly id: string }
   | { readonly command: 'begin-archive' }
@@ -97,6 +98,7 @@ export interface OperatorResults {
   readonly resolve: OperatorStatus;
   readonly shed: ShedProgress;
   readonly top: Top;
+  readonly 'large-messages': readonly ServerLargeMessage[];
   readonly sessions: SessionList;
   readonly 'end-session': { readonly id: string };
   readonly 'begin-archive': { readonly url: string };

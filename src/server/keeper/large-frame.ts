@@ -1,9 +1,12 @@
 import type { Reader } from '../../base/reader.ts';
+import { Writer } from '../../base/writer.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { MultiScanner } from '../../protocol/multi-scanner.ts';
 import { writeErrorResult, writeMultiEnd } from '../../state/multi.ts';
 import type { Caller } from '../caller.ts';
 import { handleRequest } from '../dispatch.ts';
+import { noteRefusedFrame } from '../note-large.ts';
+import { summarizeFrame } from '../request-summary.ts';
 
 const WRITE_TOO_LONG =
   'request rejected: it exceeds the size limit; send less data or raise jute.maxbuffer';
@@ -11,6 +14,8 @@ const READ_TOO_LONG =
   'multiRead rejected: the request exceeds its share of memory; read fewer paths at once, or add memory';
 /** The results of a refused multi take 13 bytes each. */
 const RESULTS_MAX = 1_000_000;
+/** Enough for the first paths of a request. */
+const START_BYTES = 4_096;
 
 /**
  * A frame above `jute.maxbuffer` from a client that uses Keeper's extensions. A multiRead is
@@ -23,11 +28,14 @@ export class LargeFrame {
   private readonly body: Uint8Array | null;
   private readonly multi: MultiScanner | null;
   private readonly length: number;
+  /** The first bytes from the opcode on, for the log. */
+  private readonly start = new Writer();
   private missing: number;
 
   private constructor(header: Uint8Array, length: number, isKept: boolean) {
     this.header = header;
     this.length = length;
+    this.start.i32(opcodeOf(header));
     this.missing = length - header.length;
     this.body = isKept ? new Uint8Array(this.missing) : null;
     this.multi = opcodeOf(header) === Op.multi ? new MultiScanner() : null;
@@ -50,6 +58,7 @@ export class LargeFrame {
     const end = Math.min(to, from + this.missing);
     this.body?.set(bytes.subarray(from, end), this.body.length - this.missing);
     this.multi?.take(bytes, from, end);
+    this.start.raw(bytes, from, Math.min(end, from + START_BYTES - this.start.at));
     this.missing -= end - from;
     return end;
   }
@@ -64,12 +73,13 @@ export class LargeFrame {
       if (caller.pending.count === 0) largeReads.drop(caller);
       return;
     }
-    const [message, limit] =
+    const start = this.start.written();
+    const [message, limit, request] =
       opcodeOf(this.header) === Op.multiRead
-        ? [READ_TOO_LONG, limits.memory.keeperRequestBytes]
-        : [WRITE_TOO_LONG, limits.frameBytesMax];
+        ? [READ_TOO_LONG, limits.memory.keeperRequestBytes, summarizeFrame(start, this.length)]
+        : [WRITE_TOO_LONG, limits.frameBytesMax, noteRefusedFrame(caller, start, this.length)];
     counters.framesRefused++;
-    rejectionLog.log(message, caller.remoteAddress, { bytes: this.length, limit });
+    rejectionLog.log(message, caller.remoteAddress, { ...request, bytes: this.length, limit });
     this.refuse(caller, reader.i32());
   }
 

@@ -1,15 +1,12 @@
 // Finds the path of a request that a limit delays, for the record of use.
-import { viewOf } from '../../base/bytes.ts';
 import { isWithin } from '../../base/path.ts';
 import { Reader } from '../../base/reader.ts';
 import { Op, Perm } from '../../protocol/constants.ts';
 import type { NodeWriteOpcode } from '../../protocol/traits.ts';
 import { pathText } from '../../state/policy/refusal.ts';
 import { neededBy } from '../../state/policy/writes.ts';
-import { MULTI_HEADER_BYTES } from '../../state/write-request.ts';
+import { leadingPath } from '../request-summary.ts';
 import { forEachOperation } from './growth.ts';
-
-const SLASH = 0x2f;
 
 /**
  * Empty if the body, which may be incomplete, starts with no path. Of a multi, it prefers the first
@@ -25,8 +22,5 @@ export function requestPath(opcode: number, body: Uint8Array, subtree: string): 
       if (isWithin(path, subtree)) found = path;
     });
   }
-  const from = 4 + (opcode === Op.multi || opcode === Op.multiRead ? MULTI_HEADER_BYTES : 0);
-  if (found !== '' || body[from] !== SLASH) return found;
-  const length = Math.max(viewOf(body).getInt32(from - 4), 0);
-  return pathText(body, from, Math.min(from + length, body.length));
+  return found === '' ? leadingPath(opcode, body) : found;
 }

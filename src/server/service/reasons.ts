@@ -67,6 +67,8 @@ const RESOLVE = `${IF_STALE_DNS} Otherwise run "quoll resolve --keep old" or "qu
 const KEEP_THIS = `${IF_STALE_DNS} Otherwise run "quoll resolve --keep this" on a server of the ensemble to keep.`;
 const STOP_CLEANER =
   'Exclude dataDir and dataLogDir from cleaners of old files, such as systemd-tmpfiles.';
+const FIND_PATH =
+  'Find the path and the client in the server log, or with "quoll status --data-dir DIR" on a server.';
 const CORRECT_LINES = 'Correct the server lines on all servers, and restart them.';
 
 export type ReasonCode =
@@ -157,6 +159,8 @@ export type ReasonCode =
   | 'tenant-refused'
   | 'tenant-delayed'
   | 'io-saturated'
+  | 'large-reply'
+  | 'large-request'
   | LimitReasonCode;
 
 /** Every reason why a server does not fully serve or needs an operator, with its effects. */
@@ -660,6 +664,16 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     isLogged: true,
     message: 'client sockets saturate the event loop while CPU cores are free',
     advice: 'Set quoll.ioThreads=2, or 1 if only one core is free, and restart the server.',
+  },
+  'large-reply': {
+    ...NOTE,
+    message: 'a reply in the last five minutes was near or above the size that clients accept',
+    advice: FIND_PATH,
+  },
+  'large-request': {
+    ...NOTE,
+    message: 'a request in the last five minutes was near or above jute.maxbuffer',
+    advice: FIND_PATH,
   },
   'tenant-refused': {
     ...NOTE,

@@ -1,0 +1,44 @@
+import type { Entries, OwnEntry } from '../problem.ts';
+
+const LARGE_MESSAGES = 'docs/reference/limits.md#large-replies-and-requests';
+
+export const CONNECTIONS: Entries = {
+  'connection-loss': {
+    severity: 'warning',
+    title: 'a client reports ConnectionLoss',
+    steps: [
+      'Run `quoll status`. If a server is down or has no leader, follow that finding. One ConnectionLoss during a restart is normal.',
+      "If the same call always fails, search the servers' logs for `large reply` or `right after a reply` (`quoll explain large-reply`), and for `exceeds the size limit` (`quoll explain request-too-large`).",
+      "Search them for the client's address. `connection rejected`, `connection closed` and `TLS handshake failed` give the reason.",
+      "If they have nothing, run `quoll status --server HOST:PORT` on the client's machine to test the network. If that works, look for pauses in the client's garbage collection log.",
+    ],
+    clients:
+      'The call fails, but a write may have been applied. The session lasts until its timeout.',
+    causes:
+      'In order: a server is not serving, a reply or request is too large, a limit or TLS rejects the client, the network fails, or the client pauses.',
+  } satisfies OwnEntry,
+  'large-reply': {
+    keywords: ['Packet len is out of range', 'Unreasonable length'],
+    steps: [
+      'For `getChildren`, delete unused children, or spread them over several parents. For `multiRead` or `multi`, use smaller batches. For `getData`, store less.',
+      'Or start the Java client with `-Djute.maxbuffer=BYTES` above the logged `bytes`. Raising it only on the servers does not help.',
+      "If no server logs a large reply, check the length in the client's error. Below 1 MiB, its `jute.maxbuffer` is too low. 1213486160 means that it has reached an HTTP port.",
+    ],
+    clients:
+      'Above its limit, 1 MiB by default, a Java client logs `Packet len N is out of range` and reports ConnectionLoss at every attempt.',
+    causes:
+      'In order: a znode has very many children, a batch or value is large, or the port is wrong.',
+    logs: [
+      'large reply: it is near or above the size that clients accept',
+      'client disconnected right after a reply above 1 MiB',
+    ],
+    see: [LARGE_MESSAGES],
+  },
+  'large-request': {
+    steps: ['Send less data, or raise `jute.maxbuffer` on all servers and clients.'],
+    clients: 'Above the limit, they report ConnectionLoss at every attempt.',
+    causes: 'A value or a multi has grown.',
+    logs: ['large request: it is near the size limit'],
+    see: [LARGE_MESSAGES],
+  },
+};
