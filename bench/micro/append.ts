@@ -93,7 +93,15 @@ async function appends(storage: Storage, bytes: number, count: number): Promise<
     const tail = storage.log.tail;
     const slot = tail.slot + 1;
     const hash = chain(tail.hash, slot, 1, 0, 1, body);
-    const entry = { slot, round: 1, replica: 1, kind: 0, body, hash };
+    const entry = {
+      slot,
+      round: 1,
+      replica: 1,
+      kind: 0,
+      body,
+      crc: checksums.crc32(body, 0, body.length, 0),
+      hash,
+    };
     storage.log.append([entry], slot - 1, (error) => {
       if (error !== null) throw error;
       done();

@@ -1,7 +1,7 @@
 import type { Anchor } from '../base/anchor.ts';
 import { DecodeError, Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
-import { chainHash } from '../storage/record.ts';
+import { entryChecksums } from '../storage/record.ts';
 import type { LogEntry } from '../storage/types.ts';
 import { type IndexObject, type LogPoint, pointOf, samePoint } from './names.ts';
 import type { ArchiveObjects } from './objects.ts';
@@ -55,7 +55,7 @@ export function decodeLog(
   object: IndexObject,
   bytes: Uint8Array,
 ): LogObjectContent {
-  const hashOf = chainHash(objects.io.checksums);
+  const sums = entryChecksums(objects.io.checksums);
   const reader = new Reader(bytes);
   try {
     const previous = { slot: object.from.slot, hash: reader.raw(HASH_BYTES) };
@@ -68,8 +68,9 @@ export function decodeLog(
       const replica = reader.i32() >>> 0;
       const kind = reader.i32() >>> 0;
       const body = bytes.subarray(reader.span(), reader.at);
-      const hash = hashOf(last.hash, slot, round, kind, replica, body);
-      last = { slot, round, replica, kind, body, hash } as LogEntry;
+      const crc = sums.crc(body);
+      const hash = sums.chain(last.hash, slot, round, kind, replica, body);
+      last = { slot, round, replica, kind, body, crc, hash } as LogEntry;
       entries.push(last as LogEntry);
     }
     if (samePoint(pointOf(previous), object.from) && samePoint(pointOf(last), object.to))

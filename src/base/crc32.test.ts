@@ -2,7 +2,7 @@ import { crc32 as zlibCrc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { viewOf } from './bytes.ts';
-import { crc32, crc32Int, crc32Long, crc32Register } from './crc32.ts';
+import { crc32, crc32Combine, crc32Int, crc32Long, crc32Register } from './crc32.ts';
 
 test('crc32 matches zlib for any range of any bytes', () => {
   fc.assert(
@@ -45,6 +45,16 @@ test('integers count as their big-endian bytes', () => {
       bytes.writeInt32BE(low, 4);
       expect(crc32Long(register, high, low)).toBe(crc32Register(viewOf(bytes), 0, 8, register));
       expect(crc32Int(register, high)).toBe(crc32Register(viewOf(bytes), 0, 4, register));
+    }),
+  );
+});
+
+test('crc32Combine gives the checksum of the joined parts', () => {
+  fc.assert(
+    fc.property(fc.uint8Array(), fc.nat(300_000), (first, length) => {
+      const second = Buffer.alloc(length, `part ${length}`);
+      const joined = zlibCrc32(Buffer.concat([first, second]));
+      expect(crc32Combine(zlibCrc32(first), zlibCrc32(second), length)).toBe(joined);
     }),
   );
 });

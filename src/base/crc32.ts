@@ -82,3 +82,32 @@ export function crc32Int(register: number, int: number): number {
     (table[((register >>> 24) ^ int) & 0xff] as number)
   );
 }
+
+/** Element k is x to the power of 8 * 2^k, modulo the polynomial: the effect of 2^k more bytes. */
+const SHIFTS: Int32Array = makeShifts();
+
+function makeShifts(): Int32Array {
+  const shifts = new Int32Array(32);
+  // The highest bit is the coefficient of x^0, so this is x^8.
+  let power = 0x00800000;
+  for (let k = 0; k < shifts.length; k++, power = multiply(power, power)) shifts[k] = power;
+  return shifts;
+}
+
+function multiply(a: number, b: number): number {
+  let product = 0;
+  for (let rest = a | 0, term = b | 0; rest !== 0; rest <<= 1) {
+    product ^= term & (rest >> 31);
+    term = (term >>> 1) ^ (POLYNOMIAL & -(term & 1));
+  }
+  return product;
+}
+
+/** The checksum of two joined parts, from the checksum of each and the length of the second. */
+export function crc32Combine(first: number, second: number, secondBytes: number): number {
+  let shifted = first;
+  for (let rest = secondBytes, k = 0; rest !== 0; rest >>>= 1, k++) {
+    if ((rest & 1) !== 0) shifted = multiply(SHIFTS[k] as number, shifted);
+  }
+  return (shifted ^ second) >>> 0;
+}

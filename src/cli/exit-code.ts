@@ -56,7 +56,9 @@ export interface CommandFailure {
 /** Explains the error that ended a command, with its exit code. */
 export function explain(error: unknown): CommandFailure {
   if (!(error instanceof Error)) return { code: ExitCode.unexpected, message: String(error) };
-  if (error instanceof CommandError) return { code: ExitCode.unexpected, message: error.message };
+  if (error instanceof CommandError || error.name === 'CorruptMemoryError') {
+    return { code: ExitCode.unexpected, message: error.message };
+  }
   if (error instanceof StorageError || isDiskError(error, 'ELOCKED')) {
     return { code: ExitCode.dataDirectory, message: error.message };
   }

@@ -31,6 +31,14 @@ const CORRUPT = 1;
 const ROLLED_BACK = 2;
 /** Added to that byte in a heartbeat reply. */
 const AWAITS_REPAIR = 4;
+/** For a shorter body, combining two CRCs costs more than reading it again. */
+const REUSED_CRC_BYTES_MIN = 4_096;
+
+/** The checksum of the frame that a message is written into. */
+export interface FrameChecksum {
+  /** The last `length` bytes that were written have this checksum. */
+  reuseCrc(crc: number, length: number): void;
+}
 
 /**
  * ```
@@ -39,7 +47,7 @@ const AWAITS_REPAIR = 4;
  * entries := count:i32 (slot:f64 round:f64 replica:i32 kind:i32 body:buffer)*
  * ```
  */
-export function encodeMessage(writer: Writer, message: Message): void {
+export function encodeMessage(writer: Writer, message: Message, frame?: FrameChecksum): void {
   writer.u8(TYPES.indexOf(message.type));
   putBallot(writer, message.ballot);
   writer.f64(message.configurationId);
@@ -62,7 +70,7 @@ export function encodeMessage(writer: Writer, message: Message): void {
     case 'promise':
     case 'acceptSync':
     case 'accept':
-      putLog(writer, message);
+      putLog(writer, message, frame);
       return;
     case 'accepted':
       writer.f64(message.slot);
@@ -92,9 +100,10 @@ export function encodeMessage(writer: Writer, message: Message): void {
 function putLog(
   writer: Writer,
   message: Extract<Message, { type: 'promise' | 'acceptSync' | 'accept' }>,
+  frame: FrameChecksum | undefined,
 ): void {
   putAnchor(writer, message.after);
-  putEntries(writer, message.entries);
+  putEntries(writer, message.entries, frame, message.decided);
   putHash(writer, message.hash);
   writer.f64(message.decided);
   if (message.type === 'accept') return;
@@ -125,14 +134,25 @@ function putHash(writer: Writer, hash: Uint8Array): void {
   for (let missing = HASH_BYTES - hash.length; missing > 0; missing--) writer.u8(0);
 }
 
-export function putEntries(writer: Writer, entries: readonly Unchained[]): void {
+/**
+ * The frame reuses only the CRCs of entries after `decided`. A decided entry that is corrupt here
+ * must arrive in a valid frame, so that the receiver reports it and fetches it from a disk.
+ */
+export function putEntries(
+  writer: Writer,
+  entries: readonly Unchained[],
+  frame?: FrameChecksum,
+  decided = 0,
+): void {
   writer.i32(entries.length);
-  for (const { slot, round, replica, kind, body } of entries) {
+  for (const { slot, round, replica, kind, body, crc } of entries) {
     writer.f64(slot);
     writer.f64(round);
     writer.i32(replica);
     writer.i32(kind);
     writer.buffer(body);
+    if (body.length >= REUSED_CRC_BYTES_MIN && slot > decided && crc !== undefined)
+      frame?.reuseCrc(crc, body.length);
   }
 }
 

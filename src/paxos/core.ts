@@ -12,7 +12,7 @@ import {
   quorumsOf,
   segmentsOf,
 } from './configuration.ts';
-import { type ChainHash, chainEntries, type Entry, EntryKind } from './entry.ts';
+import { chainEntries, type Entry, type EntryChecksums, EntryKind } from './entry.ts';
 import { PostRollbackBallots } from './fresh-ballots.ts';
 import { type HardState, stateIn } from './hard-state.ts';
 import type { Accept, AcceptSync, Message, Promise1b } from './messages.ts';
@@ -22,10 +22,9 @@ import { InMemoryLog } from './slots.ts';
 import { unwrittenShare } from './unwritten.ts';
 import { hasGoneBack, type Watermark } from './watermark.ts';
 
-export interface PaxosOptions {
+export interface PaxosOptions extends EntryChecksums {
   /** This replica's server id. */
   readonly id: number;
-  readonly chain: ChainHash;
   /** A whole number from 0 to `below` - 1; seeds differ between replicas. */
   readonly random: (below: number) => number;
   readonly heartbeatTicks: number;
@@ -500,7 +499,7 @@ export class PaxosState {
    * corrupt in its memory, so the decided ones are fetched, which reads them from a disk.
    */
   verified(from: number, after: Anchor, message: Accept | AcceptSync | Promise1b): Entry[] | null {
-    const chained = chainEntries(this.options.chain, after, message.entries, message.hash);
+    const chained = chainEntries(this.options, after, message.entries, message.hash);
     if (chained !== null) return chained;
     // Intact entries of another history do not match either.
     if (sameBytes(after.hash, message.after.hash)) this.output.corruptFrom = from;
@@ -559,6 +558,10 @@ export class PaxosState {
 
   /** Truncates the log, and lowers the durable slot with it. */
   private truncate(fromSlot: number): void {
+    // Peers may have replaced this leader because they refused one of these entries.
+    for (const { slot, body, crc } of this.log.slice(fromSlot, Number.POSITIVE_INFINITY)) {
+      if (this.options.crc(body) !== crc) this.output.corruptSlot ??= slot;
+    }
     this.log.truncate(fromSlot);
     this.durable = Math.min(this.durable, fromSlot - 1);
     for (const append of this.appends) append.last = Math.min(append.last, fromSlot - 1);

@@ -18,6 +18,8 @@ export interface Entry {
   readonly replica: number;
   readonly kind: number;
   readonly body: Uint8Array;
+  /** The body's CRC-32, computed before the hash and never again, so that later corruption shows. */
+  readonly crc: number;
   /** SHA-256 over the predecessor's hash and this entry: equal hashes mean equal histories. */
   readonly hash: Uint8Array;
 }
@@ -32,25 +34,37 @@ export type ChainHash = (
   body: Uint8Array,
 ) => Uint8Array;
 
-/** An entry on the wire. The receiver computes the hash itself instead of trusting the sender. */
-export type Unchained = Omit<Entry, 'hash'>;
+export interface EntryChecksums {
+  readonly crc: (body: Uint8Array) => number;
+  readonly chain: ChainHash;
+}
+
+/** An entry on the wire. Only the sender has its `crc`: the receiver computes both checksums. */
+export type Unchained = Omit<Entry, 'crc' | 'hash'> & { readonly crc?: number };
+
+/** Computes the checksums of an entry that follows the one with the hash `previous`. */
+export function chainEntry(sums: EntryChecksums, previous: Uint8Array, entry: Unchained): Entry {
+  const { slot, round, replica, kind, body } = entry;
+  const crc = sums.crc(body);
+  const hash = sums.chain(previous, slot, round, kind, replica, body);
+  return { slot, round, replica, kind, body, crc, hash };
+}
 
 /**
  * Hashes received entries that follow `after`. Returns null if they leave a gap, or if the last
  * hash differs from the sender's `hash`, which means that they were corrupted in transit.
  */
 export function chainEntries(
-  chain: ChainHash,
+  sums: EntryChecksums,
   after: Anchor,
   entries: readonly Unchained[],
   hash: Uint8Array,
 ): Entry[] | null {
   const chained: Entry[] = [];
   let previous = after;
-  for (const { slot, round, replica, kind, body } of entries) {
-    if (slot !== previous.slot + 1) return null;
-    const own = chain(previous.hash, slot, round, kind, replica, body);
-    const entry = { slot, round, replica, kind, body, hash: own };
+  for (const received of entries) {
+    if (received.slot !== previous.slot + 1) return null;
+    const entry = chainEntry(sums, previous.hash, received);
     chained.push(entry);
     previous = entry;
   }

@@ -6,7 +6,7 @@ import { type Ballot, sameBallot } from './ballot.ts';
 import { peersOf } from './configuration.ts';
 import type { PaxosState } from './core.ts';
 import type { ElectionResult } from './election.ts';
-import { type Entry, EntryKind } from './entry.ts';
+import { chainEntry, type Entry, EntryKind } from './entry.ts';
 import type { Accepted, HeartbeatReply } from './messages.ts';
 import { FollowerProgress } from './progress.ts';
 import { unwrittenShare } from './unwritten.ts';
@@ -105,8 +105,7 @@ export class Leader {
     const { last } = core.log;
     const { round, replica } = this.ballot;
     const slot = last.slot + 1;
-    const hash = core.options.chain(last.hash, slot, round, kind, replica, body);
-    core.append([{ slot, round, replica, kind, body, hash }]);
+    core.append([chainEntry(core.options, last.hash, { slot, round, replica, kind, body })]);
     if (isOpening) this.openingSlot = slot;
     return slot;
   }

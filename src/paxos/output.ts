@@ -41,10 +41,19 @@ export interface PaxosOutput {
   fetchFrom: number | null;
   /** A peer whose entries were dropped, because they did not match their hash. */
   corruptFrom: number | null;
+  /** An entry that is corrupt in this replica's memory. The caller must stop. */
+  corruptSlot: number | null;
 }
 
 export function emptyOutput(): PaxosOutput {
-  return { writes: [], sends: [], decided: [], fetchFrom: null, corruptFrom: null };
+  return {
+    writes: [],
+    sends: [],
+    decided: [],
+    fetchFrom: null,
+    corruptFrom: null,
+    corruptSlot: null,
+  };
 }
 
 /** The shared empty output. Most turns of an idle or standalone replica have no work. */

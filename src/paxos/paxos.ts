@@ -11,6 +11,7 @@ import type { Envelope, FromLeader, Message, Nack } from './messages.ts';
 import { emptyOutput, NO_OUTPUT, type PaxosOutput } from './output.ts';
 import type { FollowerProgress } from './progress.ts';
 import { type Successor, successorsAmong } from './succession.ts';
+import { UndecidedEntryCheck } from './undecided-entry-check.ts';
 import type { Watermark } from './watermark.ts';
 
 export type { PaxosOptions } from './core.ts';
@@ -26,6 +27,7 @@ export class Paxos {
   private readonly core: PaxosState;
   private readonly acceptor: Acceptor;
   private readonly election: Election;
+  private readonly undecidedEntryCheck: UndecidedEntryCheck;
   /** The leader's state, or null while this replica does not lead. */
   private leading: Leader | null = null;
   private readonly learners = new Set<number>();
@@ -47,6 +49,7 @@ export class Paxos {
     this.core.onConfiguration = () => this.configurationChanged();
     this.acceptor = new Acceptor(this.core);
     this.election = new Election(this.core, this.acceptor);
+    this.undecidedEntryCheck = new UndecidedEntryCheck(this.core);
     this.election.onWon = (result) => this.lead(result);
     if (this.electsItself) this.election.start();
   }
@@ -343,6 +346,7 @@ export class Paxos {
   }
 
   tick(): void {
+    this.undecidedEntryCheck.tick();
     this.core.adaptiveTimeouts.tick();
     this.election.noteDecisions();
     if (this.leading === null) this.election.tick();
@@ -448,7 +452,7 @@ export class Paxos {
   learn(after: Anchor, entries: readonly Unchained[], hash: Uint8Array): boolean {
     const { core } = this;
     if (!core.log.agreesWith(after)) return false;
-    const chained = chainEntries(core.options.chain, after, entries, hash);
+    const chained = chainEntries(core.options, after, entries, hash);
     if (chained === null || after.slot + chained.length <= core.decided) return false;
     // After a rollback, the peer's history may differ between `after` and the decided slot.
     const atDecided = chained.find(({ slot }) => slot === core.decided);
@@ -513,9 +517,9 @@ export class Paxos {
     else this.leading.flush();
     this.settle();
     const { output } = this.core;
-    const { writes, sends, decided, fetchFrom, corruptFrom } = output;
+    const { writes, sends, decided, fetchFrom, corruptFrom, corruptSlot } = output;
     const isEmpty = writes.length === 0 && sends.length === 0 && decided.length === 0;
-    if (isEmpty && fetchFrom === null && corruptFrom === null) return NO_OUTPUT;
+    if (isEmpty && (fetchFrom ?? corruptFrom ?? corruptSlot) === null) return NO_OUTPUT;
     this.core.output = emptyOutput();
     return output;
   }

@@ -10,7 +10,7 @@ import { emptyOutput, NO_OUTPUT, type PaxosOutput } from './output.ts';
 import { Paxos } from './paxos.ts';
 import type { FollowerProgress } from './progress.ts';
 import type { QuorumSpec } from './quorum.ts';
-import { NO_HASH, testChain } from './testing/chain.ts';
+import { NO_HASH, testChain, testCrc } from './testing/chain.ts';
 import { singleNodeOptions } from './testing/single-node.ts';
 
 export const FIVE: readonly number[] = [1, 2, 3, 4, 5];
@@ -51,7 +51,7 @@ export function logOf(letters: string): Entry[] {
       ? stopSignOf(configuration(Number(letter)))
       : new Uint8Array(letter === 'L' ? 70_000 : 1).fill(letter.charCodeAt(0));
     previous = testChain(previous, i + 1, 1, kind, 2, body);
-    return { slot: i + 1, round: 1, replica: 2, kind, body, hash: previous };
+    return { slot: i + 1, round: 1, replica: 2, kind, body, crc: testCrc(body), hash: previous };
   });
 }
 
@@ -243,13 +243,21 @@ export class Solo {
     }
   }
 
-  private collect({ writes, sends, decided, fetchFrom, corruptFrom }: PaxosOutput): void {
+  private collect({
+    writes,
+    sends,
+    decided,
+    fetchFrom,
+    corruptFrom,
+    corruptSlot,
+  }: PaxosOutput): void {
     this.writes += writes.length;
     this.output.writes.push(...writes);
     this.output.sends.push(...sends);
     this.output.decided.push(...decided);
     this.output.fetchFrom ??= fetchFrom;
     this.output.corruptFrom ??= corruptFrom;
+    this.output.corruptSlot ??= corruptSlot;
     for (const { message } of sends) {
       if (message.type === 'preVote') this.askedFor = message.ballot;
       if (message.type === 'heartbeat') this.probe = message.probe;

@@ -10,6 +10,7 @@ import { LEVEL_SUPPORTED, Level } from '../state/ensemble.ts';
 import type { Membership } from '../state/membership.ts';
 import type { State } from '../state/state.ts';
 import { ConsensusTimer } from './consensus-timer.ts';
+import { CorruptMemoryError } from './corrupt-memory-error.ts';
 import { DigestCheck } from './digests/digest-check.ts';
 import { DigestHistory } from './digests/digest-points.ts';
 import { LeaderTracker } from './leader-tracker.ts';
@@ -579,6 +580,7 @@ export class Replica {
     this.leader.noteLeader();
     this.leadership.answerConfirmed(this.inbox);
     this.writes.add(output.writes);
+    if (output.corruptSlot !== null) options.onFatal(new CorruptMemoryError(output.corruptSlot));
   }
 
   private written(write: number, append: AppendReport | null): void {

@@ -18,6 +18,7 @@ import type { Network } from '../io/network.ts';
 import type { ObjectStore, S3Location } from '../io/object-store.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { TransportSecurity } from '../io/transport-security.ts';
+import type { Paxos } from '../paxos/paxos.ts';
 import type { NamedServer } from '../protocol/ensemble-text.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
 import type { WatchTuning } from '../replica/watches/watches.ts';
@@ -104,6 +105,8 @@ export interface TestSettings {
   readonly watchTuning?: WatchTuning | undefined;
   /** Message sizes between replicas; absent: the defaults. */
   readonly messageSizes?: MessageSizes;
+  /** Lets the simulator corrupt the entries in memory. */
+  readonly onPaxos?: (paxos: Paxos) => void;
   /** Probes and requests to peers count from here. It simulates a long uptime. */
   readonly messageNumberBase?: number;
   /** The highest feature level that this server supports; absent: this version's highest. */

@@ -2,6 +2,7 @@ import type { Prng } from '../base/prng.ts';
 import type { SimWorld } from '../io/memory/world.ts';
 import { hasUnboundVoter, isMember, toleratesDiskLoss } from './fault-budget.ts';
 import { DEPLOYMENT_FAULTS, ENSEMBLE_FAULTS, FAULTS, LIES, WIPE } from './faults.ts';
+import { corruptNextProposal, FAULTY_MEMORY } from './faulty-memory.ts';
 import type { SimServer } from './server.ts';
 import type { Victims } from './victims.ts';
 
@@ -120,6 +121,12 @@ export class Nemesis {
       if (may.length > 0) this.wipe(prng.pick(may));
       return;
     }
+    if (name === FAULTY_MEMORY) {
+      const { leader } = this.victims.cluster;
+      if (leader !== null && this.maySuffer.includes(leader))
+        this.corrupt(leader, name, corruptNextProposal);
+      return;
+    }
     // A minority of the current voters might be a majority of the next configuration.
     // A voter that will notice its rollback is part of no quorum, in any configuration.
     if (name === RECONFIGURE && this.unsound.size > (this.witnesses.size > 0 ? 1 : 0)) return;
@@ -188,11 +195,14 @@ export class Nemesis {
 
   private lie(server: SimServer): void {
     if (server.disk.paths().length === 0) return;
-    const name = this.prng.pick(Object.keys(LIES));
+    this.corrupt(server, ...this.prng.pick(Object.entries(LIES)));
+  }
+
+  private corrupt(server: SimServer, name: string, fault: (typeof LIES)[string]): void {
     this.lying.add(server);
     server.mayHaveLostData = true;
     this.note(name, { server: server.name });
-    LIES[name]?.(server, this.prng);
+    fault(server, this.prng);
   }
 
   private note(what: string, fields: Record<string, number | string> = {}): void {

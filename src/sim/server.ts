@@ -16,6 +16,7 @@ import { SimSecrets } from '../io/memory/secrets.ts';
 import type { SimWorld } from '../io/memory/world.ts';
 import type { Peer } from '../io/network.ts';
 import type { Secrets } from '../io/secrets.ts';
+import type { Paxos } from '../paxos/paxos.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
 import type { Io, MessageSizes, StorageSizes } from '../runtime/io.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
@@ -110,6 +111,7 @@ export class SimServer {
   running: RunningServer | null = null;
   /** The status of the latest process. */
   status: ServerStatus | null = null;
+  paxos: Paxos | null = null;
   private readonly surroundings: Surroundings;
   private readonly options: ServerOptions;
   private readonly prng: Prng;
@@ -166,6 +168,9 @@ export class SimServer {
       hostName: this.name,
       ...(bucketOf && { openS3: () => bucketOf(this.name).connect(process, this.name) }),
       ...setup,
+      onPaxos: (paxos) => {
+        this.paxos = paxos;
+      },
       onStatus: (status) => {
         this.status = status;
         setup.onStatus?.(status);

@@ -40,6 +40,13 @@ describe('a simulation', () => {
     expect(calls).toBeGreaterThan(2_000);
   });
 
+  it("stays correct and makes progress if bits flip in a leader's memory", async () => {
+    const faults = ['faultyMemory', 'faultyMemory', 'kill', 'partition'];
+    const said = { servers: 3, faults, faultEveryMs: 500, deploys: false, accidents: false };
+    for (let seed = 1; seed <= 8; seed++)
+      expect((await run(seed, { ...said, lies: false })).reasons, `seed ${seed}`).toEqual([]);
+  });
+
   it('keeps an archive beside accidents, deterministically', async () => {
     const said = { archive: true, accidents: true };
     const [one, again] = [await run(1, said), await run(1, said)];

@@ -89,6 +89,14 @@ export function chainHash(
   };
 }
 
+/** Both checksums of an entry. */
+export function entryChecksums(checksums: Checksums): {
+  readonly crc: (body: Uint8Array) => number;
+  readonly chain: ReturnType<typeof chainHash>;
+} {
+  return { crc: (body) => checksums.crc32(body, 0, body.length, 0), chain: chainHash(checksums) };
+}
+
 /** The hash of the entry whose record begins at `at`. */
 export function recordHash(
   checksums: Checksums,
@@ -129,7 +137,7 @@ export function encodeHeader(
   view.setUint32(at + 4, MAGIC);
   view.setUint32(at + 8, RECORD_VERSION << 16);
   view.setUint32(at + 12, body.length);
-  view.setUint32(at + 16, checksums.crc32(body, 0, body.length, 0));
+  view.setUint32(at + 16, entry.crc);
   view.setUint32(at + 20, zeroSectors(body, 0, body.length, place.offset));
   view.setUint32(at + 24, place.offset - place.writeOffset);
   const undecided = entry.slot - 1 - Math.min(place.decidedSlot, entry.slot - 1);

@@ -128,6 +128,7 @@ export class SegmentScan {
       replica: header.replica,
       kind: header.kind,
       body: block.subarray(bodyAt, bodyEnd),
+      crc: header.bodyCrc,
       hash: recordHash(options.checksums, block, at, header.bodyLength),
       offset,
       end: offset + RECORD_HEADER_BYTES + header.bodyLength,

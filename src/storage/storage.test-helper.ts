@@ -121,7 +121,15 @@ export function entriesBehind(
   return bodies.map((body) => {
     slot++;
     hash = chain(hash, slot, 3, 2, 1, body);
-    return { slot, round: 3, replica: 1, kind: 2, body, hash };
+    return {
+      slot,
+      round: 3,
+      replica: 1,
+      kind: 2,
+      body,
+      crc: checksums.crc32(body, 0, body.length, 0),
+      hash,
+    };
   });
 }
 

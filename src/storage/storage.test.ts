@@ -136,7 +136,15 @@ describe('the log', () => {
     const { storage } = await recover(disk);
     const hashes = [0, 1, 0xffffffff].map((kind) => {
       const hash = chain(storage.log.tail.hash, 1, 3, kind, 7, body(4));
-      return { slot: 1, round: 3, replica: 7, kind, body: body(4), hash };
+      return {
+        slot: 1,
+        round: 3,
+        replica: 7,
+        kind,
+        body: body(4),
+        crc: checksums.crc32(body(4), 0, 4, 0),
+        hash,
+      };
     });
     expect(new Set(hashes.map(({ hash }) => hash.join())).size).toBe(3);
     await new Promise((resolve) => storage.log.append(hashes.slice(2), 0, resolve));

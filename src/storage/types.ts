@@ -12,6 +12,8 @@ export interface LogEntry {
   /** The entry's kind: 32 bits, opaque to storage. */
   readonly kind: number;
   readonly body: Uint8Array;
+  /** The body's CRC-32 from before it was hashed. The record takes this value. */
+  readonly crc: number;
   /** SHA-256 over the predecessor's hash and this entry: equal hashes mean equal histories. */
   readonly hash: Uint8Array;
 }

@@ -2,7 +2,7 @@ import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import { beginStopSign } from '../../paxos/configuration.ts';
-import { type ChainHash, type Entry, EntryKind } from '../../paxos/entry.ts';
+import { chainEntry, type Entry, type EntryChecksums, EntryKind } from '../../paxos/entry.ts';
 import { openEntry } from '../../replica/pipeline/applier.ts';
 import { CommandHeader, CommandKind } from '../../state/command.ts';
 import { Identities } from '../../state/identities.ts';
@@ -86,8 +86,7 @@ function putGenesis(writer: Writer, ...[ensemble, clusterId, identities]: Genesi
 }
 
 /** No leader has round 0: slot 1 is agreed on before the first election. */
-export function genesisEntry(chain: ChainHash, creatorId: number, body: Uint8Array): Entry {
+export function genesisEntry(sums: EntryChecksums, creatorId: number, body: Uint8Array): Entry {
   const entry = { slot: 1, round: 0, replica: creatorId, kind: EntryKind.configuration, body };
-  const hash = chain(GENESIS_HASH, 1, entry.round, entry.kind, entry.replica, body);
-  return { ...entry, hash };
+  return chainEntry(sums, GENESIS_HASH, entry);
 }

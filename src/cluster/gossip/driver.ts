@@ -19,7 +19,7 @@ import type { Flushable } from '../../replica/turn.ts';
 import type { PeerIo } from '../transport/listener.ts';
 import { parseAddress } from './address.ts';
 import { GossipEncryption } from './encryption.ts';
-import { fromCarried, hasValidHash } from './entries.ts';
+import { type DeliveredEntry, fromCarried, hasValidHash } from './entries.ts';
 import { GossipFrameCodec } from './frames.ts';
 import { LogPublisher } from './log-publisher.ts';
 import { GossipStreams } from './streams.ts';
@@ -76,7 +76,7 @@ interface Running {
  * stops only the driver, never the server.
  */
 export class GossipDriver implements Flushable {
-  onDeliveries: (entries: readonly Entry[], after: Anchor) => void = () => {};
+  onDeliveries: (entries: readonly DeliveredEntry[], after: Anchor) => void = () => {};
   onFetchFrom: (member: GossipMember) => void = () => {};
   onChange: (change: MemberChange) => void = () => {};
   packetsReceived = 0;
@@ -380,7 +380,7 @@ export class GossipDriver implements Flushable {
 
   /** Delivers each contiguous run separately. The slots in a gap arrived by another route. */
   private deliver(deliveries: readonly BroadcastEntry[]): void {
-    let run: Entry[] = [];
+    let run: DeliveredEntry[] = [];
     let after: Anchor | null = null;
     for (const carried of deliveries) {
       const entry = fromCarried(carried);

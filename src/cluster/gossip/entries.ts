@@ -4,6 +4,9 @@ import { checkU32 } from '../../base/widths.checks.ts';
 import type { BroadcastEntry } from '../../gossip/entry.ts';
 import type { ChainHash, Entry } from '../../paxos/entry.ts';
 
+/** An entry that gossip has delivered. It gets its CRC when it enters the log. */
+export type DeliveredEntry = Omit<Entry, 'crc'>;
+
 /** `kind:u8 replica:u32 round:f64 body` */
 const HEAD_BYTES = 13;
 
@@ -23,7 +26,7 @@ export function toCarried(entry: Entry, previous: Uint8Array): BroadcastEntry {
 }
 
 /** Returns null if the body is not a valid log entry. */
-export function fromCarried({ slot, hash, body }: BroadcastEntry): Entry | null {
+export function fromCarried({ slot, hash, body }: BroadcastEntry): DeliveredEntry | null {
   if (body.length < HEAD_BYTES) return null;
   const view = viewOf(body);
   const round = view.getFloat64(5);

@@ -1,5 +1,6 @@
 import { POOLED_BYTES_MIN, writeBuffers } from '../../base/buffer-pool.ts';
 import { copyBytes, partOf, viewOf } from '../../base/bytes.ts';
+import { crc32Combine } from '../../base/crc32.ts';
 import {
   COMMANDS_AHEAD_BYTES,
   PEER_FRAME_BYTES_MAX,
@@ -97,15 +98,14 @@ export function refusalFrame(checksums: Checksums, reason: string): Uint8Array {
   writer.at = HEADER_BYTES;
   writer.u8(FrameType.refused);
   writer.ustring(reason);
-  complete(writer, 0, checksums);
+  complete(writer, 0, checksums.crc32(writer.bytes, HEADER_BYTES, writer.at, 0));
   return writer.written();
 }
 
 /** Fills in the header of the frame that begins at `frameAt`, now that it is whole. */
-function complete(writer: Writer, frameAt: number, checksums: Checksums): void {
-  const from = frameAt + HEADER_BYTES;
-  writer.patchI32(frameAt, writer.at - from);
-  writer.patchI32(frameAt + 4, checksums.crc32(writer.bytes, from, writer.at, 0) | 0);
+function complete(writer: Writer, frameAt: number, crc: number): void {
+  writer.patchI32(frameAt, writer.at - frameAt - HEADER_BYTES);
+  writer.patchI32(frameAt + 4, crc | 0);
 }
 
 export interface FrameHandler {
@@ -142,6 +142,9 @@ export class FrameStream implements StreamHandler, Flushable {
   private dirty = false;
   /** The offset in `writer` of the frame that is being written. */
   private frameAt = 0;
+  /** The checksum of that frame, up to the offset `crcEnd`. */
+  private crc = 0;
+  private crcEnd = 0;
   private isClosed = false;
   private ending = false;
   /**
@@ -202,12 +205,23 @@ export class FrameStream implements StreamHandler, Flushable {
     const { writer } = this;
     this.frameAt = writer.at;
     writer.at += HEADER_BYTES;
+    this.crc = 0;
+    this.crcEnd = writer.at;
     writer.u8(type);
     return writer;
   }
 
+  /** The last `length` bytes that were written have this checksum, so they are not read again. */
+  reuseCrc(crc: number, length: number): void {
+    const { bytes, at } = this.writer;
+    const before = this.checksums.crc32(bytes, this.crcEnd, at - length, this.crc);
+    this.crc = crc32Combine(before, crc, length);
+    this.crcEnd = at;
+  }
+
   end(): void {
-    complete(this.writer, this.frameAt, this.checksums);
+    const { writer, checksums, crcEnd } = this;
+    complete(writer, this.frameAt, checksums.crc32(writer.bytes, crcEnd, writer.at, this.crc));
     // Disconnect a peer that does not read, instead of buffering without limit.
     if (this.bufferedBytes > PEER_OUTPUT_BYTES_MAX) this.destroy();
     else this.markDirty();

@@ -208,9 +208,12 @@ export class PeerConnections implements PeerPort, Connections {
   }
 
   send(to: number, message: Message): void {
+    const frames = this.outgoing.get(to)?.frames;
+    if (frames == null) return;
     let bytes = 0;
     if (message.type === 'accept') for (const { body } of message.entries) bytes += body.length;
-    this.write(to, FrameType.message, (writer) => encodeMessage(writer, message), bytes);
+    encodeMessage(frames.begin(FrameType.message, bytes), message, frames);
+    frames.end();
   }
 
   takesCommands(to: number): boolean {

@@ -75,8 +75,9 @@ export function complete(
 ): Completed {
   const { state, warnings } = convert(builder, lastZxid, secrets, false);
   state.zxid = firstZxid;
-  // The entry is in no log, so its hash and proposer do not matter.
-  if (genesis !== null) replay(state, [genesisEntry(() => GENESIS_HASH, 0, genesis)]);
+  // The entry is in no log, so its checksums and proposer do not matter.
+  const sums = { crc: () => 0, chain: () => GENESIS_HASH };
+  if (genesis !== null) replay(state, [genesisEntry(sums, 0, genesis)]);
   const end = new Writer();
   end.i32(-1);
   end.f64(lastZxid);

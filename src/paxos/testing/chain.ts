@@ -1,3 +1,4 @@
+import { crc32 } from '../../base/crc32.ts';
 import type { ChainHash } from '../entry.ts';
 
 /** As long as the real one, so that frames have their real shape. */
@@ -23,6 +24,10 @@ export const testChain: ChainHash = (previous, slot, round, kind, replica, body)
   }
   return hash;
 };
+
+export function testCrc(body: Uint8Array): number {
+  return crc32(body, 0, body.length);
+}
 
 /** Short, for keys of maps and for traces. */
 export function hashKey(hash: Uint8Array): string {

@@ -9,7 +9,7 @@ import { stateIn } from '../hard-state.ts';
 import type { Message } from '../messages.ts';
 import type { DiskWrite, PaxosOutput } from '../output.ts';
 import { Paxos, type PaxosOptions } from '../paxos.ts';
-import { hashKey, testChain } from './chain.ts';
+import { hashKey, testChain, testCrc } from './chain.ts';
 import {
   ballotKey,
   check,
@@ -148,6 +148,7 @@ export class PaxosNode {
     this.paxos = hooks.create({
       id: this.id,
       chain: testChain,
+      crc: testCrc,
       random: (below) => world.prng.below(below),
       ...options,
       // The snapshot may have become durable before the state that it leads to.
@@ -239,7 +240,10 @@ export class PaxosNode {
       this.world.send(this.id, to, message);
     }
     for (const entry of output.decided) this.apply(entry);
-    assert(output.corruptFrom === null, 'intact entries were reported as corrupt');
+    assert(
+      (output.corruptFrom ?? output.corruptSlot) === null,
+      'intact entries were reported as corrupt',
+    );
     if (output.fetchFrom !== null) this.world.fetch(this.id, output.fetchFrom);
     this.writesDurable += early;
     if (early > 0) this.step((paxos) => paxos.written(this.writesDurable));

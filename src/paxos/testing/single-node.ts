@@ -1,6 +1,7 @@
 import { NO_BALLOT } from '../ballot.ts';
 import type { PaxosOptions } from '../core.ts';
 import type { ChainHash } from '../entry.ts';
+import { testCrc } from './chain.ts';
 
 /** An empty replica that is the only voter. */
 export function singleNodeOptions(chain: ChainHash): PaxosOptions {
@@ -9,6 +10,7 @@ export function singleNodeOptions(chain: ChainHash): PaxosOptions {
   return {
     id: 1,
     chain,
+    crc: testCrc,
     random: () => 0,
     heartbeatTicks: 5,
     electionTicks: 40,

@@ -222,16 +222,15 @@ export const DISKS: Entries = {
   } satisfies OwnEntry,
   'corrupt-entries': {
     severity: 'warning',
-    title: 'log entries from another server do not match their hash',
+    title: 'a log entry was corrupted in memory',
     steps: [
-      'Check the memory of the server that the message names as `peer`, and of the server that logs it.',
-      'If writes have stopped, do not restart the peer, because it could commit the corrupt entry from its disk. Start any other servers that are down.',
-      'If several servers name the same peer, and the servers that are up have a quorum without it, stop that peer. Keep it stopped until its memory is repaired and the other servers have committed a write.',
+      'Start a server that has exited, and any other voter that is down. The server may not vote until a leader has repaired its log.',
+      'Test the memory of the server that logs the message, and of the `peer` that it names.',
     ],
     clients:
-      'The corrupt entries are dropped. Writes stop while a leader holds a corrupt entry that is not committed yet.',
+      'The corrupt entry is dropped, or fetched again. If the leader exits, writes pause for about a second while the other voters elect a new one.',
     causes: 'Faulty memory or a bug.',
-    logs: ['a peer sent corrupt log entries'],
+    logs: ['a peer sent corrupt log entries', "a log entry is corrupt in this server's memory"],
   } satisfies OwnEntry,
   'digest-mismatch': {
     steps: [

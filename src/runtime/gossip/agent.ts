@@ -2,6 +2,7 @@ import type { Anchor } from '../../base/anchor.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { parseAddress } from '../../cluster/gossip/address.ts';
 import { GossipDriver, type Incarnations } from '../../cluster/gossip/driver.ts';
+import type { DeliveredEntry } from '../../cluster/gossip/entries.ts';
 import { PeerTimeouts } from '../../cluster/transport/peer-timeouts.ts';
 import type { GossipConfig, ServerConfig } from '../../config/server-config.ts';
 import { isValidMeta } from '../../gossip/codec-facts.ts';
@@ -74,7 +75,7 @@ export interface AgentOptions {
 /** Runs gossip for one replica instance. Nothing waits for it, and its failures are not fatal. */
 export class GossipAgent {
   /** The next slots, each once and in order, for a replica that reads by gossip. */
-  onDeliveries: (entries: readonly Entry[], after: Anchor) => void = () => {};
+  onDeliveries: (entries: readonly DeliveredEntry[], after: Anchor) => void = () => {};
   /** Called when no neighbour has the next slot any more. */
   onFetchFrom: (member: GossipMember) => void = () => {};
   /** Null until gossip has started, and after a failure. */

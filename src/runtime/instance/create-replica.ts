@@ -9,7 +9,7 @@ import { TICK_MS } from '../../replica/consensus-timer.ts';
 import { NO_PEERS } from '../../replica/peer-port.ts';
 import { Replica } from '../../replica/replica.ts';
 import { SessionIdGenerator } from '../../replica/sessions/session-ids.ts';
-import { chainHash } from '../../storage/record.ts';
+import { entryChecksums } from '../../storage/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import { firstNumberOf, randomFraction } from '../context.ts';
 import type { ReplicaStore } from '../disk/store.ts';
@@ -65,7 +65,7 @@ export function createReplica(
     levelMax,
     paxos: new Paxos({
       id: serverId,
-      chain: chainHash(checksums),
+      ...entryChecksums(checksums),
       random: (below) => Math.floor(randomFraction(secrets) * below),
       heartbeatTicks: Math.ceil(timeouts.heartbeatMs / TICK_MS),
       electionTicks: Math.ceil(timeouts.election.normalMs / TICK_MS),
@@ -127,6 +127,7 @@ export function createReplica(
     },
   });
   Object.assign(replica.watches, io.watchTuning);
+  io.onPaxos?.(replica.paxos);
   return replica;
 }
 

@@ -44,7 +44,7 @@ import type { Condition } from '../../server/service/state.ts';
 import { LEVEL_SUPPORTED, Level } from '../../state/ensemble.ts';
 import { type Member, type Membership, membershipText } from '../../state/membership.ts';
 import { loadOrCreateIdentity } from '../../storage/identity.ts';
-import { chainHash } from '../../storage/record.ts';
+import { entryChecksums } from '../../storage/record.ts';
 import type { BootstrapGate } from '../archive/bootstrap-gate.ts';
 import { type GossipEndpoint, memberEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
@@ -320,16 +320,16 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const restored = this.gate?.permit?.restored ?? null;
     this.gate?.stop();
     if (result.kind === 'create' && restored !== null) return this.createFrom(restored, result);
-    const chain = chainHash(io.checksums);
+    const sums = entryChecksums(io.checksums);
     if (result.kind === 'create') {
       const id = clusterId ?? io.secrets.randomBytes(16);
       const body = this.genesisBody(id, result);
       const configuration = configurationOf(config);
-      return { clusterId: id, genesis: genesisEntry(chain, serverId, body), configuration };
+      return { clusterId: id, genesis: genesisEntry(sums, serverId, body), configuration };
     }
     this.joined = (await this.bootstrapper?.addressesOf(result)) ?? [];
     const { clusterId: id, genesis, creatorId, configuration } = result.ensemble;
-    const first = genesis === null ? null : genesisEntry(chain, creatorId, genesis);
+    const first = genesis === null ? null : genesisEntry(sums, creatorId, genesis);
     return { clusterId: id, genesis: first, configuration };
   }
 

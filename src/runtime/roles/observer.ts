@@ -12,7 +12,7 @@ import type { JoinAddress } from '../../protocol/join-address.ts';
 import { StorageError } from '../../storage/errors.ts';
 import { loadOrCreateIdentity } from '../../storage/identity.ts';
 import { writeJoined } from '../../storage/joined.ts';
-import { chainHash } from '../../storage/record.ts';
+import { entryChecksums } from '../../storage/record.ts';
 import { type GossipEndpoint, observerEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
 import { isEmpty } from '../startup/history.ts';
@@ -131,10 +131,10 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
       );
     }
     const { genesis, creatorId } = found;
-    const chain = chainHash(io.checksums);
+    const sums = entryChecksums(io.checksums);
     return {
       clusterId: found.clusterId,
-      genesis: genesis === null ? null : genesisEntry(chain, creatorId, genesis),
+      genesis: genesis === null ? null : genesisEntry(sums, creatorId, genesis),
       configuration: genesis === null ? null : configurationIn(genesis),
     };
   }

@@ -5,7 +5,7 @@ import { type Directories, replayAll, withStorage } from '../../datadir/offline.
 import { beginHistory, seedOwnDirectory, writeSeed } from '../../datadir/seed.ts';
 import { replay } from '../../replica/replay.ts';
 import type { State } from '../../state/state.ts';
-import { chainHash } from '../../storage/record.ts';
+import { entryChecksums } from '../../storage/record.ts';
 import type { Platform, TestSettings } from '../io.ts';
 import type { TakeOverSnapshotStager } from './stage.ts';
 
@@ -86,7 +86,7 @@ function completed(
   const { firstZxid, genesis } = creator;
   state.zxid = Math.max(state.zxid, firstZxid);
   if (genesis === null) return state;
-  const chain = chainHash(io.checksums);
-  replay(state, [genesisEntry(chain, genesis.serverId, genesis.bodyFor(clusterId))]);
+  const sums = entryChecksums(io.checksums);
+  replay(state, [genesisEntry(sums, genesis.serverId, genesis.bodyFor(clusterId))]);
   return state;
 }
