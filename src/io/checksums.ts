@@ -6,4 +6,6 @@ export interface Checksums {
   sha256(bytes: Uint8Array, from: number, to: number): Uint8Array;
   /** SHA-256 of the concatenation of both. */
   sha256Joined(head: Uint8Array, tail: Uint8Array): Uint8Array;
+  /** AES-128-GMAC with an all-zero key and nonce: 16 bytes that detect accidents, not forgery. */
+  gmac(bytes: Uint8Array): Uint8Array;
 }

@@ -1,5 +1,6 @@
 import type { Anchor } from '../base/anchor.ts';
 import { equalBytes } from '../base/bytes.ts';
+import { TAGGED_KIND } from '../base/tagged-kind.ts';
 
 export const EntryKind = {
   /** A batch of commands. */
@@ -8,6 +9,8 @@ export const EntryKind = {
   configuration: 1,
   /** A leader's first entry: once it is decided, so is everything before it. */
   opening: 2,
+  /** A batch that is cheaper to hash. Versions below feature level 6 compute a wrong hash for it. */
+  taggedBatch: TAGGED_KIND as typeof TAGGED_KIND,
 } as const;
 
 /** One slot of the log; the body is opaque here. */

@@ -57,6 +57,8 @@ export interface ReplicaOptions {
   readonly onDispute?: (slot: number | null) => void;
   /** Entries from this peer did not match their hash. */
   readonly onCorruptEntries?: (peer: number) => void;
+  /** The size from which a batch is hashed by its GMAC tag. The simulator lowers it. */
+  readonly taggedBytesMin?: number | undefined;
   readonly onSoftQuota?: (exceeded: ExceededQuota) => void;
   readonly audit?: OutcomeAudit | undefined;
   /** Entries are decided, and about to be applied; their bytes may change then. */

@@ -168,6 +168,7 @@ export class Replica {
       stats: this.stats,
       identityOf: this.options.identityOf,
       reconfigSyncMs: this.options.reconfigSyncMs ?? 0,
+      taggedBytesMin: this.options.taggedBytesMin,
     });
   }
 

@@ -128,6 +128,8 @@ export interface MessageSizes {
   readonly retainBytes: number;
   /** Bytes of entries in one message. A longer entry is sent alone. */
   readonly chunkBytes: number;
+  /** See `ReplicaOptions`. */
+  readonly taggedBytesMin?: number;
 }
 
 export type StorageSizes = Pick<

@@ -32,6 +32,10 @@ export class SimChecksums implements Checksums {
     return this.finish(this.mix(tail, 0, tail.length, this.mix(head, 0, head.length, 0)));
   }
 
+  gmac(bytes: Uint8Array): Uint8Array {
+    return this.sha256(bytes, 0, bytes.length).subarray(0, 16);
+  }
+
   private begin(): void {
     for (let lane = 0; lane < LANES; lane++) this.lanes[lane] = 0x9e3779b9 * (lane + 1);
   }

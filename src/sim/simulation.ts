@@ -110,7 +110,7 @@ export class Simulation {
     const archive = options.archive ? new SimArchive(this.world, io) : null;
     this.archive = archive;
     const setup = {
-      messageSizes: { retainBytes, chunkBytes },
+      messageSizes: { retainBytes, chunkBytes, taggedBytesMin: 256 },
       ciphers: new SimCiphers(platform.checksums),
       ...(nearWraps ? { prepare: moveNearWraps } : {}),
       ...(ageBits > 0 ? agedSetup(ageBits) : {}),

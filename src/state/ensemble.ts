@@ -6,7 +6,7 @@ import { encodeMembership, type Membership } from './membership.ts';
  * The highest feature level that this version supports. Any change to an outcome needs the next
  * level and must check `level`, so that every version applies a log in the same way.
  */
-export const LEVEL_SUPPORTED = 5;
+export const LEVEL_SUPPORTED = 6;
 
 /** The first level that has each feature. */
 export const Level = {
@@ -38,6 +38,8 @@ export const Level = {
   skipsAnyVersion: 5,
   /** The state keeps the tenant policy that the current one has replaced. */
   previousPolicy: 5,
+  /** The log may have entries of the kind `taggedBatch`. */
+  taggedBatches: 6,
 } as const;
 
 /** The log needs a feature level or an operation that this version does not support. */

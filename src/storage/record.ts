@@ -1,6 +1,7 @@
 import { viewOf } from '../base/bytes.ts';
 import { CHECKS } from '../base/check.ts';
 import { LOG_BODY_BYTES_MAX } from '../base/limits.ts';
+import { TAGGED_KIND } from '../base/tagged-kind.ts';
 import { checkU32, checkU64 } from '../base/widths.checks.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { LogEntry } from './types.ts';
@@ -19,7 +20,7 @@ import type { LogEntry } from './types.ts';
  * 28  slots before this one that were not known to be decided when it was written
  * 32  cluster id, 16 bytes
  * ```
- * The bytes from 48 to the end of the body are exactly what the entry's hash is taken over.
+ * The bytes from 48 to the end of the body are the input of `entryHash`.
  */
 export const RECORD_HEADER_BYTES = 104;
 export const RECORD_VERSION = 1;
@@ -66,6 +67,16 @@ export function isZero(bytes: Uint8Array, from: number, to: number): boolean {
   return true;
 }
 
+/** `head` is the hashed part of a record's header. It has the kind, so the hash covers the rule. */
+function entryHash(
+  checksums: Checksums,
+  head: Uint8Array,
+  kind: number,
+  body: Uint8Array,
+): Uint8Array {
+  return checksums.sha256Joined(head, kind === TAGGED_KIND ? checksums.gmac(body) : body);
+}
+
 /** Returns the `ChainHash` function, which hashes an entry together with its predecessor's hash. */
 export function chainHash(
   checksums: Checksums,
@@ -85,7 +96,7 @@ export function chainHash(
     setU64(view, 40, round);
     view.setUint32(48, kind);
     view.setUint32(52, replica);
-    return checksums.sha256Joined(head, body);
+    return entryHash(checksums, head, kind, body);
   };
 }
 
@@ -102,9 +113,11 @@ export function recordHash(
   checksums: Checksums,
   bytes: Uint8Array,
   at: number,
-  bodyLength: number,
+  { kind, bodyLength }: RecordHeader,
 ): Uint8Array {
-  return checksums.sha256(bytes, at + HASHED_AT, at + RECORD_HEADER_BYTES + bodyLength);
+  const bodyAt = at + RECORD_HEADER_BYTES;
+  const head = bytes.subarray(at + HASHED_AT, bodyAt);
+  return entryHash(checksums, head, kind, bytes.subarray(bodyAt, bodyAt + bodyLength));
 }
 
 export interface RecordPlace {

@@ -129,7 +129,7 @@ export class SegmentScan {
       kind: header.kind,
       body: block.subarray(bodyAt, bodyEnd),
       crc: header.bodyCrc,
-      hash: recordHash(options.checksums, block, at, header.bodyLength),
+      hash: recordHash(options.checksums, block, at, header),
       offset,
       end: offset + RECORD_HEADER_BYTES + header.bodyLength,
       writeOffset: offset - header.inWrite,

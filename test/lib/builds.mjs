@@ -29,6 +29,8 @@ export const releasedCommits = [
   '5398134a',
 ];
 export const releasedCommit = releasedCommits.at(-1);
+/** The feature level of that release. */
+export const releasedLevel = 5;
 
 /** No release's bundles need these. With their dependencies, they are most of an installation. */
 const TEST_TOOLS =

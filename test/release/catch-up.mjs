@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { buildRelease } from '../lib/builds.mjs';
+import { buildRelease, releasedLevel } from '../lib/builds.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { eventually } from '../lib/waiting.mjs';
 import { Connection } from '../lib/wire.mjs';
@@ -61,7 +61,7 @@ async function start(t, binary, settingsOf) {
   const ensemble = await Ensemble.create('catch-up', {
     size: 3,
     binary,
-    settings: { snapSizeLimitInKb: 2_048 },
+    settings: { snapSizeLimitInKb: 2_048, 'quoll.maxFeatureLevel': releasedLevel },
     settingsOf: ({ id }) => ({ 'quoll.leaderPriority': id === LEADER ? 2 : 1, ...settingsOf(id) }),
   });
   t.after(() => ensemble.killAll().then(() => ensemble.removeFiles()));

@@ -6,7 +6,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { bundle } from '../../tools/bundle-sim.mjs';
-import { buildRelease, releasedCommit } from '../lib/builds.mjs';
+import { buildRelease, releasedCommit, releasedLevel } from '../lib/builds.mjs';
 import { SEED } from '../lib/seed.mjs';
 
 const TIMEOUT_MS = 9_000;
@@ -59,7 +59,8 @@ function mixVersions(isLeaderReleased) {
     const isLeader = id === LEADER_ID;
     const add = isLeader === isLeaderReleased ? released.Testbed.prototype.addServer : addServer;
     const lines = [...options.lines, ...(isLeader ? ['quoll.leaderPriority=5'] : [])];
-    return add.call(this, id, { ...options, lines });
+    const level = add === addServer ? options.level : Math.min(options.level, releasedLevel);
+    return add.call(this, id, { ...options, lines, level });
   };
 }
 

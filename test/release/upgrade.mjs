@@ -40,7 +40,7 @@ function restart(scenario, title, id, kind, signal = 'SIGTERM') {
 
 const upgrade = (scenario, role, id) => restart(scenario, `upgrade ${role}`, id, 'quoll');
 
-const LEVEL = 5;
+const LEVEL = 6;
 /** The releases to which a rollback is tested. */
 const RELEASED_LEVELS = {
   'released-f88a6c9f': 4,

@@ -3,7 +3,8 @@ import { OBSERVER_FETCHES_MAX } from '../../base/limits.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Logger } from '../../io/logger.ts';
 import { putEntries } from '../../paxos/codec.ts';
-import type { Entry } from '../../paxos/entry.ts';
+import { type Entry, EntryKind } from '../../paxos/entry.ts';
+import { Level } from '../../state/ensemble.ts';
 import { recordBytesOf } from '../../storage/log-size.ts';
 import type { SnapshotHandle } from '../../storage/types.ts';
 import type { PeerNotesStore } from '../admission/peer-notes-store.ts';
@@ -11,7 +12,7 @@ import { takeAddresses } from '../admission/used-addresses.ts';
 import { isDynamicObserver } from '../observers/origin.ts';
 import { putAnchor, putBallotRanges } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
-import { type Hello, Purpose } from '../transport/hello.ts';
+import { type Greeting, type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerListener } from '../transport/listener.ts';
 import type { HoldSource } from './hold-server.ts';
 
@@ -103,7 +104,7 @@ function costOf(snapshotBytes: number): number {
 
 /** Answers one peer's catch-up request with decided entries or a snapshot. */
 class FetchRequestHandler implements FrameHandler {
-  private readonly hello: Hello;
+  private readonly hello: Greeting;
   private readonly frames: FrameStream;
   private readonly source: FetchSource;
   private readonly logger: Logger;
@@ -121,7 +122,7 @@ class FetchRequestHandler implements FrameHandler {
   private stopWaiting: () => void = () => {};
 
   constructor(
-    hello: Hello,
+    hello: Greeting,
     frames: FrameStream,
     source: FetchSource,
     logger: Logger,
@@ -184,7 +185,7 @@ class FetchRequestHandler implements FrameHandler {
         break;
       }
       if (slot === fromSlot && (await this.sendsSnapshotInstead(after))) break;
-      const decided = entries.filter((entry) => entry.slot <= decidedSlot);
+      const decided = this.verifiable(entries).filter((entry) => entry.slot <= decidedSlot);
       const last = decided[decided.length - 1];
       if (last === undefined) break;
       this.sendBacklog();
@@ -197,6 +198,17 @@ class FetchRequestHandler implements FrameHandler {
     this.frames.begin(FrameType.fetchEnd);
     this.frames.end();
     this.frames.finish();
+  }
+
+  /**
+   * An older version would drop a whole frame that has a tagged batch, and ask again for ever. The
+   * entries before that batch raise the feature level, so it exits and asks for an upgrade.
+   */
+  private verifiable(entries: Entry[]): Entry[] {
+    const tagged = entries.findIndex(({ kind }) => kind === EntryKind.taggedBatch);
+    return tagged < 0 || this.hello.level >= Level.taggedBatches
+      ? entries
+      : entries.slice(0, tagged);
   }
 
   /** A hold does not serve a receiver that has lost more ground than another snapshot costs. */

@@ -1,4 +1,4 @@
-import { createHash, hash } from 'node:crypto';
+import { createCipheriv, createHash, hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { partOf } from '../../base/bytes.ts';
 import type { Checksums } from '../checksums.ts';
@@ -6,6 +6,8 @@ import type { Checksums } from '../checksums.ts';
 const SHA256_BYTES = 32;
 /** Input up to this size is copied here and hashed in one call, which needs no `Hash` object. */
 const joined = new Uint8Array(16_384);
+const GMAC_KEY = new Uint8Array(16);
+const GMAC_NONCE = new Uint8Array(12);
 
 /** `node:zlib` and `node:crypto`. */
 export class NodeChecksums implements Checksums {
@@ -28,5 +30,12 @@ export class NodeChecksums implements Checksums {
     const digest = Buffer.alloc(SHA256_BYTES);
     for (let i = 0; i < SHA256_BYTES; i++) digest[i] = latin1.charCodeAt(i);
     return digest;
+  }
+
+  gmac(bytes: Uint8Array): Uint8Array {
+    const cipher = createCipheriv('aes-128-gcm', GMAC_KEY, GMAC_NONCE);
+    cipher.setAAD(bytes);
+    cipher.final();
+    return cipher.getAuthTag();
   }
 }

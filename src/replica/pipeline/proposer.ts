@@ -3,6 +3,7 @@ import type { Writer } from '../../base/writer.ts';
 import type { Clock } from '../../io/clock.ts';
 import { EntryKind } from '../../paxos/entry.ts';
 import type { Paxos } from '../../paxos/paxos.ts';
+import { Level } from '../../state/ensemble.ts';
 import type { State } from '../../state/state.ts';
 import { openingBody } from '../opening.ts';
 import { awaitsFollowers, type IdentityOf, proposalFor } from '../reconfiguration.ts';
@@ -25,6 +26,8 @@ const SLOTS_UNDECIDED_AT_TICK_MAX = 64;
 const UNWRITTEN_BYTES_MAX = 4_194_304;
 /** With one batch per turn, readers that make the turns long would starve large writes. */
 const BACKLOG_BYTES_PER_MS = 16_384;
+/** With SHA instructions, hashing a shorter batch takes less time than setting up its GMAC. */
+const TAGGED_BYTES_MIN = 8_192;
 
 /** A batch whose buffer Paxos may still refer to. */
 interface Proposed {
@@ -42,6 +45,7 @@ export interface ProposerOptions {
   readonly identityOf: IdentityOf;
   /** How long a new leader lets a reconfig wait for followers. */
   readonly reconfigSyncMs: number;
+  readonly taggedBytesMin?: number | undefined;
   readonly groupCommit?: GroupCommit;
 }
 
@@ -102,12 +106,13 @@ export class Proposer {
 
   /** Returns the size of the batch, or 0 if there is none. */
   private proposeBatch(): number {
-    const { paxos, proposals, stats } = this.options;
+    const { paxos, proposals, stats, state, taggedBytesMin = TAGGED_BYTES_MIN } = this.options;
     const batch = proposals.take();
     if (batch === null) return 0;
     this.isOverdue = false;
     stats.noteProposal(batch);
-    const slot = paxos.propose(EntryKind.batch, batch.written());
+    const isTagged = batch.at >= taggedBytesMin && state.level >= Level.taggedBatches;
+    const slot = paxos.propose(isTagged ? EntryKind.taggedBatch : EntryKind.batch, batch.written());
     this.proposed.push({ slot, batch });
     return batch.at;
   }

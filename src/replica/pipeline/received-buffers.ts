@@ -10,7 +10,7 @@ export class ReceivedBuffers {
   hold(entries: readonly Unchained[], buffer: Writer): void {
     const last = entries.at(-1);
     // Only batches are known to leave no reference to their bodies.
-    if (last === undefined || entries.some(({ kind }) => kind !== EntryKind.batch)) return;
+    if (last === undefined || !entries.every(isBatch)) return;
     this.held.push({ slot: last.slot, buffer });
   }
 
@@ -27,4 +27,8 @@ export class ReceivedBuffers {
   forget(): void {
     this.held = [];
   }
+}
+
+function isBatch({ kind }: Unchained): boolean {
+  return kind === EntryKind.batch || kind === EntryKind.taggedBatch;
 }

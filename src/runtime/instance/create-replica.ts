@@ -84,6 +84,7 @@ export function createReplica(
       isHeld: member !== null,
       probeBase: io.messageNumberBase,
     }),
+    taggedBytesMin: sizes.taggedBytesMin,
     store,
     hasDiskSpace: () => storage.log.hasDiskSpace,
     peers: peering?.peers ?? NO_PEERS,

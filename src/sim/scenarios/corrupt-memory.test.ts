@@ -9,14 +9,15 @@ const paxosOf = (site: EnsembleWithSpares, id: number) => site.server(id).paxos!
 const coreOf = (site: EnsembleWithSpares, id: number) => Reflect.get(paxosOf(site, id), 'core');
 
 /** Changes a path in the server's memory, just after it has computed that checksum of the entry. */
-function corruptAfter(site: EnsembleWithSpares, id: number, checksum: string): void {
+function corruptAfter(site: EnsembleWithSpares, id: number, checksum: string, times = 1): void {
   const { options } = coreOf(site, id);
+  let left = times;
   const compute = options[checksum];
   options[checksum] = (...args: Uint8Array[]) => {
     const result = compute(...args);
     const body = args.at(-1)!;
     const at = Buffer.from(body).indexOf('/right');
-    if (at >= 0) body.set(Buffer.from('/wrong'), at);
+    if (at >= 0 && left-- > 0) body.set(Buffer.from('/wrong'), at);
     return result;
   };
 }
@@ -81,7 +82,8 @@ it.each([
     await site.create(first, '/later');
     site.run([leader], ALL);
     await site.wait(20);
-    await site.expectTree('data later', ...ALL);
+    // The old leader may have forwarded its intact copy of the request to the new one.
+    expect([...new Set(await site.names(...ALL))].join()).toMatch(/^data later( right)?$/);
     site.kill(second);
     await site.create(leader, '/repaired');
   },
@@ -103,7 +105,7 @@ it('a corrupt entry is not committed from the disk after all servers have crashe
 it('a follower with faulty memory does not stop a leader that waits for it', async () => {
   const { site, leader, first, second, client } = await setUp();
   site.kill(second);
-  corruptAfter(site, first, 'crc');
+  corruptAfter(site, first, 'crc', Number.POSITIVE_INFINITY);
   const created = client.create('/right');
   await site.wait(3);
   await site.logged(WARNING);

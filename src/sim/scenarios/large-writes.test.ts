@@ -10,8 +10,12 @@ const WRITERS = 4;
 
 afterEach(() => vi.restoreAllMocks());
 
-async function setUp(seed: number) {
-  const ensemble = new SimulatedEnsemble(seed, { retainBytes: 200_000, chunkBytes: 1_048_576 });
+async function setUp(seed: number, level = 6) {
+  const ensemble = new SimulatedEnsemble(seed, {
+    level,
+    retainBytes: 200_000,
+    chunkBytes: 1_048_576,
+  });
   const clients = Array.from({ length: WRITERS }, (_, i) => ensemble.client(`c${i}`));
   await ensemble.pass(3_000);
   await ensemble.until(Promise.all(clients.map((zk, i) => zk.create(`/n${i}`))));
@@ -49,11 +53,21 @@ it('three servers return the buffers of large writes, and never read a returned 
   expect(pooled.length).toBeGreaterThanOrEqual(2 * 20);
 });
 
-it('each of three servers hashes a value once', async () => {
-  const { ensemble, write } = await setUp(2);
-  const hashes = vi.spyOn(NodeChecksums.prototype, 'sha256Joined');
-  await ensemble.until(write(5));
-  await ensemble.pass(500);
-  const hashed = hashes.mock.calls.reduce((sum, [, body]) => sum + body.length, 0);
-  expect(hashed / (5 * WRITERS * VALUE_BYTES)).toBeCloseTo(3, 1);
-});
+it.each([
+  { level: 5, hash: 'sha256Joined', other: 'gmac' },
+  { level: 6, hash: 'gmac', other: 'sha256Joined' },
+] as const)(
+  'at level $level, each of three servers passes a value to $hash once',
+  async ({ level, hash, other }) => {
+    const { ensemble, write } = await setUp(2, level);
+    await ensemble.pass(6_000);
+    const spies = [hash, other].map((name) => vi.spyOn(NodeChecksums.prototype, name));
+    await ensemble.until(write(5));
+    await ensemble.pass(500);
+    const hashed = spies.map(({ mock }) =>
+      mock.calls.reduce((sum, args) => sum + args.at(-1)!.length, 0),
+    );
+    const passes = hashed.map((bytes) => bytes / (5 * WRITERS * VALUE_BYTES));
+    expect(passes).toEqual([expect.closeTo(3, 1), expect.closeTo(0, 1)]);
+  },
+);
