@@ -154,11 +154,12 @@ async function startWith(
 }
 
 async function openAuditLog(
-  { audit, logLevel }: ServerConfig,
+  config: ServerConfig,
   clock: NodeClock,
   logger: Logger,
 ): Promise<AuditLog | undefined> {
+  const { audit } = config;
   if (audit === null) return undefined;
   const file = audit.file === null ? null : await AuditFile.open(audit.file, clock, logger);
-  return createAuditLog(file, logLevel, { clock, logger, process: PROCESS });
+  return createAuditLog(file, config, { clock, logger, process: PROCESS });
 }

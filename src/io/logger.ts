@@ -10,6 +10,8 @@ export interface Logger {
   info(fields: LogFields, message: string): void;
   warn(fields: LogFields, message: string): void;
   error(fields: LogFields, message: string): void;
+  /** The length of the lines that wait for a slow reader, if the logger buffers them. */
+  readonly waitingCharacters?: number;
 }
 
 /** Discards all lines, for embedding and tests. */

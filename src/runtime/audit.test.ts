@@ -5,7 +5,7 @@ import { connect } from '../entry/client.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { GuardAction } from '../protocol/exact.ts';
 import { encodeMultiRequest, type MultiOp } from '../protocol/multi.ts';
-import { AuditLog, type AuditRecord } from '../server/audit/audit-log.ts';
+import { recordingAudit } from '../server/audit/audit.test-helper.ts';
 import { createBody, request, setBody } from '../server/server.test-helper.ts';
 import { TestServer } from '../server/test-server.test-helper.ts';
 import { raise, treeOf } from '../subtree/subtree.test-helper.ts';
@@ -93,11 +93,7 @@ it('uses the server log without a file', async () => {
 });
 
 it.each(['success', 'unknown', 'failure'])('records a write whose client is gone: %s', (result) => {
-  const records: AuditRecord[] = [];
-  const audit = new AuditLog(
-    { write: (record) => records.push(record), flush: async () => {} },
-    '',
-  );
+  const { records, audit } = recordingAudit();
   const server = new TestServer({}, { audit });
   const peer = server.client();
   server.log.automatic = false;

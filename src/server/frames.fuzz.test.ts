@@ -10,7 +10,7 @@ import { KeeperPath } from '../protocol/keeper.ts';
 import type { MultiOp } from '../protocol/multi.ts';
 import { type SaslConfig, SaslService } from '../security/sasl/service.ts';
 import { ANY_STAT } from '../state/testing/commands.ts';
-import { AuditLog } from './audit/audit-log.ts';
+import { recordingAudit } from './audit/audit.test-helper.ts';
 import {
   encoded,
   type Framing,
@@ -214,7 +214,7 @@ function mutate(dice: Dice, frame: Uint8Array): Uint8Array {
 
 /** The audit log and SASL decode requests too. */
 function securedServer(): TestServer {
-  const audit = new AuditLog({ write: () => {}, flush: async () => {} }, 'quoll');
+  const { audit } = recordingAudit();
   const server = withKeeperWrites(new TestServer({}, { audit }));
   const files = { jaas: 'Server { M required user_bob="pw"; };' };
   const { config } = load({ definitions: ['java.security.auth.login.config=jaas'], files });

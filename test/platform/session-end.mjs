@@ -2,9 +2,11 @@
 // are refused. It must end their sessions, and replay that, within the limit.
 // Usage: node test/platform/session-end.mjs [CASE...]
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { createReadStream, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { createInterface } from 'node:readline';
+import { Ensemble } from '../lib/ensemble.mjs';
 import { emulatedLimit, statusMib } from '../lib/memory-limit.mjs';
 import { fourLetterWord, freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import { chosenByArguments, test } from '../lib/testing.mjs';
@@ -17,11 +19,14 @@ const EXCEEDING_RELEASE = 'released-5398134a';
 const WAIT_MS = 120_000;
 const POLL_MS = 10;
 const MULTI_BYTES = 200_000;
+const NO_NODE = -101;
 const RECURSIVE = 1;
 const PARENT = '/payments-production-service-instances';
 const SETTINGS = { '4lw.commands.whitelist': 'srvr,csnp', maxSessionTimeout: 4 * WAIT_MS };
+const AUDITED = 'queued audit records are written';
+const auditTo = (path) => ({ 'audit.enable': true, 'quoll.auditLogFile': path });
 
-/** One standalone server, through all its starts. */
+/** One server, through all its starts. */
 class Site {
   directory = mkdtempSync(`${tmpdir()}/quoll-session-end-`);
   auditPath = `${this.directory}/audit.log`;
@@ -57,13 +62,14 @@ class Site {
     return this.clients.at(-1);
   }
 
-  /** The sessions take turns. Returns the number of ephemerals. */
-  async leak(sessions, parent = PARENT, name = 'i-') {
+  /** The sessions take turns. `nameOf` gives each name's prefix. Returns the number of ephemerals. */
+  async leak(sessions, parent = PARENT, nameOf = () => 'i-') {
     await sessions[0].write({ kind: 'create', path: parent, data: '', flags: 0 });
     const flags = Flag.ephemeral | Flag.sequential;
-    const part = { kind: 'create', path: `${parent}/${name}`, data: '', flags };
-    const parts = Array(Math.ceil(MULTI_BYTES / (part.path.length + 60))).fill(part);
+    const part = () => ({ kind: 'create', path: `${parent}/${nameOf()}`, data: '', flags });
+    const length = Math.ceil(MULTI_BYTES / (part().path.length + 60));
     for (let multis = 0; ; multis++) {
+      const parts = Array.from({ length }, part);
       const { err, body } = await sessions[multis % sessions.length].write({
         kind: 'multi',
         parts,
@@ -75,6 +81,18 @@ class Site {
     }
   }
 
+  /** Waits for the audit log, stops the server, and counts the recorded deletions. */
+  async auditedDeletions() {
+    const isWritten = () => this.log.includes(AUDITED);
+    await eventually('the audit records are written', isWritten, WAIT_MS);
+    await this.expectEmptyWithinLimit('close and audit');
+    await this.server.stop(WAIT_MS);
+    let records = 0;
+    for await (const line of createInterface(createReadStream(this.auditPath)))
+      if (line.includes('ephemeralZNodeDeletion')) records++;
+    return records;
+  }
+
   async expectEmptyWithinLimit(step) {
     const isEmpty = async () => /^Node count: \d$/m.test(await fourLetterWord(this.port, 'srvr'));
     await eventually('the ephemerals are deleted', isEmpty, WAIT_MS, POLL_MS);
@@ -83,10 +101,10 @@ class Site {
   }
 }
 
-async function closeAndReplay(site, parent, name) {
+async function closeAndReplay(site, parent, nameOf) {
   await site.start();
   const zk = await site.open();
-  await site.leak([zk], parent, name);
+  await site.leak([zk], parent, nameOf);
   await zk.closeSession();
   await site.expectEmptyWithinLimit('close');
   await site.kill();
@@ -97,10 +115,10 @@ async function closeAndReplay(site, parent, name) {
 const cases = {
   close: (site) => closeAndReplay(site),
   'long-parent': (site) => closeAndReplay(site, `/${'p'.repeat(200)}`),
-  'long-names': (site) => closeAndReplay(site, PARENT, 'n'.repeat(1_000)),
+  'long-names': (site) => closeAndReplay(site, PARENT, () => 'n'.repeat(1_000)),
 
   async observed(site) {
-    await site.start({ 'audit.enable': true, 'quoll.auditLogFile': site.auditPath });
+    await site.start(auditTo(site.auditPath));
     const zk = await site.open();
     const count = await site.leak([zk]);
     const [reading, stalled, other] = [await site.open(), await site.open(), await site.open()];
@@ -110,18 +128,56 @@ const cases = {
     let events = 0;
     reading.onEvent = () => events++;
     await zk.closeSession();
-    // The next write waits for the audit records.
     const closedMs = performance.now();
     await other.closeSession();
     site.t.diagnostic(`the next write waited ${Math.round(performance.now() - closedMs)} ms`);
+    assert.ok(!site.log.includes(AUDITED), 'the write does not wait for the audit log');
     await eventually('the events end', () => events === count || reading.isClosed, WAIT_MS);
     site.t.diagnostic(`${events} events`);
-    await site.expectEmptyWithinLimit('close');
-    await site.server.stop(WAIT_MS);
-    let records = 0;
-    for await (const line of createInterface(createReadStream(site.auditPath)))
-      if (line.includes('ephemeralZNodeDeletion')) records++;
-    assert.equal(records, count);
+    assert.equal(await site.auditedDeletions(), count);
+  },
+
+  /** The names alone fill most of the tree, so the memory has no room for a copy of all. */
+  async 'audited-random-names'(site) {
+    await site.start(auditTo(site.auditPath));
+    const zk = await site.open();
+    const count = await site.leak([zk], PARENT, () => randomBytes(100).toString('hex'));
+    await zk.closeSession();
+    const records = await site.auditedDeletions();
+    site.t.diagnostic(`${records} records`);
+    assert.match(site.log, new RegExp(`"lost":${count - records},`));
+  },
+
+  /** Each server has a client that keeps writing, with a session timeout of ten seconds. */
+  async 'audited-ensemble'(site) {
+    const ensemble = await Ensemble.create('session-end', {
+      size: 3,
+      directory: site.directory,
+      settings: SETTINGS,
+      settingsOf: ({ id }) => auditTo(id === 1 ? site.auditPath : `${site.auditPath}.${id}`),
+      wrapperOf: () => emulatedLimit(LIMIT_MIB).wrapper,
+    });
+    site.kill = () => ensemble.killAll();
+    await ensemble.startAll();
+    await ensemble.leader();
+    Object.assign(site, { port: ensemble.port(1), server: ensemble.member(1).process });
+    const zk = await site.open();
+    const count = await site.leak([zk]);
+    const writers = await Promise.all(
+      ensemble.ids.map((id) => Connection.open(ensemble.port(id), null, 0, 10_000)),
+    );
+    const keepWriting = async (writer) => {
+      let longestMs = 0;
+      while (!site.log.includes(AUDITED)) {
+        const sentMs = performance.now();
+        const { err } = await writer.write({ kind: 'delete', path: '/absent', version: -1 });
+        assert.equal(err, NO_NODE);
+        longestMs = Math.max(longestMs, performance.now() - sentMs);
+      }
+      site.t.diagnostic(`the slowest write took ${Math.round(longestMs)} ms`);
+    };
+    await Promise.all([zk.closeSession(), ...writers.map(keepWriting)]);
+    assert.equal(await site.auditedDeletions(), count);
   },
 
   async 'during-snapshot'(site) {

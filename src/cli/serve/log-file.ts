@@ -17,7 +17,7 @@ export class LogFile {
   private readonly onLost: (count: number) => void;
   private lost = 0;
   private lines: string[] = [];
-  private waitingBytes = 0;
+  waitingBytes = 0;
   private isWriting = false;
   private onIdle: () => void = () => {};
 

@@ -36,6 +36,7 @@ interface Line {
 
 interface Sink {
   write(line: Line): void;
+  waitingCharacters?(): number;
   close(): Promise<void>;
   flush(): void;
 }
@@ -62,6 +63,10 @@ class DeferredLogger implements ProcessLogger {
   constructor(options: LoggingOptions) {
     this.threshold = LEVELS.indexOf(options.level);
     this.options = options;
+  }
+
+  get waitingCharacters(): number {
+    return this.sink?.waitingCharacters?.() ?? 0;
   }
 
   debug(fields: LogFields, message: string): void {
@@ -155,6 +160,7 @@ async function openSink(options: LoggingOptions): Promise<Sink> {
   return {
     write: ({ level, timeMs, fields, message }) =>
       logger[level]({ time: timeMs, ...printableFields(fields) }, message),
+    waitingCharacters: () => file.waitingBytes,
     close: () => file.close(),
     flush: () => file.flush(),
   };

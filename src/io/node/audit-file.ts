@@ -42,6 +42,10 @@ export class AuditFile implements LineSink {
     this.reports = new LogRateLimiter(clock, REPORT_EVERY_MS);
   }
 
+  get waitingCharacters(): number {
+    return this.characters;
+  }
+
   write(line: string): void {
     if (this.characters > BUFFERED_CHARACTERS_MAX) {
       this.reportLoss(1, 'the disk is too slow');

@@ -73,7 +73,8 @@ export const MONITORING: Entries = {
     title: 'records of the audit log are lost',
     steps: ['Fix the cause in the field `reason`. Auditing resumes by itself.'],
     clients: UNAFFECTED,
-    causes: "The audit log's disk is full or slow, or the audit log's directory is gone.",
+    causes:
+      "The audit log's disk is full or slow, its directory is gone, or a session with very many ephemerals has ended.",
     logs: ['cannot write the audit log'],
     see: ['docs/operating/audit.md'],
   } satisfies OwnEntry,

@@ -16,12 +16,8 @@ import type { ObserverRelay } from './relay.ts';
 
 /** Sees the outcome of every command. */
 export interface OutcomeAudit {
-  /** The outcome is valid during the call, and for as long as `isBehind` is true. */
+  /** The outcome is valid during the call. */
   applied(outcome: ApplyOutcome): void;
-  /** Some ephemerals of an ended session have not been recorded yet. */
-  readonly isBehind: boolean;
-  /** Records one turn's share of them. */
-  resume(): void;
 }
 
 export interface OutcomeDispatcherOptions {
@@ -50,8 +46,6 @@ export interface OutcomeDispatcherOptions {
 export class OutcomeDispatcher {
   private readonly options: OutcomeDispatcherOptions;
   private readonly header = new CommandHeader();
-  /** The outcome has been delivered to everything but the audit log. */
-  private isAuditing = false;
 
   constructor(options: OutcomeDispatcherOptions) {
     this.options = options;
@@ -82,8 +76,8 @@ export class OutcomeDispatcher {
 
   /**
    * Sends watch events before the reply, so that a client never reads a change before its event.
-   * `appliedMs` is the approximate time at which the command was applied. False if the watches or
-   * the audit log need further turns, in each of which the caller must call `resume`.
+   * `appliedMs` is the approximate time at which the command was applied. False if matching the
+   * watches takes further turns, in each of which the caller must call `resume`.
    */
   deliver(outcome: ApplyOutcome, appliedMs: number): boolean {
     const { stats, digestPoints, watches, leadership, state } = this.options;
@@ -93,22 +87,17 @@ export class OutcomeDispatcher {
     digestPoints.note(outcome.zxid, state.tree);
     if (!watches.match(outcome.changes, outcome.zxid)) return false;
     this.deliverMatched(outcome, appliedMs);
-    return !outcome.closedSession || this.finishSessionEnd(outcome);
+    // The ephemerals are freed before further requests run, which a full tree would refuse.
+    if (outcome.closedSession) outcome.changes.releaseEphemerals();
+    return true;
   }
 
   /** True once the outcome is delivered. */
   resume(outcome: ApplyOutcome, appliedMs: number): boolean {
-    if (this.isAuditing) this.options.audit?.resume();
-    else if (this.options.watches.resume()) this.deliverMatched(outcome, appliedMs);
-    else return false;
-    return !outcome.closedSession || this.finishSessionEnd(outcome);
-  }
-
-  /** Frees the ephemerals before further requests run, which a full tree would refuse. */
-  private finishSessionEnd({ changes }: ApplyOutcome): boolean {
-    this.isAuditing = this.options.audit?.isBehind === true;
-    if (!this.isAuditing) changes.releaseEphemerals();
-    return !this.isAuditing;
+    if (!this.options.watches.resume()) return false;
+    this.deliverMatched(outcome, appliedMs);
+    if (outcome.closedSession) outcome.changes.releaseEphemerals();
+    return true;
   }
 
   private deliverMatched(outcome: ApplyOutcome, appliedMs: number): void {

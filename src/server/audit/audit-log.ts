@@ -5,14 +5,9 @@ import { ANY_SASL_USER, type Identities, URI_SCHEME } from '../../state/identiti
 import { type ApplyOutcome, ApplyVerdict } from '../../state/outcome.ts';
 import { visibleUser } from '../auth.ts';
 import { sessionText } from '../session-text.ts';
+import { type AuditOptions, EphemeralRecorder } from './ephemeral-recorder.ts';
 import { type AuditedRequest, describeOutcome, describeRequest } from './operations.ts';
-
-export type AuditRecord = Readonly<Record<string, string | number | undefined>>;
-
-export interface AuditSink {
-  write(record: AuditRecord): void;
-  flush(): Promise<void>;
-}
+import { type AuditRecord, type AuditSink, truncate } from './sink.ts';
 
 /** What the audit log reads of a connection. */
 interface Client {
@@ -34,16 +29,6 @@ export interface AuthenticationFailure {
   readonly reason: string;
 }
 
-/** Longer fields are truncated, so that a few large requests cannot fill the sink's buffer. */
-const FIELD_CHARACTERS_MAX = 4_096;
-/**
- * A sink writes only between turns, and drops what its buffer cannot hold. So the ephemerals of an
- * ended session are recorded in portions, each half of what Node.js appends to a file in one turn.
- */
-const CHARACTERS_PER_TURN = 262_144;
-/** An ephemeral's record without its path. */
-const RECORD_CHARACTERS = 160;
-
 /**
  * Records the writes of this server's clients. Outcomes come from the replica and not from the
  * connection, so a client cannot hide a write by disconnecting before it is applied.
@@ -53,13 +38,12 @@ export class AuditLog {
   private readonly serverUser: string;
   private readonly inFlight = new Map<string, { actor: AuditRecord; request: AuditedRequest }>();
   private isRunning = false;
-  /** The end of a session, and how many of its ephemerals have been recorded. */
-  private ended: ApplyOutcome | null = null;
-  private recorded = 0;
+  private readonly ephemerals: EphemeralRecorder;
 
-  constructor(sink: AuditSink, serverUser: string) {
-    this.sink = sink;
-    this.serverUser = serverUser;
+  constructor(options: AuditOptions) {
+    this.sink = options.sink;
+    this.serverUser = options.serverUser;
+    this.ephemerals = new EphemeralRecorder(options);
   }
 
   start(): void {
@@ -67,8 +51,9 @@ export class AuditLog {
     this.write({ user: this.serverUser, operation: 'serverStart', result: 'success' });
   }
 
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     this.abandonWrites();
+    await this.ephemerals.stop();
     if (this.isRunning)
       this.write({ user: this.serverUser, operation: 'serverStop', result: 'invoked' });
     this.isRunning = false;
@@ -101,11 +86,7 @@ export class AuditLog {
 
   /** Takes the outcome of every command that the replica applies. */
   applied(outcome: ApplyOutcome): void {
-    if (outcome.closedSession) {
-      this.ended = outcome;
-      this.recorded = 0;
-      this.resume();
-    }
+    if (outcome.closedSession) this.ephemerals.record(outcome);
     if (outcome.kind !== CommandKind.write && outcome.kind !== CommandKind.reject) return;
     const { sessionHigh: high, sessionLow: low, generation, sequence, verdict } = outcome;
     const key = keyOf({ high, low, generation, sequence });
@@ -120,41 +101,14 @@ export class AuditLog {
     } else for (const operation of done) this.write({ ...actor, ...operation, result: 'success' });
   }
 
-  get isBehind(): boolean {
-    return this.ended !== null;
-  }
-
-  resume(): void {
-    this.recordEphemerals(CHARACTERS_PER_TURN);
-  }
-
   /** The replica has stopped. The other servers may still apply its writes. */
   abandonWrites(): void {
-    this.recordEphemerals(Number.POSITIVE_INFINITY);
     for (const { actor, request } of this.inFlight.values()) {
       for (const operation of request.parts ?? [request.whole]) {
         this.write({ ...actor, ...operation, result: 'unknown' });
       }
     }
     this.inFlight.clear();
-  }
-
-  private recordEphemerals(charactersMax: number): void {
-    if (this.ended === null) return;
-    const { changes, sessionHigh: high, sessionLow: low } = this.ended;
-    const session = sessionText({ high, low });
-    for (let characters = 0; this.recorded < changes.count && characters < charactersMax; ) {
-      const znode = changes.path(this.recorded++);
-      characters += RECORD_CHARACTERS + znode.length;
-      this.write({
-        session,
-        user: this.serverUser,
-        operation: 'ephemeralZNodeDeletionOnSessionCloseOrExpire',
-        znode,
-        result: 'success',
-      });
-    }
-    if (this.recorded >= changes.count) this.ended = null;
   }
 
   private write(record: AuditRecord): void {
@@ -164,10 +118,6 @@ export class AuditLog {
     }
     this.sink.write(fields);
   }
-}
-
-function truncate(text: string): string {
-  return text.length > FIELD_CHARACTERS_MAX ? `${text.slice(0, FIELD_CHARACTERS_MAX)}...` : text;
 }
 
 /** A client chooses its digest names freely, so they come last, where truncation removes them. */

@@ -5,7 +5,7 @@ import { Reader } from '../../base/reader.ts';
 import { CreateMode, Err, Event, Op, Perm } from '../../protocol/constants.ts';
 import { KeeperPath, ListFilter } from '../../protocol/keeper.ts';
 import { parseServerLine } from '../../protocol/server-line.ts';
-import { AuditLog } from '../audit/audit-log.ts';
+import { recordingAudit } from '../audit/audit.test-helper.ts';
 import { rawFrames, request } from '../server.test-helper.ts';
 import { concat, TestServer } from '../test-server.test-helper.ts';
 import {
@@ -275,10 +275,9 @@ describe('writes', () => {
 });
 
 describe('the audit log', () => {
-  function audited(limits = {}) {
-    const records = [];
-    const audit = new AuditLog({ write: (one) => records.push(one), flush: async () => {} }, 'q');
-    return { records, ...start(limits, { audit }) };
+  function audited() {
+    const { records, audit } = recordingAudit();
+    return { records, ...start({}, { audit }) };
   }
 
   it('has what the writes changed, and no write that changed nothing', () => {
@@ -308,28 +307,6 @@ describe('the audit log', () => {
     zk.create(`${parent}/e`, { flags: CreateMode.ephemeral });
     zk.call(Op.closeSession, null);
     expect(records.at(-1)).toMatchObject({ znode: `${parent}/e` });
-  });
-
-  it('gets many ephemerals over several turns, and all of them before the next write', () => {
-    const { records, server, zk } = audited({ frameBytesMax: 1_000_000 });
-    const other = new Session(server);
-    const paths = Array.from({ length: 4_000 }, (_, i) => `/e${i}`);
-    const flags = CreateMode.ephemeral;
-    zk.call(
-      Op.multi,
-      paths.map((path) => ({ type: Op.create, request: createRequest(path, { flags }) })),
-    );
-    records.length = 0;
-    const counts = new Set<number>();
-    const { afterTurn } = server.clock;
-    server.clock.afterTurn = (task) => {
-      counts.add(records.length);
-      afterTurn.call(server.clock, task);
-    };
-    zk.peer.send(encoded(Op.closeSession, null));
-    other.create('/next');
-    expect(records.map(({ znode }) => znode)).toEqual([...paths, '/next']);
-    expect([...counts].filter((count) => count > 0 && count < paths.length)).toHaveLength(2);
   });
 });
 
