@@ -33,7 +33,8 @@ const smallSet = (i, { znodes, valueBytes }) =>
 
 /** Each load repeats `distinct` writes, which leave the tree as large as it was. */
 const LOADS = {
-  large: { distinct: 16, inFlight: 1, writeOf: (i) => set(pathOf(i), LARGE_BYTES) },
+  // With under 4 MiB of distinct values, a replay would compute the tree digest only once.
+  large: { distinct: 48, inFlight: 1, writeOf: (i) => set(pathOf(i), LARGE_BYTES) },
   sets: { distinct: 200_000, inFlight: 256, writeOf: smallSet },
   multis: {
     distinct: 2_000,
@@ -96,6 +97,9 @@ async function writeOneInterval(server, tree, { distinct, inFlight, writeOf }) {
     connection.send(writeType(first), bodies[sent++ % distinct], send);
   };
   for (let i = 0; i < inFlight; i++) send();
+  // The first snapshot may have begun before this load. The log that grew meanwhile would shorten
+  // the measured interval without counting as payload.
+  await nextSnapshot(server);
   await nextSnapshot(server);
   const before = { sent, written: bytesPassedToWrite(server.pid) - connection.socket.bytesRead };
   await nextSnapshot(server);
