@@ -176,16 +176,18 @@ test('a scan of any bytes terminates, and yields only what was written', async (
     await writeAll(file, [bytes], 0);
     const to = choose(3) === 0 ? bytes.length + choose(600) : bytes.length;
     const previous = { slot: 0, hash: GENESIS_HASH };
-    const scan = new SegmentScan({
-      file,
-      checksums,
-      clusterId: CLUSTER,
-      from: 512,
-      to: Math.max(512, to),
-      previous,
-    });
-    const found = [];
-    for (let next = await scan.next(); next !== null; next = await scan.next()) found.push(...next);
+    const read = async (extra) => {
+      const range = { from: 512, to: Math.max(512, to), previous };
+      const scan = new SegmentScan({ file, checksums, clusterId: CLUSTER, ...range, ...extra });
+      const found = [];
+      for (let next = await scan.next(); next !== null; next = await scan.next())
+        found.push(...next);
+      return { scan, found };
+    };
+    const { scan, found } = await read({});
+    const ahead = await read({ readsAhead: true, blockBytes: 1 + choose(2_000) });
+    expect([ahead.scan.end, ahead.scan.offset]).toEqual([scan.end, scan.offset]);
+    expect(ahead.found.map(({ hash }) => hash)).toEqual(found.map(({ hash }) => hash));
     expect(scan.end).not.toBeNull();
     for (const { slot, hash } of found) expect(hash).toEqual(entries[slot - 1]?.hash);
     if (i === 0) expect(found).toHaveLength(6);

@@ -234,13 +234,14 @@ export class LogRecovery {
     const { disk, checksums, clusterId } = this.options.place;
     segment.firstSlot = 0;
     const file = await disk.open(segment.path, 'read');
+    const options = { file, checksums, clusterId, to: segment.bytes, readsAhead: true };
+    let scan = new SegmentScan({ ...options, from: SEGMENT_HEADER_BYTES, previous });
     try {
-      const options = { file, checksums, clusterId, to: segment.bytes };
-      let scan = new SegmentScan({ ...options, from: SEGMENT_HEADER_BYTES, previous });
       yield* this.take(segment, scan);
       for (;;) {
         const from = await this.resumePlace(file, segment, scan);
         if (from < 0) return scan;
+        await scan.settled();
         forgetRecords(segment, SEGMENT_HEADER_BYTES);
         scan = new SegmentScan({ ...options, from, previous: null });
         yield* this.take(segment, scan);
@@ -248,6 +249,7 @@ export class LogRecovery {
         this.lastWriteOffset = Math.max(this.lastWriteOffset, from);
       }
     } finally {
+      await scan.settled();
       await file.close();
     }
   }

@@ -51,6 +51,14 @@ export interface ScanOptions {
   readonly previous: Anchor | null;
   /** The size of a read, unless a record is longer. */
   readonly blockBytes?: number;
+  /** Reads the next block while this one is verified. Await `settled` before closing the file. */
+  readonly readsAhead?: boolean;
+}
+
+interface Window {
+  readonly block: Uint8Array<ArrayBuffer>;
+  readonly blockAt: number;
+  readonly filled: number;
 }
 
 /** Reads a segment's records in order, and classifies what follows the last valid one. */
@@ -63,6 +71,8 @@ export class SegmentScan {
   private view = viewOf(this.block);
   private blockAt = 0;
   private filled = 0;
+  /** The window that begins at the first record that this one lacks. */
+  private ahead: Promise<Window> | null = null;
   private previous: Anchor | null;
   /** The highest decided slot in the records read so far. */
   decidedSlot = 0;
@@ -96,24 +106,41 @@ export class SegmentScan {
     return null;
   }
 
+  /** Resolves when no read is in flight. */
+  async settled(): Promise<void> {
+    await this.ahead?.catch(() => {});
+  }
+
   /** Decodes the records in the window. Returns the size of the next one, or 0 if none is valid. */
   private take(entries: ScannedEntry[]): number {
     for (;;) {
       const at = headerOffset(this.offset);
-      if (at + RECORD_HEADER_BYTES > this.options.to) return 0;
-      const inBlock = at - this.blockAt;
-      if (inBlock + RECORD_HEADER_BYTES > this.filled) return RECORD_HEADER_BYTES;
-      if (!this.header.decode(this.options.checksums, this.view, this.block, inBlock)) return 0;
-      const bytes = RECORD_HEADER_BYTES + this.header.bodyLength;
-      if (at + bytes > this.options.to) return 0;
-      if (inBlock + bytes > this.filled) return bytes;
-      const entry = this.entryAt(at, inBlock);
+      const bytes = this.measure(at);
+      if (bytes === 0 || !this.holds(at, bytes)) return bytes;
+      const entry = this.entryAt(at, at - this.blockAt);
       if (entry === null) return 0;
       entries.push(entry);
       this.decidedSlot = Math.max(this.decidedSlot, this.header.decidedSlot);
       this.previous = entry;
       this.offset = entry.end;
     }
+  }
+
+  /**
+   * Decodes the header at `at`, and returns the size of its record, or 0 if it is not valid. If the
+   * window lacks the header, the result is the size of a header.
+   */
+  private measure(at: number): number {
+    const { checksums, to } = this.options;
+    if (at + RECORD_HEADER_BYTES > to) return 0;
+    if (!this.holds(at, RECORD_HEADER_BYTES)) return RECORD_HEADER_BYTES;
+    if (!this.header.decode(checksums, this.view, this.block, at - this.blockAt)) return 0;
+    const bytes = RECORD_HEADER_BYTES + this.header.bodyLength;
+    return at + bytes > to ? 0 : bytes;
+  }
+
+  private holds(at: number, bytes: number): boolean {
+    return at + bytes <= this.blockAt + this.filled;
   }
 
   private entryAt(offset: number, at: number): ScannedEntry | null {
@@ -160,19 +187,36 @@ export class SegmentScan {
 
   /** Moves the window so that it begins at the next header and holds `wanted` bytes or more. */
   private async fill(wanted: number): Promise<void> {
-    const at = headerOffset(this.offset);
+    const window = await (this.ahead ?? this.read(headerOffset(this.offset), wanted));
+    this.block = window.block;
+    this.view = viewOf(window.block);
+    this.blockAt = window.blockAt;
+    this.filled = window.filled;
+    if (this.options.readsAhead !== true) return;
+    this.ahead = this.readNext();
+    // A failed read is thrown only if the scan gets that far.
+    void this.settled();
+  }
+
+  /** Follows the headers as `take` will. Null if the records end in this window. */
+  private readNext(): Promise<Window> | null {
+    for (let at = this.blockAt; ; ) {
+      const bytes = this.measure(at);
+      if (bytes === 0) return null;
+      if (!this.holds(at, bytes)) return this.read(at, bytes);
+      at = headerOffset(at + bytes);
+    }
+  }
+
+  private async read(at: number, wanted: number): Promise<Window> {
     const left = this.options.to - at;
     // Allocate a new block, because returned bodies are views of the previous one.
     const block = new Uint8Array(Math.min(Math.max(wanted, this.blockBytes), left));
     const kept = Math.max(0, this.blockAt + this.filled - at);
     if (kept > 0) block.set(this.block.subarray(at - this.blockAt, this.filled));
     const read = await readAround(this.options.file, block.subarray(kept), at + kept);
-    this.block = block;
-    this.view = viewOf(block);
-    this.blockAt = at;
-    this.filled = kept + read;
     // If the file has shrunk, treat the missing bytes as zeros.
-    this.filled = Math.max(this.filled, Math.min(wanted, block.length));
+    return { block, blockAt: at, filled: Math.max(kept + read, Math.min(wanted, block.length)) };
   }
 
   private async judge(offset: number): Promise<void> {
