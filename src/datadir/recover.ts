@@ -14,6 +14,7 @@ import type { ReplicaHooks } from '../replica/hooks.ts';
 import { replay } from '../replica/replay.ts';
 import { type SnapshotBase, snapshotBaseOf } from '../replica/restart-cost.ts';
 import { State } from '../state/state.ts';
+import { BlockPool } from '../storage/block-pool.ts';
 import { GENESIS_HASH } from '../storage/record.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { SavedHistory } from './history-file.ts';
@@ -140,7 +141,8 @@ async function replayDecided(
   let replayedCommands = 0;
   const ballots: BallotRange[] = [];
   const openings: Anchor[] = [];
-  for await (const entries of storage.entries(hasPeers)) {
+  const pool = new BlockPool();
+  for await (const entries of storage.entries(hasPeers, pool)) {
     options.stopped?.throwIfAborted();
     const decidedSlot = decides ? Number.POSITIVE_INFINITY : storage.decidedSlot;
     waiting = waiting.length === 0 ? entries : [...waiting, ...entries];
@@ -155,8 +157,9 @@ async function replayDecided(
       const { slot, kind, hash } = entry;
       extendRanges(ballots, entry, slot);
       if (kind === EntryKind.opening) openings.push({ slot, hash: hash.slice() });
-      options.hooks?.onDecided(entry);
+      options.hooks?.onDecided({ ...entry, body: entry.body.slice() });
     }
+    pool.releasedSlot = last.slot;
     options.hooks?.onApplied(last.slot, state.digestHigh, state.digestLow);
   }
   // The bodies are views of large blocks that were read: those must not stay for a few entries.

@@ -1,5 +1,6 @@
 import type { Anchor } from '../base/anchor.ts';
 import { endAdoption, readStaged } from './adoption.ts';
+import type { BlockPool } from './block-pool.ts';
 import { StorageError } from './errors.ts';
 import { appendAll, LogWriter } from './log.ts';
 import { createFreshSegments, eraseBehind, removeSegment, renewLastWrite } from './log-cutting.ts';
@@ -21,6 +22,7 @@ export interface OpeningParts extends StorageParts {
   readonly place: LogPlace;
   /** See `RecoveryOptions`. */
   readonly historyEndSlot: number;
+  readonly pool: BlockPool | undefined;
   readonly onAllocation: () => void;
   /** The log allocates segments from now on, although recovery has not ended. */
   readonly onOpened: (log: LogWriter) => void;
@@ -77,6 +79,7 @@ export class LogOpener {
         repair: options.repair ?? false,
         segmentBytesFirst: options.segmentBytesFirst ?? SEGMENT_BYTES_FIRST,
         historyEndSlot: this.parts.historyEndSlot,
+        pool: this.parts.pool,
         logStart,
         isCorrupt,
         reserveLog: () => reserveLog(superblock),

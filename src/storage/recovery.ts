@@ -2,6 +2,7 @@ import type { Anchor } from '../base/anchor.ts';
 import { equalBytes } from '../base/bytes.ts';
 import type { DiskFile } from '../io/disk.ts';
 import { compareWithBackup } from './advice.ts';
+import type { BlockPool } from './block-pool.ts';
 import { firstNeeded, placeBehindCovered } from './covered.ts';
 import { StorageError } from './errors.ts';
 import { hex16, type StoragePaths } from './files.ts';
@@ -43,6 +44,7 @@ export interface RecoveryOptions {
   readonly beforeLoss: (logStart: LogStart, isLogAbsent: boolean) => Promise<void>;
   /** Truncates the log after the entry at `slot`, by erasing the given range. */
   readonly erase: (segment: Segment, from: number, to: number, slot: number) => Promise<void>;
+  readonly pool: BlockPool | undefined;
   readonly report: RecoveryReport;
 }
 
@@ -234,7 +236,8 @@ export class LogRecovery {
     const { disk, checksums, clusterId } = this.options.place;
     segment.firstSlot = 0;
     const file = await disk.open(segment.path, 'read');
-    const options = { file, checksums, clusterId, to: segment.bytes, readsAhead: true };
+    const { pool } = this.options;
+    const options = { file, checksums, clusterId, pool, to: segment.bytes, readsAhead: true };
     let scan = new SegmentScan({ ...options, from: SEGMENT_HEADER_BYTES, previous });
     try {
       yield* this.take(segment, scan);

@@ -3,6 +3,7 @@ import { equalBytes, viewOf } from '../base/bytes.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { DiskFile } from '../io/disk.ts';
 import { readAround } from './bad-sectors.ts';
+import type { BlockPool } from './block-pool.ts';
 import { blocksOf, findHeader } from './find-header.ts';
 import {
   clusterIdAt,
@@ -53,6 +54,8 @@ export interface ScanOptions {
   readonly blockBytes?: number;
   /** Reads the next block while this one is verified. Await `settled` before closing the file. */
   readonly readsAhead?: boolean;
+  /** Without it, the returned bodies stay valid. */
+  readonly pool?: BlockPool | undefined;
 }
 
 interface Window {
@@ -188,6 +191,7 @@ export class SegmentScan {
   /** Moves the window so that it begins at the next header and holds `wanted` bytes or more. */
   private async fill(wanted: number): Promise<void> {
     const window = await (this.ahead ?? this.read(headerOffset(this.offset), wanted));
+    this.options.pool?.giveBack(this.block, this.previous?.slot ?? 0);
     this.block = window.block;
     this.view = viewOf(window.block);
     this.blockAt = window.blockAt;
@@ -210,12 +214,14 @@ export class SegmentScan {
 
   private async read(at: number, wanted: number): Promise<Window> {
     const left = this.options.to - at;
-    // Allocate a new block, because returned bodies are views of the previous one.
-    const block = new Uint8Array(Math.min(Math.max(wanted, this.blockBytes), left));
+    const length = Math.min(Math.max(wanted, this.blockBytes), left);
+    // Use another block, because returned bodies are views of the previous one.
+    const block = this.options.pool?.take(length) ?? new Uint8Array(length);
     const kept = Math.max(0, this.blockAt + this.filled - at);
     if (kept > 0) block.set(this.block.subarray(at - this.blockAt, this.filled));
     const read = await readAround(this.options.file, block.subarray(kept), at + kept);
     // If the file has shrunk, treat the missing bytes as zeros.
+    block.fill(0, kept + read);
     return { block, blockAt: at, filled: Math.max(kept + read, Math.min(wanted, block.length)) };
   }
 

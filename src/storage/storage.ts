@@ -3,6 +3,7 @@ import { DecodeError } from '../base/reader.ts';
 import { type DirectoryLock, type Disk, type DiskSpace, isDiskError } from '../io/disk.ts';
 import { LogRateLimiter } from '../io/log-rate-limiter.ts';
 import { removeStagedBut, runAdoption } from './adoption.ts';
+import type { BlockPool } from './block-pool.ts';
 import { StorageError } from './errors.ts';
 import { pathsOf, removeIfThere, removeTemporaries, type StoragePaths } from './files.ts';
 import { format, refuseUnloadedData } from './format.ts';
@@ -334,10 +335,10 @@ export class Storage {
   }
 
   /**
-   * Yields the entries after the snapshot. Their bodies stay valid. `hasPeers` enables `repair`,
-   * for callers that learn only from the saved state that there are peers.
+   * Yields the entries after the snapshot. Their bodies stay valid until `pool` releases them.
+   * `hasPeers` enables `repair`, for callers that learn of peers only from the saved state.
    */
-  async *entries(hasPeers = false): AsyncGenerator<LogEntry[], void, undefined> {
+  async *entries(hasPeers = false, pool?: BlockPool): AsyncGenerator<LogEntry[], void, undefined> {
     const { base } = this;
     assert(
       base !== undefined && this.opened === null,
@@ -349,6 +350,7 @@ export class Storage {
     const parts = {
       ...this.parts,
       options,
+      pool,
       place: this.logPlace(),
       historyEndSlot: Math.min(this.historyEndSlot, base?.slot ?? 0),
       onAllocation: (): void => this.retention?.check(),
