@@ -5,7 +5,7 @@ const CLASS_NAME = /^\s*(?:\w+[.$])*(\w+?)(?:Exception|Error)(?![\w.$])/i;
 /** Case, punctuation and figures differ between clients, and between two messages of one. */
 export const keyOf = (name: string): string => name.toLowerCase().replace(/[^a-z]/g, '');
 
-/** The keys that a name, or an error copied from an application's log, may stand for. Best first. */
+/** The keys that a name, or an error from an application's log, may stand for. Best first. */
 export function keysOf(text: string): string[] {
   const names = [
     text,

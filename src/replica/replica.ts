@@ -8,6 +8,7 @@ import { EntryKind, type Unchained } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
 import { LEVEL_SUPPORTED, Level } from '../state/ensemble.ts';
 import type { Membership } from '../state/membership.ts';
+import type { ApplyOutcome } from '../state/outcome.ts';
 import type { State } from '../state/state.ts';
 import { ConsensusTimer } from './consensus-timer.ts';
 import { CorruptMemoryError } from './corrupt-memory-error.ts';
@@ -66,6 +67,8 @@ export class Replica {
   readonly liveness: LeaseDriver;
   /** Set by the client port. Called after each write of the tenant policy. */
   onPolicy: () => void = () => {};
+  /** Set by the client port. Called at the end of any session, after its connection is told. */
+  onSessionEnded: (outcome: ApplyOutcome) => void = () => {};
   private readonly options: ReplicaOptions;
   private readonly outbox: Outbox;
   private readonly proposals: ProposalQueue;
@@ -276,6 +279,7 @@ export class Replica {
       onSoftQuota: this.options.onSoftQuota,
       onMark: () => this.turn.wake(),
       onPolicy: () => this.onPolicy(),
+      onSessionEnded: (outcome) => this.onSessionEnded(outcome),
     });
   }
 

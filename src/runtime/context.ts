@@ -14,6 +14,7 @@ import { ChildListCache } from '../server/child-lists.ts';
 import { ConnectionThrottle } from '../server/connection-throttle.ts';
 import type { ServerContext } from '../server/context.ts';
 import { DisconnectedReaders } from '../server/disconnected-readers.ts';
+import { ExpiryLog } from '../server/expiry/expiry-log.ts';
 import { LargeReadScheduler } from '../server/keeper/large-reads.ts';
 import { LargeMessageMonitor } from '../server/large-messages.ts';
 import { OutputPool } from '../server/output-pool.ts';
@@ -104,6 +105,7 @@ export function createContext(options: ContextOptions): ServerContext {
     rejectionLog,
     largeMessages: new LargeMessageMonitor(replica.clock, options.logger, config.juteMaxbuffer),
     policyMonitor: new PolicyMonitor(rejectionLog, replica.clock),
+    expiryLog: new ExpiryLog(state, replica.clock, options.logger),
     accounts: new TenantAccounts(replica, config.minSessionTimeoutMs),
     disconnectedReaders: disconnectedReadersOf(options),
     openBackup: options.openBackup,

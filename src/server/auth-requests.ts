@@ -40,7 +40,7 @@ export function authenticate(caller: Caller, reader: Reader, xid: number): void 
       added === null ? 'invalid credentials or unavailable scheme' : 'too many identities';
     reportAuthFailure(caller, SCHEMES.find((known) => known === scheme) ?? 'unknown', reason);
     caller.replies.control(xid, 0, Err.authFailed);
-    caller.leave();
+    caller.leave('authentication failed');
     return;
   }
   caller.identities = added;

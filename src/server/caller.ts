@@ -105,7 +105,7 @@ export interface Caller extends AttachedClient, ReadCaller {
   /** Schedules a flush, which also wakes a waiting connection. */
   markDirty(): void;
   /** Sends the replies written so far, then closes. Pending requests get no reply. */
-  leave(): void;
-  /** Closes immediately. */
-  close(): void;
+  leave(reason?: string): void;
+  /** Closes immediately. Give both a `reason` if there may be a session: its expiry logs it. */
+  close(reason?: string): void;
 }

@@ -6,6 +6,7 @@ import { startTask } from '../io/scheduler.ts';
 import { SlicedWorkQueue } from '../io/slices.ts';
 import { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
+import { NO_LEADER } from './expiry/connection-end.ts';
 import { followPolicy } from './policy/revocation.ts';
 import { checkPort } from './port.checks.ts';
 
@@ -27,6 +28,13 @@ const DROPPED: Record<DroppedClients, (connection: Connection) => boolean> = {
   leaderless: ({ mustFailOver }) => mustFailOver,
   writers: ({ isBlockedWriter }) => isBlockedWriter,
   all: () => true,
+};
+
+const DROP_REASONS: Record<DroppedClients, string> = {
+  'read-only': 'this server left read-only mode',
+  leaderless: NO_LEADER,
+  writers: 'writes did not reach the leader',
+  all: 'this server stopped serving',
 };
 
 /** The client connections of one replica instance, within limits. */
@@ -51,11 +59,15 @@ export class ClientPort {
   }
 
   start(): void {
-    const { clock } = this.context.replica;
+    const { replica, expiryLog } = this.context;
+    const { clock } = replica;
+    replica.onSessionEnded = (outcome) => expiryLog.sessionEnded(outcome);
+    expiryLog.tick();
     this.stopSweep = startTask(clock, 'clientTimeouts', (stalledMs) => {
       if (CHECKS) checkPort(this.context, this.closing.size > 0);
       this.context.policyMonitor.record.tick(this.context.connections);
       this.context.accounts.throttles.measure();
+      expiryLog.tick();
       // After a local stall, the clients' requests are still in the sockets.
       if (stalledMs > 0) return;
       this.sweepHandshakes();
@@ -71,7 +83,7 @@ export class ClientPort {
     const { connections } = this.context;
     const before = connections.size;
     for (const connection of connections)
-      if (DROPPED[which](connection)) this.closing.add(connection.abandon());
+      if (DROPPED[which](connection)) this.closing.add(connection.abandon(DROP_REASONS[which]));
     return before - connections.size;
   }
 
@@ -79,6 +91,7 @@ export class ClientPort {
   quiesce(): void {
     this.accepting = false;
     this.stopSweep();
+    this.context.expiryLog.stopTicks();
     this.context.sendQueue.removeBudget();
     this.context.replica.watches.removeBudget();
     for (const connection of this.context.connections) connection.stopReading();
@@ -88,6 +101,7 @@ export class ClientPort {
     this.accepting = false;
     this.stopSweep();
     this.drop('all');
+    this.context.expiryLog.close();
   }
 
   accept(stream: Stream): Connection | null {
@@ -138,7 +152,9 @@ export class ClientPort {
     if (others >= Math.floor(connectionsMax / 16)) return;
     counters.overTotalLimit++;
     rejectionLog.log(DISPLACED, busiest, { limit: connectionsMax, key: 'maxCnxns, or ulimit -n' });
-    [...connections].findLast(({ remoteAddress }) => remoteAddress === busiest)?.close();
+    [...connections]
+      .findLast(({ remoteAddress }) => remoteAddress === busiest)
+      ?.close('too many connections');
   }
 
   private sweepLargeReads(): void {
@@ -146,7 +162,7 @@ export class ClientPort {
     for (const owner of largeReads.sweep(replica.clock.monotonicMs(), HANDSHAKE_SWEEP_MS)) {
       counters.slowConsumersDropped++;
       rejectionLog.log(SLOW_LARGE_READ, owner.remoteAddress, {});
-      owner.close();
+      owner.close('its large read kept others waiting');
     }
   }
 
@@ -181,7 +197,7 @@ export class ClientPort {
       const sinceMs = isLeaving ? connection.leftMs : connection.acceptedMs;
       if (nowMs - sinceMs < limits.handshakeTimeoutMs) continue;
       if (!isLeaving) counters.sessionlessExpired++;
-      connection.close();
+      connection.close('the handshake took too long');
     }
   }
 }

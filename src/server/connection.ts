@@ -21,6 +21,8 @@ import {
   type SessionInfo,
 } from './caller.ts';
 import { drainPending } from './dispatch.ts';
+import type { Closer } from './expiry/connection-end.ts';
+import { recordEnd, type Silence } from './expiry/record-end.ts';
 import { FrameReader } from './frames.ts';
 import { ConnectHandshake } from './handshake.ts';
 import { LARGE_REPLY_BYTES_MIN } from './large-messages.ts';
@@ -72,6 +74,8 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   isPrompt = false;
   isBulk = false;
   isInputEnded = false;
+  lastSilence: Silence | null = null;
+  private isEndNoted = false;
   /** The number of this connection's last applied write. */
   private appliedSequence = 0;
   /** The last flush did nothing, because the session may have expired. `onLeaseConfirmed` repeats it. */
@@ -229,7 +233,12 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   }
 
   onData(bytes: Uint8Array): void {
-    this.frames.receive(bytes);
+    const { frames, attachment } = this;
+    const previousMs = frames.receivedMs;
+    frames.receive(bytes);
+    const lengthMs = frames.receivedMs - previousMs;
+    if (attachment !== null && lengthMs >= attachment.timeoutMs)
+      this.lastSilence = { lengthMs, endedAtMs: frames.receivedMs };
     if (CHECKS) checkWaits(this, this.frames);
   }
 
@@ -249,6 +258,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   private *endInput(): Work {
     if (this.phase === 'closed') return;
     this.isInputEnded = true;
+    this.noteEnd('client');
     const { leases, clock } = this.context.replica;
     if (this.attachment !== null) leases.noteInputEnded(this.attachment, clock.monotonicMs());
     // Without a leader, the client has more likely given up. It must not count against the limits.
@@ -262,8 +272,16 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     if (this.phase === 'closed') return;
     if (this.phase !== 'leaving') this.context.counters.connectionsDropped++;
     if (this.phase === 'ready') this.context.largeMessages.noteDisconnect(this);
+    this.noteEnd('client');
     this.markClosed();
     this.release();
+  }
+
+  /** Only the first step towards the close is its cause. */
+  private noteEnd(closer: Closer, reason?: string): void {
+    if (this.isEndNoted || this.attachment === null || this.phase === 'closed') return;
+    this.isEndNoted = true;
+    recordEnd(this, this.frames, closer, reason);
   }
 
   private markClosed(): void {
@@ -296,7 +314,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     if (attachment !== null) {
       // A client that has given up a late handshake must not get a new grant.
       if (this.isInputEnded ? !attachment.covers(nowMs) : attachment.hasLapsed(nowMs)) {
-        this.close();
+        this.close('the handshake took too long');
         return;
       }
       // `onLeaseConfirmed` answers once the session is confirmed.
@@ -335,8 +353,11 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.replies.outcome(xid, arrivedUs, this.frames.precheck?.replyTo(outcome) ?? outcome);
     if (this.replies.lastBytes >= LARGE_REPLY_BYTES_MIN) noteLargeOutcome(this, outcome);
     if (outcome.refusals.length > 0) for (const refusal of outcome.refusals) this.refused(refusal);
-    if (outcome.closedSession) this.leave();
-    else drainPending(this, this.frames.reader, appliedMs);
+    if (outcome.closedSession) {
+      // A session that its client has closed cannot expire.
+      this.isEndNoted = true;
+      this.leave();
+    } else drainPending(this, this.frames.reader, appliedMs);
   }
 
   get isPipelining(): boolean {
@@ -369,6 +390,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   }
 
   onDetached(): void {
+    this.noteEnd('replica');
     this.attachment = null;
     this.close();
   }
@@ -428,7 +450,8 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.markDirty();
   }
 
-  leave(): void {
+  leave(reason?: string): void {
+    this.noteEnd('server', reason);
     this.sendEvents();
     if (this.phase === 'closed') return;
     this.phase = 'leaving';
@@ -439,14 +462,16 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
     this.markDirty();
   }
 
-  close(): void {
+  close(reason?: string): void {
+    this.noteEnd('server', reason);
     if (this.phase !== 'closed') this.phase = 'leaving';
     this.stream.destroy();
     this.onClose();
   }
 
   /** Stops serving an open connection now. The result closes its stream and releases it. */
-  abandon(): Work {
+  abandon(reason: string): Work {
+    this.noteEnd('server', reason);
     this.markClosed();
     return this.destroy();
   }

@@ -27,7 +27,7 @@ export function handleRequest(caller: Caller, reader: Reader): void {
   const code = authorize(caller, operation);
   if (code !== Err.ok) {
     caller.replies.header(xid, 0, code);
-    caller.leave();
+    caller.leave('authentication is required');
     return;
   }
   caller.context.onRequest?.(opcode, reader, caller);

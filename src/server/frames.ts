@@ -414,7 +414,7 @@ export class FrameReader implements HeldInput, WaitingInput {
 
   private refuseMalformed(): void {
     this.caller.context.counters.framesRefused++;
-    this.caller.close();
+    this.caller.close('a request was malformed');
   }
 
   /** A request that was answered at once holds no memory. */
@@ -436,7 +436,7 @@ export class FrameReader implements HeldInput, WaitingInput {
       context.limits,
       request,
     );
-    this.caller.close();
+    this.caller.close('a request exceeded a size limit');
   }
 
   private parseInput(): void {

@@ -31,7 +31,7 @@ export function restoreWatches(caller: Caller, reader: Reader, xid: number, opco
   const code = runQuery(setWatches, caller, reader, opcode);
   if (code === Err.ok || code === Err.marshallingError) {
     caller.replies.header(xid, caller.context.state.zxid, code);
-  } else caller.leave();
+  } else caller.leave('its watches could not be restored');
 }
 
 export function ping(caller: Caller): void {
@@ -40,7 +40,7 @@ export function ping(caller: Caller): void {
 
 export function unimplemented(caller: Caller, _reader: Reader, xid: number): void {
   caller.replies.header(xid, -1, Err.unimplemented);
-  caller.leave();
+  caller.leave('a request had an unsupported opcode');
 }
 
 function runQuery(query: ReadHandler, caller: Caller, reader: Reader, opcode: number): number {

@@ -47,7 +47,7 @@ export interface ReplyOwner extends Sender {
   sendEvents(): void;
   /** Schedules a flush at the end of the turn. */
   markDirty(): void;
-  close(): void;
+  close(reason: string): void;
 }
 
 /** The reply stage: encodes a connection's replies and watch events and keeps their statistics. */
@@ -361,6 +361,6 @@ export class ReplyWriter implements BodyWriter {
     this.owner.context.rejectionLog.log(SLOW, this.owner.remoteAddress, {
       unreadBytes: this.output.bytes,
     });
-    this.owner.close();
+    this.owner.close('the client did not read its replies');
   }
 }

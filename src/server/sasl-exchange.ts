@@ -23,7 +23,7 @@ export function receiveSaslToken(caller: Caller, reader: Reader, xid: number): v
     // Clients treat AuthFailed as final, but retry a closed connection.
     const message = 'connection closed: too many SASL exchanges in progress';
     rejectionLog.log(message, caller.remoteAddress, { limit: EXCHANGES_MAX });
-    caller.close();
+    caller.close('too many SASL exchanges');
   } else {
     caller.sasl ??= new SaslExchange(caller, sasl);
     caller.sasl.receive(reader.buffer() ?? new Uint8Array(0), xid);
@@ -46,7 +46,7 @@ class SaslExchange implements SaslProgress {
     const { replica, limits } = caller.context;
     this.cancelTimeout = replica.clock.after(limits.handshakeTimeoutMs, () => {
       reportAuthFailure(caller, 'sasl', 'the SASL exchange timed out');
-      caller.close();
+      caller.close('the SASL exchange timed out');
     });
   }
 
@@ -123,6 +123,6 @@ class SaslExchange implements SaslProgress {
     }
     const error = isRequired ? Err.sessionClosedRequireSaslAuth : Err.authFailed;
     caller.replies.saslToken(xid, null, error);
-    caller.leave();
+    caller.leave('authentication failed');
   }
 }

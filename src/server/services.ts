@@ -16,6 +16,7 @@ import type { Authenticator } from './auth.ts';
 import type { ChildListCache } from './child-lists.ts';
 import type { ConnectionThrottle } from './connection-throttle.ts';
 import type { DisconnectedReaders } from './disconnected-readers.ts';
+import type { ExpiryLog } from './expiry/expiry-log.ts';
 import type { LargeReadScheduler } from './keeper/large-reads.ts';
 import type { LargeMessageMonitor } from './large-messages.ts';
 import type { OperatorHandler } from './operator-request.ts';
@@ -91,6 +92,7 @@ export interface Services {
   readonly rejectionLog: RejectedClientLogger;
   readonly largeMessages: LargeMessageMonitor;
   readonly policyMonitor: PolicyMonitor;
+  readonly expiryLog: ExpiryLog;
   readonly accounts: TenantAccounts;
   /** Null unless both read-only mode and local sessions are enabled. */
   readonly disconnectedReaders: DisconnectedReaders | null;

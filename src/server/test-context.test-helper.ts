@@ -11,6 +11,7 @@ import { ChildListCache } from './child-lists.ts';
 import { ConnectionThrottle } from './connection-throttle.ts';
 import type { ServerContext, ServerLimits } from './context.ts';
 import { DisconnectedReaders } from './disconnected-readers.ts';
+import { ExpiryLog } from './expiry/expiry-log.ts';
 import { LargeReadScheduler } from './keeper/large-reads.ts';
 import { LargeMessageMonitor } from './large-messages.ts';
 import { OutputPool } from './output-pool.ts';
@@ -93,6 +94,7 @@ export function createServerContext(
     rejectionLog,
     largeMessages: new LargeMessageMonitor(replica.clock, logger, frameBytesMax),
     policyMonitor: new PolicyMonitor(rejectionLog, replica.clock),
+    expiryLog: new ExpiryLog(replica.state, replica.clock, logger),
     accounts: new TenantAccounts(replica, 2_000),
     disconnectedReaders: new DisconnectedReaders(replica.state),
     writable: () => true,

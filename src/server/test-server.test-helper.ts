@@ -72,6 +72,7 @@ export class TestServer {
   readonly fatal: Error[] = [];
   /** About rejected clients and large messages. */
   readonly warnings: LogFields[] = [];
+  readonly infos: LogFields[] = [];
   writable = true;
   attachable = true;
   memoryFull = false;
@@ -106,6 +107,7 @@ export class TestServer {
     this.context = {
       ...createServerContext(this.replica, new NodeSecrets(), limits, {
         ...silentLogger,
+        info: (fields, message) => void this.infos.push({ message, ...fields }),
         warn: (fields, message) => void this.warnings.push({ message, ...fields }),
       }),
       ...(throttle === undefined ? {} : { throttle }),

@@ -125,7 +125,7 @@ function makeRoom(caller: Caller, bytes: number): boolean {
     if (largest === null || largest.watched.bytes < bytesMin) return false;
     countRefusal(largest, EVICTED);
     watches.drop(largest);
-    largest.close();
+    largest.close('it had too many watches');
   }
   return true;
 }

@@ -154,6 +154,7 @@ function expireSession(c: ApplyContext): void {
     return;
   }
   outcome.verdict = ApplyVerdict.applied;
+  outcome.expiredTimeoutMs = session.timeoutMs;
   c.takeZxid();
   closeSession(c, session);
 }

@@ -247,6 +247,8 @@ export class ApplyOutcome {
   sequence = 0;
   /** The session timeout, after openSession and attachSession. */
   timeoutMs = 0;
+  /** The timeout of the session that has expired last. */
+  expiredTimeoutMs = 0;
   /** True if this command ended its session (closed by the client, or expired). */
   closedSession = false;
   /** The znodes that recursive deletes visited, even if the command then failed. */

@@ -36,6 +36,7 @@ import type {
 import { type SampleWindow, sampleRequests } from './sampler.ts';
 import { mergeRestrictions, mergeUse } from './use.ts';
 
+const ENDING = 'ending a session at the request of an operator';
 const END_WAIT_MS = 1_500;
 const END_POLL_MS = 20;
 
@@ -187,10 +188,12 @@ export class EnsembleActivity {
   /** Has the leader expire an existing session. Returns why it has not ended, or null. */
   async end(id: SessionId): Promise<string | null> {
     const { state, replica } = this.context;
-    const name = `session ${longText(id.high, id.low)}`;
+    const session = longText(id.high, id.low);
     const exists = (): boolean => state.sessions.get(id.high, id.low) !== undefined;
     const answerByMs = replica.clock.monotonicMs() + OPERATOR_ANSWER_MS_MAX;
-    if (replica.expireSession(id.high, id.low) === 'notLeading') {
+    const expiring = replica.expireSession(id.high, id.low);
+    if (expiring === 'proposed') this.options.logger.info({ session }, ENDING);
+    if (expiring === 'notLeading') {
       const refusal = await this.askLeaderToEnd(id);
       if (refusal !== null) return refusal;
     }
@@ -198,7 +201,7 @@ export class EnsembleActivity {
     for (let waitedMs = 0; exists() && waitedMs < waitMs; waitedMs += END_POLL_MS)
       await sleep(replica.clock, END_POLL_MS);
     if (!exists()) return null;
-    return `${name} has not ended yet; check that the ensemble has a leader, and try again`;
+    return `session ${session} has not ended yet; check that the ensemble has a leader, and try again`;
   }
 
   /** Null unless the session certainly stays: a silent leader may have acted. */
@@ -251,8 +254,7 @@ export class EnsembleActivity {
     const details = { user: `server.${serverId}`, endedSession: session };
     const peer = { remoteAddress, identities: Identities.none };
     audit?.operated(peer, 'endSession', isProposed, details);
-    const message = 'ending a session at the request of an operator';
-    if (isProposed) this.options.logger.info({ session, via: serverId }, message);
+    if (isProposed) this.options.logger.info({ session, via: serverId }, ENDING);
     return isProposed;
   }
 }

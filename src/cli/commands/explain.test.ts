@@ -41,6 +41,14 @@ it.each(['delete', 'deleteall', 'accidental delete'])('finds the undo for "%s"',
   expect((await explain(name)).out).toMatch(/^accidental-delete .*quoll\sundo/s);
 });
 
+it.each([
+  ['SessionExpiredException', 'session-expired'],
+  ['zk: session has been expired by the server', 'session-expired'],
+  ['KeeperErrorCode = NoAuth for /app', 'no-auth'],
+])('finds the entry for the error "%s"', async (name, code) => {
+  expect((await explain(name)).out.split(' ')[0]).toBe(code);
+});
+
 it('lists all codes without an argument', async () => {
   const lines = (await explain()).out.trimEnd().split('\n').slice(1);
   expect(lines.map((line) => line.split(' ')[0])).toEqual(PROBLEMS.map(({ code }) => code));

@@ -14,13 +14,14 @@ Needs no server and no network. Without an argument, it lists all codes.
 Examples:
   quoll explain disk-full
   quoll explain QuollNoLeader
+  quoll explain 'KeeperErrorCode = NoAuth'
   quoll explain accidental-delete`;
 
 export function registerExplain(program: Command, { terminal }: CommandContext): void {
   program
     .command('explain')
     .description('print the steps for a problem or an alert')
-    .argument('[code]', 'a code from "quoll status", or the name of an alert')
+    .argument('[code]', 'a code from "quoll status", an alert, or a client\'s error')
     .option('--server <host:port>', 'the server that the printed commands name')
     .option('--json', 'print JSON')
     .addHelpText('after', HELP)

@@ -46,6 +46,42 @@ export const CLIENTS: Entries = {
       'connection closed: invalid frame length, not a ZooKeeper request',
     ],
   } satisfies OwnEntry,
+  'session-expired': {
+    severity: 'warning',
+    title: 'a client gets SessionExpired',
+    keywords: ['session has been expired by the server', 'expired'],
+    steps: [
+      "Search the logs of all servers for the session id, in hexadecimal. The client's last server adds the fields `from`, `ended` and, if it had a part in the end, `reason`. Use the newest such line.",
+      '`silent`: the client was paused, or its host or network failed. Look for garbage collection, swapping or CPU throttling there, or raise its session timeout, up to `maxSessionTimeout`.',
+      '`closed by the client`, without a `reason`: the client crashed or exited, or it or a proxy closed the connection and it could not reconnect. Read its log.',
+      'With a `reason`: the server delayed or disconnected the client, which reached no other server in time. Run `quoll status`, and check that the client lists all servers.',
+      "No line has `ended`: the client's server crashed, or is still cut off. No line at all: the data was restored or reset, or the client reached another ensemble.",
+    ],
+    clients: 'Their ephemeral znodes and watches are gone, and they need a new session.',
+    causes:
+      'In order: a paused client, a crashed client, a fault of the ensemble, `quoll sessions end`.',
+    logs: [
+      'session expired',
+      'many sessions expired',
+      'sessions disconnected',
+      'ending a session at the request of an operator',
+    ],
+    see: ['docs/operating/troubleshooting.md#a-session-has-expired'],
+  } satisfies OwnEntry,
+  'no-auth': {
+    severity: 'warning',
+    title: 'a client gets NoAuth',
+    keywords: ['not authenticated', 'Insufficient permission'],
+    steps: [
+      "Compare the client's identity in `quoll sessions` with `quoll acl PATH`. For a create or delete, the parent's ACL counts. The super user can read any ACL.",
+      'If the identity is missing, the client has not logged in, or the log has `client authentication failed`. A wrong digest password logs nothing: the user name matches, but the hash does not.',
+      'If the ACL lacks the identity or the permission, change it with `quoll acl`.',
+      'If the ACL allows the request, search the log for `request refused by the tenant policy`.',
+    ],
+    clients: 'The request fails.',
+    causes: 'In order: missing or wrong credentials, the ACL, the tenant policy.',
+    see: ['docs/operating/security.md#authentication-and-acls'],
+  } satisfies OwnEntry,
   'accidental-delete': {
     severity: 'error',
     title: 'znodes were deleted or overwritten by mistake',

@@ -37,6 +37,7 @@ export interface OutcomeDispatcherOptions {
   readonly onMark: () => void;
   /** A write has replaced or removed the tenant policy, or failed to. */
   readonly onPolicy: () => void;
+  readonly onSessionEnded: (outcome: ApplyOutcome) => void;
   /** A soft quota is exceeded; valid during the call. */
   readonly onSoftQuota?: ((exceeded: ExceededQuota) => void) | undefined;
   readonly audit?: OutcomeAudit | undefined;
@@ -115,6 +116,7 @@ export class OutcomeDispatcher {
       case CommandKind.write:
       case CommandKind.reject:
         this.options.sessions.deliverReply(outcome);
+        if (outcome.closedSession) this.options.onSessionEnded(outcome);
         return;
       case CommandKind.expireSession:
         this.deliverExpiry(outcome);
@@ -149,6 +151,7 @@ export class OutcomeDispatcher {
   private deliverExpiry(outcome: ApplyOutcome): void {
     if (!outcome.closedSession) return;
     this.options.sessions.cutOff(outcome.sessionHigh, outcome.sessionLow);
+    this.options.onSessionEnded(outcome);
   }
 
   private deliverMark({ sessionHigh, sessionLow, sequence }: ApplyOutcome): void {

@@ -9,7 +9,7 @@ export interface ReadOwner {
   readonly remoteAddress: string;
   /** Lets a paused connection try to read again. */
   markDirty(): void;
-  close(): void;
+  close(reason: string): void;
 }
 
 export interface SlicedRead {

@@ -39,6 +39,6 @@ export class HeldRequests {
     if (isAlive) return;
     context.policyMonitor.backlogsDropped++;
     context.rejectionLog.log(DROPPED, caller.remoteAddress, { tenant: tenant.name }, tenant.name);
-    caller.close();
+    caller.close("its requests waited too long for the tenant's limit");
   }
 }

@@ -50,7 +50,7 @@ function* closeRevoked(callers: readonly Caller[], before: Policy | null, policy
       { tenant: tenant.name },
       tenant.name,
     );
-    caller.close();
+    caller.close('a new tenant policy took away read access');
     yield CLOSE_COST;
   }
 }
