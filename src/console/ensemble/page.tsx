@@ -63,6 +63,11 @@ function ServerHeading({ members }: { members: readonly ApiMember[] }): VNode {
   );
 }
 
+function lagText({ lagSlots }: ApiMember): string {
+  if (lagSlots === null) return '–';
+  return lagSlots === 0 ? 'none' : plural(lagSlots, 'log entry', 'log entries');
+}
+
 function MemberRow({ member }: { member: ApiMember }): VNode {
   return (
     <tr>
@@ -74,7 +79,7 @@ function MemberRow({ member }: { member: ApiMember }): VNode {
       <td>
         <Badge tone={MEMBER_TONES[member.health]}>{member.health}</Badge>
       </td>
-      <td>{member.lagSlots === null ? '–' : plural(member.lagSlots, 'slot')}</td>
+      <td>{lagText(member)}</td>
       <td class="muted">{member.version ?? '–'}</td>
     </tr>
   );
