@@ -126,6 +126,11 @@ export class AclTable {
     return this.byId.length - 1 - this.freeIds.length;
   }
 
+  /** An ACL's memory, divided among its znodes. */
+  bytesPerUse(id: number): number {
+    return heapBytesOf(this.get(id)) / Math.max(this.uses[id] ?? 0, 1);
+  }
+
   get(id: number): Acl {
     const acl = this.byId[id];
     assert(acl !== undefined && acl !== null, 'a znode has an ACL that is not in the table');

@@ -196,6 +196,7 @@ test('ranks the busiest and the largest paths', async () => {
   await see('/config/checkout', top('Most requests'));
   await see('/config/model', top('Most data'));
   await see('/jobs', top('Most children'));
+  await see('/jobs', card('Most memory'));
   await screenshot('paths', 'dark');
 });
 

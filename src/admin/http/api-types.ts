@@ -392,6 +392,9 @@ export interface PathSize {
 export interface Largest {
   byData: PathSize[];
   byChildren: PathSize[];
+  /** Subtrees and the ephemerals of sessions, estimated from a sample. */
+  byMemory: { path: string; memoryBytes: number }[];
+  bySession: { id: string; memoryBytes: number }[];
   /** True if the scan stopped early. */
   truncated: boolean;
 }

@@ -84,6 +84,7 @@ it.each(['find /t', 'find /t --contains text'])(
 it.each([
   'tree /t',
   'du /t',
+  'du /t --memory',
   'ls -l /t',
   'acl -r /t',
   'dump /t',

@@ -4,6 +4,7 @@ import type { CommandContext } from '../command.ts';
 import { integerParser, maxRequestOption } from '../connection/servers.ts';
 import { durationOption } from '../durations.ts';
 import { aclOption, digestOption } from '../znodes/acl.ts';
+import { memoryUsage } from '../znodes/memory-usage.ts';
 import { exists, get, list, showStat } from '../znodes/read.ts';
 import { znodeAction } from '../znodes/run.ts';
 import { dataUsage, find, tree } from '../znodes/subtree.ts';
@@ -150,8 +151,15 @@ function registerTraversals(program: Command, context: CommandContext): void {
     .command('du [path]')
     .description('print data size and znode count by subtree')
     .addOption(depth().default(1))
+    .addOption(
+      new Option('--memory', 'estimate which subtrees and sessions take the most memory').conflicts(
+        'depth',
+      ),
+    )
     .addHelpText('after', examples('quoll du / --depth 2 | head'));
-  znodeAction(duCommand, context, dataUsage);
+  znodeAction(duCommand, context, (run, args: { depth: number; memory?: boolean }) =>
+    args.memory ? memoryUsage(run) : dataUsage(run, args),
+  );
 }
 
 function parseVersion(text: string): number {

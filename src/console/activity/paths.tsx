@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import type { Busiest, Largest } from '../../admin/http/api-types.ts';
 import { formatBytes, formatCount } from '../format.ts';
 import { useApi } from '../resource.ts';
-import { Button, Card, Loaded, Note, PageHeader, PathLink } from '../ui/parts.tsx';
+import { Button, Card, Loaded, Note, PageHeader, PathLink, SessionLink } from '../ui/parts.tsx';
 
 interface Ranked {
   path: string;
@@ -53,6 +53,28 @@ function byChildren(largest: Largest): VNode {
   return <Ranking rows={rows} empty="No znode has children." />;
 }
 
+function byMemory(largest: Largest): VNode {
+  // During an upgrade, a load balancer may pass the request to a server without these lists.
+  const { byMemory: subtrees = [], bySession: sessions = [] } = largest;
+  const rows = subtrees.map(({ path, memoryBytes: value }) => ({
+    path,
+    value,
+    label: `about ${formatBytes(value)}`,
+  }));
+  return (
+    <>
+      <Ranking rows={rows} empty="No subtree stands out." />
+      {sessions.map(({ id, memoryBytes }) => (
+        <p key={id}>
+          The ephemeral znodes of session <SessionLink id={id} /> take about{' '}
+          {formatBytes(memoryBytes)}.
+        </p>
+      ))}
+      <Note>Subtrees, with names and ACLs. Data that you may not read is left out.</Note>
+    </>
+  );
+}
+
 export function PathsPage(): VNode {
   const busiest = useApi<Busiest>('busiest', {}, { everyMs: 3000 });
   const largest = useApi<Largest>('largest', { path: '/' });
@@ -64,9 +86,14 @@ export function PathsPage(): VNode {
       >
         <Button onClick={largest.reload}>Scan again</Button>
       </PageHeader>
-      <Card title="Most requests">
-        <Loaded from={busiest}>{byRequests}</Loaded>
-      </Card>
+      <div class="columns">
+        <Card title="Most memory">
+          <Loaded from={largest}>{byMemory}</Loaded>
+        </Card>
+        <Card title="Most requests">
+          <Loaded from={busiest}>{byRequests}</Loaded>
+        </Card>
+      </div>
       {largest.value?.truncated && (
         <p class="alert warning">The scan reached its limit, so larger znodes may exist.</p>
       )}

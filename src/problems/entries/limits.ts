@@ -6,13 +6,16 @@ import type { Entries, ProblemDetails } from '../problem.ts';
  */
 const DETAILS: Readonly<Record<LimitName, ProblemDetails>> = {
   tree: {
+    steps: [
+      'If that command lists a session that leaks ephemerals, restart that client, or run `quoll sessions end ID`.',
+    ],
     causes:
-      'The znodes take nearly all of `quoll.maxTreeBytes`. `quoll du` shows which subtrees are large.',
+      "Large values, many znodes, long names or distinct ACLs. The console's page Top paths shows where they are.",
     alerts: ['QuollTreeFull'],
     logs: ['write rejected: the tree is at its memory limit'],
   },
   acls: {
-    causes: 'Many znodes have an ACL that no other znode has.',
+    causes: 'Many znodes have an ACL that no other znode has. `quoll du --memory` finds them.',
     logs: ['write rejected: too many distinct ACLs'],
   },
   guards: {

@@ -63,7 +63,8 @@ export const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
     ...LASTING,
     subject: 'memory for the tree',
     effect: 'writes that enlarge the tree are refused',
-    advice: 'Delete znodes, or add memory and raise quoll.maxTreeBytes.',
+    advice:
+      'Delete znodes ("quoll du --memory" finds the largest subtrees), or add memory and raise quoll.maxTreeBytes.',
   },
   acls: {
     ...LASTING,

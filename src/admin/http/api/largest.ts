@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import type { Row } from '../../../state/tree/layout.ts';
 import type { Largest, PathSize } from '../api-types.ts';
+import { MemorySample } from '../memory-sample.ts';
 import { AuthorizedTreeView } from '../tree-view.ts';
 import { type Route, route } from './route.ts';
 import { pathSchema } from './schemas.ts';
@@ -16,16 +17,23 @@ export const LARGEST_ROUTE: Route = route(
   {
     method: 'GET',
     path: '/largest',
-    summary: 'List the znodes with the most data and the most children',
+    summary: 'List the znodes with the most data, children and memory',
     query: z.strictObject({ path: pathSchema.default('/') }),
-    response: z.object({ byData: sizes, byChildren: sizes, truncated: z.boolean() }),
+    response: z.object({
+      byData: sizes,
+      byChildren: sizes,
+      byMemory: z.array(z.object({ path: z.string(), memoryBytes: z.int() })),
+      bySession: z.array(z.object({ id: z.string(), memoryBytes: z.int() })),
+      truncated: z.boolean(),
+    }),
   },
   async (call, { path }) => findLargest(await AuthorizedTreeView.at(call, path), path),
 );
 
 async function findLargest(view: AuthorizedTreeView, path: string): Promise<Largest> {
   const { tree } = view;
-  const result: Largest = { byData: [], byChildren: [], truncated: false };
+  const result = { byData: [] as PathSize[], byChildren: [] as PathSize[], truncated: false };
+  const memory = new MemorySample(view);
   const deadlineMs = performance.now() + SCAN_MS_MAX;
   let top = view.find(path);
   const rank = (list: PathSize[], key: 'dataBytes' | 'children', row: Row, value: number): void => {
@@ -48,6 +56,7 @@ async function findLargest(view: AuthorizedTreeView, path: string): Promise<Larg
     if (tree.parent(row) < 0) continue;
     rank(result.byData, 'dataBytes', row, tree.dataLength(row));
     rank(result.byChildren, 'children', row, tree.childCount(row));
+    memory.add(row, top);
   }
-  return result;
+  return { ...result, ...memory.result(top) };
 }

@@ -46,7 +46,8 @@ export const ROUTE_NOTES: Readonly<Record<string, string>> = {
     'The route works like `quoll sessions end`. It needs the super user, and is audited.',
   'GET /locks': 'The holders and waiters are inferred from ephemeral sequential znodes.',
   'GET /busiest': 'Returns the 20 paths with the most requests in the sample.',
-  'GET /largest': 'Returns the 20 paths with the most data, and the 20 with the most children.',
+  'GET /largest':
+    'Returns the 20 paths with the most data, and the 20 with the most children. `byMemory` and `bySession` are estimated from a random sample of the tree.',
   'GET /top': 'See [Find the load](../operating/tenants.md#find-the-load).',
   'GET /tenants': 'See [Share an ensemble](../operating/tenants.md).',
   'GET /restrictions': 'See [Monitor](../operating/tenants.md#monitor).',

@@ -1,0 +1,56 @@
+import { expect, it } from 'vitest';
+import type { Client } from '../../client/client.ts';
+import { startHttp, superClient } from '../../entry/http.test-helper.ts';
+import { problemsNamed } from '../../problems/catalogue.ts';
+import { runWithStdio } from '../stdio.test-helper.ts';
+
+const GUILTY = '/teams/b/app/jobs';
+const ANYONE = { perms: 31, scheme: 'world', id: 'anyone' };
+const ownerOf = (i: number) => ({ perms: 31, scheme: 'digest', id: `user${i}:hash` });
+
+type Create = (zk: Client, path: string, i: number) => Promise<unknown>;
+const CAUSES: [string, number, Create][] = [
+  ['a few large values', 3, (zk, path) => zk.create(path, Buffer.alloc(100_000))],
+  ['many empty znodes', 3_000, (zk, path) => zk.create(path)],
+  ['long names', 30, (zk, path) => zk.create(path.padEnd(10_000, 'x'))],
+  ['distinct ACLs', 400, (zk, path, i) => zk.create(path, '', { acl: [ANYONE, ownerOf(i)] })],
+  ['unreadable ACLs', 400, (zk, path, i) => zk.create(path, '', { acl: [ownerOf(i)] })],
+  ['leaked ephemerals', 2_500, (zk, path) => zk.create(path, '', { ephemeral: true })],
+];
+
+it.each(CAUSES)(
+  'the advice for tree-full and the console find %s',
+  async (cause, count, create) => {
+    const { run, http } = await startHttp();
+    const zk = await superClient(run);
+    await zk.createRecursive(GUILTY);
+    // In most cases this subtree has more data, or more znodes.
+    await zk.create('/innocent', Buffer.alloc(20_000));
+    await Promise.all(Array.from({ length: 450 }, (_, i) => zk.create(`/innocent/${i}`)));
+    await Promise.all(Array.from({ length: count }, (_, i) => create(zk, `${GUILTY}/${i}`, i)));
+    const sessions = cause === 'leaked ephemerals' ? [`0x${zk.sessionId.toString(16)}`] : [];
+
+    const [, advice = ''] =
+      /"quoll (.*?)"/.exec(problemsNamed('tree-full')[0]?.steps[0] ?? '') ?? [];
+    const args = [...advice.split(' '), '--server', `127.0.0.1:${run.server.port}`];
+    const { code, out, err } = await runWithStdio(args);
+    const lines = `${out}${err}`.split('\n');
+    expect(lines.length).toBeLessThan(24);
+    expect(lines[2]?.split(' ').at(-1)).toBe(GUILTY);
+    expect(out.match(/(?<= )0x\w+/g) ?? []).toEqual(sessions);
+    expect(code).toBe(cause === 'unreadable ACLs' ? 1 : 0);
+
+    const { byMemory, bySession } = (await http.get('largest')).json;
+    expect(byMemory[0].path).toBe(GUILTY);
+    expect(bySession).toMatchObject(sessions.map((id) => ({ id })));
+  },
+);
+
+it('the console reveals neither the size nor the owner of an unreadable znode', async () => {
+  const { run, http } = await startHttp();
+  const zk = await superClient(run);
+  await zk.create('/secret', Buffer.alloc(900_000), { acl: [ownerOf(1)], ephemeral: true });
+  const { byMemory, bySession } = (await http.get('largest')).json;
+  expect(byMemory[0]?.memoryBytes ?? 0).toBeLessThan(100_000);
+  expect(bySession).toEqual([]);
+});

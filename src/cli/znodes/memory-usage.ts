@@ -1,0 +1,127 @@
+import { utf8Length } from '../../base/utf8.ts';
+import type { Client } from '../../client/client.ts';
+import { NoAuthError, NoNodeError } from '../../client/errors.ts';
+import { Acl, heapBytesOf } from '../../state/acl.ts';
+import { UNREADABLE_ACL_BYTES, znodeMemoryBytes } from '../../state/memory-estimate.ts';
+import { rankSessions, SubtreeRanking } from '../../subtree/memory-ranking.ts';
+import { CommandError } from '../exit-code.ts';
+import { bytesText, columns } from '../terminal.ts';
+import { hex } from './format.ts';
+import { pipelined } from './pipelined.ts';
+import type { ZnodeRun } from './run.ts';
+import { traverse, type Visit } from './traverse.ts';
+
+const PATH_CHARS_MAX = 200;
+const DENIED_NAMED_MAX = 3;
+const TOTALS = ['memoryBytes', 'bytes', 'nameBytes', 'aclBytes', 'znodes'] as const;
+
+type Usage = { readonly path: string } & Record<(typeof TOTALS)[number], number>;
+
+interface SessionUsage {
+  readonly id: string;
+  memoryBytes: number;
+  ephemerals: number;
+}
+
+interface Report {
+  /** The first is the whole subtree. */
+  readonly subtrees: readonly Usage[];
+  readonly sessions: readonly SessionUsage[];
+}
+
+/** Sums the znodes of a depth-first traversal. */
+class MemoryTally {
+  private readonly ancestors: Usage[] = [];
+  private readonly ranking = new SubtreeRanking<Usage>();
+  private readonly sessions = new Map<bigint, SessionUsage>();
+
+  add({ path, name, depth, stat }: Visit, aclBytes: number): void {
+    this.finishFrom(depth);
+    const bytes = stat?.dataLength ?? 0;
+    const owner = stat?.ephemeralOwner ?? 0n;
+    const nameBytes = utf8Length(name);
+    const memoryBytes = znodeMemoryBytes(nameBytes, bytes, owner !== 0n) + aclBytes;
+    this.ancestors.push({ path, memoryBytes, bytes, nameBytes, aclBytes, znodes: 1 });
+    if (owner === 0n) return;
+    const session = this.sessions.get(owner) ?? { id: hex(owner), memoryBytes: 0, ephemerals: 0 };
+    session.memoryBytes += memoryBytes;
+    session.ephemerals++;
+    this.sessions.set(owner, session);
+  }
+
+  finish(): Report {
+    this.finishFrom(1);
+    const total = this.ancestors[0] as Usage;
+    return {
+      subtrees: [total, ...this.ranking.result(total)],
+      sessions: rankSessions(this.sessions.values(), total),
+    };
+  }
+
+  private finishFrom(depth: number): void {
+    const { ancestors } = this;
+    while (ancestors.length > depth) {
+      const child = ancestors.pop() as Usage;
+      const parent = ancestors.at(-1) as Usage;
+      for (const key of TOTALS) parent[key] += child[key];
+      this.ranking.add(child, ancestors.length);
+    }
+  }
+}
+
+/** `quoll du --memory` */
+export async function memoryUsage({ zk, path, json, output, fail }: ZnodeRun): Promise<void> {
+  const tally = new MemoryTally();
+  const seenAcls = new Set<string>();
+  const denied = { count: 0, paths: [] as string[] };
+  // A line for each denial would push the result off the screen.
+  const visits = traverse(zk, path, { onDenied: () => {} });
+  for await (const [visit, aclBytes] of pipelined(visits, (one) => aclBytesOf(zk, one, seenAcls))) {
+    tally.add(visit, aclBytes);
+    if (visit.stat === null && ++denied.count <= DENIED_NAMED_MAX) denied.paths.push(visit.path);
+  }
+  const report = tally.finish();
+  if (json) output.json(report);
+  else output.write(reportText(report));
+  if (denied.count === 0) return;
+  await output.flush();
+  const examples = denied.paths.map(clipped).join(', ');
+  fail(
+    new CommandError(
+      `you may not read ${denied.count} of the znodes, such as ${examples}. Each counts as empty, with an ACL of its own. For complete figures, log in as the super user.`,
+    ),
+  );
+}
+
+/** A server stores each distinct ACL once, so only its first znode pays for it. */
+async function aclBytesOf(zk: Client, { path, stat }: Visit, seen: Set<string>): Promise<number> {
+  if (stat === null) return UNREADABLE_ACL_BYTES;
+  try {
+    const { acl } = await zk.getACL(path);
+    const key = JSON.stringify(acl);
+    if (seen.has(key)) return 0;
+    seen.add(key);
+    return heapBytesOf(new Acl(acl));
+  } catch (error) {
+    if (error instanceof NoNodeError || error instanceof NoAuthError) return 0;
+    throw error;
+  }
+}
+
+function reportText({ subtrees, sessions }: Report): string {
+  const paths = columns([
+    ['memory', 'data', 'names', 'ACLs', 'znodes', 'path'],
+    ...subtrees.map(({ memoryBytes, bytes, nameBytes, aclBytes, znodes, path }) => [
+      ...[memoryBytes, bytes, nameBytes, aclBytes].map((size) => bytesText(size)),
+      `${znodes}`,
+      clipped(path),
+    ]),
+  ]);
+  if (sessions.length === 0) return paths;
+  const rows = sessions.map((one) => [bytesText(one.memoryBytes), `${one.ephemerals}`, one.id]);
+  return `${paths}\n${columns([['memory', 'ephemerals', 'session'], ...rows])}`;
+}
+
+function clipped(path: string): string {
+  return path.length > PATH_CHARS_MAX ? `${path.slice(0, PATH_CHARS_MAX)}…` : path;
+}
