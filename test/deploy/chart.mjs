@@ -7,13 +7,13 @@ import { chart, quoll, run, writeJson } from './programs.mjs';
 
 const ofKind = (objects, wanted) => objects.find(({ kind }) => kind === wanted);
 
-function template(values) {
+function template(values, ...flags) {
   const file = writeJson(`${randomUUID()}.json`, { image: { repository: 'quoll' }, ...values });
-  return run(['helm', 'template', 'zk', chart, '-n', 'test', '-f', file]);
+  return run(['helm', 'template', 'zk', chart, '-n', 'test', '-f', file, ...flags]);
 }
 
-async function render(values) {
-  return parseAllDocuments(await template(values)).map((document) => {
+async function render(values, ...flags) {
+  return parseAllDocuments(await template(values, ...flags)).map((document) => {
     assert.deepEqual(document.errors, []);
     return document.toJS();
   });
@@ -134,4 +134,24 @@ export async function archiveValues() {
   assert.equal(metadata.annotations['eks.amazonaws.com/role-arn'], 'role');
   assert.equal(ofKind(objects, 'StatefulSet').spec.template.spec.serviceAccountName, metadata.name);
   assert.doesNotMatch(JSON.stringify(ofKind(objects, 'Deployment')), /archive|aws/);
+}
+
+export async function openShift() {
+  const api = ['--api-versions', 'security.openshift.io/v1'];
+  const { podSecurityContext: defaults } = parse(readFileSync(`${chart}/values.yaml`, 'utf8'));
+  const { runAsUser, runAsGroup, fsGroup, ...withoutIds } = defaults;
+  const own = { runAsUser: 1_000_650_000, runAsGroup: 0 };
+  for (const [values, flags, expected] of [
+    [{}, [], defaults],
+    [{}, api, withoutIds],
+    [{ keepIdsOnOpenShift: true }, api, defaults],
+    [{ podSecurityContext: own }, api, { ...withoutIds, ...own }],
+    [{ podSecurityContext: { fsGroup: null } }, api, withoutIds],
+    [{ podSecurityContext: null }, api, null],
+  ]) {
+    const objects = await render({ observers: { replicaCount: 1 }, ...values }, ...flags);
+    for (const kind of ['StatefulSet', 'Deployment']) {
+      assert.deepEqual(ofKind(objects, kind).spec.template.spec.securityContext, expected);
+    }
+  }
 }

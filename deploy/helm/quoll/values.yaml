@@ -117,6 +117,8 @@ priorityClassName: ""
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
+# OpenShift assigns ids itself, so there the chart leaves out each id below that is 1000.
+keepIdsOnOpenShift: false
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 1000

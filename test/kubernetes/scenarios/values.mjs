@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeDirectory, quoll, run } from '../../deploy/programs.mjs';
+import { chart, makeDirectory, quoll, run } from '../../deploy/programs.mjs';
 import { until } from '../lib/control-plane.mjs';
 
 export async function refusals(site) {
@@ -18,6 +18,16 @@ export async function refusals(site) {
     await assert.rejects(site.upgrade(values), message);
   }
   await site.upgrade({ replicaCount: 3 });
+}
+
+/** On OpenShift, a release keeps the ids with which its pods were admitted. */
+export async function admittedIds(site) {
+  const flags = ['--dry-run=server', '--api-versions=security.openshift.io/v1'];
+  const render = () => site.helm('template', chart, '--set=image.repository=quoll', ...flags);
+  assert.doesNotMatch(await render(), /"(runAsUser|fsGroup)"/);
+  await site.install();
+  await until('the pod exists', () => site.get('pods/quoll-0'));
+  assert.match(await render(), /"fsGroup":1000,.*"runAsUser":1000/);
 }
 
 /** Only a bound claim of a suitable class can grow. */

@@ -40,7 +40,7 @@ spec:
   terminationGracePeriodSeconds: {{ ternary $guard.timeoutSeconds 60 $isGuarded | int }}
   imagePullSecrets: {{ toJson $values.imagePullSecrets }}
   priorityClassName: {{ $values.priorityClassName | quote }}
-  securityContext: {{ toJson $values.podSecurityContext }}
+  securityContext: {{ include "quoll.podSecurityContext" $root }}
   nodeSelector: {{ toJson $role.nodeSelector }}
   tolerations: {{ toJson $role.tolerations }}
   affinity:
@@ -150,4 +150,28 @@ spec:
       secret: {secretName: {{ $secret | quote }}, defaultMode: 288} # 0440
     {{- end }}
     {{- with $values.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}
+{{- end }}
+
+{{/*
+OpenShift assigns ids from the namespace's range and rejects others, so the default ids are left
+out there. A release whose pods were admitted with them keeps them: the anyuid constraint assigns
+no fsGroup, without which the pods could not read their Secrets.
+*/}}
+{{- define "quoll.podSecurityContext" -}}
+{{- $context := .Values.podSecurityContext -}}
+{{- if and $context (.Capabilities.APIVersions.Has "security.openshift.io/v1") (not .Values.keepIdsOnOpenShift) -}}
+{{- $admitted := dict -}}
+{{- range (lookup "v1" "Pod" .Release.Namespace "").items -}}
+{{- $labels := .metadata.labels | default dict -}}
+{{- if and (eq (get $labels "app.kubernetes.io/name") "quoll") (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) -}}
+{{- $admitted = .spec.securityContext | default dict -}}
+{{- end -}}
+{{- end -}}
+{{- range list "runAsUser" "runAsGroup" "fsGroup" -}}
+{{- if and (eq (int (get $context .)) 1000) (ne (int (get $admitted .)) 1000) -}}
+{{- $context = omit $context . -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $context -}}
 {{- end }}
