@@ -116,6 +116,11 @@ async function lastCommitUrl() {
   return `git+${pathToFileURL(repository)}`;
 }
 
+function documentedGitFlags() {
+  const page = readFileSync(join(root, 'docs/operating/install.md'), 'utf8');
+  return /^npm install (.+) git\+/m.exec(page)[1].split(' ');
+}
+
 /** `npm pack` before `npm ci` says what is missing, and changes nothing. */
 async function checkFreshClone() {
   const clone = join(scratch, 'clone');
@@ -260,7 +265,7 @@ let tarball;
 const groups = {
   clone: checkFreshClone,
   tarball: (t) => checkInstalls(t, 'tarball', tarball),
-  git: async (t) => checkInstalls(t, 'git', '--allow-git=root', await lastCommitUrl()),
+  git: async (t) => checkInstalls(t, 'git', ...documentedGitFlags(), await lastCommitUrl()),
   tools: (t) => checkTools(t, tarball),
   managers: (t) => checkManagers(t, tarball),
   contents: (t) => checkContents(t, tarball),

@@ -10,11 +10,14 @@ with_threads() { QUOLL_TEST_IO_THREADS=2 "$@"; }
 # Runs a command as an ordinary user, in a clone with an unusual path and core.autocrlf=true.
 as_newcomer() { bash tools/ci/newcomer.sh "$@"; }
 
-# Puts the Node.js LTS that the image uses first on PATH.
+# Puts the current Node.js LTS, with npm 12, first on PATH.
 use_lts() {
   PATH=$LTS_HOME/bin:$PATH
   node --version | grep "^v$LTS\."
 }
+
+# The same for the image's Node.js, on which the benchmarks are measured.
+use_image_node() { LTS=$IMAGE_NODE LTS_HOME=$PWD/.tmp/node-$IMAGE_NODE use_lts; }
 
 releases() { node -e "import('./test/lib/builds.mjs').then((m) => console.log(m.releasedCommits.join()))"; }
 latest_release() { releases | sed 's/.*,//'; }

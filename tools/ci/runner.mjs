@@ -8,14 +8,20 @@ import { costliestJobs, failedJobs, lineOf, NOT_STARTED, secondTries } from './s
 /** A failed job's output is printed up to this length; its log file has all of it. */
 const OUTPUT_CHARACTERS_MAX = 16_000;
 
+/** The current LTS release. The image moves to it only when the benchmarks are no worse there. */
+const LTS = '26';
+
 export function sharedEnvironment() {
-  const [, LTS] = /^ARG NODE_IMAGE=node:(\d+)/m.exec(readFileSync('deploy/docker/Dockerfile'));
+  const [, IMAGE_NODE] = /^ARG NODE_IMAGE=node:(\d+)/m.exec(
+    readFileSync('deploy/docker/Dockerfile'),
+  );
   return {
     ...process.env,
     // Vitest uses colours if CI or FORCE_COLOR has any value, unless NO_COLOR is set too.
     ...{ CI: 'true', FORCE_COLOR: '0', NO_COLOR: '1' },
     SEED: String(SEED),
     ...{ LTS, LTS_HOME: resolve(`.tmp/node-${LTS}`) },
+    IMAGE_NODE,
     PATH: `${resolve('node_modules/.bin')}:${process.env.PATH}`,
   };
 }
