@@ -31,12 +31,13 @@ export async function buildConsole() {
     'node_modules/uplot/dist/uPlot.min.css',
     ...STYLES.map((name) => `src/console/styles/${name}.css`),
   ];
-  // Without comments and indentation. No string in these sheets spans lines or contains `/*`.
+  // Without comments and spacing. No string in these sheets spans lines or has `/*`, `;` or a brace.
   const css = sheets
     .map(read)
     .join('\n')
     .replace(/\/\*.*?\*\//gs, '')
-    .replace(/([{};,])\s*\n\s*/g, '$1');
+    .replace(/([{};,])\s*\n\s*/g, '$1')
+    .replace(/([{;][\w-]+:) | (?=\{)|;(?=\})/g, '$1');
   writeFileSync('dist/console/console.css', css);
   return output.flatMap((chunk) => chunk.moduleIds);
 }

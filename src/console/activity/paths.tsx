@@ -63,14 +63,12 @@ function byMemory(largest: Largest): VNode {
   }));
   return (
     <>
-      <Ranking rows={rows} empty="No subtree stands out." />
+      <Ranking rows={rows} empty="No large subtree." />
       {sessions.map(({ id, memoryBytes }) => (
         <p key={id}>
-          The ephemeral znodes of session <SessionLink id={id} /> take about{' '}
-          {formatBytes(memoryBytes)}.
+          Ephemeral znodes of session <SessionLink id={id} />: about {formatBytes(memoryBytes)}.
         </p>
       ))}
-      <Note>Subtrees, with names and ACLs. Data that you may not read is left out.</Note>
     </>
   );
 }

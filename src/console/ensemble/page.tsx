@@ -65,7 +65,7 @@ function ServerHeading({ members }: { members: readonly ApiMember[] }): VNode {
 
 function lagText({ lagSlots }: ApiMember): string {
   if (lagSlots === null) return '–';
-  return lagSlots === 0 ? 'none' : plural(lagSlots, 'log entry', 'log entries');
+  return lagSlots === 0 ? 'none' : plural(lagSlots, 'entry', 'entries');
 }
 
 function MemberRow({ member }: { member: ApiMember }): VNode {
