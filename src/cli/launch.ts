@@ -1,10 +1,12 @@
 #!/usr/bin/env node
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Script } from 'node:vm';
 import { setServerFlags, trySetV8Flag } from '../io/node/v8-flags.ts';
 import { readCodeCache, saveCodeCache } from './code-cache.ts';
+import { holdModules } from './held-modules.ts';
 
 // Runs the program with V8's code cache from an earlier run, because compiling it takes a third of
 // a start. Node.js has this built in from 22.1 (`module.enableCompileCache`), but Quoll supports
@@ -26,15 +28,19 @@ if (process.argv[2] === 'zkserver-status') createRequire(program)('./zkserver-st
 else runProgram();
 
 function runProgram(): void {
+  const isServer = process.argv[2] === 'serve';
+  const plain = createRequire(program);
+  const holdsFiles = isServer && process.platform === 'linux';
+  const load = holdsFiles ? holdModules(dirname(program), plain) : plain;
   const cachedData = readCodeCache(path);
   const script = new Script(readFileSync(program, 'latin1'), {
     filename: program,
     ...(cachedData === undefined ? {} : { cachedData }),
   });
-  script.runInThisContext()(createRequire(program), program);
+  script.runInThisContext()(load, program);
 
   // Once for an installation and a version of Node.js, a server pauses for about 15 ms.
-  if (process.argv[2] === 'serve' && script.cachedDataRejected !== false) {
+  if (isServer && script.cachedDataRejected !== false) {
     // Otherwise V8 flushes the code that ran only at startup. A server that was busy in its first
     // seconds left half of the program to be compiled at each later start, which took 90 ms. Set it
     // only after Node's modules have loaded, because their cache matches only the initial flags.

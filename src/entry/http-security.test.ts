@@ -37,7 +37,7 @@ async function tlsOnly() {
 
 it('has exactly one access row for every route and command', () => {
   expect(
-    endpoints(new URL(import.meta.url))
+    endpoints((file) => file)
       .map(({ name }) => name)
       .sort(),
   ).toEqual(Object.keys(ACCESS.route).sort());

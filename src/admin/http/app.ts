@@ -46,9 +46,9 @@ export function jmxApp(host: HttpHost, scrape: () => Promise<string | null>): Ap
   return rejectOtherMethods(app);
 }
 
-export function adminApp(port: AdminPort, consoleDirectory: URL): App {
+export function adminApp(port: AdminPort, consolePathOf: (name: string) => string): App {
   const app = createApp(port);
-  for (const { name, guard, handle } of endpoints(consoleDirectory)) {
+  for (const { name, guard, handle } of endpoints(consolePathOf)) {
     const [method = '', path = ''] = name.split(' ');
     const mounted = path.replace(/^\/commands/, () => port.admin.commandPath) || '/';
     const access = accessOf('route', name);
@@ -71,11 +71,11 @@ export function adminApp(port: AdminPort, consoleDirectory: URL): App {
   return rejectOtherMethods(app);
 }
 
-export function endpoints(consoleDirectory: URL): Endpoint[] {
+export function endpoints(consolePathOf: (name: string) => string): Endpoint[] {
   const commands = createCommands();
   const command: Endpoint['handle'] = (call, name) => runCommand(commands, call, name);
   const file: Endpoint['handle'] = ({ outgoing }, name) =>
-    consoleFile(outgoing, consoleDirectory, name || 'index.html');
+    consoleFile(outgoing, consolePathOf, name || 'index.html');
   return [
     {
       name: 'GET /livez',

@@ -10,11 +10,11 @@ const POLICY =
 /** One file of the built console. */
 export async function consoleFile(
   outgoing: ServerResponse,
-  directory: URL,
+  pathOf: (name: string) => string,
   name: string,
 ): Promise<Response> {
   const isPlain = /^\w[\w.-]*$/.test(name);
-  const bytes = isPlain ? await readFile(new URL(name, directory)).catch(() => null) : null;
+  const bytes = isPlain ? await readFile(pathOf(name)).catch(() => null) : null;
   if (bytes === null) throw new HttpError(404, 'notFound', 'no such console file');
   const type = getMimeType(name) ?? 'application/octet-stream';
   outgoing.setHeader('content-security-policy', POLICY);

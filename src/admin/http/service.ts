@@ -19,14 +19,17 @@ import { HttpSocket } from './socket.ts';
 /** Requests of one connection that await their response. Node.js sets no limit. */
 export const PIPELINED_MAX = 8;
 
-export function createService(host: HttpHost, consoleDirectory: URL): HttpService {
+export function createService(
+  host: HttpHost,
+  consolePathOf: (name: string) => string,
+): HttpService {
   const { admin, idleTimeoutMs } = host.config.http;
   const pool = new SessionPool(host);
   const inFlight = new ConcurrencyLimit<HttpCall>(host.status, 'http-requests', IN_FLIGHT_MAX);
   const servers = {
     metrics: serverOf(metricsApp(host)),
     jmx: host.scrapeJmx && serverOf(jmxApp(host, host.scrapeJmx)),
-    admin: admin && serverOf(adminApp({ ...host, admin, pool, inFlight }, consoleDirectory)),
+    admin: admin && serverOf(adminApp({ ...host, admin, pool, inFlight }, consolePathOf)),
   };
   return {
     accept: (port, stream) => {

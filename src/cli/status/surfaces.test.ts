@@ -62,7 +62,7 @@ function httpGet(name: string, status: unknown): { code: number; body: string } 
     end: (body: unknown) => Object.assign(reply, { body: `${body}` }),
   };
   try {
-    const endpoint = endpoints(new URL('file:///')).find((one) => one.name === `GET ${name}`);
+    const endpoint = endpoints((file) => file).find((one) => one.name === `GET ${name}`);
     endpoint.handle({ port: { status, config }, outgoing }, '');
   } catch (error) {
     return { code: error.status, body: error.message };

@@ -93,11 +93,16 @@ async function decode(bytes: Buffer, password: string): Promise<Bag[]> {
   const { Worker } = process.getBuiltinModule('node:worker_threads');
   const forge = require.resolve(FORGE_MODULE);
   const workerData = { forge, bytes: bytes.toString('latin1'), password };
-  const worker = new Worker(DECODER, { eval: true, execArgv: [], workerData });
+  // In a server, `forge` is a link in /proc, whose target an upgrade may have deleted.
+  const worker = new Worker(DECODER, { eval: true, execArgv: ['--preserve-symlinks'], workerData });
   try {
     const [bags] = await once(worker, 'message', { signal: AbortSignal.timeout(DECODE_MS_MAX) });
     return bags;
   } catch (error) {
+    // Node.js cannot start a thread there, and leaving it would change what relative paths mean.
+    if ((error as NodeJS.ErrnoException).syscall === 'uv_cwd') {
+      throw new CredentialsError('the working directory was deleted; restart Quoll in another');
+    }
     if (/password|decrypt/i.test(String(error))) throw wrongPassword();
     throw new CredentialsError(
       'corrupt PKCS#12 file or unsupported algorithm; convert it to PEM or JKS',

@@ -12,7 +12,7 @@ import type { Deployment } from './deployment.test-helper.ts';
 
 /** As in `askWord`, which has a real timer. */
 const ANSWER_TIMEOUT_MS = 5_000;
-const ENDPOINTS = endpoints(new URL('file:///console/'));
+const ENDPOINTS = endpoints((file) => file);
 
 /** With the machine that it is about, if it is about one. */
 export type Finding = Assessment['findings'][number] & { readonly machine: number | undefined };

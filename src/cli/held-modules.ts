@@ -1,0 +1,69 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { compileFunction } from 'node:vm';
+import { heldPathOf, holdFile } from '../io/node/held-files.ts';
+
+// Lets a server on Linux load its own version's modules after an upgrade or a removal. Loading them
+// all at the start would cost time and memory: 15 ms and 3 MB for koffi alone.
+
+const NATIVE_PACKAGE = `@koromix/koffi-linux-${process.arch}`;
+const PARAMETERS = ['exports', 'require', 'module', '__filename', '__dirname'];
+
+/** Holds what a server loads late from `dist`, and returns a `require` that prefers those files. */
+export function holdModules(dist: string, plain: NodeJS.Require): (id: string) => unknown {
+  const nativeFolder = holdInstallation(dist, plain);
+  const loaded = new Map<string, unknown>();
+
+  function heldModuleOf(id: string): string | null {
+    const path = join(dist, id);
+    return heldPathOf(path) === path ? null : heldPathOf(path);
+  }
+
+  // Node.js itself would follow the link in /proc to the file's old name.
+  function load(id: string): unknown {
+    if (id === NATIVE_PACKAGE && nativeFolder)
+      return attempt(loadNative, nativeFolder) ?? plain(id);
+    const held = heldModuleOf(id);
+    if (held === null) return plain(id);
+    if (!loaded.has(id)) {
+      const filename = join(dist, id);
+      const module = { exports: {} };
+      const body = compileFunction(readFileSync(held, 'utf8'), PARAMETERS, { filename });
+      body.call(module.exports, module.exports, load, module, filename, dirname(filename));
+      loaded.set(id, module.exports);
+    }
+    return loaded.get(id);
+  }
+
+  return Object.assign(load, { resolve: (id: string) => heldModuleOf(id) ?? plain.resolve(id) });
+}
+
+/** Returns the folder of koffi's native package, which is optional. */
+function holdInstallation(dist: string, plain: NodeJS.Require): string | null {
+  const list = (folder: string): string[] => readdirSync(folder).map((name) => join(folder, name));
+  const paths = ['lib', 'console'].flatMap((name) => attempt(list, join(dist, name)) ?? []);
+  const nativeFolder = attempt((id) => dirname(plain.resolve(id)), NATIVE_PACKAGE);
+  if (nativeFolder) paths.push(nativePathOf(nativeFolder, false), nativePathOf(nativeFolder, true));
+  for (const path of [join(dist, 'http.cjs'), ...paths]) attempt(holdFile, path);
+  return nativeFolder;
+}
+
+function nativePathOf(folder: string, isMusl: boolean): string {
+  return join(folder, `${isMusl ? 'musl' : 'linux'}_${process.arch}`, 'koffi.node');
+}
+
+function loadNative(folder: string): unknown {
+  const isMusl = readFileSync('/proc/self/maps', 'latin1').includes('/ld-musl-');
+  const module = { exports: {} };
+  process.dlopen(module, heldPathOf(nativePathOf(folder, isMusl)));
+  return module.exports;
+}
+
+/** A file that is missing at the start is reported by the code that needs it. */
+function attempt<T>(action: (path: string) => T, path: string): T | null {
+  try {
+    return action(path);
+  } catch {
+    return null;
+  }
+}
