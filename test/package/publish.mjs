@@ -1,0 +1,92 @@
+// What the release workflow runs besides the build: the choice of a runtime, and tools/publish.mjs.
+// A local server takes the place of nodejs.org, and scripts that of docker, helm and gh. Needs gcc.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { versionOf } from '../../tools/packages/packages.mjs';
+import { downloadRuntime, inspectRuntime } from '../../tools/packages/runtime.mjs';
+import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
+import { outputOf } from '../lib/commands.mjs';
+import { removeOnSuccess, test } from '../lib/testing.mjs';
+
+const scratch = scratchDirectory('publish');
+const version = versionOf(projectRoot);
+const shell = (cwd, script) => outputOf('sh', ['-ec', script], { cwd });
+removeOnSuccess(scratch);
+
+/** A distribution whose `node` only prints its version. */
+async function distribution(printed, linkerFlags = '') {
+  const home = mkdtempSync(`${scratch}/node-`);
+  writeFileSync(`${home}/node.c`, `#include <stdio.h>\nint main() { puts("${printed}"); }\n`);
+  await shell(home, 'mkdir bin; touch LICENSE; gcc -shared -o libnode.so -x c /dev/null');
+  await shell(home, `gcc -o bin/node node.c -Wl,--no-as-needed -L. ${linkerFlags}`);
+  return home;
+}
+
+test('a release refuses an unfit runtime or option, and writes nothing', async () => {
+  const unlicensed = await distribution('v24.1.0');
+  rmSync(`${unlicensed}/LICENSE`);
+  for (const [option, stderr] of [
+    [`--node=${await distribution('v24.1.0', '-lnode')}`, /shared libraries libnode\.so;/],
+    [`--node=${await distribution('v20.9.0')}`, /Quoll needs 20\.19/],
+    [`--node=${unlicensed}`, /has no LICENSE/],
+    [`--node=${scratch}`, /bin\/node does not exist/],
+    ['--only=zip', /not "zip"/],
+  ]) {
+    const args = [`${projectRoot}/tools/release.mjs`, option, `${scratch}/refused`];
+    await assert.rejects(outputOf(process.execPath, args), { code: 1, stderr });
+    assert(!existsSync(`${scratch}/refused`));
+  }
+});
+
+test('a downloaded runtime must have the listed checksum', async (t) => {
+  const name = `node-v24.1.0-linux-${process.arch}.tar.gz`;
+  await shell(scratch, `mv '${await distribution('v24.1.0')}' node; tar -czf ${name} node`);
+  await shell(scratch, 'touch node-v24.1.0-darwin-x64.tar.gz; sha256sum *.gz >SHASUMS256.txt');
+  const site = createServer(({ url }, response) => response.end(readFileSync(scratch + url)));
+  await once(site.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => site.close());
+  const url = `http://127.0.0.1:${site.address().port}/`;
+  assert.equal(inspectRuntime(await downloadRuntime(url, `${scratch}/good`)).version, '24.1.0');
+  await shell(scratch, `echo >>${name}`);
+  await assert.rejects(downloadRuntime(url, `${scratch}/bad`), /has the checksum/);
+});
+
+/** The outputs of the two build jobs. PATH has only the scripts, so nothing can be published. */
+async function builds() {
+  const cwd = mkdtempSync(`${scratch}/builds-`);
+  const others = { x64: [`quoll-${version}.tgz`, `quoll-chart-${version}.tgz`], arm64: [] };
+  for (const [arch, names] of Object.entries(others)) {
+    mkdirSync(`${cwd}/${arch}`);
+    const packages = ['tar.gz', 'deb', 'rpm'].map((end) => `quoll-${version}-linux-${arch}.${end}`);
+    for (const name of [...names, ...packages]) writeFileSync(`${cwd}/${arch}/${name}`, name);
+    await shell(`${cwd}/${arch}`, 'sha256sum quoll* >SHA256SUMS');
+  }
+  const actions = { docker: '', helm: 'test -f "$2"', gh: '/usr/bin/sha256sum -c SHA256SUMS' };
+  for (const [name, action] of Object.entries(actions)) {
+    const script = `#!/bin/sh\necho ${name} "$@" >>'${cwd}/calls'\n${action}\n`;
+    writeFileSync(`${cwd}/${name}`, script, { mode: 0o755 });
+  }
+  const command = [`${projectRoot}/tools/publish.mjs`, 'Example/Quoll'];
+  const options = { cwd, env: { PATH: cwd } };
+  return { cwd, publish: (...args) => outputOf(process.execPath, [...command, ...args], options) };
+}
+
+test('the image and the chart are published, then all files with their checksums', async () => {
+  const { cwd, publish } = await builds();
+  assert.equal((await publish(`v${version}`, 'x64', 'arm64')).match(/: OK$/gm).length, 8);
+  const [docker, helm, gh] = readFileSync(`${cwd}/calls`, 'utf8').split('\n');
+  assert(docker.includes(` --tag=ghcr.io/example/quoll:${version} --push`), docker);
+  assert.equal(helm, `helm push quoll-chart-${version}.tgz oci://ghcr.io/example/charts`);
+  assert.match(gh, /^gh release create v\S+ --repo=Example\/Quoll .* SHA256SUMS( quoll-\S+){8}$/);
+});
+
+test('nothing is published for a wrong tag, a missing file or a changed one', async () => {
+  const { cwd, publish } = await builds();
+  await assert.rejects(publish('v0.0.1', 'x64', 'arm64'), { stderr: /the tag is v0\.0\.1/ });
+  await assert.rejects(publish(`v${version}`, 'x64'), { stderr: /arm64\.tar\.gz is not in x64/ });
+  writeFileSync(`${cwd}/arm64/quoll-${version}-linux-arm64.rpm`, 'truncated');
+  await assert.rejects(publish(`v${version}`, 'x64', 'arm64'), { stderr: /rpm has the checksum/ });
+  assert(!existsSync(`${cwd}/calls`));
+});
