@@ -21,7 +21,7 @@ fi
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload || true
   if systemctl is-active --quiet quoll; then
-    echo 'Quoll keeps running its previous version. Restart one server at a time:'
-    echo '  quoll safe-to-stop --config /etc/quoll/zoo.cfg && systemctl restart quoll'
+    echo 'Quoll keeps running its previous version until you run: systemctl restart quoll'
+    echo 'In an ensemble, first check: quoll safe-to-stop --config /etc/quoll/zoo.cfg'
   fi
 fi
