@@ -61,16 +61,14 @@ RUN ln -s /opt/node/bin/node /opt/node/bin/npm /usr/local/bin && useradd -m -u 1
   await build(IMAGE, dockerfile, projectRoot, ...options);
 }
 
-/** A Debian host with systemd, Node.js and the `quoll` command. */
+/** A Debian host with systemd, rpm and ZooKeeper, and without Node.js. */
 export async function buildSystemdImage() {
-  await buildImage();
-  const text = `FROM ${BASE_IMAGE}
-RUN apt-get update && apt-get install -y --no-install-recommends systemd netcat-openbsd
-COPY --from=${IMAGE} /opt/quoll /opt/quoll
-RUN ln -s /opt/quoll/dist/quoll.cjs /usr/local/bin/quoll
-COPY deploy/systemd /root/deploy/systemd
+  await podmanOnline('import', `${tools}/debian.tar`, 'localhost/debian:test');
+  const text = `FROM localhost/debian:test
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+RUN apt-get update && apt-get install -y --no-install-recommends systemd rpm zookeeper
 `;
-  await build(SYSTEMD_IMAGE, write('systemd.Dockerfile', text), projectRoot);
+  await build(SYSTEMD_IMAGE, write('systemd.Dockerfile', text), import.meta.dirname);
 }
 
 /** Installs the programs of a node, and saves the images that it needs in `images.tar`. */

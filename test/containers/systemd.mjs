@@ -1,31 +1,147 @@
-// deploy/systemd/quoll.service under a real systemd, in a container. run.mjs starts it.
+// The deb, the rpm, the archive and the unit under a real systemd, each in a container that has
+// Debian's ZooKeeper and no Node.js. run.mjs starts it.
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
+import { versionOf } from '../../tools/packages/packages.mjs';
 import { projectRoot } from '../lib/builds.mjs';
+import { outputOf } from '../lib/commands.mjs';
+import { buildPackages } from '../lib/packages.mjs';
+import { fourLetterWord } from '../lib/servers.mjs';
 import { step, test } from '../lib/testing.mjs';
-import { podman, SYSTEMD_IMAGE, until } from './podman.mjs';
+import { podman, SYSTEMD_IMAGE, scratch, until } from './podman.mjs';
+import { Writer } from './writer.mjs';
 
 assert.equal(process.ppid, 1, 'use test/containers/run.mjs');
 
-const manual = readFileSync(`${projectRoot}/docs/operating/deploy.md`, 'utf8');
-const [, installation] = /^## Run under systemd$.*?^```sh\n(.*?)^```$/ms.exec(manual);
-const shell = (script) => podman('exec', '--workdir=/root', 'host', 'sh', '-ec', script);
+const ADDRESS = '127.0.0.1:2181';
+const VERSION = versionOf(projectRoot);
+const NEXT = '99.0.0';
+const files = `${scratch()}/files`;
+const nameOf = (version) => `quoll-${version}-linux-${process.arch}`;
+const shell = (script) => podman('exec', '--workdir=/files', 'host', 'sh', '-ec', script);
 const show = (property) => shell(`systemctl show quoll --value --property=${property}`);
 const hasValue = async () => assert.equal(await shell('quoll get /a'), 'kept');
+const get = async (path) => (await fetch(`http://127.0.0.1:2180${path}`)).text();
+
+function commandsOf(page, heading) {
+  const text = readFileSync(`${projectRoot}/docs/operating/${page}.md`, 'utf8');
+  const [, commands] = /^```sh\n(.*?)\n```$/ms.exec(text.split(`\n## ${heading}\n`)[1]);
+  return commands.replaceAll('x64', process.arch);
+}
+
+/** The next version differs in its number and in the console's files. */
+async function buildBothVersions() {
+  const project = `${scratch()}/next`;
+  for (const directory of [files, project]) mkdirSync(directory);
+  buildPackages(files, ['tar.gz', 'deb', 'rpm']);
+  const script = `ln -s "$0"/* .; rm dist; cp -r "$0/dist" .
+    sed -i 's/"${VERSION}"/"${NEXT}"/' dist/*.cjs; echo ${NEXT} >>dist/console/index.html`;
+  await outputOf('sh', ['-ec', script, projectRoot], { cwd: project });
+  buildPackages(files, ['deb', 'rpm'], { project, version: NEXT });
+}
 
 function booted() {
   const state = () => shell('systemctl is-system-running || true').catch(() => '');
   return until('systemd has booted', async () => /running|degraded/.test(await state()));
 }
 
-const steps = {
-  async 'the commands of the manual start a server that serves at once'() {
-    await shell("printf 'dataDir=/var/lib/quoll\\nclientPort=2181\\n' >zoo.cfg");
-    await shell(installation);
-    assert.match(await shell('echo srvr | nc localhost 2181'), /^Mode: standalone$/m);
-    await shell('quoll create /a kept');
+async function assertRuns(version) {
+  assert((await fourLetterWord(2181, 'srvr')).includes(version));
+  const page = await get('/console/index.html');
+  assert.match(page, /console\.js/);
+  assert.equal(page.includes(NEXT), version === NEXT);
+  assert.match(await get('/metrics'), /^znode_count/m);
+}
+
+const [aptInstall, enable] = commandsOf('install', 'Install the deb or rpm').split('\n');
+
+/** One session writes from the first start until after the removal. */
+function packageSteps({ install, upgrade, verify, remove }) {
+  let writer;
+  const keepsRunning = async (command, version) => {
+    const pid = await show('MainPID');
+    assert.match(await shell(command), /Quoll keeps running/);
+    await writer.progress();
+    assert.equal(await show('MainPID'), pid);
+    await assertRuns(version);
+    assert.equal(await shell('tail -n 1 /etc/quoll/zoo.cfg'), 'maxClientCnxns=77');
+  };
+  return {
+    async 'the installation creates the user and the directories, and starts nothing'() {
+      await shell(install);
+      assert.equal(await shell(verify), '');
+      const owners = await shell('stat -c %U:%a /var/lib/quoll /etc/quoll /etc/quoll/zoo.cfg');
+      assert.equal(owners, 'quoll:700\nquoll:750\nquoll:640');
+      assert.equal(await shell('find /usr/lib/quoll ! -user root -o ! -type l -perm /022'), '');
+      assert.deepEqual(
+        [await show('ActiveState'), await show('UnitFileState')],
+        ['inactive', 'disabled'],
+      );
+      assert.match(await shell('/usr/share/zookeeper/bin/zkServer.sh version'), /Apache ZooKeeper/);
+    },
+
+    async 'the server serves as soon as the unit has started'() {
+      await shell(`echo maxClientCnxns=77 >>/etc/quoll/zoo.cfg; ${enable}`);
+      assert.match(await fourLetterWord(2181, 'srvr'), /^Mode: standalone$/m);
+      const status = await shell('/usr/lib/quoll/bin/zkServer.sh status 2>&1');
+      assert.match(status, /Using config: \/usr\/lib\/quoll\/.*Mode: standalone/s);
+      await shell('quoll create /a kept');
+      writer = await Writer.start(ADDRESS);
+    },
+
+    async 'an upgrade under load keeps the process and the configuration'() {
+      await keepsRunning(upgrade, VERSION);
+      assert.equal(await show('UnitFileState'), 'enabled');
+    },
+
+    async 'a restart runs the new version'() {
+      await shell('systemctl restart quoll');
+      await assertRuns(NEXT);
+    },
+
+    async 'a removal leaves the server running until it is stopped'() {
+      await keepsRunning(remove, NEXT);
+      assert.equal(await shell('find /usr /etc/systemd -name "*quoll*"'), '');
+      await writer.assertOn(ADDRESS);
+      await writer.stop();
+      await shell('systemctl stop quoll');
+      assert.equal(await fourLetterWord(2181, 'ruok'), null);
+    },
+
+    async 'another installation finds every acknowledged write'() {
+      await shell(`${upgrade}; ${enable}`);
+      await writer.assertOn(ADDRESS);
+    },
+  };
+}
+
+const archiveSteps = {
+  async 'the commands of the manual start a server as an ordinary user'() {
+    await shell('useradd --create-home user; cp *.tar.gz /home/user');
+    const asUser = ['systemd-run', '--unit=trial', '--uid=user', '--working-directory=/home/user'];
+    await podman(
+      'exec',
+      'host',
+      ...asUser,
+      'sh',
+      '-ec',
+      commandsOf('install', 'Unpack the archive'),
+    );
+    await until('it serves', async () => /Mode/.test(await fourLetterWord(2181, 'srvr')));
+    await assertRuns(VERSION);
+    await shell('systemctl stop trial');
   },
 
+  async 'the commands of the manual install the unit'() {
+    await shell(`tar -xzf *.tar.gz -C /opt; cd /opt/quoll-*; ln -s $PWD/bin/quoll /usr/local/bin
+      cp conf/zoo_sample.cfg zoo.cfg
+      ${commandsOf('deploy', 'Run under systemd')}
+      cp zoo.cfg /etc/quoll; ${enable}`);
+    await assertRuns(VERSION);
+  },
+};
+
+const unitSteps = {
   async 'it runs as its own user, without capabilities, on a read-only system'() {
     const pid = await show('MainPID');
     assert.equal(await shell(`stat -c %U /proc/${pid}`), 'quoll');
@@ -72,17 +188,54 @@ const steps = {
   },
 };
 
-test('the systemd unit', { timeout: 900_000 }, async (t) => {
-  // The unit's restrictions are mounts, for which systemd needs SYS_ADMIN.
-  const options = ['--systemd=always', '--cap-add=SYS_ADMIN', '--network=none'];
-  await podman('run', '--detach', '--name=host', ...options, SYSTEMD_IMAGE, '/lib/systemd/systemd');
-  try {
-    await booted();
-    for (const [name, body] of Object.entries(steps)) await step(t, name, body);
-  } catch (error) {
-    console.error(await shell('journalctl --lines=60').catch(String));
-    throw error;
-  } finally {
-    await podman('rm', '--force', '--time=0', 'host');
-  }
-});
+const hosts = {
+  deb: {
+    ...packageSteps({
+      install: aptInstall,
+      upgrade: `apt-get install -y ./${nameOf(NEXT)}.deb`,
+      verify: 'dpkg --verify quoll',
+      remove: 'apt-get purge -y quoll',
+    }),
+    ...unitSteps,
+  },
+  // On Debian, rpm's database is empty, so it cannot check the dependencies.
+  rpm: packageSteps({
+    install: `rpm --install --nodeps ${nameOf(VERSION)}.rpm`,
+    upgrade: `rpm --upgrade --nodeps ${nameOf(NEXT)}.rpm`,
+    verify: 'rpm --verify --nodeps quoll',
+    remove: 'rpm --erase quoll',
+  }),
+  archive: archiveSteps,
+};
+
+await buildBothVersions();
+for (const [format, steps] of Object.entries(hosts)) {
+  test(`the ${format}`, { timeout: 900_000 }, async (t) => {
+    // The unit's restrictions are mounts, for which systemd needs SYS_ADMIN. The network is the
+    // empty one of isolate.sh.
+    const options = [
+      '--systemd=always',
+      '--cap-add=SYS_ADMIN',
+      '--network=host',
+      `--volume=${files}:/files:ro`,
+    ];
+    await podman(
+      'run',
+      '--detach',
+      '--name=host',
+      ...options,
+      SYSTEMD_IMAGE,
+      '/lib/systemd/systemd',
+    );
+    try {
+      await booted();
+      await assert.rejects(shell('node --version'), { code: 127 });
+      for (const [name, body] of Object.entries(steps)) await step(t, name, body);
+    } catch (error) {
+      console.error(await shell('journalctl --lines=60').catch(String));
+      throw error;
+    } finally {
+      await podman('rm', '--force', '--time=0', 'host');
+    }
+  });
+}

@@ -41,6 +41,7 @@ export const RULES = [
   ['bench/', ''],
   ['examples/', 'package/examples package/redis-cache package/languages'],
   ['deploy/', 'deploy/files'],
+  ['tools/packages/', 'package/archive package/publish'],
   ['.github/', 'deploy/workflow'],
   ['spec/', 'spec'],
   ['tools/ci/', ''],
