@@ -156,7 +156,7 @@ describe('style', () => {
             if (target === 'io/node/time-slice.ts')
               return !NODE_ALLOWED.some((prefix) => source.name.startsWith(prefix));
             if (target.startsWith('io/node/'))
-              return !/^(io|cli|security\/tls)\/|^entry\/(server|client|client-tls|embedded|embedded-thread|io-thread|kerberos)\.ts$|^testing\/world\.ts$|^sim\/(bugs\/)?main\.ts$/.test(
+              return !/^(io|cli|security\/tls)\/|^entry\/(server|client|client-tls|embedded|embedded-thread|http|io-thread|kerberos)\.ts$|^testing\/world\.ts$|^sim\/(bugs\/)?main\.ts$/.test(
                 source.name,
               );
             return folder !== source.folder && !IMPORTS[source.folder]?.includes(folder);
