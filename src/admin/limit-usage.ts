@@ -1,4 +1,4 @@
-import { GUARD_CLIENT_SHARE, GUARDS_MAX } from '../base/limits.ts';
+import { ACLS_BYTES_MAX, GUARD_CLIENT_SHARE, GUARDS_MAX } from '../base/limits.ts';
 import type { Clock } from '../io/clock.ts';
 import type { TlsStatus } from '../io/transport-security.ts';
 import type { ServerContext } from '../server/context.ts';
@@ -39,7 +39,12 @@ export function clientPortUsage(context: ServerContext, maxCnxns: number): Limit
   const streamBytes = context.subscriptions?.heapBytes ?? 0;
   return [
     usage('tree', state.bytesUsed, state.tree.maxBytes, counters.treeWritesRefused),
-    usage('acls', state.acls.bytesUsed, memory.aclBytes, counters.aclsRefused),
+    usage(
+      'acls',
+      state.acls.bytesUsed,
+      Math.min(memory.aclBytes, ACLS_BYTES_MAX),
+      counters.aclsRefused,
+    ),
     usage(
       'guards',
       state.mostGuardsOfOneClient,

@@ -38,27 +38,26 @@ export const OUTPUT_HIGH_WATER_BYTES = 1_048_576;
 export const OUTPUT_PART_BYTES = 262_144;
 
 /**
- * Above this, a client that does not read is disconnected. It must hold the largest allowed reply
+ * The unread output that a client may have on a server of any size. It must hold the largest value
  * plus the events that arrive meanwhile.
  */
-export const OUTPUT_MAX_BYTES = 134_217_728;
+export const CLIENT_OUTPUT_BYTES_MIN = 134_217_728;
+/** The same however much memory there is. A frame's length has 31 bits, and buffers double. */
+export const CLIENT_OUTPUT_BYTES_MAX = 1_073_741_824;
+/** How much of that one batched reply may take. The rest is for its last result and for events. */
+export const REPLY_OUTPUT_SHARE = 0.75;
 
 /**
- * The unread output of all clients together. Above it, a client with more than
- * OUTPUT_HIGH_WATER_BYTES unread is disconnected at its next event. Otherwise a few hundred
- * watchers that never read could exhaust memory, each within its own limit.
+ * ZooKeeper's default `multiRead.maxResponseBytes`. A small request can name the largest znode a
+ * thousand times.
  */
-export const OUTPUT_ALL_MAX_BYTES = 268_435_456;
+export const MULTI_READ_RESULT_BYTES_DEFAULT = 67_108_864;
+/** A multiRead's reply may have this size, plus one result, however short memory is. */
+export const MULTI_READ_REPLY_BYTES_MIN = 16_777_216;
+/** The same if `multiRead.maxResponseBytes` is set. */
+export const MULTI_READ_CONFIGURED_BYTES_MIN: number = REPLY_OUTPUT_SHARE * CLIENT_OUTPUT_BYTES_MIN;
 
-/**
- * A multiRead fails if it has further reads after this many bytes of results, because a small
- * request can name the largest znode a thousand times. Four times a client's default reply limit.
- */
-export const MULTI_READ_BYTES_MAX = 16_777_216;
-/** The same if `multiRead.maxResponseBytes` is set. The reply must fit OUTPUT_MAX_BYTES. */
-export const MULTI_READ_CONFIGURED_BYTES_MAX = 100_663_296;
-
-/** ZooKeeper's `multiRead.*` keys; 0 or less: no limit. Shared by `config` and `state`. */
+/** ZooKeeper's `multiRead.*` keys; 0 or less: no limit. Shared by `config` and `server`. */
 export interface MultiReadLimits {
   readonly opsMax: number;
   /** Data and child names. Null if the key is not set. */
@@ -122,8 +121,8 @@ export const COMMANDS_PENDING_BYTES_MAX = 67_108_864;
 
 /**
  * Reads of one connection that wait for its own writes or for a barrier. If a write follows, they
- * all run at once, so their replies together must fit OUTPUT_MAX_BYTES. For the same reason, a
- * write waits for this many values of unknown size.
+ * all run at once, so their replies together must fit CLIENT_OUTPUT_BYTES_MIN. For the same
+ * reason, a write waits for this many values of unknown size.
  */
 export const REQUESTS_DEFERRED_MAX = 64;
 /**
@@ -166,8 +165,7 @@ export const CHILD_LISTS_BYTES_MAX = 67_108_864;
  */
 export const DESCRIPTORS_RESERVED = 256;
 
-/** Watches of one connection; the request that would add one more gets an error. */
-export const WATCHES_PER_CONNECTION_MAX = 1_000_000;
+/** Change streams of one connection; the request that would add one more gets an error. */
 export const SUBSCRIPTIONS_PER_CONNECTION_MAX = 10_000;
 
 /** Memory of all watches, however large the heap is. */
@@ -175,11 +173,11 @@ export const WATCHES_BYTES_MAX = 4_294_967_296;
 /** Watch events that wait for their slice: about four million notifications, or seconds of work. */
 export const WAITING_EVENTS_BYTES_MAX = 67_108_864;
 
-/** A getEphemerals reply. It repeats the parents' names, so it can be far larger than the tree. */
-export const EPHEMERALS_REPLY_BYTES_MAX = 67_108_864;
-
-/** Identities of one connection; adding one more fails the auth packet. */
-export const IDENTITIES_PER_CONNECTION_MAX = 64;
+/**
+ * A getEphemerals reply may have this size however short memory is. It repeats the parents' names,
+ * so it can be far larger than the tree.
+ */
+export const EPHEMERALS_REPLY_BYTES_MIN = 67_108_864;
 
 /**
  * Bytes of one connection's identities. Each of its commands carries them, so without a limit a few

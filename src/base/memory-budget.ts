@@ -4,7 +4,6 @@ import {
   FOUR_LETTER_ANSWER_CHARS_MAX,
   KEEPER_REPLIES_BYTES_MAX,
   KEEPER_REQUESTS_BYTES_MAX,
-  OUTPUT_ALL_MAX_BYTES,
   WAITING_EVENTS_BYTES_MAX,
   WATCHES_BYTES_MAX,
 } from './limits.ts';
@@ -23,6 +22,10 @@ export interface MemoryBudget {
   readonly waitingEventBytes: number;
   readonly aclBytes: number;
   readonly pendingWriteBytes: number;
+  /**
+   * The unread output of all clients together. Otherwise a few hundred watchers that never read
+   * could exhaust memory, each within its own limit.
+   */
   readonly unreadBytes: number;
   readonly childListBytes: number;
   /** The requests and the replies of Keeper's large reads. Both are outside the heap. */
@@ -49,7 +52,7 @@ export function memoryBudget({ heapBytes, totalBytes }: ProcessMemory = UNLIMITE
     aclBytes: heap / 4,
     // Writes in flight pass the ACL limit unchecked, and grow about sixfold on the heap.
     pendingWriteBytes: Math.min(heap / 64, COMMANDS_PENDING_BYTES_MAX),
-    unreadBytes: Math.min(totalBytes / 16, OUTPUT_ALL_MAX_BYTES),
+    unreadBytes: totalBytes / 16,
     childListBytes: Math.min(totalBytes / 32, CHILD_LISTS_BYTES_MAX),
     keeperRequestBytes: Math.min(totalBytes / 32, KEEPER_REQUESTS_BYTES_MAX),
     keeperReplyBytes: Math.min(totalBytes / 8, KEEPER_REPLIES_BYTES_MAX),

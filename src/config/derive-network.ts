@@ -21,6 +21,7 @@ type ClientPort = Pick<
   | 'keeperExtensions'
   | 'availabilityZone'
   | 'multiRead'
+  | 'maxIdentities'
 >;
 
 function multiReadLimits({ settings }: Derivation): ServerConfig['multiRead'] {
@@ -45,6 +46,7 @@ export function deriveClientPort(d: Derivation, server: OwnServer | null): Clien
     fourLetterWhitelist: whitelist(d),
     keeperExtensions: d.settings.boolean('quoll.keeperExtensions'),
     availabilityZone: d.settings.text('quoll.availabilityZone') ?? null,
+    maxIdentities: d.settings.number('quoll.maxIdentities'),
     multiRead: multiReadLimits(d),
   };
 }

@@ -119,6 +119,7 @@ export interface ServerConfig {
   readonly directoryFingerprint?: readonly string[];
   readonly keeperExtensions: boolean;
   readonly availabilityZone: string | null;
+  readonly maxIdentities: number;
   readonly multiRead: MultiReadLimits;
 
   /** False: answers do not wait for the disk, and a power cut loses acknowledged writes. */

@@ -166,11 +166,15 @@ export interface ServerKeys {
    */
   readonly 'multiRead.maxOps'?: number;
   /**
-   * Maximum data and child names in one multiRead reply, which never exceeds 96 MiB; 0 or -1 means
-   * only that limit. ZooKeeper's default is 64 MiB. ClickHouse's form is exempt. Default: 16 MiB
-   * plus one result.
+   * Maximum data and child names in one multiRead reply; 0 or -1 means only the limit of memory.
+   * ClickHouse's form is exempt. Default: 64 MiB, if memory allows.
    */
   readonly 'multiRead.maxResponseBytes'?: number;
+  /**
+   * Maximum identities of one connection, including its address. Each slows its ACL checks.
+   * Default: 64.
+   */
+  readonly 'quoll.maxIdentities'?: number;
   /** Size above which a request counts as large; -1 or 0 disables the check. Default: -1. */
   readonly largeRequestThreshold?: number;
   /**

@@ -194,6 +194,14 @@ it('reports an expired certificate until it is replaced, and stays in service', 
   await expect.poll(codes, PATIENT).not.toContain('certificate-expired');
 });
 
+it('admits a handshake beside a stalled one once their limit is raised', async () => {
+  const { run, port, tls } = await start(['netty.server.outstandingHandshake.limit=2']);
+  const stalled = await Client.connect('127.0.0.1', port);
+  stalled.send(Uint8Array.of(0x16));
+  await expect.poll(() => run.figure('outstanding_tls_handshake'), PATIENT).toBe(1);
+  expect(await probe(port, tls)).not.toBeNull();
+});
+
 it('limits concurrent handshakes and their size, and refuses renegotiation', async () => {
   const { run, port, tls } = await start(['netty.server.outstandingHandshake.limit=1']);
   const stalled = await Client.connect('127.0.0.1', port);

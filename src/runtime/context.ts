@@ -74,6 +74,7 @@ export function createContext(options: ContextOptions): ServerContext {
       connectionsMax: connectionsMaxOf(config.maxCnxns, options.descriptorsMax),
       handshakeTimeoutMs: config.sessionlessTimeoutMs,
       enforceAuthSchemes: enforceAuthSchemes.length > 0 ? enforceAuthSchemes : null,
+      identitiesMax: config.maxIdentities,
       outstandingMax: config.globalOutstandingLimit,
       largeRequestBytes: thresholdBytes > 0 ? thresholdBytes : Number.POSITIVE_INFINITY,
       largeRequestsBytesMax: config.largeRequest.maxBytes,

@@ -451,6 +451,17 @@ const CASES: readonly Case[] = [
     otherwise: { lines: ['multiRead.maxOps=2', 'multiRead.maxResponseBytes=26'], expected: Err.ok },
   })),
   {
+    keys: ['quoll.maxIdentities'],
+    lines: ['quoll.maxIdentities=2'],
+    probe: async (run) => {
+      const client = await run.client();
+      await client.auth('digest', 'a:secret');
+      return client.auth('digest', 'b:secret');
+    },
+    expected: Err.authFailed,
+    otherwise: { expected: Err.ok },
+  },
+  {
     keys: ['quoll.keeperExtensions'],
     lines: ['quoll.keeperExtensions=false'],
     probe: async (run) => (await run.client()).call(Op.createIfNotExists, createBody('/a', '')),

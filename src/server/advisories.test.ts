@@ -106,5 +106,5 @@ it('CVE-2026-100302: a small multiRead cannot ask for unbounded memory', () => {
   const session = new Session(server);
   create(session, '/a', 'x'.repeat(1_000_000));
   const reads = Array(50_000).fill({ type: Op.getData, request: { path: '/a', watch: false } });
-  expect(session.call(Op.multiRead, reads).err).toBe(Err.marshallingError);
+  expect(session.call(Op.multiRead, reads).err).toBe(Err.badArguments);
 });

@@ -1,4 +1,4 @@
-import { IDENTITIES_BYTES_MAX, IDENTITIES_PER_CONNECTION_MAX } from '../base/limits.ts';
+import { IDENTITIES_BYTES_MAX } from '../base/limits.ts';
 import type { Reader } from '../base/reader.ts';
 import type { Identity } from '../protocol/acl.ts';
 import { Err } from '../protocol/constants.ts';
@@ -35,9 +35,9 @@ export function authenticate(caller: Caller, reader: Reader, xid: number): void 
   const credentials = reader.buffer();
   const { identities, remoteAddress } = caller;
   const added = context.authenticator.authenticate(scheme, credentials, identities, remoteAddress);
-  if (added === null || exceedsIdentityLimits(added)) {
-    const reason =
-      added === null ? 'invalid credentials or unavailable scheme' : 'too many identities';
+  const excess = added === null ? null : identityExcess(caller, added);
+  if (added === null || excess !== null) {
+    const reason = excess ?? 'invalid credentials or unavailable scheme';
     reportAuthFailure(caller, SCHEMES.find((known) => known === scheme) ?? 'unknown', reason);
     caller.replies.control(xid, 0, Err.authFailed);
     caller.leave('authentication failed');
@@ -47,8 +47,12 @@ export function authenticate(caller: Caller, reader: Reader, xid: number): void 
   caller.replies.control(xid, 0, Err.ok);
 }
 
-export function exceedsIdentityLimits({ list, encoded }: Identities): boolean {
-  return list.length > IDENTITIES_PER_CONNECTION_MAX || encoded.length > IDENTITIES_BYTES_MAX;
+/** Why a connection may not have these identities, with the remedy; null if it may. */
+export function identityExcess({ context }: Caller, { list, encoded }: Identities): string | null {
+  if (encoded.length > IDENTITIES_BYTES_MAX)
+    return 'the identities are too long together; spread them over several connections';
+  const isTooMany = list.length > context.limits.identitiesMax;
+  return isTooMany ? 'too many identities; raise quoll.maxIdentities' : null;
 }
 
 /** `scheme` and `name` must be known to the server: other client input may hold a password. */

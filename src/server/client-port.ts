@@ -16,7 +16,10 @@ const DISPLACED =
 const ADDRESS_FULL =
   'connection rejected: too many connections from this address; raise maxClientCnxns';
 
-const SLOW_LARGE_READ = 'connection closed: its large read kept other large reads waiting';
+const SLOW_LARGE_READ =
+  'connection closed: its large read kept other large reads waiting; read fewer znodes at once, or add memory';
+const NO_HANDSHAKE =
+  'connection closed: the client sent no handshake in time; if it is that slow, raise nio.sessionlessCnxnTimeout';
 
 /** How often connections without a session are checked for a timeout. */
 const HANDSHAKE_SWEEP_MS = SCHEDULE.clientTimeouts.periodMs;
@@ -197,6 +200,11 @@ export class ClientPort {
       const sinceMs = isLeaving ? connection.leftMs : connection.acceptedMs;
       if (nowMs - sinceMs < limits.handshakeTimeoutMs) continue;
       if (!isLeaving) counters.sessionlessExpired++;
+      // In the phase `opening` it waits for the ensemble, whose trouble has its own messages.
+      if (connection.phase === 'greeting')
+        this.context.rejectionLog.log(NO_HANDSHAKE, connection.remoteAddress, {
+          limit: limits.handshakeTimeoutMs,
+        });
       connection.close('the handshake took too long');
     }
   }

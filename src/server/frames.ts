@@ -30,6 +30,9 @@ const RESTORE_BYTES_MIN = 512;
 /** A watch with a path of this length costs about one unit of `Work`. */
 const RESTORE_BYTES_PER_UNIT = 24;
 
+const LONG_TRACE =
+  'connection closed: the trace context is too long; shorten the trace state, or turn tracing off in the client';
+
 /** The frame stage: splits a stream into frames in place, and decides when each may run. */
 export class FrameReader implements HeldInput, WaitingInput {
   readonly pings: OutOfOrderPingResponder;
@@ -214,7 +217,7 @@ export class FrameReader implements HeldInput, WaitingInput {
       const trailer = framing === null ? 0 : framing.trailerBytes(bytes, end, to);
       if (trailer === 'incomplete') break;
       if (trailer === 'tooLong') {
-        this.refuseMalformed();
+        this.refuseTrace();
         return to;
       }
       const opcodeAt = at + 8 + (framing === null ? 0 : framing.xidHighBytes);
@@ -368,7 +371,7 @@ export class FrameReader implements HeldInput, WaitingInput {
     const trailer = framing === null ? 0 : framing.trailerBytes(bytes, at, to);
     if (trailer === 'incomplete') return at;
     if (trailer === 'tooLong') {
-      this.refuseMalformed();
+      this.refuseTrace();
       return to;
     }
     this.large = null;
@@ -410,6 +413,11 @@ export class FrameReader implements HeldInput, WaitingInput {
       if (!(error instanceof DecodeError)) throw error;
       this.refuseMalformed();
     }
+  }
+
+  private refuseTrace(): void {
+    this.caller.context.rejectionLog.log(LONG_TRACE, this.caller.remoteAddress, {});
+    this.refuseMalformed();
   }
 
   private refuseMalformed(): void {

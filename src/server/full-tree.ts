@@ -12,7 +12,7 @@ import type { Caller } from './caller.ts';
 const TREE_FULL =
   'write rejected: the tree is at its memory limit; delete znodes, or raise quoll.maxTreeBytes';
 const ACLS_FULL =
-  'write rejected: too many distinct ACLs; delete znodes that have their own, or raise the heap with --max-old-space-size';
+  'write rejected: too many distinct ACLs; delete znodes that have their own, or raise the heap with --max-old-space-size and the memory to twice that';
 
 /** What each kind of remedy may add to a full tree per hour. The super user has no such limit. */
 export const ALLOWANCE_BYTES = 262_144;

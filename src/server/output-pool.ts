@@ -1,5 +1,6 @@
 import {
-  OUTPUT_ALL_MAX_BYTES,
+  CLIENT_OUTPUT_BYTES_MAX,
+  CLIENT_OUTPUT_BYTES_MIN,
   OUTPUT_POOL_BUFFER_MAX_BYTES,
   OUTPUT_POOL_BYTES,
   OUTPUT_POOL_SMALL_BUFFERS,
@@ -14,13 +15,17 @@ export class OutputPool {
   /** Memory held by the unsent output of all connections. A shared body counts once. */
   unreadBytes = 0;
   readonly unreadBytesMax: number;
+  /** A client with more unread output is disconnected. */
+  readonly clientBytesMax: number;
   private readonly small: Writer[] = [];
   private readonly grown: Writer[] = [];
   private grownBytes = 0;
   private readonly holders = new Map<Uint8Array, number>();
 
-  constructor(unreadBytesMax: number = OUTPUT_ALL_MAX_BYTES) {
+  constructor(unreadBytesMax: number = 2 * CLIENT_OUTPUT_BYTES_MIN) {
     this.unreadBytesMax = unreadBytesMax;
+    const share = Math.max(unreadBytesMax / 2, CLIENT_OUTPUT_BYTES_MIN);
+    this.clientBytesMax = Math.min(share, CLIENT_OUTPUT_BYTES_MAX);
   }
 
   /** Prefers a buffer that has grown, so that the small ones stay small. */

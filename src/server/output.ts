@@ -1,4 +1,4 @@
-import { OUTPUT_HIGH_WATER_BYTES, OUTPUT_MAX_BYTES, OUTPUT_PART_BYTES } from '../base/limits.ts';
+import { OUTPUT_HIGH_WATER_BYTES, OUTPUT_PART_BYTES } from '../base/limits.ts';
 import type { Writer } from '../base/writer.ts';
 import type { Stream } from '../io/network.ts';
 import { OutputBatch } from './output-batch.ts';
@@ -53,7 +53,7 @@ export class OutputQueue {
     if (bytes <= OUTPUT_HIGH_WATER_BYTES) return false;
     // Many deferred reads may return one value that was small when they arrived.
     const repeatedBytes = gathering.repeatedBytes + Math.min(leaving.repeatedBytes, leavingBytes);
-    if (bytes - repeatedBytes > OUTPUT_MAX_BYTES) return true;
+    if (bytes - repeatedBytes > this.pool.clientBytesMax) return true;
     // Output that only waits for its turn in the send queue is not the client's fault.
     const isUnread = this.unreadBytes > OUTPUT_HIGH_WATER_BYTES && !this.canSend;
     return isUnread && this.pool.unreadBytes > this.pool.unreadBytesMax;
@@ -81,9 +81,14 @@ export class OutputQueue {
 
   /** Brings the pool's total up to date before the next flush. */
   recount(): void {
-    const copied = (this.gathering.writer?.at ?? 0) + (this.leaving.writer?.at ?? 0);
     this.unreadBytes = this.bytes;
-    const counted = Math.min(copied + (this.joined?.at ?? 0), this.unreadBytes);
+    this.countMemory();
+  }
+
+  /** The same for output that the client has had no chance to read. */
+  countMemory(): void {
+    const copied = (this.gathering.writer?.at ?? 0) + (this.leaving.writer?.at ?? 0);
+    const counted = Math.min(copied + (this.joined?.at ?? 0), this.bytes);
     this.pool.unreadBytes += counted - this.countedBytes;
     this.countedBytes = counted;
   }
@@ -92,7 +97,7 @@ export class OutputQueue {
   flush(budgetBytes: number = Number.POSITIVE_INFINITY): number {
     let sent = 0;
     while (sent < budgetBytes && this.canSend) sent += this.writePart();
-    if (this.unreadBytes > 0 || this.bytes > 0) this.recount();
+    if (this.unreadBytes > 0 || this.countedBytes > 0 || this.bytes > 0) this.recount();
     return sent;
   }
 

@@ -1,7 +1,7 @@
 import {
+  CLIENT_OUTPUT_BYTES_MIN,
   CONNECTION_BYTES_PER_TURN,
   OUTPUT_HIGH_WATER_BYTES,
-  OUTPUT_MAX_BYTES,
   REQUESTS_DEFERRED_MAX,
 } from '../base/limits.ts';
 import type { Reader } from '../base/reader.ts';
@@ -109,7 +109,7 @@ function roughCost(
   isListing: boolean,
   isCostly: boolean,
 ): ReadCost {
-  const replyBytes = Math.min(Math.max(bytes, UNKNOWN_BYTES), OUTPUT_MAX_BYTES);
+  const replyBytes = Math.min(Math.max(bytes, UNKNOWN_BYTES), CLIENT_OUTPUT_BYTES_MIN);
   return { replyBytes, unknownValues, isListing, isCostly };
 }
 

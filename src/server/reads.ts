@@ -7,6 +7,7 @@ import { announceChanges } from './change-requests.ts';
 import { announceExact } from './exact-requests.ts';
 import { isKeeperPath, readKeeperNode } from './keeper/features.ts';
 import { readRules } from './policy/requests.ts';
+import { ephemeralsWithinLimits, multiReadWithinLimits } from './reply-limits.ts';
 import {
   exceedsWatchLimit,
   isAtTenantLimit,
@@ -20,9 +21,8 @@ const MULTI_HEADER_BYTES = 9;
 
 /** ZooKeeper's form. */
 export function multiRead(caller: Caller, reader: Reader): number {
-  const { state, limits } = caller.context;
   caller.meter?.charge('reads', Math.max(countReads(reader) - 1, 0));
-  return state.query.multiRead(reader, caller, caller.replies.writer, limits.multiRead);
+  return multiReadWithinLimits(caller, reader);
 }
 
 /** Each part is a MultiHeader, a path and a watch flag. Does not move the reader. */
@@ -102,7 +102,7 @@ export function readPath(caller: Caller, reader: Reader, opcode: number): number
         return Err.ok;
       }
       if (attachment === null) return Err.sessionExpired;
-      return query.getEphemerals(attachment.high, attachment.low, bytes, from, to, caller, out);
+      return ephemeralsWithinLimits(caller, attachment, bytes.subarray(from, to));
     case Op.sync:
       out.i32(length);
       out.raw(bytes, from, to);

@@ -7,6 +7,7 @@ import { Err, Op, STATE_SYNC_CONNECTED, Xid } from '../protocol/constants.ts';
 import type { ApplyOutcome } from '../state/outcome.ts';
 import type { BodyWriter } from '../state/query.ts';
 import type { Row } from '../state/tree/layout.ts';
+import { logFixedLimit } from './fixed-limits.ts';
 import type { KeeperFraming } from './keeper/framing.ts';
 import type { OutputQueue } from './output.ts';
 import { elapsedUs } from './pending.ts';
@@ -15,10 +16,11 @@ import type { Services } from './services.ts';
 import { TrafficStats } from './stats.ts';
 
 /** Bytes of length, xid, zxid and err ahead of a reply's body. */
-const GUARD_REFUSED = 'guard refused: too many guards; "quoll status" lists them';
+const GUARD_REFUSED =
+  'guard refused: too many guards; run fewer commands at a time, or release the abandoned guards that "quoll status" lists';
 const REPLY_HEADER_BYTES = 20;
 const SLOW =
-  'connection closed: output buffer limit exceeded because the client is not reading its replies';
+  'connection closed: output buffer limit exceeded because the client is not reading its replies; fix the client if it stalls, or else add memory';
 /** A frame's length excludes the length field. */
 const LENGTH_BYTES = 4;
 /** Fewer children are encoded faster than a cache entry is allocated. */
@@ -28,7 +30,7 @@ const SHARED_BYTES_MIN = 16_384;
 /** What change streams may buffer for a connection when the server has much unread output. */
 const SCARCE_PAGE_BYTES = 16_384;
 
-export type WriteReply = Pick<ApplyOutcome, 'opcode' | 'zxid' | 'error' | 'body'>;
+export type WriteReply = Pick<ApplyOutcome, 'opcode' | 'zxid' | 'error' | 'body' | 'fixedLimit'>;
 
 /** What `ReplyWriter` needs of its connection. */
 export interface ReplyOwner extends Sender {
@@ -209,6 +211,8 @@ export class ReplyWriter implements BodyWriter {
       counters.guardsRefused++;
       this.owner.context.rejectionLog.log(GUARD_REFUSED, this.owner.remoteAddress, {});
     }
+    if (outcome.fixedLimit !== null)
+      logFixedLimit(this.owner.context.rejectionLog, this.owner.remoteAddress, outcome.fixedLimit);
     this.begin().copy(outcome.body.view, 0, outcome.body.at);
     this.closeReply(xid, outcome.zxid, outcome.error, 'writes');
     this.timeWrite(elapsedUs(replica.appliedMs, arrivedUs));

@@ -4,7 +4,7 @@ import { failure, type SaslStep, type ServerMechanism } from '../security/sasl/m
 import type { SaslService } from '../security/sasl/service.ts';
 import { Level } from '../state/ensemble.ts';
 import { ANY_SASL_USER, type Identities } from '../state/identities.ts';
-import { exceedsIdentityLimits, reportAuthFailure } from './auth-requests.ts';
+import { identityExcess, reportAuthFailure } from './auth-requests.ts';
 import type { Caller, SaslProgress } from './caller.ts';
 
 /** Active Directory's largest ticket fits. */
@@ -92,8 +92,9 @@ class SaslExchange implements SaslProgress {
       return;
     }
     const identities = step.kind === 'success' ? this.identitiesOf(step.name) : caller.identities;
-    if (exceedsIdentityLimits(identities)) {
-      this.reject(xid, 'too many identities');
+    const excess = identityExcess(caller, identities);
+    if (excess !== null) {
+      this.reject(xid, excess);
       return;
     }
     // Earlier changes are checked against the earlier identities.

@@ -42,6 +42,8 @@ export interface ServerLimits {
   readonly connectionsMax: number;
   /** A connection that has not completed its handshake by then is closed. */
   readonly handshakeTimeoutMs: number;
+  /** Of one connection, including its address. */
+  readonly identitiesMax: number;
   /** With one of these schemes a connection must have authenticated; null: not enforced. */
   readonly enforceAuthSchemes: readonly string[] | null;
   /** Above this many requests in flight, connections with outstanding requests are not read. */

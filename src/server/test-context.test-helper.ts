@@ -64,6 +64,7 @@ export function createServerContext(
       connectionsPerAddressMax: 0,
       connectionsMax: 0,
       handshakeTimeoutMs: 5_000,
+      identitiesMax: 64,
       enforceAuthSchemes: null,
       memory: memoryBudget(),
       outstandingMax: Number.POSITIVE_INFINITY,

@@ -1,4 +1,4 @@
-import { SUBSCRIPTIONS_PER_CONNECTION_MAX, WATCHES_PER_CONNECTION_MAX } from '../base/limits.ts';
+import { SUBSCRIPTIONS_PER_CONNECTION_MAX } from '../base/limits.ts';
 import { admitsMore, admitsReturn, type SharedUse } from '../base/shared-limit.ts';
 import { type Subscriptions, subscriptionBytes } from '../history/subscriptions.ts';
 import { Err } from '../protocol/constants.ts';
@@ -7,12 +7,13 @@ import type { Caller } from './caller.ts';
 import type { ServerLimits } from './services.ts';
 
 const REJECTED =
-  'watch rejected: too many watches; set fewer, or raise the heap with --max-old-space-size';
+  'watch rejected: too many watches; set fewer, or raise the heap with --max-old-space-size and the memory to twice that';
 const NOT_RESTORED =
-  'connection closed: no memory to restore its watches; set fewer, or raise the heap with --max-old-space-size';
+  'connection closed: no memory to restore its watches; set fewer, or raise the heap with --max-old-space-size and the memory to twice that';
 const EVICTED =
-  "connection closed: its watches take the memory that another client's need; set fewer, or raise the heap with --max-old-space-size";
-const STREAM_REJECTED = 'subscription refused: too many change streams';
+  "connection closed: its watches take the memory that another client's need; set fewer, or raise the heap with --max-old-space-size and the memory to twice that";
+const STREAM_REJECTED =
+  'subscription refused: too many change streams; close some, or subscribe once to a common parent';
 
 const LOGGED_PATH_CHARS_MAX = 512;
 /** Each connection may hold these beyond its tenant's limit, so that elections and locks work. */
@@ -28,13 +29,11 @@ export const WATCH_REFUSED: number = Err.systemError;
 /** True if `asked` new watches, whose paths have `pathBytes` bytes, must be refused. */
 export function exceedsWatchLimit(caller: Caller, asked: number, pathBytes = 0): boolean {
   const bytes = watchBytes(asked, pathBytes);
-  if (caller.watched.size + asked <= WATCHES_PER_CONNECTION_MAX) {
-    const { watches } = caller.context.replica;
-    let use = useWith(caller, bytes);
-    while (!admitsMore(use) && watches.reclaim()) use = useWith(caller, bytes);
-    if (admitsMore(use)) return false;
-    if (use.held <= use.little && makeRoom(caller, bytes)) return false;
-  }
+  const { watches } = caller.context.replica;
+  let use = useWith(caller, bytes);
+  while (!admitsMore(use) && watches.reclaim()) use = useWith(caller, bytes);
+  if (admitsMore(use)) return false;
+  if (use.held <= use.little && makeRoom(caller, bytes)) return false;
   countRefusal(caller, REJECTED);
   return true;
 }
@@ -68,9 +67,7 @@ export function tenantWatchError(caller: Caller, paths: readonly string[]): numb
  */
 export function admitRestoredWatches(caller: Caller, asked: number, pathBytes: number): boolean {
   const bytes = watchBytes(asked, pathBytes);
-  if (asked === 0) return true;
-  if (caller.watched.size + asked <= WATCHES_PER_CONNECTION_MAX && makeRoom(caller, bytes))
-    return true;
+  if (asked === 0 || makeRoom(caller, bytes)) return true;
   countRefusal(caller, NOT_RESTORED);
   caller.context.replica.watches.drop(caller);
   return false;

@@ -4,6 +4,7 @@ import { type Acl, type AclTable, decodeAcl } from './acl.ts';
 import { expandAcl } from './acl-rules.ts';
 import { CommandFlag } from './command.ts';
 import type { Identities } from './identities.ts';
+import type { ApplyOutcome, FixedLimit } from './outcome.ts';
 
 /** The parts of the command being applied that determine its ACL. */
 interface AclSource {
@@ -11,6 +12,7 @@ interface AclSource {
   readonly header: { readonly flags: number; readonly identitiesLength: number };
   readonly request: { readonly aclFrom: number; readonly aclTo: number };
   readonly acls: AclTable;
+  readonly outcome: Pick<ApplyOutcome, 'fixedLimit'>;
   identities(): Identities;
 }
 
@@ -54,7 +56,7 @@ export class AclRequestValidator {
       find(this.lasting, flags, bytes, from, to) ??
       find(this.own, flags, bytes, from, to) ??
       this.expand(c, flags);
-    return acl !== null && acls.hasCapacityFor(acl) ? acl : null;
+    return acl === null || acls.hasCapacityFor(acl) ? acl : refuse(c, 'acls');
   }
 
   private expand(c: AclSource, flags: number): Acl | null {
@@ -63,7 +65,7 @@ export class AclRequestValidator {
     const auths = claims.filter(({ scheme }) => scheme === 'auth').length;
     // Each short `auth` entry can expand to all of the client's identities.
     this.ownBytes += auths * c.header.identitiesLength;
-    if (this.ownBytes > AUTH_ENTRIES_BYTES_MAX) return null;
+    if (this.ownBytes > AUTH_ENTRIES_BYTES_MAX) return refuse(c, 'authEntries');
     const entries = expandAcl(claims, c.identities(), flags);
     if (entries === null) return null;
     const acl = c.acls.intern(entries);
@@ -82,6 +84,11 @@ export class AclRequestValidator {
     this.lasting[this.lastingNext] = known;
     this.lastingNext = (this.lastingNext + 1) % LASTING_MAX;
   }
+}
+
+function refuse({ outcome }: AclSource, limit: FixedLimit): null {
+  outcome.fixedLimit = limit;
+  return null;
 }
 
 function find(

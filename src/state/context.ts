@@ -112,6 +112,7 @@ export class ApplyContext {
     outcome.timeoutMs = 0;
     outcome.closedSession = false;
     outcome.visitedZnodes = this.deletedPathBytes = 0;
+    outcome.fixedLimit = null;
     outcome.body.clear();
     outcome.changes.clear();
     outcome.exceeded.what = '';

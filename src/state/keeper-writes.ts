@@ -74,15 +74,19 @@ export function removeRecursive(c: ApplyContext): number {
   if (!c.allows(top, Perm.delete)) return Err.noAuth;
   const { outcome } = c;
   const count = c.tree.descendantCount(top) + 1;
-  if (count > c.request.limit || outcome.visitedZnodes + count > RECURSIVE_DELETE_ZNODES_MAX) {
-    return Err.notEmpty;
-  }
+  if (count > c.request.limit) return Err.notEmpty;
+  if (outcome.visitedZnodes + count > RECURSIVE_DELETE_ZNODES_MAX) return refuseSubtree(c);
   outcome.visitedZnodes += count;
   const error = checkSubtree(c, top);
   if (error !== Err.ok) return error;
   removeSubtree(c, top);
   outcome.changes.setCountOf(c.multiIndex, count);
   return Err.ok;
+}
+
+function refuseSubtree({ outcome }: ApplyContext): number {
+  outcome.fixedLimit = 'recursiveDelete';
+  return Err.notEmpty;
 }
 
 function checkSubtree(c: ApplyContext, top: Row): number {
@@ -97,7 +101,7 @@ function checkSubtree(c: ApplyContext, top: Row): number {
     length += tree.nameLength(next) + 1;
     row = next;
   }
-  return c.deletedPathBytes > RECURSIVE_DELETE_PATH_BYTES_MAX ? Err.notEmpty : Err.ok;
+  return c.deletedPathBytes > RECURSIVE_DELETE_PATH_BYTES_MAX ? refuseSubtree(c) : Err.ok;
 }
 
 /** Children go before their parent, and the newest child first. */

@@ -232,6 +232,9 @@ export class ExceededQuota {
   readonly path: Writer = new Writer(64);
 }
 
+/** A limit that apply checks, and whose error code has other causes too. */
+export type FixedLimit = 'authEntries' | 'acls' | 'recursiveDelete';
+
 /** The result of one apply. The state owns one and reuses it: read it before the next apply. */
 export class ApplyOutcome {
   verdict = 0;
@@ -253,6 +256,8 @@ export class ApplyOutcome {
   closedSession = false;
   /** The znodes that recursive deletes visited, even if the command then failed. */
   visitedZnodes = 0;
+  /** The limit at which the write failed. Only for the server's log. */
+  fixedLimit: FixedLimit | null = null;
   /** The reply's body, after the ReplyHeader; empty on error. */
   readonly body: Writer = new Writer(1024);
   readonly changes: ChangeList = new ChangeList();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MULTI_READ_BYTES_MAX } from '../base/limits.ts';
+import { MULTI_READ_REPLY_BYTES_MIN } from '../base/limits.ts';
 import { Reader } from '../base/reader.ts';
 import { utf8Encode } from '../base/utf8.ts';
 import { Writer } from '../base/writer.ts';
@@ -71,7 +71,8 @@ function multiRead(h: Harness, ops: Write[], cut = 0): Answer {
   const body = encodeWrite({ opcode: Op.multiRead, ops });
   const reader = new Reader(body.subarray(0, body.length - cut));
   const out = new Writer(1);
-  const error = h.state.query.multiRead(reader, NOBODY, out);
+  const bounds = { ops: 0, resultBytes: 0, replyBytes: MULTI_READ_REPLY_BYTES_MIN };
+  const error = h.state.query.multiRead(reader, NOBODY, out, bounds);
   return { error, body: out.written() };
 }
 
@@ -206,7 +207,7 @@ describe('multiRead', () => {
   it('that names a long znode repeatedly is refused, and holds no memory', () => {
     const { h, c } = start();
     c.create('/a', 'x'.repeat(1_000_000));
-    const fitting = Math.ceil(MULTI_READ_BYTES_MAX / 1_000_000);
+    const fitting = Math.ceil(MULTI_READ_REPLY_BYTES_MIN / 1_000_000);
     const ops = Array.from({ length: 300 }, (): Write => ({ opcode: Op.getData, path: '/a' }));
     expect(multiRead(h, ops.slice(0, fitting)).error).toBe(Err.ok);
     const { error, body } = multiRead(h, ops);

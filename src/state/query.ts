@@ -1,10 +1,4 @@
 import { sharedViewOf } from '../base/bytes.ts';
-import {
-  EPHEMERALS_REPLY_BYTES_MAX,
-  MULTI_READ_BYTES_MAX,
-  MULTI_READ_CONFIGURED_BYTES_MAX,
-  type MultiReadLimits,
-} from '../base/limits.ts';
 import type { NamespaceTraffic } from '../base/namespace-traffic.ts';
 import { DecodeError, type Reader } from '../base/reader.ts';
 import type { Writer } from '../base/writer.ts';
@@ -29,7 +23,16 @@ const SLASH = 0x2f;
 /** A result's header and its length or count, and the Stat that follows data. */
 const RESULT_HEAD_BYTES = 13;
 const STAT_BYTES = 68;
-const NO_LIMITS: MultiReadLimits = { opsMax: 0, resultBytesMax: null };
+const UNBOUNDED: MultiReadBounds = { ops: 0, resultBytes: 0, replyBytes: 0 };
+
+/** The most that one multiRead may have of each; 0 or less: no limit. */
+export interface MultiReadBounds {
+  readonly ops: number;
+  /** Data and child names. */
+  readonly resultBytes: number;
+  /** Without the last result. */
+  readonly replyBytes: number;
+}
 
 /**
  * The caller's identities and the server's flags. Reads are not logged, so each call passes them.
@@ -60,6 +63,8 @@ export interface BodyWriter {
 export class StateReader {
   /** Where, in the request of the latest multiRead, the read with the largest result begins. */
   largestReadAt = 0;
+  /** The bound at which that multiRead was refused. */
+  exceededBound: keyof MultiReadBounds | null = null;
   private readonly context: ApplyContext;
   /** Of the path that was last admitted; null without a policy. */
   private trieNode: PolicyTrieNode | null = null;
@@ -231,6 +236,7 @@ export class StateReader {
     to: number,
     { tenant }: ReadCaller,
     out: Writer,
+    bytesMax: number = Number.POSITIVE_INFINITY,
   ): number {
     const { tree, sessions } = this.context;
     const session = sessions.get(sessionHigh, sessionLow);
@@ -248,8 +254,8 @@ export class StateReader {
       const isSeen = tenant?.may(SEE, out.bytes, at + 4, out.at) ?? true;
       if (isSeen && (all || startsWith(out.bytes, at + 4, out.at, prefix, from, to))) count++;
       else out.at = at;
-      if (out.at - countAt > EPHEMERALS_REPLY_BYTES_MAX) {
-        out.at = countAt;
+      if (out.at - countAt > bytesMax) {
+        out.cut(countAt);
         return Err.marshallingError;
       }
     }
@@ -260,29 +266,28 @@ export class StateReader {
   /**
    * Runs each read independently, with an error result for one that fails. As in ZooKeeper, a
    * malformed request gets MarshallingError with an empty multi as its body. So does one whose
-   * reply would be too large. One that exceeds a configured limit gets BadArguments.
+   * reply would be too large. One that exceeds another bound gets BadArguments.
    */
   multiRead(
     body: Reader,
     caller: ReadCaller,
     out: Writer,
-    limits: MultiReadLimits = NO_LIMITS,
+    bounds: MultiReadBounds = UNBOUNDED,
   ): number {
     const from = out.at;
-    const { opsMax, resultBytesMax } = limits;
-    const bytesMax =
-      resultBytesMax === null ? MULTI_READ_BYTES_MAX : MULTI_READ_CONFIGURED_BYTES_MAX;
+    this.exceededBound = null;
     try {
       for (let ops = 1, total = 0, largest = -1; ; ops++) {
         const { at } = body;
-        const bytes = this.readOne(body, caller, out, from + bytesMax);
+        const bytes = this.readOne(body, caller, out, exceeds(out.at - from, bounds.replyBytes));
         if (bytes === null) break;
         total += bytes;
         if (bytes > largest) {
           largest = bytes;
           this.largestReadAt = at;
         }
-        if (exceeds(ops, opsMax) || exceeds(total, resultBytesMax ?? 0)) {
+        if (exceeds(ops, bounds.ops) || exceeds(total, bounds.resultBytes)) {
+          this.exceededBound = exceeds(ops, bounds.ops) ? 'ops' : 'resultBytes';
           out.cut(from);
           return Err.badArguments;
         }
@@ -298,12 +303,15 @@ export class StateReader {
   }
 
   /** Returns the size of the data or child names that it read, or null at the end marker. */
-  private readOne(body: Reader, caller: ReadCaller, out: Writer, endMax: number): number | null {
+  private readOne(body: Reader, caller: ReadCaller, out: Writer, isFull: boolean): number | null {
     const type = body.i32();
     const done = body.bool();
     body.i32();
     if (done) return null;
-    if (out.at > endMax) throw new DecodeError('multiRead reply exceeds the size limit');
+    if (isFull) {
+      this.exceededBound = 'replyBytes';
+      throw new DecodeError('multiRead reply exceeds the size limit');
+    }
     if (type !== Op.getData && type !== Op.getChildren) {
       throw new DecodeError(`operation ${type} inside a multiRead`);
     }

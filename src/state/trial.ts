@@ -22,7 +22,8 @@ export interface TrialWrite {
 }
 
 /** The reply to a write that fails. A multi has no error, and its results in the body. */
-export interface TrialFailure extends Pick<ApplyOutcome, 'error' | 'body' | 'refusals'> {
+export interface TrialFailure
+  extends Pick<ApplyOutcome, 'error' | 'body' | 'refusals' | 'fixedLimit'> {
   /** The error, or that of the multi's operation that failed. */
   readonly cause: number;
 }
@@ -40,11 +41,11 @@ export function failureOf(real: ApplyContext, write: TrialWrite): TrialFailure |
   c.takeZxid();
   const error = write.opcode === Op.multi ? multi(c, command, 'rollBack') : tryOne(c, command);
   tree.settle();
-  const { body, refusals } = c.outcome;
-  if (error !== Err.ok) return { error, cause: error, body, refusals };
+  const { body, refusals, fixedLimit } = c.outcome;
+  if (error !== Err.ok) return { error, cause: error, body, refusals, fixedLimit };
   if (c.failedIndex < 0) return null;
   const cause = body.view.getInt32(c.failedIndex * ERROR_RESULT_BYTES + MULTI_HEADER_BYTES);
-  return { error, cause, body, refusals };
+  return { error, cause, body, refusals, fixedLimit };
 }
 
 function tryOne(c: ApplyContext, body: Reader): number {

@@ -196,8 +196,15 @@ export const limits: KeySection = {
       'multiRead.maxResponseBytes',
       long(-1, 'bytes'),
       null,
-      "Maximum data and child names in one multiRead reply, which never exceeds 96 MiB; 0 or -1 means only that limit. ZooKeeper's default is 64 MiB. ClickHouse's form is exempt.",
-      { defaultNote: '16 MiB plus one result' },
+      "Maximum data and child names in one multiRead reply; 0 or -1 means only the limit of memory. ClickHouse's form is exempt.",
+      { defaultNote: '64 MiB, if memory allows' },
+    ),
+    honoured(
+      'quoll.maxIdentities',
+      int(2),
+      '64',
+      'Maximum identities of one connection, including its address. Each slows its ACL checks.',
+      { property: 'quoll.maxIdentities' },
     ),
     honoured(
       'largeRequestThreshold',

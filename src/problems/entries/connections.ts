@@ -34,6 +34,23 @@ export const CONNECTIONS: Entries = {
     ],
     see: [LARGE_MESSAGES],
   },
+  'limit-exceeded': {
+    severity: 'warning',
+    title: 'one request exceeds a limit',
+    steps: ['Follow the remedy after the semicolon. The field `from` names the client.'],
+    clients: 'The request fails, or the connection is closed.',
+    causes: 'The request is unusually large or late.',
+    logs: [
+      'multiRead rejected: too many reads',
+      'multiRead rejected: its results exceed the size limit',
+      'read rejected: no memory for its reply',
+      'write rejected: the scheme auth makes its ACLs too large',
+      'recursive delete rejected: the subtree is too large for one transaction',
+      'connection closed: the client sent no handshake in time',
+      'connection closed: the trace context is too long',
+    ],
+    see: ['docs/reference/limits.md'],
+  } satisfies OwnEntry,
   'large-request': {
     steps: ['Send less data, or raise `jute.maxbuffer` on all servers and clients.'],
     clients: 'Above the limit, they report ConnectionLoss at every attempt.',

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LARGE_READ_HOLD_MS, OUTPUT_MAX_BYTES } from '../../base/limits.ts';
+import { CLIENT_OUTPUT_BYTES_MIN, LARGE_READ_HOLD_MS } from '../../base/limits.ts';
 import { memoryBudget } from '../../base/memory-budget.ts';
 import { Err, Op, Perm } from '../../protocol/constants.ts';
 import { decodeReply } from '../../protocol/frames.ts';
@@ -177,7 +177,7 @@ describe('a large reply', () => {
     zk.peer.send(encoded(Op.multiRead, gets(140, '/a/0')));
     server.clock.settle();
     expect(seen).toEqual({ bytes: seen.length + 4, length: seen.length, err: Err.ok });
-    expect(seen.bytes).toBeGreaterThan(OUTPUT_MAX_BYTES);
+    expect(seen.bytes).toBeGreaterThan(CLIENT_OUTPUT_BYTES_MIN);
     expect([zk.peer.closed, largeReads.heldBytes]).toEqual([false, 0]);
   });
 

@@ -9,6 +9,9 @@ import { decodeReads, type Read } from './read-request.ts';
 import { LOOKUP_COST_BYTES, ReadBatchExecutor } from './read-run.ts';
 import { KeeperSlicedRead } from './sliced-read.ts';
 
+const WRITE_FOLLOWS =
+  'read rejected: the reply exceeds its size limit; read fewer znodes at once, or send the next write after the reply';
+
 /**
  * Keeper's listings and its form of multiRead, which takes more kinds of reads than ZooKeeper's and
  * sets watches. If the whole request fails, it sets no watch.
@@ -21,6 +24,10 @@ export function keeperRead(caller: Caller, reader: Reader, xid: number, opcode: 
     const code = runAtOnce(caller, reader, opcode);
     // A later write that is already in flight cannot wait for the slices.
     if (code !== 'tooLarge' || caller.pending.count > caller.pending.requests) {
+      if (code === 'tooLarge')
+        caller.context.rejectionLog.log(WRITE_FOLLOWS, caller.remoteAddress, {
+          limit: KEEPER_READ_BYTES_MAX,
+        });
       caller.replies.end(xid, state.zxid, code === 'tooLarge' ? Err.marshallingError : code);
       return;
     }

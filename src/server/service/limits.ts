@@ -55,7 +55,9 @@ const DIVIDED = { ...LASTING, nearShare: 0.65 } as const;
 const BURSTS = { ...LASTING, near: 'note' } as const;
 const BACK_PRESSURE = { ...BURSTS, full: 'note' } as const;
 
-const RAISE_HEAP = 'raise the heap with NODE_OPTIONS=--max-old-space-size=<MiB>';
+/** `memoryBudget` counts the heap only up to half of the memory. */
+const RAISE_HEAP =
+  'raise the heap with NODE_OPTIONS=--max-old-space-size=<MiB> and the memory to twice that';
 const FIND_CLIENT = 'The server log has the address of a refused client.';
 
 export const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
@@ -119,7 +121,8 @@ export const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
     ...BURSTS,
     subject: 'pending TLS handshakes',
     effect: 'clients give up or are closed before their turn',
-    advice: 'If this lasts, find the client that keeps reconnecting, or add CPU or observers.',
+    advice:
+      'If this lasts, find the client that keeps reconnecting, add CPU or observers, or raise netty.server.outstandingHandshake.limit.',
   },
   'pending-requests': {
     ...BACK_PRESSURE,

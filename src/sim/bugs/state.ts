@@ -27,7 +27,9 @@ export const STATE_BUGS: readonly PlantedBug[] = [
     name: 'a recursive delete ignores its limit',
     layer,
     breaks: 'a recursive delete above its limit fails whole',
-    edits: [edit('state/keeper-writes.ts', 'count > c.request.limit || ', '')],
+    edits: [
+      edit('state/keeper-writes.ts', 'if (count > c.request.limit) return Err.notEmpty;', ''),
+    ],
     focus: { ...LEADERS_CHANGE, steps: ['keeper'] },
   },
   {
