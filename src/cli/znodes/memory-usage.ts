@@ -6,6 +6,7 @@ import { UNREADABLE_ACL_BYTES, znodeMemoryBytes } from '../../state/memory-estim
 import { rankSessions, SubtreeRanking } from '../../subtree/memory-ranking.ts';
 import { CommandError } from '../exit-code.ts';
 import { bytesText, columns } from '../terminal.ts';
+import { BoundedLister } from './bounded-lister.ts';
 import { hex } from './format.ts';
 import { pipelined } from './pipelined.ts';
 import type { ZnodeRun } from './run.ts';
@@ -13,6 +14,8 @@ import { traverse, type Visit } from './traverse.ts';
 
 const PATH_CHARS_MAX = 200;
 const DENIED_NAMED_MAX = 3;
+const UNLISTED =
+  "it has too many children, or their names are too long, unless the connection has failed. Their names and data are not counted, so it may be the largest subtree. The console's page Top paths measures it.";
 const TOTALS = ['memoryBytes', 'bytes', 'nameBytes', 'aclBytes', 'znodes'] as const;
 
 type Usage = { readonly path: string } & Record<(typeof TOTALS)[number], number>;
@@ -35,13 +38,16 @@ class MemoryTally {
   private readonly ranking = new SubtreeRanking<Usage>();
   private readonly sessions = new Map<bigint, SessionUsage>();
 
-  add({ path, name, depth, stat }: Visit, aclBytes: number): void {
+  add({ path, name, depth, stat }: Visit, aclBytes: number, unlisted: number): void {
     this.finishFrom(depth);
     const bytes = stat?.dataLength ?? 0;
     const owner = stat?.ephemeralOwner ?? 0n;
     const nameBytes = utf8Length(name);
-    const memoryBytes = znodeMemoryBytes(nameBytes, bytes, owner !== 0n) + aclBytes;
-    this.ancestors.push({ path, memoryBytes, bytes, nameBytes, aclBytes, znodes: 1 });
+    const memoryBytes =
+      znodeMemoryBytes(nameBytes, bytes, owner !== 0n) +
+      aclBytes +
+      unlisted * znodeMemoryBytes(0, 0, false);
+    this.ancestors.push({ path, memoryBytes, bytes, nameBytes, aclBytes, znodes: 1 + unlisted });
     if (owner === 0n) return;
     const session = this.sessions.get(owner) ?? { id: hex(owner), memoryBytes: 0, ephemerals: 0 };
     session.memoryBytes += memoryBytes;
@@ -74,17 +80,21 @@ export async function memoryUsage({ zk, path, json, output, fail }: ZnodeRun): P
   const tally = new MemoryTally();
   const seenAcls = new Set<string>();
   const denied = { count: 0, paths: [] as string[] };
+  const lister = new BoundedLister(zk);
   // A line for each denial would push the result off the screen.
-  const visits = traverse(zk, path, { onDenied: () => {} });
+  const visits = traverse(zk, path, { onDenied: () => {}, list: (one) => lister.list(one) });
   for await (const [visit, aclBytes] of pipelined(visits, (one) => aclBytesOf(zk, one, seenAcls))) {
-    tally.add(visit, aclBytes);
+    const unlisted = lister.unlisted.has(visit.path) ? (visit.stat?.numChildren ?? 0) : 0;
+    tally.add(visit, aclBytes, unlisted);
     if (visit.stat === null && ++denied.count <= DENIED_NAMED_MAX) denied.paths.push(visit.path);
   }
   const report = tally.finish();
   if (json) output.json(report);
   else output.write(reportText(report));
-  if (denied.count === 0) return;
   await output.flush();
+  for (const parent of lister.unlisted)
+    fail(new CommandError(`cannot list ${clipped(parent)}: ${UNLISTED}`));
+  if (denied.count === 0) return;
   const examples = denied.paths.map(clipped).join(', ');
   fail(
     new CommandError(

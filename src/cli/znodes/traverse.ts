@@ -20,9 +20,16 @@ export interface Visit {
   readonly children: readonly string[];
 }
 
+export interface Listing {
+  readonly stat: Stat;
+  readonly children: string[];
+}
+
 export interface TraverseOptions {
   readonly depth?: number | undefined;
   readonly read?: ReadOptions;
+  /** In place of `getChildrenWithStat`. */
+  readonly list?: (path: string) => Promise<Listing>;
   /** Without it, an unreadable znode ends the traversal with its error. */
   readonly onDenied?: (error: NoAuthError) => void;
 }
@@ -110,7 +117,8 @@ async function readBranch(zk: Client, place: Place, options: TraverseOptions): P
   };
   try {
     if (depth === options.depth) return branchOf(await statOf(zk, path));
-    const { stat, children } = await zk.getChildrenWithStat(path, options.read);
+    const listing = options.list?.(path) ?? zk.getChildrenWithStat(path, options.read);
+    const { stat, children } = await listing;
     return branchOf(stat, children.sort());
   } catch (error) {
     if (depth > 0 && error instanceof NoNodeError) return { ...branchOf(null), visit: null };
