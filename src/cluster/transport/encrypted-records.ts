@@ -1,4 +1,6 @@
+import { writeBuffers } from '../../base/buffer-pool.ts';
 import { viewOf } from '../../base/bytes.ts';
+import type { Writer } from '../../base/writer.ts';
 import { CIPHER_NONCE_BYTES, CIPHER_TAG_BYTES, type Ciphers } from '../../io/ciphers.ts';
 
 /** The first byte of a record. It differs from a greeting's and from a plain frame's zero. */
@@ -28,19 +30,17 @@ export class RecordCipher {
     this.key = key;
   }
 
-  seal(bytes: Uint8Array): Uint8Array {
+  /** The records, in a buffer from `writeBuffers`. */
+  seal(bytes: Uint8Array): Writer {
     const records = Math.ceil(bytes.length / RECORD_BYTES_MAX);
-    const out = new Uint8Array(bytes.length + records * (HEADER_BYTES + CIPHER_TAG_BYTES));
-    const view = viewOf(out);
-    let at = 0;
+    const out = writeBuffers.take(bytes.length + records * (HEADER_BYTES + CIPHER_TAG_BYTES));
     for (let from = 0; from < bytes.length; from += RECORD_BYTES_MAX) {
       const plain = bytes.subarray(from, from + RECORD_BYTES_MAX);
-      view.setUint32(at, (RECORD << 24) | plain.length);
-      const header = out.subarray(at, at + HEADER_BYTES);
+      out.i32((RECORD << 24) | plain.length);
+      const header = out.bytes.subarray(out.at - HEADER_BYTES, out.at);
       const [encrypted, tag] = this.ciphers.seal(this.key, this.nextNonce(), header, plain);
-      out.set(encrypted, at + HEADER_BYTES);
-      out.set(tag, at + HEADER_BYTES + encrypted.length);
-      at += HEADER_BYTES + encrypted.length + CIPHER_TAG_BYTES;
+      out.raw(encrypted);
+      out.raw(tag);
     }
     return out;
   }

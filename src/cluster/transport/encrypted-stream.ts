@@ -1,4 +1,5 @@
-import { copyBytes } from '../../base/bytes.ts';
+import { writeBuffers } from '../../base/buffer-pool.ts';
+import { copyBytes, partOf } from '../../base/bytes.ts';
 import type { Ciphers } from '../../io/ciphers.ts';
 import type { Stream, StreamHandler } from '../../io/network.ts';
 import type { Secrets } from '../../io/secrets.ts';
@@ -65,6 +66,8 @@ export class EncryptedStream implements Stream, StreamHandler {
   /** What is arriving: a greeting, a record's header, its body. */
   private readonly greeting = new Uint8Array(GREETING_BYTES);
   private readonly header = new Uint8Array(HEADER_BYTES);
+  /** Grows to the longest record, which has about 16 KiB. */
+  private record = new Uint8Array(0);
   private target: Uint8Array = this.greeting;
   private filled = 0;
   private bytesRead = 0;
@@ -103,7 +106,12 @@ export class EncryptedStream implements Stream, StreamHandler {
   write(bytes: Uint8Array): boolean {
     if (this.isPlain) return this.stream.write(bytes);
     const { sending } = this;
-    if (sending !== null) return this.stream.write(sending.seal(bytes));
+    if (sending !== null) {
+      const records = sending.seal(bytes);
+      const isGone = this.stream.write(records.written());
+      if (isGone) writeBuffers.release(records);
+      return isGone;
+    }
     if (this.isDialler && this.waiting.length === 0) this.greet();
     this.waiting.push(bytes);
     return false;
@@ -196,8 +204,12 @@ export class EncryptedStream implements Stream, StreamHandler {
 
   private beginRecord(): void {
     const length = recordBytes(this.header);
-    if (length !== null) this.target = new Uint8Array(length);
-    else this.fail(this.isDialler ? 'refused' : 'wrongKey');
+    if (length === null) {
+      this.fail(this.isDialler ? 'refused' : 'wrongKey');
+      return;
+    }
+    if (length > this.record.length) this.record = new Uint8Array(length);
+    this.target = partOf(this.record, 0, length);
   }
 
   private open(record: Uint8Array): void {
