@@ -32,7 +32,7 @@ const ROLLED_BACK = 2;
 /** Added to that byte in a heartbeat reply. */
 const AWAITS_REPAIR = 4;
 /** For a shorter body, combining two CRCs costs more than reading it again. */
-const REUSED_CRC_BYTES_MIN = 4_096;
+export const REUSED_CRC_BYTES_MIN = 4_096;
 
 /** The checksum of the frame that a message is written into. */
 export interface FrameChecksum {

@@ -42,13 +42,16 @@ export interface EntryChecksums {
   readonly chain: ChainHash;
 }
 
-/** An entry on the wire. Only the sender has its `crc`: the receiver computes both checksums. */
-export type Unchained = Omit<Entry, 'crc' | 'hash'> & { readonly crc?: number };
+/**
+ * An entry on the wire. The receiver computes both checksums instead of trusting the sender, and
+ * may already have the `crc` from verifying the frame.
+ */
+export type Unchained = Omit<Entry, 'crc' | 'hash'> & { crc?: number };
 
 /** Computes the checksums of an entry that follows the one with the hash `previous`. */
 export function chainEntry(sums: EntryChecksums, previous: Uint8Array, entry: Unchained): Entry {
   const { slot, round, replica, kind, body } = entry;
-  const crc = sums.crc(body);
+  const crc = entry.crc ?? sums.crc(body);
   const hash = sums.chain(previous, slot, round, kind, replica, body);
   return { slot, round, replica, kind, body, crc, hash };
 }

@@ -29,9 +29,13 @@ export class UndecidedEntryCheck {
     }
     if (++this.waitedTicks < options.electionTicks) return;
     for (const entry of log.slice(this.checkedSlot + 1, BYTES_PER_TICK)) {
-      const { crc, hash } = chainEntry(options, log.hashAt(entry.slot - 1) as Uint8Array, entry);
-      if (crc !== entry.crc || !sameBytes(hash, entry.hash)) output.corruptSlot ??= entry.slot;
-      this.checkedSlot = entry.slot;
+      const { slot, body, crc, hash } = chainEntry(
+        options,
+        log.hashAt(entry.slot - 1) as Uint8Array,
+        entry,
+      );
+      if (options.crc(body) !== crc || !sameBytes(hash, entry.hash)) output.corruptSlot ??= slot;
+      this.checkedSlot = slot;
     }
   }
 }

@@ -11,7 +11,9 @@ import { SlabAllocator } from '../../base/slab.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Checksums } from '../../io/checksums.ts';
 import type { Stream, StreamHandler } from '../../io/network.ts';
+import type { Message } from '../../paxos/messages.ts';
 import type { EventLoopTurn, Flushable } from '../../replica/turn.ts';
+import { decodeAndVerify } from './long-message.ts';
 
 /**
  * The types of frames between replicas. Never reuse a number: 21 and 28 were used for session ids.
@@ -115,6 +117,8 @@ export interface FrameHandler {
    * A complete frame. The handler may keep its bytes, and throws DecodeError if they are invalid.
    */
   onFrame(type: number, payload: Reader, buffer?: Writer): void;
+  /** Replaces `onFrame` for the Paxos messages that arrive in a `buffer`. */
+  readonly onLongMessage?: ((message: Message, buffer: Writer) => void) | undefined;
   onClose(): void;
 }
 
@@ -347,15 +351,15 @@ export class FrameStream implements StreamHandler, Flushable {
     this.bodyBuffer = undefined;
     this.reads = 0;
     const crc = this.headerView.getUint32(4);
-    if (this.checksums.crc32(body, 0, body.length, 0) !== crc) {
-      this.destroy();
-      return;
-    }
-    this.reader.reset(body, viewOf(body), 0, body.length);
-    const type = this.reader.u8();
-    if (type === FrameType.alive && this.reader.remaining === 0) return;
+    const { checksums, handler, reader } = this;
+    reader.reset(body, viewOf(body), 0, body.length);
+    const type = reader.u8();
     try {
-      this.handler.onFrame(type, this.reader, buffer);
+      if (type === FrameType.message && buffer !== undefined && handler.onLongMessage !== undefined)
+        handler.onLongMessage(decodeAndVerify(checksums, reader, crc), buffer);
+      else if (checksums.crc32(body, 0, body.length, 0) !== crc) this.destroy();
+      else if (type !== FrameType.alive || reader.remaining > 0)
+        handler.onFrame(type, reader, buffer);
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
       this.destroy();

@@ -159,6 +159,7 @@ export class PeerListener {
       frames.trust();
       frames.handler = {
         poolsFrames: accepted.poolsFrames === true,
+        onLongMessage: accepted.onLongMessage,
         onFrame: (frameType, body, buffer) => accepted.onFrame(frameType, body, buffer),
         onClose: () => {
           this.known.delete(frames);

@@ -394,6 +394,7 @@ export class PeerConnections implements PeerPort, Connections {
     return {
       poolsFrames: true,
       onFrame: (type, payload, buffer) => this.receive(caller, type, payload, buffer),
+      onLongMessage: (message, buffer) => this.replica?.inbox.onMessage(id, message, buffer),
       onClose: () => {
         if (this.incoming.get(id) !== caller) return;
         this.incoming.delete(id);
@@ -436,7 +437,7 @@ export class PeerConnections implements PeerPort, Connections {
       case FrameType.message: {
         const message = decodeMessage(payload);
         if (message.type === 'accepted') gate.onAccepted(from, message);
-        replica.inbox.onMessage(from, message, buffer);
+        replica.inbox.onMessage(from, message);
         return;
       }
       case FrameType.forward:

@@ -71,3 +71,13 @@ it.each([
     expect(passes).toEqual([expect.closeTo(3, 1), expect.closeTo(0, 1)]);
   },
 );
+
+it('each of three servers computes the CRC of an entry once, for its frames and its record', async () => {
+  const { ensemble } = await setUp(3);
+  const client = ensemble.client('near', {}, 1, [ensemble.cluster.leader!.name]);
+  const sums = vi.spyOn(NodeChecksums.prototype, 'crc32');
+  // A write that fails is logged, but reaches neither the tree's digest nor a snapshot.
+  await ensemble.until(client.setData('/missing', new Uint8Array(10_000)).catch(() => {}));
+  await ensemble.pass(100);
+  expect(sums.mock.calls.filter(([, from, to]) => to - from >= 10_000)).toHaveLength(3);
+});
