@@ -58,7 +58,7 @@ const BACK_PRESSURE = { ...BURSTS, full: 'note' } as const;
 /** `memoryBudget` counts the heap only up to half of the memory. */
 const RAISE_HEAP =
   'raise the heap with NODE_OPTIONS=--max-old-space-size=<MiB> and the memory to twice that';
-const FIND_CLIENT = 'The server log has the address of a refused client.';
+export const FIND_CLIENT = 'The server log has the address of a refused client.';
 
 export const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
   tree: {
