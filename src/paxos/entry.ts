@@ -9,7 +9,7 @@ export const EntryKind = {
   configuration: 1,
   /** A leader's first entry: once it is decided, so is everything before it. */
   opening: 2,
-  /** A batch that is cheaper to hash. Versions below feature level 6 compute a wrong hash for it. */
+  /** A batch that is cheaper to hash. Versions below feature level 6 cannot verify it. */
   taggedBatch: TAGGED_KIND as typeof TAGGED_KIND,
 } as const;
 
@@ -21,7 +21,7 @@ export interface Entry {
   readonly replica: number;
   readonly kind: number;
   readonly body: Uint8Array;
-  /** The body's CRC-32, computed before the hash and never again, so that later corruption shows. */
+  /** The body's CRC-32, computed once before the hash, so that later corruption shows. */
   readonly crc: number;
   /** SHA-256 over the predecessor's hash and this entry: equal hashes mean equal histories. */
   readonly hash: Uint8Array;
