@@ -1,11 +1,14 @@
+import { Level } from '../state/ensemble.ts';
 import type { State } from '../state/state.ts';
+import { TAGGED_BYTES_MIN } from './pipeline/proposer.ts';
 
 /**
  * What a restart takes, in nanoseconds on a 2 GHz core without SHA instructions. `bench/replay.mjs`
- * measures these again. A faster machine changes them all, and their ratios matter most.
+ * measures these again. A faster machine changes them all, and their ratios matter most. A byte
+ * of log has a margin, because a snapshot takes long enough for many large writes to follow it.
  */
-const LOAD_NS = { znode: 300, byte: 1.7 } as const;
-const REPLAY_NS = { entry: 6_000, operation: 4_000, byte: 8.5 } as const;
+const LOAD_NS = { znode: 200, byte: 1.7 } as const;
+const REPLAY_NS = { entry: 6_000, operation: 4_000, byte: 5, hashedByte: 3.5 } as const;
 
 /**
  * A restart should take at most three times as long as the load, plus a second. The replay gets
@@ -23,20 +26,31 @@ export interface SnapshotBase {
   readonly operations: number;
   readonly znodes: number;
   readonly stateBytes: number;
+  /** The feature level, which later entries have at least. */
+  readonly level: number;
 }
 
 export function snapshotBaseOf(state: State, slot: number): SnapshotBase {
-  const { operations, tree, bytesUsed } = state;
-  return { slot, operations, znodes: tree.count, stateBytes: bytesUsed };
+  const { operations, tree, bytesUsed, level } = state;
+  return { slot, operations, znodes: tree.count, stateBytes: bytesUsed, level };
 }
 
 export function estimateLoadMs({ znodes, stateBytes }: SnapshotBase): number {
   return (znodes * LOAD_NS.znode + stateBytes * LOAD_NS.byte) / NS_PER_MS;
 }
 
-export function estimateReplayMs(entries: number, operations: number, bytes: number): number {
-  const { entry, operation, byte } = REPLAY_NS;
-  return (entries * entry + operations * operation + bytes * byte) / NS_PER_MS;
+export function estimateReplayMs(
+  entries: number,
+  operations: number,
+  bytes: number,
+  level: number,
+): number {
+  const { entry, operation, byte, hashedByte } = REPLAY_NS;
+  // An upper bound of what SHA-256 reads: it skips the body of a tagged entry.
+  const hashed = level >= Level.taggedBatches ? Math.min(bytes, entries * TAGGED_BYTES_MIN) : bytes;
+  return (
+    (entries * entry + operations * operation + bytes * byte + hashed * hashedByte) / NS_PER_MS
+  );
 }
 
 /** The longest replay that should follow this snapshot. */

@@ -11,6 +11,7 @@ const TREES = {
   'a million znodes': { znodes: 1_000_000, stateBytes: 220 * MB },
   'values of 2 kB': { znodes: 150_000, stateBytes: 320 * MB },
   'values of 100 kB': { znodes: 1_000, stateBytes: 100 * MB },
+  '5 GB of large values': { znodes: 50_000, stateBytes: 5_000 * MB },
   'ten million znodes': { znodes: 10_000_000, stateBytes: 3_850 * MB },
 };
 type Tree = (typeof TREES)[keyof typeof TREES];
@@ -35,9 +36,12 @@ class Server {
   slot = 0;
   logBytes = 0;
 
-  constructor(tree: Tree, options: { serverId?: number; logBytesMax?: number } = {}) {
+  constructor(
+    tree: Tree,
+    options: { serverId?: number; logBytesMax?: number; level?: number } = {},
+  ) {
     this.state = { operations: 0, bytesUsed: tree.stateBytes, tree: { count: tree.znodes } };
-    const state = this.state as unknown as State;
+    const state = Object.assign(this.state, { level: options.level ?? 6 }) as unknown as State;
     const base = snapshotBaseOf(state, 0);
     this.interval = new SnapshotInterval({ state, base, logBytesMax: 2 ** 32, ...options });
   }
@@ -66,7 +70,7 @@ class Server {
 const restartMsMax = (tree: Tree) => 3 * estimateLoadMs({ ...tree, slot: 0, operations: 0 }) + 1000;
 
 function restartMs(tree: Tree, entries: number, { operations, bytes }: Load): number {
-  const replayMs = estimateReplayMs(entries, entries * operations, entries * bytes);
+  const replayMs = estimateReplayMs(entries, entries * operations, entries * bytes, 6);
   return estimateLoadMs({ ...tree, slot: 0, operations: 0 }) + replayMs;
 }
 
@@ -87,6 +91,14 @@ describe.each(EACH_TREE)('with the tree "%s"', (_, tree) => {
         expect(restartMs(tree, entries, load)).toBeLessThanOrEqual(restartMsMax(tree));
     },
   );
+});
+
+test('large writes replay more slowly at level 5, and small entries as fast', () => {
+  const entriesAt = (level, load) =>
+    new Server(TREES['values of 2 kB'], { level }).runInterval(load);
+  expect(entriesAt(5, LARGE_WRITE)).toBeLessThan(0.7 * entriesAt(6, LARGE_WRITE));
+  const untagged = { operations: 1, bytes: 8_000 };
+  expect(entriesAt(5, untagged)).toBe(entriesAt(6, untagged));
 });
 
 test('a multi counts by its operations', () => {

@@ -99,6 +99,7 @@ export class SnapshotInterval {
 
   private replayMs(slot: number, logBytes: number): number {
     const { base, state } = this;
-    return estimateReplayMs(slot - base.slot, state.operations - base.operations, logBytes);
+    const operations = state.operations - base.operations;
+    return estimateReplayMs(slot - base.slot, operations, logBytes, base.level);
   }
 }

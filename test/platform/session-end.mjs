@@ -155,7 +155,8 @@ const cases = {
       // Half the usual tree, because the three servers share this machine's cores.
       settings: { ...SETTINGS, 'quoll.maxTreeBytes': 2 ** 27 },
       // Server 3 takes the creates, which are much faster without their records.
-      settingsOf: ({ id }) => ({ 1: auditTo(site.auditPath), 2: auditTo(`${site.auditPath}.2`) })[id],
+      settingsOf: ({ id }) =>
+        ({ 1: auditTo(site.auditPath), 2: auditTo(`${site.auditPath}.2`) })[id],
       wrapperOf: () => emulatedLimit(LIMIT_MIB).wrapper,
     });
     site.kill = () => ensemble.killAll();

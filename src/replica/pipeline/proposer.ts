@@ -27,7 +27,7 @@ const UNWRITTEN_BYTES_MAX = 4_194_304;
 /** With one batch per turn, readers that make the turns long would starve large writes. */
 const BACKLOG_BYTES_PER_MS = 16_384;
 /** With SHA instructions, hashing a shorter batch takes less time than setting up its GMAC. */
-const TAGGED_BYTES_MIN = 8_192;
+export const TAGGED_BYTES_MIN = 8_192;
 
 /** A batch whose buffer Paxos may still refer to. */
 interface Proposed {
