@@ -26,14 +26,13 @@ function nearLimitEntryOf({ code, severity, title }: Problem): string {
 }
 
 function entryOf(problem: Problem): string {
-  const { code, severity, title, steps, clients, causes, alerts, logs, see } = problem;
+  const { code, severity, title, steps, clients, causes, logs, see } = problem;
   if (code.endsWith('-nearly-full')) return nearLimitEntryOf(problem);
   const isSaid = clients === UNAFFECTED || `${title}.`.endsWith(clients.slice(1));
   const pages = see.map((path) => path.replace('docs/', ''));
   const facts = {
     'Clients see': isSaid ? '' : clients,
     'Likely causes': causes,
-    Alerts: codes(alerts),
     'Log messages': codes(logs.filter((message) => message !== title)),
     See: pages.map((page) => `[${page.replace(/.*\//, '')}](../${page})`).join(', '),
   };

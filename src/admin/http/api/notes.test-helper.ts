@@ -6,7 +6,7 @@ export const INTRODUCTION: readonly string[] = [
   '**Recreated znodes** start at version 0 again. Pass the `czxid` or `parentCzxid` that you read to get status 409 (`conflict`) for such a znode. The comparison needs the read or admin permission. It follows a `sync`, but misses a replacement while the write is in flight. A PUT then reports that in `warnings`, but a DELETE can remove the new znode without a warning.',
   '**Paging.** Long lists are returned in pages. Pass the field `next` as the parameter `cursor` to the same server until it is null. A page may be empty. A znode that exists throughout the listing appears exactly once. After the server has restarted, or has [released the memory of a mass deletion](../internals/memory.md#memory-after-a-mass-deletion), a request with a cursor from before that event may get status 410 (`staleCursor`). In that case, start the listing again.',
   'The HTTP port has [limits](limits.md#http-port). A request that scans the tree pauses every millisecond, so that the server can answer its other clients. After a mass deletion, the server waits for such scans before it releases the memory of the deleted znodes. Once scans have delayed the release by two minutes in total, they fail with status 503 and the code `scanAborted`. Repeat the request after the release, which takes a few seconds.',
-  '[HTTP](../operating/http.md#security) describes authentication. Parameters and fields are optional unless marked as required. Every GET that uses a session also accepts `sync=true`, for a [linearizable read](../guarantees.md#linearizable-reads).',
+  '[HTTP](../operating/http.md#security) describes authentication. Parameters and fields are optional unless marked as required. Success has status 200, unless a route gives another. Every GET that uses a session also accepts `sync=true`, for a [linearizable read](../guarantees.md#linearizable-reads).',
 ];
 
 export const ERRORS: string =
@@ -26,8 +26,6 @@ export const ROUTE_NOTES: Readonly<Record<string, string>> = {
   'DELETE /node': 'A `version` of -1 matches any version.',
   'GET /children':
     'Names are unsorted by default. With `order=name`, `/children` sorts them by their first 2,048 bytes, and orders numbers within names by value. Sorted pages also have the fields `previous` (the cursor of the preceding page), `offset` (the number of names on all preceding pages) and `matches` (the number of names on all pages). The parameter `around=NAME` returns the sorted page that contains `NAME`. The server scans all children for each sorted page, so leave out `order` when you list all children of a large parent.',
-  'GET /search':
-    'Returns a page of the descendants whose name contains `q`, either as stored or after percent-decoding.',
   'POST /subtree/delete':
     '`znodes` is required unless `dryRun` is true. The deletion is [atomic](../client/client.md#server-extensions) for up to 50,000 znodes.',
   'POST /subtree/copy': '`to` is the destination path. `acl: false` leaves the ACLs out.',
@@ -38,9 +36,9 @@ export const ROUTE_NOTES: Readonly<Record<string, string>> = {
   'GET /watch':
     '`/watch` sends a `ready` event once the watch is set. Wait for that event before you read the watched znodes, so that you miss no change. Missed events are not replayed, so read the state again after each reconnection. With the parameter `data`, `scope` or `from`, or the header `Last-Event-ID`, the route instead serves a [change stream](../client/changes.md#http), which includes the new values and resumes without a gap.',
   'GET /history':
-    '`/history` also works for a deleted znode. It lists a change only if the caller was allowed to read the znode at the time of that change, and is still allowed to. It returns up to `limit` changes (default 100). Their values total at most 4 MiB, or `jute.maxbuffer` if that is larger. `truncated` is true if these limits left out older changes. With `quoll.historyBytes=0`, the server keeps no recent changes, and the route answers 501 `noHistory`.',
+    '`/history` also works for a deleted znode. It lists a change only if the caller was allowed to read the znode at the time of that change, and is still allowed to. The values of the changes total at most 4 MiB, or `jute.maxbuffer` if that is larger. `truncated` is true if that size or `limit` left out older changes. With `quoll.historyBytes=0`, the server keeps no recent changes, and the route answers 501 `noHistory`.',
   'GET /sessions':
-    "Watches are shown only for connections to this server. `locate=true` adds each client's address and server, even if that is another one. `identify=true` adds each client's tenant and identity, and `match=` filters by id, tenant, identity or address. Only the super user, and clients that the [tenant policy](tenant-policy.md#tenants) assigns to a tenant other than `default`, can see or filter by the identities of other clients.",
+    "Watches are shown only for connections to this server. `locate=true` adds each client's address and server, even if that is another one. Only the super user, and clients that the [tenant policy](tenant-policy.md#tenants) assigns to a tenant other than `default`, can see or filter by the identities of other clients.",
   'GET /session': 'Watches and `locate` work as in `GET /sessions`.',
   'DELETE /session':
     'The route works like `quoll sessions end`. It needs the super user, and is audited.',

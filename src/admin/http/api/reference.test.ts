@@ -37,7 +37,8 @@ function resultOf({ response, status = 200, mediaType }: Route): string {
   const names = fieldsOf(response).map(({ name }) => code(name));
   if (names.length === 0) return `Success has status ${status}.`;
   const holder = mediaType === undefined ? 'the fields' : `${code(mediaType)} with the fields`;
-  return `Success has status ${status}, and returns ${holder} ${names.join(', ')}.`;
+  const start = status === 200 ? 'Returns' : `Success has status ${status}, and returns`;
+  return `${start} ${holder} ${names.join(', ')}.`;
 }
 
 function entryOf(route: Route): string[] {
