@@ -88,7 +88,7 @@ const LINES = [
   '| Sessions opened or resumed per second | Unlimited | The connection is closed; counted in `connection_rejected` | `connection_throttle_tokens` and related keys |',
   `| Identities per connection | ${count(defaultOf('quoll.maxIdentities'))}, and a fixed ${size(limits.IDENTITIES_BYTES_MAX)} in total | Authentication fails | \`quoll.maxIdentities\` |`,
   '',
-  'When a session closes, the server deletes all its ephemerals in one step, and answers no other request meanwhile. The pause grows with their number; see the [benchmarks](../benchmarks.md#further-results-and-method).',
+  'When a session closes, the server deletes all its ephemerals in one step, and answers no other request meanwhile. The pause grows with their number, to [about a second for 500,000](known-issues.md#pauses-with-many-clients).',
   '',
   '## Requests and watches',
   '',
