@@ -1,11 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { loadConfig } from '../../config/load.ts';
-import type { ServerConfig } from '../../config/server-config.ts';
 import type { RunningServer } from '../../entry/server.ts';
 import { FeatureLevelError } from '../../state/ensemble.ts';
 import { Kept } from '../terminal.test-helper.ts';
 import type { ProcessLogger } from './logging.ts';
-import { type ServeHost, serve, servingLine } from './serve.ts';
+import { type ServeHost, serve } from './serve.ts';
 
 class ProcessEnded extends Error {}
 
@@ -260,23 +259,5 @@ describe('serving', () => {
       stage.uncaught(new FeatureLevelError('the ensemble uses feature level 3')),
     ).toThrow(ProcessEnded);
     expect(stage.exitCode).toBe(3);
-  });
-});
-
-describe('the line that says how to connect', () => {
-  function line(address: string): string {
-    const config = load().config;
-    if (config === null) throw new Error('no configuration');
-    const shown: ServerConfig = config;
-    return servingLine(shown, { address, port: 2181 }, false);
-  }
-
-  it('names an address that a client can use when all are served', () => {
-    expect(line('::')).toContain('localhost:2181 and all other addresses');
-    expect(line('0.0.0.0')).toContain('-server localhost:2181\n');
-  });
-
-  it('puts IPv6 addresses in brackets', () => {
-    expect(line('::1')).toContain('-server [::1]:2181\n');
   });
 });

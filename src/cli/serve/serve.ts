@@ -2,12 +2,13 @@ import type { LoadedConfig } from '../../config/load.ts';
 import { type ConfigProblem, formatSource } from '../../config/problem.ts';
 import { hasSecretFiles } from '../../config/secret-files.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
+import type { Settings } from '../../config/settings.ts';
 import type { RunningServer } from '../../entry/server.ts';
 import type { Logger } from '../../io/logger.ts';
 import { ExitCode, explain } from '../exit-code.ts';
-import { paint, printFailure, printProblems, type Terminal } from '../terminal.ts';
-import { VERSION } from '../version.ts';
+import { printFailure, printProblems, type Terminal } from '../terminal.ts';
 import type { ProcessLogger } from './logging.ts';
+import { servingLines } from './serving-lines.ts';
 
 /** What serving takes from the process; tests put their own in its place. */
 export interface ServeHost {
@@ -48,7 +49,7 @@ export async function serve(loaded: LoadedConfig, host: ServeHost): Promise<numb
   const logger = host.createLogger(config);
   for (const problem of loaded.problems) logProblem(logger, problem);
   try {
-    return await run(config, logger, host);
+    return await run(config, loaded.settings, logger, host);
   } catch (error) {
     if (error instanceof StoppedError) return ExitCode.ok;
     const failure = explain(error);
@@ -60,7 +61,12 @@ export async function serve(loaded: LoadedConfig, host: ServeHost): Promise<numb
   }
 }
 
-async function run(config: ServerConfig, logger: ProcessLogger, host: ServeHost): Promise<number> {
+async function run(
+  config: ServerConfig,
+  settings: Settings,
+  logger: ProcessLogger,
+  host: ServeHost,
+): Promise<number> {
   host.onUncaught((error) => {
     const { code, message } = explain(error);
     const isExplained = code !== ExitCode.unexpected;
@@ -77,9 +83,7 @@ async function run(config: ServerConfig, logger: ProcessLogger, host: ServeHost)
   const server = await host.startServer(config, logger, shutdown.stopped);
   shutdown.serverStarted(server);
   void server.serving().then(() => {
-    host.terminal.out(servingLine(config, server, host.terminal.outColours));
-    if (server.httpUrl && config.http.admin?.hasApi)
-      host.terminal.out(`Console: ${server.httpUrl}\n`);
+    host.terminal.out(servingLines(config, settings, server, host.terminal.outColours));
   });
   void logger.open(LOG_AFTER_START_MS);
   const error = await server.done;
@@ -134,21 +138,4 @@ function logProblem(logger: Logger, problem: ConfigProblem): void {
   };
   if (problem.severity === 'warning') logger.warn(fields, 'configuration');
   else logger.info(fields, 'configuration');
-}
-
-/** One line on standard output: scripts wait for it, people copy from it. */
-export function servingLine(
-  config: ServerConfig,
-  server: Pick<RunningServer, 'address' | 'port' | 'securePort'>,
-  colours: boolean,
-): string {
-  const isEverywhere = server.address === '::' || server.address === '0.0.0.0';
-  const host = isEverywhere ? 'localhost' : server.address;
-  const target = `${host.includes(':') ? `[${host}]` : host}:${server.port}`;
-  const where = isEverywhere ? `${target} and all other addresses` : target;
-  const tls = server.securePort == null ? '' : `TLS port: ${server.securePort}. `;
-  return (
-    `Quoll ${VERSION} serves ${paint(colours, 'green', where)}, data in ${config.dataDir}. ` +
-    `${tls}Connect: zkCli.sh -server ${target}\n`
-  );
 }

@@ -1,0 +1,58 @@
+/** What a server prints on standard output: scripts wait for it, people copy from it. */
+import { resolve } from 'node:path';
+import { shellWord } from '../../base/shell-word.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { Settings } from '../../config/settings.ts';
+import type { RunningServer } from '../../entry/server.ts';
+import { isLoopbackHost, isWildcardHost } from '../../protocol/server-line.ts';
+import { paint } from '../terminal.ts';
+import { VERSION } from '../version.ts';
+
+/** The keys from which `--config` learns how to reach a server. */
+const CONNECTION_KEYS = /^(ssl\.(?!quorum\.)|secureClientPort|clientPort|server\.|dataDir$)/;
+
+export function servingLines(
+  config: ServerConfig,
+  settings: Settings,
+  server: Pick<RunningServer, 'address' | 'port' | 'securePort' | 'httpUrl'>,
+  colours: boolean,
+): string {
+  const { address, port, securePort, httpUrl } = server;
+  const isEverywhere = isWildcardHost(address);
+  const target = `${isEverywhere ? 'localhost' : bracketed(address)}:${port}`;
+  const where = isEverywhere ? `${target} and all other addresses` : target;
+  const tls = securePort == null ? '' : `TLS port: ${securePort}. `;
+  const command =
+    port === securePort
+      ? tlsCommand(config, settings, isEverywhere ? `${publicHost(config)}:${port}` : target)
+      : `zkCli.sh -server ${target}`;
+  return (
+    `Quoll ${VERSION} serves ${paint(colours, 'green', where)}, data in ${config.dataDir}. ` +
+    `${tls}Connect: ${command}\n${consoleLine(config, httpUrl)}`
+  );
+}
+
+function tlsCommand({ clientTls }: ServerConfig, settings: Settings, target: string): string {
+  const source = settings.sourceOf('dataDir');
+  const needed = [...settings.all()].filter(({ name }) => CONNECTION_KEYS.test(name));
+  if (source.kind === 'file' && needed.every((one) => one.source.kind === 'file'))
+    return `quoll shell --config ${shellWord(resolve(source.path))}`;
+  const certificate = clientTls?.clientAuth === 'need' ? ' --tls-cert CLIENT.pem' : '';
+  return `quoll shell --server ${target} --tls-ca CA.pem${certificate}`;
+}
+
+function consoleLine(config: ServerConfig, url: string | null | undefined): string {
+  if (!url || !config.http.admin?.hasApi) return '';
+  return `Console: ${url.replace('https://localhost:', `https://${publicHost(config)}:`)}\n`;
+}
+
+/** The host of the server's own line. Its certificate has that name, and seldom `localhost`. */
+function publicHost({ ensemble, standaloneLine }: ServerConfig): string {
+  const line = ensemble?.servers.find(({ id }) => id === ensemble.serverId) ?? standaloneLine;
+  const own = line?.addresses.find(({ host }) => !isWildcardHost(host) && !isLoopbackHost(host));
+  return bracketed(own?.host ?? 'localhost');
+}
+
+function bracketed(host: string): string {
+  return host.includes(':') ? `[${host}]` : host;
+}
