@@ -124,7 +124,8 @@ export class HttpPorts implements HttpControl {
     const context = this.tls.get(name) ?? (await TlsContext.open(tls, this.io));
     this.tls.set(name, context);
     const verifiesHost = tls.identifiesClients && this.config.clientTls?.verifiesCallerHost;
-    return new TlsService(context, this.io, CONNECTIONS_MAX).network({
+    const port = name === 'admin' ? 'http' : undefined;
+    return new TlsService(context, this.io, CONNECTIONS_MAX, port).network({
       acceptsPlaintext: tls.acceptsPlaintext,
       verifyCaller: verifiesHost ? namesAddress : async () => true,
       verifiesServerHost: true,

@@ -25,8 +25,11 @@ export class TlsService {
   private readonly io: TlsIo;
   private readonly handshakes: HandshakeLimiter;
   private readonly warnings: LogRateLimiter;
+  private readonly port: string;
 
-  constructor(context: TlsContext, io: TlsIo, handshakesMax: number) {
+  /** `port` names a port that uses the stores of another, for the log. */
+  constructor(context: TlsContext, io: TlsIo, handshakesMax: number, port?: 'http') {
+    this.port = port ?? PORT_NAMES[context.config.prefix];
     this.context = context;
     this.io = io;
     this.handshakes = new HandshakeLimiter(io.clock, handshakesMax);
@@ -81,8 +84,9 @@ export class TlsService {
 
   private reportFailure(peer: string, reason: string): void {
     const { audit, logger } = this.io;
-    const port = PORT_NAMES[this.context.config.prefix];
-    if (port === 'client') audit?.authenticationFailed({ ip: peer, scheme: 'x509', reason });
+    const { port, context } = this;
+    if (context.config.prefix === 'ssl')
+      audit?.authenticationFailed({ ip: peer, scheme: 'x509', reason });
     const suppressed = this.warnings.ask();
     if (suppressed === null) return;
     logger.warn({ port, peer, reason, suppressed }, 'TLS handshake failed');
