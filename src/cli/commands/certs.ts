@@ -29,7 +29,7 @@ Examples:
   quoll certs --client solr                 add a client
   quoll certs --client solr --renew         replace its key and certificate`;
 
-const NEXT_STEPS = `Copy ca.pem and server-N.pem to each server, and append server-N.cfg to its zoo.cfg.
+const NEXT_STEPS = `Copy ca.pem and server-N.pem to each server. If its zoo.cfg lacks TLS, append server-N.cfg.
 Give each client ca.pem and its client-NAME.pem. Keep ca-key.pem off the servers.
 For a running ensemble, enable sslQuorum in stages: see docs/operating/security.md.
 `;
