@@ -14,7 +14,7 @@ export const [{ rules }] = parse(readFileSync(RULES_FILE, 'utf8')).groups;
 export async function scrape(machines) {
   const series = new Map();
   for (const { name, address } of machines) {
-    const text = await fetch(`http://${address}:8080/metrics`, {
+    const text = await fetch(`http://${address}:7000/metrics`, {
       signal: AbortSignal.timeout(5_000),
     })
       .then((response) => response.text())

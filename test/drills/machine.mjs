@@ -60,6 +60,8 @@ export class Machine {
     const add = `link add ${link} master ${bridge} up type veth peer name eth0 netns ${this.holder.pid}`;
     await outputOf('ip', add.split(' '));
     await this.run(`ip link set lo up; ip addr add ${address}/24 dev eth0; ip link set eth0 up`);
+    // The package would create these.
+    await this.run(`install -d -o quoll /etc/quoll ${DATA}`);
   }
 
   get entry() {

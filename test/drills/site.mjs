@@ -10,7 +10,7 @@ import { eventually } from '../lib/waiting.mjs';
 import { fires, scrape } from './alerts.mjs';
 import { CONFIG, Machine } from './machine.mjs';
 
-const SECTION = ['docs/operating/production.md', 'A complete configuration'];
+const SECTION = ['docs/operating/production.md', '2. Configure the servers'];
 /** The commands of the operator's workstation. $zkN is a process on that machine. */
 const WORKSTATION = `
   quoll() { "$NODE" "$PROGRAM" "$@"; }

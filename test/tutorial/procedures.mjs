@@ -15,7 +15,7 @@ import { removeOnSuccess, test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
 const NUMBERS = [1, 2, 3];
-const CHECKLIST = ['docs/operating/production.md', 'A complete configuration'];
+const CHECKLIST = ['docs/operating/production.md', '2. Configure the servers'];
 const [CONFIGURATION] = blocksOf(...CHECKLIST, 'properties');
 const CONFIG = '--config /etc/quoll/zoo.cfg';
 const DATA = 'var/lib/quoll';
@@ -57,9 +57,14 @@ async function startSite(t, network, configuration = CONFIGURATION) {
   }
 
   for (const host of hosts) mkdirSync(join(directory, host));
-  // The machines would share the HTTP port. Some editors save a file without a final newline.
-  const text = configuration.replace('enableServer=true', 'enableServer=false').trimEnd();
+  // The package would create these.
+  await everywhere(`install -d -o quoll /etc/quoll /${DATA}`);
+  // The machines would share these ports. Some editors save a file without a final newline.
+  const shared = /^(admin\.|metricsProvider\.|quorumListenOnAllIPs).*\n/gm;
+  const text = `${configuration.replace(shared, '')}admin.enableServer=false`;
   writeFileSync(join(directory, 'zoo.cfg'), adapted(text));
+  const [restart] = blocksOf('docs/operating/upgrade.md', 'Rolling restart');
+  writeFileSync(join(directory, 'restart.sh'), adapted(restart));
   await run(blocksOf(...CHECKLIST)[0]);
   t.after(() => run('for n in 1 2 3; do ssh zk$n systemctl stop quoll || true; done'));
   await start();
