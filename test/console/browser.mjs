@@ -48,6 +48,16 @@ export function launchBrowser(name) {
   });
 }
 
+/** Chromium with a user's own files. `hosts` has the address of each name that it may resolve. */
+export function launchProfile(home, profile, hosts) {
+  const rules = Object.entries(hosts).map(([name, address]) => `MAP ${name} ${address}`);
+  return chromium.launchPersistentContext(profile, {
+    executablePath: programOf('chromium', 'CHROMIUM'),
+    args: [...FLAGS, `--host-resolver-rules=${rules.join()},MAP * ~NOTFOUND`],
+    env: { PATH: process.env.PATH, HOME: home },
+  });
+}
+
 /**
  * `problems` collects script errors, policy violations and requests to other origins. `visit` opens
  * the console of another server.

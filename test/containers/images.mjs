@@ -80,3 +80,15 @@ export async function prepareNode() {
   const output = `--output=${scratch()}/images.tar`;
   await podmanOnline('save', '--multi-image-archive', output, IMAGE, PAUSE_IMAGE);
 }
+
+export const MACHINE_IMAGE = 'localhost/machine:test';
+
+/** Debian with systemd, SSH and an operator's tools, and without Node.js or Quoll. */
+export async function buildMachineImage() {
+  await podmanOnline('import', `${tools}/debian.tar`, 'localhost/debian:test');
+  const text = `FROM localhost/debian:test
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+RUN apt-get update && apt-get install -y --no-install-recommends systemd ssh sudo openssl curl libnss3-tools
+`;
+  await build(MACHINE_IMAGE, write('machine.Dockerfile', text), import.meta.dirname);
+}

@@ -1,14 +1,25 @@
 // Builds the image, and runs one suite with it in namespaces that have no route to other hosts.
 // Needs root, a build, `.ci/run install` and, for the image, the package registries.
-//   node test/containers/run.mjs [compose|systemd|kubelet]
+//   node test/containers/run.mjs [compose|systemd|kubelet|production]
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { launch } from '../lib/commands.mjs';
-import { buildImage, buildSystemdImage, ISOLATE, prepareNode } from './images.mjs';
+import {
+  buildImage,
+  buildMachineImage,
+  buildSystemdImage,
+  ISOLATE,
+  prepareNode,
+} from './images.mjs';
 import { configure } from './podman.mjs';
 
-const PREPARATIONS = { compose: buildImage, systemd: buildSystemdImage, kubelet: prepareNode };
+const PREPARATIONS = {
+  compose: buildImage,
+  systemd: buildSystemdImage,
+  kubelet: prepareNode,
+  production: buildMachineImage,
+};
 const [name = 'compose'] = process.argv.slice(2);
 assert(name in PREPARATIONS, `unknown suite "${name}"; use ${Object.keys(PREPARATIONS)}`);
 
