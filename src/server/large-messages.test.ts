@@ -47,6 +47,17 @@ describe('a large reply', () => {
     expect([monitor.recent(), monitor.conditions()]).toEqual([[], []]);
   });
 
+  it('does not flood the log if the size for each path varies', () => {
+    const { warnings, monitor } = start(MIB);
+    const client = { remoteAddress: from, attachment: null };
+    for (let i = 0; i < 1_000; i++) {
+      const read = { operation: 'multiRead', path: `/${i % 20}` };
+      for (const bytes of [2 * MIB, MIB]) monitor.noteReply(client, read, bytes);
+    }
+    expect(warnings.length).toBe(8);
+    expect(monitor.conditions()).toMatchObject([{ detail: `up to ${2 * MIB} bytes` }]);
+  });
+
   it('to a multiRead names the largest result', () => {
     const { send, warnings } = start(MIB, family('/p', 100, 10_000));
     const reads = ['/', '/p', '/none'].map((path) => ({

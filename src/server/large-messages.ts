@@ -129,7 +129,9 @@ export class LargeMessageMonitor {
     const isLogged = known === undefined || nowMs - known.loggedAtMs >= LOG_EVERY_MS;
     const at = replaced === undefined ? this.sightings.length : this.sightings.indexOf(replaced);
     const loggedAtMs = isLogged ? nowMs : known.loggedAtMs;
-    this.sightings[at] = { message, seenAtMs: nowMs, loggedAtMs };
+    // A path whose size varies would otherwise be displaced, and logged again when it returns.
+    const largest = isLogged || message.bytes >= known.message.bytes ? message : known.message;
+    this.sightings[at] = { message: largest, seenAtMs: nowMs, loggedAtMs };
     return isLogged;
   }
 }
