@@ -15,6 +15,8 @@ export class OutputPool {
   /** Memory held by the unsent output of all connections. A shared body counts once. */
   unreadBytes = 0;
   readonly unreadBytesMax: number;
+  /** Output that has been sent, but whose buffer stays in memory until the rest is sent too. */
+  retainedBytes = 0;
   /** A client with more unread output is disconnected. */
   readonly clientBytesMax: number;
   private readonly small: Writer[] = [];

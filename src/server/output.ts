@@ -22,6 +22,8 @@ export class OutputQueue {
   private unreadBytes = 0;
   /** This connection's part in `unreadBytes` of the pool. */
   private countedBytes = 0;
+  /** Its part in `retainedBytes` of the pool. */
+  private retainedBytes = 0;
 
   constructor(pool: OutputPool, stream: Stream) {
     this.pool = pool;
@@ -37,6 +39,15 @@ export class OutputQueue {
   /** Bytes that the kernel has not taken yet. */
   get bytes(): number {
     return this.gathering.length + this.leaving.length - this.taken;
+  }
+
+  /**
+   * The memory that all output leaves for the next reply. What this connection retains counts as
+   * free, because a pipelined request runs just before the previous reply ends.
+   */
+  get freeBytes(): number {
+    const { unreadBytesMax, unreadBytes, retainedBytes } = this.pool;
+    return unreadBytesMax - unreadBytes - (retainedBytes - this.retainedBytes);
   }
 
   /** True if there is output and the stream would accept a write. */
@@ -91,6 +102,9 @@ export class OutputQueue {
     const counted = Math.min(copied + (this.joined?.at ?? 0), this.bytes);
     this.pool.unreadBytes += counted - this.countedBytes;
     this.countedBytes = counted;
+    const retained = Math.max(copied - counted, 0);
+    this.pool.retainedBytes += retained - this.retainedBytes;
+    this.retainedBytes = retained;
   }
 
   /** Writes parts until the stream is full or `budgetBytes` is reached. Returns their size. */

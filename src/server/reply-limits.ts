@@ -71,9 +71,8 @@ export function ephemeralsWithinLimits(
 }
 
 /** Beyond `bytesMin`, a reply may take only the memory that all unread output leaves. */
-function replyBytesMax({ context: { pool } }: Caller, bytesMin: number): number {
-  const freeBytes = pool.unreadBytesMax - pool.unreadBytes;
-  const bytes = Math.min(freeBytes, REPLY_OUTPUT_SHARE * pool.clientBytesMax);
+function replyBytesMax({ context: { pool }, replies }: Caller, bytesMin: number): number {
+  const bytes = Math.min(replies.output.freeBytes, REPLY_OUTPUT_SHARE * pool.clientBytesMax);
   return Math.max(bytesMin, Math.floor(bytes));
 }
 

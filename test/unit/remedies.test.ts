@@ -6,6 +6,7 @@ import {
   ACLS_BYTES_MAX,
   GUARD_CLIENT_SHARE,
   GUARDS_MAX,
+  LARGE_READ_HOLD_MS,
   TRACE_CONTEXT_BYTES_MAX,
 } from '../../src/base/limits.ts';
 import { memoryBudget } from '../../src/base/memory-budget.ts';
@@ -136,6 +137,24 @@ it('multiReads of one turn share the memory, and get it back when their replies 
   expect(server.context.pool.unreadBytes).toBe(0);
 });
 
+it('a multiRead holds all its memory until the end of its reply is read', () => {
+  const { server, zk } = start();
+  const slow = server.client();
+  let readBytes = 0;
+  slow.stream.write = (bytes) => {
+    readBytes += bytes.length;
+    return readBytes < 29_500_000;
+  };
+  server.exchange(slow, reads(30));
+  expect(errorOf(server, zk.peer, reads(30))).toBe(Err.marshallingError);
+  // The client's own next read finds that memory free.
+  server.exchange(slow, reads(30));
+  expect(server.context.pool.unreadBytes).toBeGreaterThan(30_000_000);
+  slow.hangUp();
+  expect(errorOf(server, zk.peer, reads(30))).toBe(Err.ok);
+  expect(server.context.pool.retainedBytes).toBe(0);
+});
+
 it('a client with over 128 MiB of unread replies stays connected with more memory', () => {
   const [small, large] = [4_096, 8_192].map((mib) => {
     const { server, zk } = start(mib);
@@ -156,6 +175,40 @@ it('one connection may have over a million watches', () => {
   }
   expect(zk.call(Op.exists, { path: '/a', watch: true }).err).toBe(Err.ok);
   expect(server.replica.watches.count).toBe(1_000_011);
+});
+
+it("a client that was closed for another's watches stays connected with more memory", () => {
+  const [small, large] = [64, 128].map((mib) => {
+    const { server, zk } = start(mib);
+    const restore = (session: Session, name: string, part: number) => {
+      const existWatches = times(10, (i) => `/${name}${part}-${i}`.padEnd(10_000, 'x'));
+      const watches = { relativeZxid: 0, dataWatches: [], existWatches, childWatches: [] };
+      expect(session.call(Op.setWatches, watches).err).toBe(Err.ok);
+    };
+    const other = new Session(server);
+    for (let i = 0; i < 75; i++) restore(zk, 'many', i);
+    for (let i = 0; i < 30; i++) restore(other, 'few', i);
+    return { server, isClosed: zk.peer.closed };
+  });
+  expect([small.isClosed, large.isClosed]).toEqual([true, false]);
+  expectRemedy(small.server, /another client's need; .*raise the heap/);
+});
+
+it("a slow read of Keeper's keeps no other waiting with more memory", () => {
+  const [small, large] = [128, 256].map((mib) => {
+    const { server } = start(mib);
+    const read = reads(3, `/${MEGABYTE}`);
+    const [slow] = [read.subarray(0, 100), read].map((bytes) => {
+      const peer = server.client(2 * LARGE_READ_HOLD_MS);
+      server.exchange(peer, get(KeeperPath.featureFlags));
+      server.exchange(peer, bytes);
+      return peer;
+    });
+    server.clock.advance(LARGE_READ_HOLD_MS + 2_000);
+    return { server, isClosed: slow.closed };
+  });
+  expect([small.isClosed, large.isClosed]).toEqual([true, false]);
+  expectRemedy(small.server, /kept other large reads waiting; .*add memory/);
 });
 
 it('identities that are too long together fit on two connections', () => {
