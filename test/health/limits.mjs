@@ -1,6 +1,7 @@
 // Exceeds each limit that has a setting, raises the setting that the log names, and repeats the
 // load. Then does the same for a Java client's ConnectionLoss. Usage: node test/health/limits.mjs
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { createConnection } from 'node:net';
@@ -149,7 +150,9 @@ test('a Java client that gets ConnectionLoss at every attempt', async (t) => {
     await client.closeSession();
   };
 
-  const ensemble = await Ensemble.create('limits', { size: 3 });
+  const hash = createHash('sha1').update('super:secret').digest('base64');
+  const settings = { 'DigestAuthenticationProvider.superDigest': `super:${hash}` };
+  const ensemble = await Ensemble.create('limits', { size: 3, settings });
   t.after(() => ensemble.stopAll());
   await ensemble.startAll();
   await fill(ensemble.port(2));
@@ -183,6 +186,8 @@ test('a Java client that gets ConnectionLoss at every attempt', async (t) => {
     const named = await status('--data-dir', ensemble.member(1).dataDirectory);
     assert.match(named, /large reply: getChildren \/parent, .* client 127\.0\.0\.1 .* of server 2/);
     assert.match(named, /refused request: setData \/value/);
+    const asSuper = ['--server', ensemble.member(3).address, '--auth', 'digest:super:secret'];
+    assert.match(await status(...asSuper), /large reply: getChildren \/parent/);
   });
   await ensemble.stopAll();
   ensemble.removeFiles();

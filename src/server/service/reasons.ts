@@ -68,7 +68,7 @@ const KEEP_THIS = `${IF_STALE_DNS} Otherwise run "quoll resolve --keep this" on 
 const STOP_CLEANER =
   'Exclude dataDir and dataLogDir from cleaners of old files, such as systemd-tmpfiles.';
 const FIND_PATH =
-  'Find the path and the client in the server log, or with "quoll status --data-dir DIR" on a server.';
+  'Find the path and the client in the server log, or with "quoll status --data-dir DIR" on that server.';
 const CORRECT_LINES = 'Correct the server lines on all servers, and restart them.';
 
 export type ReasonCode =
