@@ -165,6 +165,11 @@ export const CHILD_LISTS_BYTES_MAX = 67_108_864;
  */
 export const DESCRIPTORS_RESERVED = 256;
 
+/** The SASL exchanges that may be in progress on a server of any size. */
+export const SASL_EXCHANGES_MIN = 4_096;
+/** A larger server allows one for this much memory, which is 16 times the largest token. */
+export const MEMORY_BYTES_PER_SASL_EXCHANGE = 1_048_576;
+
 /** Change streams of one connection; the request that would add one more gets an error. */
 export const SUBSCRIPTIONS_PER_CONNECTION_MAX = 10_000;
 

@@ -4,6 +4,8 @@ import {
   FOUR_LETTER_ANSWER_CHARS_MAX,
   KEEPER_REPLIES_BYTES_MAX,
   KEEPER_REQUESTS_BYTES_MAX,
+  MEMORY_BYTES_PER_SASL_EXCHANGE,
+  SASL_EXCHANGES_MIN,
   WAITING_EVENTS_BYTES_MAX,
   WATCHES_BYTES_MAX,
 } from './limits.ts';
@@ -31,6 +33,7 @@ export interface MemoryBudget {
   /** The requests and the replies of Keeper's large reads. Both are outside the heap. */
   readonly keeperRequestBytes: number;
   readonly keeperReplyBytes: number;
+  readonly saslExchanges: number;
   readonly answerChars: number;
   /** The HTTP bodies in flight. Each is on the heap as text, and again when it is parsed. */
   readonly bodyBytes: number;
@@ -56,6 +59,10 @@ export function memoryBudget({ heapBytes, totalBytes }: ProcessMemory = UNLIMITE
     childListBytes: Math.min(totalBytes / 32, CHILD_LISTS_BYTES_MAX),
     keeperRequestBytes: Math.min(totalBytes / 32, KEEPER_REQUESTS_BYTES_MAX),
     keeperReplyBytes: Math.min(totalBytes / 8, KEEPER_REPLIES_BYTES_MAX),
+    saslExchanges: Math.max(
+      Math.floor(totalBytes / MEMORY_BYTES_PER_SASL_EXCHANGE),
+      SASL_EXCHANGES_MIN,
+    ),
     answerChars: Math.min(heap / 128, FOUR_LETTER_ANSWER_CHARS_MAX),
     bodyBytes: heap / 16,
     inputBytes: heap / 2,

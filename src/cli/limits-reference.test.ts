@@ -86,6 +86,7 @@ const LINES = [
   "| Minimum session timeout in an ensemble | Four intervals between the leader's heartbeats | A lower setting is raised, with a warning | `minSessionTimeout`, `quoll.heartbeatIntervalMs` |",
   `| Sessions being opened or resumed per server | ${count(limits.OPENINGS_IN_FLIGHT_MAX)} | Further clients wait | – |`,
   '| Sessions opened or resumed per second | Unlimited | The connection is closed; counted in `connection_rejected` | `connection_throttle_tokens` and related keys |',
+  `| SASL exchanges in progress | One per ${size(limits.MEMORY_BYTES_PER_SASL_EXCHANGE)} of [memory](#memory), at least ${count(limits.SASL_EXCHANGES_MIN)} | Connection closed | – |`,
   `| Identities per connection | ${count(defaultOf('quoll.maxIdentities'))}, and a fixed ${size(limits.IDENTITIES_BYTES_MAX)} in total | Authentication fails | \`quoll.maxIdentities\` |`,
   '',
   'When a session closes, the server deletes all its ephemerals in one step, and answers no other request meanwhile. The pause grows with their number, to [about a second for 500,000](known-issues.md#pauses-with-many-clients).',

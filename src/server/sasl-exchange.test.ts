@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
+import { memoryBudget } from '../base/memory-budget.ts';
 import { Reader } from '../base/reader.ts';
 import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import { DigestMd5 } from '../client/sasl.ts';
@@ -128,14 +129,27 @@ it('rejects a response that was recorded on another connection', () => {
   expect([first.send(response).err, second.send(response).err]).toEqual([Err.ok, Err.authFailed]);
 });
 
-it('bounds exchanges in time, size and number', () => {
-  const [slow, large, surplus] = [setUp(), setUp(), setUp()];
+it('bounds exchanges in time and size', () => {
+  const [slow, large] = [setUp(), setUp()];
   slow.send(EMPTY);
   slow.server.clock.advance(5_001);
   expect([slow.peer.closed, slow.sasl.exchanges]).toEqual([true, 0]);
   expect(large.login('x'.repeat(4_096), '')).toBe(Err.authFailed);
-  surplus.sasl.exchanges = 4_096;
-  expect([surplus.send(EMPTY), surplus.peer.closed]).toEqual([undefined, true]);
+});
+
+it.each([
+  [512, 4_095, false],
+  [512, 4_096, true],
+  [8_192, 4_096, false],
+  [8_192, 8_192, true],
+])('with %i MiB and %i exchanges, closes the next: %s', (mib, exchanges, isClosed) => {
+  const { server, sasl, send, peer } = setUp();
+  const memory = memoryBudget({ heapBytes: 2 ** 28, totalBytes: mib * 2 ** 20 });
+  Object.assign(server.context.limits, { memory });
+  sasl.exchanges = exchanges;
+  expect([send(EMPTY)?.err, peer.closed]).toEqual([isClosed ? undefined : Err.ok, isClosed]);
+  const remedy = { message: expect.stringMatching(/SASL.*; .*add memory/), limit: exchanges };
+  expect(server.warnings).toMatchObject(isClosed ? [remedy] : []);
 });
 
 it.each([

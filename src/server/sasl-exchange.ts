@@ -9,20 +9,20 @@ import type { Caller, SaslProgress } from './caller.ts';
 
 /** Active Directory's largest ticket fits. */
 const TOKEN_BYTES_MAX = 65_536;
-const EXCHANGES_MAX = 4_096;
 
 /** Without SASL the answer to a token is a null token, and the client goes on unauthenticated. */
 export function receiveSaslToken(caller: Caller, reader: Reader, xid: number): void {
-  const { sasl, rejectionLog } = caller.context;
+  const { sasl, rejectionLog, limits } = caller.context;
   if (sasl === null) {
     const message =
       'client attempted SASL, which is not configured; set java.security.auth.login.config';
     rejectionLog.log(message, caller.remoteAddress, {});
     caller.replies.saslToken(xid, null);
-  } else if (caller.sasl === null && sasl.exchanges >= EXCHANGES_MAX) {
+  } else if (caller.sasl === null && sasl.exchanges >= limits.memory.saslExchanges) {
     // Clients treat AuthFailed as final, but retry a closed connection.
-    const message = 'connection closed: too many SASL exchanges in progress';
-    rejectionLog.log(message, caller.remoteAddress, { limit: EXCHANGES_MAX });
+    const message =
+      'connection closed: too many SASL exchanges in progress; start fewer clients at once, or add memory';
+    rejectionLog.log(message, caller.remoteAddress, { limit: limits.memory.saslExchanges });
     caller.close('too many SASL exchanges');
   } else {
     caller.sasl ??= new SaslExchange(caller, sasl);
