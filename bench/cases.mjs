@@ -245,6 +245,15 @@ const ENSEMBLE_CASES = [
     goals: [],
   },
   {
+    name: 'writes-10kb',
+    title: 'writes of 10 kB, 15 × 2',
+    kind: 'load',
+    args: ['-c', 15, '-d', 2, '-k', 16, '-v', 10_000, '-p', '/medium-values', '-r', 0],
+    ownWarmUp: true,
+    ...THROUGHPUT,
+    goals: [{ ratioAtLeast: 1 }],
+  },
+  {
     name: 'writes-100kb',
     title: 'writes of 100 kB, 15 × 2',
     kind: 'load',
