@@ -25,6 +25,7 @@ export class ExpiryLog {
   private readonly clock: Clock;
   private readonly logger: Logger;
   private readonly summary: SessionSummary;
+  private readonly startedAtMs: number;
   /** An entry ends with its session. */
   private readonly lastConnections = new PairMap<LastConnection>();
   private windowEndsAtMs = Number.NEGATIVE_INFINITY;
@@ -36,6 +37,7 @@ export class ExpiryLog {
     this.state = state;
     this.clock = clock;
     this.logger = logger;
+    this.startedAtMs = clock.monotonicMs();
     this.summary = new SessionSummary((fields) =>
       logger.info({ total: this.expiriesInWindow, ...fields }, 'many sessions expired'),
     );
@@ -82,6 +84,10 @@ export class ExpiryLog {
     if (last !== undefined) this.lastConnections.delete(high, low);
     if (outcome.kind !== CommandKind.expireSession) return;
     const nowMs = this.clock.monotonicMs();
+    // After a start, old expiries would look like a new mass expiry. Even if the clocks differ, the
+    // leader and the client's server log each new one.
+    const ageMs = this.clock.wallMs() - this.state.timeMs;
+    if (last === undefined && ageMs > nowMs - this.startedAtMs) return;
     if (nowMs >= this.windowEndsAtMs) {
       this.summary.flush();
       this.windowEndsAtMs = nowMs + WINDOW_MS;

@@ -104,3 +104,15 @@ it('shows a client that wakes just too late as silent', async () => {
   expect(await ends()).toEqual([{ server, ended: 'silent' }]);
   expect(client.unansweredPings).toBe(1);
 });
+
+it.each(['replays', 'has missed'])('does not log an old expiry that it %s', async (how) => {
+  const { home, client, lines, wait } = await connected('follower');
+  client.close();
+  if (how === 'replays') await wait();
+  home.kill();
+  await wait();
+  expect(lines.splice(0)).toHaveLength(how === 'replays' ? 3 : 2);
+  home.start();
+  await wait();
+  expect(lines).toEqual([]);
+});
