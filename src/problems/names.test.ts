@@ -13,6 +13,8 @@ it.each([
   ['NO_AUTH', 'no-auth'],
   ['KeeperErrorCode = NoAuth', 'no-auth'],
   ['Caused by: KeeperException$NoAuthException: KeeperErrorCode = NoAuth for /a', 'no-auth'],
+  ['Caused by: org.apache.zookeeper.KeeperException$NoAuthException', 'no-auth'],
+  ['Insufficient permission : /a', 'insufficient-permission'],
   ['ConnectionLossError: getData /a', 'connection-loss'],
   ['java.io.IOException: Packet len 1200020 is out of range!', 'packet-len-is-out-of-range'],
   ['Packet len1200020 is out of range!', 'packet-len-is-out-of-range'],
