@@ -1,5 +1,5 @@
-import { expect, it } from 'vitest';
-import type { Client } from '../../client/client.ts';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { Client } from '../../client/client.ts';
 import { startHttp, superClient } from '../../entry/http.test-helper.ts';
 import { problemsNamed } from '../../problems/catalogue.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
@@ -45,6 +45,26 @@ it.each(CAUSES)(
     expect(bySession).toMatchObject(sessions.map((id) => ({ id })));
   },
 );
+
+it('du --memory ranks a parent first that has too many children to list', async () => {
+  const { run } = await startHttp();
+  const zk = await superClient(run);
+  await zk.createRecursive(GUILTY);
+  await zk.create('/innocent', Buffer.alloc(900_000));
+  // Creating so many children would take too long.
+  const { exists } = Client.prototype;
+  const spy = vi.spyOn(Client.prototype, 'exists');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(async function (this: Client, path) {
+    const stat = await exists.call(this, path);
+    return stat && path === GUILTY ? { ...stat, numChildren: 5_000_000 } : stat;
+  });
+  const args = ['du', '--memory', '--server', `127.0.0.1:${run.server.port}`];
+  const { code, out, err } = await runWithStdio(args);
+  expect(out.split('\n')[2]?.split(/ +/).slice(-2)).toEqual(['5000001', GUILTY]);
+  expect(err).toContain(`cannot list ${GUILTY}`);
+  expect(code).toBe(1);
+});
 
 it('the console reveals neither the size nor the owner of an unreadable znode', async () => {
   const { run, http } = await startHttp();
