@@ -80,7 +80,7 @@ export function PathsPage(): VNode {
     <>
       <PageHeader
         title="Top paths"
-        summary="The busiest paths on this server, and the largest in the tree."
+        summary="The busiest paths on this server, and the largest that you may read."
       >
         <Button onClick={largest.reload}>Scan again</Button>
       </PageHeader>
